@@ -107,7 +107,7 @@ public sealed record CommandLine
     public bool Rebalance { get; init; }
 
     /// <summary>Whether every run has clients that send transactions, and clients that block on lists.</summary>
-    public bool Units { get; init; }
+    public bool Transactions { get; init; }
 
     /// <summary>The nodes of every run evict keys.</summary>
     public bool Cache { get; init; }
@@ -124,14 +124,14 @@ public sealed record CommandLine
     /// <summary>The commands to use on the keys that are checked for linearizability.</summary>
     public OrderedCommands? Ordered { get; init; }
 
-    /// <summary>Only the clients of <see cref="Units"/> run.</summary>
-    public bool OnlyUnits { get; init; }
+    /// <summary>Only the clients of <see cref="Transactions"/> run.</summary>
+    public bool OnlyTransactions { get; init; }
 
     /// <summary>Every run is one of <see cref="HealthyRuns"/>.</summary>
     public bool Healthy { get; init; }
 
     /// <summary>Every run is one of <see cref="FeedRuns"/>.</summary>
-    public bool Feeds { get => field || FeedRuns.Stages(Provoked); init; }
+    public bool Feeds { get => field || FeedRuns.Exercises(Provoked); init; }
 
     public int? Nodes { get; init; }
 
@@ -155,7 +155,7 @@ public sealed record CommandLine
         long micros = (long)((Minutes ?? (Feeds ? FeedRuns.Minutes : 1)) * TimeSpan.MicrosecondsPerMinute);
         RunSettings drawn = Feeds ? FeedRuns.Draw(seed, Provoked)
             : Healthy ? (SiteReplicas is null ? HealthyRuns.Draw(seed) : SiteRuns.Healthy(seed))
-            : RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Units, Cache, Indexes, Policies, Paging).Settings;
+            : RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Transactions, Cache, Indexes, Policies, Paging).Settings;
         RunSettings settings = drawn with { LevelMax = Level ?? drawn.LevelMax };
         if (Reshards)
             settings = settings with { Reshards = true };
@@ -174,7 +174,7 @@ public sealed record CommandLine
             NodeOptions node = settings.Node with { FullMeshNodesMax = meshMax, LinkIdleMs = idleMs };
             settings = settings with { Node = node };
         }
-        if (OnlyUnits)
+        if (OnlyTransactions)
         {
             WorkloadOptions idle = settings.Workload with { Clients = 0 };
             settings = settings with { Workload = idle, Ordered = OrderedCommands.None };
@@ -184,8 +184,8 @@ public sealed record CommandLine
             settings = settings with
             {
                 Nodes = nodes,
-                Copies = Math.Min(nodes, 3),
-                DataCentres = 1,
+                Replicas = Math.Min(nodes, 3),
+                DataCenters = 1,
                 ReadLevel = ConsistencyLevel.Quorum,
                 WriteLevel = ConsistencyLevel.Quorum,
                 IsUpgraded = false,
@@ -240,8 +240,8 @@ public sealed record CommandLine
         "--reshard" => this with { Reshards = true },
         "--feeds" => this with { Feeds = true },
         "--healthy" => this with { Healthy = true },
-        "--units" => this with { Units = true },
-        "--only-units" => this with { Units = true, OnlyUnits = true },
+        "--units" => this with { Transactions = true },
+        "--only-units" => this with { Transactions = true, OnlyTransactions = true },
         "--order-writes" => this with { Ordered = OrderedCommands.All },
         _ => null,
     };

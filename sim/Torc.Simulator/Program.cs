@@ -39,7 +39,7 @@ if (line.LargeClusterNodes is { } size)
     return failures == 0 ? 0 : 1;
 }
 
-if (line.Failover || FailoverRun.Stages(line.Provoked))
+if (line.Failover || FailoverRun.Exercises(line.Provoked))
 {
     foreach ((bool hasPassed, string report) in seeds.AsParallel().AsOrdered().WithDegreeOfParallelism(line.Jobs)
         .WithMergeOptions(ParallelMergeOptions.NotBuffered).Select(seed => FailoverRun.Run(seed, line.Defect)))
@@ -54,10 +54,10 @@ if (line.Failover || FailoverRun.Stages(line.Provoked))
 if (line.Day)
 {
     foreach (DayResult day in seeds.AsParallel().AsOrdered().WithDegreeOfParallelism(line.Jobs)
-        .Select(static seed => SimulatedDay.Run(DayPlan.Whole with { Seed = seed })))
+        .Select(static seed => SimulatedDay.Run(DayPlan.FullDay with { Seed = seed })))
     {
-        Console.Write(day.Report(withNotes: line.Verbose || day.Faults.Any()));
-        failures += day.Faults.Any() ? 1 : 0;
+        Console.Write(day.Report(withNotes: line.Verbose || day.Failures.Any()));
+        failures += day.Failures.Any() ? 1 : 0;
     }
     return failures == 0 ? 0 : 1;
 }

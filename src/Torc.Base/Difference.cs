@@ -30,7 +30,7 @@ public static class Difference
     private const int WindowBytes = 512;
 
     /// <summary>The maximum number of occurrences that are tried for each search pattern.</summary>
-    private const int FoundMax = 8;
+    private const int CandidatesMax = 8;
 
     /// <summary>The search stops as soon as it finds a match of this length.</summary>
     private const int EnoughBytes = 128;
@@ -98,7 +98,7 @@ public static class Difference
     private static int FindEnd(ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, ref int from, int at)
     {
         ReadOnlySpan<byte> left = before[from..], right = after[at..];
-        int same = CommonEnd(left, right);
+        int same = CommonSuffixLength(left, right);
         if (right.Length - same > SmallBytes)
         {
             var search = new Search(left, right);
@@ -109,7 +109,7 @@ public static class Difference
                 search.Seek(skipped, inRight: true);
                 search.Seek(skipped, inRight: false);
             }
-            if (search.Equal >= NeedleBytes)
+            if (search.MatchLength >= NeedleBytes)
             {
                 from += search.FromLeft;
                 return at + search.FromRight;
@@ -119,7 +119,7 @@ public static class Difference
         return after.Length - same;
     }
 
-    private static int CommonEnd(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right)
+    private static int CommonSuffixLength(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right)
     {
         int max = Math.Min(left.Length, right.Length), same = 0;
         while (max - same >= Vector<byte>.Count
@@ -143,17 +143,17 @@ public static class Difference
         public int FromRight { get; private set; }
 
         /// <summary>The length of the best match so far.</summary>
-        public int Equal { get; private set; }
+        public int MatchLength { get; private set; }
 
-        public readonly bool IsOver => Equal >= EnoughBytes;
+        public readonly bool IsOver => MatchLength >= EnoughBytes;
 
         public void Try(int fromLeft, int fromRight)
         {
             if (fromLeft >= _left.Length || fromRight >= _right.Length)
                 return;
             int equal = _left[fromLeft..].CommonPrefixLength(_right[fromRight..]);
-            if (equal > Equal)
-                (FromLeft, FromRight, Equal) = (fromLeft, fromRight, equal);
+            if (equal > MatchLength)
+                (FromLeft, FromRight, MatchLength) = (fromLeft, fromRight, equal);
         }
 
         /// <summary>
@@ -161,17 +161,17 @@ public static class Difference
         /// </summary>
         public void Seek(int skipped, bool inRight)
         {
-            ReadOnlySpan<byte> sought = inRight ? _left : _right, room = inRight ? _right : _left;
-            if (sought.Length - skipped < NeedleBytes)
+            ReadOnlySpan<byte> needle = inRight ? _left : _right, haystack = inRight ? _right : _left;
+            if (needle.Length - skipped < NeedleBytes)
                 return;
-            sought = sought.Slice(skipped, NeedleBytes);
-            room = room[..Math.Min(room.Length, WindowBytes)];
-            for (int start = 0, found = 0; found < FoundMax && !IsOver; found++)
+            needle = needle.Slice(skipped, NeedleBytes);
+            haystack = haystack[..Math.Min(haystack.Length, WindowBytes)];
+            for (int start = 0, found = 0; found < CandidatesMax && !IsOver; found++)
             {
-                int place = room[start..].IndexOf(sought);
-                if (place < 0)
+                int offset = haystack[start..].IndexOf(needle);
+                if (offset < 0)
                     return;
-                start += place;
+                start += offset;
                 Try(inRight ? skipped : start, inRight ? start : skipped);
                 start++;
             }

@@ -117,9 +117,9 @@ public static class FreeList<T>
         /// </summary>
         public T Pop()
         {
-            ref Item place = ref Items[--Count];
-            T item = place.Value;
-            place = default;
+            ref Item slot = ref Items[--Count];
+            T item = slot.Value;
+            slot = default;
             return item;
         }
     }

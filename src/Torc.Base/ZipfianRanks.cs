@@ -43,12 +43,12 @@ public sealed class ZipfianRanks
 
     public long Next(SeededRandom random)
     {
-        double unit = random.Unit(), share = unit * _sum;
+        double uniform = random.Unit(), share = uniform * _sum;
         if (share < 1 || Count == 1)
             return 0;
         if (share < _firstTwo || Count == 2)
             return 1;
-        return Math.Min(Count - 1, (long)(Count * Math.Pow(_eta * unit - _eta + 1, _alpha)));
+        return Math.Min(Count - 1, (long)(Count * Math.Pow(_eta * uniform - _eta + 1, _alpha)));
     }
 
     /// <summary>

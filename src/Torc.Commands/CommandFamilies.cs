@@ -72,7 +72,7 @@ public static class CommandFamilies
     private static IEnumerable<CommandSpec> Stateless =>
     [
         .. InternalCommands.Specs,
-        .. LockCommands.Specs,
+        .. HoldCommands.Specs,
         CommitKeyCommand.Spec,
         CommitBatchCommand.Spec,
         TaskCommand.Spec,

@@ -28,14 +28,14 @@ public static class FamilyState
 
         internal MapReduceTable MapReduces => node.StateOf<MapReduceTable>();
 
-        internal WatchSnapshots Sightings => node.StateOf<WatchSnapshots>();
+        internal WatchSnapshots WatchSnapshots => node.StateOf<WatchSnapshots>();
     }
 
     extension(Shard shard)
     {
         public ShardIndexes Indexes => shard.Rows.Observers.Get<ShardIndexes>();
 
-        internal ShardPrefixIndexes Rosters => shard.Rows.Observers.Get<ShardPrefixIndexes>();
+        internal ShardPrefixIndexes PrefixIndexes => shard.Rows.Observers.Get<ShardPrefixIndexes>();
     }
 
     extension(NodeOptions options)

@@ -9,7 +9,7 @@ namespace Torc.Extensions;
 /// </summary>
 internal static class ConfigurationPaths
 {
-    private static readonly JsonDocumentOptions AsPeopleWrite = new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip };
+    private static readonly JsonDocumentOptions LenientJson = new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip };
 
     public static string Join(string path, string name) => path.Length == 0 ? name : name.Length == 0 ? path : ConfigurationPath.Combine(path, name);
 
@@ -28,7 +28,7 @@ internal static class ConfigurationPaths
     };
 
     private static KeyValuePair<string, string?>[] OfItems(string path, IEnumerable<string> items) =>
-        [.. items.Select((item, place) => new KeyValuePair<string, string?>(Join(path, $"{place}"), item))];
+        [.. items.Select((item, index) => new KeyValuePair<string, string?>(Join(path, $"{index}"), item))];
 
     /// <summary>
     /// Flattens a JSON document. Text that only starts like JSON, such as <c>{Level} {Message}</c>, becomes a single
@@ -38,7 +38,7 @@ internal static class ConfigurationPaths
     {
         try
         {
-            using JsonDocument document = JsonDocument.Parse(text.TrimStart('\uFEFF'), AsPeopleWrite);
+            using JsonDocument document = JsonDocument.Parse(text.TrimStart('\uFEFF'), LenientJson);
             return [.. OfElement(path, document.RootElement)];
         }
         catch (Exception error) when (error is JsonException or InvalidOperationException)
@@ -50,7 +50,7 @@ internal static class ConfigurationPaths
     private static IEnumerable<KeyValuePair<string, string?>> OfElement(string path, JsonElement element) => element.ValueKind switch
     {
         JsonValueKind.Object => element.EnumerateObject().SelectMany(member => OfElement(Join(path, member.Name), member.Value)),
-        JsonValueKind.Array => element.EnumerateArray().SelectMany((item, place) => OfElement(Join(path, $"{place}"), item)),
+        JsonValueKind.Array => element.EnumerateArray().SelectMany((item, index) => OfElement(Join(path, $"{index}"), item)),
         _ => [new(path, element.ValueKind == JsonValueKind.Null ? null : element.ToString())],
     };
 }

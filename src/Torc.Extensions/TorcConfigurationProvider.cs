@@ -14,7 +14,7 @@ public sealed class TorcConfigurationProvider(TorcConfigurationSource source) : 
     /// <summary>
     /// The values count as stale if no node has replied for this long. Failing over to another node takes less time.
     /// </summary>
-    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StaleAfter = TimeSpan.FromSeconds(3);
 
     private readonly CancellationTokenSource _ended = new();
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -26,7 +26,7 @@ public sealed class TorcConfigurationProvider(TorcConfigurationSource source) : 
     public bool HasValues => _loaded.Task.IsCompleted;
 
     /// <summary>Whether the values are loaded and a node has replied within the last few seconds.</summary>
-    public bool IsCurrent => HasValues && Stopwatch.GetElapsedTime(Volatile.Read(ref _answeredAt)) < Silence;
+    public bool IsCurrent => HasValues && Stopwatch.GetElapsedTime(Volatile.Read(ref _answeredAt)) < StaleAfter;
 
     /// <summary>The last error that caused a failover to another node, or that a reload callback threw.</summary>
     public Exception? LastError { get; private set; }
@@ -56,18 +56,18 @@ public sealed class TorcConfigurationProvider(TorcConfigurationSource source) : 
     private async Task Follow()
     {
         using var nodes = new WatchedNodes(source.Connection);
-        (string revision, bool hasNews, TimeSpan pause) = ("0", false, PauseMin);
+        (string revision, bool hasChanges, TimeSpan pause) = ("0", false, PauseMin);
         while (!_ended.IsCancellationRequested)
         {
             try
             {
                 WatchAnswer answer = await nodes.Watch(source.Prefix, revision, _ended.Token).ConfigureAwait(false);
-                Take(answer);
-                (revision, hasNews, pause) = (answer.Revision, hasNews || answer.IsReset || answer.Changes.Length > 0, PauseMin);
+                Apply(answer);
+                (revision, hasChanges, pause) = (answer.Revision, hasChanges || answer.IsReset || answer.Changes.Length > 0, PauseMin);
                 Volatile.Write(ref _answeredAt, Stopwatch.GetTimestamp());
-                if (hasNews && !answer.HasMore)
+                if (hasChanges && !answer.HasMore)
                     Publish();
-                hasNews &= answer.HasMore;
+                hasChanges &= answer.HasMore;
             }
             catch (Exception error) // After any error, the application continues with the last known values.
             {
@@ -80,7 +80,7 @@ public sealed class TorcConfigurationProvider(TorcConfigurationSource source) : 
         }
     }
 
-    private void Take(WatchAnswer answer)
+    private void Apply(WatchAnswer answer)
     {
         if (answer.IsReset)
             _pathsByKey.Clear();
@@ -110,9 +110,9 @@ public sealed class TorcConfigurationProvider(TorcConfigurationSource source) : 
             if (differs)
                 OnReload();
         }
-        catch (AggregateException ofListeners)
+        catch (AggregateException listenerErrors)
         {
-            LastError = ofListeners;
+            LastError = listenerErrors;
         }
     }
 }

@@ -25,14 +25,14 @@ internal sealed class WatchedNodes(ConfigurationOptions options) : IDisposable
     private ConnectionMultiplexer? _connection;
     private int _next = Random.Shared.Next(Math.Max(options.EndPoints.Count, 1));
 
-    public async Task<WatchAnswer> Watch(string prefix, string revision, CancellationToken cancelled)
+    public async Task<WatchAnswer> Watch(string prefix, string revision, CancellationToken cancellation)
     {
         try
         {
-            _connection ??= await Connect(cancelled).ConfigureAwait(false);
+            _connection ??= await Connect(cancellation).ConfigureAwait(false);
             RedisResult reply = await _connection.GetDatabase()
                 .ExecuteAsync("TORC.WATCH", prefix, "FROM", revision, "WAIT", WaitMs)
-                .WaitAsync(cancelled).ConfigureAwait(false);
+                .WaitAsync(cancellation).ConfigureAwait(false);
             Dictionary<string, RedisResult> answer = reply.ToDictionary();
             return new WatchAnswer(
                 (string)answer["revision"]!, (int)answer["reset"] == 1, (int)answer["more"] == 1,
@@ -60,24 +60,24 @@ internal sealed class WatchedNodes(ConfigurationOptions options) : IDisposable
             : [(string)change[2]!]);
 
     /// <summary>Closes a connection in the background, because closing may block on a dead node.</summary>
-    private static Task Close(Task<ConnectionMultiplexer> dialled) => dialled.ContinueWith(
+    private static Task Close(Task<ConnectionMultiplexer> dialed) => dialed.ContinueWith(
         static done => (done.Exception is null ? done.Result : null)?.Dispose(), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
 
-    private async Task<ConnectionMultiplexer> Connect(CancellationToken cancelled)
+    private async Task<ConnectionMultiplexer> Connect(CancellationToken cancellation)
     {
-        List<(Task<ConnectionMultiplexer> Task, int Node)> dialled = [];
+        List<(Task<ConnectionMultiplexer> Task, int Node)> dialed = [];
         try
         {
             for (int count = options.EndPoints.Count, begun = 0; ;)
             {
                 if (begun < count)
-                    dialled.Add((Dial((_next + begun) % count), (_next + begun++) % count));
-                await Task.WhenAny([.. dialled.Select(static one => one.Task), Task.Delay(HeadStartMs, cancelled)]).ConfigureAwait(false);
-                cancelled.ThrowIfCancellationRequested();
-                if (dialled.Find(static one => one.Task.IsCompleted) is not { Task: not null } done)
+                    dialed.Add((Dial((_next + begun) % count), (_next + begun++) % count));
+                await Task.WhenAny([.. dialed.Select(static attempt => attempt.Task), Task.Delay(HeadStartMs, cancellation)]).ConfigureAwait(false);
+                cancellation.ThrowIfCancellationRequested();
+                if (dialed.Find(static attempt => attempt.Task.IsCompleted) is not { Task: not null } done)
                     continue;
-                dialled.Remove(done);
-                if (!done.Task.IsCompletedSuccessfully && (begun < count || dialled.Count > 0) && done.Task.Exception is not null)
+                dialed.Remove(done);
+                if (!done.Task.IsCompletedSuccessfully && (begun < count || dialed.Count > 0) && done.Task.Exception is not null)
                     continue;
                 _next = done.Node + 1;
                 return await done.Task.ConfigureAwait(false);
@@ -85,21 +85,21 @@ internal sealed class WatchedNodes(ConfigurationOptions options) : IDisposable
         }
         finally
         {
-            dialled.ForEach(static other => _ = Close(other.Task));
+            dialed.ForEach(static other => _ = Close(other.Task));
         }
     }
 
     private Task<ConnectionMultiplexer> Dial(int node)
     {
-        ConfigurationOptions own = options.Clone();
-        own.EndPoints.Clear();
-        own.EndPoints.Add(options.EndPoints[node]);
+        ConfigurationOptions nodeOptions = options.Clone();
+        nodeOptions.EndPoints.Clear();
+        nodeOptions.EndPoints.Add(options.EndPoints[node]);
         // The library's default timeout is too long to detect a hung node quickly, so use only an explicit one.
-        int patienceMs = options.AsyncTimeout == new ConfigurationOptions().AsyncTimeout ? 0 : options.AsyncTimeout;
-        (own.AbortOnConnectFail, own.ConnectRetry, own.BacklogPolicy, own.AsyncTimeout) = (true, 1, BacklogPolicy.FailFast, Math.Max(patienceMs, 2 * WaitMs));
-        (own.TieBreaker, own.ConfigurationChannel, own.ClientName) = ("", "", options.ClientName ?? "torc-configuration");
+        int timeoutMs = options.AsyncTimeout == new ConfigurationOptions().AsyncTimeout ? 0 : options.AsyncTimeout;
+        (nodeOptions.AbortOnConnectFail, nodeOptions.ConnectRetry, nodeOptions.BacklogPolicy, nodeOptions.AsyncTimeout) = (true, 1, BacklogPolicy.FailFast, Math.Max(timeoutMs, 2 * WaitMs));
+        (nodeOptions.TieBreaker, nodeOptions.ConfigurationChannel, nodeOptions.ClientName) = ("", "", options.ClientName ?? "torc-configuration");
         // Disabling these commands avoids a second (pub/sub) connection and the need for extra ACL permissions.
-        own.CommandMap = CommandMap.Create(["SUBSCRIBE", "CONFIG", "CLUSTER"], available: false);
-        return ConnectionMultiplexer.ConnectAsync(own);
+        nodeOptions.CommandMap = CommandMap.Create(["SUBSCRIBE", "CONFIG", "CLUSTER"], available: false);
+        return ConnectionMultiplexer.ConnectAsync(nodeOptions);
     }
 }

@@ -9,22 +9,22 @@ namespace Torc.Node;
 /// </summary>
 /// <param name="Name">The value of <c>maxmemory-policy</c>.</param>
 /// <param name="Order">Which keys are evicted first.</param>
-/// <param name="NeedsDeadline">Only keys with a TTL are evicted.</param>
-public sealed record EvictionPolicy(string Name, EvictionOrder Order, bool NeedsDeadline)
+/// <param name="NeedsExpiry">Only keys with a TTL are evicted.</param>
+public sealed record EvictionPolicy(string Name, EvictionOrder Order, bool NeedsExpiry)
 {
-    public static EvictionPolicy None { get; } = new("noeviction", EvictionOrder.Never, NeedsDeadline: false);
+    public static EvictionPolicy None { get; } = new("noeviction", EvictionOrder.Never, NeedsExpiry: false);
 
     public static IReadOnlyList<EvictionPolicy> All { get; } =
     [
         None,
-        new("allkeys-lru", EvictionOrder.Recency, NeedsDeadline: false),
-        new("allkeys-lfu", EvictionOrder.Frequency, NeedsDeadline: false),
-        new("allkeys-random", EvictionOrder.Any, NeedsDeadline: false),
-        new("volatile-lru", EvictionOrder.Recency, NeedsDeadline: true),
-        new("volatile-lfu", EvictionOrder.Frequency, NeedsDeadline: true),
-        new("volatile-random", EvictionOrder.Any, NeedsDeadline: true),
-        new("volatile-ttl", EvictionOrder.Deadline, NeedsDeadline: true),
+        new("allkeys-lru", EvictionOrder.Recency, NeedsExpiry: false),
+        new("allkeys-lfu", EvictionOrder.Frequency, NeedsExpiry: false),
+        new("allkeys-random", EvictionOrder.Any, NeedsExpiry: false),
+        new("volatile-lru", EvictionOrder.Recency, NeedsExpiry: true),
+        new("volatile-lfu", EvictionOrder.Frequency, NeedsExpiry: true),
+        new("volatile-random", EvictionOrder.Any, NeedsExpiry: true),
+        new("volatile-ttl", EvictionOrder.Expiry, NeedsExpiry: true),
     ];
 
-    internal EvictionRule Rule => new(Order, NeedsDeadline, KeyspaceSettings.UserKeyspacesMax);
+    internal EvictionRule Rule => new(Order, NeedsExpiry, KeyspaceSettings.UserKeyspacesMax);
 }

@@ -148,8 +148,8 @@ public sealed record StorageDescription(
     /// </summary>
     public long MemoryBytesMax { get; init; }
 
-    /// <summary>How far other data centres are behind; empty when there are none.</summary>
-    public IReadOnlyList<DataCentreLag> RemoteDataCentres { get; init; } = [];
+    /// <summary>How far other data centers are behind; empty when there are none.</summary>
+    public IReadOnlyList<DataCenterLag> RemoteDataCenters { get; init; } = [];
 
     /// <summary>The INFO fields about encryption at rest. Empty if encryption is off.</summary>
     public IReadOnlyList<KeyValuePair<string, string>> Encryption { get; init; } = [];
@@ -224,7 +224,7 @@ public interface INodeHost
     /// CONFIG SET: changes all of these settings or none. Names are case-insensitive. Returns an error message, or null
     /// on success.
     /// </summary>
-    string? Configure(IReadOnlyList<KeyValuePair<string, string>> wishes);
+    string? Configure(IReadOnlyList<KeyValuePair<string, string>> changes);
 
     /// <summary>
     /// CONFIG REWRITE: persists the changes made by <see cref="Configure"/>. Returns an error message, or null on
@@ -239,7 +239,7 @@ public interface INodeHost
     IReadOnlyList<byte[]> Passwords { get; }
 
     /// <summary>SHUTDOWN: asks the process to stop cleanly, for the reason given, and returns at once.</summary>
-    void Stop(string why);
+    void Stop(string reason);
 
     /// <summary>CONFIG RESETSTAT: resets <see cref="Traffic"/>. The node resets its own counters separately.</summary>
     void ResetStatistics();

@@ -9,14 +9,14 @@ namespace Torc.Node;
 public enum NodeEventKind
 {
     /// <summary>
-    /// A client write in Partition was assigned Version. Emitted only with <see cref="NodeOptions.TracesPromises"/>.
+    /// A client write in Partition was assigned Version. Emitted only with <see cref="NodeOptions.TracesWrites"/>.
     /// </summary>
     Stamped,
 
     /// <summary>
     /// The write with Version met its consistency Level. Replicas is a bitmap of the replicas that counted, indexed by
     /// their position among the partition's members in the map of Epoch. Hinted is a bitmap of those for which a hint
-    /// counted. Emitted only with <see cref="NodeOptions.TracesPromises"/>.
+    /// counted. Emitted only with <see cref="NodeOptions.TracesWrites"/>.
     /// </summary>
     LevelMet,
 

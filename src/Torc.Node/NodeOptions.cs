@@ -201,7 +201,7 @@ public sealed record NodeOptions
     /// Whether every assigned timestamp and every met consistency level is reported as an event, for the simulator's
     /// checkers. A server leaves it off, because two events per write would waste time.
     /// </summary>
-    public bool TracesPromises { get; init; }
+    public bool TracesWrites { get; init; }
 
     /// <summary>How often the host calls a shard's tick.</summary>
     public int TickIntervalMs { get; init; } = 20;

@@ -16,7 +16,7 @@ public readonly record struct SessionReply(Request Request, int Start, int Lengt
     public static SessionReply Of(Request request, Range range) => new(request, range.Start.Value, range.End.Value - range.Start.Value);
 
     /// <summary>Counts the leading replies that belong to the same session.</summary>
-    public static int OfOneSession(ReadOnlySpan<SessionReply> replies)
+    public static int CountSameSession(ReadOnlySpan<SessionReply> replies)
     {
         int count = 1;
         while (count < replies.Length && replies[count].Request.Session == replies[0].Request.Session)
@@ -135,9 +135,9 @@ public sealed class Outbox
 
     public PeerBuffer Gated(ushort node) => Buffer(ref _gated, _gatedNodes, node);
 
-    public ReadOnlySpan<byte> ImmediateFrames(ushort node) => _immediate[GuestLinks.PlaceOf(node)]!.Seal();
+    public ReadOnlySpan<byte> ImmediateFrames(ushort node) => _immediate[GuestLinks.IndexOf(node)]!.Seal();
 
-    public ReadOnlySpan<byte> GatedFrames(ushort node) => _gated[GuestLinks.PlaceOf(node)]!.Seal();
+    public ReadOnlySpan<byte> GatedFrames(ushort node) => _gated[GuestLinks.IndexOf(node)]!.Seal();
 
     public void Observe(long logOffset) => Barrier = Math.Max(Barrier, logOffset);
 
@@ -146,9 +146,9 @@ public sealed class Outbox
     public void Clear()
     {
         foreach (ushort node in _immediateNodes)
-            _immediate[GuestLinks.PlaceOf(node)]!.Clear();
+            _immediate[GuestLinks.IndexOf(node)]!.Clear();
         foreach (ushort node in _gatedNodes)
-            _gated[GuestLinks.PlaceOf(node)]!.Clear();
+            _gated[GuestLinks.IndexOf(node)]!.Clear();
         _immediateNodes.Clear();
         _gatedNodes.Clear();
         Barrier = 0;
@@ -172,10 +172,10 @@ public sealed class Outbox
 
     private PeerBuffer Buffer(ref PeerBuffer?[] buffers, List<ushort> nodes, ushort node)
     {
-        int place = GuestLinks.PlaceOf(node);
-        if (place >= buffers.Length)
-            Array.Resize(ref buffers, place + 1);
-        PeerBuffer buffer = buffers[place] ??= new PeerBuffer(this);
+        int index = GuestLinks.IndexOf(node);
+        if (index >= buffers.Length)
+            Array.Resize(ref buffers, index + 1);
+        PeerBuffer buffer = buffers[index] ??= new PeerBuffer(this);
         // An earlier caller may have left the buffer empty, and a node that is listed twice gets its frames twice.
         if (buffer.IsEmpty && !nodes.Contains(node))
             nodes.Add(node);

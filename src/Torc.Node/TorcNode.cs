@@ -69,12 +69,12 @@ public sealed class TorcNode
     private long _capturedTransactions;
 
     public TorcNode(
-        NodeIdentity identity, FormationSettings settings, NodeOptions options, RespLimits limits, INodeHost surroundings, CommandTable commands)
+        NodeIdentity identity, FormationSettings settings, NodeOptions options, RespLimits limits, INodeHost host, CommandTable commands)
     {
         Identity = identity;
         Options = options;
         Limits = limits;
-        Host = surroundings;
+        Host = host;
         Commands = commands;
         Metrics = new NodeMetrics(commands);
         Metrics.Configure(options);
@@ -242,13 +242,13 @@ public sealed class TorcNode
     /// Whether this node's replica of a partition is in sync. Routing reads this from any thread, and the shard checks
     /// it again.
     /// </summary>
-    public bool IsCompleteHere(int partition) => _shards[ShardOf(partition)] is { } shard && shard.IsInSync(partition);
+    public bool IsInSyncHere(int partition) => _shards[ShardOf(partition)] is { } shard && shard.IsInSync(partition);
 
     /// <summary>Whether this node's replica is not in sync, but counts toward the local consistency levels.</summary>
     public bool IsLocallyInSyncHere(int partition) => _shards[ShardOf(partition)]?.IsLocallyInSync(partition) == true;
 
     public bool CanServeHere(int partition, bool isLocal) =>
-        IsCompleteHere(partition) || (isLocal && IsLocallyInSyncHere(partition));
+        IsInSyncHere(partition) || (isLocal && IsLocallyInSyncHere(partition));
 
     /// <summary>
     /// When a shard last deleted a delivered hint, or 0 if it has not in this run. The caller must hold the shard's
@@ -327,13 +327,13 @@ public sealed class TorcNode
     /// <param name="nonce">A random number for this connection.</param>
     public PeerGreeting Greet(LinkPolicy policy, int processId, UInt128 nonce)
     {
-        bool doubtsItsLog = DistrustsLog; // must be read before the rest of the greeting
+        bool distrustsLog = DistrustsLog; // must be read before the rest of the greeting
         return policy.Greet(processId, Control.SettingsDigest, Identity.Incarnation, nonce) with
         {
             Runs = Runs,
             ClusterPort = Identity.ClusterPort,
             Sentinel = Identity.Sentinel,
-            DistrustsLog = doubtsItsLog,
+            DistrustsLog = distrustsLog,
         };
     }
 
@@ -453,6 +453,6 @@ public sealed class TorcNode
     /// <param name="id">Unique among the node's connections.</param>
     /// <param name="address">The client's address.</param>
     /// <param name="localAddress">The address to which the client connected.</param>
-    /// <param name="isOfCluster">Whether the client connected to the port for cluster clients.</param>
-    public Session OpenSession(long id, string address, string localAddress, bool isOfCluster = false) => new(this, id, address, localAddress, isOfCluster);
+    /// <param name="isClusterClient">Whether the client connected to the port for cluster clients.</param>
+    public Session OpenSession(long id, string address, string localAddress, bool isClusterClient = false) => new(this, id, address, localAddress, isClusterClient);
 }

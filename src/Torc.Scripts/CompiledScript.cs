@@ -10,7 +10,7 @@ namespace Torc.Scripts;
 /// </summary>
 public sealed class CompiledScript
 {
-    internal const string Chunk = "user_script";
+    internal const string ChunkName = "user_script";
 
     private const string EngineName = "#!lua";
     private const string FlagsOption = "flags=";
@@ -57,7 +57,7 @@ public sealed class CompiledScript
             return false;
         try
         {
-            Prototype code = StatementCompiler.Compile(source[header.Length..].ToArray(), Chunk);
+            Prototype code = StatementCompiler.Compile(source[header.Length..].ToArray(), ChunkName);
             script = new CompiledScript(code, ScriptHash.Compute(source), flags, header.Length > 0, source.ToArray());
             return true;
         }

@@ -14,7 +14,7 @@ public sealed record ScriptFunction(string Name, string? Description, ScriptFlag
 /// </summary>
 public sealed class FunctionLibrary
 {
-    internal const string Chunk = "user_function";
+    internal const string ChunkName = "user_function";
 
     private const string EngineName = "#!lua";
     private const string NameOption = "name=";
@@ -52,7 +52,7 @@ public sealed class FunctionLibrary
             return false;
         try
         {
-            library = new FunctionLibrary(name, source.ToArray(), StatementCompiler.Compile(source[headerLength..].ToArray(), Chunk));
+            library = new FunctionLibrary(name, source.ToArray(), StatementCompiler.Compile(source[headerLength..].ToArray(), ChunkName));
         }
         catch (CompileError problem)
         {

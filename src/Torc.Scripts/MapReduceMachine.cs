@@ -13,7 +13,7 @@ public enum MapReduceStep
     Paused,
 
     /// <summary>The script has consumed all its input. Call Feed or EndInput.</summary>
-    Hungry,
+    NeedsInput,
     Ended,
     Failed,
 }
@@ -26,7 +26,7 @@ public enum MapReduceStep
 /// </summary>
 public sealed class MapReduceMachine
 {
-    private const int StepsInSlice = 30_000;
+    private const int StepsPerSlice = 30_000;
     private const int ShownKeyBytesMax = 100;
 
     private static readonly LuaString Emit = LuaString.Constant("emit");
@@ -42,7 +42,7 @@ public sealed class MapReduceMachine
     private ScriptMachine? _lua;
     private ScriptStep _step;
     private ReadOnlyMemory<byte> _input, _key;
-    private bool _isHungry, _isInputOver;
+    private bool _needsInput, _isInputOver;
 
     /// <param name="firstArgument">
     /// The index in <paramref name="command"/> where <c>ARGV</c> begins. The arguments are copied.
@@ -72,18 +72,18 @@ public sealed class MapReduceMachine
     public bool IsOutOfMemory { get; private set; }
 
     /// <summary>Supplies input, which must not be modified until the machine asks for more.</summary>
-    public void Feed(ReadOnlyMemory<byte> input) => (_input, _isHungry) = (input, false);
+    public void Feed(ReadOnlyMemory<byte> input) => (_input, _needsInput) = (input, false);
 
-    public void EndInput() => (_isInputOver, _isHungry) = (true, false);
+    public void EndInput() => (_isInputOver, _needsInput) = (true, false);
 
     /// <summary>Runs for about half a millisecond.</summary>
     public MapReduceStep Step()
     {
         if (_lua is null)
         {
-            _lua = new ScriptMachine(new ScriptLimits { StepsInSlice = StepsInSlice, StepsMax = long.MaxValue, MemoryBytesMax = _memoryBytesMax });
-            NativeBody[] helpers = [call => call.Return(_replyProtocol is null), Take, Fill, Put, Expose, call => throw new LuaError(call.Text(1))];
-            _step = _lua.StartAround(Driver.Code, _script, new ScriptArguments(_arguments, 0, 0, Seed: _seed), helpers);
+            _lua = new ScriptMachine(new ScriptLimits { StepsPerSlice = StepsPerSlice, StepsMax = long.MaxValue, MemoryBytesMax = _memoryBytesMax });
+            NativeBody[] helpers = [call => call.Return(_replyProtocol is null), Take, Fill, Put, ExposeEmit, call => throw new LuaError(call.Text(1))];
+            _step = _lua.StartWithDriver(Driver.Code, _script, new ScriptArguments(_arguments, 0, 0, Seed: _seed), helpers);
         }
         else if (_step == ScriptStep.Paused)
         {
@@ -92,7 +92,7 @@ public sealed class MapReduceMachine
         if (_step is ScriptStep.Calls or ScriptStep.AsksPermission)
             _step = _lua.Stop("a map-reduce script cannot call commands: pass what it needs in ARGS");
         if (_step == ScriptStep.Paused)
-            return _isHungry ? MapReduceStep.Hungry : MapReduceStep.Paused;
+            return _needsInput ? MapReduceStep.NeedsInput : MapReduceStep.Paused;
         if (_step == ScriptStep.Ended)
             return MapReduceStep.Ended;
         string text = Encoding.UTF8.GetString(_lua.Reply[1..^2]);
@@ -101,7 +101,7 @@ public sealed class MapReduceMachine
         return MapReduceStep.Failed;
     }
 
-    private static int Expose(NativeCall call)
+    private static int ExposeEmit(NativeCall call)
     {
         call.State.Globals[Emit] = call[1];
         return 0;
@@ -117,9 +117,9 @@ public sealed class MapReduceMachine
         _key = default;
         if (_input.IsEmpty)
         {
-            _isHungry = !_isInputOver;
-            call.Work(_isHungry ? int.MaxValue : 0);
-            return _isHungry ? call.Return(false) : 0;
+            _needsInput = !_isInputOver;
+            call.ChargeSteps(_needsInput ? int.MaxValue : 0);
+            return _needsInput ? call.Return(false) : 0;
         }
         var from = new ByteReader(_input.Span);
         if (_replyProtocol is null)
@@ -135,7 +135,7 @@ public sealed class MapReduceMachine
         {
             call.Push(_reader.Begin(ref from, call.Heap));
             call.Push(_reader.Begin(ref from, call.Heap));
-            call.Push(_reader.IsUnderWay);
+            call.Push(_reader.IsInProgress);
         }
         return EndRead(from, call);
     }
@@ -146,8 +146,8 @@ public sealed class MapReduceMachine
     private int Fill(NativeCall call)
     {
         var from = new ByteReader(_input.Span);
-        _reader.GoOn(ref from, call.Heap);
-        call.Push(_reader.IsUnderWay);
+        _reader.Continue(ref from, call.Heap);
+        call.Push(_reader.IsInProgress);
         return EndRead(from, call);
     }
 
@@ -164,13 +164,13 @@ public sealed class MapReduceMachine
     /// </summary>
     private int Put(NativeCall call)
     {
-        if (!_writer.IsUnderWay)
+        if (!_writer.IsInProgress)
         {
             foreach (ref readonly LuaValue value in call.Arguments)
                 _writer.Begin(value, call.Heap);
             Pairs++;
         }
-        _writer.GoOn(call.Heap);
-        return call.Return(_writer.IsUnderWay);
+        _writer.Continue(call.Heap);
+        return call.Return(_writer.IsInProgress);
     }
 }

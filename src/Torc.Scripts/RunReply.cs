@@ -52,13 +52,13 @@ internal sealed class RunReply : IDisposable
             {
                 _bytes.Clear();
                 _state.Result = error.Value;
-                _state.ErrorPlace = null;
+                _state.ErrorLocation = null;
             }
         }
-        string place = _state.ErrorPlace is null ? "" : $" script: {_name}, on {_state.ErrorPlace}.";
+        string location = _state.ErrorLocation is null ? "" : $" script: {_name}, on {_state.ErrorLocation}.";
         IsOutOfMemory = ReferenceEquals(_state.Result.Text, LuaError.OutOfMemoryText);
         string message = IsOutOfMemory ? $"ERR {limits.MemoryError}" : MessageOf(_state.Result);
-        _bytes.Error(System.Text.Encoding.Latin1.GetBytes(message + place));
+        _bytes.Error(System.Text.Encoding.Latin1.GetBytes(message + location));
         return false;
     }
 

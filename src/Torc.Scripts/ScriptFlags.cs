@@ -26,10 +26,10 @@ public static class ScriptFlagNames
 
     public static bool TryParse(string name, out ScriptFlags flag)
     {
-        flag = Array.Find(Names, one => one.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Flag;
+        flag = Array.Find(Names, entry => entry.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Flag;
         return flag != ScriptFlags.None;
     }
 
     /// <summary>The names of all flags that are set, in the order in which Redis lists them.</summary>
-    public static IEnumerable<string> Of(ScriptFlags flags) => Names.Where(one => (flags & one.Flag) != 0).Select(one => one.Name);
+    public static IEnumerable<string> Of(ScriptFlags flags) => Names.Where(entry => (flags & entry.Flag) != 0).Select(entry => entry.Name);
 }

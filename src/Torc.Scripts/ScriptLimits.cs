@@ -14,7 +14,7 @@ public sealed record ScriptLimits
     /// <summary>
     /// The number of steps after which a script pauses to let other work run. The default takes about 1 ms.
     /// </summary>
-    public int StepsInSlice { get; init; } = 100_000;
+    public int StepsPerSlice { get; init; } = 100_000;
 
     /// <summary>The maximum number of steps in a run.</summary>
     public long StepsMax { get; init; } = 5_000L * StepsPerMs;

@@ -103,7 +103,7 @@ public sealed class ScriptMachine : IDisposable
         {
             _state.Heap.BytesAtCall = _state.Heap.Bytes;
             LuaValue value = new Replies.ReplyReader(reply, _state.Heap).Read();
-            if (reply[0] == '-' && !_state.IsErrorAValue)
+            if (reply[0] == '-' && !_state.ReturnsErrors)
                 throw new LuaError(value);
             if (isPermission)
                 value = value.Number != 0;
@@ -131,7 +131,7 @@ public sealed class ScriptMachine : IDisposable
     public ScriptStep Stop(string message)
     {
         _state.Result = LuaString.Constant(message);
-        _state.ErrorPlace = _state.FindErrorPlace();
+        _state.ErrorLocation = _state.FindErrorLocation();
         _state.Signal = Signal.Failure;
         return Finish();
     }
@@ -146,7 +146,7 @@ public sealed class ScriptMachine : IDisposable
     /// Starts a driver, which is Lua code of the host. Its arguments are the script as a function, followed by the
     /// <paramref name="helpers"/>.
     /// </summary>
-    internal ScriptStep StartAround(Compiling.Prototype driver, CompiledScript script, in ScriptArguments arguments, NativeBody[] helpers)
+    internal ScriptStep StartWithDriver(Compiling.Prototype driver, CompiledScript script, in ScriptArguments arguments, NativeBody[] helpers)
     {
         Reset(script.Hash, arguments);
         Heap heap = _state.Heap;
@@ -222,7 +222,7 @@ public sealed class ScriptMachine : IDisposable
     {
         if (_state.Signal == Signal.None)
         {
-            _sliceSteps = (int)Math.Clamp(Limits.StepsMax - _state.StepsTaken, 0, Limits.StepsInSlice);
+            _sliceSteps = (int)Math.Clamp(Limits.StepsMax - _state.StepsTaken, 0, Limits.StepsPerSlice);
             _state.Steps = _sliceSteps;
             _interpreter.Run();
             _state.StepsTaken += (long)_sliceSteps - _state.Steps;

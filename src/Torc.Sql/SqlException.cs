@@ -57,8 +57,8 @@ public sealed class SqlException(string code, string message, int at = -1) : Exc
     public static string Quote(string text) => text.Length <= QuotedMax ? $"\"{text}\""
         : $"\"{text[..(char.IsLowSurrogate(text[QuotedMax]) ? QuotedMax - 1 : QuotedMax)]}…\"";
 
-    public static SqlException NotSupported(string what, int at = -1, string? hint = null) =>
-        new(SqlState.NotSupported, $"{what} is not supported", at) { Hint = hint };
+    public static SqlException NotSupported(string feature, int at = -1, string? hint = null) =>
+        new(SqlState.NotSupported, $"{feature} is not supported", at) { Hint = hint };
 
     /// <summary>Returns the one-based error position in code points, as in PostgreSQL, or 0 if there is none.</summary>
     public int PositionIn(string text) => At < 0 ? 0 : 1 + text.Take(At).Count(static letter => !char.IsLowSurrogate(letter));

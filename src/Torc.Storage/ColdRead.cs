@@ -36,7 +36,7 @@ public sealed class ColdRead
     /// The size of the first non-blocking read. It is smaller because a second read from the page cache costs less than
     /// copying unneeded bytes.
     /// </summary>
-    private const int FirstReadAtOnceBytes = 512;
+    private const int FirstInlineReadBytes = 512;
 
     /// <summary>
     /// Failed or corrupt reads are retried, because the fault may be transient and there may be no other replica to
@@ -48,10 +48,10 @@ public sealed class ColdRead
     /// The maximum number of records to read inline on the calling thread, which has other requests to serve. Key
     /// lookups stay within this limit, and scans usually exceed it.
     /// </summary>
-    private const int AtOnceMax = 4;
+    private const int InlineRecordsMax = 4;
 
     /// <summary>Copying a longer record inline would take more time than handing the read to another thread.</summary>
-    private const int AtOnceBytesMax = 64 << 10;
+    private const int InlineBytesMax = 64 << 10;
 
     private readonly Dictionary<long, ColdRecord> _records = [];
     private readonly ulong _logId;
@@ -70,7 +70,7 @@ public sealed class ColdRead
     /// Creates an instance that reads no records, and instead runs work that is too slow to do under the shard's lock.
     /// The work must not access the shard's state.
     /// </summary>
-    public static ColdRead Aside(Action work, bool buildsValue = false) =>
+    public static ColdRead Offload(Action work, bool buildsValue = false) =>
         new(0, null) { _work = work, BuildsValue = buildsValue };
 
     /// <summary>Whether the offloaded work builds a large value, whose memory stays in use afterward.</summary>
@@ -97,7 +97,7 @@ public sealed class ColdRead
     internal bool IsCounted { get; set; }
 
     /// <summary>Like <see cref="IsCounted"/>, but for the code that uses the store.</summary>
-    public bool IsNoted { get; set; }
+    public bool IsCountedByOwner { get; set; }
 
     /// <summary>
     /// Whether a read failed with an I/O error, in which case the record on disk may still be intact.
@@ -122,9 +122,9 @@ public sealed class ColdRead
     /// Tries to read a few small records from the page cache without blocking, which is cheaper than waking an I/O
     /// thread. Returns false if the caller must still call <see cref="Run"/>.
     /// </summary>
-    public bool TryRunAtOnce()
+    public bool TryRunInline()
     {
-        if (_records.Count > AtOnceMax || _work is not null)
+        if (_records.Count > InlineRecordsMax || _work is not null)
             return false;
         foreach (ColdRecord record in _records.Values)
         {
@@ -165,15 +165,15 @@ public sealed class ColdRead
     /// Passes the intact records to <see cref="Suspects"/>, which checks whether they were overwritten while they were
     /// unreadable. Returns true if any was removed from the key directory.
     /// </summary>
-    internal bool Settle(Suspects suspects)
+    internal bool ResolveSuspects(Suspects suspects)
     {
-        bool left = false;
+        bool removedAny = false;
         foreach (ColdRecord record in _records.Values)
         {
             if (record.State == ColdState.Intact)
-                left |= suspects.Settle(record.Segment, record.Offset, record.Record, record.Header);
+                removedAny |= suspects.Resolve(record.Segment, record.Offset, record.Record, record.Header);
         }
-        return left;
+        return removedAny;
     }
 
     private void Read(ColdRecord record, bool mayWait)
@@ -199,7 +199,7 @@ public sealed class ColdRead
     {
         Segment segment = record.Segment;
         int room = segment.End - record.Offset;
-        byte[] bytes = new byte[Math.Min(mayWait ? FirstReadBytes : FirstReadAtOnceBytes, room)];
+        byte[] bytes = new byte[Math.Min(mayWait ? FirstReadBytes : FirstInlineReadBytes, room)];
         record.State = ColdState.Damaged;
         if (!TryFill(bytes, record, mayWait))
             return;
@@ -210,7 +210,7 @@ public sealed class ColdRead
         record.Header = header;
         if (header.Size > bytes.Length)
         {
-            if (!mayWait && header.Size > AtOnceBytesMax)
+            if (!mayWait && header.Size > InlineBytesMax)
                 return;
             bool isPooled = UsesPool && header.Size > FirstReadBytes;
             bytes = isPooled ? BytePool.Rent(header.Size) : GC.AllocateUninitializedArray<byte>(header.Size);
@@ -227,7 +227,7 @@ public sealed class ColdRead
     {
         IDiskFile file = record.Segment.File!;
         if (!mayWait)
-            return file.TryReadAtOnce(record.Offset, bytes);
+            return file.TryReadCached(record.Offset, bytes);
         record.HasIoError = file.Read(record.Offset, bytes) != DiskOutcome.Done;
         return !record.HasIoError;
     }

@@ -19,11 +19,11 @@ public sealed class FlushGroup
 {
     private readonly List<FlushRange> _ranges = [];
     private readonly List<Segment> _toSync = [];
-    private readonly ReachedFile? _reached;
+    private readonly DurableOffsetFile? _offsetFile;
     private int _stopMarkBytes;
     private volatile bool _isDone;
 
-    internal FlushGroup(ReachedFile? reached) => _reached = reached;
+    internal FlushGroup(DurableOffsetFile? offsetFile) => _offsetFile = offsetFile;
 
     /// <summary>
     /// The offset up to which the log is written (and synced, if <see cref="Syncs"/>) after the group runs.
@@ -39,7 +39,7 @@ public sealed class FlushGroup
     /// <summary>Whether <see cref="Run"/> has finished. Any thread may read it.</summary>
     public bool IsDone => _isDone;
 
-    internal Instant Begun { get; private set; }
+    internal Instant StartedAt { get; private set; }
 
     internal List<FlushRange> Ranges => _ranges;
 
@@ -56,7 +56,7 @@ public sealed class FlushGroup
         WriteAndSync();
         if (Syncs && !FoundDiskFull)
             // Record the offset before any acknowledgment, so that no acknowledged write is beyond it.
-            _reached?.Write(EndOffset);
+            _offsetFile?.Write(EndOffset);
         _isDone = true;
     }
 
@@ -86,7 +86,7 @@ public sealed class FlushGroup
         _toSync.Clear();
         EndOffset = endOffset;
         Syncs = syncs;
-        Begun = now;
+        StartedAt = now;
         Bytes = 0;
         _stopMarkBytes = stopMarkBytes;
         _isDone = FoundDiskFull = false;

@@ -24,5 +24,5 @@ public abstract class MaintenanceTask
     /// <summary>
     /// The segment whose memory <see cref="Run"/> reads. Its pages must not be released until the task ends.
     /// </summary>
-    internal virtual Segments.Segment? Reads => null;
+    internal virtual Segments.Segment? PinnedSegment => null;
 }

@@ -8,12 +8,12 @@ namespace Torc.Storage;
 /// to a put of the same key saves a second directory lookup. It is only a hint: the store repeats the lookup if the
 /// location is stale, belongs to another key, or is the default value.
 /// </summary>
-public struct RecordPlace
+public struct RecordLocation
 {
     /// <summary>
     /// The store's change counter at the time of the lookup. It is never 0, so a default value is stale.
     /// </summary>
-    internal long Stamp;
+    internal long ChangeCount;
     internal ulong Hash;
     internal PartitionState? Partition;
 

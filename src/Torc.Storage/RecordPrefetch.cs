@@ -11,7 +11,7 @@ public unsafe struct RecordPrefetch
     /// <summary>The record's memory, or null. It may be freed later, so it is only prefetched and never read.</summary>
     internal byte* Record;
 
-    internal DirectoryPrefetch Way;
+    internal DirectoryPrefetch Lookup;
 
     /// <summary>
     /// Identifies the key, with the next two fields, while its partition's directory is being prefetched.
@@ -22,22 +22,22 @@ public unsafe struct RecordPrefetch
     internal bool AwaitsDirectory;
 
     /// <summary>The ID of the key directory that is being searched.</summary>
-    internal int Directory;
+    internal int DirectoryId;
 
     /// <summary>
     /// Whether a newly appended record will replace this one. Its entry in the segment's bitmap of dead records is then
     /// prefetched too.
     /// </summary>
-    internal bool IsReplaced;
+    internal bool WillBeReplaced;
 
     /// <summary>Whether the prefetch has more steps.</summary>
-    public readonly bool IsUnderWay => AwaitsDirectory || Way.IsUnderWay;
+    public readonly bool IsActive => AwaitsDirectory || Lookup.IsActive;
 
     /// <summary>Ends the prefetch.</summary>
     public void End()
     {
         AwaitsDirectory = false;
         Record = null;
-        Way.End();
+        Lookup.End();
     }
 }

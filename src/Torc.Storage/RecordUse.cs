@@ -4,5 +4,5 @@ namespace Torc.Storage;
 public enum RecordUse
 {
     Read,
-    Change,
+    Write,
 }

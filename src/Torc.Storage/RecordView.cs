@@ -35,13 +35,13 @@ public enum RecordFlags : byte
 public ref struct RecordView
 {
     internal ReadOnlySpan<byte> Record;
-    internal RecordPlace FoundAt;
+    internal RecordLocation FoundAt;
 
     /// <summary>Creates a view of a record that a scan has found.</summary>
     internal RecordView(ulong hash, ReadOnlySpan<byte> record, long endOffset, Segment segment)
     {
         Record = record;
-        FoundAt = new RecordPlace { Hash = hash, Segment = segment };
+        FoundAt = new RecordLocation { Hash = hash, Segment = segment };
         EndOffset = endOffset;
     }
 
@@ -77,14 +77,14 @@ public ref struct RecordView
     /// found, in which case all other members are empty. Views from a scan have no usable location.
     /// </summary>
     [UnscopedRef]
-    public readonly ref readonly RecordPlace Place => ref FoundAt;
+    public readonly ref readonly RecordLocation Location => ref FoundAt;
 }
 
 /// <summary>Receives the records of a <see cref="ShardStore.Scan"/>.</summary>
 public interface IScanVisitor
 {
     /// <summary>Whether the scan should call <see cref="Wants"/> for each record.</summary>
-    bool IsChoosy => false;
+    bool FiltersKeys => false;
 
     /// <summary>
     /// Whether to visit the record of a key. It is called in no particular order, and also for keys just outside the

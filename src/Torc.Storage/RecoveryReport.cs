@@ -3,8 +3,8 @@ namespace Torc.Storage;
 /// <summary>Corruption or loss of data that was once durable.</summary>
 /// <param name="File">The file's name.</param>
 /// <param name="Offset">The file offset at which the damage begins.</param>
-/// <param name="What">A human-readable description.</param>
-public readonly record struct Damage(string File, long Offset, string What);
+/// <param name="Description">A human-readable description.</param>
+public readonly record struct Damage(string File, long Offset, string Description);
 
 /// <summary>The results of log recovery in <see cref="ShardStore.Open"/>.</summary>
 public sealed class RecoveryReport
@@ -12,7 +12,7 @@ public sealed class RecoveryReport
     private readonly List<Damage> _damages = [];
 
     /// <summary>True when the directory was empty.</summary>
-    public bool FreshlyMade { get; internal set; }
+    public bool IsNewLog { get; internal set; }
 
     /// <summary>The previous run ended with <see cref="ShardStore.CloseClean"/> and a flush.</summary>
     public bool CleanStop { get; internal set; }
@@ -26,7 +26,7 @@ public sealed class RecoveryReport
     /// log that was lost.
     /// </summary>
     public bool LogProvedComplete =>
-        !FreshlyMade && _damages.Count == 0 && (CleanStop || PreviousDurability == Durability.Always);
+        !IsNewLog && _damages.Count == 0 && (CleanStop || PreviousDurability == Durability.Always);
 
     /// <summary>The corruption found below the durable offset. Undamaged records are still served.</summary>
     public IReadOnlyList<Damage> Damages => _damages;

@@ -47,7 +47,7 @@ public sealed class ReservedSpace
             return PutOutcome.Done;
         if (grows && _limit.Heap.IsFull)
             return _limit.HeapRefusal;
-        AppendUse use = grows ? AppendUse.Put : AppendUse.Delete;
+        AppendPriority use = grows ? AppendPriority.Put : AppendPriority.Delete;
         if (_budget is not null)
             return _budget.Admits((int)Math.Min(bytes, int.MaxValue), use) ? PutOutcome.Done : _budget.Refusal;
         return AdmitOnDisk(bytes, use);
@@ -65,11 +65,11 @@ public sealed class ReservedSpace
     public void Release(long bytes) => Reserve(-bytes);
 
     /// <summary>With files: whether an ordinary append fits without taking reserved space.</summary>
-    internal PutOutcome AdmitAppend(int bytes, AppendUse use) =>
+    internal PutOutcome AdmitAppend(int bytes, AppendPriority use) =>
         Bytes == 0 || IsSpending ? PutOutcome.Done : AdmitOnDisk(bytes, use);
 
     /// <summary>Asks for more spare files if the existing ones are too few.</summary>
-    private PutOutcome AdmitOnDisk(long bytes, AppendUse use)
+    private PutOutcome AdmitOnDisk(long bytes, AppendPriority use)
     {
         // Bytes count twice, because a record that does not fit wastes the rest of its segment.
         long missingBytes = (2 * (Bytes + bytes)) - _log.RoomFor(use);

@@ -64,10 +64,10 @@ public sealed unsafe class ShardStore : IDisposable
         var mover = new RecordMover(segments, partitions, _suspects, log);
         _maintainer = new Maintainer(options, segments, supply, limit, budget, mover, _suspects, log, edited);
         _promotion = new ColdPromotion(options, limit, mover, log);
-        var judge = new RecordJudge(hasFiles: budget == null);
+        var evictionPolicy = new EvictionDecider(hasFiles: budget == null);
         Cache = new StoreCache(
-            budget == null, limit, segments, partitions, _maintainer, judge,
-            new LogHand(budget == null, segments, supply, mover, edited.Large, judge));
+            budget == null, limit, segments, partitions, _maintainer, evictionPolicy,
+            new LogHand(budget == null, segments, supply, mover, edited.Large, evictionPolicy));
     }
 
     /// <summary>Keeps the store within a memory limit, which can change at run time.</summary>
@@ -148,7 +148,7 @@ public sealed unsafe class ShardStore : IDisposable
             view = default;
             return FindOutcome.NotFound;
         }
-        if (!_lookup.TryGuess(partition, key, out long address, out Segment segment, out int offset, out ReadOnlySpan<byte> record, out bool isAbsent))
+        if (!_lookup.TryFindFast(partition, key, out long address, out Segment segment, out int offset, out ReadOnlySpan<byte> record, out bool isAbsent))
         {
             if (!isAbsent)
                 return FindSlowly(partition, key, finished, out view, out cold);
@@ -182,7 +182,7 @@ public sealed unsafe class ShardStore : IDisposable
         row = default;
         if (_partitions.Get(key.Keyspace, key.Partition) is not { } partition)
             return FindOutcome.NotFound;
-        FindOutcome outcome = _immediate.Find(partition, key, rowLength, mayBlock, out Located located);
+        FindOutcome outcome = _immediate.Find(partition, key, rowLength, mayBlock, out LocatedRecord located);
         if (outcome == FindOutcome.Found)
             row = RecordCodec.Row(located.Record);
         return outcome;
@@ -193,81 +193,81 @@ public sealed unsafe class ShardStore : IDisposable
     /// </summary>
     public bool TryForgetNow(in RecordKey key, int rowLength) =>
         _suspects.IsEmpty && _partitions.Get(key.Keyspace, key.Partition) is { } partition
-        && _immediate.Find(partition, key, rowLength, mayBlock: false, out Located old) == FindOutcome.Found
+        && _immediate.Find(partition, key, rowLength, mayBlock: false, out LocatedRecord old) == FindOutcome.Found
         && Forget(key, partition, old, isDamaged: false) == PutOutcome.Done;
 
     /// <summary>
     /// Records an access to a key that Find returned in this turn. The access time is not stored if the record is only
     /// on disk, or has not been flushed yet.
     /// </summary>
-    /// <param name="place">The record's location.</param>
+    /// <param name="location">The record's location.</param>
     /// <param name="second">The time in seconds on a monotonic clock. Must be greater than 0.</param>
-    public void NoteUse(in RecordPlace place, uint second)
+    public void NoteUse(in RecordLocation location, uint second)
     {
-        if (place.Segment is not { } segment)
+        if (location.Segment is not { } segment)
             return;
-        Cache.CountUse(place.Hash);
-        int offset = _segments.OffsetOf(place.Address);
-        if (segment.Holds(offset) && offset + place.Size <= segment.WrittenEnd)
-            RecordCodec.WriteUse(segment.Used(offset, place.Size), second, hasFile: _budget == null);
+        Cache.CountUse(location.Hash);
+        int offset = _segments.OffsetOf(location.Address);
+        if (segment.HasInMemory(offset) && offset + location.Size <= segment.WrittenEnd)
+            RecordCodec.WriteAccessTime(segment.ForAccessTime(offset, location.Size), second, hasFile: _budget == null);
     }
 
     /// <summary>
     /// Returns the access time that <see cref="NoteUse"/> stored, or 0 if there has been no access since the record was
     /// written or moved.
     /// </summary>
-    public uint LastUse(in RecordPlace place) =>
-        place.Segment is { } segment && _segments.OffsetOf(place.Address) is var offset && segment.Holds(offset)
-            ? RecordCodec.UseOf(segment.Bytes(offset, place.Size), hasFile: _budget == null)
+    public uint LastUse(in RecordLocation location) =>
+        location.Segment is { } segment && _segments.OffsetOf(location.Address) is var offset && segment.HasInMemory(offset)
+            ? RecordCodec.AccessTimeOf(segment.Bytes(offset, location.Size), hasFile: _budget == null)
             : 0;
 
     /// <summary>
     /// Starts to prefetch a key's record. Call it for each key of a batch, then <see cref="FinishPrefetch"/> for all
     /// of them, and only then the first Find, so that the cache misses overlap.
     /// </summary>
-    public void Prefetch(in RecordKey key, RecordUse use, ref RecordPrefetch approach)
+    public void Prefetch(in RecordKey key, RecordUse use, ref RecordPrefetch prefetch)
     {
-        approach.End();
+        prefetch.End();
         if (!_partitions.TryPrefetch(key.Keyspace, key.Partition))
             return;
         Cache.Prefetch(key.Hash);
-        approach.Hash = key.Hash;
-        approach.Partition = key.Partition;
-        approach.Keyspace = key.Keyspace;
-        approach.IsReplaced = use == RecordUse.Change && _budget == null;
-        approach.AwaitsDirectory = true;
+        prefetch.Hash = key.Hash;
+        prefetch.Partition = key.Partition;
+        prefetch.Keyspace = key.Keyspace;
+        prefetch.WillBeReplaced = use == RecordUse.Write && _budget == null;
+        prefetch.AwaitsDirectory = true;
     }
 
     /// <summary>Locates the records of all keys, and starts to load them. Look the keys up in the same order.</summary>
-    public void FinishPrefetch(Span<RecordPrefetch> approaches)
+    public void FinishPrefetch(Span<RecordPrefetch> prefetches)
     {
-        if (approaches.IsEmpty)
+        if (prefetches.IsEmpty)
             return; // the records of an earlier batch may still be loading
-        LocateRecords(approaches);
-        _upcoming.Begin(approaches);
+        LocateRecords(prefetches);
+        _upcoming.Begin(prefetches);
     }
 
     /// <summary>Walks the directory for all keys in turn, a step at a time, so that their misses overlap.</summary>
-    private void LocateRecords(Span<RecordPrefetch> approaches)
+    private void LocateRecords(Span<RecordPrefetch> prefetches)
     {
-        foreach (ref RecordPrefetch approach in approaches)
+        foreach (ref RecordPrefetch prefetch in prefetches)
         {
-            if (!approach.AwaitsDirectory)
+            if (!prefetch.AwaitsDirectory)
                 continue;
-            approach.AwaitsDirectory = false;
-            KeyDirectory directory = _partitions.Get(approach.Keyspace, approach.Partition)!.Directory;
-            approach.Directory = directory.Number;
-            directory.Approach(approach.Hash, ref approach.Way);
+            prefetch.AwaitsDirectory = false;
+            KeyDirectory directory = _partitions.Get(prefetch.Keyspace, prefetch.Partition)!.Directory;
+            prefetch.DirectoryId = directory.Id;
+            directory.BeginPrefetch(prefetch.Hash, ref prefetch.Lookup);
         }
-        for (bool underWay = true; underWay;)
+        for (bool inProgress = true; inProgress;)
         {
-            underWay = false;
-            foreach (ref RecordPrefetch approach in approaches)
+            inProgress = false;
+            foreach (ref RecordPrefetch prefetch in prefetches)
             {
-                if (!approach.IsUnderWay)
+                if (!prefetch.IsActive)
                     continue;
-                Advance(ref approach);
-                underWay |= approach.IsUnderWay;
+                Advance(ref prefetch);
+                inProgress |= prefetch.IsActive;
             }
         }
     }
@@ -280,36 +280,36 @@ public sealed unsafe class ShardStore : IDisposable
     /// Inserts or replaces a small node metadata record. It may use the disk space reserved for deletes, and is exempt
     /// from the memory limit, because freeing space depends on such records.
     /// </summary>
-    public PutOutcome PutOwn(in RecordKey key, ReadOnlySpan<byte> row) => Put(
+    public PutOutcome PutMetadata(in RecordKey key, ReadOnlySpan<byte> row) => Put(
         key, default, RecordFlags.None, Unsigned128.One, row,
-        _budget is null ? AppendUse.Delete : AppendUse.Compaction);
+        _budget is null ? AppendPriority.Delete : AppendPriority.Compaction);
 
     /// <summary>
     /// Inserts or replaces the record at the location that Find returned for the same key. A record that other replicas
     /// already have may use half of the memory reserved for deletes, because refusing it could keep it from ever
     /// reaching a quorum.
     /// </summary>
-    public PutOutcome Put(in RecordKey key, in RecordPlace found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, bool isElsewhere = false) =>
-        Put(key, found, flags, version, row, (flags & RecordFlags.Tombstone) != 0 || (isElsewhere && _budget != null) ? AppendUse.Delete : AppendUse.Put);
+    public PutOutcome Put(in RecordKey key, in RecordLocation found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, bool isReplicated = false) =>
+        Put(key, found, flags, version, row, (flags & RecordFlags.Tombstone) != 0 || (isReplicated && _budget != null) ? AppendPriority.Delete : AppendPriority.Put);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private PutOutcome Put(in RecordKey key, in RecordPlace found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, AppendUse use)
+    private PutOutcome Put(in RecordKey key, in RecordLocation found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, AppendPriority use)
     {
         long size = RecordCodec.SizeOf(key.Key.Length, row.Length);
         if (size > _options.RecordBytesMax || key.Key.Length > RecordCodec.KeyBytesMax)
             return PutOutcome.TooLarge;
         if (IsCurrent(key, found))
             return PutAt(key, found, size, flags, version, row, use);
-        FindOutcome outcome = LookUp(key, out RecordPlace place);
+        FindOutcome outcome = LookUp(key, out RecordLocation location);
         if (outcome == FindOutcome.Cold)
             return PutOutcome.Unresolved;
-        PutOutcome put = PutAt(key, place, size, flags, version, row, use);
+        PutOutcome put = PutAt(key, location, size, flags, version, row, use);
         if (outcome == FindOutcome.Damaged && put == PutOutcome.Done)
-            Suspect(key, place.Partition!);
+            MarkSuspectRecords(key, location.Partition!);
         return put;
     }
 
-    private PutOutcome PutAt(in RecordKey key, in RecordPlace old, long size, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, AppendUse use)
+    private PutOutcome PutAt(in RecordKey key, in RecordLocation old, long size, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, AppendPriority use)
     {
         if (old.Segment == null && !(_partitions.HasRoom && (Cache.HasRoomForKey || Space.IsSpending)))
             return PutOutcome.MemoryFull;
@@ -325,19 +325,19 @@ public sealed unsafe class ShardStore : IDisposable
 
     [MethodImpl(MethodImplOptions.NoInlining)] // an overwrite would have to clear its large frame
     private PutOutcome Append(
-        in RecordKey key, in RecordPlace old, in RecordHeader header, ReadOnlySpan<byte> row, AppendUse use)
+        in RecordKey key, in RecordLocation old, in RecordHeader header, ReadOnlySpan<byte> row, AppendPriority use)
     {
         int size = header.Size;
         LargeRecord? large = old.Segment?.Large;
         if (_budget != null && old.Segment != null && size <= old.Size + RecordCodec.HeaderBytes)
-            use = AppendUse.Delete; // A row that only gains a TTL or a digit frees about as much as it uses.
+            use = AppendPriority.Delete; // A row that only gains a TTL or a digit frees about as much as it uses.
         if (_budget != null || !_edited.TryPut(_log, old, header, key.Key, row, use, out PutOutcome outcome, out long address))
         {
             outcome = _log.Reserve(size, use);
             address = outcome == PutOutcome.Done ? _log.Append(header, key.Key, row) : 0;
         }
         if (outcome != PutOutcome.Done)
-            return Refused(outcome);
+            return CountIfStalled(outcome);
         _segments.At(address, out _).AddLive(size);
         PartitionState partition = old.Partition!;
         if (old.Segment != null)
@@ -368,23 +368,23 @@ public sealed unsafe class ShardStore : IDisposable
     /// Converts a row that Find returned in this turn to an <see cref="ILargeRow"/>, if it qualifies. The next Find
     /// then returns the large row.
     /// </summary>
-    public bool TryEnlarge(in RecordKey key, in RecordView found, bool isForPaging = false)
+    public bool TryConvertToLarge(in RecordKey key, in RecordView found, bool isForPaging = false)
     {
-        if (_supply.TakesEdits && _log.Active is { TakesEdits: false } && _options.LargeRows?.IsStub(found.Row) == true)
-            _log.TryTakeNext();
+        if (_supply.SupportsEdits && _log.Active is { SupportsEdits: false } && _options.LargeRows?.IsManifest(found.Row) == true)
+            _log.TryRotate();
         bool isDone = _options.LargeRows is not null && IsCurrent(key, found.FoundAt)
-            && _edited.Large.TryTake(_log, key, found, _edited, isForPaging);
+            && _edited.Large.TryConvert(_log, key, found, _edited, isForPaging);
         _changes += isDone ? 1 : 0;
         return isDone;
     }
 
     /// <summary>Returns the large row at a location that Find returned in this turn, if any.</summary>
-    public ILargeRow? LargeAt(in RecordKey key, in RecordPlace found) => IsCurrent(key, found) ? found.Segment?.Large?.Row : null;
+    public ILargeRow? LargeAt(in RecordKey key, in RecordLocation found) => IsCurrent(key, found) ? found.Segment?.Large?.Row : null;
 
     /// <summary>Finds a large row for prefetching. Unlike Find, this has no side effects, and may miss it.</summary>
     public ILargeRow? PeekLarge(in RecordKey key) =>
         _edited.Large.All.Count > 0 && _partitions.Get(key.Keyspace, key.Partition) is { } partition
-        && _lookup.TryGuess(partition, key, out _, out Segment segment, out _, out _, out _)
+        && _lookup.TryFindFast(partition, key, out _, out Segment segment, out _, out _, out _)
             ? segment.Large?.Row
             : null;
 
@@ -394,22 +394,22 @@ public sealed unsafe class ShardStore : IDisposable
     /// </summary>
     public long? ResidentEndOf(in RecordKey key, Unsigned128 version) =>
         _partitions.Get(key.Keyspace, key.Partition) is { } partition
-        && _lookup.TryGuess(partition, key, out _, out Segment segment, out int offset, out var record, out _)
+        && _lookup.TryFindFast(partition, key, out _, out Segment segment, out int offset, out var record, out _)
         && segment.Large is null && RecordCodec.Version(record) == version
             ? segment.LogEndOf(offset, record.Length)
             : null;
 
     /// <summary>Applies a delta to the large row at a location.</summary>
-    public PutOutcome Edit(in RecordPlace found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference, bool isElsewhere)
+    public PutOutcome Edit(in RecordLocation found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference, bool isReplicated)
     {
         _changes++;
-        return Refused(_edited.Large.Edit(_log, found, flags, version, difference, isElsewhere));
+        return CountIfStalled(_edited.Large.Edit(_log, found, flags, version, difference, isReplicated));
     }
 
     /// <summary>
     /// Logs a large row in full and recounts its memory, after its representation has changed but its content has not.
     /// </summary>
-    public PutOutcome Rewrite(in RecordPlace found) => _edited.Large.Rewrite(_log, found.Segment!.Large!, AppendUse.Put);
+    public PutOutcome Rewrite(in RecordLocation found) => _edited.Large.Rewrite(_log, found.Segment!.Large!, AppendPriority.Put);
 
     /// <summary>
     /// Permanently removes a record, such as a collected tombstone or a moved key, and logs the removal. Also returns
@@ -421,17 +421,17 @@ public sealed unsafe class ShardStore : IDisposable
         PartitionState? partition = _partitions.Get(key.Keyspace, key.Partition);
         if (partition == null)
             return PutOutcome.Done;
-        FindOutcome found = _lookup.Find(partition, key, _resolved, out Located old, out _);
+        FindOutcome found = _lookup.Find(partition, key, _resolved, out LocatedRecord old, out _);
         if (found is FindOutcome.Cold or FindOutcome.NotFound)
             return found == FindOutcome.Cold ? PutOutcome.Unresolved : PutOutcome.Done;
         return Forget(key, partition, old, found == FindOutcome.Damaged);
     }
 
-    private PutOutcome Forget(in RecordKey key, PartitionState partition, in Located old, bool isDamaged)
+    private PutOutcome Forget(in RecordKey key, PartitionState partition, in LocatedRecord old, bool isDamaged)
     {
         PutOutcome logged = _log.AppendControl(RecordKind.Forget, key.Keyspace, key.Partition, key.Key);
         if (logged != PutOutcome.Done)
-            return Refused(logged);
+            return CountIfStalled(logged);
         if (old.Segment != null)
         {
             Check.That(partition.Directory.Remove(key.Hash, old.Address));
@@ -442,7 +442,7 @@ public sealed unsafe class ShardStore : IDisposable
                 _edited.Large.Remove(large);
         }
         if (isDamaged)
-            Suspect(key, partition);
+            MarkSuspectRecords(key, partition);
         _changes++;
         return PutOutcome.Done;
     }
@@ -454,7 +454,7 @@ public sealed unsafe class ShardStore : IDisposable
             return PutOutcome.Done;
         PutOutcome logged = _log.AppendControl(RecordKind.Drop, keyspace, partition, default);
         if (logged != PutOutcome.Done)
-            return Refused(logged);
+            return CountIfStalled(logged);
         _edited.Large.Drop(keyspace, partition);
         _maintainer.Discard(_partitions.Detach(keyspace, partition)!);
         _changes++;
@@ -478,7 +478,7 @@ public sealed unsafe class ShardStore : IDisposable
         PartitionState? state = _partitions.Get(keyspace, partition);
         if (state == null)
             return ScanOutcome.Done;
-        if (finished != null && !_suspects.IsEmpty && finished.Settle(_suspects))
+        if (finished != null && !_suspects.IsEmpty && finished.ResolveSuspects(_suspects))
             _changes++;
         ScanOutcome outcome = _scan.Scan(state, fromHash, budget, finished, visitor, out end, out cold);
         if (outcome == ScanOutcome.Damaged)
@@ -504,17 +504,17 @@ public sealed unsafe class ShardStore : IDisposable
     /// <summary>
     /// Whether to use <see cref="BeginWrite"/> and <see cref="BeginSync"/> next, instead of <see cref="BeginFlush"/>.
     /// </summary>
-    public bool WritesAlone => _log.WritesAlone;
+    public bool SyncsSeparately => _log.SyncsSeparately;
 
     /// <summary>
     /// Starts a flush group that writes all appended records without syncing. Returns null if there is nothing to do, a
-    /// write is in progress, or <see cref="WritesAlone"/> is false.
+    /// write is in progress, or <see cref="SyncsSeparately"/> is false.
     /// </summary>
     public FlushGroup? BeginWrite() => _log.BeginWrite();
 
     /// <summary>
     /// Starts a sync of everything written so far, if the durability setting or compaction needs it now. Returns null
-    /// if no sync is due, a sync is in progress, or <see cref="WritesAlone"/> is false. Writes continue during the
+    /// if no sync is due, a sync is in progress, or <see cref="SyncsSeparately"/> is false. Writes continue during the
     /// sync.
     /// </summary>
     public FlushGroup? BeginSync(Instant now) => _log.BeginSync(now, _maintainer.WaitsForSync);
@@ -539,7 +539,7 @@ public sealed unsafe class ShardStore : IDisposable
     /// Allows edit records (partial row updates) in new segments. Call this only when no older version of Torc will
     /// open the log again.
     /// </summary>
-    public void AllowEdits() => _supply.TakesEdits = true;
+    public void AllowEdits() => _supply.SupportsEdits = true;
 
     /// <summary>
     /// Appends the clean-shutdown marker. Afterward, the caller may only flush and dispose. If the outcome is Stalled,
@@ -557,12 +557,12 @@ public sealed unsafe class ShardStore : IDisposable
         _log.Dispose();
     }
 
-    private void Advance(ref RecordPrefetch approach)
+    private void Advance(ref RecordPrefetch prefetch)
     {
-        if (!approach.Way.Advance(_partitions.Buckets, out ulong* entry))
+        if (!prefetch.Lookup.Advance(_partitions.Buckets, out ulong* entry))
             return;
-        _partitions.Buckets.Arrived.Add(approach.Directory, approach.Way.Hash, entry);
-        approach.Record = _segments.LocateForPrefetch(Bucket.AddressOf(*entry), approach.IsReplaced);
+        _partitions.Buckets.Prefetched.Add(prefetch.DirectoryId, prefetch.Lookup.Hash, entry);
+        prefetch.Record = _segments.LocateForPrefetch(Bucket.AddressOf(*entry), prefetch.WillBeReplaced);
     }
 
     /// <summary>
@@ -575,13 +575,13 @@ public sealed unsafe class ShardStore : IDisposable
         cold = null;
         if (finished is { IsCounted: false })
             (finished.IsCounted, _coldReadsTotal) = (true, _coldReadsTotal + 1);
-        FindOutcome outcome = _lookup.Find(partition, key, finished, out Located located, out long missing);
+        FindOutcome outcome = _lookup.Find(partition, key, finished, out LocatedRecord located, out long missing);
         switch (outcome)
         {
             case FindOutcome.Found:
                 // Take the offset before promotion, because the original record is already durable.
                 long endOffset = located.Segment!.LogEndOf(located.Offset, located.Header.Size);
-                if (!located.Segment.Holds(located.Offset) && _promotion.TryPromote(key, ref located))
+                if (!located.Segment.HasInMemory(located.Offset) && _promotion.TryPromote(key, ref located))
                     _changes++;
                 else if (_maintainer.TracksReads && located.Segment!.IsResident)
                     located.Segment.Touch(located.Offset);
@@ -610,20 +610,20 @@ public sealed unsafe class ShardStore : IDisposable
     /// <summary>
     /// Whether a location that Find returned is still valid. If not, the key must be looked up again.
     /// </summary>
-    private bool IsCurrent(in RecordKey key, in RecordPlace found) =>
-        found.Stamp == _changes && found.Hash == key.Hash && found.Partition == _partitions.Get(key.Keyspace, key.Partition);
+    private bool IsCurrent(in RecordKey key, in RecordLocation found) =>
+        found.ChangeCount == _changes && found.Hash == key.Hash && found.Partition == _partitions.Get(key.Keyspace, key.Partition);
 
     /// <summary>
     /// After a put or removal, remembers the unreadable records that may belong to the key, so that they cannot
     /// resurrect an old value if they become readable again.
     /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void Suspect(in RecordKey key, PartitionState partition)
+    private void MarkSuspectRecords(in RecordKey key, PartitionState partition)
     {
         foreach (long address in partition.Directory.Candidates(key.Hash))
         {
             Segment segment = _segments.At(address, out int offset);
-            if (!segment.Holds(offset) && _resolved?.Get(address, segment) is { State: ColdState.Damaged })
+            if (!segment.HasInMemory(offset) && _resolved?.Get(address, segment) is { State: ColdState.Damaged })
                 _suspects.Add(address, segment, key.Key);
         }
     }
@@ -632,29 +632,29 @@ public sealed unsafe class ShardStore : IDisposable
     /// Looks up a key's location. Returns Cold if a record that is only on disk may belong to the key.
     /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private FindOutcome LookUp(in RecordKey key, out RecordPlace place)
+    private FindOutcome LookUp(in RecordKey key, out RecordLocation location)
     {
         PartitionState partition = _partitions.GetOrAdd(key.Keyspace, key.Partition);
-        FindOutcome outcome = _lookup.Find(partition, key, _resolved, out Located located, out _);
-        place = default;
-        Fill(ref place, key.Hash, partition, located.Segment, located.Address);
-        place.Size = located.Header.Size;
-        place.Flags = located.Header.Flags;
+        FindOutcome outcome = _lookup.Find(partition, key, _resolved, out LocatedRecord located, out _);
+        location = default;
+        Fill(ref location, key.Hash, partition, located.Segment, located.Address);
+        location.Size = located.Header.Size;
+        location.Flags = located.Header.Flags;
         return outcome;
     }
 
     /// <summary>Sets all fields of a location except the record's size and flags.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private void Fill(ref RecordPlace place, ulong hash, PartitionState partition, Segment? segment, long address)
+    private void Fill(ref RecordLocation location, ulong hash, PartitionState partition, Segment? segment, long address)
     {
-        place.Stamp = _changes;
-        place.Hash = hash;
-        place.Partition = partition;
-        place.Segment = segment;
-        place.Address = address;
+        location.ChangeCount = _changes;
+        location.Hash = hash;
+        location.Partition = partition;
+        location.Segment = segment;
+        location.Address = address;
     }
 
-    private PutOutcome Refused(PutOutcome outcome)
+    private PutOutcome CountIfStalled(PutOutcome outcome)
     {
         if (outcome == PutOutcome.Stalled)
             _stalledPutsTotal++;

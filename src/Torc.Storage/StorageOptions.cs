@@ -115,7 +115,7 @@ public sealed record StorageOptions
     /// <summary>
     /// Creates large rows (rows held as objects outside the log) during recovery. Null disables large rows.
     /// </summary>
-    public ILargeRowMaker? LargeRows { get; init; }
+    public ILargeRowFactory? LargeRows { get; init; }
 
     /// <summary>Recorded in every segment, so that a shard never opens the files of another.</summary>
     public int ShardIndex { get; init; }

@@ -11,7 +11,7 @@ internal static class Allocations
     /// and both show up as allocations. The minimum filters out that noise, because code that really allocates does so
     /// in every run.
     /// </summary>
-    public static long Least(Action run)
+    public static long MinBytes(Action run)
     {
         long least = long.MaxValue;
         for (int attempt = 0; attempt < Runs && least > 0; attempt++)

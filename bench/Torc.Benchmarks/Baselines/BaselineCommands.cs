@@ -26,23 +26,23 @@ public static class BaselineCommands
         A PART is a substring of a benchmark's name, such as RowMerge or Find.
         """;
 
-    private const int Worse = 1;
-    private const int Failed = 2;
+    private const int RegressionExitCode = 1;
+    private const int ErrorExitCode = 2;
 
     /// <summary>
     /// The maximum number of times that a suspected regression is measured again. The best run counts.
     /// </summary>
-    private const int RunsAgainMax = 2;
+    private const int RerunsMax = 2;
 
-    public static int Check(string[] parts)
+    public static int Check(string[] filters)
     {
         if (!File.Exists(BaselinePath()))
-            return Complain($"{BaselinePath()} is missing: run 'record' first.");
+            return Fail($"{BaselinePath()} is missing: run 'record' first.");
         Baseline baseline = Baseline.FromJson(File.ReadAllText(BaselinePath()));
-        IReadOnlyList<Measurement> measured = Run(name => IsChosen(name, parts));
+        IReadOnlyList<Measurement> measured = Run(name => IsChosen(name, filters));
         if (measured.All(static found => found.Name == Comparison.ReferenceName))
-            return Complain($"no benchmark has {string.Join(" or ", parts)} in its name.");
-        for (int again = 0; again < RunsAgainMax; again++)
+            return Fail($"no benchmark has {string.Join(" or ", filters)} in its name.");
+        for (int rerun = 0; rerun < RerunsMax; rerun++)
         {
             string[] suspects = [.. Comparison.Compare(baseline, measured).Where(static compared => compared.IsWorse).Select(static compared => compared.Name)];
             if (suspects.Length == 0)
@@ -50,21 +50,21 @@ public static class BaselineCommands
             Console.WriteLine($"again, to be sure: {string.Join(", ", suspects)}");
             measured = Comparison.Better(measured, Run(suspects.Contains));
         }
-        IReadOnlyList<Compared> all = Comparison.Compare(baseline, measured);
-        Print(baseline, measured, parts.Length == 0 ? all : [.. all.Where(static compared => compared.Change != Change.Missing)]);
-        return all.Any(static compared => compared.IsWorse) ? Worse : 0;
+        IReadOnlyList<BenchmarkDiff> all = Comparison.Compare(baseline, measured);
+        Print(baseline, measured, filters.Length == 0 ? all : [.. all.Where(static compared => compared.Change != Change.Missing)]);
+        return all.Any(static compared => compared.IsWorse) ? RegressionExitCode : 0;
     }
 
-    public static int Record(string[] parts)
+    public static int Record(string[] filters)
     {
-        IReadOnlyList<Measurement> measured = Comparison.Better(Run(name => IsChosen(name, parts)), Run(name => IsChosen(name, parts)));
+        IReadOnlyList<Measurement> measured = Comparison.Better(Run(name => IsChosen(name, filters)), Run(name => IsChosen(name, filters)));
         IReadOnlyList<Measurement> recorded = measured;
-        if (parts.Length > 0 && File.Exists(BaselinePath()))
+        if (filters.Length > 0 && File.Exists(BaselinePath()))
             recorded = Comparison.Merge(Baseline.FromJson(File.ReadAllText(BaselinePath())), measured);
         var baseline = new Baseline(RuntimeInformation.ProcessArchitecture.ToString(), RuntimeInformation.FrameworkDescription, recorded);
         File.WriteAllText(BaselinePath(), baseline.ToJson());
-        foreach (Measurement one in measured.OrderBy(static one => one.Name, StringComparer.Ordinal))
-            Console.WriteLine($"{one.Name,-48} {Time(one)} {one.AllocatedBytes,6} B");
+        foreach (Measurement benchmark in measured.OrderBy(static benchmark => benchmark.Name, StringComparer.Ordinal))
+            Console.WriteLine($"{benchmark.Name,-48} {Time(benchmark)} {benchmark.AllocatedBytes,6} B");
         Console.WriteLine($"recorded in {BaselinePath()}");
         return 0;
     }
@@ -78,7 +78,7 @@ public static class BaselineCommands
         foreach (Type type in BenchmarkTypes())
         {
             BenchmarkRunInfo run = BenchmarkConverter.TypeToBenchmarks(type, BenchmarkSettings.Short());
-            BenchmarkCase[] cases = [.. run.BenchmarksCases.Where(one => NameOf(one) == Comparison.ReferenceName || isChosen(NameOf(one)))];
+            BenchmarkCase[] cases = [.. run.BenchmarksCases.Where(benchmark => NameOf(benchmark) == Comparison.ReferenceName || isChosen(NameOf(benchmark)))];
             if (cases.Length == 0)
                 continue;
             Console.WriteLine($"{type.Name} ...");
@@ -92,11 +92,11 @@ public static class BaselineCommands
         .Where(static type => type.Namespace == "Torc.Benchmarks.Parts" && type.Name.EndsWith("Benchmarks", StringComparison.Ordinal))
         .OrderBy(static type => type.Name, StringComparer.Ordinal)];
 
-    private static bool IsChosen(string name, string[] parts) =>
-        parts.Length == 0 || parts.Any(part => name.Contains(part, StringComparison.OrdinalIgnoreCase));
+    private static bool IsChosen(string name, string[] filters) =>
+        filters.Length == 0 || filters.Any(filter => name.Contains(filter, StringComparison.OrdinalIgnoreCase));
 
-    private static string NameOf(BenchmarkCase one) =>
-        $"{one.Descriptor.Type.Name.Replace("Benchmarks", "", StringComparison.Ordinal)}.{one.Descriptor.WorkloadMethod.Name}";
+    private static string NameOf(BenchmarkCase benchmark) =>
+        $"{benchmark.Descriptor.Type.Name.Replace("Benchmarks", "", StringComparison.Ordinal)}.{benchmark.Descriptor.WorkloadMethod.Name}";
 
     private static Measurement Measure(BenchmarkReport report)
     {
@@ -108,36 +108,36 @@ public static class BaselineCommands
             report.GcStats.GetBytesAllocatedPerOperation(report.BenchmarkCase) ?? 0);
     }
 
-    private static void Print(Baseline baseline, IReadOnlyList<Measurement> measured, IReadOnlyList<Compared> all)
+    private static void Print(Baseline baseline, IReadOnlyList<Measurement> measured, IReadOnlyList<BenchmarkDiff> all)
     {
         Console.WriteLine();
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
             $"This machine takes {Comparison.MachineRatio(baseline, measured):0.00} times as long as the baseline's; the ratios are corrected for that."));
         Console.WriteLine($"{"",-48} {"then",12} {"now",12} {"ratio",6} {"allocated",12}");
-        foreach (Compared one in all)
+        foreach (BenchmarkDiff benchmark in all)
         {
-            string ratio = one.Ratio.ToString("0.00", CultureInfo.InvariantCulture);
-            string bytes = $"{one.Then?.AllocatedBytes} -> {one.Now?.AllocatedBytes} B";
-            string verdict = one.Change switch
+            string ratio = benchmark.Ratio.ToString("0.00", CultureInfo.InvariantCulture);
+            string bytes = $"{benchmark.Recorded?.AllocatedBytes} -> {benchmark.Current?.AllocatedBytes} B";
+            string verdict = benchmark.Change switch
             {
                 Change.Same => "",
                 Change.Slower => "SLOWER",
                 Change.AllocatesMore => "ALLOCATES MORE",
-                _ => one.Change.ToString().ToLowerInvariant(),
+                _ => benchmark.Change.ToString().ToLowerInvariant(),
             };
-            Console.WriteLine($"{one.Name,-48} {Time(one.Then)} {Time(one.Now)} {ratio,6} {bytes,12} {verdict}");
+            Console.WriteLine($"{benchmark.Name,-48} {Time(benchmark.Recorded)} {Time(benchmark.Current)} {ratio,6} {bytes,12} {verdict}");
         }
-        string[] worse = [.. all.Where(static one => one.IsWorse).Select(static one => one.Name)];
+        string[] worse = [.. all.Where(static benchmark => benchmark.IsWorse).Select(static benchmark => benchmark.Name)];
         Console.WriteLine(worse.Length == 0 ? "Nothing got slower." : $"Worse than the baseline: {string.Join(", ", worse)}");
     }
 
-    private static string Time(Measurement? one) =>
-        one is null ? $"{"-",12}" : string.Create(CultureInfo.InvariantCulture, $"{one.MedianNanoseconds,9:0.0} ns");
+    private static string Time(Measurement? benchmark) =>
+        benchmark is null ? $"{"-",12}" : string.Create(CultureInfo.InvariantCulture, $"{benchmark.MedianNanoseconds,9:0.0} ns");
 
-    private static int Complain(string message)
+    private static int Fail(string message)
     {
         Console.Error.WriteLine(message);
-        return Failed;
+        return ErrorExitCode;
     }
 
     private static string BaselinePath([CallerFilePath] string source = "") =>

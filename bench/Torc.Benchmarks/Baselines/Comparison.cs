@@ -23,7 +23,7 @@ public enum Change
 /// A benchmark's recorded and current results. <paramref name="Ratio"/> is the current time divided by the recorded
 /// time, corrected for the speed of the machine.
 /// </summary>
-public sealed record Compared(string Name, Measurement? Then, Measurement? Now, double Ratio, Change Change)
+public sealed record BenchmarkDiff(string Name, Measurement? Recorded, Measurement? Current, double Ratio, Change Change)
 {
     /// <summary>Whether this is a regression, which fails the check.</summary>
     public bool IsWorse => Change is Change.Slower or Change.AllocatesMore;
@@ -38,8 +38,8 @@ public sealed record Compared(string Name, Measurement? Then, Measurement? Now, 
 public static class Comparison
 {
     public const string ReferenceName = "Reference.Arithmetic";
-    public const double ToleranceLeast = 0.15;
-    public const double ToleranceMost = 0.5;
+    public const double ToleranceMin = 0.15;
+    public const double ToleranceMax = 0.5;
 
     private const double SpreadsAllowed = 3;
 
@@ -47,21 +47,21 @@ public static class Comparison
     /// Returns the factor by which the machine is slower than when the baseline was recorded, or 1 if either run lacks
     /// the reference benchmark.
     /// </summary>
-    public static double MachineRatio(Baseline then, IReadOnlyList<Measurement> now) =>
-        Find(then.Measurements, ReferenceName) is { } before && Find(now, ReferenceName) is { } after
+    public static double MachineRatio(Baseline recorded, IReadOnlyList<Measurement> current) =>
+        Find(recorded.Measurements, ReferenceName) is { } before && Find(current, ReferenceName) is { } after
             ? after.MedianNanoseconds / before.MedianNanoseconds
             : 1;
 
     /// <summary>Compares every benchmark that is in either run, except the reference, in name order.</summary>
-    public static IReadOnlyList<Compared> Compare(Baseline then, IReadOnlyList<Measurement> now)
+    public static IReadOnlyList<BenchmarkDiff> Compare(Baseline recorded, IReadOnlyList<Measurement> current)
     {
-        double machine = MachineRatio(then, now);
-        return [.. then.Measurements.Concat(now)
+        double machine = MachineRatio(recorded, current);
+        return [.. recorded.Measurements.Concat(current)
             .Select(static measured => measured.Name)
             .Where(static name => name != ReferenceName)
             .Distinct()
             .Order(StringComparer.Ordinal)
-            .Select(name => Compare(name, Find(then.Measurements, name), Find(now, name), machine))];
+            .Select(name => Compare(name, Find(recorded.Measurements, name), Find(current, name), machine))];
     }
 
     /// <summary>
@@ -96,20 +96,20 @@ public static class Comparison
         return [.. replacing, .. old.Measurements.Where(one => Find(replacing, one.Name) is null)];
     }
 
-    private static Compared Compare(string name, Measurement? then, Measurement? now, double machine)
+    private static BenchmarkDiff Compare(string name, Measurement? recorded, Measurement? current, double machine)
     {
-        if (then is null)
-            return new Compared(name, then, now, double.NaN, Change.New);
-        if (now is null)
-            return new Compared(name, then, now, double.NaN, Change.Missing);
-        double ratio = now.MedianNanoseconds / then.MedianNanoseconds / machine;
-        double noise = SpreadsAllowed * (then.SpreadNanoseconds / then.MedianNanoseconds + now.SpreadNanoseconds / now.MedianNanoseconds);
-        double limit = 1 + Math.Clamp(noise, ToleranceLeast, ToleranceMost);
+        if (recorded is null)
+            return new BenchmarkDiff(name, recorded, current, double.NaN, Change.New);
+        if (current is null)
+            return new BenchmarkDiff(name, recorded, current, double.NaN, Change.Missing);
+        double ratio = current.MedianNanoseconds / recorded.MedianNanoseconds / machine;
+        double noise = SpreadsAllowed * (recorded.SpreadNanoseconds / recorded.MedianNanoseconds + current.SpreadNanoseconds / current.MedianNanoseconds);
+        double limit = 1 + Math.Clamp(noise, ToleranceMin, ToleranceMax);
         Change change = ratio > limit ? Change.Slower
-            : now.AllocatedBytes > then.AllocatedBytes ? Change.AllocatesMore
+            : current.AllocatedBytes > recorded.AllocatedBytes ? Change.AllocatesMore
             : ratio < 1 / limit ? Change.Faster
             : Change.Same;
-        return new Compared(name, then, now, ratio, change);
+        return new BenchmarkDiff(name, recorded, current, ratio, change);
     }
 
     private static Measurement? Find(IEnumerable<Measurement> measurements, string name) =>

@@ -51,13 +51,13 @@ internal static class AnsweringServer
             while (true)
             {
                 ReadResult read = await input.ReadAsync();
-                bool goesOn = true;
+                bool isValid = true;
                 foreach (ReadOnlyMemory<byte> piece in read.Buffer)
-                    goesOn &= TryAnswer(piece.Span, reader, command, replies);
+                    isValid &= TryAnswer(piece.Span, reader, command, replies);
                 input.AdvanceTo(read.Buffer.End);
                 sender.Send(replies.Written);
                 replies.Clear();
-                if (read.IsCompleted || !goesOn)
+                if (read.IsCompleted || !isValid)
                     break;
             }
         }

@@ -22,12 +22,12 @@ namespace Torc.Benchmarks.Loops;
 /// </remarks>
 internal static class LoopComparison
 {
-    private const int ClientsOfLoop = 50, Pipeline = 16, Operations = 1_600_000, Keys = 400_000, ValueBytes = 100;
+    private const int ClientsPerLoop = 50, Pipeline = 16, Operations = 1_600_000, Keys = 400_000, ValueBytes = 100;
 
     // Many short rounds keep the samples of a ratio close in time, because the speed of a shared machine drifts.
     private const int Slices = 10, Rounds = 31;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
 
     public static int Run()
     {
@@ -65,7 +65,7 @@ internal static class LoopComparison
         TimeSpan before = Environment.CpuUsage.TotalTime;
         foreach (NodeOnLoops node in nodes)
             node.Begin(batches, replyBytes, done);
-        if (!done.Wait(Patience))
+        if (!done.Wait(WaitTimeout))
             throw new TimeoutException("the replies are not the expected ones");
         return (Environment.CpuUsage.TotalTime - before).TotalMicroseconds / (batches.Length * Pipeline) / nodes.Length;
     }
@@ -99,27 +99,27 @@ internal static class LoopComparison
         {
             var options = new Dictionary<string, string> { ["storage"] = "memory", ["event-loops"] = $"{loops}", ["shards"] = $"{loops}" };
             SettingValues settings = SettingSources.Read(options, new Dictionary<string, string>(), null);
-            var fate = new FatalErrorHandler(NullLogger.Instance);
+            var fatalErrors = new FatalErrorHandler(NullLogger.Instance);
             var clients = new ClientRegistry();
-            NodeStorage home = NodeStorage.Open(settings);
-            home.BeginStart();
-            var transport = new LoopTransport(loops, static () => HostClock.Now, 0, fate.Fail);
+            NodeStorage storage = NodeStorage.Open(settings);
+            storage.BeginStart();
+            var transport = new LoopTransport(loops, static () => HostClock.Now, 0, fatalErrors.Fail);
             var live = new LiveSettings(settings, () => settings);
-            var tls = new NodeTls(live, TlsPolicy.Load(settings), NullLogger.Instance, fate.Fail);
-            var host = new NodeHost(live, 0, home, clients, transport, fate, NullLoggerFactory.Instance) { UnauthenticatedPeersMax = 1, Tls = tls };
+            var tls = new NodeTls(live, TlsPolicy.Load(settings), NullLogger.Instance, fatalErrors.Fail);
+            var host = new NodeHost(live, 0, storage, clients, transport, fatalErrors, NullLoggerFactory.Instance) { UnauthenticatedPeersMax = 1, Tls = tls };
             host.Recover(isCanceled: static () => false);
             host.Start();
-            SpinWait.SpinUntil(() => host.View.Refusal is null, Patience);
+            SpinWait.SpinUntil(() => host.View.Refusal is null, WaitTimeout);
             _loops = [.. Enumerable.Range(0, loops).Select(transport.LoopFor)];
             _open = connection =>
             {
-                ClientConnection client = host.OpenClient(connection, clients.NextId(), "", "", isOfCluster: false);
+                ClientConnection client = host.OpenClient(connection, clients.NextId(), "", "", isClusterClient: false);
                 clients.Add(client);
                 return client;
             };
         }
 
-        public int Clients => ClientsOfLoop * _loops.Length;
+        public int Clients => ClientsPerLoop * _loops.Length;
 
         public void Begin(byte[][] batches, int replyBytes, CountdownEvent done)
         {

@@ -38,14 +38,14 @@ public class KeyDirectoryBenchmarks
     [Benchmark(OperationsPerInvoke = Batch)]
     public long Find()
     {
-        Draw();
+        PickKeys();
         return FindAll();
     }
 
     [Benchmark(OperationsPerInvoke = Batch)]
     public long FindPrefetched()
     {
-        Draw();
+        PickKeys();
         foreach (ulong hash in _batch)
             _directory.Prefetch(hash);
         return FindAll();
@@ -67,7 +67,7 @@ public class KeyDirectoryBenchmarks
         return _directory.Count;
     }
 
-    private void Draw()
+    private void PickKeys()
     {
         for (int i = 0; i < Batch; i++)
             _batch[i] = AddressesAsKeys.HashOf(_random.Below(Keys));

@@ -63,7 +63,7 @@ public class PeerCodecBenchmarks
     private static byte[] MakeRow()
     {
         var to = new ByteWriter();
-        RowWriter.String(to, Stamp, new byte[100], deadlineMs: 0);
+        RowWriter.String(to, Stamp, new byte[100], expiryMs: 0);
         return to.Written.ToArray();
     }
 }

@@ -24,7 +24,7 @@ public class QuorumBenchmarks
     {
         _write.Begin(Replicas, Rule);
         for (int replica = 0; replica < Replicas; replica++)
-            _write.Acknowledge(replica, reflected: true, Stamp, complete: true);
+            _write.Acknowledge(replica, reflected: true, Stamp, inSync: true);
         Check.That(_write.Decision == WriteDecision.Acknowledged);
         return _write.Decision;
     }
@@ -33,8 +33,8 @@ public class QuorumBenchmarks
     public ReadDecision ReadThatAgrees()
     {
         _read.Begin(Replicas, Rule, localIndex: 0);
-        _read.Answer(0, digest: 77, Stamp, complete: true, hasData: true);
-        _read.Answer(1, digest: 77, Stamp, complete: true, hasData: false);
+        _read.Answer(0, digest: 77, Stamp, inSync: true, hasData: true);
+        _read.Answer(1, digest: 77, Stamp, inSync: true, hasData: false);
         Check.That(_read.Decision == ReadDecision.Agreed);
         return _read.Decision;
     }
@@ -43,13 +43,13 @@ public class QuorumBenchmarks
     public ReadDecision ReadThatRepairs()
     {
         _read.Begin(Replicas, Rule, localIndex: 0);
-        _read.Answer(0, digest: 77, Stamp, complete: true, hasData: true);
-        _read.Answer(1, digest: 66, Older, complete: true, hasData: false);
+        _read.Answer(0, digest: 77, Stamp, inSync: true, hasData: true);
+        _read.Answer(1, digest: 66, Older, inSync: true, hasData: false);
         Check.That(_read.TakeDataNeeded().Contains(1));
-        _read.Answer(1, digest: 66, Older, complete: true, hasData: true);
+        _read.Answer(1, digest: 66, Older, inSync: true, hasData: true);
         _read.Merged(digest: 77);
         Check.That(_read.TakeRepairsNeeded().Contains(1));
-        _read.RepairAcknowledged(1, complete: true);
+        _read.RepairAcknowledged(1, inSync: true);
         Check.That(_read.Decision == ReadDecision.Repaired);
         return _read.Decision;
     }

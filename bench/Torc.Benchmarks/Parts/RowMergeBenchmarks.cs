@@ -13,10 +13,10 @@ public class RowMergeBenchmarks
     private static readonly Version Before = new(1UL << 40, 1);
     private static readonly Version After = new(1UL << 41, 2);
 
-    private readonly byte[] _stored = Encode(static to => RowWriter.String(to, Before, new byte[100], deadlineMs: 0));
-    private readonly byte[] _set = Encode(static to => RowWriter.String(to, After, new byte[100], deadlineMs: 0));
+    private readonly byte[] _stored = Encode(static to => RowWriter.String(to, Before, new byte[100], expiryMs: 0));
+    private readonly byte[] _set = Encode(static to => RowWriter.String(to, After, new byte[100], expiryMs: 0));
     private readonly byte[] _cell = Encode(static to => RowWriter.StringCell(to, After, Before, "12345"u8));
-    private readonly byte[] _expiry = Encode(static to => RowWriter.Expiry(to, After, Before, RowKind.String, deadlineMs: 1_800_000_000_000));
+    private readonly byte[] _expiry = Encode(static to => RowWriter.Expiry(to, After, Before, RowKind.String, expiryMs: 1_800_000_000_000));
     private readonly ByteWriter _merged = new();
 
     /// <summary>SET replaces the entire row.</summary>

@@ -17,7 +17,7 @@ public class ShardStoreBenchmarks
     /// The number of records written before measuring. They total twice the memory budget, so that no segment is used
     /// for the first time during the measurement.
     /// </summary>
-    private const int WrittenBefore = 2_000_000;
+    private const int WarmUpWrites = 2_000_000;
 
     private const int Batch = 64;
     private const int KeyBytes = 16;
@@ -37,7 +37,7 @@ public class ShardStoreBenchmarks
         var options = new StorageOptions { Mode = StorageMode.Memory, SegmentBytes = 4 << 20, ResidentBytesMax = 128L << 20, DirectoryBytesMax = 1L << 28 };
         Check.That(ShardStore.Open(NoDisk.Instance, options, Now, out ShardStore? store, out _) == OpenOutcome.Opened);
         _store = store!;
-        for (int written = 0; written < WrittenBefore; written++)
+        for (int written = 0; written < WarmUpWrites; written++)
         {
             WriteKey(0, written % Keys);
             Put(KeyAt(0));
@@ -51,7 +51,7 @@ public class ShardStoreBenchmarks
     [Benchmark(OperationsPerInvoke = Batch)]
     public void Put()
     {
-        Draw();
+        PickKeys();
         Prefetch();
         for (int i = 0; i < Batch; i++)
             Put(KeyAt(i));
@@ -60,7 +60,7 @@ public class ShardStoreBenchmarks
     [Benchmark(OperationsPerInvoke = Batch)]
     public int Find()
     {
-        Draw();
+        PickKeys();
         Prefetch();
         int bytes = 0;
         for (int i = 0; i < Batch; i++)
@@ -91,13 +91,13 @@ public class ShardStoreBenchmarks
 
     private void Prefetch()
     {
-        Span<RecordPrefetch> approaches = stackalloc RecordPrefetch[Batch];
+        Span<RecordPrefetch> prefetches = stackalloc RecordPrefetch[Batch];
         for (int i = 0; i < Batch; i++)
-            _store.Prefetch(KeyAt(i), RecordUse.Read, ref approaches[i]);
-        _store.FinishPrefetch(approaches);
+            _store.Prefetch(KeyAt(i), RecordUse.Read, ref prefetches[i]);
+        _store.FinishPrefetch(prefetches);
     }
 
-    private void Draw()
+    private void PickKeys()
     {
         for (int i = 0; i < Batch; i++)
             WriteKey(i, _random.Below(Keys));

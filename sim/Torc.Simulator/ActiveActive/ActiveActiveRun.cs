@@ -48,12 +48,12 @@ public sealed class ActiveActiveRun
 
     public static ActiveActiveResult Run(ulong seed, Defect defect = Defect.None)
     {
-        RunSettings settings = Draw(new SeededRandom(seed).Fork("sites"), defect);
+        RunSettings settings = RandomSettings(new SeededRandom(seed).Fork("sites"), defect);
         List<TorcNode> processes = []; // including those that have ended, for their conflict logs
         try
         {
             using var cluster = new LoadedCluster(settings, null, seed, host => processes.Add(host.Node), defect);
-            return new ActiveActiveRun(cluster, settings.DataCentres, processes).RunAndCheck(seed, settings);
+            return new ActiveActiveRun(cluster, settings.DataCenters, processes).RunAndCheck(seed, settings);
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
@@ -61,7 +61,7 @@ public sealed class ActiveActiveRun
         }
     }
 
-    private static RunSettings Draw(SeededRandom random, Defect defect)
+    private static RunSettings RandomSettings(SeededRandom random, Defect defect)
     {
         (int Sites, int Nodes, int Replicas)[] layouts =
             [(2, 6, 6), (2, 6, 6), (2, 6, 6), (2, 8, 6), (2, 5, 5), (2, 4, 2), (3, 7, 7)];
@@ -76,9 +76,9 @@ public sealed class ActiveActiveRun
         var settings = new RunSettings
         {
             IsActiveActive = defect != Defect.PolicyIgnored,
-            DataCentres = sites,
+            DataCenters = sites,
             Nodes = nodes,
-            Copies = replicas,
+            Replicas = replicas,
             Partitions = 1 << random.Below(3),
             Shards = 1 + (random.Below(4) / 3),
             Node = random.Chance(0.25) ? node with { ChunkedRowBytesMin = 400, ChunkBytes = 200 } : node,
@@ -159,7 +159,7 @@ public sealed class ActiveActiveRun
 
     private Violation? FindDifference()
     {
-        if (!_cluster.IsWhole)
+        if (!_cluster.IsInSync)
             return new Violation(ConvergenceInvariant, "some nodes are down or catching up");
         if (_cluster.Machines.All.Any(static machine => machine.Host!.Node.Shards.Any(shard => !shard.Locks.IsEmpty)))
             return new Violation(ConvergenceInvariant, "some keys are still locked");
@@ -174,10 +174,10 @@ public sealed class ActiveActiveRun
             Level = ConsistencyLevel.One,
         };
         RespValue? value = null;
-        reader.Connect(SiteClient.PatienceMicros,
-            () => reader.Call([key.Read], SiteClient.PatienceMicros, replies => value = replies?[0]));
-        _cluster.RunUntil(() => value is not null, SiteClient.PatienceMicros);
-        reader.Leave();
+        reader.Connect(SiteClient.TimeoutMicros,
+            () => reader.Call([key.Read], SiteClient.TimeoutMicros, replies => value = replies?[0]));
+        _cluster.RunUntil(() => value is not null, SiteClient.TimeoutMicros);
+        reader.Disconnect();
         return value is { IsError: false } ? value : throw new InvariantException($"cannot read {key.Name}: {value}");
     }
 

@@ -42,10 +42,10 @@ internal sealed record SiteCall(
 internal sealed class SiteClient(CallerContext context, int number, int sites, SeededRandom random)
 {
     public const int PerSite = 4;
-    public const long PatienceMicros = 10_000_000, BeatMicros = 150_000;
+    public const long TimeoutMicros = 10_000_000, BurstIntervalMicros = 150_000;
 
     private const long GenerationMicros = 1_500_000;
-    private const int CallsPerBeat = 4;
+    private const int CallsPerBurst = 4;
     private const string Script = "return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))";
 
     private readonly Caller _caller = new(
@@ -70,8 +70,8 @@ internal sealed class SiteClient(CallerContext context, int number, int sites, S
     /// </summary>
     public void Start() => _caller.After(
         random.Between(0, 1_000)
-            + (Calls.Count % CallsPerBeat == 0 ? BeatMicros - (context.Queue.NowMicros % BeatMicros) : 0),
-        () => _caller.Connect(PatienceMicros, Send));
+            + (Calls.Count % CallsPerBurst == 0 ? BurstIntervalMicros - (context.Queue.NowMicros % BurstIntervalMicros) : 0),
+        () => _caller.Connect(TimeoutMicros, Send));
 
     public void Stop() => _isStopped = true;
 
@@ -88,7 +88,7 @@ internal sealed class SiteClient(CallerContext context, int number, int sites, S
         string token = $"{number}.{Calls.Count}";
         _pending = key;
         _overlapsPaging = false;
-        _caller.Call(CommandsFor(key, action, token), PatienceMicros, replies =>
+        _caller.Call(CommandsFor(key, action, token), TimeoutMicros, replies =>
         {
             Calls.Add(new SiteCall(Site, key, action, token, start, context.Queue.NowMicros, replies?[^1])
             {
@@ -96,7 +96,7 @@ internal sealed class SiteClient(CallerContext context, int number, int sites, S
             });
             _pending = null;
             if (random.Chance(0.05))
-                _caller.Leave();
+                _caller.Disconnect();
             Start();
         });
     }
@@ -109,10 +109,10 @@ internal sealed class SiteClient(CallerContext context, int number, int sites, S
     private (TokenKey Key, SiteAction Action) Draw(long nowMicros)
     {
         int role = number / sites;
-        long beat = nowMicros / BeatMicros;
-        long generation = beat % 5 == 0 ? 0 : nowMicros / GenerationMicros;
+        long burst = nowMicros / BurstIntervalMicros;
+        long generation = burst % 5 == 0 ? 0 : nowMicros / GenerationMicros;
         var type = (TokenType)((generation + sites) % (role < 2 ? 4 : 3));
-        var key = new TokenKey(generation, type, beat % 3 == 0 ? null : Site, HasGlobalWrites: role < 2);
+        var key = new TokenKey(generation, type, burst % 3 == 0 ? null : Site, HasGlobalWrites: role < 2);
         TokenKey ofAnySite = key.Owner is null ? key : key with { Owner = random.Below(sites) };
         if (role == 0)
             return (ofAnySite, SiteAction.AddGlobally);

@@ -105,7 +105,7 @@ internal sealed class SiteFaults(LoadedCluster cluster, int sites, SeededRandom 
         for (long now = cluster.Queue.NowMicros; ;)
         {
             long from = now + random.Between(microsMax / 3, microsMax);
-            from += random.Between(0, 10_000) - (from % SiteClient.BeatMicros);
+            from += random.Between(0, 10_000) - (from % SiteClient.BurstIntervalMicros);
             if (from >= untilMicros)
                 yield break;
             now = Math.Min(untilMicros, from + random.Between(microsMax / 20, microsMax));

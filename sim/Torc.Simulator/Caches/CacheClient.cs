@@ -11,9 +11,9 @@ namespace Torc.Simulator.Caches;
 /// It checks invariant 16: a read returns the last acknowledged value or nil, and after a nil, the key stays absent
 /// until it is written again.
 /// </summary>
-internal sealed class CacheClient(CallerContext context, CacheWorkload workload, int index, SeededRandom random, Action<string, string> wrong)
+internal sealed class CacheClient(CallerContext context, CacheWorkload workload, int index, SeededRandom random, Action<string, string> reportViolation)
 {
-    private const long PatienceMicros = 8_000_000;
+    private const long TimeoutMicros = 8_000_000;
     private const int Pipeline = 6;
 
     /// <summary>The number of most recent keys that the client reuses.</summary>
@@ -32,7 +32,7 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
     public void Start() => _caller.After(1 + (long)random.Exponential(workload.PauseMeanMicros), () =>
     {
         if (!_stopped)
-            _caller.Connect(PatienceMicros, Begin);
+            _caller.Connect(TimeoutMicros, Begin);
     });
 
     public void Stop() => _stopped = true;
@@ -41,17 +41,17 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
     {
         if (_stopped)
             return;
-        Key[] keys = [.. Enumerable.Range(0, Pipeline).Select(_ => Draw()).Distinct()];
+        Key[] keys = [.. Enumerable.Range(0, Pipeline).Select(_ => PickKey()).Distinct()];
         string[][] commands = [.. keys.Select(CommandFor)];
-        _caller.Call(commands, PatienceMicros, replies =>
+        _caller.Call(commands, TimeoutMicros, replies =>
         {
             for (int number = 0; number < keys.Length; number++)
-                Judge(keys[number], commands[number], replies?[number]);
+                CheckReply(keys[number], commands[number], replies?[number]);
             Start();
         });
     }
 
-    private Key Draw()
+    private Key PickKey()
     {
         if (_keys.Count > 0 && random.Chance(0.7))
             return _keys[^(1 + random.Below(Math.Min(_keys.Count, RecentKeys)))];
@@ -71,11 +71,11 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
         return random.Chance(0.3) ? ["SET", key.Name, value, "EX", "1000000", "GET"] : ["SET", key.Name, value, "EX", "1000000"];
     }
 
-    private void Judge(Key key, string[] command, RespValue? reply)
+    private void CheckReply(Key key, string[] command, RespValue? reply)
     {
         bool isAnswered = reply is { IsError: false };
         if (isAnswered && command.Contains("GET"))
-            JudgeRead(key, reply!);
+            CheckRead(key, reply!);
         if (command[0] == "GET")
             return;
         if (isAnswered)
@@ -84,7 +84,7 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
             key.Unknown.Add(command[2]);
     }
 
-    private void JudgeRead(Key key, RespValue reply)
+    private void CheckRead(Key key, RespValue reply)
     {
         if (reply.IsNull)
         {
@@ -93,7 +93,7 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
         }
         else if (reply.Text != key.Value && !key.Unknown.Contains(reply.Text))
         {
-            wrong(key.Name, $"at {context.Queue.NowMicros} us {key.Name} shows write {reply.Text.TrimEnd('.')}, "
+            reportViolation(key.Name, $"at {context.Queue.NowMicros} us {key.Name} shows write {reply.Text.TrimEnd('.')}, "
                 + $"and was {key.Value?.TrimEnd('.') ?? "evicted"}");
         }
     }

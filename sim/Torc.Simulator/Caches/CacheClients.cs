@@ -13,13 +13,13 @@ internal sealed class CacheClients
     private const int Invariant = 16, FirstClient = 600;
 
     private readonly List<CacheClient> _clients = [];
-    private readonly List<(long AtMicros, Violation Violation)> _wrong = [];
+    private readonly List<(long AtMicros, Violation Violation)> _violations = [];
 
     public CacheClients(CacheWorkload workload, CallerContext context, SeededRandom random)
     {
         for (int client = FirstClient; client < FirstClient + workload.Clients; client++)
             _clients.Add(new CacheClient(context, workload, client, random.Fork($"client {client}"),
-                (key, what) => _wrong.Add((context.Queue.NowMicros, new Violation(Invariant, what, key)))));
+                (key, what) => _violations.Add((context.Queue.NowMicros, new Violation(Invariant, what, key)))));
     }
 
     /// <summary>The number of evictions that the clients have observed.</summary>
@@ -30,9 +30,9 @@ internal sealed class CacheClients
     public void Stop() => _clients.ForEach(static client => client.Stop());
 
     /// <summary>Returns the violations that injected data loss does not explain.</summary>
-    /// <param name="holdsUntilMicros">
+    /// <param name="checkUntilMicros">
     /// Returns the time after which a key's acknowledged writes may have been lost.
     /// </param>
-    public IEnumerable<Violation> Check(Func<string, long> holdsUntilMicros) =>
-        _wrong.Where(wrong => wrong.AtMicros <= holdsUntilMicros(wrong.Violation.Key)).Select(static wrong => wrong.Violation);
+    public IEnumerable<Violation> Check(Func<string, long> checkUntilMicros) =>
+        _violations.Where(entry => entry.AtMicros <= checkUntilMicros(entry.Violation.Key)).Select(static entry => entry.Violation);
 }

@@ -22,7 +22,7 @@ public sealed record ChangeOptions
     /// <summary>
     /// Whether machines that were removed as permanently dead are restarted later, with their old data.
     /// </summary>
-    public bool DeadReturn { get; init; }
+    public bool RestartsRemovedNodes { get; init; }
 
     /// <summary>The maximum number of machines that are added during a run.</summary>
     public int NewMachinesMax { get; init; } = 12;
@@ -49,7 +49,7 @@ public sealed record ChangeOptions
             Kinds = [.. kinds.Append(ChangeKind.Join).Distinct()],
             NodesMin = (int)random.Between(2, 4),
             NodesMax = (int)random.Between(4, 8),
-            DeadReturn = random.Fork("the dead return").Chance(0.5),
+            RestartsRemovedNodes = random.Fork("the dead return").Chance(0.5),
         };
     }
 }

@@ -72,10 +72,10 @@ internal sealed class Machines(PlacementLog placements)
         if (placements.Newest is not { } map || NodeOf(lost) is not { } node)
             return false;
         int votes = map.Voters.Count(voter => voter != node.Id && map.NodeOf(voter) is { } listed && !Of(listed).IsRetired && Of(listed).Birth == listed.Birth);
-        bool hasCopies = true;
+        bool isReplicated = true;
         for (int partition = 0; partition < map.PartitionCount; partition++)
-            hasCopies &= map.ReplicasOf(partition).Length > 1;
-        return hasCopies && votes > map.Voters.Count / 2;
+            isReplicated &= map.ReplicasOf(partition).Length > 1;
+        return isReplicated && votes > map.Voters.Count / 2;
     }
 
     /// <summary>The machines in the newest cluster map.</summary>
@@ -84,8 +84,8 @@ internal sealed class Machines(PlacementLog placements)
     /// <summary>
     /// Returns whether all members use this map, have all their replicas in sync, and see each other as up.
     /// </summary>
-    public bool AreWhole(ClusterMap map) => map.Nodes.All(node =>
-        Of(node).Host?.Node is { } torc && torc.View.Map?.Epoch == map.Epoch && RunObserver.IsWhole(torc)
+    public bool AreInSync(ClusterMap map) => map.Nodes.All(node =>
+        Of(node).Host?.Node is { } torc && torc.View.Map?.Epoch == map.Epoch && RunObserver.IsInSync(torc)
         && map.Nodes.All(other => torc.View.IsUp(other.Id) && torc.View.IsAlive(other.Id)));
 
     private void Refresh() => InService = [.. _all.Where(machine => machine.IsInstalled && !machine.IsRetired)];

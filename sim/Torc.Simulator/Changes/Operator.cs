@@ -20,12 +20,12 @@ namespace Torc.Simulator.Changes;
 internal sealed class Operator
 {
     private const ulong OperatorLabel = 4UL << 60;
-    private const long TendMicros = 1_000_000;
-    private const long AskForCandidateMicros = 250_000;
-    private const int AsksForCandidateMax = 60;
-    private const double DutyChance = 0.3;
+    private const long MaintenanceIntervalMicros = 1_000_000;
+    private const long CandidatePollMicros = 250_000;
+    private const int CandidatePollsMax = 60;
+    private const double RemoveDeadChance = 0.3;
     private const double RetireChance = 0.1;
-    private const double CopiesByDataCentreShare = 0.5;
+    private const double PerDataCenterFactorChance = 0.5;
     private readonly RunSettings _settings;
     private readonly EventQueue _queue;
     private readonly Machines _machines;
@@ -54,7 +54,7 @@ internal sealed class Operator
             return;
         foreach (PlannedChange change in changes)
             At(change.AtMicros, () => Begin(change, new SeededRandom(change.Seed)));
-        At(TendMicros, Tend);
+        At(MaintenanceIntervalMicros, Maintain);
     }
 
     /// <summary>Stops requesting changes, except for those that the cluster needs to become healthy again.</summary>
@@ -70,33 +70,33 @@ internal sealed class Operator
         switch (change.Kind)
         {
             case ChangeKind.Join when map.Nodes.Count < _settings.Changes.NodesMax:
-                AskOfCandidate(random, ChangeKind.Join, candidate => new ChangeRequest.Join([candidate]));
+                SubmitForCandidate(random, ChangeKind.Join, candidate => new ChangeRequest.Join([candidate]));
                 break;
             case ChangeKind.Replace:
                 NodeInfo old = map.Nodes.FirstOrDefault(node => _machines.Of(node).IsRetired) ?? Pick(random, map);
-                AskOfCandidate(random, ChangeKind.Replace, candidate => new ChangeRequest.Replace(old.Id, candidate, _machines.Of(old).IsRetired));
+                SubmitForCandidate(random, ChangeKind.Replace, candidate => new ChangeRequest.Replace(old.Id, candidate, _machines.Of(old).IsRetired));
                 break;
-            case ChangeKind.Leave when MayGo(map):
-                Ask(random, ChangeKind.Leave, _ => new OperatorRequest.Change(new ChangeRequest.Leave([Pick(random, map).Id])));
+            case ChangeKind.Leave when CanShrink(map):
+                Submit(random, ChangeKind.Leave, _ => new OperatorRequest.Change(new ChangeRequest.Leave([Pick(random, map).Id])));
                 break;
-            case ChangeKind.Remove when MayGo(map):
-                LoseForGood(random, map);
+            case ChangeKind.Remove when CanShrink(map):
+                KillPermanently(random, map);
                 break;
             case ChangeKind.Weight:
-                Ask(random, ChangeKind.Weight, _ => new OperatorRequest.Change(new ChangeRequest.Weight(Pick(random, map).Id, 1 + random.Below(4))));
+                Submit(random, ChangeKind.Weight, _ => new OperatorRequest.Change(new ChangeRequest.Weight(Pick(random, map).Id, 1 + random.Below(4))));
                 break;
             case ChangeKind.Copies:
-                Ask(random, ChangeKind.Copies, _ => new OperatorRequest.Change(new ChangeRequest.ReplicationFactor(DrawCopies(random, map))));
+                Submit(random, ChangeKind.Copies, _ => new OperatorRequest.Change(new ChangeRequest.ReplicationFactor(DrawReplicationFactor(random, map))));
                 break;
             case ChangeKind.Keyspace:
-                Ask(random, ChangeKind.Keyspace, view => view.Map!.KeyspaceOf(0) is not { } keyspace ? null : new OperatorRequest.Change(
+                Submit(random, ChangeKind.Keyspace, view => view.Map!.KeyspaceOf(0) is not { } keyspace ? null : new OperatorRequest.Change(
                     new ChangeRequest.Keyspaces([keyspace with { Read = DrawLevel(random), Write = DrawLevel(random) }])));
                 break;
             case ChangeKind.Rebalance:
-                Ask(random, ChangeKind.Rebalance, _ => new OperatorRequest.Change(new ChangeRequest.Rebalance()));
+                Submit(random, ChangeKind.Rebalance, _ => new OperatorRequest.Change(new ChangeRequest.Rebalance()));
                 break;
             case ChangeKind.Cancel:
-                Ask(random, ChangeKind.Cancel, _ => new OperatorRequest.Cancel());
+                Submit(random, ChangeKind.Cancel, _ => new OperatorRequest.Cancel());
                 break;
         }
     }
@@ -107,23 +107,23 @@ internal sealed class Operator
     /// Picks a random replication factor. Runs that flip bits on disk keep at least two replicas, because undetected
     /// corruption in the only remaining replica could never be repaired.
     /// </summary>
-    private ReplicationFactor DrawCopies(SeededRandom random, ClusterMap map)
+    private ReplicationFactor DrawReplicationFactor(SeededRandom random, ClusterMap map)
     {
-        ReplicationFactor drawn = map.DataCentreCount > 1 && random.Chance(CopiesByDataCentreShare)
-            ? RunSettings.DrawCopies(random, [.. map.Nodes.CountBy(node => node.DataCentre).Select(centre => (centre.Key, centre.Value))])
+        ReplicationFactor drawn = map.DataCenterCount > 1 && random.Chance(PerDataCenterFactorChance)
+            ? RunSettings.DrawReplicationFactor(random, [.. map.Nodes.CountBy(node => node.DataCenter).Select(center => (center.Key, center.Value))])
             : 1 + random.Below(Math.Min(5, map.Nodes.Count));
         return drawn.Total == 1 && _settings.Faults.Kinds.Contains(FaultKind.FlipBits) ? 2 : drawn;
     }
 
     private static NodeInfo Pick(SeededRandom random, ClusterMap map) => map.Nodes[random.Below(map.Nodes.Count)];
 
-    private bool MayGo(ClusterMap map) => map.Nodes.Count(node => !node.IsGoing) > Math.Max(_settings.Changes.NodesMin, map.ReplicationFactor);
+    private bool CanShrink(ClusterMap map) => map.Nodes.Count(node => !node.IsDeparting) > Math.Max(_settings.Changes.NodesMin, map.ReplicationFactor);
 
     /// <summary>
     /// Kills a random member permanently, unless the cluster cannot survive that or another machine is still missing
     /// data.
     /// </summary>
-    private void LoseForGood(SeededRandom random, ClusterMap map)
+    private void KillPermanently(SeededRandom random, ClusterMap map)
     {
         SimulatedMachine machine = _machines.Of(Pick(random, map));
         if (machine.IsRetired || !_machines.CanLose(machine) || _machines.All.Any(other => _losses.IsLost(other.Id)))
@@ -137,41 +137,41 @@ internal sealed class Operator
     /// Starts a spare machine, unless a machine is already waiting to join. Then polls random nodes until one of them
     /// lists a join candidate, and submits the request to that node.
     /// </summary>
-    private void AskOfCandidate(SeededRandom random, ChangeKind kind, Func<NodeInfo, ChangeRequest> request)
+    private void SubmitForCandidate(SeededRandom random, ChangeKind kind, Func<NodeInfo, ChangeRequest> request)
     {
         bool isWaiting = _machines.InService.Any(machine => machine.Host?.Node.View.Membership == MembershipState.Joining);
         if (!isWaiting && _machines.Spare is { } spare)
             _machines.Install(spare);
-        AskOfCandidate(random, kind, request, AsksForCandidateMax);
+        SubmitForCandidate(random, kind, request, CandidatePollsMax);
     }
 
-    private void AskOfCandidate(SeededRandom random, ChangeKind kind, Func<NodeInfo, ChangeRequest> request, int left)
+    private void SubmitForCandidate(SeededRandom random, ChangeKind kind, Func<NodeInfo, ChangeRequest> request, int pollsLeft)
     {
-        if (_isHealed || left == 0)
+        if (_isHealed || pollsLeft == 0)
             return;
         // Check the size limit again, because other nodes may have joined since the polling began.
-        bool mayCome = kind != ChangeKind.Join || _placements.Newest!.Nodes.Count < _settings.Changes.NodesMax;
+        bool hasRoom = kind != ChangeKind.Join || _placements.Newest!.Nodes.Count < _settings.Changes.NodesMax;
         SimulatedMachine asked = PickMachine(random);
-        if (mayCome && asked.Host is { } host && !host.Node.View.Candidates.IsEmpty)
-            Ask(asked, kind, view => view.Candidates.IsEmpty
+        if (hasRoom && asked.Host is { } host && !host.Node.View.Candidates.IsEmpty)
+            Submit(asked, kind, view => view.Candidates.IsEmpty
                 ? null
                 : new OperatorRequest.Change(request(view.Candidates[random.Below(view.Candidates.Length)])));
         else
-            At(_queue.NowMicros + AskForCandidateMicros, () => AskOfCandidate(random, kind, request, left - 1));
+            At(_queue.NowMicros + CandidatePollMicros, () => SubmitForCandidate(random, kind, request, pollsLeft - 1));
     }
 
     private SimulatedMachine PickMachine(SeededRandom random) => _machines.InService[random.Below(_machines.InService.Count)];
 
-    private void Ask(SeededRandom random, ChangeKind kind, Func<ClusterView, OperatorRequest?> wish) => Ask(PickMachine(random), kind, wish);
+    private void Submit(SeededRandom random, ChangeKind kind, Func<ClusterView, OperatorRequest?> makeRequest) => Submit(PickMachine(random), kind, makeRequest);
 
     /// <summary>Submits a request to a machine's node. Does nothing if the node is not running.</summary>
-    private void Ask(SimulatedMachine machine, ChangeKind kind, Func<ClusterView, OperatorRequest?> wish)
+    private void Submit(SimulatedMachine machine, ChangeKind kind, Func<ClusterView, OperatorRequest?> makeRequest)
     {
         if (machine.Host is not { } host)
             return;
         host.WhenAwake(() =>
         {
-            if (host.Node.View.Map is null || wish(host.Node.View) is not { } wanted)
+            if (host.Node.View.Map is null || makeRequest(host.Node.View) is not { } wanted)
                 return;
             Count(kind);
             host.ControlTurn((control, outbox) => control.Ask(new ClusterRequest(++_requests, wanted), host.Now, outbox));
@@ -179,9 +179,9 @@ internal sealed class Operator
     }
 
     /// <summary>Runs periodic housekeeping: eventually shuts down former members, and removes dead members.</summary>
-    private void Tend()
+    private void Maintain()
     {
-        At(_queue.NowMicros + TendMicros, Tend);
+        At(_queue.NowMicros + MaintenanceIntervalMicros, Maintain);
         if (_placements.Newest is not { } map)
             return;
         foreach (SimulatedMachine machine in _machines.InService)
@@ -189,24 +189,24 @@ internal sealed class Operator
             if (!_isHealed && machine.Host is { } host && host.Node.View.Membership == MembershipState.Removed && _random.Chance(RetireChance))
                 _machines.Retire(machine);
         }
-        if (_settings.Changes.DeadReturn && !_isHealed)
-            BringBackTheDead();
+        if (_settings.Changes.RestartsRemovedNodes && !_isHealed)
+            RestartRemovedMachine();
         NodeInfo? dead = map.Nodes.FirstOrDefault(node => _machines.Of(node).IsRetired);
         if (_isHealed)
-            UpgradeThoseBelow(dead is null ? map.Level : ClusterLevel.GoneNodes);
-        if (dead is null || (!_isHealed && !_random.Chance(DutyChance)))
+            UpgradeNodesBelow(dead is null ? map.Level : ClusterLevel.GoneNodes);
+        if (dead is null || (!_isHealed && !_random.Chance(RemoveDeadChance)))
             return;
         if (!map.IsChanging)
-            Ask(_random, ChangeKind.Remove, _ => new OperatorRequest.Change(new ChangeRequest.Remove([dead.Id])));
-        else if (IsAwaited(map, dead.Id) || (_isHealed && dead.State != StateOfRemoved(map)))
-            Ask(_random, ChangeKind.Cancel, _ => new OperatorRequest.Cancel());
+            Submit(_random, ChangeKind.Remove, _ => new OperatorRequest.Change(new ChangeRequest.Remove([dead.Id])));
+        else if (IsMoveTarget(map, dead.Id) || (_isHealed && dead.State != StateOfRemoved(map)))
+            Submit(_random, ChangeKind.Cancel, _ => new OperatorRequest.Cancel());
     }
 
     /// <summary>
     /// Restarts a removed machine with its old data. Only one machine at a time may be unaware of its removal, because
     /// several could form a quorum among themselves. In production, the operator must rule that out.
     /// </summary>
-    private void BringBackTheDead()
+    private void RestartRemovedMachine()
     {
         bool isUnaware = _machines.InService.Any(machine => !_machines.IsMember(machine)
             && machine.PersistedMap?.Nodes.Any(node => _machines.Of(node) == machine) == true);
@@ -219,7 +219,7 @@ internal sealed class Operator
     /// while the level rose is refused by its peers until it is upgraded. Also, the removal of a dead member keeps
     /// waiting for that member's data unless the cluster has reached <see cref="ClusterLevel.GoneNodes"/>.
     /// </summary>
-    private void UpgradeThoseBelow(byte level)
+    private void UpgradeNodesBelow(byte level)
     {
         foreach (SimulatedMachine machine in _machines.InService)
         {
@@ -237,7 +237,7 @@ internal sealed class Operator
     /// Returns whether a partition move includes the node in its new replica set. If the node is dead, such a move
     /// never finishes.
     /// </summary>
-    private static bool IsAwaited(ClusterMap map, ushort node)
+    private static bool IsMoveTarget(ClusterMap map, ushort node)
     {
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {

@@ -12,16 +12,16 @@ public static class AppendChecker
     {
         foreach (KeyHistory key in history.ByKey())
         {
-            if (key.Mutations.Any(mutation => mutation.DeadlineMs != 0))
+            if (key.Mutations.Any(mutation => mutation.ExpiryMs != 0))
                 continue;
-            var excused = new HashSet<long>();
+            var exempt = new HashSet<long>();
             List<Operation> appends = key.Mutations
                 .Where(mutation => mutation.Kind == OperationKind.Append && mutation.Outcome == OperationOutcome.Done)
                 .ToList();
             foreach (Operation append in appends)
             {
                 if (key.Mutations.Any(other => MayHideOverlapping(append, other)))
-                    excused.Add(append.Id);
+                    exempt.Add(append.Id);
             }
             foreach (ObservedRead observed in key.Reads)
             {
@@ -30,7 +30,7 @@ public static class AppendChecker
                     continue;
                 foreach (Operation append in appends)
                 {
-                    if (!excused.Contains(append.Id) && IsLost(history, key, append, last, observed))
+                    if (!exempt.Contains(append.Id) && IsLost(history, key, append, last, observed))
                         yield return new Violation(1, $"{observed.Read} returned {last} without the append before it: {append}", key.Key);
                 }
             }
@@ -47,7 +47,7 @@ public static class AppendChecker
         if (history.LossExcuses(holders, append, observed.Read) || MayBeAttempt(history, last, holders, observed.Read))
             return false;
         return !key.Mutations.Any(other => IsReset(other) && other.InvokedMicros < observed.Read.CompletedMicros
-            && (!other.Precedes(append) || MayOutrank(history, other, observed)));
+            && (!other.Precedes(append) || MaySupersede(history, other, observed)));
     }
 
     /// <summary>
@@ -56,7 +56,7 @@ public static class AppendChecker
     /// of too few replicas can see that row.
     /// </summary>
     private static bool MayBeAttempt(History history, Operation last, int holders, Operation read) =>
-        !last.Precedes(read) && holders + history.Meets(read) <= history.Copies(read);
+        !last.Precedes(read) && holders + history.ReplicasRead(read) <= history.ReplicaCount(read);
 
     /// <summary>
     /// Returns whether another append may have missed this append, because their replica sets need not overlap. The
@@ -64,17 +64,17 @@ public static class AppendChecker
     /// </summary>
     private static bool MayHaveMissed(History history, Operation other, Operation append, Operation read) =>
         other.Kind == OperationKind.Append && other.MayHaveApplied && !other.Precedes(append) && !ReferenceEquals(other, append)
-        && history.Holders(append, read) + history.RequiredBeforeChange(other.Level, read) <= history.Copies(read);
+        && history.Holders(append, read) + history.RequiredForUpdateRead(other.Level, read) <= history.ReplicaCount(read);
 
     /// <summary>
     /// Returns whether a SET or delete that preceded the append may still have the later timestamp. That can happen if
     /// its consistency level was so weak that the append did not read it. This explains only values that start from
     /// that SET or delete.
     /// </summary>
-    private static bool MayOutrank(History history, Operation reset, ObservedRead observed)
+    private static bool MaySupersede(History history, Operation reset, ObservedRead observed)
     {
-        int readBefore = observed.Writers.Min(writer => history.RequiredBeforeChange(writer.Level, observed.Read));
-        if (history.Holders(reset, observed.Read) + readBefore > history.Copies(observed.Read))
+        int readBefore = observed.Writers.Min(writer => history.RequiredForUpdateRead(writer.Level, observed.Read));
+        if (history.Holders(reset, observed.Read) + readBefore > history.ReplicaCount(observed.Read))
             return false;
         Operation first = observed.Writers[0];
         return reset.Kind == OperationKind.Delete ? first.Kind == OperationKind.Append : ReferenceEquals(first, reset);

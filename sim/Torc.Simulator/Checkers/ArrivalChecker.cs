@@ -39,8 +39,8 @@ public sealed class ArrivalChecker
         {
             if (node == write.Coordinator)
                 continue;
-            if (_arrived.TryGetValue((version, node), out ulong held) && held > epoch)
-                _violations.Add(new Violation(9, $"{write} in epoch {epoch}: counted node {node}, which was in epoch {held}"));
+            if (_arrived.TryGetValue((version, node), out ulong replicaEpoch) && replicaEpoch > epoch)
+                _violations.Add(new Violation(9, $"{write} in epoch {epoch}: counted node {node}, which was in epoch {replicaEpoch}"));
             else if (!_arrived.ContainsKey((version, node)))
                 _violations.Add(new Violation(3, $"{write}: counted node {node}, which had not received the write"));
         }

@@ -73,18 +73,18 @@ internal static class CollectionModel
         return next;
     }
 
-    private static string Push(List<string> elements, int place, string element)
+    private static string Push(List<string> elements, int index, string element)
     {
-        elements.Insert(place, element);
+        elements.Insert(index, element);
         return Number(elements.Count);
     }
 
-    private static string? Pop(List<string> elements, int place)
+    private static string? Pop(List<string> elements, int index)
     {
         if (elements.Count == 0)
             return null;
-        string element = elements[place];
-        elements.RemoveAt(place);
+        string element = elements[index];
+        elements.RemoveAt(index);
         return element;
     }
 }

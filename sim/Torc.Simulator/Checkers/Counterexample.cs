@@ -54,18 +54,18 @@ internal sealed record Counterexample(IReadOnlyList<Operation> Operations, long 
     private static List<Operation> SinceAbsent(List<Operation> operations, long until)
     {
         int start = 0;
-        long overMicros = long.MinValue;
+        long lastEndMicros = long.MinValue;
         for (int index = 0; index < operations.Count - 1; index++)
         {
             Operation operation = operations[index];
             bool isAnswered = OrderSearch.IsAnswered(operation, until);
             bool leavesNothing = operation.Kind is OperationKind.ReadAndDelete or OperationKind.Delete
                 || (operation.Kind == OperationKind.Read && operation.Value is null);
-            bool isAlone = overMicros < operation.InvokedMicros && operation.CompletedMicros < operations[index + 1].InvokedMicros;
+            bool isAlone = lastEndMicros < operation.InvokedMicros && operation.CompletedMicros < operations[index + 1].InvokedMicros;
             if (isAnswered && leavesNothing && isAlone)
                 start = index + 1;
             if (isAnswered || operation.IsMutation)
-                overMicros = Math.Max(overMicros, isAnswered ? operation.CompletedMicros : long.MaxValue);
+                lastEndMicros = Math.Max(lastEndMicros, isAnswered ? operation.CompletedMicros : long.MaxValue);
         }
         return operations[start..];
     }

@@ -55,7 +55,7 @@ public sealed class DataLossLog
     /// Returns the time of the first loss, at or after <paramref name="fromMicros"/>, that left at least
     /// <paramref name="holders"/> nodes missing data, or <see cref="long.MaxValue"/> if there was none.
     /// </summary>
-    public long FirstAtOnce(int holders, long fromMicros)
+    public long FirstSimultaneousLoss(int holders, long fromMicros)
     {
         long first = long.MaxValue;
         foreach ((_, long begin, _) in _losses)

@@ -23,27 +23,27 @@ public static class ExpiryChecker
     /// their replica sets overlapped. With weak consistency levels or hinted writes the sets need not overlap, and then
     /// only the nodes' clocks decide the order.
     /// </summary>
-    private static bool IsBelow(History history, Operation change, Operation origin, Operation read) =>
-        change.Precedes(origin) && history.Holders(change, read) + history.Holders(origin, read) > history.Copies(read)
+    private static bool IsSuperseded(History history, Operation change, Operation origin, Operation read) =>
+        change.Precedes(origin) && history.Holders(change, read) + history.Holders(origin, read) > history.ReplicaCount(read)
         && !history.LossExcuses(history.Holders(change, read), change, read, origin.CompletedMicros);
 
     private static bool MustBeGone(History history, KeyHistory key, ObservedRead observed)
     {
         Operation origin = observed.Writers[0];
         long wallMs = history.WallMsAt(observed.Read.InvokedMicros);
-        if (MayStillHold(origin))
+        if (MayKeepAlive(origin))
             return false;
         foreach (Operation change in key.Mutations)
         {
             bool mayApply = change.Kind == OperationKind.Expire && change.MayHaveApplied
-                && !IsBelow(history, change, origin, observed.Read) && change.InvokedMicros <= observed.Read.CompletedMicros;
-            if (mayApply && MayStillHold(change))
+                && !IsSuperseded(history, change, origin, observed.Read) && change.InvokedMicros <= observed.Read.CompletedMicros;
+            if (mayApply && MayKeepAlive(change))
                 return false;
         }
         return true;
 
-        bool MayStillHold(Operation setter) =>
-            (setter.DeadlineMs == 0 || setter.DeadlineMs + history.ClockErrorMsMax >= wallMs)
+        bool MayKeepAlive(Operation setter) =>
+            (setter.ExpiryMs == 0 || setter.ExpiryMs + history.ClockErrorMsMax >= wallMs)
             && key.FindSuperseding(setter, observed.Read, mutation => mutation.Kind == OperationKind.Expire) is null;
     }
 }

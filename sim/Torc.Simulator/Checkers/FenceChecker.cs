@@ -12,7 +12,7 @@ public sealed class FenceChecker
     private const int Invariant = 9;
     private readonly Dictionary<ushort, ulong> _removedIds = [];
     private readonly Dictionary<ulong, ulong> _removedBirths = [];
-    private readonly HashSet<(int Node, ulong Incarnation)> _knowing = [];
+    private readonly HashSet<(int Node, ulong Incarnation)> _awareOfRemoval = [];
     private readonly List<Violation> _violations = [];
 
     public IReadOnlyList<Violation> Violations => _violations;
@@ -41,14 +41,14 @@ public sealed class FenceChecker
     /// <summary>
     /// Records that a node's process knows of its removal, because it reported so or has a cluster map that says so.
     /// </summary>
-    public void Learned(int node, ulong incarnation) => _knowing.Add((node, incarnation));
+    public void Learned(int node, ulong incarnation) => _awareOfRemoval.Add((node, incarnation));
 
     /// <summary>
     /// Checks that a process which timestamped or acknowledged a write did not know of its own removal.
     /// </summary>
     public void Acted(long atMicros, int node, ulong incarnation, string what)
     {
-        if (_knowing.Contains((node, incarnation)))
+        if (_awareOfRemoval.Contains((node, incarnation)))
             _violations.Add(new Violation(Invariant, $"at {atMicros} us node {node} {what} after it knew that it was removed"));
     }
 }

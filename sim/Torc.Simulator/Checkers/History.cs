@@ -69,9 +69,9 @@ public sealed class History(int replicationFactor, long epochWallMs)
     /// <summary>
     /// Returns the replication factor to assume when checking an operation. A partition move can change the real
     /// factor, so after a move the checkers use a nominal three replicas. Each consistency level then stands for one, a
-    /// majority or all of them (<see cref="Part"/>), which holds for any replica set.
+    /// majority or all of them (<see cref="RequiredWhenMoved"/>), which holds for any replica set.
     /// </summary>
-    public int Copies(Operation last) => last.MayHaveMoved ? CopiesWhenMoved : replicationFactor;
+    public int ReplicaCount(Operation last) => last.MayHaveMoved ? ReplicasWhenMoved : replicationFactor;
 
     /// <summary>
     /// Returns the number of replicas that certainly took part in an operation at this level. A local level counts as
@@ -83,10 +83,10 @@ public sealed class History(int replicationFactor, long epochWallMs)
     /// Returns the number of replicas for a level, or the nominal number if the partition may have moved before
     /// <paramref name="last"/> completed.
     /// </summary>
-    public int Required(ConsistencyLevel level, Operation last) => last.MayHaveMoved ? Part(level) : Required(level);
+    public int Required(ConsistencyLevel level, Operation last) => last.MayHaveMoved ? RequiredWhenMoved(level) : Required(level);
 
     /// <summary>Returns the number of replicas that a read-modify-write at this level certainly reads.</summary>
-    public int RequiredBeforeChange(ConsistencyLevel level, Operation last) => Levels.IsLocal(level) ? 1 : Required(ConsistencyLevel.Quorum, last);
+    public int RequiredForUpdateRead(ConsistencyLevel level, Operation last) => Levels.IsLocal(level) ? 1 : Required(ConsistencyLevel.Quorum, last);
 
     /// <summary>The time by which all hinted writes had been delivered to their replicas.</summary>
     public long HintsDeliveredMicros { get; set; } = long.MaxValue;
@@ -96,31 +96,31 @@ public sealed class History(int replicationFactor, long epochWallMs)
     /// its quorum, only the coordinator is certain. After a partition move, a mutation that only a minority stored may
     /// be on no replica, because new replicas copy from a majority.
     /// </summary>
-    public int Holders(Operation mutation, Operation last) => mutation.MayBeHinted ? Held(1, last) : Held(Required(mutation.Level, last), last);
+    public int Holders(Operation mutation, Operation last) => mutation.MayBeHinted ? HoldersAfterMove(1, last) : HoldersAfterMove(Required(mutation.Level, last), last);
 
     /// <summary>
     /// Returns the number of replicas that store a mutation when a read begins, including delivered hints.
     /// </summary>
     public int HoldersFor(Operation mutation, Operation read) =>
-        read.InvokedMicros > HintsDeliveredMicros ? Held(Required(mutation.Level, read), read) : Holders(mutation, read);
+        read.InvokedMicros > HintsDeliveredMicros ? HoldersAfterMove(Required(mutation.Level, read), read) : Holders(mutation, read);
 
     /// <summary>
     /// Returns the number of replicas that provably store the evidence's mutation at the time of
     /// <paramref name="last"/>.
     /// </summary>
     public int HoldersOf(Evidence evidence, Operation last) =>
-        evidence.SeenBy is null ? Holders(evidence.Mutation, last) : Held(Required(evidence.SeenBy.Level, last), last);
+        evidence.SeenBy is null ? Holders(evidence.Mutation, last) : HoldersAfterMove(Required(evidence.SeenBy.Level, last), last);
 
     /// <summary>
     /// Returns the number of replicas that an operation certainly reads. A read-modify-write reads at most a majority,
     /// whatever its level. After a partition move, a read below a majority counts as zero, because a former replica
     /// that is cut off may answer it from its own stale data.
     /// </summary>
-    public int Meets(Operation read)
+    public int ReplicasRead(Operation read)
     {
         int required = Required(read.Level, read);
         if (read.Kind != OperationKind.Read)
-            return Math.Min(required, RequiredBeforeChange(read.Level, read));
+            return Math.Min(required, RequiredForUpdateRead(read.Level, read));
         return read.MayHaveMoved && required < MajorityWhenMoved ? 0 : required;
     }
 
@@ -134,22 +134,22 @@ public sealed class History(int replicationFactor, long epochWallMs)
     public bool LossExcuses(int holders, Operation mutation, Operation last, long untilMicros)
     {
         int lost = !last.MayHaveMoved || holders < MajorityWhenMoved ? holders
-            : holders < CopiesWhenMoved ? last.CopiesLeast / 2 + 1 : last.CopiesLeast;
+            : holders < ReplicasWhenMoved ? last.ReplicasMin / 2 + 1 : last.ReplicasMin;
         return Losses.Excuses(lost, mutation.InvokedMicros, untilMicros);
     }
 
-    private const int CopiesWhenMoved = 3;
+    private const int ReplicasWhenMoved = 3;
     private const int MajorityWhenMoved = 2;
 
-    private static int Held(int replicas, Operation last) => last.MayHaveMoved && replicas < MajorityWhenMoved ? 0 : replicas;
+    private static int HoldersAfterMove(int replicas, Operation last) => last.MayHaveMoved && replicas < MajorityWhenMoved ? 0 : replicas;
 
     /// <summary>
     /// Maps a level to all, a majority or one of the three nominal replicas. A level that is a majority only for some
     /// replication factors counts as one.
     /// </summary>
-    private static int Part(ConsistencyLevel level) => level switch
+    private static int RequiredWhenMoved(ConsistencyLevel level) => level switch
     {
-        ConsistencyLevel.All => CopiesWhenMoved,
+        ConsistencyLevel.All => ReplicasWhenMoved,
         ConsistencyLevel.Quorum or ConsistencyLevel.EachQuorum => MajorityWhenMoved,
         _ => 1,
     };

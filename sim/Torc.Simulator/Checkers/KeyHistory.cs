@@ -82,23 +82,23 @@ public sealed class KeyHistory
 
     /// <summary>
     /// Finds evidence of a mutation that the read must have seen, and that supersedes <paramref name="candidate"/>. A
-    /// null candidate stands for the key's initial absence. Only mutations that match <paramref name="counts"/> are
+    /// null candidate stands for the key's initial absence. Only mutations that match <paramref name="filter"/> are
     /// considered. Returns null if there is no such evidence.
     /// </summary>
-    public Evidence? FindSuperseding(Operation? candidate, Operation read, Func<Operation, bool> counts)
+    public Evidence? FindSuperseding(Operation? candidate, Operation read, Func<Operation, bool> filter)
     {
-        int readRequired = _history.Meets(read);
+        int readRequired = _history.ReplicasRead(read);
         long from = candidate?.InvokedMicros ?? long.MinValue;
         for (int index = _evidence.Count - 1; index >= 0 && _invokedMax[index] >= from; index--)
         {
             Evidence evidence = _evidence[index];
             Operation mutation = evidence.Mutation;
-            if (!evidence.IsBefore(read) || ReferenceEquals(mutation, candidate) || !counts(mutation))
+            if (!evidence.IsBefore(read) || ReferenceEquals(mutation, candidate) || !filter(mutation))
                 continue;
             int holders = evidence.SeenBy is null ? _history.HoldersFor(mutation, read) : _history.HoldersOf(evidence, read);
-            if (holders + readRequired <= _history.Copies(read))
+            if (holders + readRequired <= _history.ReplicaCount(read))
                 continue;
-            if (candidate is not null && !Outranks(evidence, candidate, read))
+            if (candidate is not null && !Supersedes(evidence, candidate, read))
                 continue;
             if (!_history.LossExcuses(holders, mutation, read))
                 return evidence;
@@ -112,19 +112,19 @@ public sealed class KeyHistory
         OperationKind.WriteIfAbsent => operation.Outcome == OperationOutcome.Done,
         OperationKind.Delete => operation.Outcome == OperationOutcome.NotApplied,
         // Exclude PERSIST, which also returns 0 for an existing key without a TTL.
-        OperationKind.Expire => operation.Outcome == OperationOutcome.NotApplied && operation.DeadlineMs != 0,
+        OperationKind.Expire => operation.Outcome == OperationOutcome.NotApplied && operation.ExpiryMs != 0,
         _ => false,
     };
 
-    private bool Outranks(Evidence evidence, Operation candidate, Operation read)
+    private bool Supersedes(Evidence evidence, Operation candidate, Operation read)
     {
         if (!candidate.Precedes(evidence.Mutation))
             return false;
         int holders = _history.Holders(candidate, read);
         // A read that began before the candidate was acknowledged may not have seen the candidate.
         bool sawBoth = evidence.SeenBy is null || candidate.CompletedMicros < evidence.SeenBy.InvokedMicros;
-        int met = sawBoth ? _history.HoldersOf(evidence, read) : _history.Holders(evidence.Mutation, read);
-        return holders + met > _history.Copies(read) && !_history.LossExcuses(holders, candidate, read);
+        int laterHolders = sawBoth ? _history.HoldersOf(evidence, read) : _history.Holders(evidence.Mutation, read);
+        return holders + laterHolders > _history.ReplicaCount(read) && !_history.LossExcuses(holders, candidate, read);
     }
 
     private void ReadWriters(Operation read)
@@ -171,9 +171,9 @@ public sealed class KeyHistory
     /// the SET NX completes, a read of fewer than a majority of the replicas may return the first attempt.
     /// </summary>
     private bool MayShowAttempt(Operation read, Operation writer) =>
-        writer is { Kind: OperationKind.WriteIfAbsent, Outcome: OperationOutcome.NotApplied } && !writer.Precedes(read) && !MeetsMajority(read);
+        writer is { Kind: OperationKind.WriteIfAbsent, Outcome: OperationOutcome.NotApplied } && !writer.Precedes(read) && !ReadsMajority(read);
 
-    private bool MeetsMajority(Operation read) => _history.Required(read.Level, read) >= _history.Required(ConsistencyLevel.Quorum, read);
+    private bool ReadsMajority(Operation read) => _history.Required(read.Level, read) >= _history.Required(ConsistencyLevel.Quorum, read);
 
     private void CollectEvidence()
     {
@@ -185,7 +185,7 @@ public sealed class KeyHistory
         var seen = new HashSet<long>();
         foreach (ObservedRead observed in _reads.OrderBy(read => read.Read.CompletedMicros))
         {
-            if (MeetsMajority(observed.Read) && seen.Add(observed.LastWriter.Id))
+            if (ReadsMajority(observed.Read) && seen.Add(observed.LastWriter.Id))
                 _evidence.Add(new Evidence(observed.LastWriter, observed.Read.CompletedMicros, observed.Read));
         }
         _evidence.Sort((left, right) => left.SinceMicros.CompareTo(right.SinceMicros));

@@ -45,13 +45,13 @@ internal static class KeyModel
                 string greater = (number + 1).ToString(CultureInfo.InvariantCulture);
                 return (OperationOutcome.Done, greater, greater);
             case OperationKind.ChangeElement:
-                (string? answer, string? next) = StreamModel.Knows(operation.Value!)
+                (string? answer, string? next) = StreamModel.Supports(operation.Value!)
                     ? StreamModel.Run(operation.Value!, value, operation.Answer)
                     : CollectionModel.Run(operation.Value!, value);
                 return (OperationOutcome.Done, answer, next);
             case OperationKind.Unit:
-                (string told, string? left) = Torc.Simulator.Transactions.TransactionModel.Run(operation, value);
-                return (OperationOutcome.Done, told, left);
+                (string replies, string? nextState) = Torc.Simulator.Transactions.TransactionModel.Run(operation, value);
+                return (OperationOutcome.Done, replies, nextState);
             default:
                 throw new ArgumentException($"no model for {operation}", nameof(operation));
         }

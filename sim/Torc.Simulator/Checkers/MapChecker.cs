@@ -11,7 +11,7 @@ public sealed class MapChecker
 {
     private const int Invariant = 9;
     private readonly Dictionary<ulong, (ulong Hash, int Node)> _decided = [];
-    private readonly Dictionary<(int Node, ulong Birth), ulong> _held = [];
+    private readonly Dictionary<(int Node, ulong Birth), ulong> _persistedEpochs = [];
     private readonly List<Violation> _violations = [];
 
     public IReadOnlyList<Violation> Violations => _violations;
@@ -20,15 +20,15 @@ public sealed class MapChecker
     /// <param name="node">The machine.</param>
     /// <param name="birth">The ID of the node's data directory, which changes when the disk is wiped.</param>
     /// <param name="map">The map.</param>
-    public void Held(int node, ulong birth, ClusterMap map)
+    public void Persisted(int node, ulong birth, ClusterMap map)
     {
         using var bytes = new ByteWriter();
         map.Encode(bytes);
         ulong hash = StableHash.Hash64(bytes.Written);
         if (!_decided.TryAdd(map.Epoch, (hash, node)) && _decided[map.Epoch].Hash != hash)
             _violations.Add(new Violation(Invariant, $"two maps of epoch {map.Epoch}: node {_decided[map.Epoch].Node} and node {node} hold different ones"));
-        if (_held.TryGetValue((node, birth), out ulong before) && before > map.Epoch)
+        if (_persistedEpochs.TryGetValue((node, birth), out ulong before) && before > map.Epoch)
             _violations.Add(new Violation(Invariant, $"node {node} went back from the map of epoch {before} to that of epoch {map.Epoch}"));
-        _held[(node, birth)] = map.Epoch;
+        _persistedEpochs[(node, birth)] = map.Epoch;
     }
 }

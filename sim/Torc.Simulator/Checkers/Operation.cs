@@ -117,7 +117,7 @@ public sealed class Operation
     public string? Answer { get; set; }
 
     /// <summary>The key's expiry time in Unix milliseconds, or 0 for none.</summary>
-    public long DeadlineMs { get; init; }
+    public long ExpiryMs { get; init; }
 
     /// <summary>
     /// Whether hints may have counted toward the write's quorum, so that the coordinator may be the only replica that
@@ -131,7 +131,7 @@ public sealed class Operation
     /// <summary>
     /// The lowest replication factor that the key's partition had during the run. Only used if the partition moved.
     /// </summary>
-    public int CopiesLeast { get; set; }
+    public int ReplicasMin { get; set; }
 
     /// <summary>Whether the partition may have begun to move before the operation completed.</summary>
     public bool MayHaveMoved => MovedMicros != long.MaxValue && CompletedMicros >= MovedMicros;
@@ -156,7 +156,7 @@ public sealed class Operation
         CompletedMicros = CompletedMicros,
         Outcome = Outcome,
         MovedMicros = other.MovedMicros,
-        CopiesLeast = other.CopiesLeast,
+        ReplicasMin = other.ReplicasMin,
     };
 
     /// <summary>
@@ -174,7 +174,7 @@ public sealed class Operation
     public override string ToString()
     {
         string span = CompletedMicros == long.MaxValue ? $"[{InvokedMicros}, ...)" : $"[{InvokedMicros}, {CompletedMicros}]";
-        string deadline = DeadlineMs == 0 ? "" : $" deadline {DeadlineMs}";
+        string deadline = ExpiryMs == 0 ? "" : $" deadline {ExpiryMs}";
         return $"#{Id} {span} observer {Observer} {Kind} {Key} {Level} {Outcome} '{Tokens.Shorten(Value)}'{deadline}";
     }
 }

@@ -25,11 +25,11 @@ public static class OrderChecker
             .GroupBy(static operation => operation.Key, StringComparer.Ordinal)
             .OrderBy(static key => key.Key, StringComparer.Ordinal))
         {
-            Operation[] all = [.. key.Concat(key.Where(static write => write.DeadlineMs != 0
+            Operation[] all = [.. key.Concat(key.Where(static write => write.ExpiryMs != 0
                 && write.Outcome is not (OperationOutcome.Refused or OperationOutcome.NotApplied)).Select(ExpiryOf))
                 .OrderBy(static operation => operation.InvokedMicros).ThenBy(static operation => operation.Id)];
-            bool isJudged = options.WithPlainWrites || !all.Any(static operation => operation.Kind is OperationKind.Write or OperationKind.Delete);
-            if (isJudged && CheckKey(all, options) is { } violation)
+            bool isChecked = options.WithPlainWrites || !all.Any(static operation => operation.Kind is OperationKind.Write or OperationKind.Delete);
+            if (isChecked && CheckKey(all, options) is { } violation)
                 yield return violation;
         }
     }
@@ -48,8 +48,8 @@ public static class OrderChecker
     private static Violation? CheckKey(Operation[] operations, OrderOptions options)
     {
         string key = operations[0].Key;
-        StreamModel.NameUnanswered(operations);
-        long untilMicros = options.HoldsUntilMicros(operations);
+        StreamModel.InferMissingIds(operations);
+        long untilMicros = options.CheckUntilMicros(operations);
         return OrderSearch.Run(operations, untilMicros, options.StepsMax) switch
         {
             OrderVerdict.Ordered => null,

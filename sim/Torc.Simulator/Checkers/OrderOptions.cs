@@ -17,5 +17,5 @@ public sealed record OrderOptions
     /// Given a key's operations, returns the time up to which its replies are checked. After that time, an injected
     /// fault may have destroyed acknowledged writes.
     /// </summary>
-    public Func<IReadOnlyList<Operation>, long> HoldsUntilMicros { get; init; } = static _ => long.MaxValue;
+    public Func<IReadOnlyList<Operation>, long> CheckUntilMicros { get; init; } = static _ => long.MaxValue;
 }

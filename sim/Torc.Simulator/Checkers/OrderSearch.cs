@@ -48,7 +48,7 @@ internal sealed class OrderSearch
     private readonly int[] _next;
     private readonly int[] _previous;
     private readonly ulong[] _taken;
-    private readonly HashSet<Tried> _tried = [];
+    private readonly HashSet<OrderSearchState> _visited = [];
     private int _answersLeft;
 
     private OrderSearch(IEnumerable<Operation> operations, long untilMicros)
@@ -104,7 +104,7 @@ internal sealed class OrderSearch
                 order.Push((at, value));
                 Take(at);
                 // If this state was visited before, it is a dead end.
-                bool isNew = _tried.Add(new Tried([.. _taken], after));
+                bool isNew = _visited.Add(new OrderSearchState([.. _taken], after));
                 value = after;
                 at = isNew ? _next[Head] : Head;
             }
@@ -219,7 +219,7 @@ internal sealed class OrderSearch
             found[index] = None;
             for (int other = index - 1; other >= 0 && found[index] == None && !_isAnswered[index]; other--)
             {
-                if (!_isAnswered[other] && IsSame(_operations[other], _operations[index]) && MayComeWhenever(other, index))
+                if (!_isAnswered[other] && IsSame(_operations[other], _operations[index]) && CanSubstitute(other, index))
                     found[index] = other;
             }
         }
@@ -231,7 +231,7 @@ internal sealed class OrderSearch
     /// <summary>
     /// Returns whether every operation that must precede the earlier operation must also precede the later one.
     /// </summary>
-    private bool MayComeWhenever(int earlier, int later)
+    private bool CanSubstitute(int earlier, int later)
     {
         foreach (int first in _pipelined[earlier])
         {
@@ -242,9 +242,9 @@ internal sealed class OrderSearch
     }
 
     /// <summary>A search state: a bitmap of the linearized operations, and the resulting value.</summary>
-    private readonly record struct Tried(ulong[] Taken, string? Value)
+    private readonly record struct OrderSearchState(ulong[] Taken, string? Value)
     {
-        public bool Equals(Tried other) => Value == other.Value && Taken.AsSpan().SequenceEqual(other.Taken);
+        public bool Equals(OrderSearchState other) => Value == other.Value && Taken.AsSpan().SequenceEqual(other.Taken);
 
         public override int GetHashCode()
         {

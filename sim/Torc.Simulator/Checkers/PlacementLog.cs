@@ -12,8 +12,8 @@ namespace Torc.Simulator.Checkers;
 /// <param name="Members">
 /// The nodes of both sets. Coordinators report the replicas that they counted as indexes into this list.
 /// </param>
-/// <param name="DataCentreOf">Maps a node to the number of its data center.</param>
-public sealed record DecidedBatches(IReadOnlyList<int> Present, IReadOnlyList<int> Pending, IReadOnlyList<int> Members, Func<int, int> DataCentreOf)
+/// <param name="DataCenterOf">Maps a node to the number of its data center.</param>
+public sealed record PartitionReplicaSets(IReadOnlyList<int> Present, IReadOnlyList<int> Pending, IReadOnlyList<int> Members, Func<int, int> DataCenterOf)
 {
     /// <summary>
     /// Returns whether the node is only in the pending set. It counts toward that set even while it is catching up,
@@ -29,9 +29,9 @@ public sealed record DecidedBatches(IReadOnlyList<int> Present, IReadOnlyList<in
 public sealed class PlacementLog
 {
     private readonly SortedDictionary<ulong, ClusterMap> _maps = [];
-    private readonly Dictionary<(ulong Epoch, int Partition), DecidedBatches> _sets = [];
+    private readonly Dictionary<(ulong Epoch, int Partition), PartitionReplicaSets> _sets = [];
     private long[] _movedMicros = [];
-    private int[] _copiesLeast = [];
+    private int[] _replicasMin = [];
 
     /// <summary>The map with the highest epoch, or null until the cluster has formed.</summary>
     public ClusterMap? Newest { get; private set; }
@@ -53,17 +53,17 @@ public sealed class PlacementLog
         {
             _movedMicros = new long[map.PartitionCount];
             Array.Fill(_movedMicros, long.MaxValue);
-            _copiesLeast = new int[map.PartitionCount];
-            Array.Fill(_copiesLeast, int.MaxValue);
+            _replicasMin = new int[map.PartitionCount];
+            Array.Fill(_replicasMin, int.MaxValue);
         }
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {
             if (map.EpochOf(partition) != Planner.FirstEpoch)
                 _movedMicros[partition] = Math.Min(_movedMicros[partition], atMicros);
-            int copies = map.IsPending(partition)
+            int replicas = map.IsPending(partition)
                 ? Math.Min(map.ReplicasOf(partition).Length, map.PendingOf(partition).Length)
                 : map.ReplicasOf(partition).Length;
-            _copiesLeast[partition] = Math.Min(_copiesLeast[partition], copies);
+            _replicasMin[partition] = Math.Min(_replicasMin[partition], replicas);
         }
         WasSloppy |= map.IsSloppy(0);
         if (Newest is not null && map.Epoch < Newest.Epoch)
@@ -83,16 +83,16 @@ public sealed class PlacementLog
     public long MovedMicros(int partition) => _movedMicros.Length == 0 ? long.MaxValue : _movedMicros[partition];
 
     /// <summary>Returns the lowest number of replicas that the partition had in any map.</summary>
-    public int CopiesLeast(int partition) => _copiesLeast[partition];
+    public int ReplicasMin(int partition) => _replicasMin[partition];
 
-    public DecidedBatches SetsOf(ulong epoch, int partition)
+    public PartitionReplicaSets SetsOf(ulong epoch, int partition)
     {
         ClusterMap map = _maps[epoch];
         (ulong, int) key = (map.EpochOf(partition), partition);
-        if (!_sets.TryGetValue(key, out DecidedBatches? sets))
+        if (!_sets.TryGetValue(key, out PartitionReplicaSets? sets))
         {
-            sets = new DecidedBatches(
-                Ids(map.ReplicasOf(partition)), Ids(map.PendingOf(partition)), Ids(map.MembersOf(partition)), node => map.DataCentreOf((ushort)node));
+            sets = new PartitionReplicaSets(
+                Ids(map.ReplicasOf(partition)), Ids(map.PendingOf(partition)), Ids(map.MembersOf(partition)), node => map.DataCenterOf((ushort)node));
             _sets.Add(key, sets);
         }
         return sets;

@@ -13,7 +13,7 @@ namespace Torc.Simulator.Checkers;
 /// <param name="Counted">The replicas whose acknowledgments counted, including the coordinator.</param>
 public sealed record WriteDecided(long StartedMicros, long DecidedMicros, int Coordinator, int Partition, ConsistencyLevel Level, IReadOnlyList<int> Counted)
 {
-    public required DecidedBatches Sets { get; init; }
+    public required PartitionReplicaSets Sets { get; init; }
 
     /// <summary>Whether the coordinator's cluster map allowed sloppy quorums.</summary>
     public bool MayCountHints { get; init; }
@@ -37,18 +37,18 @@ public sealed record WriteDecided(long StartedMicros, long DecidedMicros, int Co
 public sealed class QuorumChecker
 {
     private const int Invariant = 3;
-    private readonly Dictionary<(int Node, int Partition, bool IsLocal), List<(long, bool)>> _completeness = [];
+    private readonly Dictionary<(int Node, int Partition, bool IsLocal), List<(long, bool)>> _syncHistory = [];
     private readonly List<Violation> _violations = [];
 
     public IReadOnlyList<Violation> Violations => _violations;
 
     /// <summary>Records whether a replica is in sync from this time on. Replicas are initially not in sync.</summary>
     /// <remarks>With <paramref name="isLocal"/>, the change concerns the local consistency levels only.</remarks>
-    public void SetComplete(int node, int partition, bool complete, long atMicros, bool isLocal = false)
+    public void SetInSync(int node, int partition, bool isInSync, long atMicros, bool isLocal = false)
     {
-        if (!_completeness.TryGetValue((node, partition, isLocal), out List<(long, bool)>? changes))
-            _completeness[(node, partition, isLocal)] = changes = [];
-        changes.Add((atMicros, complete));
+        if (!_syncHistory.TryGetValue((node, partition, isLocal), out List<(long, bool)>? changes))
+            _syncHistory[(node, partition, isLocal)] = changes = [];
+        changes.Add((atMicros, isInSync));
     }
 
     public void Decided(WriteDecided write)
@@ -58,8 +58,8 @@ public sealed class QuorumChecker
         {
             if (!write.Sets.Members.Contains(node))
                 Report(write, $"counted node {node}, which is not a replica");
-            else if (!write.Sets.IsNewcomer(node) && !WasComplete(node, write, isLocal: false)
-                && !(Levels.IsLocal(write.Level) && WasComplete(node, write, isLocal: true)))
+            else if (!write.Sets.IsNewcomer(node) && !WasInSync(node, write, isLocal: false)
+                && !(Levels.IsLocal(write.Level) && WasInSync(node, write, isLocal: true)))
                 Report(write, $"counted node {node}, which was incomplete");
             if (!nodes.Add(node))
                 Report(write, $"counted node {node} twice");
@@ -78,20 +78,20 @@ public sealed class QuorumChecker
 
     private void CheckSet(WriteDecided write, HashSet<int> nodes, IReadOnlyList<int> set)
     {
-        Func<int, int> dataCentreOf = write.Sets.DataCentreOf;
+        Func<int, int> dataCenterOf = write.Sets.DataCenterOf;
         if (Levels.IsLocal(write.Level))
-            CheckDataCentre(write, nodes, set, dataCentreOf(write.Coordinator), write.Level);
+            CheckDataCenter(write, nodes, set, dataCenterOf(write.Coordinator), write.Level);
         else if (write.Level != ConsistencyLevel.EachQuorum)
             CheckCount(write, set.Count(nodes.Contains), Levels.Required(write.Level, set.Count));
         else
-            foreach (int dataCentre in set.Select(dataCentreOf).Distinct())
-                CheckDataCentre(write, nodes, set, dataCentre, ConsistencyLevel.Quorum);
+            foreach (int dataCenter in set.Select(dataCenterOf).Distinct())
+                CheckDataCenter(write, nodes, set, dataCenter, ConsistencyLevel.Quorum);
     }
 
-    private void CheckDataCentre(WriteDecided write, HashSet<int> nodes, IReadOnlyList<int> set, int dataCentre, ConsistencyLevel level)
+    private void CheckDataCenter(WriteDecided write, HashSet<int> nodes, IReadOnlyList<int> set, int dataCenter, ConsistencyLevel level)
     {
-        int[] there = [.. set.Where(node => write.Sets.DataCentreOf(node) == dataCentre)];
-        CheckCount(write, there.Count(nodes.Contains), Levels.Required(level, Math.Max(there.Length, 1)));
+        int[] local = [.. set.Where(node => write.Sets.DataCenterOf(node) == dataCenter)];
+        CheckCount(write, local.Count(nodes.Contains), Levels.Required(level, Math.Max(local.Length, 1)));
     }
 
     private void CheckCount(WriteDecided write, int counted, int required)
@@ -107,16 +107,16 @@ public sealed class QuorumChecker
     /// Returns whether the replica was in sync at some time during the write. A replica that fell out of sync in the
     /// same microsecond as the write began still counts, because the order of the two events is unknown.
     /// </summary>
-    private bool WasComplete(int node, WriteDecided write, bool isLocal)
+    private bool WasInSync(int node, WriteDecided write, bool isLocal)
     {
-        if (!_completeness.TryGetValue((node, write.Partition, isLocal), out List<(long, bool)>? changes))
+        if (!_syncHistory.TryGetValue((node, write.Partition, isLocal), out List<(long, bool)>? changes))
             return false;
         bool before = false;
-        foreach ((long at, bool complete) in changes)
+        foreach ((long at, bool isInSync) in changes)
         {
             if (at < write.StartedMicros)
-                before = complete;
-            else if (at <= write.DecidedMicros && complete)
+                before = isInSync;
+            else if (at <= write.DecidedMicros && isInSync)
                 return true;
         }
         return before;

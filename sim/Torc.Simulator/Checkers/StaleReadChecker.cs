@@ -53,15 +53,15 @@ public static class StaleReadChecker
                 continue;
             if (cause.Kind == OperationKind.Delete && key.FindSuperseding(cause, read, mutation => mutation.WritesValue) is null)
                 return null;
-            bool mayHaveExpired = cause.MayHaveApplied && cause.DeadlineMs != 0
-                && cause.DeadlineMs - history.ClockErrorMsMax <= history.WallMsAt(read.CompletedMicros);
-            if (mayHaveExpired && key.FindSuperseding(cause, read, SetsDeadline) is null)
+            bool mayHaveExpired = cause.MayHaveApplied && cause.ExpiryMs != 0
+                && cause.ExpiryMs - history.ClockErrorMsMax <= history.WallMsAt(read.CompletedMicros);
+            if (mayHaveExpired && key.FindSuperseding(cause, read, SetsExpiry) is null)
                 return null;
         }
         return new Violation(InvariantOf(lost), $"{read} found nothing, but {lost}", key.Key);
     }
 
-    private static bool SetsDeadline(Operation mutation) =>
+    private static bool SetsExpiry(Operation mutation) =>
         mutation.Kind is OperationKind.Write or OperationKind.WriteIfAbsent or OperationKind.Expire;
 
     private static int InvariantOf(Evidence evidence) => evidence.SeenBy is null ? LostInvariant : BackwardsInvariant;

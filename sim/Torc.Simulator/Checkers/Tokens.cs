@@ -9,7 +9,7 @@ namespace Torc.Simulator.Checkers;
 public static class Tokens
 {
     private const int ShortLength = 80;
-    private const long NumbersApart = 10_000;
+    private const long CounterSpacing = 10_000;
 
     public static string Make(long operationId, int paddingLength) =>
         $"{operationId.ToString(CultureInfo.InvariantCulture)}:{new string('x', paddingLength)};";
@@ -18,7 +18,7 @@ public static class Tokens
     /// Returns an initial value for a counter. These values are far apart, so that a counter still identifies the write
     /// after it has been incremented.
     /// </summary>
-    public static string MakeNumber(long operationId) => (operationId * NumbersApart).ToString(CultureInfo.InvariantCulture);
+    public static string MakeNumber(long operationId) => (operationId * CounterSpacing).ToString(CultureInfo.InvariantCulture);
 
     /// <summary>
     /// Splits a value into tokens and their operation IDs. Returns false if the value is not a sequence of tokens.

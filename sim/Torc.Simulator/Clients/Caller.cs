@@ -11,7 +11,7 @@ namespace Torc.Simulator.Clients;
 /// <summary>The state that all <see cref="Caller"/>s of a run share.</summary>
 internal sealed record CallerContext(
     EventQueue Queue, SimulatedNetwork Network, Func<IReadOnlyList<SimulatedMachine>> Machines,
-    Action<string> ReportNonsense, Defect Defect = Defect.None);
+    Action<string> ReportBadReply, Defect Defect = Defect.None);
 
 /// <summary>
 /// A simulated client connection with one call in progress at a time. A call sends a pipeline of commands, and passes
@@ -25,9 +25,9 @@ internal sealed class Caller
     private readonly SeededRandom _random;
     private readonly ClientConnector _connector;
     private readonly List<RespValue> _replies = [];
-    private Action<RespValue[]?>? _answered;
-    private ScheduledEvent? _patience;
-    private int _awaited;
+    private Action<RespValue[]?>? _onReplies;
+    private ScheduledEvent? _timeout;
+    private int _expectedReplies;
 
     public Caller(CallerContext context, int client, SeededRandom random)
     {
@@ -42,12 +42,12 @@ internal sealed class Caller
 
     public bool IsConnected => _connector.IsConnected;
 
-    public bool IsBusy => _answered is not null;
+    public bool IsBusy => _onReplies is not null;
 
     /// <summary>Tries random nodes until a connection succeeds.</summary>
     /// <param name="ready">Called when the connection is ready, or immediately if it is already open.</param>
-    /// <param name="patienceMicros">The timeout of the initial TORC.CONSISTENCY command.</param>
-    public void Connect(long patienceMicros, Action ready)
+    /// <param name="timeoutMicros">The timeout of the initial TORC.CONSISTENCY command.</param>
+    public void Connect(long timeoutMicros, Action ready)
     {
         if (IsConnected)
         {
@@ -55,26 +55,26 @@ internal sealed class Caller
             return;
         }
         IReadOnlyList<SimulatedMachine> machines = _context.Machines();
-        ConnectTo(machines[_random.Below(machines.Count)], patienceMicros, ready, () => After(RetryMicros, () => Connect(patienceMicros, ready)));
+        ConnectTo(machines[_random.Below(machines.Count)], timeoutMicros, ready, () => After(RetryMicros, () => Connect(timeoutMicros, ready)));
     }
 
     /// <summary>Makes one attempt to connect to the given node.</summary>
-    public void ConnectTo(SimulatedMachine machine, long patienceMicros, Action ready, Action failed) =>
+    public void ConnectTo(SimulatedMachine machine, long timeoutMicros, Action ready, Action failed) =>
         _connector.Connect(ClusterContext.ClientAddress(machine.Id), connected =>
         {
             string level = Levels.NameOf(Level);
             if (connected)
-                Call([["TORC.CONSISTENCY", "READ", level, "WRITE", level]], patienceMicros, replies => (replies is null ? failed : ready)());
+                Call([["TORC.CONSISTENCY", "READ", level, "WRITE", level]], timeoutMicros, replies => (replies is null ? failed : ready)());
             else
                 failed();
         });
 
-    public void Call(IReadOnlyList<string[]> commands, long patienceMicros, Action<RespValue[]?> answered)
+    public void Call(IReadOnlyList<string[]> commands, long timeoutMicros, Action<RespValue[]?> onReplies)
     {
         Check.That(!IsBusy);
-        _answered = answered;
-        _awaited = commands.Count;
-        _patience = After(patienceMicros, Leave);
+        _onReplies = onReplies;
+        _expectedReplies = commands.Count;
+        _timeout = After(timeoutMicros, Disconnect);
         using var bytes = new ByteWriter();
         foreach (string[] command in commands)
             RespRequests.Write(bytes, command);
@@ -82,7 +82,7 @@ internal sealed class Caller
     }
 
     /// <summary>Closes the connection, and fails the call in progress, if any.</summary>
-    public void Leave()
+    public void Disconnect()
     {
         _connector.Drop();
         End(null);
@@ -94,20 +94,20 @@ internal sealed class Caller
     {
         if (!IsBusy)
         {
-            _context.ReportNonsense($"client {_client} got an unsolicited reply: {reply}");
+            _context.ReportBadReply($"client {_client} got an unsolicited reply: {reply}");
             return;
         }
         _replies.Add(reply);
-        if (_replies.Count == _awaited)
+        if (_replies.Count == _expectedReplies)
             End([.. _replies]);
     }
 
     private void End(RespValue[]? replies)
     {
-        _patience?.Cancel();
+        _timeout?.Cancel();
         _replies.Clear();
-        Action<RespValue[]?>? answered = _answered;
-        _answered = null;
-        answered?.Invoke(replies);
+        Action<RespValue[]?>? onReplies = _onReplies;
+        _onReplies = null;
+        onReplies?.Invoke(replies);
     }
 }

@@ -15,12 +15,12 @@ internal static class CollectionPlan
     public static bool IsCollection(char family) => family is 's' or 'h' or 'z' or 'l' or StreamPlan.Family;
 
     /// <summary>Returns the command that reads an entire collection.</summary>
-    public static string[] Reading(string key) => key[0] switch
+    public static string[] ReadCommand(string key) => key[0] switch
     {
         's' => ["SMEMBERS", key],
         'h' => ["HGETALL", key],
         'z' => ["ZRANGE", key, "0", "-1", "WITHSCORES"],
-        StreamPlan.Family => StreamPlan.Reading(key),
+        StreamPlan.Family => StreamPlan.ReadCommand(key),
         _ => ["LRANGE", key, "0", "-1"],
     };
 
@@ -30,7 +30,7 @@ internal static class CollectionPlan
     /// <param name="family">The key's first letter, which gives its type.</param>
     /// <param name="choice">A random number that selects the command and its arguments.</param>
     /// <param name="operationId">The element to push, if the key is a list.</param>
-    public static string Change(char family, int choice, long operationId)
+    public static string PickWrite(char family, int choice, long operationId)
     {
         string name = ((char)('a' + choice % Names)).ToString();
         choice /= Names;
@@ -53,10 +53,10 @@ internal static class CollectionPlan
     }
 
     /// <summary>Converts a write from the model's notation to a Redis command.</summary>
-    public static string[] Sent(string change, string key)
+    public static string[] ToCommand(string change, string key)
     {
-        if (StreamModel.Knows(change))
-            return StreamPlan.Sent(change, key);
+        if (StreamModel.Supports(change))
+            return StreamPlan.ToCommand(change, key);
         string[] words = change.Split(' ');
         return words[0] switch
         {

@@ -37,18 +37,18 @@ internal readonly record struct OperationPlan(OperationKind Kind, char KeyFamily
     {
         char family = options.Families[random.Below(options.Families.Length)];
         OperationKind kind = DrawKind(random, options, family);
-        bool lives = family != 'e' || random.Chance(0.3);
+        bool isPersistent = family != 'e' || random.Chance(0.3);
         var plan = new OperationPlan(
             kind,
             family,
             random.Below(options.Keys),
             random.Below(options.ValueBytesMax),
-            lives ? 0 : random.Between(20, LifetimeMsMax),
+            isPersistent ? 0 : random.Between(20, LifetimeMsMax),
             CollectionPlan.IsCollection(family) ? random.Below(ChoicesMax) : 0);
-        return options.StreamShare > 0 ? plan.OrOnStream(random.Fork("stream"), options) : plan;
+        return options.StreamShare > 0 ? plan.MaybeUseStream(random.Fork("stream"), options) : plan;
     }
 
-    private OperationPlan OrOnStream(SeededRandom random, WorkloadOptions options) => random.Chance(options.StreamShare)
+    private OperationPlan MaybeUseStream(SeededRandom random, WorkloadOptions options) => random.Chance(options.StreamShare)
         ? this with { KeyFamily = StreamPlan.Family, Kind = DrawKind(random, options, StreamPlan.Family), LifetimeMs = 0, Choice = random.Below(ChoicesMax) }
         : this;
 
@@ -57,8 +57,8 @@ internal readonly record struct OperationPlan(OperationKind Kind, char KeyFamily
     /// <summary>
     /// Returns the value to write, which identifies the operation, or the command if the key is a collection.
     /// </summary>
-    public string Value(long operationId) => KeyFamily == StreamPlan.Family ? StreamPlan.Change(KeyIndex, Choice, operationId)
-        : Kind == OperationKind.ChangeElement ? CollectionPlan.Change(KeyFamily, Choice, operationId)
+    public string Value(long operationId) => KeyFamily == StreamPlan.Family ? StreamPlan.PickWrite(KeyIndex, Choice, operationId)
+        : Kind == OperationKind.ChangeElement ? CollectionPlan.PickWrite(KeyFamily, Choice, operationId)
         : KeyFamily == Counters ? Tokens.MakeNumber(operationId) : Tokens.Make(operationId, PaddingLength);
 
     private static OperationKind DrawKind(SeededRandom random, WorkloadOptions options, char family)
@@ -123,26 +123,26 @@ internal static class RespRequests
 
     public static void Write(ByteWriter to, Operation operation)
     {
-        string deadline = operation.DeadlineMs.ToString(CultureInfo.InvariantCulture);
+        string expiry = operation.ExpiryMs.ToString(CultureInfo.InvariantCulture);
         switch (operation.Kind)
         {
             case OperationKind.Read when CollectionPlan.IsCollection(operation.Key[0]):
-                Write(to, CollectionPlan.Reading(operation.Key));
+                Write(to, CollectionPlan.ReadCommand(operation.Key));
                 break;
             case OperationKind.ChangeElement:
-                Write(to, CollectionPlan.Sent(operation.Value!, operation.Key));
+                Write(to, CollectionPlan.ToCommand(operation.Value!, operation.Key));
                 break;
             case OperationKind.Read:
                 Write(to, "GET", operation.Key);
                 break;
-            case OperationKind.Write when operation.DeadlineMs != 0:
-                Write(to, "SET", operation.Key, operation.Value!, "PXAT", deadline);
+            case OperationKind.Write when operation.ExpiryMs != 0:
+                Write(to, "SET", operation.Key, operation.Value!, "PXAT", expiry);
                 break;
             case OperationKind.Write:
                 Write(to, "SET", operation.Key, operation.Value!);
                 break;
-            case OperationKind.WriteIfAbsent when operation.DeadlineMs != 0:
-                Write(to, "SET", operation.Key, operation.Value!, "NX", "PXAT", deadline);
+            case OperationKind.WriteIfAbsent when operation.ExpiryMs != 0:
+                Write(to, "SET", operation.Key, operation.Value!, "NX", "PXAT", expiry);
                 break;
             case OperationKind.WriteIfAbsent:
                 Write(to, "SET", operation.Key, operation.Value!, "NX");
@@ -162,8 +162,8 @@ internal static class RespRequests
             case OperationKind.Delete:
                 Write(to, "DEL", operation.Key);
                 break;
-            case OperationKind.Expire when operation.DeadlineMs != 0:
-                Write(to, "PEXPIREAT", operation.Key, deadline);
+            case OperationKind.Expire when operation.ExpiryMs != 0:
+                Write(to, "PEXPIREAT", operation.Key, expiry);
                 break;
             default:
                 Write(to, "PERSIST", operation.Key);

@@ -26,7 +26,7 @@ internal abstract class PacedClients
 
     protected void Reconnect(Client client)
     {
-        client.Caller.Leave();
+        client.Caller.Disconnect();
         ConnectAfter(RetryMicros, client);
     }
 

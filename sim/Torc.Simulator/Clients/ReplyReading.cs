@@ -8,15 +8,15 @@ namespace Torc.Simulator.Clients;
 internal static class ReplyReading
 {
     /// <summary>The error codes that guarantee that the command had no effect.</summary>
-    private static readonly string[] RefusalWords = ["UNAVAILABLE", "LOADING", "BUSY", "DISKFULL", "DAMAGED", "STALEMAP"];
+    private static readonly string[] RefusalCodes = ["UNAVAILABLE", "LOADING", "BUSY", "DISKFULL", "DAMAGED", "STALEMAP"];
 
     /// <summary>The errors that INCR returns if the value cannot be incremented.</summary>
-    private static readonly string[] NoNumber = ["ERR value is not an integer", "ERR increment or decrement would overflow"];
+    private static readonly string[] IncrementErrors = ["ERR value is not an integer", "ERR increment or decrement would overflow"];
 
     private static readonly string[] TooLarge = ["ERR the value is too large", "ERR string exceeds maximum allowed size"];
 
     /// <summary>Returns whether an error code guarantees that the command had no effect.</summary>
-    public static bool IsRefusal(string word) => RefusalWords.Contains(word);
+    public static bool IsRefusal(string code) => RefusalCodes.Contains(code);
 
     /// <summary>
     /// Returns whether the reply is an error that guarantees that the command had no effect. This includes values that
@@ -84,7 +84,7 @@ internal static class ReplyReading
     {
         if (operation.Kind != OperationKind.Read)
         {
-            if (!StreamPlan.TryAnswer(reply, out string? answer))
+            if (!StreamPlan.TryParseReply(reply, out string? answer))
                 return false;
             operation.Answer = answer;
             History.Complete(operation, OperationOutcome.Done, nowMicros);
@@ -100,7 +100,7 @@ internal static class ReplyReading
     {
         if (reply.Kind != RespKind.Array)
             return false;
-        string[] command = CollectionPlan.Reading(operation.Key), words = [.. reply.Items.Select(static item => item.Text)];
+        string[] command = CollectionPlan.ReadCommand(operation.Key), words = [.. reply.Items.Select(static item => item.Text)];
         bool hasPairs = command[0][0] is 'H' or 'Z';
         IEnumerable<string> elements = hasPairs ? words.Chunk(2).Select(static pair => $"{pair[0]}={pair[1]}") : words;
         History.CompleteRead(operation, CollectionModel.Text(command[0], elements), nowMicros);
@@ -109,12 +109,12 @@ internal static class ReplyReading
 
     private static bool TryCompleteWithError(Operation operation, string text, long nowMicros)
     {
-        string word = text.Split(' ', 2)[0];
-        if (word == "TIMEOUT")
+        string code = text.Split(' ', 2)[0];
+        if (code == "TIMEOUT")
             History.Complete(operation, OperationOutcome.Unknown, nowMicros);
-        else if (RefusalWords.Contains(word) || TooLarge.Any(text.StartsWith))
+        else if (RefusalCodes.Contains(code) || TooLarge.Any(text.StartsWith))
             History.Complete(operation, OperationOutcome.Refused, nowMicros);
-        else if (operation.Kind == OperationKind.Increment && NoNumber.Any(text.StartsWith))
+        else if (operation.Kind == OperationKind.Increment && IncrementErrors.Any(text.StartsWith))
             History.Complete(operation, OperationOutcome.NotApplied, nowMicros);
         else
             return false;

@@ -12,7 +12,7 @@ namespace Torc.Simulator.Clients;
 /// <summary>The state that all clients of a run share.</summary>
 internal sealed record ClientContext(
     WorkloadOptions Options, EventQueue Queue, Network.SimulatedNetwork Network, History History,
-        Func<IReadOnlyList<SimulatedMachine>> Machines, Action<string> ReportNonsense,
+        Func<IReadOnlyList<SimulatedMachine>> Machines, Action<string> ReportBadReply,
     Defect Defect)
 {
     private const int AddressOffset = 1000;
@@ -41,10 +41,10 @@ internal sealed class SimulatedClient
     private readonly ConsistencyLevel _readLevel;
     private readonly ConsistencyLevel _writeLevel;
     private readonly bool _flushes;
-    private ScheduledEvent? _patience;
+    private ScheduledEvent? _timeout;
     private ScheduledEvent? _next;
     private int _planned;
-    private int _greetingsAwaited;
+    private int _pendingSetupReplies;
     private bool _stopped;
 
     /// <param name="context">The state that the run's clients share.</param>
@@ -89,12 +89,12 @@ internal sealed class SimulatedClient
                 return;
             }
             using var bytes = new ByteWriter();
-            _greetingsAwaited = RespRequests.WriteGreeting(
+            _pendingSetupReplies = RespRequests.WriteGreeting(
                 bytes, _flushes ? Operation.FlushedKeyspace : 0, ReadLevelSent, _writeLevel,
                 // Use both pipeline orders, because they exercise different code paths.
                 order: _index % 2 == 0 ? "key" : "bulk");
             _connector.Send(bytes.Written);
-            StartPatience();
+            StartTimeout();
         });
     }
 
@@ -121,7 +121,7 @@ internal sealed class SimulatedClient
             return;
         }
         _connector.Send(bytes.Written);
-        StartPatience();
+        StartTimeout();
     }
 
     private Operation Invoke(int number)
@@ -139,7 +139,7 @@ internal sealed class SimulatedClient
             Kind = plan.Kind,
             Level = plan.Kind == OperationKind.Read ? _readLevel : _writeLevel,
             InvokedMicros = now,
-            DeadlineMs = mayExpire && plan.LifetimeMs != 0 ? _context.History.WallMsAt(now) + plan.LifetimeMs : 0,
+            ExpiryMs = mayExpire && plan.LifetimeMs != 0 ? _context.History.WallMsAt(now) + plan.LifetimeMs : 0,
         };
         if (operation.WritesValue || operation.Kind == OperationKind.ChangeElement)
             operation.Value = plan.Value(operation.Id);
@@ -159,43 +159,43 @@ internal sealed class SimulatedClient
 
     private void OnReply(RespValue reply)
     {
-        if (_greetingsAwaited > 0)
+        if (_pendingSetupReplies > 0)
         {
-            _greetingsAwaited--;
+            _pendingSetupReplies--;
             if (reply.Text != "OK")
-                _context.ReportNonsense($"a greeting was answered {reply}");
-            if (_greetingsAwaited > 0)
+                _context.ReportBadReply($"a greeting was answered {reply}");
+            if (_pendingSetupReplies > 0)
                 return;
         }
         else if (!_unanswered.TryDequeue(out Operation? operation))
         {
-            _context.ReportNonsense($"client {_index} got an unsolicited reply: {reply}");
+            _context.ReportBadReply($"client {_index} got an unsolicited reply: {reply}");
         }
         else if (!ReplyReading.TryComplete(operation, reply, _context.Queue.NowMicros))
         {
-            _context.ReportNonsense($"{operation} was answered {reply}");
+            _context.ReportBadReply($"{operation} was answered {reply}");
             History.Complete(operation, OperationOutcome.Unknown, _context.Queue.NowMicros);
         }
         if (_unanswered.Count > 0)
             return;
-        _patience?.Cancel();
+        _timeout?.Cancel();
         Pause();
     }
 
     private void OnLost()
     {
-        _patience?.Cancel();
-        _greetingsAwaited = 0;
+        _timeout?.Cancel();
+        _pendingSetupReplies = 0;
         foreach (Operation operation in _unanswered)
             History.Complete(operation, OperationOutcome.Unknown, _context.Queue.NowMicros);
         _unanswered.Clear();
         ConnectLater();
     }
 
-    private void StartPatience()
+    private void StartTimeout()
     {
-        _patience?.Cancel();
-        _patience = Later(_context.Options.PatienceMs * Instant.MicrosPerMs, () =>
+        _timeout?.Cancel();
+        _timeout = Later(_context.Options.TimeoutMs * Instant.MicrosPerMs, () =>
         {
             _connector.Drop();
             OnLost();

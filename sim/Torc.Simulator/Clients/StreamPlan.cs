@@ -14,15 +14,15 @@ internal static class StreamPlan
     public const char Family = 'm';
 
     private const string Group = "g";
-    private const int Consumers = 3, Named = 12, TakenAtOnce = 2;
+    private const int Consumers = 3, GuessedIds = 12, EntriesPerRead = 2;
 
     /// <summary>The errors that the model treats as normal replies.</summary>
-    private static readonly string[] Answers = ["NOGROUP", "BUSYGROUP"];
+    private static readonly string[] ExpectedErrors = ["NOGROUP", "BUSYGROUP"];
 
-    public static string[] Reading(string key) => ["XINFO", "STREAM", key, "FULL", "COUNT", "0"];
+    public static string[] ReadCommand(string key) => ["XINFO", "STREAM", key, "FULL", "COUNT", "0"];
 
     /// <summary>Returns a write command in the notation of <see cref="StreamModel"/>, which omits the key.</summary>
-    public static string Change(int key, int choice, long operationId)
+    public static string PickWrite(int key, int choice, long operationId)
     {
         int drawn = choice % 10, rest = choice / 10;
         return drawn switch
@@ -30,20 +30,20 @@ internal static class StreamPlan
             0 => "XGROUP",
             < 5 => string.Create(CultureInfo.InvariantCulture, $"XADD {(key % 2 == 0 ? "1-*" : "*")} {operationId}"),
             < 8 => string.Create(CultureInfo.InvariantCulture, $"XREADGROUP c{rest % Consumers}"),
-            8 => string.Create(CultureInfo.InvariantCulture, $"XACK 1-{rest % Named}"),
-            _ => string.Create(CultureInfo.InvariantCulture, $"XDEL 1-{rest % Named}"),
+            8 => string.Create(CultureInfo.InvariantCulture, $"XACK 1-{rest % GuessedIds}"),
+            _ => string.Create(CultureInfo.InvariantCulture, $"XDEL 1-{rest % GuessedIds}"),
         };
     }
 
     /// <summary>Converts a write from the model's notation to a Redis command.</summary>
-    public static string[] Sent(string change, string key)
+    public static string[] ToCommand(string change, string key)
     {
         string[] words = change.Split(' ');
         return words[0] switch
         {
             "XGROUP" => ["XGROUP", "CREATE", key, Group, "0", "MKSTREAM"],
             "XADD" => ["XADD", key, words[1], "operation", words[2]],
-            "XREADGROUP" => ["XREADGROUP", "GROUP", Group, words[1], "COUNT", TakenAtOnce.ToString(CultureInfo.InvariantCulture), "STREAMS", key, ">"],
+            "XREADGROUP" => ["XREADGROUP", "GROUP", Group, words[1], "COUNT", EntriesPerRead.ToString(CultureInfo.InvariantCulture), "STREAMS", key, ">"],
             "XACK" => ["XACK", key, Group, words[1]],
             _ => [words[0], key, words[1]],
         };
@@ -53,7 +53,7 @@ internal static class StreamPlan
     /// Converts a write's reply to the notation of <see cref="StreamModel"/>. Returns false for an error that the model
     /// does not cover.
     /// </summary>
-    public static bool TryAnswer(RespValue reply, out string? answer)
+    public static bool TryParseReply(RespValue reply, out string? answer)
     {
         string word = reply.Text.Split(' ')[0];
         answer = reply.Kind switch
@@ -63,7 +63,7 @@ internal static class StreamPlan
             RespKind.Array => Entries(reply.Items[0].Items[1]),
             _ => word,
         };
-        return !reply.IsError || Answers.Contains(word);
+        return !reply.IsError || ExpectedErrors.Contains(word);
     }
 
     /// <summary>Converts an XINFO STREAM FULL reply to the model's state format.</summary>

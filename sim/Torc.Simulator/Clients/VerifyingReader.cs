@@ -17,29 +17,29 @@ internal sealed class VerifyingReader
     private const int Index = 999;
     private const int ReadsAtOnceMax = 32;
     private const long RetryMicros = 50_000;
-    private const long PatienceMicros = 5_000_000;
+    private const long TimeoutMicros = 5_000_000;
     private readonly EventQueue _queue;
     private readonly History _history;
     private readonly IReadOnlyList<int> _machines;
-    private readonly Action<string> _reportNonsense;
+    private readonly Action<string> _reportBadReply;
     private readonly ClientConnector _connector;
     private readonly Queue<string> _keys = new();
     private readonly Queue<Operation> _unanswered = new();
-    private ScheduledEvent? _patience;
+    private ScheduledEvent? _timeout;
     private int _next;
     private readonly int _keyspace;
-    private int _greetingsAwaited;
+    private int _pendingSetupReplies;
     private bool _refused;
 
     public VerifyingReader(
         EventQueue queue, SimulatedNetwork network, History history, IReadOnlyList<int> machines, int keyspace,
-        Action<string> reportNonsense)
+        Action<string> reportBadReply)
     {
         _keyspace = keyspace;
         _queue = queue;
         _history = history;
         _machines = machines;
-        _reportNonsense = reportNonsense;
+        _reportBadReply = reportBadReply;
         _connector = new ClientConnector(network, ClientContext.AddressOf(Index)) { OnReply = OnReply, OnLost = Reconnect };
     }
 
@@ -55,10 +55,10 @@ internal sealed class VerifyingReader
 
     private void Reconnect()
     {
-        _patience?.Cancel();
+        _timeout?.Cancel();
         _connector.Drop();
         foreach (Operation read in _unanswered)
-            GiveUp(read);
+            Requeue(read);
         _unanswered.Clear();
         _next = (_next + 1) % _machines.Count;
         _connector.Connect(ClusterContext.ClientAddress(_machines[_next]), connected =>
@@ -69,7 +69,7 @@ internal sealed class VerifyingReader
                 return;
             }
             using var bytes = new ByteWriter();
-            _greetingsAwaited = RespRequests.WriteGreeting(bytes, _keyspace, ConsistencyLevel.All, ConsistencyLevel.Quorum);
+            _pendingSetupReplies = RespRequests.WriteGreeting(bytes, _keyspace, ConsistencyLevel.All, ConsistencyLevel.Quorum);
             Send(bytes);
         });
     }
@@ -99,23 +99,23 @@ internal sealed class VerifyingReader
 
     private void OnReply(RespValue reply)
     {
-        if (_greetingsAwaited > 0)
+        if (_pendingSetupReplies > 0)
         {
-            if (--_greetingsAwaited > 0)
+            if (--_pendingSetupReplies > 0)
                 return;
-            _patience?.Cancel();
+            _timeout?.Cancel();
             ReadNext();
             return;
         }
         Operation read = _unanswered.Dequeue();
         if (!ReplyReading.TryComplete(read, reply, _queue.NowMicros))
-            _reportNonsense($"{read} was answered {reply}");
+            _reportBadReply($"{read} was answered {reply}");
         _refused |= read.Outcome != OperationOutcome.Done;
         if (read.Outcome != OperationOutcome.Done)
             _keys.Enqueue(read.Key);
         if (_unanswered.Count > 0)
             return;
-        _patience?.Cancel();
+        _timeout?.Cancel();
         if (!_refused)
         {
             ReadNext();
@@ -125,7 +125,7 @@ internal sealed class VerifyingReader
         _queue.After(RetryMicros, ClientContext.Label(Index), Reconnect);
     }
 
-    private void GiveUp(Operation read)
+    private void Requeue(Operation read)
     {
         History.Complete(read, OperationOutcome.Unknown, _queue.NowMicros);
         _keys.Enqueue(read.Key);
@@ -134,7 +134,7 @@ internal sealed class VerifyingReader
     private void Send(ByteWriter bytes)
     {
         _connector.Send(bytes.Written);
-        _patience?.Cancel();
-        _patience = _queue.After(PatienceMicros, ClientContext.Label(Index), Reconnect);
+        _timeout?.Cancel();
+        _timeout = _queue.After(TimeoutMicros, ClientContext.Label(Index), Reconnect);
     }
 }

@@ -62,7 +62,7 @@ public sealed record WorkloadOptions
     public double FlushShare { get; init; } = 0.02;
 
     /// <summary>How long a client waits for its replies before it reconnects.</summary>
-    public long PatienceMs { get; init; } = 6_000;
+    public long TimeoutMs { get; init; } = 6_000;
 
     /// <summary>Returns the suffix of the key names that are in use at the given time.</summary>
     public long KeyEpochAt(long micros)
@@ -102,7 +102,7 @@ public sealed record WorkloadOptions
             WriteIfAbsentWeight = (int)random.Between(1, 5),
             AppendWeight = (int)random.Between(2, 16),
             ReadAndDeleteWeight = (int)random.Between(1, 4),
-            PatienceMs = random.Between(1_000, 8_000),
+            TimeoutMs = random.Between(1_000, 8_000),
             StreamShare = 0.15,
         };
         long lifeMax = OrderedOperationsMean * drawn.PauseMeanMicros * drawn.Keys * 2 * drawn.Families.Length / (drawn.Clients * (drawn.PipelineMax + 1));
@@ -130,7 +130,7 @@ public sealed record WorkloadOptions
         AppendWeight = (int)random.Between(0, 10),
         ExpireWeight = (int)random.Between(0, 5),
         OtherLevelShare = random.Chance(0.5) ? 0 : 0.3,
-        PatienceMs = random.Between(1_000, 8_000),
+        TimeoutMs = random.Between(1_000, 8_000),
         FlushingShare = random.Fork("flushing").Chance(0.5) ? 0.4 : 0,
     };
 }

@@ -31,7 +31,7 @@ internal sealed class ClientListener(NodeHost host)
     {
         while (!replies.IsEmpty)
         {
-            int count = SessionReply.OfOneSession(replies);
+            int count = SessionReply.CountSameSession(replies);
             if (_connections.TryGetValue(replies[0].Request.Session!, out ClientConnection? connection))
                 connection.Deliver(bytes, replies[..count]);
             replies = replies[count..];
@@ -42,7 +42,7 @@ internal sealed class ClientListener(NodeHost host)
 }
 
 /// <summary>One client connection.</summary>
-internal sealed class ClientConnection(NodeHost host, ClientListener door, ConnectionEnd end, Session session) : IConnectionHandler
+internal sealed class ClientConnection(NodeHost host, ClientListener listener, ConnectionEnd end, Session session) : IConnectionHandler
 {
     private readonly ReceiveBuffer _received = new();
     private readonly List<Request> _requests = [];
@@ -128,11 +128,11 @@ internal sealed class ClientConnection(NodeHost host, ClientListener door, Conne
             host.Processor?.ChargeCommands(batch.Length);
             host.Shards[shard].Turn(target =>
             {
-                int brought = 0;
+                int prefetched = 0;
                 for (int index = 0; index < batch.Length; index++)
                 {
-                    if (index == brought)
-                        brought += target.Prefetcher.Prefetch(batch.AsSpan(index));
+                    if (index == prefetched)
+                        prefetched += target.Prefetcher.Prefetch(batch.AsSpan(index));
                     host.Execute(target, batch[index]);
                 }
             });
@@ -144,7 +144,7 @@ internal sealed class ClientConnection(NodeHost host, ClientListener door, Conne
         if (_closed)
             return;
         _closed = true;
-        door.Forget(session);
+        listener.Forget(session);
         session.Close();
         Dispatch();
         session.Dispose();

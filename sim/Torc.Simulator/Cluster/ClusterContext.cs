@@ -15,7 +15,7 @@ namespace Torc.Simulator.Cluster;
 /// <summary>Receives the events of all simulated nodes.</summary>
 internal interface INodeObserver
 {
-    void OnNodeEvent(int node, in NodeEvent happened);
+    void OnNodeEvent(int node, in NodeEvent nodeEvent);
 
     /// <summary>
     /// Called before a process starts to serve, so that the observer can record which of its replicas are in sync.
@@ -70,8 +70,8 @@ internal sealed record ClusterContext(
         string own = SimulatedMachine.AddressOf(machine.Id);
         string[] members = [.. (machine.Seeds ?? Members()).Where(address => address != own)];
         bool isFirst = machine.Id < Formation.FirstNodes.Count;
-        bool knowsNobody = members.Length > 0 && machine.IsBlank && !members.Intersect(Formation.FirstNodes).Any();
-        return isFirst && !knowsNobody ? Formation : Formation with { FirstNodes = [], Seeds = members.Length > 0 ? members : Formation.FirstNodes };
+        bool needsSeeds = members.Length > 0 && machine.IsBlank && !members.Intersect(Formation.FirstNodes).Any();
+        return isFirst && !needsSeeds ? Formation : Formation with { FirstNodes = [], Seeds = members.Length > 0 ? members : Formation.FirstNodes };
     }
 
     /// <summary>

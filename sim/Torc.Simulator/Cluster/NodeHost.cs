@@ -32,9 +32,9 @@ internal sealed class NodeHost
     /// </summary>
     private const long BrakePeriodMicros = 1_700_000, BrakedMicros = 90_000;
 
-    private const long LetGoMicrosMax = 2_000_000;
-    private const long LookMicros = 10_000;
-    private const int QuietLooks = 3;
+    private const long DrainMicrosMax = 2_000_000;
+    private const long DrainPollMicros = 10_000;
+    private const int IdlePollsMin = 3;
     private const long OwnFrameMicrosMax = 200;
     private readonly SimulatedMachine _machine;
     private readonly ClusterContext _context;
@@ -44,7 +44,7 @@ internal sealed class NodeHost
     private readonly List<ShardHost> _shards = [];
     private readonly PeerLinks _links;
     private readonly Action<ushort, ReadOnlySpan<byte>> _transmit;
-    private readonly ClientListener _door;
+    private readonly ClientListener _listener;
     private readonly FrameTampering? _tampering;
     private readonly EarlyCollection? _collection;
     private readonly SeededRandom _pages;
@@ -69,7 +69,7 @@ internal sealed class NodeHost
             : null;
         _links = new PeerLinks(this);
         _transmit = Transmit;
-        _door = new ClientListener(this);
+        _listener = new ClientListener(this);
         _tampering = FrameTampering.For(context.Defect, this, context);
         _collection = context.Defect == Defect.TombstoneDroppedEarly ? new EarlyCollection(this) : null;
     }
@@ -85,7 +85,7 @@ internal sealed class NodeHost
     /// Whether the node may legitimately refuse a peer's handshake. A member of a cluster with fixed membership must
     /// accept every handshake.
     /// </summary>
-    public bool MayRefuse => _context.Settings.Changes.IsAny || _context.Settings.HasFailover
+    public bool MayRefuseHandshake => _context.Settings.Changes.IsAny || _context.Settings.HasFailover
         || Node.View.Membership != MembershipState.Member
         || (Node.View.Map is { } map && (map.Removed.Count > 0 || map.Nodes.Count != _context.Formation.FirstNodes.Count));
 
@@ -137,9 +137,9 @@ internal sealed class NodeHost
             });
         }
         Network.Listen(PeerAddress(Id), _links.Accept);
-        Network.Listen(ClientAddress(Id), _door.Accept);
+        Network.Listen(ClientAddress(Id), _listener.Accept);
         _isServing = true;
-        _links.Follow(Node.Control.Targets);
+        _links.SetTargets(Node.Control.Targets);
         After(Random.Between(0, TickMicros), Tick);
     }
 
@@ -156,7 +156,7 @@ internal sealed class NodeHost
             return;
         _isStopping = true;
         ControlTurn((control, outbox) => control.BeginStopping(Now, outbox));
-        LetGo(Now.MonotonicMicros + LetGoMicrosMax, 0, ended);
+        Drain(Now.MonotonicMicros + DrainMicrosMax, 0, ended);
     }
 
     /// <summary>Terminates the process. Messages that it has already sent are still delivered.</summary>
@@ -192,7 +192,7 @@ internal sealed class NodeHost
     /// <summary>
     /// Runs the action as soon as the machine is not paused and its CPU is free, unless the process has exited by then.
     /// </summary>
-    public void WhenAwake(Action action) => WhileRunning(Processor is { } processor ? () => processor.Run(() => RunUnlessGone(action)) : action);
+    public void WhenAwake(Action action) => WhileRunning(Processor is { } processor ? () => processor.Run(() => RunIfAlive(action)) : action);
 
     public void WhenRead(ConnectionEnd end, Action action)
     {
@@ -298,7 +298,7 @@ internal sealed class NodeHost
     /// Delivers the replies that need not wait for the log. Call it after the turn's other effects, because a reply can
     /// trigger the next turn.
     /// </summary>
-    public void Deliver(ReadOnlySpan<byte> bytes, ReadOnlySpan<SessionReply> ready) => _door.Deliver(bytes, ready);
+    public void Deliver(ReadOnlySpan<byte> bytes, ReadOnlySpan<SessionReply> ready) => _listener.Deliver(bytes, ready);
 
     public void SendGatedFrames(Outbox outbox)
     {
@@ -306,29 +306,29 @@ internal sealed class NodeHost
             Send(node, outbox.GatedFrames(node));
     }
 
-    public void SendGatedReplies(Outbox outbox) => _door.Deliver(outbox.ReplyBytes.Written, CollectionsMarshal.AsSpan(outbox.Replies));
+    public void SendGatedReplies(Outbox outbox) => _listener.Deliver(outbox.ReplyBytes.Written, CollectionsMarshal.AsSpan(outbox.Replies));
 
     public void Report(List<NodeEvent> events)
     {
-        foreach (NodeEvent happened in events)
-            _context.Observer.OnNodeEvent(Id, happened);
+        foreach (NodeEvent nodeEvent in events)
+            _context.Observer.OnNodeEvent(Id, nodeEvent);
     }
 
-    private void WhileRunning(Action action) => _machine.WhenAwake(() => RunUnlessGone(action));
+    private void WhileRunning(Action action) => _machine.WhenAwake(() => RunIfAlive(action));
 
-    private void RunUnlessGone(Action action)
+    private void RunIfAlive(Action action)
     {
         if (IsRunning)
             action();
     }
 
-    private void LetGo(long deadlineMicros, int quiet, Action ended)
+    private void Drain(long deadlineMicros, int idlePolls, Action ended)
     {
-        bool hasLetGo = Node.Control.PeersKnowOfStop && _shards.TrueForAll(static shard => shard.Shard.ForwardedInProgress == 0);
-        quiet = hasLetGo ? quiet + 1 : 0;
-        if (quiet < QuietLooks && Now.MonotonicMicros < deadlineMicros)
+        bool isDrained = Node.Control.PeersKnowOfStop && _shards.TrueForAll(static shard => shard.Shard.ForwardedInProgress == 0);
+        idlePolls = isDrained ? idlePolls + 1 : 0;
+        if (idlePolls < IdlePollsMin && Now.MonotonicMicros < deadlineMicros)
         {
-            After(LookMicros, () => LetGo(deadlineMicros, quiet, ended));
+            After(DrainPollMicros, () => Drain(deadlineMicros, idlePolls, ended));
             return;
         }
         _shards.TrueForAll(static shard => shard.TryCloseClean()); // The process exits even if a disk fails.
@@ -384,11 +384,11 @@ internal sealed class NodeHost
     {
         var reader = new PeerMessageReader(messages);
         PeerMessageReader ahead = reader;
-        int brought = 0;
+        int prefetched = 0;
         for (int message = 0; reader.TryRead(out PeerMessage next); message++)
         {
-            if (message == brought)
-                brought += shard.Prefetcher.Prefetch(ref ahead);
+            if (message == prefetched)
+                prefetched += shard.Prefetcher.Prefetch(ref ahead);
             if (!shard.IsFor(next))
                 continue;
             if (_tampering is null)
@@ -423,7 +423,7 @@ internal sealed class NodeHost
             AfterDiskWork(DiskWork.Flush, () => OnVoteSaved(vote));
         Return(outbox);
         if (_isServing)
-            _links.Follow(Node.Control.Targets);
+            _links.SetTargets(Node.Control.Targets);
         Array.ForEach(ending, node => _links.End(node));
         ClusterView view = Node.View;
         if (view == before)
@@ -484,7 +484,7 @@ internal sealed class NodeHost
         if (_context.Defect == Defect.FloorForgotten)
             ForgottenWatermarks.Run(store!, disk, Node.PartitionCount);
         if (_context.Defect is Defect.PromiseNotLogged or Defect.StampUsedAgain)
-            ForgottenWatermarks.OfPromises(store!, disk);
+            ForgottenWatermarks.ForgetPromises(store!, disk);
         var shard = new ShardHost(
             this, Node.OpenShard(index, store!, report!, disk, options), disk, DurabilityGate.ModeFor(options), DefectOfGate);
         shard.Shard.Eviction.BytesMax = _context.Settings.Cache.ShardBytes;

@@ -17,7 +17,7 @@ internal sealed class PeerLinks(NodeHost host)
     private const long RetryMsMin = 20;
     private const long RetryMsMax = 300;
     private readonly Dictionary<int, PeerLink> _established = [];
-    private readonly HashSet<LinkTarget> _dialled = []; // connected, connecting or waiting to retry
+    private readonly HashSet<LinkTarget> _dialed = []; // connected, connecting or waiting to retry
     private readonly Dictionary<int, (PeerLink Link, bool IsOwn)> _newest = []; // by remote host
     private ImmutableArray<LinkTarget> _targets = [];
 
@@ -27,14 +27,14 @@ internal sealed class PeerLinks(NodeHost host)
     /// Updates the set of peers to connect to, and dials the new ones. A link that is no longer a target stays open
     /// until the control plane closes it.
     /// </summary>
-    public void Follow(ImmutableArray<LinkTarget> targets)
+    public void SetTargets(ImmutableArray<LinkTarget> targets)
     {
         if (targets == _targets)
             return;
         _targets = targets;
         foreach (LinkTarget target in targets)
         {
-            if (_dialled.Add(target))
+            if (_dialed.Add(target))
                 Dial(target);
         }
     }
@@ -60,7 +60,7 @@ internal sealed class PeerLinks(NodeHost host)
     public IConnectionHandler? Accept(ConnectionEnd end)
     {
         var link = new PeerLink(this, host, target: null);
-        if (!TryAdmit(link, end, isOwn: false))
+        if (!TryAdmit(link, end, isOutbound: false))
             return null;
         link.Opened(end);
         return link;
@@ -70,14 +70,14 @@ internal sealed class PeerLinks(NodeHost host)
     /// Returns whether to keep a new connection. If links are opened on demand, both nodes may dial at the same time.
     /// As in the server, the node with the lower address then keeps the first connection.
     /// </summary>
-    private bool TryAdmit(PeerLink link, ConnectionEnd end, bool isOwn)
+    private bool TryAdmit(PeerLink link, ConnectionEnd end, bool isOutbound)
     {
         if (!host.Node.View.UsesLinksOnDemand || end.Host > end.RemoteHost)
             return true;
-        if (_newest.TryGetValue(end.RemoteHost, out (PeerLink Link, bool IsOwn) other) && other.IsOwn != isOwn
-            && other.Link.End!.IsOpen && (isOwn || other.Link.Peer < 0))
+        if (_newest.TryGetValue(end.RemoteHost, out (PeerLink Link, bool IsOwn) other) && other.IsOwn != isOutbound
+            && other.Link.End!.IsOpen && (isOutbound || other.Link.Peer < 0))
             return false;
-        _newest[end.RemoteHost] = (link, isOwn);
+        _newest[end.RemoteHost] = (link, isOutbound);
         return true;
     }
 
@@ -88,7 +88,7 @@ internal sealed class PeerLinks(NodeHost host)
         {
             if (!host.IsRunning)
                 end?.Close();
-            host.WhenAwake(() => OnDialled(target, link, end));
+            host.WhenAwake(() => OnDialed(target, link, end));
         });
     }
 
@@ -96,11 +96,11 @@ internal sealed class PeerLinks(NodeHost host)
     /// Handles the result of dialing. A connection that closed while this node was paused is ignored, because its close
     /// notification triggers the retry.
     /// </summary>
-    private void OnDialled(LinkTarget target, PeerLink link, ConnectionEnd? end)
+    private void OnDialed(LinkTarget target, PeerLink link, ConnectionEnd? end)
     {
         if (end is { IsOpen: false })
             return;
-        if (end is not null && TryAdmit(link, end, isOwn: true))
+        if (end is not null && TryAdmit(link, end, isOutbound: true))
         {
             link.Opened(end);
             return;
@@ -112,14 +112,14 @@ internal sealed class PeerLinks(NodeHost host)
     private void DialLater(LinkTarget target) => host.After(host.Random.Between(RetryMsMin, RetryMsMax) * Instant.MicrosPerMs, () =>
     {
         if (!_targets.Contains(target))
-            _dialled.Remove(target);
+            _dialed.Remove(target);
         else if (target.Node is { } node && _established.ContainsKey(node))
             DialLater(target); // The peer has already connected to this node.
         else
             Dial(target);
     });
 
-    internal void OnGreeted(PeerLink link)
+    internal void OnHandshakeDone(PeerLink link)
     {
         if (link.IsGuest)
             link.Peer = Enumerable.Range(GuestLinks.First, GuestLinks.Max).First(number => !_established.ContainsKey(number));
@@ -158,7 +158,7 @@ internal sealed class PeerLink(PeerLinks links, NodeHost host, LinkTarget? targe
 
     private readonly ReceiveBuffer _received = new();
     private readonly LinkHandshake _handshake = host.MakeHandshake(target);
-    private readonly ushort _greetedAs = host.Node.Identity.Self.Id;
+    private readonly ushort _announcedId = host.Node.Identity.Self.Id;
     private LinkTarget? _target = target;
 
     /// <summary>The local end of the connection, or null until the connection is open.</summary>
@@ -188,10 +188,10 @@ internal sealed class PeerLink(PeerLinks links, NodeHost host, LinkTarget? targe
         using var greeting = new ByteWriter();
         _handshake.Start(greeting);
         end.Send(greeting.Written);
-        host.After(HandshakeMsMax * Instant.MicrosPerMs, () => host.WhenAwake(GiveUp));
+        host.After(HandshakeMsMax * Instant.MicrosPerMs, () => host.WhenAwake(OnHandshakeTimeout));
     }
 
-    private void GiveUp()
+    private void OnHandshakeTimeout()
     {
         if (Peer >= 0 || !End!.IsOpen)
             return;
@@ -209,7 +209,7 @@ internal sealed class PeerLink(PeerLinks links, NodeHost host, LinkTarget? targe
 
     private void Drain()
     {
-        if (End is null || !End.IsOpen || (Peer < 0 && !TryGreet()))
+        if (End is null || !End.IsOpen || (Peer < 0 && !TryHandshake()))
             return;
         while (End.IsOpen && _received.Length >= PeerFrame.HeaderBytes)
         {
@@ -223,19 +223,19 @@ internal sealed class PeerLink(PeerLinks links, NodeHost host, LinkTarget? targe
         }
     }
 
-    private bool TryGreet()
+    private bool TryHandshake()
     {
         ReadOnlySpan<byte> input = _received.Rest.Span;
         int before = input.Length;
         using var output = new ByteWriter();
         LinkHandshakeOutcome outcome = _handshake.Step(ref input, output);
         _received.Skip(before - input.Length);
-        if (outcome == LinkHandshakeOutcome.Refused && !_handshake.IsAboutLogs && !host.MayRefuse)
+        if (outcome == LinkHandshakeOutcome.Refused && !_handshake.IsLogRefusal && !host.MayRefuseHandshake)
             throw new InvariantException($"a greeting was refused: {_handshake.Problem}");
         Check.That(!_handshake.IsReplaced); // The simulator never runs two processes with the same data directory.
         // If this node got its ID during the handshake, the peer would treat it as a guest for the life of the link, so
         // close the link. The real server closes such a link when it stays silent.
-        bool isOutdated = outcome == LinkHandshakeOutcome.Done && _greetedAs != host.Node.Identity.Self.Id;
+        bool isOutdated = outcome == LinkHandshakeOutcome.Done && _announcedId != host.Node.Identity.Self.Id;
         if (outcome == LinkHandshakeOutcome.Refused || isOutdated)
         {
             if (_handshake.OwnLogRolledBack)
@@ -251,7 +251,7 @@ internal sealed class PeerLink(PeerLinks links, NodeHost host, LinkTarget? targe
             return false;
         Peer = _handshake.Peer!.Node;
         IsGuest = _handshake.IsGuest;
-        links.OnGreeted(this);
+        links.OnHandshakeDone(this);
         return true;
     }
 }

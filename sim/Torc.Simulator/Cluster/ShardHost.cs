@@ -92,7 +92,7 @@ internal sealed class ShardHost
     public void StartFlush()
     {
         ShardStore store = Shard.Store;
-        if (_write is null && (store.WritesAlone ? store.BeginWrite() : store.BeginFlush(_host.Now)) is { } write)
+        if (_write is null && (store.SyncsSeparately ? store.BeginWrite() : store.BeginFlush(_host.Now)) is { } write)
         {
             _write = write;
             Flush(write, () => _write = null);
@@ -163,14 +163,14 @@ internal sealed class ShardHost
         return true;
     }
 
-    private void Flush(FlushGroup group, Action forget) => Flush(group, forget, _host.Now.MonotonicMicros);
+    private void Flush(FlushGroup group, Action clearPending) => Flush(group, clearPending, _host.Now.MonotonicMicros);
 
-    private void Flush(FlushGroup group, Action forget, long begunMicros) => _host.AfterDiskWork(DiskWork.Flush, () =>
+    private void Flush(FlushGroup group, Action clearPending, long begunMicros) => _host.AfterDiskWork(DiskWork.Flush, () =>
     {
         if (!_host.RunOnDisk(() => group.Run(_disk)))
             return;
-        forget();
-        if (!Shard.Store.WritesAlone)
+        clearPending();
+        if (!Shard.Store.SyncsSeparately)
             Shard.Syncs.Add(_host.Now.MonotonicMicros - begunMicros);
         Shard.Store.EndFlush(group);
         ReleaseOpen();
@@ -210,7 +210,7 @@ internal sealed class ShardHost
 
     private void Run(ColdRead read)
     {
-        if (!read.TryRunAtOnce())
+        if (!read.TryRunInline())
             read.Run(_disk);
     }
 

@@ -97,11 +97,11 @@ internal sealed class SimulatedMachine
     /// <summary>Whether the data directory has no cluster map, because it is new or was wiped.</summary>
     public bool IsBlank => PersistedMap is null;
 
-    public static NodeInfo Describe(int id, int dataCentres, ulong birth) => new(
+    public static NodeInfo Describe(int id, int dataCenters, ulong birth) => new(
         (ushort)id, AddressOf(id), $"10.0.0.{id.ToString(CultureInfo.InvariantCulture)}", 6379, 8379,
-        DataCentreOf(id, dataCentres), "", 1, birth);
+        DataCenterOf(id, dataCenters), "", 1, birth);
 
-    public static string DataCentreOf(int id, int dataCentres) => $"dc{(id % dataCentres).ToString(CultureInfo.InvariantCulture)}";
+    public static string DataCenterOf(int id, int dataCenters) => $"dc{(id % dataCenters).ToString(CultureInfo.InvariantCulture)}";
 
     public static string AddressOf(int id) => $"10.0.0.{id.ToString(CultureInfo.InvariantCulture)}:7379";
 
@@ -197,7 +197,7 @@ internal sealed class SimulatedMachine
     /// Rolls the data directory back to a snapshot. The start count is not rolled back, so later processes still get
     /// new incarnation numbers.
     /// </summary>
-    public void PutBack(DataCopy copy)
+    public void RestoreData(DataCopy copy)
     {
         Check.That(Host is null);
         Disks = copy.Disks;
@@ -255,7 +255,7 @@ internal sealed class SimulatedMachine
         if (_context.Settings.Reshards && PersistedMap is { } map)
             Reshard(map.PartitionCount);
         ulong incarnation = ((ulong)_birth << 16) | (_context.Defect is Defect.ActorReused or Defect.StampUsedAgain ? (ushort)1 : _starts);
-        NodeInfo self = Describe(Id, _context.Settings.DataCentres, _birth) with { Id = FindNodeId(), Weight = _context.Settings.Weight };
+        NodeInfo self = Describe(Id, _context.Settings.DataCenters, _birth) with { Id = FindNodeId(), Weight = _context.Settings.Weight };
         var identity = new NodeIdentity(self, incarnation, PersistedMap, Disks.Count, _context.Defect == Defect.VoteForgotten ? null : SavedVote);
         LevelMax = _context.Settings.IsUpgraded && !_hasStarted && Id < _context.Formation.FirstNodes.Count ? ClusterLevel.Oldest : _context.Settings.LevelMax;
         _hasStarted = true;
@@ -338,6 +338,6 @@ internal sealed class SimulatedMachine
         PersistedMap = null;
         SavedVote = null;
         Disks = Enumerable.Range(0, _context.Settings.ShardsOf(Id))
-            .Select(_ => new CrashableDisk { SyncsAreLies = _context.Defect == Defect.LyingDisk }).ToArray();
+            .Select(_ => new CrashableDisk { IgnoresSyncs = _context.Defect == Defect.LyingDisk }).ToArray();
     }
 }

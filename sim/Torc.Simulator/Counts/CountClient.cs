@@ -11,9 +11,9 @@ namespace Torc.Simulator.Counts;
 /// </summary>
 internal sealed class CountClient(CallerContext context, CountWorkload workload, Tally[] tallies, int index, SeededRandom random, Func<int, bool> isDropped)
 {
-    private const long PatienceMicros = 8_000_000;
+    private const long TimeoutMicros = 8_000_000;
     private const int IncrementMax = 100;
-    private const double DeadlineChance = 0.1;
+    private const double TtlChangeChance = 0.1;
 
     private readonly Caller _caller = new(context, index, random.Fork("connections")) { Level = ConsistencyLevel.LocalQuorum };
     private int _planned;
@@ -24,7 +24,7 @@ internal sealed class CountClient(CallerContext context, CountWorkload workload,
     public void Start() => _caller.After(1 + (long)random.Exponential(workload.PauseMeanMicros), () =>
     {
         if (!_stopped)
-            _caller.Connect(PatienceMicros, Begin);
+            _caller.Connect(TimeoutMicros, Begin);
     });
 
     public void Stop() => _stopped = true;
@@ -39,8 +39,8 @@ internal sealed class CountClient(CallerContext context, CountWorkload workload,
             return;
         }
         Tally tally = tallies[random.Below(tallies.Length)];
-        if (random.Chance(DeadlineChance))
-            _caller.Call([random.Chance(0.5) ? ["EXPIRE", tally.Key, "100000"] : ["PERSIST", tally.Key]], PatienceMicros, _ => Start());
+        if (random.Chance(TtlChangeChance))
+            _caller.Call([random.Chance(0.5) ? ["EXPIRE", tally.Key, "100000"] : ["PERSIST", tally.Key]], TimeoutMicros, _ => Start());
         else
             Add(tally, 1 + random.Below(IncrementMax));
     }
@@ -48,7 +48,7 @@ internal sealed class CountClient(CallerContext context, CountWorkload workload,
     private void Add(Tally tally, int increment)
     {
         tally.Sent += increment;
-        _caller.Call([["INCRBY", tally.Key, increment.ToString(CultureInfo.InvariantCulture)]], PatienceMicros, replies =>
+        _caller.Call([["INCRBY", tally.Key, increment.ToString(CultureInfo.InvariantCulture)]], TimeoutMicros, replies =>
         {
             if (replies is not null && ReplyReading.IsRefused(replies[0]))
                 tally.Sent -= increment;

@@ -14,7 +14,7 @@ namespace Torc.Simulator.Counts;
 internal sealed class CountClients
 {
     private const int Invariant = 15, Reader = 499;
-    private const long PatienceMicros = 5_000_000, RetryMicros = 50_000;
+    private const long TimeoutMicros = 5_000_000, RetryMicros = 50_000;
 
     private readonly List<CountClient> _clients = [];
     private readonly Tally[] _tallies;
@@ -23,7 +23,7 @@ internal sealed class CountClients
     public CountClients(RunPlan plan, CallerContext context, SeededRandom random)
     {
         CountWorkload workload = plan.Settings.Counts;
-        _tallies = [.. Enumerable.Range(0, workload.Numbers).Select(static number => new Tally(string.Create(CultureInfo.InvariantCulture, $"n{number}")))];
+        _tallies = [.. Enumerable.Range(0, workload.Counters).Select(static number => new Tally(string.Create(CultureInfo.InvariantCulture, $"n{number}")))];
         _reader = new Caller(context, Reader, random.Fork("reader")) { Level = ConsistencyLevel.EachQuorum };
         foreach (int client in plan.Clients.Where(static client => client >= RunPlan.FirstCountingClient))
             _clients.Add(new CountClient(context, workload, _tallies, client, random.Fork($"client {client}"), number => plan.IsDropped(client, number)));
@@ -48,10 +48,10 @@ internal sealed class CountClients
         if (IsRead)
             return;
         Tally tally = _tallies.First(static tally => tally.Found is null);
-        _reader.Connect(PatienceMicros, () => _reader.Call([["GET", tally.Key]], PatienceMicros, replies =>
+        _reader.Connect(TimeoutMicros, () => _reader.Call([["GET", tally.Key]], TimeoutMicros, replies =>
         {
             if (replies is null || replies[0].IsError)
-                _reader.Leave(); // The node may have left the cluster.
+                _reader.Disconnect(); // The node may have left the cluster.
             else
                 tally.Found = replies[0].IsNull ? 0 : long.Parse(replies[0].Text, CultureInfo.InvariantCulture);
             _reader.After(tally.Found is null ? RetryMicros : 1, Read);

@@ -10,7 +10,7 @@ public sealed record CountWorkload
     public int Clients { get; init; } = 4;
 
     /// <summary>The number of counters that the clients share.</summary>
-    public int Numbers { get; init; } = 2;
+    public int Counters { get; init; } = 2;
 
     /// <summary>Mean pause of a client between two commands, in microseconds.</summary>
     public long PauseMeanMicros { get; init; } = 30_000;
@@ -18,7 +18,7 @@ public sealed record CountWorkload
     public static CountWorkload Draw(SeededRandom random) => new()
     {
         Clients = (int)random.Between(3, 7),
-        Numbers = (int)random.Between(1, 4),
+        Counters = (int)random.Between(1, 4),
         PauseMeanMicros = random.Between(10_000, 200_000),
     };
 }

@@ -12,12 +12,12 @@ namespace Torc.Simulator.Days;
 /// </summary>
 public sealed record DayPlan
 {
-    public const int Rise = 10;
+    public const int PeakToTroughRatio = 10;
 
     /// <summary>
     /// A day of 24 hours. The autoscaler gets the latency goal and a maximum size, and otherwise uses its defaults.
     /// </summary>
-    public static DayPlan Whole { get; } = new();
+    public static DayPlan FullDay { get; } = new();
 
     /// <summary>
     /// A compressed day that needs few requests. Its load changes about as fast as a node can join, so relative to its
@@ -26,13 +26,13 @@ public sealed record DayPlan
     public static DayPlan Short { get; } = new()
     {
         Seconds = 120,
-        Parts = 4,
-        Slower = 400,
-        Patience = 1,
+        Periods = 4,
+        CpuSlowdown = 400,
+        TimerScale = 1,
         PeakPerSecond = 220,
         GoalMs = 240,
         CoolDownSeconds = 5,
-        SupplySeconds = 1,
+        ProvisioningSeconds = 1,
         Kills = 2,
         DownSeconds = 1,
         TrialRequests = 400,
@@ -43,13 +43,13 @@ public sealed record DayPlan
     public int Seconds { get; init; } = 86_400;
 
     /// <summary>The number of equal periods in the day. The latency goal must be met in each.</summary>
-    public int Parts { get; init; } = 24;
+    public int Periods { get; init; } = 24;
 
     /// <summary>The factor by which CPUs are slower than the measured <see cref="ProcessorCosts"/>.</summary>
-    public int Slower { get; init; } = 1_000;
+    public int CpuSlowdown { get; init; } = 1_000;
 
     /// <summary>The factor by which heartbeat intervals, tick intervals and timeouts are lengthened.</summary>
-    public int Patience { get; init; } = 10;
+    public int TimerScale { get; init; } = 10;
 
     public double PeakPerSecond { get; init; } = 190;
 
@@ -61,7 +61,7 @@ public sealed record DayPlan
     public int CoolDownSeconds { get; init; } = new ScalingPolicy().CoolDownSeconds;
 
     /// <summary>The delay between the autoscaler's request for machines and their start.</summary>
-    public int SupplySeconds { get; init; } = 60;
+    public int ProvisioningSeconds { get; init; } = 60;
 
     /// <summary>
     /// The number of node kills. The day is divided evenly, with one kill at a random time in each interval. Every
@@ -75,12 +75,12 @@ public sealed record DayPlan
     /// <summary>The number of requests in each latency measurement of the <see cref="PerfectForecast"/>.</summary>
     public int TrialRequests { get; init; } = 5_000;
 
-    internal ProcessorCosts Costs => new ProcessorCosts().Times(Slower);
+    internal ProcessorCosts Costs => new ProcessorCosts().Times(CpuSlowdown);
 
     internal static LoadShape Shape { get; } = new() { Keys = 1_000, WriteShare = 0.08, IncrementShare = 0.02, GoesToOwner = true };
 
     /// <summary>Returns the requests per second at a time of the day.</summary>
-    public double RateAt(double second) => PeakPerSecond / Rise * (1 + (Rise - 1) * (1 - Math.Cos(2 * Math.PI * second / Seconds)) / 2);
+    public double RateAt(double second) => PeakPerSecond / PeakToTroughRatio * (1 + (PeakToTroughRatio - 1) * (1 - Math.Cos(2 * Math.PI * second / Seconds)) / 2);
 
     internal RunSettings SettingsOf(int nodes)
     {
@@ -91,15 +91,15 @@ public sealed record DayPlan
             Weight = 100,
             Node = usual with
             {
-                TickIntervalMs = 2 * usual.TickIntervalMs * Patience,
-                HeartbeatIntervalMs = usual.HeartbeatIntervalMs * Patience,
-                PeerSilenceMs = usual.PeerSilenceMs * Patience,
-                GossipIntervalMs = usual.GossipIntervalMs * Patience,
-                ProbeTimeoutMs = usual.ProbeTimeoutMs * Patience,
-                OperationTimeoutMs = usual.OperationTimeoutMs * Patience,
-                ForwardTimeoutMs = usual.ForwardTimeoutMs * Patience,
-                ExchangeTimeoutMs = usual.ExchangeTimeoutMs * Patience,
-                RepairIntervalMs = usual.RepairIntervalMs * Slower,
+                TickIntervalMs = 2 * usual.TickIntervalMs * TimerScale,
+                HeartbeatIntervalMs = usual.HeartbeatIntervalMs * TimerScale,
+                PeerSilenceMs = usual.PeerSilenceMs * TimerScale,
+                GossipIntervalMs = usual.GossipIntervalMs * TimerScale,
+                ProbeTimeoutMs = usual.ProbeTimeoutMs * TimerScale,
+                OperationTimeoutMs = usual.OperationTimeoutMs * TimerScale,
+                ForwardTimeoutMs = usual.ForwardTimeoutMs * TimerScale,
+                ExchangeTimeoutMs = usual.ExchangeTimeoutMs * TimerScale,
+                RepairIntervalMs = usual.RepairIntervalMs * CpuSlowdown,
                 SpeculativeReadMs = 2 * GoalMs,
             },
         };

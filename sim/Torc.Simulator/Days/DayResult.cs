@@ -20,16 +20,16 @@ public sealed record DayResult(
 {
     public const double NodesFactorMax = 1.3;
 
-    public required IReadOnlyDictionary<int, double> Carried { get; init; }
+    public required IReadOnlyDictionary<int, double> CapacityBySize { get; init; }
 
     /// <summary>The day's total node usage, relative to that of the <see cref="PerfectForecast"/>.</summary>
     public double NodesFactor => Parts.Sum(static part => part.Nodes) / Parts.Sum(static part => part.ForecastNodes);
 
     /// <summary>How often the cluster switched between growing and shrinking. The load reverses only once.</summary>
-    public int Turns => Enumerable.Range(2, Math.Max(0, Sizes.Count - 2)).Count(at => Sizes[at] > Sizes[at - 1] != Sizes[at - 1] > Sizes[at - 2]);
+    public int Reversals => Enumerable.Range(2, Math.Max(0, Sizes.Count - 2)).Count(at => Sizes[at] > Sizes[at - 1] != Sizes[at - 1] > Sizes[at - 2]);
 
     /// <summary>Describes each requirement that the day violated. Empty if it passed.</summary>
-    public IEnumerable<string> Faults
+    public IEnumerable<string> Failures
     {
         get
         {
@@ -37,7 +37,7 @@ public sealed record DayResult(
                 yield return $"part {number}: p99 is {Ms(part.P99Micros)} ms, and the goal {Plan.GoalMs}";
             if (NodesFactor > NodesFactorMax)
                 yield return string.Create(CultureInfo.InvariantCulture, $"{NodesFactor:F2} times the nodes of a perfect forecast");
-            if (Turns != 1 || Sizes[^1] != Sizes[0])
+            if (Reversals != 1 || Sizes[^1] != Sizes[0])
                 yield return $"the cluster did not grow once and shrink back once: {string.Join(' ', Sizes)}";
             foreach (string read in WrongReads)
                 yield return read;
@@ -51,13 +51,13 @@ public sealed record DayResult(
             text.AppendLine(CultureInfo.InvariantCulture,
                 $"{number,4}  {part.PerSecond,10:F0}  {Ms(part.P99Micros),6}  {part.Failed,6}  "
                 + $"{part.Nodes,5:F1}  {part.ForecastNodes,8:F1}");
-        foreach (string line in withNotes ? Notes.Concat(Carried.Select(static size => $"{size.Key} nodes carry {size.Value:F0} requests a second")) : [])
+        foreach (string line in withNotes ? Notes.Concat(CapacityBySize.Select(static size => $"{size.Key} nodes carry {size.Value:F0} requests a second")) : [])
             text.AppendLine(line);
         text.AppendLine(CultureInfo.InvariantCulture,
             $"seed {Plan.Seed}: p99 at most {Ms(Parts.Max(static part => part.P99Micros))} of {Plan.GoalMs} ms, "
             + $"{NodesFactor:F2} times the nodes of a perfect forecast, {Plan.Kills} kills, "
             + $"members {string.Join(' ', Sizes)}");
-        return text.AppendJoin("", Faults.Select(static fault => $"FAILED: {fault}\n")).ToString();
+        return text.AppendJoin("", Failures.Select(static failure => $"FAILED: {failure}\n")).ToString();
     }
 
     private static string Ms(long micros) => micros == long.MaxValue ? "never" : $"{micros / 1_000}";

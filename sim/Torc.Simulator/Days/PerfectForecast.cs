@@ -11,38 +11,38 @@ namespace Torc.Simulator.Days;
 /// </summary>
 internal sealed class PerfectForecast
 {
-    private const int Halvings = 5;
+    private const int BisectionSteps = 5;
     private const int NodesMax = 32;
     private const int NeverMs = 100_000_000;
     private readonly DayPlan _plan;
-    private readonly SortedDictionary<int, double> _carried = [];
+    private readonly SortedDictionary<int, double> _capacityBySize = [];
 
     public PerfectForecast(DayPlan plan)
     {
         _plan = plan;
-        double carried = 0;
-        for (int nodes = LoadedCluster.Calm.ReplicationFactor; carried < plan.PeakPerSecond; nodes++)
+        double capacity = 0;
+        for (int nodes = LoadedCluster.Calm.ReplicationFactor; capacity < plan.PeakPerSecond; nodes++)
         {
             Check.That(nodes <= NodesMax);
-            _carried[nodes] = carried = Measure(nodes, carried);
+            _capacityBySize[nodes] = capacity = Measure(nodes, capacity);
         }
     }
 
     /// <summary>The maximum requests per second for each number of nodes.</summary>
-    public IReadOnlyDictionary<int, double> Carried => _carried;
+    public IReadOnlyDictionary<int, double> CapacityBySize => _capacityBySize;
 
-    public int NodesAt(double second) => _carried.First(size => size.Value >= _plan.RateAt(second)).Key;
+    public int NodesAt(double second) => _capacityBySize.First(size => size.Value >= _plan.RateAt(second)).Key;
 
     /// <summary>
     /// Returns the lowest tested rate at which a cluster of this size missed the goal. The search starts at
-    /// <paramref name="least"/>, the capacity with one node fewer.
+    /// <paramref name="low"/>, the capacity with one node fewer.
     /// </summary>
-    private double Measure(int nodes, double least)
+    private double Measure(int nodes, double low)
     {
         RunSettings settings = _plan.SettingsOf(nodes);
         using var cluster = new LoadedCluster(settings with { Node = settings.Node with { PeerSilenceMs = NeverMs } }, _plan.Costs, _plan.Seed);
-        double high = least == 0 ? _plan.PeakPerSecond : least * 1.5;
+        double high = low == 0 ? _plan.PeakPerSecond : low * 1.5;
         var trial = new ForecastTrial(cluster, DayPlan.Shape, _plan.TrialRequests, high);
-        return trial.Bisect(least, high, Halvings, _plan.GoalMs).High;
+        return trial.Bisect(low, high, BisectionSteps, _plan.GoalMs).High;
     }
 }

@@ -29,7 +29,7 @@ internal sealed class ScaledCluster : IProvisioner, IDisposable
     public string Name => "simulated";
 
     /// <summary>The delay between the autoscaler's request for machines and their start.</summary>
-    public long SupplyMicros { get; init; }
+    public long ProvisioningMicros { get; init; }
 
     /// <summary>The autoscaler's state in the newest cluster map.</summary>
     public ScalingState State => ScalingState.Of(Cluster.Map);
@@ -38,7 +38,7 @@ internal sealed class ScaledCluster : IProvisioner, IDisposable
     /// Sends TORC.AUTOSCALE with these arguments to the last running member, and runs the simulation until the reply
     /// arrives.
     /// </summary>
-    public RespValue Autoscale(params string[] words) => Call(["TORC.AUTOSCALE", .. words]);
+    public RespValue Autoscale(params string[] arguments) => Call(["TORC.AUTOSCALE", .. arguments]);
 
     public RespValue Call(params string[] command)
     {
@@ -51,9 +51,9 @@ internal sealed class ScaledCluster : IProvisioner, IDisposable
         return reply!;
     }
 
-    public void Begin(ProvisionerCall call) => Cluster.Queue.After(call.Wanted > 0 ? SupplyMicros : 0, ClusterContext.Label(0), () =>
+    public void Begin(ProvisionerCall call) => Cluster.Queue.After(call.Wanted > 0 ? ProvisioningMicros : 0, ClusterContext.Label(0), () =>
     {
-        foreach (SimulatedMachine machine in call.GivenBack.Select(address => Cluster.Machines.All[SimulatedMachine.IdOf(address)]))
+        foreach (SimulatedMachine machine in call.Released.Select(address => Cluster.Machines.All[SimulatedMachine.IdOf(address)]))
         {
             Check.That(!Cluster.Machines.IsMember(machine));
             Cluster.Machines.Retire(machine);

@@ -29,21 +29,21 @@ public sealed class SimulatedDay
     {
         using var scaled = new ScaledCluster(plan.SettingsOf(LoadedCluster.Calm.ReplicationFactor), plan.Costs, plan.Seed)
         {
-            SupplyMicros = plan.SupplySeconds * MicrosPerSecond
+            ProvisioningMicros = plan.ProvisioningSeconds * MicrosPerSecond
         };
         string[][] policy = [["GOAL", $"{plan.GoalMs}"], ["COOL-DOWN", $"{plan.CoolDownSeconds}"], ["BOUNDS", "1", $"{NodesMax}"], ["ON"]];
         foreach (string[] words in policy)
             Check.That(!scaled.Autoscale(words).IsError);
-        return new SimulatedDay(plan, scaled).Pass(new PerfectForecast(plan));
+        return new SimulatedDay(plan, scaled).Simulate(new PerfectForecast(plan));
     }
 
-    private DayResult Pass(PerfectForecast forecast)
+    private DayResult Simulate(PerfectForecast forecast)
     {
         var clients = new LoadClients(_cluster, DayPlan.Shape);
         long midnight = _cluster.Queue.NowMicros;
         clients.Offer(micros => _plan.RateAt((double)(micros - midnight) / MicrosPerSecond));
-        int apart = _plan.Seconds / Math.Max(_plan.Kills, 1), length = _plan.Seconds / _plan.Parts;
-        int[] kills = [.. Enumerable.Range(0, _plan.Kills).Select(kill => kill * apart + _random.Below(apart - 2 * _plan.DownSeconds))];
+        int killInterval = _plan.Seconds / Math.Max(_plan.Kills, 1), length = _plan.Seconds / _plan.Periods;
+        int[] kills = [.. Enumerable.Range(0, _plan.Kills).Select(kill => kill * killInterval + _random.Below(killInterval - 2 * _plan.DownSeconds))];
         var parts = new List<DayPart>();
         foreach (int[] seconds in Enumerable.Range(0, _plan.Seconds).Chunk(length))
         {
@@ -54,14 +54,14 @@ public sealed class SimulatedDay
                     Kill(second, hitsController: kill % 2 == 0);
                 _cluster.Run(MicrosPerSecond);
                 nodes += _cluster.Machines.InService.Count;
-                Look(second);
+                RecordState(second);
             }
             LoadTally tally = clients.TakeTally();
             parts.Add(new DayPart(
                 (double)tally.LatencyMicros.Count / length, tally.P99Micros, tally.Failed, nodes / length,
                 seconds.Average(second => forecast.NodesAt(second))));
         }
-        return new DayResult(_plan, parts, _sizes, _notes, clients.StopAndCheck()) { Carried = forecast.Carried };
+        return new DayResult(_plan, parts, _sizes, _notes, clients.StopAndCheck()) { CapacityBySize = forecast.CapacityBySize };
     }
 
     private void Kill(int second, bool hitsController)
@@ -75,7 +75,7 @@ public sealed class SimulatedDay
         _cluster.Queue.After(_plan.DownSeconds * MicrosPerSecond, ClusterContext.Label(victim.Id), victim.Start);
     }
 
-    private void Look(int second)
+    private void RecordState(int second)
     {
         if (_sizes.LastOrDefault() != _cluster.Map.Nodes.Count)
             _sizes.Add(_cluster.Map.Nodes.Count);

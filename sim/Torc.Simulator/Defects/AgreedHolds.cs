@@ -13,7 +13,7 @@ namespace Torc.Simulator.Defects;
 /// </summary>
 internal sealed class AgreedHolds : FrameTampering
 {
-    /// <summary>The index of the "replicas agreed" flag in the reply to <see cref="LockCommands.Lock"/>.</summary>
+    /// <summary>The index of the "replicas agreed" flag in the reply to <see cref="HoldCommands.Hold"/>.</summary>
     private const int AgreedAt = 7;
 
     private readonly HashSet<(ushort Partition, ulong Operation)> _holds = [];

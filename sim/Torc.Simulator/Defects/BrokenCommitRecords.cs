@@ -31,7 +31,7 @@ internal sealed class BrokenCommitRecords(Defect defect) : FrameTampering
         var body = new ByteReader(message.Body);
         if (message.Kind == PeerMessageKind.BallotReply)
             DeliverReply(shard, from, BallotReply.Read(ref body));
-        else if (message.Kind != PeerMessageKind.Ballot || !TryPretend(shard, from, BallotMessage.Read(ref body)))
+        else if (message.Kind != PeerMessageKind.Ballot || !TryFakeAccept(shard, from, BallotMessage.Read(ref body)))
             shard.OnPeerMessage(from, message);
         if (message.Kind == PeerMessageKind.Vote)
             _votes.Add((from, VoteMessage.Read(message.Body)!));
@@ -42,7 +42,7 @@ internal sealed class BrokenCommitRecords(Defect defect) : FrameTampering
     }
 
     /// <summary>Grants a recovery's proposal without storing it.</summary>
-    private bool TryPretend(Shard shard, ushort from, BallotMessage request)
+    private bool TryFakeAccept(Shard shard, ushort from, BallotMessage request)
     {
         if (defect != Defect.RecoveryNotAccepted || !request.IsAccept || request.Proposal == Proposals.FirstCommit)
             return false;

@@ -13,7 +13,7 @@ internal sealed class BrokenHolds(Defect defect) : FrameTampering
 {
     public override void Execute(Shard shard, Request request)
     {
-        if (request.Spec.Name == (defect == Defect.HoldsNotConfirmed ? LockCommands.Extend : LockCommands.Release))
+        if (request.Spec.Name == (defect == Defect.HoldsNotConfirmed ? HoldCommands.Extend : HoldCommands.Release))
             shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
         else
             shard.Execute(request);

@@ -85,9 +85,9 @@ internal sealed class BrokenPrepares(Defect defect) : FrameTampering
     {
         RowView row = entry.View();
         using var plain = new ByteWriter();
-        RowWriter.Value(plain, entry.Stamp, row.Kind, row.Value, row.DeadlineMs);
+        RowWriter.Value(plain, entry.Stamp, row.Kind, row.Value, row.ExpiryMs);
         using var changed = new ByteWriter();
-        RowWriter.WithChanges(changed, RowView.OfDecoded(entry.Stamp, plain.Written), default);
+        RowWriter.WithRequestIds(changed, RowView.OfDecoded(entry.Stamp, plain.Written), default);
         return entry with { Row = changed.Written.ToArray() };
     }
 }

@@ -73,7 +73,7 @@ internal sealed class BrokenProposals(Defect defect) : FrameTampering
         if (isProposal && defect == Defect.ProposalBaseIgnored)
             WriteWithNewestBase(to, message, proposal.Write);
         else if (isProposal && defect == Defect.ProposalWithoutRequestIds)
-            WriteWhole(to, message, proposal.Write, proposal.Write.Delta.Value, changes: default);
+            WriteFullRow(to, message, proposal.Write, proposal.Write.Delta.Value, requestIds: default);
         else
             Write(to, message, message.Body);
     }

@@ -31,7 +31,7 @@ internal sealed class BrokenSiteRounds(Defect defect) : FrameTampering
         {
             case Defect.ChainBaseIgnored:
                 shard.Promises.Give(header.Key, header.Version, finished: null, shard.Outbox, out _);
-                ChainedProposals.PassOn(shard, chain[chain.IndexOf(shard.View.Self) + 1], message);
+                ChainedProposals.Forward(shard, chain[chain.IndexOf(shard.View.Self) + 1], message);
                 return true;
             case Defect.ChainNotPromised:
                 shard.OnPeerMessage(from, message);

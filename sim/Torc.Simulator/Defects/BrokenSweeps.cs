@@ -30,7 +30,7 @@ internal static class BrokenSweeps
         }
     }
 
-    private static bool IsStoringNodes(ChunkOwner owner) => owner.Runs<TreeCheckpoint>() || owner.Runs<ChunkFetch>();
+    private static bool IsStoringNodes(ChunkOwner owner) => owner.IsRunning<TreeCheckpoint>() || owner.IsRunning<ChunkFetch>();
 
     private static bool IsClaimed(Shard shard, StoredNode node) => IsStoringNodes(shard.Chunks.OwnerOf(node.RowKey));
 

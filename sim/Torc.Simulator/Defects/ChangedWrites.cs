@@ -35,9 +35,9 @@ internal sealed class ChangedWrites(Defect defect, NodeHost host) : FrameTamperi
         Version version = defect switch
         {
             Defect.RepairRestamps when isRepair => Restamp(write.Delta, row),
-            Defect.ExpiryStampedAfresh when write.Delta.HasDeadline && !write.Delta.BaseVersion.IsNone => StampExpiry(write.Delta, row),
+            Defect.ExpiryStampedAfresh when write.Delta.HasExpiry && !write.Delta.BaseVersion.IsNone => StampExpiry(write.Delta, row),
             Defect.SumStored or Defect.SiblingsDropped when write.Delta.HasTotals || !write.Delta.SiblingsVersion.IsNone =>
-                RowWriter.Value(row, write.Delta.MaxVersion, write.Delta.Kind, write.Delta.Value, write.Delta.DeadlineMs),
+                RowWriter.Value(row, write.Delta.MaxVersion, write.Delta.Kind, write.Delta.Value, write.Delta.ExpiryMs),
             _ => RowWriter.Copy(row, write.Delta),
         };
         WriteDelta(to, message, write, version, row.Written);
@@ -51,14 +51,14 @@ internal sealed class ChangedWrites(Defect defect, NodeHost host) : FrameTamperi
         Version fresh = Fresh(row.MaxVersion);
         if (row.IsDeleted)
             return RowWriter.Tombstone(to, fresh);
-        return row.HasValue ? RowWriter.Value(to, fresh, row.Kind, row.Value, row.DeadlineMs) : RowWriter.Copy(to, row);
+        return row.HasValue ? RowWriter.Value(to, fresh, row.Kind, row.Value, row.ExpiryMs) : RowWriter.Copy(to, row);
     }
 
     /// <summary>Copies the row with a new timestamp on its expiry time, as if the TTL had just been set.</summary>
     private Version StampExpiry(in RowView row, ByteWriter to)
     {
         using var expiry = new ByteWriter();
-        Version fresh = RowWriter.Expiry(expiry, Fresh(row.MaxVersion), row.BaseVersion, row.Kind, row.DeadlineMs);
+        Version fresh = RowWriter.Expiry(expiry, Fresh(row.MaxVersion), row.BaseVersion, row.Kind, row.ExpiryMs);
         Check.That(RowView.TryDecode(fresh, expiry.Written, out RowView delta));
         MergeOutcome outcome = RowMerge.Merge(row, delta, to, out Version max);
         Check.That(outcome != MergeOutcome.KeptLeft);

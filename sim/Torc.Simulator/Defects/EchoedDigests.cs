@@ -12,7 +12,7 @@ namespace Torc.Simulator.Defects;
 /// Injects a defect in which digests always match: in each reply to a read or a Paxos promise request, the replica's
 /// digest is replaced by that of the coordinator's own row.
 /// </summary>
-internal sealed class EchoedDigests(NodeHost host, PeerMessageKind question) : FrameTampering
+internal sealed class EchoedDigests(NodeHost host, PeerMessageKind requestKind) : FrameTampering
 {
     private readonly Dictionary<(int Shard, ulong Operation), (ulong Digest, Version Version)> _own = [];
 
@@ -23,7 +23,7 @@ internal sealed class EchoedDigests(NodeHost host, PeerMessageKind question) : F
 
     protected override void OnSent(in PeerMessage message)
     {
-        if (message.Kind != question || !TryRead(message, out ReadMessage read) || read.WantsData)
+        if (message.Kind != requestKind || !TryRead(message, out ReadMessage read) || read.WantsData)
             return;
         int shard = host.Node.ShardOf(message.Partition);
         if (OnlyOneRound && host.Shards[shard].Shard.Operations.Find(read.Operation) is not OneRoundOperation)
@@ -50,7 +50,7 @@ internal sealed class EchoedDigests(NodeHost host, PeerMessageKind question) : F
         if (message.Kind == PeerMessageKind.ReadReply && ReadReply.TryRead(message.Body, out ReadReply reply)
             && reply is { Status: ReadStatus.Answered, HasData: false }
             && _own.Remove((host.Node.ShardOf(message.Partition), reply.Operation), out (ulong Digest, Version Version) own))
-            Write(to, message, ReadReplyBody.Encode(reply, reply.Status, reply.Complete, own.Digest, own.Version));
+            Write(to, message, ReadReplyBody.Encode(reply, reply.Status, reply.IsInSync, own.Digest, own.Version));
         else
             Write(to, message, message.Body);
     }

@@ -12,7 +12,7 @@ namespace Torc.Simulator.Defects;
 /// Injects a defect in which the replicas that a query compares always seem to agree. The other replica's Merkle roots
 /// are replaced by this node's own, so no stale key is repaired.
 /// </summary>
-internal sealed class EchoedMarks(NodeHost host) : FrameTampering
+internal sealed class EchoedQueryRoots(NodeHost host) : FrameTampering
 {
     private readonly HashSet<(ushort Partition, ulong Operation)> _asked = [];
 
@@ -34,26 +34,26 @@ internal sealed class EchoedMarks(NodeHost host) : FrameTampering
         }
         using var answer = new ByteWriter();
         answer.WriteByte((byte)GatherStatus.Done);
-        answer.WriteBlob(OwnMarks());
+        answer.WriteBlob(EncodeOwnRoots());
         using var bulk = new ByteWriter();
         bulk.Bulk(answer.Written);
-        var anew = new PeerBuffer();
-        ForwardReply.Write(anew, message.Partition, reply.Operation, refused: false, bulk.Written);
-        Write(to, message, anew);
+        var replacement = new PeerBuffer();
+        ForwardReply.Write(replacement, message.Partition, reply.Operation, refused: false, bulk.Written);
+        Write(to, message, replacement);
     }
 
     /// <summary>Encodes this node's Merkle root for every partition, followed by an empty list of digests.</summary>
-    private byte[] OwnMarks()
+    private byte[] EncodeOwnRoots()
     {
-        using var marks = new ByteWriter();
-        marks.WriteUInt16((ushort)host.Node.PartitionCount);
+        using var roots = new ByteWriter();
+        roots.WriteUInt16((ushort)host.Node.PartitionCount);
         for (ushort partition = 0; partition < host.Node.PartitionCount; partition++)
         {
             host.Shards[host.Node.ShardOf(partition)].Shard.TryGetTreeRoot(0, partition, out ulong root);
-            marks.WriteUInt16(partition);
-            marks.WriteUInt64(root);
+            roots.WriteUInt16(partition);
+            roots.WriteUInt64(root);
         }
-        marks.Write([0, 0, 0]);
-        return marks.Written.ToArray();
+        roots.Write([0, 0, 0]);
+        return roots.Written.ToArray();
     }
 }

@@ -19,7 +19,7 @@ internal static class ForgottenWatermarks
         }
     }
 
-    public static void OfPromises(ShardStore store, CrashableDisk disk) => Forget(store, disk, new RecordKey(KeyspaceSettings.LocalId, 0, "promised"u8));
+    public static void ForgetPromises(ShardStore store, CrashableDisk disk) => Forget(store, disk, new RecordKey(KeyspaceSettings.LocalId, 0, "promised"u8));
 
     private static void Forget(ShardStore store, CrashableDisk disk, in RecordKey key)
     {
@@ -27,7 +27,7 @@ internal static class ForgottenWatermarks
         while (found == FindOutcome.Cold)
         {
             ColdRead read = cold!;
-            disk.ReadAside(() => read.Run(disk));
+            disk.ReadUntracked(() => read.Run(disk));
             found = store.Find(key, read, out _, out cold);
         }
         store.Forget(key);

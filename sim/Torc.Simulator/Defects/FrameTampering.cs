@@ -35,15 +35,15 @@ internal abstract class FrameTampering
         Defect.ForwardRunTwice => new RepeatedForwards(),
         Defect.StaleEpochAccepted => new StaleEpochs(host),
         Defect.QuorumInOneSet or Defect.RegisterInOneSet => new OneSet(host),
-        Defect.LeafNotUpdated => new WritesPastTheTree(host),
+        Defect.LeafNotUpdated => new SkippedMerkleUpdates(host),
         Defect.PromiseNotGiven or Defect.PromisedIsApplied => new BrokenPromises(defect),
-        Defect.ChangesUnnamed or Defect.ChangeRenamed or Defect.SettledTooEarly => new LostNames(defect),
+        Defect.ChangesUnnamed or Defect.ChangeRenamed or Defect.SettledTooEarly => new LostRequestIds(defect),
         Defect.AddLost or Defect.RemovalUndone or Defect.OrderLost or Defect.PopForgotten or Defect.ScoreKept or Defect.FieldKept => new WrongElements(defect),
         Defect.EntryLost or Defect.DeliveryForgotten => new WrongStreams(defect),
         Defect.UnitKeyUnwritten or Defect.WakeUpForgotten => new BrokenLocks(defect),
         Defect.NoEffectNotConfirmed => new EchoedDigests(host, PeerMessageKind.Read) { OnlyOneRound = true },
         Defect.IndexEntryKept => new KeptEntries(host),
-        Defect.QueryMarksAlwaysMatch => new EchoedMarks(host),
+        Defect.QueryMarksAlwaysMatch => new EchoedQueryRoots(host),
         Defect.RoundJoinedLate => new LateJoins(host),
         Defect.BulkLoadOvertaken or Defect.PipelineOutlivesTimeout => new BrokenPipelines(defect),
         Defect.MultiKeyReadNotValidated => new BrokenPrepares(Defect.ReadsNotValidated),
@@ -141,9 +141,9 @@ internal abstract class FrameTampering
     }
 
     /// <summary>Writes the message with the body of the replacement message in a buffer.</summary>
-    protected static void Write(ByteWriter to, in PeerMessage message, PeerBuffer anew)
+    protected static void Write(ByteWriter to, in PeerMessage message, PeerBuffer replacement)
     {
-        var reader = new PeerMessageReader(anew.Seal()[PeerFrame.HeaderBytes..]);
+        var reader = new PeerMessageReader(replacement.Seal()[PeerFrame.HeaderBytes..]);
         Check.That(reader.TryRead(out PeerMessage changed) && changed.Kind == message.Kind);
         Write(to, message, changed.Body);
     }
@@ -151,9 +151,9 @@ internal abstract class FrameTampering
     /// <summary>Writes the message with a different delta (the partial row that a write carries).</summary>
     protected static void WriteDelta(ByteWriter to, in PeerMessage message, in WriteMessage write, Version version, ReadOnlySpan<byte> row)
     {
-        var anew = new PeerBuffer();
-        WriteMessage.Write(anew, message.Partition, write.Operation, write.Keyspace, write.Key, version, row);
-        Write(to, message, anew);
+        var replacement = new PeerBuffer();
+        WriteMessage.Write(replacement, message.Partition, write.Operation, write.Keyspace, write.Key, version, row);
+        Write(to, message, replacement);
     }
 
     /// <summary>
@@ -169,14 +169,14 @@ internal abstract class FrameTampering
     /// <summary>
     /// Writes the message with a full row that has the same version, but the given value and request IDs.
     /// </summary>
-    protected static void WriteWhole(ByteWriter to, in PeerMessage message, in WriteMessage write, ReadOnlySpan<byte> value, ReadOnlySpan<byte> changes)
+    protected static void WriteFullRow(ByteWriter to, in PeerMessage message, in WriteMessage write, ReadOnlySpan<byte> value, ReadOnlySpan<byte> requestIds)
     {
         RowView row = write.Delta;
         using var plain = new ByteWriter();
-        Version version = row.HasValue ? RowWriter.Value(plain, row.MaxVersion, row.Kind, value, row.DeadlineMs) : RowWriter.Tombstone(plain, row.MaxVersion);
-        Check.That(RowView.TryDecode(version, plain.Written, out RowView unnamed));
+        Version version = row.HasValue ? RowWriter.Value(plain, row.MaxVersion, row.Kind, value, row.ExpiryMs) : RowWriter.Tombstone(plain, row.MaxVersion);
+        Check.That(RowView.TryDecode(version, plain.Written, out RowView withoutIds));
         using var delta = new ByteWriter();
-        RowWriter.WithChanges(delta, unnamed, changes);
+        RowWriter.WithRequestIds(delta, withoutIds, requestIds);
         using var body = new ByteWriter();
         body.Write(message.Body[..^WriteBodyOf(message).Length]);
         WriteMessage.WriteBody(body, write.Operation, write.Keyspace, write.Key, version, delta.Written);
@@ -195,8 +195,8 @@ internal abstract class FrameTampering
 
     protected static void Write(ByteWriter to, in PeerMessage message, in WriteReply reply)
     {
-        var anew = new PeerBuffer();
-        reply.Write(anew, message.Partition);
-        Write(to, message, anew);
+        var replacement = new PeerBuffer();
+        reply.Write(replacement, message.Partition);
+        Write(to, message, replacement);
     }
 }

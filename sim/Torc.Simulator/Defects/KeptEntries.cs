@@ -19,7 +19,7 @@ internal sealed class KeptEntries(NodeHost host) : FrameTampering
     {
         if (to.Length == 0)
         {
-            _before.ForEach(static entry => entry.Part.TryRestamp(entry.Key, entry.Version, 0));
+            _before.ForEach(static entry => entry.Part.TryUpdateVersion(entry.Key, entry.Version, 0));
             _before.Clear();
         }
         if (message.Kind is PeerMessageKind.Write or PeerMessageKind.Follow && WriteMessage.TryRead(WriteBodyOf(message), out WriteMessage write))

@@ -47,8 +47,8 @@ internal sealed class LateJoins(NodeHost host) : FrameTampering
         }
         using var unchanged = new ByteWriter();
         unchanged.Bulk(BitConverter.GetBytes(wallMs));
-        var anew = new PeerBuffer();
-        ForwardReply.Write(anew, message.Partition, reply.Operation, refused: false, unchanged.Written);
-        Write(to, message, anew);
+        var replacement = new PeerBuffer();
+        ForwardReply.Write(replacement, message.Partition, reply.Operation, refused: false, unchanged.Written);
+        Write(to, message, replacement);
     }
 }

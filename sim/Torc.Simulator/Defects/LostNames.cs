@@ -9,17 +9,17 @@ namespace Torc.Simulator.Defects;
 /// Injects defects that make a retried update look like a new update: its request ID is dropped from the rows, or
 /// changes on the retry.
 /// </summary>
-internal sealed class LostNames(Defect defect) : FrameTampering
+internal sealed class LostRequestIds(Defect defect) : FrameTampering
 {
-    private const int NumberPlace = 3;
-    private const int FirstUnsettledPlace = 11;
+    private const int RequestNumberOffset = 3;
+    private const int OldestPendingOffset = 11;
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
         if (message.Kind == PeerMessageKind.NamedForward)
             Write(to, message, Forward(message.Body.ToArray()));
         else if (defect == Defect.ChangesUnnamed && message.Kind is PeerMessageKind.Write or PeerMessageKind.Follow)
-            WriteUnnamed(to, message);
+            WriteWithoutRequestIds(to, message);
         else
             Write(to, message, message.Body);
     }
@@ -28,20 +28,20 @@ internal sealed class LostNames(Defect defect) : FrameTampering
     {
         bool isRepeated = body[0] != 0;
         if (defect == Defect.ChangeRenamed && isRepeated)
-            body[NumberPlace] ^= 1;
+            body[RequestNumberOffset] ^= 1;
         if (defect == Defect.SettledTooEarly)
-            BinaryPrimitives.WriteUInt64LittleEndian(body.AsSpan(FirstUnsettledPlace), ulong.MaxValue);
+            BinaryPrimitives.WriteUInt64LittleEndian(body.AsSpan(OldestPendingOffset), ulong.MaxValue);
         return body;
     }
 
     /// <summary>
     /// Writes the message with an empty list of request IDs, if it carries a full row that has such a list.
     /// </summary>
-    private static void WriteUnnamed(ByteWriter to, in PeerMessage message)
+    private static void WriteWithoutRequestIds(ByteWriter to, in PeerMessage message)
     {
         Check.That(WriteMessage.TryRead(WriteBodyOf(message), out WriteMessage write));
-        if (write.Delta.IsWhole && write.Delta.NamesChanges)
-            WriteWhole(to, message, write, write.Delta.Value, default);
+        if (write.Delta.IsSingleVersion && write.Delta.HasRequestIds)
+            WriteFullRow(to, message, write, write.Delta.Value, default);
         else
             Write(to, message, message.Body);
     }

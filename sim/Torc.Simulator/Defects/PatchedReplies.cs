@@ -10,24 +10,24 @@ namespace Torc.Simulator.Defects;
 /// </summary>
 internal sealed class PatchedReplies(Defect defect) : FrameTampering
 {
-    private bool ClaimsComplete => defect is Defect.IncompleteCounts or Defect.UnreadableIsNotFound or Defect.WipedCopyVotes;
+    private bool ClaimsInSync => defect is Defect.IncompleteCounts or Defect.UnreadableIsNotFound or Defect.WipedCopyVotes;
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
         switch (message.Kind)
         {
             case PeerMessageKind.WriteReply when WriteReply.TryRead(message.Body, out WriteReply reply):
-                Write(to, message, Better(reply));
+                Write(to, message, Falsify(reply));
                 break;
             case PeerMessageKind.ReadReply when ReadReply.TryRead(message.Body, out ReadReply reply):
-                Write(to, message, ReadReplyBody.Encode(reply, StatusOf(reply), ClaimsComplete || reply.Complete, reply.Digest, reply.MaxVersion));
+                Write(to, message, ReadReplyBody.Encode(reply, StatusOf(reply), ClaimsInSync || reply.IsInSync, reply.Digest, reply.MaxVersion));
                 break;
             case PeerMessageKind.HintReply when defect == Defect.HintDroppedBeforeAck && HintReply.TryRead(message.Body, out HintReply reply):
-                ClaimKept(to, message, reply);
+                ClaimHintStored(to, message, reply);
                 break;
             case PeerMessageKind.Heartbeat or PeerMessageKind.HeartbeatEcho
-                when ClaimsComplete && HeartbeatMessage.TryRead(message.Body, out HeartbeatMessage heartbeat):
-                ClaimWhole(to, message, heartbeat);
+                when ClaimsInSync && HeartbeatMessage.TryRead(message.Body, out HeartbeatMessage heartbeat):
+                WriteInSyncHeartbeat(to, message, heartbeat);
                 break;
             default:
                 Write(to, message, message.Body);
@@ -35,11 +35,11 @@ internal sealed class PatchedReplies(Defect defect) : FrameTampering
         }
     }
 
-    private WriteReply Better(in WriteReply reply) => defect switch
+    private WriteReply Falsify(in WriteReply reply) => defect switch
     {
         Defect.OutrankedIsApplied when reply.Status is WriteStatus.Superseded or WriteStatus.Overlooked =>
             reply with { Status = WriteStatus.Applied },
-        _ => reply with { Complete = ClaimsComplete || reply.Complete },
+        _ => reply with { IsInSync = ClaimsInSync || reply.IsInSync },
     };
 
     /// <summary>
@@ -49,16 +49,16 @@ internal sealed class PatchedReplies(Defect defect) : FrameTampering
     private ReadStatus StatusOf(in ReadReply reply) =>
         defect == Defect.UnreadableIsNotFound && reply.Status == ReadStatus.Damaged ? ReadStatus.Answered : reply.Status;
 
-    private static void ClaimKept(ByteWriter to, in PeerMessage message, in HintReply reply)
+    private static void ClaimHintStored(ByteWriter to, in PeerMessage message, in HintReply reply)
     {
-        var anew = new PeerBuffer();
-        (reply with { Status = WriteStatus.Applied }).Write(anew, message.Partition);
-        Write(to, message, anew);
+        var replacement = new PeerBuffer();
+        (reply with { Status = WriteStatus.Applied }).Write(replacement, message.Partition);
+        Write(to, message, replacement);
     }
 
-    private static void ClaimWhole(ByteWriter to, in PeerMessage message, in HeartbeatMessage heartbeat)
+    private static void WriteInSyncHeartbeat(ByteWriter to, in PeerMessage message, in HeartbeatMessage heartbeat)
     {
-        var anew = new PeerBuffer();
+        var replacement = new PeerBuffer();
         var claim = new HeartbeatMessage
         {
             SentMicros = heartbeat.SentMicros,
@@ -69,10 +69,10 @@ internal sealed class PatchedReplies(Defect defect) : FrameTampering
             HasHints = heartbeat.HasHints,
             IsStopping = heartbeat.IsStopping,
             Level = heartbeat.Level,
-            IncompleteBits = new byte[heartbeat.IncompleteBits.Length],
+            CatchingUpBits = new byte[heartbeat.CatchingUpBits.Length],
             BehindBits = heartbeat.BehindBits,
         };
-        claim.Write(anew, message.Kind);
-        Write(to, message, anew);
+        claim.Write(replacement, message.Kind);
+        Write(to, message, replacement);
     }
 }

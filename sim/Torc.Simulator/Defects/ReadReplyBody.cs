@@ -12,7 +12,7 @@ namespace Torc.Simulator.Defects;
 /// </summary>
 internal static class ReadReplyBody
 {
-    public static byte[] Encode(in ReadReply reply, ReadStatus status, bool complete, ulong digest, Version version)
+    public static byte[] Encode(in ReadReply reply, ReadStatus status, bool isInSync, ulong digest, Version version)
     {
         using var row = new ByteWriter();
         if (!reply.Row.IsAbsent)
@@ -20,14 +20,14 @@ internal static class ReadReplyBody
         using var body = new ByteWriter();
         body.WriteUInt64(reply.Operation);
         body.WriteByte((byte)status);
-        body.WriteByte(complete ? (byte)1 : (byte)0);
+        body.WriteByte(isInSync ? (byte)1 : (byte)0);
         body.WriteByte(reply.HasData ? (byte)1 : (byte)0);
         body.WriteUInt64(digest);
         body.WriteUInt64(version.Stamp);
         body.WriteUInt64(version.ActorValue);
         body.WriteBlob(row.Written);
         Check.That(ReadReply.TryRead(body.Written, out ReadReply decoded));
-        Check.That(decoded.Operation == reply.Operation && decoded.Status == status && decoded.Complete == complete && decoded.HasData == reply.HasData);
+        Check.That(decoded.Operation == reply.Operation && decoded.Status == status && decoded.IsInSync == isInSync && decoded.HasData == reply.HasData);
         Check.That(decoded.Digest == digest && decoded.MaxVersion == version && decoded.Row.Digest == reply.Row.Digest);
         return body.Written.ToArray();
     }

@@ -15,17 +15,17 @@ internal sealed class RecycledIds(NodeHost host) : FrameTampering
     protected override void OnSent(in PeerMessage message)
     {
         if (CarriedWrite.TryRead(message, out CarriedWrite write))
-            _newest[PlaceOf(message, write.Operation)] = write.Operation;
+            _newest[SlotOf(message, write.Operation)] = write.Operation;
     }
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
         if (message.Kind == PeerMessageKind.WriteReply && WriteReply.TryRead(message.Body, out WriteReply reply)
-            && _newest.TryGetValue(PlaceOf(message, reply.Operation), out ulong newest))
+            && _newest.TryGetValue(SlotOf(message, reply.Operation), out ulong newest))
             Write(to, message, reply with { Operation = newest });
         else
             Write(to, message, message.Body);
     }
 
-    private (int Shard, uint Slot) PlaceOf(in PeerMessage message, ulong operation) => (host.Node.ShardOf(message.Partition), (uint)operation);
+    private (int Shard, uint Slot) SlotOf(in PeerMessage message, ulong operation) => (host.Node.ShardOf(message.Partition), (uint)operation);
 }

@@ -9,7 +9,7 @@ namespace Torc.Simulator.Defects;
 /// </summary>
 internal sealed class RepeatedForwards : FrameTampering
 {
-    private const int NumberPlace = 3;
+    private const int RequestNumberOffset = 3;
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
@@ -18,8 +18,8 @@ internal sealed class RepeatedForwards : FrameTampering
             Write(to, message, message.Body);
         if (message.Kind != PeerMessageKind.NamedForward)
             return;
-        byte[] renamed = message.Body.ToArray();
-        renamed[NumberPlace] ^= 1;
-        Write(to, message, renamed);
+        byte[] duplicate = message.Body.ToArray();
+        duplicate[RequestNumberOffset] ^= 1;
+        Write(to, message, duplicate);
     }
 }

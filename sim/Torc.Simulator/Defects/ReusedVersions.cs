@@ -23,12 +23,12 @@ internal sealed class ReusedVersions : FrameTampering
         {
             case PeerMessageKind.Proposal when ProposalMessage.TryRead(message.Body, out ProposalMessage proposal):
                 RowView row = proposal.Write.Delta;
-                for (ReadOnlySpan<byte> rest = row.Changes; RowChanges.TryRead(ref rest, out RowChange change);)
-                    _proposed.TryAdd(change.Name, row.MaxVersion);
+                for (ReadOnlySpan<byte> rest = row.RequestIds; RowRequestIds.TryRead(ref rest, out RowRequestEntry change);)
+                    _proposed.TryAdd(change.Id, row.MaxVersion);
                 Write(to, message, message.Body);
                 break;
             case PeerMessageKind.Promise when PromiseMessage.TryRead(message.Body, out PromiseMessage promise)
-                && _proposed.TryGetValue(promise.Change, out Version proposed):
+                && _proposed.TryGetValue(promise.RequestId, out Version proposed):
                 _reused[promise.Stamp] = proposed;
                 WritePromise(to, message, promise, proposed);
                 break;
@@ -48,7 +48,7 @@ internal sealed class ReusedVersions : FrameTampering
         var changed = new PeerBuffer();
         PromiseMessage.Write(
             changed, message.Partition, read.Operation, read.Keyspace, read.WantsData, read.Key, version,
-            promise.Change, read.MindsFlush, read.Watermarks);
+            promise.RequestId, read.ChecksFlush, read.Watermarks);
         Write(to, message, changed);
     }
 }

@@ -12,14 +12,14 @@ internal sealed class TornBatches : FrameTampering
     /// The message starts with the operation ID, the protocol step and the batch ID, followed by the key count and the
     /// keys.
     /// </summary>
-    private const int StepPlace = 8, CountPlace = 19, VersionBytes = 16, PartHeadBytes = 1 + VersionBytes;
+    private const int StepOffset = 8, CountOffset = 19, VersionBytes = 16, EntryHeaderBytes = 1 + VersionBytes;
 
     /// <summary>The protocol steps whose messages include the batch's keys.</summary>
-    private const byte Take = 1, MakeWhole = 3;
+    private const byte StoreStep = 1, ApplyFullStep = 3;
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
-        if (message.Kind == PeerMessageKind.ChangeSet && message.Body[StepPlace] is Take or MakeWhole)
+        if (message.Kind == PeerMessageKind.ChangeSet && message.Body[StepOffset] is StoreStep or ApplyFullStep)
             Write(to, message, WithFirstKey(message.Body));
         else
             Write(to, message, message.Body);
@@ -27,8 +27,8 @@ internal sealed class TornBatches : FrameTampering
 
     private static byte[] WithFirstKey(ReadOnlySpan<byte> body)
     {
-        var rest = new ByteReader(body[(CountPlace + sizeof(uint))..]);
-        rest.Take(PartHeadBytes);
+        var rest = new ByteReader(body[(CountOffset + sizeof(uint))..]);
+        rest.Take(EntryHeaderBytes);
         rest.ReadBlob();
         if (rest.ReadBlob().IsEmpty) // An empty row means that a base version and a patch follow.
         {
@@ -36,8 +36,8 @@ internal sealed class TornBatches : FrameTampering
             rest.ReadBlob();
         }
         byte[] torn = body[..^rest.Remaining].ToArray();
-        torn.AsSpan(CountPlace, sizeof(uint)).Clear();
-        torn[CountPlace] = 1;
+        torn.AsSpan(CountOffset, sizeof(uint)).Clear();
+        torn[CountOffset] = 1;
         return torn;
     }
 }

@@ -32,7 +32,7 @@ internal sealed class UncopiedBallots(Defect defect) : FrameTampering
             return;
         }
         var absent = new PeerBuffer();
-        ReadReply.Write(absent, message.Partition, reply.Operation, reply.Complete, withData: true, RowView.Absent);
+        ReadReply.Write(absent, message.Partition, reply.Operation, reply.IsInSync, withData: true, RowView.Absent);
         Write(to, message, absent);
     }
 }

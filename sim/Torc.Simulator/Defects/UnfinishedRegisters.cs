@@ -24,8 +24,8 @@ internal sealed class UnfinishedRegisters(Defect defect, HashSet<Unsigned128> un
         if (message.Kind == PeerMessageKind.Read && ReadMessage.TryRead(message.Body, out ReadMessage read))
             _reads.Add((message.Partition, read.Operation));
         if (message.Kind == PeerMessageKind.Promise && PromiseMessage.TryRead(message.Body, out PromiseMessage promise))
-            _promised[Encoding.UTF8.GetString(promise.Read.Key)] = promise.Change;
-        if (message.Kind != PeerMessageKind.Write || !WriteMessage.TryRead(message.Body, out WriteMessage write) || !IsOfRead(message.Partition, write))
+            _promised[Encoding.UTF8.GetString(promise.Read.Key)] = promise.RequestId;
+        if (message.Kind != PeerMessageKind.Write || !WriteMessage.TryRead(message.Body, out WriteMessage write) || !IsIssuedByRead(message.Partition, write))
             return;
         unstored.Add(write.Delta.MaxVersion.ToNumber());
         _acknowledged.Add((message.Partition, write.Operation));
@@ -43,8 +43,8 @@ internal sealed class UnfinishedRegisters(Defect defect, HashSet<Unsigned128> un
             Write(to, message, message.Body);
     }
 
-    private bool IsOfRead(ushort partition, in WriteMessage write) => defect == Defect.ExpiryNotDecided
+    private bool IsIssuedByRead(ushort partition, in WriteMessage write) => defect == Defect.ExpiryNotDecided
         ? write.Delta.IsDeleted
         : _reads.Contains((partition, write.Operation))
-            || (_promised.TryGetValue(Encoding.UTF8.GetString(write.Key), out RequestId name) && !RowChanges.TryFind(write.Delta.Changes, name, out _));
+            || (_promised.TryGetValue(Encoding.UTF8.GetString(write.Key), out RequestId requestId) && !RowRequestIds.TryFind(write.Delta.RequestIds, requestId, out _));
 }

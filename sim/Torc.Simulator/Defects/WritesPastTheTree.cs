@@ -12,12 +12,12 @@ namespace Torc.Simulator.Defects;
 /// the store, so the shard then finds nothing to change. Rows that need a merge or special record flags take the normal
 /// path.
 /// </summary>
-internal sealed class WritesPastTheTree(NodeHost host) : FrameTampering
+internal sealed class SkippedMerkleUpdates(NodeHost host) : FrameTampering
 {
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
         if (message.Kind == PeerMessageKind.Write && WriteMessage.TryRead(message.Body, out WriteMessage write)
-            && write.Delta is { HasValue: true, HasDeadline: false })
+            && write.Delta is { HasValue: true, HasExpiry: false })
             Store(message.Partition, write);
         Write(to, message, message.Body);
     }

@@ -27,7 +27,7 @@ internal sealed class WrongElements(Defect defect) : FrameTampering
     {
         bool isWrite = message.Kind is PeerMessageKind.Write or PeerMessageKind.Follow;
         if (!isWrite || !WriteMessage.TryRead(WriteBodyOf(message), out WriteMessage write)
-            || write.Delta.Kind != Kind || !write.Delta.IsWhole || !write.Delta.NamesChanges)
+            || write.Delta.Kind != Kind || !write.Delta.IsSingleVersion || !write.Delta.HasRequestIds)
         {
             Write(to, message, message.Body);
             return;
@@ -35,27 +35,27 @@ internal sealed class WrongElements(Defect defect) : FrameTampering
         string key = Encoding.UTF8.GetString(write.Key);
         byte[] before = _before.GetValueOrDefault(key, []), sent = write.Delta.Value.ToArray();
         _before[key] = sent;
-        WriteWhole(to, message, write, Change(before, sent), write.Delta.Changes);
+        WriteFullRow(to, message, write, Corrupt(before, sent), write.Delta.RequestIds);
     }
 
-    private byte[] Change(byte[] before, byte[] sent)
+    private byte[] Corrupt(byte[] before, byte[] sent)
     {
         var elements = new ElementTable(Kind, sent, 0);
         var old = new ElementTable(Kind, before, 0);
         switch (defect)
         {
             case Defect.AddLost when elements.Count > 1:
-                elements.Remove(elements.Places - 1);
+                elements.Remove(elements.SlotCount - 1);
                 break;
             case Defect.OrderLost when elements.Count > 1:
-                byte[] last = elements.Name(elements.Places - 1).ToArray();
-                elements.Remove(elements.Places - 1);
+                byte[] last = elements.Name(elements.SlotCount - 1).ToArray();
+                elements.Remove(elements.SlotCount - 1);
                 elements.Insert(0, last);
                 break;
             case Defect.PopForgotten when old.Count == elements.Count + 1:
                 return before;
             case Defect.RemovalUndone or Defect.ScoreKept or Defect.FieldKept:
-                Keep(ref elements, ref old);
+                RestoreOld(ref elements, ref old);
                 break;
         }
         using var packed = new ByteWriter();
@@ -64,17 +64,17 @@ internal sealed class WrongElements(Defect defect) : FrameTampering
     }
 
     /// <summary>Undoes part of an update, by restoring removed members, old scores or old field values.</summary>
-    private void Keep(ref ElementTable elements, ref ElementTable old)
+    private void RestoreOld(ref ElementTable elements, ref ElementTable old)
     {
-        for (int place = 0; place < old.Places; place++)
+        for (int oldIndex = 0; oldIndex < old.SlotCount; oldIndex++)
         {
-            int now = elements.Find(old.Name(place));
-            if (now < 0 && defect == Defect.RemovalUndone)
-                elements.Add(old.Name(place));
-            else if (now >= 0 && defect == Defect.ScoreKept)
-                elements.SetScore(now, old.Score(place));
-            else if (now >= 0 && defect == Defect.FieldKept)
-                elements.SetValue(now, old.Value(place));
+            int newIndex = elements.Find(old.Name(oldIndex));
+            if (newIndex < 0 && defect == Defect.RemovalUndone)
+                elements.Add(old.Name(oldIndex));
+            else if (newIndex >= 0 && defect == Defect.ScoreKept)
+                elements.SetScore(newIndex, old.Score(oldIndex));
+            else if (newIndex >= 0 && defect == Defect.FieldKept)
+                elements.SetValue(newIndex, old.Value(oldIndex));
         }
     }
 }

@@ -21,7 +21,7 @@ internal sealed class WrongStreams(Defect defect) : FrameTampering
     {
         bool isWrite = message.Kind is PeerMessageKind.Write or PeerMessageKind.Follow;
         if (!isWrite || !WriteMessage.TryRead(WriteBodyOf(message), out WriteMessage write)
-            || write.Delta.Kind != RowKind.Stream || !write.Delta.IsWhole || !write.Delta.NamesChanges)
+            || write.Delta.Kind != RowKind.Stream || !write.Delta.IsSingleVersion || !write.Delta.HasRequestIds)
         {
             Write(to, message, message.Body);
             return;
@@ -29,10 +29,10 @@ internal sealed class WrongStreams(Defect defect) : FrameTampering
         string key = Encoding.UTF8.GetString(write.Key);
         byte[] before = _before.GetValueOrDefault(key, []), sent = write.Delta.Value.ToArray();
         _before[key] = sent;
-        WriteWhole(to, message, write, Change(new StreamView(before), sent), write.Delta.Changes);
+        WriteFullRow(to, message, write, Corrupt(new StreamView(before), sent), write.Delta.RequestIds);
     }
 
-    private byte[] Change(in StreamView before, byte[] value)
+    private byte[] Corrupt(in StreamView before, byte[] value)
     {
         var sent = new StreamView(value);
         var edit = new StreamEdit(sent);

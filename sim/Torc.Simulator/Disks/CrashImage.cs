@@ -149,7 +149,7 @@ internal sealed class CrashImage
                 Overlay(pages, change, kept);
             }
         }
-        return Cut(pages, length);
+        return Truncate(pages, length);
     }
 
     private FileContent Subset(FileContent content)
@@ -159,10 +159,10 @@ internal sealed class CrashImage
         var after = new byte[_options.SectorBytes];
         foreach ((long sector, List<UnsyncedChange> changes) in ChangesBySector(content))
         {
-            Version(content, sector, changes, _choices.Below(changes.Count + 1), before);
+            ReadSectorVersion(content, sector, changes, _choices.Below(changes.Count + 1), before);
             if (_options.TearSectors && _choices.Below(TornSectorOneIn) == 0)
             {
-                Version(content, sector, changes, _choices.Below(changes.Count + 1), after);
+                ReadSectorVersion(content, sector, changes, _choices.Below(changes.Count + 1), after);
                 int split = _choices.Below(_options.SectorBytes);
                 after.AsSpan(split).CopyTo(before.AsSpan(split));
             }
@@ -174,7 +174,7 @@ internal sealed class CrashImage
             if (!lengths.Contains(change.LengthAfter))
                 lengths.Add(change.LengthAfter);
         }
-        return Cut(pages, lengths[_choices.Below(lengths.Count)]);
+        return Truncate(pages, lengths[_choices.Below(lengths.Count)]);
     }
 
     /// <summary>For every sector whose bytes may differ from the durable ones: the changes that touched it, in order.</summary>
@@ -201,7 +201,7 @@ internal sealed class CrashImage
         return sectors;
     }
 
-    private void Version(FileContent content, long sector, List<UnsyncedChange> changes, int kept, byte[] into)
+    private void ReadSectorVersion(FileContent content, long sector, List<UnsyncedChange> changes, int kept, byte[] into)
     {
         long offset = sector * _options.SectorBytes;
         content.DurablePages.Read(offset, into);
@@ -211,7 +211,7 @@ internal sealed class CrashImage
 
     private void StoreSector(SparsePages pages, long sector, byte[] bytes)
     {
-        (long page, int start, _) = SparsePages.Piece(sector * _options.SectorBytes, bytes.Length);
+        (long page, int start, _) = SparsePages.Locate(sector * _options.SectorBytes, bytes.Length);
         byte[] target = (byte[]?)pages.Find(page)?.Clone() ?? new byte[SparsePages.PageBytes];
         bytes.CopyTo(target.AsSpan(start));
         pages.Set(page, target);
@@ -221,7 +221,7 @@ internal sealed class CrashImage
     {
         for (long done = 0; done < byteCount;)
         {
-            (long page, int start, int count) = SparsePages.Piece(change.Offset + done, byteCount - done);
+            (long page, int start, int count) = SparsePages.Locate(change.Offset + done, byteCount - done);
             if (change.Data is not null || pages.Contains(page))
             {
                 byte[] target = (byte[]?)pages.Find(page)?.Clone() ?? new byte[SparsePages.PageBytes];
@@ -235,7 +235,7 @@ internal sealed class CrashImage
     /// <summary>
     /// Truncates a file. Bytes beyond the length are zeroed, because they must read as zeros if the file grows again.
     /// </summary>
-    private static FileContent Cut(SparsePages pages, long length)
+    private static FileContent Truncate(SparsePages pages, long length)
     {
         pages.ClearFrom(length);
         return new FileContent(pages, length);

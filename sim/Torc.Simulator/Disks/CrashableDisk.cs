@@ -43,7 +43,7 @@ public sealed class CrashableDisk : IDisk
     /// <summary>
     /// Whether file syncs report success without doing anything, as on a faulty disk. Used to test the checkers.
     /// </summary>
-    public bool SyncsAreLies { get; init; }
+    public bool IgnoresSyncs { get; init; }
 
     /// <summary>Incremented by each crash or restart, which invalidates all open file handles.</summary>
     internal int Generation { get; private set; }
@@ -191,7 +191,7 @@ public sealed class CrashableDisk : IDisk
     /// <summary>
     /// Runs a checker's reads, without counting them or triggering the failures of <see cref="FailNextReads"/>.
     /// </summary>
-    public void ReadAside(Action reads)
+    public void ReadUntracked(Action reads)
     {
         (int until, DiskCalls calls) = (_readsUntilFailure, Calls);
         _readsUntilFailure = int.MaxValue;
@@ -246,7 +246,7 @@ public sealed class CrashableDisk : IDisk
         if (_syncsUntilFailure == 0)
             content.ForgetUnsynced();
         FailSyncWhenDue();
-        if (!SyncsAreLies)
+        if (!IgnoresSyncs)
             content.Sync();
     }
 

@@ -42,7 +42,7 @@ internal sealed class CrashableFile : IDiskFile
         return _disk.Read(_content, offset, into);
     }
 
-    public bool TryReadAtOnce(long offset, Span<byte> into) =>
+    public bool TryReadCached(long offset, Span<byte> into) =>
         _disk.IsCached?.Invoke() != false && Read(offset, into) == DiskOutcome.Done;
 
     public void Sync()

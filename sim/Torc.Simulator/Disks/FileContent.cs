@@ -34,7 +34,7 @@ internal sealed class FileContent
     /// A single-page file is synced automatically after this many unsynced changes, because an operating system
     /// eventually writes back a page that is rewritten constantly.
     /// </summary>
-    private const int UnsyncedOfPageMax = 64;
+    private const int SmallFileUnsyncedMax = 64;
 
     private readonly HashSet<long> _dirty = [];
     private readonly List<UnsyncedChange> _unsynced = [];
@@ -72,7 +72,7 @@ internal sealed class FileContent
     {
         if (data.IsEmpty)
             return;
-        if (Length <= SparsePages.PageBytes && _unsynced.Count >= UnsyncedOfPageMax)
+        if (Length <= SparsePages.PageBytes && _unsynced.Count >= SmallFileUnsyncedMax)
             Sync();
         bool zeros = data.IndexOfAnyExcept((byte)0) < 0;
         Length = Math.Max(Length, offset + data.Length);
@@ -123,7 +123,7 @@ internal sealed class FileContent
     /// <summary>Inverts a bit in place, on the medium and in the page cache.</summary>
     public void FlipBit(long offset, int bit)
     {
-        (long page, int start, _) = SparsePages.Piece(offset, 1);
+        (long page, int start, _) = SparsePages.Locate(offset, 1);
         byte[] live = (byte[]?)LivePages.Find(page)?.Clone() ?? new byte[SparsePages.PageBytes];
         live[start] ^= (byte)(1 << bit);
         LivePages.Set(page, live);
@@ -136,7 +136,7 @@ internal sealed class FileContent
     {
         while (!data.IsEmpty)
         {
-            (long page, int start, int count) = SparsePages.Piece(offset, data.Length);
+            (long page, int start, int count) = SparsePages.Locate(offset, data.Length);
             data[..count].CopyTo(OwnPage(page).AsSpan(start));
             offset += count;
             data = data[count..];
@@ -147,7 +147,7 @@ internal sealed class FileContent
     {
         while (byteCount > 0)
         {
-            (long page, int start, int count) = SparsePages.Piece(offset, byteCount);
+            (long page, int start, int count) = SparsePages.Locate(offset, byteCount);
             if (LivePages.Contains(page))
             {
                 if (count == SparsePages.PageBytes)

@@ -40,7 +40,7 @@ internal sealed class SparsePages
     {
         while (!into.IsEmpty)
         {
-            (long page, int start, int count) = Piece(offset, into.Length);
+            (long page, int start, int count) = Locate(offset, into.Length);
             if (_pages.TryGetValue(page, out byte[]? bytes))
                 bytes.AsSpan(start, count).CopyTo(into);
             else
@@ -53,7 +53,7 @@ internal sealed class SparsePages
     /// <summary>Zeros everything from the offset on, without modifying shared page arrays.</summary>
     public void ClearFrom(long offset)
     {
-        (long boundary, int start, _) = Piece(offset, 1);
+        (long boundary, int start, _) = Locate(offset, 1);
         foreach (long page in _pages.Keys.ToArray())
         {
             if (page > boundary || (page == boundary && start == 0))
@@ -73,7 +73,7 @@ internal sealed class SparsePages
     /// Returns the page that contains an offset, the position within that page, and how many of the
     /// <paramref name="wanted"/> bytes the page holds.
     /// </summary>
-    public static (long Page, int Start, int Count) Piece(long offset, long wanted)
+    public static (long Page, int Start, int Count) Locate(long offset, long wanted)
     {
         Check.That(offset >= 0);
         int start = (int)(offset % PageBytes);

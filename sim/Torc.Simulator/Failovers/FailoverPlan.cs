@@ -53,8 +53,8 @@ internal sealed record FailoverPlan(ulong Seed)
     internal RunSettings Settings => LoadedCluster.Calm with
     {
         Nodes = 2 * NodesPerSite,
-        DataCentres = 2,
-        Copies = ReplicationFactor.Of([new("dc0", ReplicasPerSite), new("dc1", ReplicasPerSite)], out _)!,
+        DataCenters = 2,
+        Replicas = ReplicationFactor.Of([new("dc0", ReplicasPerSite), new("dc1", ReplicasPerSite)], out _)!,
         Partitions = 8,
         Shards = Shards,
         HasFailover = true,

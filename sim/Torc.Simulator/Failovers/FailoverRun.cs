@@ -31,7 +31,7 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
     private List<SimulatedMachine> Lost => sites.Lost;
 
     /// <summary>Returns whether the defect can only be exercised by failover runs.</summary>
-    public static bool Stages(Defect defect) => defect is >= Defect.MergeSkipped and <= Defect.FailbackKeepsData;
+    public static bool Exercises(Defect defect) => defect is >= Defect.MergeSkipped and <= Defect.FailbackKeepsData;
 
     public static (bool HasPassed, string Report) Run(ulong seed, Defect defect = Defect.None)
     {
@@ -75,7 +75,7 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
 
     private void RunBetween(long microsMin, long microsMax) => sites.Cluster.Run(_random.Between(microsMin, microsMax));
 
-    private string? AskForFailover() => sites.Ask(Survivors[0], TwoSites.FailoverAt(Survivors[0], sites.LostName));
+    private string? AskForFailover() => sites.SubmitAndWait(Survivors[0], TwoSites.FailoverAt(Survivors[0], sites.LostName));
 
     /// <summary>
     /// Cuts off the lost data center. Usually, all survivors but the first are isolated beforehand, so that only one
@@ -98,7 +98,7 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
         }
         _clients.PauseMeanMicros = SlowPauseMicros;
         _clients.Targets = plan.Outage == Outage.Mutual ? Survivors : [.. Survivors, .. Lost];
-        sites.Await("the outage is noticed", () => DataCentreOutage.Unreachable(Survivors[0].Host!.Node.View).Any());
+        sites.Await("the outage is noticed", () => DataCenterOutage.Unreachable(Survivors[0].Host!.Node.View).Any());
         foreach (SimulatedMachine machine in Survivors.Skip(1).Where(_ => _random.Chance(0.7)))
             Restart(machine); // Drops the messages that are queued on the cut links.
         sites.Heal(Survivors, Survivors);
@@ -139,7 +139,7 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
         if (plan.Outage == Outage.Mutual)
         {
             OperatorRequest request = TwoSites.FailoverAt(Lost[0], TwoSites.NameOf(Survivors[0]));
-            sites.Retry("the other side's failover", () => sites.Ask(Lost[0], request));
+            sites.Retry("the other side's failover", () => sites.SubmitAndWait(Lost[0], request));
             sites.Await("the other side's failover ends", () => Lost.TrueForAll(TwoSites.HasFailedOver));
         }
         string[][] write = [["TORC.CONSISTENCY", "WRITE", "LOCAL_QUORUM"], ["SET", StrayKey, "1"]];
@@ -153,14 +153,14 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
     {
         ushort[] others = [.. Lost[0].PersistedMap!.Voters.Where(voter => voter % 2 != plan.LostSite)];
         if (2 * others.Length > Lost[0].PersistedMap!.Voters.Count)
-            sites.Retry("the recovery of voters", () => sites.Ask(Lost[0], new OperatorRequest.RecoverVoters(others)));
+            sites.Retry("the recovery of voters", () => sites.SubmitAndWait(Lost[0], new OperatorRequest.RecoverVoters(others)));
         if (plan.LostSite == 1)
             sites.Cluster.AddMachine().Retire(); // the machines alternate between the data centers
         SimulatedMachine added = sites.Cluster.AddMachine();
         added.Seeds = [SimulatedMachine.AddressOf(Lost[0].Id), SimulatedMachine.AddressOf(Survivors[0].Id)];
         Lost.Add(added);
         sites.Cut([added], Survivors);
-        sites.Retry("a join on the lost side", () => sites.Ask(
+        sites.Retry("a join on the lost side", () => sites.SubmitAndWait(
             Lost[0], new OperatorRequest.Change(new ChangeRequest.Join(Lost[0].Host!.Node.View.Candidates))));
         sites.Await("the node has joined", () => StateOf(added) == MembershipState.Member);
     }
@@ -195,15 +195,15 @@ internal sealed class FailoverRun(FailoverPlan plan, TwoSites sites, Defect defe
             DataCopy? kept = defect == Defect.FailbackKeepsData ? machine.CopyData() with { Map = null } : null;
             machine.Wipe();
             if (kept is not null)
-                machine.PutBack(kept);
+                machine.RestoreData(kept);
             machine.Start();
         }
         _clients.Targets = [.. Survivors, .. Lost];
         sites.FailBack();
         ClusterMap map = sites.Map;
-        bool isRestored = map.Copies.Equals(plan.Settings.Copies) && !map.Failovers.AwaitingFailback.Any()
-            && Enumerable.Range(0, map.PartitionCount).All(one => map.ReplicasOf(one).Length == map.Copies.Total);
-        Require(isRestored, $"the failback has left the replication factor {map.Copies}");
+        bool isRestored = map.WantedReplicas.Equals(plan.Settings.Replicas) && !map.Failovers.AwaitingFailback.Any()
+            && Enumerable.Range(0, map.PartitionCount).All(one => map.ReplicasOf(one).Length == map.WantedReplicas.Total);
+        Require(isRestored, $"the failback has left the replication factor {map.WantedReplicas}");
         _clients.Stop();
         _clients.Audit(Lost[0], "after the failback");
         sites.Retry("a read at ALL", () =>

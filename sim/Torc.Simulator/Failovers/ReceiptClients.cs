@@ -13,7 +13,7 @@ namespace Torc.Simulator.Failovers;
 internal sealed class ReceiptClients(TwoSites sites) : PacedClients
 {
     private const int Clients = 8, Accounts = 48;
-    private const long PatienceMicros = 3_000_000;
+    private const long TimeoutMicros = 3_000_000;
     private const string Transfer =
         "redis.call('DECR', KEYS[1]) redis.call('INCR', KEYS[2]) return redis.call('RPUSH', KEYS[3], ARGV[1])";
 
@@ -79,7 +79,7 @@ internal sealed class ReceiptClients(TwoSites sites) : PacedClients
     protected override void Connect(Client client)
     {
         client.Machine = Targets[client.Random.Below(Targets.Count)];
-        client.Caller.ConnectTo(client.Machine, PatienceMicros, () => Pause(client), () => Reconnect(client));
+        client.Caller.ConnectTo(client.Machine, TimeoutMicros, () => Pause(client), () => Reconnect(client));
     }
 
     protected override long NextPauseMicros(Client client) => 1 + (long)client.Random.Exponential(PauseMeanMicros);
@@ -93,7 +93,7 @@ internal sealed class ReceiptClients(TwoSites sites) : PacedClients
         }
         (Write write, string[][] commands) = Draw(client);
         _writes.Add(write);
-        client.Caller.Call(commands, PatienceMicros, replies =>
+        client.Caller.Call(commands, TimeoutMicros, replies =>
         {
             if (replies is not null && Targets.Contains(client.Machine))
                 write.Outcome = OutcomeOf(replies[^1]);

@@ -15,7 +15,7 @@ namespace Torc.Simulator.Failovers;
 /// </summary>
 internal sealed class TwoSites : IDisposable
 {
-    private const long PatienceMicros = 90_000_000, ReplyMicrosMax = 10_000_000;
+    private const long TimeoutMicros = 90_000_000, ReplyMicrosMax = 10_000_000;
     private const int OperatorClient = 100;
 
     private readonly HashSet<(int From, int To)> _cuts = [];
@@ -42,7 +42,7 @@ internal sealed class TwoSites : IDisposable
     /// <summary>The map of the first survivor.</summary>
     public ClusterMap Map => Survivors[0].PersistedMap!;
 
-    public static string NameOf(SimulatedMachine machine) => SimulatedMachine.DataCentreOf(machine.Id, dataCentres: 2);
+    public static string NameOf(SimulatedMachine machine) => SimulatedMachine.DataCenterOf(machine.Id, dataCenters: 2);
 
     public static bool HasFailedOver(SimulatedMachine machine) =>
         machine.Host?.Node.View.Map is { Failovers.Id: not 0, IsChanging: false };
@@ -61,14 +61,14 @@ internal sealed class TwoSites : IDisposable
 
     public void Await(string what, Func<bool> condition)
     {
-        if (!Cluster.RunUntil(condition, PatienceMicros))
+        if (!Cluster.RunUntil(condition, TimeoutMicros))
             throw new InvariantException($"timed out waiting until {what}");
     }
 
     /// <summary>Repeats an attempt until it returns null instead of an error message.</summary>
     public void Retry(string what, Func<string?> attempt)
     {
-        long deadline = Cluster.Queue.NowMicros + PatienceMicros;
+        long deadline = Cluster.Queue.NowMicros + TimeoutMicros;
         while (attempt() is { } problem)
         {
             if (Cluster.Queue.NowMicros > deadline)
@@ -85,7 +85,7 @@ internal sealed class TwoSites : IDisposable
         bool hasEnded = false;
         caller.ConnectTo(machine, ReplyMicrosMax, () => caller.Call(commands, ReplyMicrosMax, End), () => End(null));
         Await("the call ends", () => hasEnded);
-        caller.Leave();
+        caller.Disconnect();
         return replies;
 
         void End(RespValue[]? received) => (replies, hasEnded) = (received, true);
@@ -101,7 +101,7 @@ internal sealed class TwoSites : IDisposable
     /// <summary>
     /// Submits an operator request and waits for the decision. Returns the reason for a refusal, or null on success.
     /// </summary>
-    public string? Ask(SimulatedMachine machine, OperatorRequest operation)
+    public string? SubmitAndWait(SimulatedMachine machine, OperatorRequest operation)
     {
         Submit(machine, operation);
         Await("the request is decided", () => Report().State != ClusterRequestState.Deciding);
@@ -111,15 +111,15 @@ internal sealed class TwoSites : IDisposable
     }
 
     public static OperatorRequest.FailOver FailoverAt(SimulatedMachine machine, string lost, bool isForced = false) =>
-        new(map => DataCentreOutage.PlanFailover(machine.Host!.Node, map, lost, isForced));
+        new(map => DataCenterOutage.PlanFailover(machine.Host!.Node, map, lost, isForced));
 
     /// <summary>Waits until the lost machines ask to join, and then until they have their replicas.</summary>
     public void FailBack()
     {
         Await("the returning nodes ask to join", () => Survivors[0].Host?.Node.View.Candidates.Length == Lost.Count);
         var request = new ChangeRequest.Failback(LostName, Survivors[0].Host!.Node.View.Candidates);
-        Retry("the failback", () => Ask(Survivors[0], new OperatorRequest.Change(request)));
-        Await("the failback ends", () => !Map.IsChanging && Cluster.Machines.AreWhole(Map));
+        Retry("the failback", () => SubmitAndWait(Survivors[0], new OperatorRequest.Change(request)));
+        Await("the failback ends", () => !Map.IsChanging && Cluster.Machines.AreInSync(Map));
     }
 
     public void Dispose() => Cluster.Dispose();

@@ -9,8 +9,8 @@ namespace Torc.Simulator.Faults;
 /// </summary>
 internal static class BridgeFaults
 {
-    private const int Late = 0;
-    private const int Early = 1;
+    private const int LateNode = 0;
+    private const int EarlyNode = 1;
     private const int Bridge = 2;
     private const long DownMicros = 10_000;
 
@@ -20,11 +20,11 @@ internal static class BridgeFaults
     public static IReadOnlyList<Fault> Plan(FaultOptions options, SeededRandom random, long durationMicros)
     {
         var faults = new List<Fault>();
-        Add(FaultKind.CutBothWays, StartMicros, durationMicros, Late, Early);
+        Add(FaultKind.CutBothWays, StartMicros, durationMicros, LateNode, EarlyNode);
         for (long at = StartMicros + options.IntervalMeanMicros; at < durationMicros; at += options.IntervalMeanMicros)
         {
-            Add(FaultKind.CutOneWay, at, options.DurationMicrosMax, Late, Bridge);
-            Add(options.Kinds[random.Below(options.Kinds.Count)], at + DownMicros, DownMicros, Bridge, Late);
+            Add(FaultKind.CutOneWay, at, options.DurationMicrosMax, LateNode, Bridge);
+            Add(options.Kinds[random.Below(options.Kinds.Count)], at + DownMicros, DownMicros, Bridge, LateNode);
         }
         return faults;
 

@@ -23,7 +23,7 @@ internal sealed class FaultInjector(
     private const int FlapsMax = 20;
     private const int FailingReadsMax = 6;
     private const long SlowDiskMicrosMax = 500_000;
-    private const long AimMicrosMax = 1_500_000, AimStepMicros = 150;
+    private const long CrashDelayMicrosMax = 1_500_000, CrashPollMicros = 150;
     private readonly SortedSet<int> _corrupted = [];
     private bool _healed;
 
@@ -85,7 +85,7 @@ internal sealed class FaultInjector(
         SimulatedMachine machine = inService[planned.Node % inService.Count];
         if (WaitsForPaging(planned, machine))
         {
-            queue.After(AimStepMicros, FaultLabel | (uint)planned.Number, () => Begin(planned));
+            queue.After(CrashPollMicros, FaultLabel | (uint)planned.Number, () => Begin(planned));
             return;
         }
         SimulatedMachine other = inService[planned.OtherNode % inService.Count];
@@ -132,9 +132,9 @@ internal sealed class FaultInjector(
     /// Returns whether to delay a crash until the machine checkpoints or garbage collects a paged collection. Those
     /// tasks are so short that a crash at a random time would rarely interrupt them.
     /// </summary>
-    private bool WaitsForPaging(Fault fault, SimulatedMachine machine) => settings.Paging.AimsCrashes
+    private bool WaitsForPaging(Fault fault, SimulatedMachine machine) => settings.Paging.CrashesDuringPaging
         && fault.Kind is FaultKind.Kill or FaultKind.PowerLoss or FaultKind.PowerLossEverywhere
-        && queue.NowMicros < fault.AtMicros + AimMicrosMax && machine.Host is { } host
+        && queue.NowMicros < fault.AtMicros + CrashDelayMicrosMax && machine.Host is { } host
         && !(fault.Seed % 2 == 0 ? PagingCoverage.IsCheckpointing(host) : PagingCoverage.IsSweeping(host));
 
     private bool TryBeginOnNetwork(Fault fault, SeededRandom random)

@@ -23,7 +23,7 @@ internal sealed class CaptureChecker(IReadOnlyList<SentChange> changes, ILookup<
         foreach (string key in changesByKey.Select(static all => all.Key).Union(entriesByKey.Select(all => all.Key)))
         {
             List<ReadEntry> others = Identify(changesByKey[key], entriesByKey[key]);
-            Count(changesByKey[key].Where(change => !Identified.ContainsKey(change)), others);
+            MatchByEvent(changesByKey[key].Where(change => !Identified.ContainsKey(change)), others);
             CheckOrder([.. changesByKey[key].Where(Identified.ContainsKey).OrderBy(change => Identified[change].Id)]);
         }
         CheckTransactions();
@@ -64,7 +64,7 @@ internal sealed class CaptureChecker(IReadOnlyList<SentChange> changes, ILookup<
     /// Matches the remaining changes and entries by event name. A truncated entry has no values and can match any
     /// change with its event, so such entries are used last.
     /// </summary>
-    private void Count(IEnumerable<SentChange> sent, List<ReadEntry> entries)
+    private void MatchByEvent(IEnumerable<SentChange> sent, List<ReadEntry> entries)
     {
         entries = [.. entries.OrderBy(static entry => entry.IsTruncated)];
         sent = sent.Where(IsPossible).OrderBy(static change => (!IsRequired(change), change.Token is null));

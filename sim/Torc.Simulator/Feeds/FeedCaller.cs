@@ -11,7 +11,7 @@ namespace Torc.Simulator.Feeds;
 internal sealed class FeedCaller(
     CallerContext context, int client, SeededRandom random, ConsistencyLevel level = ConsistencyLevel.Quorum)
 {
-    public const long PatienceMicros = 2_500_000, RetryMicros = 60_000;
+    public const long TimeoutMicros = 2_500_000, RetryMicros = 60_000;
 
     private const int FirstClient = 3_200;
 
@@ -37,7 +37,7 @@ internal sealed class FeedCaller(
     public void CallAll(string[][] commands, Action<RespValue[]> onReplies)
     {
         if (!IsStopped)
-            _caller.Connect(PatienceMicros, () => _caller.Call(commands, PatienceMicros, OnEnded));
+            _caller.Connect(TimeoutMicros, () => _caller.Call(commands, TimeoutMicros, OnEnded));
 
         void OnEnded(RespValue[]? replies)
         {
@@ -48,7 +48,7 @@ internal sealed class FeedCaller(
             }
             Failures++;
             LastFailure = $"{string.Join(' ', commands[0])}: {replies?.First(IsTemporary).Text ?? "no reply"}";
-            _caller.Leave();
+            _caller.Disconnect();
             After(RetryMicros, () => CallAll(commands, onReplies));
         }
     }

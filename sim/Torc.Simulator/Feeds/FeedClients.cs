@@ -129,7 +129,7 @@ internal sealed class FeedClients(FeedWorkload workload, CallerContext context, 
     private bool Succeeded(RespValue reply, params string[] errorsOfRetries)
     {
         if (reply.IsError && !errorsOfRetries.Any(error => reply.Text.Contains(error, StringComparison.Ordinal)))
-            context.ReportNonsense($"TORC.FEED answered {reply}");
+            context.ReportBadReply($"TORC.FEED answered {reply}");
         return !reply.IsError;
     }
 

@@ -41,7 +41,7 @@ public static class FeedRuns
     ];
 
     /// <summary>Returns whether the defect can only be exercised by feed runs.</summary>
-    public static bool Stages(Defect defect) => defect is >= Defect.ChangeNotCaptured and <= Defect.DropLeavesOutboxes;
+    public static bool Exercises(Defect defect) => defect is >= Defect.ChangeNotCaptured and <= Defect.DropLeavesOutboxes;
 
     public static RunSettings Draw(ulong seed, Defect provoked = Defect.None)
     {
@@ -76,8 +76,8 @@ public static class FeedRuns
         return new RunSettings
         {
             Nodes = nodes,
-            Copies = Math.Min(nodes, random.Chance(0.8) ? 3 : 1 + random.Below(5)),
-            DataCentres = nodes > 2 && random.Chance(0.15) ? 2 : 1,
+            Replicas = Math.Min(nodes, random.Chance(0.8) ? 3 : 1 + random.Below(5)),
+            DataCenters = nodes > 2 && random.Chance(0.15) ? 2 : 1,
             Partitions = 2 << random.Below(3),
             Shards = random.Chance(0.4) ? 1 : 2 + random.Below(2),
             HasMixedShards = random.Chance(0.15),
@@ -140,7 +140,7 @@ public static class FeedRuns
         2 => settings with
         {
             Nodes = 3,
-            Copies = 1,
+            Replicas = 1,
             Partitions = 16,
             Storage = settings.Storage with { SegmentBytes = SegmentBytesMin },
             Faults = settings.Faults with
@@ -185,7 +185,7 @@ public static class FeedRuns
     private static RunSettings WithOtherClients(RunSettings settings, SeededRandom random) => random.Below(6) switch
     {
         0 => settings with { Workload = new WorkloadOptions { Clients = 3, Keys = 2, PauseMeanMicros = 100_000 } },
-        1 => settings with { Units = new TransactionWorkload { Clients = 3, PauseMeanMicros = 100_000 } },
+        1 => settings with { Transactions = new TransactionWorkload { Clients = 3, PauseMeanMicros = 100_000 } },
         _ when settings.Paging.IsAny =>
             settings with { Paging = settings.Paging with { Clients = 3, PauseMeanMicros = 80_000 } },
         2 => settings with { Pipelines = new PipelineWorkload() },
@@ -206,8 +206,8 @@ public static class FeedRuns
         RunSettings settings = drawn with
         {
             Nodes = 3,
-            Copies = 3,
-            DataCentres = 1,
+            Replicas = 3,
+            DataCenters = 1,
             Shards = 1,
             HasMixedShards = false,
             HasPolicies = false,
@@ -219,7 +219,7 @@ public static class FeedRuns
         return defect switch
         {
             Defect.SnapshotSkipsKeys => settings with { Feeds = feeds with { SnapshotMicros = 1_500_000 } },
-            Defect.ReportsNotRepeated => settings with { Copies = 1, Faults = kills },
+            Defect.ReportsNotRepeated => settings with { Replicas = 1, Faults = kills },
             Defect.StartBarrierSkipped => settings with
             {
                 Faults = kills with { Kinds = [FaultKind.Isolate], DurationMicrosMax = 3_000_000 },

@@ -15,7 +15,7 @@ internal sealed class FeedWriters(FeedWorkload workload, CallerContext context, 
     private const int FirstClient = 3_100, RetriesMax = 3;
 
     /// <summary>Writers send at multiples of this time, so that even a few of them compete.</summary>
-    private const long BeatMicros = 40_000;
+    private const long SendIntervalMicros = 40_000;
 
     private const string Script = "local replies = {} for i, line in ipairs(ARGV) do local words = {} "
         + "for word in line:gmatch('%S+') do words[#words + 1] = word end "
@@ -45,10 +45,10 @@ internal sealed class FeedWriters(FeedWorkload workload, CallerContext context, 
     }
 
     protected override void Connect(Client client) =>
-        client.Caller.Connect(FeedCaller.PatienceMicros, () => Pause(client));
+        client.Caller.Connect(FeedCaller.TimeoutMicros, () => Pause(client));
 
-    protected override long NextPauseMicros(Client client) => BeatMicros - (context.Queue.NowMicros % BeatMicros)
-        + ((long)client.Random.Exponential(workload.PauseMeanMicros) / BeatMicros * BeatMicros);
+    protected override long NextPauseMicros(Client client) => SendIntervalMicros - (context.Queue.NowMicros % SendIntervalMicros)
+        + ((long)client.Random.Exponential(workload.PauseMeanMicros) / SendIntervalMicros * SendIntervalMicros);
 
     protected override void CallNext(Client client)
     {
@@ -95,11 +95,11 @@ internal sealed class FeedWriters(FeedWorkload workload, CallerContext context, 
     /// Sends the writes. Sometimes the client disconnects at about the time of the commit, which leaves the outcome
     /// unknown.
     /// </summary>
-    private void Send(Client client, SentWrite[] writes) => client.Caller.Connect(FeedCaller.PatienceMicros, () =>
+    private void Send(Client client, SentWrite[] writes) => client.Caller.Connect(FeedCaller.TimeoutMicros, () =>
     {
         bool hangsUp = client.Random.Chance(writes[0].Form == WriteForm.Request ? 0.3 : 0.02);
-        long patience = hangsUp ? client.Random.Between(500, 10_000) : FeedCaller.PatienceMicros;
-        client.Caller.Call([.. writes.SelectMany(CommandsOf)], patience, replies => OnReplies(client, writes, replies));
+        long timeout = hangsUp ? client.Random.Between(500, 10_000) : FeedCaller.TimeoutMicros;
+        client.Caller.Call([.. writes.SelectMany(CommandsOf)], timeout, replies => OnReplies(client, writes, replies));
     });
 
     private void OnReplies(Client client, SentWrite[] writes, RespValue[]? replies)
@@ -107,7 +107,7 @@ internal sealed class FeedWriters(FeedWorkload workload, CallerContext context, 
         foreach ((SentWrite write, RespValue reply) in writes.Zip(replies?[^writes.Length..] ?? []))
             Complete(write, reply);
         if (replies is null || replies[^1].IsError || client.Random.Chance(0.05))
-            client.Caller.Leave();
+            client.Caller.Disconnect();
         if (writes[0] is { Form: WriteForm.Request, Retries: < RetriesMax } request
             && request.Changes.First().Outcome == OperationOutcome.Unknown)
         {
@@ -127,7 +127,7 @@ internal sealed class FeedWriters(FeedWorkload workload, CallerContext context, 
         {
             IReadOnlyList<RespValue> results = write.Form <= WriteForm.Request ? [reply] : reply.Items;
             if (results.Count != write.Steps.Length || results.Any(IsFailure))
-                context.ReportNonsense($"{write.Changes.First()} got {reply}");
+                context.ReportBadReply($"{write.Changes.First()} got {reply}");
             foreach ((WriteStep step, RespValue result) in write.Steps.Zip(results))
                 step.Complete(result);
             return;
@@ -135,7 +135,7 @@ internal sealed class FeedWriters(FeedWorkload workload, CallerContext context, 
         write.Error = isAborted ? "WATCH" : reply.Text;
         bool isRefused = isAborted || ReplyReading.IsRefused(reply) || FeedCaller.CodeOf(reply) == "EXECABORT";
         if (!isRefused && FeedCaller.CodeOf(reply) != "TIMEOUT")
-            context.ReportNonsense($"{write.Changes.First()} got {reply}");
+            context.ReportBadReply($"{write.Changes.First()} got {reply}");
         foreach (SentChange change in isRefused && write.Retries == 0 ? write.Changes : [])
             change.Outcome = OperationOutcome.Refused;
     }

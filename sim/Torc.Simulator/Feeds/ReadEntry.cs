@@ -31,7 +31,7 @@ internal sealed class ReadEntry(RespValue reply)
     /// <summary>
     /// Whether <see cref="Old"/> and <see cref="New"/> are the entire values, not just the changed elements.
     /// </summary>
-    public bool IsWhole => Type is "string" or "none" || _fields.ContainsKey("reset");
+    public bool HasFullValues => Type is "string" or "none" || _fields.ContainsKey("reset");
 
     public Dictionary<string, string> Old => field ??= Elements("old");
 

@@ -31,7 +31,7 @@ internal static class ReplayChecker
             value = entry switch
             {
                 { IsTruncated: true, Type: not "none" } => null,
-                { IsWhole: true } => entry.New,
+                { HasFullValues: true } => entry.New,
                 _ => value is null ? null : Apply(entry, value),
             };
         }
@@ -42,7 +42,7 @@ internal static class ReplayChecker
 
     private static bool Follows(ReadEntry entry, Elements value)
     {
-        if (entry.IsWhole)
+        if (entry.HasFullValues)
             return AreEqual(entry.IsSnapshot ? entry.New : entry.Old, value);
         bool fits = entry.Type == "list"
             ? entry.New.Keys.All(index => ReadEntry.Number(index) < value.Count - entry.Deleted.Count + entry.New.Count)

@@ -32,7 +32,7 @@ internal static class IndexChecker
     private sealed record Row(byte[] Key, ulong Digest, long? Number);
 
     /// <summary>Returns whether the machine's indexes have no background work left.</summary>
-    public static bool IsAtRest(SimulatedMachine machine) => machine.Host is { } host && host.Shards.All(static shard => shard.Shard.Indexes.IsAtRest);
+    public static bool IsIdle(SimulatedMachine machine) => machine.Host is { } host && host.Shards.All(static shard => shard.Shard.Indexes.IsUpToDate);
 
     public static IEnumerable<Violation> Check(SimulatedMachine machine)
     {
@@ -41,23 +41,23 @@ internal static class IndexChecker
         {
             List<Row> rows = [];
             List<ReplicaTree> read = [];
-            List<(int, int)> former = [];
-            new ReplicaContents(host.Node.Identity.Self.Id, [], read, former) { OnRow = (ReadOnlySpan<byte> key, in RowView row) => Note(rows, key, row) }
+            List<(int, int)> leftovers = [];
+            new ReplicaContents(host.Node.Identity.Self.Id, [], read, leftovers) { OnRow = (ReadOnlySpan<byte> key, in RowView row) => AddRow(rows, key, row) }
                 .Collect(shard.Shard, machine.Disks[shard.Shard.Index], host.Node);
             if (shard.Shard.Indexes.All.Count != host.Node.Indexes.Count)
                 yield return new Violation(Invariant, $"machine {machine.Id} has {shard.Shard.Indexes.All.Count} "
                     + $"of {host.Node.Indexes.Count} indexes in shard {shard.Shard.Index}");
             foreach (ShardIndex index in shard.Shard.Indexes.All)
             {
-                foreach (string wrong in Differences(index.Part, rows,
-                    areAll: former.Count == 0 && read.TrueForAll(static tree => tree.WereRead),
+                foreach (string problem in Differences(index.Part, rows,
+                    hasAllRows: leftovers.Count == 0 && read.TrueForAll(static tree => tree.WereRead),
                     host.Node.View.Map!))
-                    yield return new Violation(Invariant, $"index {index.Part.Definition.Name} of machine {machine.Id} {wrong}");
+                    yield return new Violation(Invariant, $"index {index.Part.Definition.Name} of machine {machine.Id} {problem}");
             }
         }
     }
 
-    private static void Note(List<Row> rows, ReadOnlySpan<byte> key, in RowView row)
+    private static void AddRow(List<Row> rows, ReadOnlySpan<byte> key, in RowView row)
     {
         if (row.Kind != RowKind.Hash || row.LacksValue)
             return;
@@ -65,7 +65,7 @@ internal static class IndexChecker
         rows.Add(new Row(key.ToArray(), row.Digest, fields.MoveTo("n"u8) ? long.Parse(fields.Value, CultureInfo.InvariantCulture) : null));
     }
 
-    private static IEnumerable<string> Differences(IndexPart part, List<Row> rows, bool areAll, ClusterMap map)
+    private static IEnumerable<string> Differences(IndexPart part, List<Row> rows, bool hasAllRows, ClusterMap map)
     {
         List<Row> covered = rows.FindAll(row => part.Definition.Covers(row.Key));
         foreach (Row row in covered)
@@ -74,10 +74,10 @@ internal static class IndexChecker
                 yield return $"lacks {Encoding.UTF8.GetString(row.Key)}";
             else if (version.Low != row.Digest)
                 yield return $"has another version of {Encoding.UTF8.GetString(row.Key)} than its row";
-            else if (row.Number is { } number && part.Definition.Name is IndexClient.Lasting or IndexClient.Passing && !Finds(part, row.Key, number, map))
+            else if (row.Number is { } number && part.Definition.Name is IndexClient.StableIndex or IndexClient.TransientIndex && !Finds(part, row.Key, number, map))
                 yield return $"does not find {Encoding.UTF8.GetString(row.Key)} by write {number}";
         }
-        if (areAll && part.Count > covered.Count)
+        if (hasAllRows && part.Count > covered.Count)
             yield return $"has {part.Count} entries for {covered.Count} rows";
     }
 
@@ -86,11 +86,11 @@ internal static class IndexChecker
         using var command = new CommandBuffer();
         foreach (string argument in (string[])["FT.SEARCH", part.Definition.Name, $"@n:[{number} {number}] @group:{{g{number % IndexClient.Groups}}}"])
             command.Add(Encoding.ASCII.GetBytes(argument));
-        if (!SearchQuery.TryParse(part.Definition, command, SearchLimits.Default, out IndexQuery? question, out string? error))
+        if (!SearchQuery.TryParse(part.Definition, command, SearchLimits.Default, out IndexQuery? request, out string? error))
             throw new InvariantException(error);
         var partitions = new PartitionSet();
         partitions.Add(map.PartitionOf(Slots.Of(key)));
-        PartRun run = new KeysQuery(question.Query).Start(part, new RunScope(partitions, NowMs: 1, SearchLimits.Default));
+        QueryRun run = new KeysQuery(request.Query).Start(part, new RunScope(partitions, NowMs: 1, SearchLimits.Default));
         StepOutcome outcome;
         do
             outcome = run.Step(new NoRows());

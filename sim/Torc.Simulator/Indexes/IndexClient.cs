@@ -16,20 +16,20 @@ internal sealed class IndexClient(CallerContext context, IndexWorkload workload,
     public const int Groups = 3;
 
     /// <summary>The two indexes over the documents. The second is repeatedly dropped and recreated.</summary>
-    public const string Lasting = "lasting", Passing = "passing";
+    public const string StableIndex = "lasting", TransientIndex = "passing";
 
     /// <summary>
     /// An index over all hashes, including those of other workloads. No client queries it; it is only compared with the
     /// stored rows.
     /// </summary>
-    private const string OfAll = "hashes";
+    private const string AllHashesIndex = "hashes";
 
-    private const long PatienceMicros = 8_000_000;
+    private const long TimeoutMicros = 8_000_000;
 
-    private static readonly string[] Errors = ["TIMEOUT", "UNAVAILABLE", "LOADING", "BUSY", "DAMAGED", "No such index", "ERR 'ft."];
+    private static readonly string[] ExpectedErrors = ["TIMEOUT", "UNAVAILABLE", "LOADING", "BUSY", "DAMAGED", "No such index", "ERR 'ft."];
 
     private readonly Caller _caller = new(context, index, random.Fork("connections"));
-    private string? _missing;
+    private string? _missingIndex;
     private bool _stopped;
 
     public bool IsBusy => _caller.IsBusy;
@@ -37,7 +37,7 @@ internal sealed class IndexClient(CallerContext context, IndexWorkload workload,
     public void Start() => _caller.After(1 + (long)random.Exponential(workload.PauseMeanMicros), () =>
     {
         if (!_stopped)
-            _caller.Connect(PatienceMicros, Begin);
+            _caller.Connect(TimeoutMicros, Begin);
     });
 
     public void Stop() => _stopped = true;
@@ -49,24 +49,24 @@ internal sealed class IndexClient(CallerContext context, IndexWorkload workload,
         if (_stopped)
             return;
         double draw = random.Unit();
-        if (_missing is { } name)
+        if (_missingIndex is { } name)
             Administer(
                 ["FT.CREATE", name, "PREFIX", "1", Prefix, "SCHEMA", "group", "TAG", "n", "NUMERIC", "SORTABLE"],
-                ["FT.CREATE", OfAll, "SCHEMA", "n", "TEXT"]);
+                ["FT.CREATE", AllHashesIndex, "SCHEMA", "n", "TEXT"]);
         else if (draw < 0.005)
-            Administer(["FT.DROPINDEX", Passing]);
+            Administer(["FT.DROPINDEX", TransientIndex]);
         else if (draw < 0.01)
-            Administer(["FT.ALTER", Passing, "SCHEMA", "ADD", $"more{all.LastNumber}", "TAG"]);
+            Administer(["FT.ALTER", TransientIndex, "SCHEMA", "ADD", $"more{all.LastNumber}", "TAG"]);
         else if (draw < 0.4)
-            Query(random.Chance(0.7) ? Lasting : Passing, random.Below(Groups + 1));
+            Query(random.Chance(0.7) ? StableIndex : TransientIndex, random.Below(Groups + 1));
         else
             Write(documents[random.Below(documents.Length)]);
     }
 
     private void Administer(params string[][] commands)
     {
-        _missing = null;
-        _caller.Call(commands, PatienceMicros, _ => Start());
+        _missingIndex = null;
+        _caller.Call(commands, TimeoutMicros, _ => Start());
     }
 
     /// <summary>
@@ -80,7 +80,7 @@ internal sealed class IndexClient(CallerContext context, IndexWorkload workload,
             ? ["HDEL", document.Key, "n", "group", "padding"]
             : ["HSET", document.Key, "n", Text(number), "group", $"g{number % Groups}", "padding", new string('.', random.Below(workload.PaddingBytesMax))];
         document.Begin(number);
-        _caller.Call([command], PatienceMicros, replies =>
+        _caller.Call([command], TimeoutMicros, replies =>
         {
             if (replies is [{ IsError: false }])
                 document.OnAcknowledged(context.Queue.NowMicros);
@@ -98,13 +98,13 @@ internal sealed class IndexClient(CallerContext context, IndexWorkload workload,
         bool isSearch = random.Chance(0.6);
         string[] command = isSearch ? ["FT.SEARCH", name, query, "LIMIT", "0", "1000"] : ["FT.AGGREGATE", name, query, "LOAD", "2", "@__key", "@n"];
         long beganMicros = context.Queue.NowMicros;
-        _caller.Call([command], PatienceMicros, replies =>
+        _caller.Call([command], TimeoutMicros, replies =>
         {
             if (replies is [{ IsError: false } reply])
-                all.Judge(string.Join(' ', command), beganMicros, number => group == Groups || number % Groups == group, isSearch ? Hits(reply) : Rows(reply));
-            else if (replies is not null && !Array.Exists(Errors, start => replies[0].Text.StartsWith(start, StringComparison.Ordinal)))
-                context.ReportNonsense($"client {index} got {replies[0]} for {command[0]}");
-            _missing = replies is [{ IsError: true } error] && error.Text.StartsWith("No such index", StringComparison.Ordinal) ? name : null;
+                all.CheckQuery(string.Join(' ', command), beganMicros, number => group == Groups || number % Groups == group, isSearch ? Hits(reply) : Rows(reply));
+            else if (replies is not null && !Array.Exists(ExpectedErrors, start => replies[0].Text.StartsWith(start, StringComparison.Ordinal)))
+                context.ReportBadReply($"client {index} got {replies[0]} for {command[0]}");
+            _missingIndex = replies is [{ IsError: true } error] && error.Text.StartsWith("No such index", StringComparison.Ordinal) ? name : null;
             Start();
         });
     }

@@ -16,7 +16,7 @@ internal sealed class IndexClients
     private readonly CallerContext _context;
     private readonly List<IndexClient> _clients = [];
     private readonly SortedDictionary<string, DocumentHistory> _documents = new(StringComparer.Ordinal);
-    private readonly List<(long AtMicros, Violation Violation)> _wrong = [];
+    private readonly List<(long AtMicros, Violation Violation)> _violations = [];
 
     public IndexClients(IndexWorkload workload, CallerContext context, SeededRandom random)
     {
@@ -29,7 +29,7 @@ internal sealed class IndexClients
             _clients.Add(new IndexClient(context, workload, client, random.Fork($"client {client}"), own, this));
         }
         Watchers = [.. Enumerable.Range(FirstClient + workload.Clients, workload.Watchers)
-            .Select((client, place) => new WatchClient(context, client, place % 2 == 0 ? IndexClient.Prefix : "", random.Fork($"client {client}"), this))];
+            .Select((client, index) => new WatchClient(context, client, index % 2 == 0 ? IndexClient.Prefix : "", random.Fork($"client {client}"), this))];
     }
 
     public List<WatchClient> Watchers { get; }
@@ -49,24 +49,24 @@ internal sealed class IndexClients
 
     public void Stop() => _clients.ForEach(static client => client.Stop());
 
-    /// <param name="holdsUntilMicros">
+    /// <param name="checkUntilMicros">
     /// Returns the time after which an injected fault may have destroyed a key's acknowledged writes.
     /// </param>
-    public IEnumerable<Violation> Check(Func<string, long> holdsUntilMicros) =>
-        _wrong.Where(wrong => wrong.Violation.Key.Length == 0 || wrong.AtMicros <= holdsUntilMicros(wrong.Violation.Key))
-            .Select(static wrong => wrong.Violation);
+    public IEnumerable<Violation> Check(Func<string, long> checkUntilMicros) =>
+        _violations.Where(entry => entry.Violation.Key.Length == 0 || entry.AtMicros <= checkUntilMicros(entry.Violation.Key))
+            .Select(static entry => entry.Violation);
 
     /// <summary>Checks a query's result against the write history of every document.</summary>
     /// <param name="query">The text of the query, for error messages.</param>
     /// <param name="beganMicros">The time at which the query was sent.</param>
     /// <param name="matches">Returns whether a document with the given write number matches the query.</param>
     /// <param name="found">The returned keys, each with its write number.</param>
-    public void Judge(string query, long beganMicros, Predicate<long> matches, List<(string Key, long Number)> found)
+    public void CheckQuery(string query, long beganMicros, Predicate<long> matches, List<(string Key, long Number)> found)
     {
         Answered++;
         ILookup<string, long> shown = found.ToLookup(static one => one.Key, static one => one.Number, StringComparer.Ordinal);
-        foreach (IGrouping<string, long> twice in shown.Where(numbers => numbers.Count() > 1 || !_documents.ContainsKey(numbers.Key)))
-            Report("", $"{query} shows {twice.Key} {twice.Count()} times");
+        foreach (IGrouping<string, long> duplicate in shown.Where(numbers => numbers.Count() > 1 || !_documents.ContainsKey(numbers.Key)))
+            Report("", $"{query} shows {duplicate.Key} {duplicate.Count()} times");
         foreach (DocumentHistory document in _documents.Values)
         {
             HashSet<long> possible = document.PossibleSince(beganMicros);
@@ -82,5 +82,5 @@ internal sealed class IndexClients
     }
 
     private void Report(string key, string what) =>
-        _wrong.Add((_context.Queue.NowMicros, new Violation(Invariant, $"at {_context.Queue.NowMicros} us {what}", key)));
+        _violations.Add((_context.Queue.NowMicros, new Violation(Invariant, $"at {_context.Queue.NowMicros} us {what}", key)));
 }

@@ -17,7 +17,7 @@ internal static class LargeClusterRun
     public const int NodesMin = 8;
 
     private const int PartitionsPerNode = 10, KeysPerNode = 10, RequestsPerNodeAndSecond = 4;
-    private const long SettlingMicros = 1_000_000, MeasuredMicros = 2_000_000, PatienceMicros = 30_000_000;
+    private const long SettlingMicros = 1_000_000, MeasuredMicros = 2_000_000, TimeoutMicros = 30_000_000;
 
     public static LargeClusterResult Run(int nodes, ulong seed)
     {
@@ -51,7 +51,7 @@ internal static class LargeClusterRun
         long repairMicros = cluster.Queue.NowMicros - removalMicros;
         LoadTally repairing = clients.TakeTally();
         IReadOnlyList<string> wrongReads = clients.StopAndCheck();
-        int[] copies = CountCopies(cluster);
+        int[] replicaCounts = CountReplicas(cluster);
         return new LargeClusterResult(nodes, partitions, voters, others)
         {
             FormationMicros = formationMicros,
@@ -62,8 +62,8 @@ internal static class LargeClusterRun
             RepairedReplicas = replicas,
             RepairMicros = repairMicros,
             WrongReads = wrongReads,
-            Keys = copies.Length,
-            UnderReplicatedKeys = copies.Count(count => count < cluster.Map.ReplicationFactor),
+            Keys = replicaCounts.Length,
+            UnderReplicatedKeys = replicaCounts.Count(count => count < cluster.Map.ReplicationFactor),
         };
     }
 
@@ -98,7 +98,7 @@ internal static class LargeClusterRun
         long startMicros = cluster.Queue.NowMicros;
         cluster.RunUntil(
             () => others.All(host => !host.Node.View.IsUp(node.Id) && !host.Node.View.IsAlive(node.Id)),
-            PatienceMicros);
+            TimeoutMicros);
         long micros = cluster.Queue.NowMicros - startMicros;
         cluster.Machines.Retire(machine);
         cluster.Run(SettlingMicros);
@@ -106,7 +106,7 @@ internal static class LargeClusterRun
     }
 
     /// <summary>The number of replicas that store each row.</summary>
-    private static int[] CountCopies(LoadedCluster cluster)
+    private static int[] CountReplicas(LoadedCluster cluster)
     {
         List<ReplicaRow> rows = [];
         foreach (SimulatedMachine machine in cluster.Machines.Members)

@@ -29,7 +29,7 @@ public static class HealthyRuns
         return new RunSettings
         {
             Nodes = 3 + random.Below(4),
-            Copies = seed % 4 == 0 ? 1 : 3,
+            Replicas = seed % 4 == 0 ? 1 : 3,
             Partitions = 16 << random.Below(3),
             Shards = 1 + random.Below(RunSettings.MixedShardsMax),
             HasMixedShards = random.Chance(0.7),

@@ -16,7 +16,7 @@ internal sealed class LedgerClients(LedgerWorkload workload, CallerContext conte
     : PacedClients
 {
     private const int EffectInvariant = 21, ProgressInvariant = 22, FirstClient = 2_000;
-    private const long PatienceMicros = 20_000_000, WatchMicros = 3_000;
+    private const long TimeoutMicros = 20_000_000, WatchMicros = 3_000;
 
     /// <summary>The time at which the clients start, by which the cluster has formed.</summary>
     private const long StartMicros = 3_000_000;
@@ -66,7 +66,7 @@ internal sealed class LedgerClients(LedgerWorkload workload, CallerContext conte
             return;
         }
         client.Machine = members[client.Random.Below(members.Length)];
-        client.Caller.ConnectTo(client.Machine, PatienceMicros, () => Pause(client), () => Reconnect(client));
+        client.Caller.ConnectTo(client.Machine, TimeoutMicros, () => Pause(client), () => Reconnect(client));
     }
 
     protected override long NextPauseMicros(Client client) =>
@@ -115,7 +115,7 @@ internal sealed class LedgerClients(LedgerWorkload workload, CallerContext conte
             return;
         }
         long startedMicros = context.Queue.NowMicros;
-        client.Caller.Call(commands, PatienceMicros, replies =>
+        client.Caller.Call(commands, TimeoutMicros, replies =>
         {
             RespValue? error = replies?.SelectMany(ItemsOf).FirstOrDefault(static reply => reply.IsError);
             long micros = context.Queue.NowMicros - startedMicros;

@@ -12,15 +12,15 @@ internal sealed class LoadBalancer(LoadedCluster cluster, int connectionsPerNode
     private readonly SeededRandom _random = cluster.Random.Fork("balancer");
     private readonly SortedDictionary<int, LoadConnection[]> _connections = [];
     private int[] _members = [];
-    private ClusterMap? _followed;
+    private ClusterMap? _lastMap;
 
-    public bool IsConnected => Follow().All(machine => Array.TrueForAll(_connections[machine], static connection => connection.IsConnected));
+    public bool IsConnected => RefreshMembers().All(machine => Array.TrueForAll(_connections[machine], static connection => connection.IsConnected));
 
     /// <summary>Picks an open connection. Returns null if several random attempts find none.</summary>
     /// <param name="preferred">The machine to try first; null for any.</param>
     public LoadConnection? Choose(int? preferred)
     {
-        int[] members = Follow();
+        int[] members = RefreshMembers();
         int machine = preferred ?? members[_random.Below(members.Length)];
         for (int tries = 0; tries < 4 * members.Length; tries++, machine = members[_random.Below(members.Length)])
         {
@@ -31,22 +31,22 @@ internal sealed class LoadBalancer(LoadedCluster cluster, int connectionsPerNode
         return null;
     }
 
-    private int[] Follow()
+    private int[] RefreshMembers()
     {
-        if (_followed != cluster.Map)
+        if (_lastMap != cluster.Map)
         {
-            _followed = cluster.Map;
+            _lastMap = cluster.Map;
             _members = [.. cluster.Machines.Members.Select(static machine => machine.Id)];
             foreach (int machine in _members.Where(machine => !_connections.ContainsKey(machine)))
                 _connections[machine] = [.. Enumerable.Range(0, connectionsPerNode)
                     .Select(_ => new LoadConnection(cluster.Callers, machine, setup))];
         }
         if (_connections.Count > _members.Length)
-            CloseFormer();
+            CloseFormerMembers();
         return _members;
     }
 
-    private void CloseFormer()
+    private void CloseFormerMembers()
     {
         foreach (int machine in _connections.Keys.Except(_members).ToArray())
         {

@@ -30,7 +30,7 @@ internal sealed class LoadTally
 /// </summary>
 internal sealed class LoadClients
 {
-    private const long PatienceMicros = 600_000_000;
+    private const long TimeoutMicros = 600_000_000;
     private const long RetryMicros = 1_000;
     private const int WrongReadsKeptMax = 10;
     private readonly LoadedCluster _cluster;
@@ -42,7 +42,7 @@ internal sealed class LoadClients
     private readonly List<string> _wrongReads = [];
     private LoadTally _tally = new();
     private ushort[] _deadNodes = [];
-    private int _underWay;
+    private int _inFlight;
     private bool _isStopped;
 
     /// <summary>Creates the clients, and runs the simulation until all connections are open.</summary>
@@ -53,10 +53,10 @@ internal sealed class LoadClients
         _random = cluster.Random.Fork("load");
         _balancer = new LoadBalancer(cluster, shape.ConnectionsPerNode, shape.Setup);
         _ranks = shape.Exponent > 0 ? new ZipfianRanks(shape.Keys, shape.Exponent) : null;
-        Check.That(cluster.RunUntil(() => _balancer.IsConnected, PatienceMicros));
+        Check.That(cluster.RunUntil(() => _balancer.IsConnected, TimeoutMicros));
     }
 
-    public int InFlight => _underWay;
+    public int InFlight => _inFlight;
 
     /// <summary>Gives the slots of dead nodes to their next replicas, as a new CLUSTER SLOTS reply does.</summary>
     public void RefreshSlots() => _deadNodes =
@@ -79,10 +79,10 @@ internal sealed class LoadClients
     }
 
     /// <summary>Starts a closed-loop load with the given number of requests in flight.</summary>
-    public void Keep(int requests)
+    public void KeepInFlight(int requests)
     {
         for (int request = 0; request < requests; request++)
-            SendAgainAndAgain();
+            SendRepeatedly();
     }
 
     /// <summary>Starts an open-loop load with Poisson arrivals.</summary>
@@ -113,12 +113,12 @@ internal sealed class LoadClients
     public IReadOnlyList<string> StopAndCheck(int readsAtOnce = 50)
     {
         Stop();
-        Check.That(_cluster.RunUntil(() => _underWay == 0 && _cluster.IsWhole && _balancer.IsConnected, PatienceMicros));
+        Check.That(_cluster.RunUntil(() => _inFlight == 0 && _cluster.IsInSync && _balancer.IsConnected, TimeoutMicros));
         foreach (string[] keys in _ledger.Keys.Chunk(readsAtOnce))
         {
             foreach (string key in keys)
                 Read(key, isAnswered => Check.That(isAnswered));
-            Check.That(_cluster.RunUntil(() => _underWay == 0, PatienceMicros));
+            Check.That(_cluster.RunUntil(() => _inFlight == 0, TimeoutMicros));
         }
         return _wrongReads;
     }
@@ -127,16 +127,16 @@ internal sealed class LoadClients
 
     private void After(long micros, Action action) => _cluster.Queue.After(micros, ClientContext.Label(0), action);
 
-    private void SendAgainAndAgain()
+    private void SendRepeatedly()
     {
         if (_isStopped)
             return;
         Send(isAnswered =>
         {
             if (isAnswered)
-                SendAgainAndAgain();
+                SendRepeatedly();
             else
-                After(RetryMicros, SendAgainAndAgain);
+                After(RetryMicros, SendRepeatedly);
         });
     }
 
@@ -167,10 +167,10 @@ internal sealed class LoadClients
 
     private void Read(string key, Action<bool> ended)
     {
-        Predicate<string?> mayShow = _ledger.BeginRead(key);
+        Predicate<string?> isValid = _ledger.BeginRead(key);
         Call(["GET", key], reply =>
         {
-            if (!mayShow(reply.IsNull ? null : reply.Text) && _wrongReads.Count < WrongReadsKeptMax)
+            if (!isValid(reply.IsNull ? null : reply.Text) && _wrongReads.Count < WrongReadsKeptMax)
                 _wrongReads.Add($"at {NowMicros} us: GET {key} showed {reply}");
         }, ended);
     }
@@ -178,7 +178,7 @@ internal sealed class LoadClients
     private void Call(string[] command, Action<RespValue> answered, Action<bool> ended)
     {
         long begunMicros = NowMicros;
-        _underWay++;
+        _inFlight++;
         if (_balancer.Choose(_shape.GoesToOwner ? OwnerOf(command[1]) : null) is { } connection)
             connection.Send(command, End);
         else
@@ -186,7 +186,7 @@ internal sealed class LoadClients
 
         void End(RespValue? reply)
         {
-            _underWay--;
+            _inFlight--;
             if (reply is { IsError: false })
             {
                 _tally.LatencyMicros.Add(NowMicros - begunMicros);

@@ -11,7 +11,7 @@ internal sealed class LoadConnection
     private const long RetryMicros = 200_000;
     private readonly CallerContext _context;
     private readonly ClientConnector _connector;
-    private readonly Queue<Action<RespValue?>> _awaited = new();
+    private readonly Queue<Action<RespValue?>> _pending = new();
     private readonly int _machine;
     private readonly string[][] _setup;
     private bool _isClosed;
@@ -22,19 +22,19 @@ internal sealed class LoadConnection
         _machine = machine;
         // The requests stand for independent clients, so they must not wait for each other.
         _setup = [.. setup ?? [], ["TORC.CONSISTENCY", "PIPELINE-ORDER", "key"]];
-        _connector = new ClientConnector(context.Network, ClientContext.AddressOf(machine)) { OnReply = reply => _awaited.Dequeue()(reply), OnLost = OnLost };
+        _connector = new ClientConnector(context.Network, ClientContext.AddressOf(machine)) { OnReply = reply => _pending.Dequeue()(reply), OnLost = OnLost };
         Connect();
     }
 
     public bool IsConnected => _connector.IsConnected;
 
-    public bool IsIdle => _awaited.Count == 0;
+    public bool IsIdle => _pending.Count == 0;
 
     /// <param name="command">The command name and its arguments.</param>
-    /// <param name="answered">Called with the reply, or with null if the connection is lost first.</param>
-    public void Send(string[] command, Action<RespValue?> answered)
+    /// <param name="onReply">Called with the reply, or with null if the connection is lost first.</param>
+    public void Send(string[] command, Action<RespValue?> onReply)
     {
-        _awaited.Enqueue(answered);
+        _pending.Enqueue(onReply);
         using var bytes = new ByteWriter();
         RespRequests.Write(bytes, command);
         _connector.Send(bytes.Written);
@@ -62,8 +62,8 @@ internal sealed class LoadConnection
 
     private void OnLost()
     {
-        while (_awaited.TryDequeue(out Action<RespValue?>? answered))
-            answered(null);
+        while (_pending.TryDequeue(out Action<RespValue?>? onReply))
+            onReply(null);
         _context.Queue.After(RetryMicros, ClientContext.Label(_machine), Connect);
     }
 }

@@ -50,7 +50,7 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
         };
         for (int node = 0; node < settings.Nodes; node++)
             AddMachine();
-        Check.That(RunUntil(() => IsWhole, FormationMicrosMax));
+        Check.That(RunUntil(() => IsInSync, FormationMicrosMax));
         // Wait until every node has learned that its peers are in sync.
         Run(2 * settings.Node.HeartbeatIntervalMs * Instant.MicrosPerMs);
     }
@@ -87,7 +87,7 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
     /// <summary>
     /// Whether all members are running, use the newest map, have all replicas in sync, and see each other as up.
     /// </summary>
-    public bool IsWhole => _placements.Newest is { } map && Machines.AreWhole(map);
+    public bool IsInSync => _placements.Newest is { } map && Machines.AreInSync(map);
 
     /// <summary>The processors of the members that are running.</summary>
     public IReadOnlyList<SimulatedProcessor> Processors =>
@@ -112,7 +112,7 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
         NodeHost host = Machines.All[0].Host!;
         var request = new ClusterRequest((long)epoch, new OperatorRequest.Change(change));
         host.ControlTurn((control, outbox) => control.Ask(request, host.Now, outbox));
-        Check.That(RunUntil(() => Map.Epoch > epoch && !Map.IsChanging && IsWhole, ChangeMicrosMax));
+        Check.That(RunUntil(() => Map.Epoch > epoch && !Map.IsChanging && IsInSync, ChangeMicrosMax));
     }
 
     public void Run(long micros) => Queue.RunUntil(Queue.NowMicros + micros);
@@ -166,7 +166,7 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
 
     void INodeObserver.OnDiskFailed(int node) => throw new InvariantException($"the disk of machine {node} failed");
 
-    void INodeObserver.OnNodeEvent(int node, in NodeEvent happened) => NodeEventRaised?.Invoke(node, happened);
+    void INodeObserver.OnNodeEvent(int node, in NodeEvent nodeEvent) => NodeEventRaised?.Invoke(node, nodeEvent);
 
     void INodeObserver.OnNodeStarted(int node, TorcNode torc) => _prepare?.Invoke(Machines.All[node].Host!);
 

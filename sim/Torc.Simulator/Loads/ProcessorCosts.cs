@@ -39,6 +39,6 @@ public sealed record ProcessorCosts
     /// Multiplies all costs by a factor. A slower CPU is saturated by fewer requests, which makes it feasible to
     /// simulate a whole day.
     /// </summary>
-    public ProcessorCosts Times(double slower) =>
-        new() { SocketMicros = SocketMicros * slower, CommandMicros = CommandMicros * slower, MessageMicros = MessageMicros * slower };
+    public ProcessorCosts Times(double factor) =>
+        new() { SocketMicros = SocketMicros * factor, CommandMicros = CommandMicros * factor, MessageMicros = MessageMicros * factor };
 }

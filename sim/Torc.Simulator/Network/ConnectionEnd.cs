@@ -57,7 +57,7 @@ public sealed class ConnectionEnd
     internal bool HasGap { get; set; }
 
     /// <summary>Bytes that were sent and have neither arrived nor been lost.</summary>
-    public long BytesUnderWay { get; internal set; }
+    public long BytesInFlight { get; internal set; }
 
     public void Send(ReadOnlySpan<byte> bytes)
     {

@@ -57,7 +57,7 @@ public sealed class SimulatedNetwork
             foreach (ConnectionEnd end in _open.Values)
             {
                 if (Crosses(end, from, to))
-                    _queue.After(GiveUpMicros(), Label(Happening.GiveUp, end), () => GiveUp(end, from, to, cut));
+                    _queue.After(GiveUpMicros(), Label(NetworkEventKind.GiveUp, end), () => GiveUp(end, from, to, cut));
             }
         }
     }
@@ -100,12 +100,12 @@ public sealed class SimulatedNetwork
     /// </summary>
     public void Connect(int from, int to, IConnectionHandler handler, Action<ConnectionEnd?> opened)
     {
-        _queue.After(DelayMicros(from, to), Label(Happening.Connect, from, to), () =>
+        _queue.After(DelayMicros(from, to), Label(NetworkEventKind.Connect, from, to), () =>
         {
             bool reachable = !IsCut(from, to) && !IsCut(to, from);
             if (!reachable)
             {
-                _queue.After(Options.ConnectTimeoutMs * Instant.MicrosPerMs, Label(Happening.ConnectFailed, from, to), () => opened(null));
+                _queue.After(Options.ConnectTimeoutMs * Instant.MicrosPerMs, Label(NetworkEventKind.ConnectFailed, from, to), () => opened(null));
                 return;
             }
             var near = new ConnectionEnd(this, ++_lastId, from, to) { Handler = handler };
@@ -117,13 +117,13 @@ public sealed class SimulatedNetwork
             if (far.Handler is null)
             {
                 far.IsOpen = false;
-                _queue.After(back, Label(Happening.ConnectFailed, from, to), () => opened(null));
+                _queue.After(back, Label(NetworkEventKind.ConnectFailed, from, to), () => opened(null));
                 return;
             }
             _open.Add(near.Id, near);
             if (far.IsOpen)
                 _open.Add(far.Id, far);
-            _queue.After(back, Label(Happening.Opened, near), () => opened(near));
+            _queue.After(back, Label(NetworkEventKind.Opened, near), () => opened(near));
         });
     }
 
@@ -133,7 +133,7 @@ public sealed class SimulatedNetwork
     public void Break(ConnectionEnd end)
     {
         foreach (ConnectionEnd side in (ConnectionEnd[])[end, end.Other])
-            _queue.After(DelayMicros(side.Host, side.RemoteHost), Label(Happening.Broken, side), () => CloseByNetwork(side));
+            _queue.After(DelayMicros(side.Host, side.RemoteHost), Label(NetworkEventKind.Broken, side), () => CloseByNetwork(side));
     }
 
     internal void Send(ConnectionEnd from, byte[]? chunk)
@@ -141,11 +141,11 @@ public sealed class SimulatedNetwork
         if (chunk is { Length: > 1 } && Options.SplitChance > 0 && _random.Chance(Options.SplitChance))
         {
             int split = 1 + _random.Below(chunk.Length - 1);
-            SendWhole(from, chunk[..split]);
-            SendWhole(from, chunk[split..]);
+            SendChunk(from, chunk[..split]);
+            SendChunk(from, chunk[split..]);
             return;
         }
-        SendWhole(from, chunk);
+        SendChunk(from, chunk);
     }
 
     internal void Forget(ConnectionEnd end) => _open.Remove(end.Id);
@@ -154,12 +154,12 @@ public sealed class SimulatedNetwork
     {
         Forget(end);
         ConnectionEnd other = end.Other;
-        _queue.After(GiveUpMicros(), Label(Happening.GiveUp, other), () => CloseByNetwork(other));
+        _queue.After(GiveUpMicros(), Label(NetworkEventKind.GiveUp, other), () => CloseByNetwork(other));
     }
 
-    private void SendWhole(ConnectionEnd from, byte[]? chunk)
+    private void SendChunk(ConnectionEnd from, byte[]? chunk)
     {
-        from.BytesUnderWay += chunk?.Length ?? 0;
+        from.BytesInFlight += chunk?.Length ?? 0;
         _bytesSent[(from.Host, from.RemoteHost)] = _bytesSent.GetValueOrDefault((from.Host, from.RemoteHost)) + (chunk?.Length ?? 0);
         Schedule(from, chunk);
     }
@@ -168,7 +168,7 @@ public sealed class SimulatedNetwork
     {
         long arrival = Math.Max(_queue.NowMicros + DelayMicros(from.Host, from.RemoteHost), from.LastArrivalMicros);
         from.LastArrivalMicros = arrival;
-        _queue.At(arrival, Label(Happening.Arrive, from), () => Arrive(from, chunk));
+        _queue.At(arrival, Label(NetworkEventKind.Arrive, from), () => Arrive(from, chunk));
     }
 
     private void Arrive(ConnectionEnd from, byte[]? chunk)
@@ -183,12 +183,12 @@ public sealed class SimulatedNetwork
 
     private void Deliver(ConnectionEnd from, byte[]? chunk)
     {
-        from.BytesUnderWay -= chunk?.Length ?? 0;
+        from.BytesInFlight -= chunk?.Length ?? 0;
         ConnectionEnd to = from.Other;
         if (!to.IsOpen)
         {
             if (from.IsOpen && _listeners.ContainsKey(to.Host) && !IsCut(to.Host, from.Host))
-                _queue.After(DelayMicros(to.Host, from.Host), Label(Happening.Broken, from), () => CloseByNetwork(from));
+                _queue.After(DelayMicros(to.Host, from.Host), Label(NetworkEventKind.Broken, from), () => CloseByNetwork(from));
             return;
         }
         if (chunk is null)
@@ -207,7 +207,7 @@ public sealed class SimulatedNetwork
     {
         if (from.Held.Count == 0)
             return;
-        _queue.After(DelayMicros(from.Host, from.RemoteHost), Label(Happening.Arrive, from), () =>
+        _queue.After(DelayMicros(from.Host, from.RemoteHost), Label(NetworkEventKind.Arrive, from), () =>
         {
             while (!IsCut(from.Host, from.RemoteHost) && from.Held.TryDequeue(out byte[]? chunk))
                 Deliver(from, chunk);
@@ -247,7 +247,7 @@ public sealed class SimulatedNetwork
     private long GiveUpMicros() =>
         _random.Between(Options.GiveUpMinMs, Math.Max(Options.GiveUpMinMs, Options.GiveUpMaxMs) + 1) * Instant.MicrosPerMs;
 
-    private enum Happening : byte
+    private enum NetworkEventKind : byte
     {
         Connect = 1,
         ConnectFailed,
@@ -257,7 +257,7 @@ public sealed class SimulatedNetwork
         GiveUp,
     }
 
-    private static ulong Label(Happening happening, ConnectionEnd end) => ((ulong)happening << 56) | (ulong)end.Id;
+    private static ulong Label(NetworkEventKind kind, ConnectionEnd end) => ((ulong)kind << 56) | (ulong)end.Id;
 
-    private static ulong Label(Happening happening, int from, int to) => ((ulong)happening << 56) | ((ulong)from << 16) | (uint)to;
+    private static ulong Label(NetworkEventKind kind, int from, int to) => ((ulong)kind << 56) | ((ulong)from << 16) | (uint)to;
 }

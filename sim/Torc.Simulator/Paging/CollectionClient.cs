@@ -13,7 +13,7 @@ namespace Torc.Simulator.Paging;
 internal sealed class CollectionClient
 {
     private const int OrderInvariant = 5, FirstClient = 2_900;
-    private const long PatienceMicros = 8_000_000, RetryMicros = 300_000;
+    private const long TimeoutMicros = 8_000_000, RetryMicros = 300_000;
 
     private readonly CallerContext _context;
     private readonly SeededRandom _random;
@@ -51,9 +51,9 @@ internal sealed class CollectionClient
 
     public void Stop() => _isStopped = true;
 
-    /// <param name="holdsUntil">The time until which no fault can have destroyed acknowledged writes of a key.</param>
-    public IEnumerable<Violation> Check(Func<string, long> holdsUntil) => _wrongReplies
-        .Where(reply => reply.AtMicros <= _keys.Min(holdsUntil))
+    /// <param name="checkUntil">The time until which no fault can have destroyed acknowledged writes of a key.</param>
+    public IEnumerable<Violation> Check(Func<string, long> checkUntil) => _wrongReplies
+        .Where(reply => reply.AtMicros <= _keys.Min(checkUntil))
         .Select(static reply => new Violation(OrderInvariant, $"at {reply.AtMicros} us: {reply.What}"));
 
     private static bool IsMissingSeries(RespValue reply) =>
@@ -68,7 +68,7 @@ internal sealed class CollectionClient
         string.Join(' ', elements.Select(static each => $"{each.Name}={each.Value}"));
 
     private void Pause(long meanMicros) =>
-        _caller.After((long)_random.Exponential(meanMicros), () => _caller.Connect(PatienceMicros, CallNext));
+        _caller.After((long)_random.Exponential(meanMicros), () => _caller.Connect(TimeoutMicros, CallNext));
 
     private void CallNext()
     {
@@ -76,7 +76,7 @@ internal sealed class CollectionClient
         if (_isStopped || choice < 15)
             Read(_commands.ReadAll(Key), isLast: _isStopped);
         else if (_states.IsTooUncertain)
-            Call([["DEL", Key]], _ => TurnToNewKey());
+            Call([["DEL", Key]], _ => SwitchToNewKey());
         else if (choice < 35)
             Read(_commands.ReadSome(Key), isLast: false);
         else if (choice == 35 && !_states.MayBeEmpty)
@@ -95,7 +95,7 @@ internal sealed class CollectionClient
         if (_states.TryNarrow(state => read.Expect(state).SequenceEqual(found)))
             return;
         Report($"{string.Join(' ', read.Command)} found [{TextOf(found)}], not [{TextOf(read.Expect(_states.Any))}]");
-        TurnToNewKey();
+        SwitchToNewKey();
     });
 
     private void Write(CollectionWrite[] writes)
@@ -106,7 +106,7 @@ internal sealed class CollectionClient
             if (reply is null || IsTimeout(reply))
                 _states.OnUnanswered(Apply);
             else if (reply.Items.Any(IsFailure))
-                TurnToNewKey(); // a value was too large, and only some of the commands have run
+                SwitchToNewKey(); // a value was too large, and only some of the commands have run
             else if (!IsFailure(reply))
                 _states.OnAcknowledged(Apply);
         });
@@ -120,7 +120,7 @@ internal sealed class CollectionClient
         if (reply is null || IsTimeout(reply))
         {
             _keys.Add(NextKey); // Skip this key, because the unanswered command may still write it.
-            TurnToNewKey();
+            SwitchToNewKey();
         }
         else if (!reply.IsError)
         {
@@ -129,7 +129,7 @@ internal sealed class CollectionClient
         }
     });
 
-    private void TurnToNewKey()
+    private void SwitchToNewKey()
     {
         _keys.Add(NextKey);
         _states = new PossibleStates();
@@ -138,7 +138,7 @@ internal sealed class CollectionClient
     private void Report(string what) => _wrongReplies.Add((_context.Queue.NowMicros, what));
 
     private void Call(string[][] commands, Action<RespValue?> onLastReply) =>
-        _caller.Call(commands, PatienceMicros, replies => OnAnswered(commands[^1][0], replies?[^1], onLastReply));
+        _caller.Call(commands, TimeoutMicros, replies => OnAnswered(commands[^1][0], replies?[^1], onLastReply));
 
     private void OnAnswered(string command, RespValue? last, Action<RespValue?> onLastReply)
     {
@@ -147,7 +147,7 @@ internal sealed class CollectionClient
         onLastReply(last);
         bool hasFailed = last is null || IsFailure(last);
         if (hasFailed || _random.Chance(0.05))
-            _caller.Leave();
+            _caller.Disconnect();
         if (!IsDone)
             Pause(hasFailed ? RetryMicros : _pauseMeanMicros);
     }

@@ -23,7 +23,7 @@ internal sealed class NodeChecker(Machines machines, Func<int, bool> isCorrupted
 
     private readonly List<Violation> _violations = [];
     private long _nextMicros;
-    private int _turn;
+    private int _nextMachine;
 
     public IReadOnlyList<Violation> Violations => _violations;
 
@@ -38,7 +38,7 @@ internal sealed class NodeChecker(Machines machines, Func<int, bool> isCorrupted
         if (nowMicros < _nextMicros)
             return;
         _nextMicros = nowMicros + IntervalMicros;
-        CheckReachable(machines.InService[_turn++ % machines.InService.Count], nowMicros);
+        CheckReachable(machines.InService[_nextMachine++ % machines.InService.Count], nowMicros);
     }
 
     public void CheckReachable(SimulatedMachine machine, long nowMicros)

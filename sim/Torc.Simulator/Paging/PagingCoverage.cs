@@ -64,7 +64,7 @@ public sealed record PagingCoverage
     /// logged the manifest that refers to it.
     /// </summary>
     internal static bool IsCheckpointing(NodeHost host) => host.Shards.Any(static shard =>
-        shard.Shard.Chunks.Owners.Any(static owner => owner.Runs<TreeCheckpoint>()));
+        shard.Shard.Chunks.Owners.Any(static owner => owner.IsRunning<TreeCheckpoint>()));
 
     internal static bool IsSweeping(NodeHost host) =>
         host.Shards.Any(static shard => shard.Shard.Chunks.Owners.Any(static owner => owner.Trees.Marks.Count > 0));

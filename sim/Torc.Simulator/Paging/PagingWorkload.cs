@@ -38,7 +38,7 @@ public sealed record PagingWorkload
     /// <summary>
     /// Whether kills and power losses are delayed until their machine is checkpointing or garbage collecting a tree.
     /// </summary>
-    public bool AimsCrashes { get; init; }
+    public bool CrashesDuringPaging { get; init; }
 
     /// <summary>
     /// Whether the run continues until all old trees are released and garbage collected, and then checks for orphaned
@@ -58,7 +58,7 @@ public sealed record PagingWorkload
             PauseMeanMicros = random.Between(10_000, 80_000),
             MissChance = random.Chance(0.2) ? 0 : random.Unit(),
             DropChance = random.Chance(0.2) ? 0 : random.Unit() / 4,
-            AimsCrashes = random.Chance(0.6),
+            CrashesDuringPaging = random.Chance(0.6),
             AwaitsCleanup = random.Chance(0.25),
         };
         bool isCold = random.Chance(0.7);
@@ -78,7 +78,7 @@ public sealed record PagingWorkload
                 ResidentBytesMax = isCold ? 64 << 10 : settings.Storage.ResidentBytesMax,
                 LargeRows = new LargeCollections((int)random.Between(8, rowBytesMin + 1)),
             },
-            Faults = workload.AimsCrashes ? WithCrashes(settings.Faults) : settings.Faults,
+            Faults = workload.CrashesDuringPaging ? WithCrashes(settings.Faults) : settings.Faults,
         };
     }
 

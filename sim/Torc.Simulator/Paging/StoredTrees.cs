@@ -73,7 +73,7 @@ internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
         {
             ushort current = partition;
             Scan(KeyspaceSettings.NodesId, partition, (in RecordView record) => nodes.Add(new StoredNode(
-                current, record.Key[ChunkId.Bytes], Encoding.Latin1.GetString(record.Key[ChunkOwner.NameAt..]),
+                current, record.Key[ChunkId.Bytes], Encoding.Latin1.GetString(record.Key[ChunkOwner.KeyOffset..]),
                 ChunkId.Read(record.Key))));
         }
         return [.. nodes.Except(Reached)];
@@ -85,7 +85,7 @@ internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
         List<(string Key, TreeRoots Roots)> rows = [];
         Scan(keyspace, partition, (in RecordView record) =>
         {
-            if (LocalRows.TryDecode(record, out RowView row) && row.Large?.Parts?.Trees is { } roots
+            if (LocalRows.TryDecode(record, out RowView row) && row.Large?.Manifest?.Trees is { } roots
                 && row.MaxVersion > flushed && !IsUnderRepair(new RecordKey(keyspace, partition, record.Key)))
                 rows.Add((Encoding.Latin1.GetString(record.Key), roots));
         });
@@ -100,7 +100,7 @@ internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
     private bool IsUnderRepair(in RecordKey key) =>
         shard.Paging.Scrub.IsLogDamaged && (!shard.Paging.Scrub.IsIdle || shard.Chunks.IsDamaged(key));
 
-    private void Walk(StoredNode key, TreeRoots roots, string origin) => disk.ReadAside(() =>
+    private void Walk(StoredNode key, TreeRoots roots, string origin) => disk.ReadUntracked(() =>
     {
         var unvisited = new Stack<NodeAddress>(roots.Nodes);
         while (unvisited.TryPop(out NodeAddress next))
@@ -130,7 +130,7 @@ internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
             if (finished is null)
                 from = end;
             else
-                disk.ReadAside(() => cold!.Run(disk));
+                disk.ReadUntracked(() => cold!.Run(disk));
         }
         while (from != 0 || finished is not null);
     }

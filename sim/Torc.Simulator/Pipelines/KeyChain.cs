@@ -81,7 +81,7 @@ internal sealed class KeyChain
     }
 
     /// <summary>Returns a description if the two reads saw only part of an MSET, or else null.</summary>
-    public string? FindTear(KeyRound one, KeyRound other) =>
+    public string? FindTornRead(KeyRound one, KeyRound other) =>
         CommandOf(one.Key) == CommandOf(other.Key) && one.Round != other.Round
             ? $"one MSET wrote both keys, but {one} and {other}"
             : null;
@@ -90,7 +90,7 @@ internal sealed class KeyChain
     /// Returns a description if two reads saw the writes out of order, or else null. <paramref name="seenFirst"/> must
     /// have been read no later than <paramref name="seenNext"/>.
     /// </summary>
-    public string? FindDisorder(KeyRound seenFirst, KeyRound seenNext)
+    public string? FindReordering(KeyRound seenFirst, KeyRound seenNext)
     {
         int earlier = CommandOf(seenNext.Key);
         bool isExcused = seenFirst.Round == Round && _excused.Contains(earlier);

@@ -17,7 +17,7 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
     public const int Invariant = 23;
 
     private const int FirstClient = 2_500, PipelinedReadsMax = 7;
-    private const long PatienceMicros = 20_000_000, StartMicros = 3_000_000;
+    private const long TimeoutMicros = 20_000_000, StartMicros = 3_000_000;
 
     private readonly KeyChain?[] _chains = new KeyChain?[workload.Writers];
     private readonly HashSet<KeyChain> _failedChains = []; // Readers use these until their writers start new chains.
@@ -45,13 +45,13 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
         }
     }
 
-    /// <param name="holdsUntil">
+    /// <param name="checkUntil">
     /// Returns the time after which a fault may have destroyed a key's acknowledged writes.
     /// </param>
     /// <param name="hasCountedHints">A sloppy quorum may have acknowledged writes that reads cannot see yet.</param>
-    public IEnumerable<Violation> Check(Func<string, long> holdsUntil, bool hasCountedHints) => _observations
-        .Where(seen => seen.Keys.All(key => seen.Micros <= holdsUntil(key)))
-        .Select(seen => (seen.Micros, Text: seen.Tear ?? (hasCountedHints || !IsQuiet ? null : seen.FindDisorder())))
+    public IEnumerable<Violation> Check(Func<string, long> checkUntil, bool hasCountedHints) => _observations
+        .Where(seen => seen.Keys.All(key => seen.Micros <= checkUntil(key)))
+        .Select(seen => (seen.Micros, Text: seen.TornRead ?? (hasCountedHints || !IsQuiet ? null : seen.FindReordering())))
         .Where(static found => found.Text is not null)
         .Select(static found => new Violation(Invariant, $"at {found.Micros} us: {found.Text}"))
         .Concat(_violations);
@@ -62,7 +62,7 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
         client.Machine = machines[client.Random.Below(machines.Count)];
         string[] choice = ["TORC.CONSISTENCY", "PIPELINE-ORDER", OrderOf(client)];
         client.Caller.ConnectTo(
-            client.Machine, PatienceMicros, () => Call(client, [choice], _ => Pause(client)), () => Reconnect(client));
+            client.Machine, TimeoutMicros, () => Call(client, [choice], _ => Pause(client)), () => Reconnect(client));
     }
 
     private string OrderOf(Client client) =>
@@ -94,7 +94,7 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
         bool stopsAtTimeout =
             context.Network.Options.SplitChance == 0 && client.Machine.Host?.Node.View.IsStandalone == false;
         _writing.Add(client);
-        client.Caller.Call(chain.NextRound(), PatienceMicros, replies =>
+        client.Caller.Call(chain.NextRound(), TimeoutMicros, replies =>
         {
             _writing.Remove(client);
             if (HasSucceeded(replies))
@@ -115,9 +115,9 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
         switch (client.Random.Below(5))
         {
             case 0:
-                string tear = $"EXISTS found only one of {string.Join(" and ", chain.Toggled)}";
+                string tornRead = $"EXISTS found only one of {string.Join(" and ", chain.Toggled)}";
                 Call(client, [["EXISTS", .. chain.Toggled]], replies =>
-                    Observe(client, chain.Toggled, static () => null, replies[0].Integer == 1 ? tear : null));
+                    Observe(client, chain.Toggled, static () => null, replies[0].Integer == 1 ? tornRead : null));
                 break;
             case 1 or 2:
                 Call(client, [["MGET", .. shuffled]], replies =>
@@ -138,24 +138,24 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
             .SelectMany((first, index) => rounds.Skip(isAtomic ? 0 : index).Select(next => (first, next)))
             .Where(static pair => pair.first.Round > pair.next.Round);
         Observe(
-            client, [.. rounds.Select(static round => round.Key)], () => Find(chain.FindDisorder),
-            isAtomic ? Find(chain.FindTear) : null);
+            client, [.. rounds.Select(static round => round.Key)], () => Find(chain.FindReordering),
+            isAtomic ? Find(chain.FindTornRead) : null);
 
         string? Find(Func<KeyRound, KeyRound, string?> find) =>
             pairs.Select(pair => find(pair.First, pair.Next)).FirstOrDefault(static text => text is not null);
     }
 
-    private void Observe(Client client, string[] keys, Func<string?> findDisorder, string? tear)
+    private void Observe(Client client, string[] keys, Func<string?> findReordering, string? tornRead)
     {
         Reads++;
         // A reordering is evaluated again at the end, because an error reply to the writer may still explain it.
-        if (tear is not null || findDisorder() is not null)
-            _observations.Add(new Observation(context.Queue.NowMicros, keys, tear, findDisorder));
+        if (tornRead is not null || findReordering() is not null)
+            _observations.Add(new Observation(context.Queue.NowMicros, keys, tornRead, findReordering));
         Pause(client);
     }
 
     private void Call(Client client, string[][] commands, Action<RespValue[]> onSuccess) =>
-        client.Caller.Call(commands, PatienceMicros, replies =>
+        client.Caller.Call(commands, TimeoutMicros, replies =>
         {
             if (HasSucceeded(replies))
                 onSuccess(replies!);
@@ -166,5 +166,5 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
     private static bool HasSucceeded(RespValue[]? replies) =>
         replies is not null && !Array.Exists(replies, static reply => reply.IsError);
 
-    private sealed record Observation(long Micros, string[] Keys, string? Tear, Func<string?> FindDisorder);
+    private sealed record Observation(long Micros, string[] Keys, string? TornRead, Func<string?> FindReordering);
 }

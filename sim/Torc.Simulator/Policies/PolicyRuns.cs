@@ -35,7 +35,7 @@ public static class PolicyRuns
         (int first, int second) = Enumerable.Range(0, Families.Length)
             .SelectMany(static last => Enumerable.Range(0, last).Select(other => (other, last)))
             .ElementAt((int)(seed % Pairs));
-        RunSettings drawn = WithPolicies(settings.Nodes < 3 ? settings with { Nodes = 3, Copies = 3 } : settings);
+        RunSettings drawn = WithPolicies(settings.Nodes < 3 ? settings with { Nodes = 3, Replicas = 3 } : settings);
         return drawn with
         {
             Faults = settings.Faults with

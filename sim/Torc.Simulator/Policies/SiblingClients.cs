@@ -18,7 +18,7 @@ internal sealed class SiblingClients
     public const byte Keyspace = 2;
 
     private const int Invariant = 20, FirstClient = 800, ItemsMax = 64, CartsAtOnce = 3;
-    private const long PatienceMicros = 8_000_000, PauseMeanMicros = 60_000;
+    private const long TimeoutMicros = 8_000_000, PauseMeanMicros = 60_000;
     private static readonly string[] Select = ["SELECT", $"{Keyspace}"];
     private static readonly ConsistencyLevel[] LevelsOfClients = [ConsistencyLevel.One, ConsistencyLevel.LocalQuorum, ConsistencyLevel.Quorum];
 
@@ -57,10 +57,10 @@ internal sealed class SiblingClients
     {
         if (_carts.Find(static cart => cart.Found is null) is not { } cart)
             return;
-        _reader.Connect(PatienceMicros, () => _reader.Call([Select, ["TORC.GET", cart.Key], ["GET", cart.Key]], PatienceMicros, replies =>
+        _reader.Connect(TimeoutMicros, () => _reader.Call([Select, ["TORC.GET", cart.Key], ["GET", cart.Key]], TimeoutMicros, replies =>
         {
             if (replies is null || Array.Exists(replies, static reply => reply.IsError))
-                _reader.Leave();
+                _reader.Disconnect();
             else
                 (cart.Found, cart.Resolved) = (ValuesOf(replies[1]), replies[2].IsNull ? 0 : Parse(replies[2].Text));
             _reader.After(cart.Found is null ? PauseMeanMicros : 1, Read);
@@ -71,7 +71,7 @@ internal sealed class SiblingClients
     /// Whether any node has lost data, which may include writes that were not yet replicated.
     /// </param>
     public IEnumerable<Violation> Check(bool mayHaveLost) => _carts.Where(static cart => cart.Found is not null)
-        .Select(cart => cart.FaultOf(cart.Found!, mayHaveLost) is { } fault ? new Violation(Invariant, $"{cart.Key}: {fault}") : null).OfType<Violation>();
+        .Select(cart => cart.FindProblem(cart.Found!, mayHaveLost) is { } problem ? new Violation(Invariant, $"{cart.Key}: {problem}") : null).OfType<Violation>();
 
     private static ulong Parse(string value) => ulong.Parse(value, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
 
@@ -81,12 +81,12 @@ internal sealed class SiblingClients
     /// Returns whether a write at this level must survive the run. A partition move is only guaranteed to preserve
     /// writes that a majority of the replicas has.
     /// </summary>
-    private bool IsKept(ConsistencyLevel level) => _plan.Changes.IsEmpty || (level == ConsistencyLevel.Quorum && !_plan.Settings.Sloppy);
+    private bool SurvivesMoves(ConsistencyLevel level) => _plan.Changes.IsEmpty || (level == ConsistencyLevel.Quorum && !_plan.Settings.Sloppy);
 
     private void Pause(Caller caller) => caller.After(1 + (long)_random.Exponential(PauseMeanMicros), () =>
     {
         if (!_stopped)
-            caller.Connect(PatienceMicros, () => Get(caller));
+            caller.Connect(TimeoutMicros, () => Get(caller));
     });
 
     private void Get(Caller caller)
@@ -97,14 +97,14 @@ internal sealed class SiblingClients
             _carts.Add(new Cart($"cart{_carts.Count}"));
         Cart cart = _carts.Where(static cart => cart.Items < ItemsMax).ElementAt(_random.Below(CartsAtOnce));
         ulong item = 1UL << cart.Items++;
-        caller.Call([Select, ["TORC.GET", cart.Key]], PatienceMicros, replies =>
+        caller.Call([Select, ["TORC.GET", cart.Key]], TimeoutMicros, replies =>
         {
             if (replies is not null && !replies[1].IsError)
             {
                 Put(caller, cart, item, ValuesOf(replies[1]), replies[1].Items[3].Text);
                 return;
             }
-            caller.Leave();
+            caller.Disconnect();
             Pause(caller);
         });
     }
@@ -113,9 +113,9 @@ internal sealed class SiblingClients
     {
         Conflicts += seen.Length > 1 ? 1 : 0;
         string union = seen.Aggregate(item, static (all, value) => all | value).ToString("x", CultureInfo.InvariantCulture);
-        caller.Call([["TORC.PUT", cart.Key, union, "CONTEXT", context]], PatienceMicros, replies =>
+        caller.Call([["TORC.PUT", cart.Key, union, "CONTEXT", context]], TimeoutMicros, replies =>
         {
-            if (replies is not null && replies[0].Kind == RespKind.Integer && IsKept(caller.Level))
+            if (replies is not null && replies[0].Kind == RespKind.Integer && SurvivesMoves(caller.Level))
             {
                 cart.Acknowledged |= item;
                 cart.Replaced.UnionWith(seen);
@@ -139,7 +139,7 @@ internal sealed class SiblingClients
 
         public ulong Resolved { get; set; }
 
-        public string? FaultOf(ulong[] found, bool mayHaveLost)
+        public string? FindProblem(ulong[] found, bool mayHaveLost)
         {
             ulong lost = Acknowledged & ~found.Aggregate(0UL, static (all, value) => all | value);
             return Resolved != found.LastOrDefault() ? $"GET gives {Resolved:x}, which is not the newest value"

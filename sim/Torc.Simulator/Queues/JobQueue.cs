@@ -48,9 +48,9 @@ internal sealed class JobQueue(QueueWorkload workload)
         string[] append = ["RPUSH", log, token];
         return random.Below(3) switch
         {
-            0 => ([["EVAL", MoveScript, "3", log, from, to, token]], replies => Take(token, replies[0])),
-            1 => ([["MULTI"], append, move, ["EXEC"]], replies => Take(token, replies[^1].Items.ElementAtOrDefault(0))),
-            _ => ([append, move], replies => Take(token, replies[0])),
+            0 => ([["EVAL", MoveScript, "3", log, from, to, token]], replies => RecordReply(token, replies[0])),
+            1 => ([["MULTI"], append, move, ["EXEC"]], replies => RecordReply(token, replies[^1].Items.ElementAtOrDefault(0))),
+            _ => ([append, move], replies => RecordReply(token, replies[0])),
         };
     }
 
@@ -74,7 +74,7 @@ internal sealed class JobQueue(QueueWorkload workload)
     private IEnumerable<string> JobsOf(string key) => Enumerable.Range(0, workload.JobsPerList)
         .Select(job => Invariant($"{key}.{job}").PadRight(workload.JobBytes, '_'));
 
-    private void Take(string token, RespValue? reply)
+    private void RecordReply(string token, RespValue? reply)
     {
         if (reply is { Kind: RespKind.Integer })
             _acknowledged.Add((token, reply.Integer));

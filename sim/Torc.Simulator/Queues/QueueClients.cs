@@ -14,7 +14,7 @@ internal sealed class QueueClients(QueueWorkload workload, CallerContext context
     public const int Invariant = 24;
 
     private const int ProgressInvariant = 22, FirstClient = 2_700;
-    private const long PatienceMicros = 8_000_000;
+    private const long TimeoutMicros = 8_000_000;
 
     private readonly JobQueue _queue = new(workload);
     private readonly List<Violation> _violations = [];
@@ -58,7 +58,7 @@ internal sealed class QueueClients(QueueWorkload workload, CallerContext context
             Pause(new Client(number, NewCaller(number), random.Fork($"client {number}")));
     }
 
-    protected override void Connect(Client client) => client.Caller.Connect(PatienceMicros, () => Move(client));
+    protected override void Connect(Client client) => client.Caller.Connect(TimeoutMicros, () => Move(client));
 
     /// <summary>Pauses until the next multiple of the period, so that all clients send at the same time.</summary>
     protected override long NextPauseMicros(Client client) =>
@@ -73,7 +73,7 @@ internal sealed class QueueClients(QueueWorkload workload, CallerContext context
             return;
         (string[][] commands, Action<RespValue[]> onReplies) = _queue.NextMove(client.Random);
         long sentMicros = context.Queue.NowMicros;
-        client.Caller.Call(commands, PatienceMicros, replies =>
+        client.Caller.Call(commands, TimeoutMicros, replies =>
         {
             long micros = context.Queue.NowMicros - sentMicros;
             // Ignore replies once the final read has begun, because that read may not include the call.
@@ -82,7 +82,7 @@ internal sealed class QueueClients(QueueWorkload workload, CallerContext context
             if (HasSucceeded(replies))
                 Moves++;
             else
-                client.Caller.Leave(); // the node may no longer be a member
+                client.Caller.Disconnect(); // the node may no longer be a member
             if (workload.ReplyMicrosMax is { } limit && (micros > limit || !HasSucceeded(replies)))
                 _violations.Add(new(ProgressInvariant, $"at {sentMicros} us: a move took {micros} us: {replies?[^1]}"));
             Pause(client);
@@ -91,9 +91,9 @@ internal sealed class QueueClients(QueueWorkload workload, CallerContext context
 
     /// <summary>Sends commands until they succeed.</summary>
     private static void Repeat(Caller caller, string[][] commands, Func<bool> givesUp, Action<RespValue[]> onSuccess) =>
-        caller.Connect(PatienceMicros, () => caller.Call(commands, PatienceMicros, replies =>
+        caller.Connect(TimeoutMicros, () => caller.Call(commands, TimeoutMicros, replies =>
         {
-            caller.Leave();
+            caller.Disconnect();
             if (HasSucceeded(replies))
                 onSuccess(replies!);
             else if (!givesUp())

@@ -16,7 +16,7 @@ public static class RecoveryRun
 {
     private const int Partitions = 256;
     private const int WritesInFlight = 256;
-    private const long PatienceMicros = 600_000_000;
+    private const long TimeoutMicros = 600_000_000;
 
     /// <param name="rowsPerNode">
     /// The number of rows on each node. It is also used as the repair rate in bytes per second, so that the measured
@@ -35,16 +35,16 @@ public static class RecoveryRun
         SimulatedMachine victim = cluster.Machines.All[nodes / 2];
         ushort dead = cluster.Machines.NodeOf(victim)!.Id;
         cluster.Machines.Retire(victim);
-        Check.That(cluster.RunUntil(() => !cluster.Machines.All[0].Host!.Node.View.IsUp(dead), PatienceMicros));
+        Check.That(cluster.RunUntil(() => !cluster.Machines.All[0].Host!.Node.View.IsUp(dead), TimeoutMicros));
 
         var receivers = new HashSet<int>();
         var supplied = new SortedDictionary<int, int>();
-        cluster.NodeEventRaised += (node, happened) =>
+        cluster.NodeEventRaised += (node, nodeEvent) =>
         {
-            if (happened.Kind != NodeEventKind.Repaired)
+            if (nodeEvent.Kind != NodeEventKind.Repaired)
                 return;
             receivers.Add(node);
-            supplied[happened.Node] = supplied.GetValueOrDefault(happened.Node) + happened.Count;
+            supplied[nodeEvent.Node] = supplied.GetValueOrDefault(nodeEvent.Node) + nodeEvent.Count;
         };
         long startMicros = cluster.Queue.NowMicros;
         cluster.Change(new ChangeRequest.Remove([dead]));
@@ -56,7 +56,7 @@ public static class RecoveryRun
     {
         var shape = new LoadShape { Keys = int.MaxValue, WriteShare = 1, GoesToOwner = true };
         var clients = new LoadClients(cluster, shape);
-        clients.Keep(WritesInFlight);
+        clients.KeepInFlight(WritesInFlight);
         for (long written = WritesInFlight; written < keys; written += clients.TakeTally().LatencyMicros.Count)
             cluster.Run(micros: 10);
         clients.Stop();

@@ -66,7 +66,7 @@ internal static class CommitProvocation
             Partitions = 32,
             Node = settings.Node with { OperationTimeoutMs = 300 },
             Network = settings.Network with { SplitChance = 0, SpikeMicrosMax = spikeMicros },
-            Units = TransactionWorkload.None,
+            Transactions = TransactionWorkload.None,
             Pipelines = new PipelineWorkload { Writers = 4, Readers = 6, PauseMeanMicros = 10_000 },
         };
     }
@@ -78,7 +78,7 @@ internal static class CommitProvocation
     public static RunSettings OfQueues() => On(Accounts, FaultKind.CutOneWay, FaultKind.Pause) with
     {
         Nodes = 5,
-        Units = TransactionWorkload.None,
+        Transactions = TransactionWorkload.None,
         Queues = new QueueWorkload { Clients = 8, IsTagged = true, PeriodMicros = 20_000 },
     };
 
@@ -97,12 +97,12 @@ internal static class CommitProvocation
     private static RunSettings On(int group, params FaultKind[] kinds) => new()
     {
         Shards = 1,
-        Node = new NodeOptions { TracesPromises = true, OperationTimeoutMs = 600, HeartbeatIntervalMs = 100 },
+        Node = new NodeOptions { TracesWrites = true, OperationTimeoutMs = 600, HeartbeatIntervalMs = 100 },
         Storage = new() { SegmentBytes = 1 << 17, Durability = Storage.Durability.Always },
         Network = new NetworkOptions { DelayMeanMicros = 1_000, SpikeChance = 0.01, SpikeMicrosMax = 400_000 },
         Faults = new FaultOptions { Kinds = kinds, IntervalMeanMicros = 600_000, DurationMicrosMax = 500_000 },
         Workload = new WorkloadOptions { Clients = 0 },
         Ordered = OrderedCommands.None,
-        Units = new TransactionWorkload { Clients = 8, PauseMeanMicros = 40_000, Groups = [group] },
+        Transactions = new TransactionWorkload { Clients = 8, PauseMeanMicros = 40_000, Groups = [group] },
     };
 }

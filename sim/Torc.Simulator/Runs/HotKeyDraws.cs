@@ -25,30 +25,30 @@ internal static class HotKeyDraws
             CoolingMs = random.Chance(0.3) ? (int)random.Between(1, 100) : (int)random.Between(100, 3_000),
             KeysMax = random.Chance(0.2) ? 1 + random.Below(4) : 64,
         };
-        settings = random.Chance(0.5) ? settings : Crowded(settings, longer: 2 + random.Below(3));
+        settings = random.Chance(0.5) ? settings : WithContention(settings, factor: 2 + random.Below(3));
         options = options with { DelayedRequestsMin = 1 << random.Below(6) };
         return settings with { Node = settings.Node with { HotKeys = options } };
     }
 
     /// <summary>
     /// Increases contention at the same request rate, by using fewer keys and multiplying pipeline lengths and pauses
-    /// by <paramref name="longer"/>. Keys are replaced sooner, so that their histories stay short.
+    /// by <paramref name="factor"/>. Keys are replaced sooner, so that their histories stay short.
     /// </summary>
-    public static RunSettings Crowded(RunSettings settings, int longer) => settings with
+    public static RunSettings WithContention(RunSettings settings, int factor) => settings with
     {
         Workload = settings.Workload with
         {
             Keys = 1,
-            PipelineMax = longer * settings.Workload.PipelineMax,
-            PauseMeanMicros = longer * settings.Workload.PauseMeanMicros,
+            PipelineMax = factor * settings.Workload.PipelineMax,
+            PauseMeanMicros = factor * settings.Workload.PauseMeanMicros,
             KeyLifeMicros = settings.Workload.KeyLifeMicros / 5,
         },
         OrderedWorkload = settings.OrderedWorkload with
         {
             Families = "xxxxyshzl",
             Keys = 1,
-            PipelineMax = longer * settings.OrderedWorkload.PipelineMax,
-            PauseMeanMicros = longer * settings.OrderedWorkload.PauseMeanMicros,
+            PipelineMax = factor * settings.OrderedWorkload.PipelineMax,
+            PauseMeanMicros = factor * settings.OrderedWorkload.PauseMeanMicros,
             KeyLifeMicros = settings.OrderedWorkload.KeyLifeMicros / (2 * settings.OrderedWorkload.Keys),
         },
     };

@@ -28,30 +28,30 @@ internal static class Provocation
     public static RunSettings Of(Defect defect, RunSettings drawn) => defect switch
     {
         Defect.None => drawn,
-        Defect.ReplyBeforeSync or Defect.LyingDisk or Defect.AckBeforeSync => Strict(drawn, FaultKind.PowerLossEverywhere),
-        Defect.ReplyBeforeWrite => BeforeWrite(drawn),
-        Defect.ReadBeforeSync => Alone(Strict(drawn, FaultKind.PowerLoss)),
-        Defect.WipeUnnoticed or Defect.RootsAlwaysMatch => Strict(drawn, FaultKind.Wipe),
-        Defect.IncompleteCounts => Hasty(Strict(drawn, FaultKind.Wipe)),
-        Defect.OutrankedIsApplied => Strict(drawn, FaultKind.Pause, FaultKind.CutOneWay, FaultKind.BreakConnections),
-        Defect.WeakReads or Defect.DigestAlwaysMatches => Strict(drawn, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.Pause),
+        Defect.ReplyBeforeSync or Defect.LyingDisk or Defect.AckBeforeSync => StrictQuorums(drawn, FaultKind.PowerLossEverywhere),
+        Defect.ReplyBeforeWrite => UnwrittenLog(drawn),
+        Defect.ReadBeforeSync => SingleNode(StrictQuorums(drawn, FaultKind.PowerLoss)),
+        Defect.WipeUnnoticed or Defect.RootsAlwaysMatch => StrictQuorums(drawn, FaultKind.Wipe),
+        Defect.IncompleteCounts => ShortTimeouts(StrictQuorums(drawn, FaultKind.Wipe)),
+        Defect.OutrankedIsApplied => StrictQuorums(drawn, FaultKind.Pause, FaultKind.CutOneWay, FaultKind.BreakConnections),
+        Defect.WeakReads or Defect.DigestAlwaysMatches => StrictQuorums(drawn, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.Pause),
         Defect.HintCountedInStrict => Hints(drawn, FaultKind.Isolate, FaultKind.Kill),
         // With two replicas, of which one is down, a write is stored only on its coordinator and as a hint.
-        Defect.HintDroppedBeforeAck => Hints(drawn, FaultKind.Kill, FaultKind.Kill, FaultKind.Isolate, FaultKind.Wipe) with { Copies = 2, Sloppy = true },
-        Defect.RepairRestamps => Apart(drawn),
-        Defect.LateAckCounts => Late(drawn),
-        Defect.RepairNotStored => HalfWritten(drawn),
-        Defect.ExpiryStampedAfresh => Deadlines(drawn),
-        Defect.UnreadableIsNotFound => Hasty(Unreadable(drawn)),
+        Defect.HintDroppedBeforeAck => Hints(drawn, FaultKind.Kill, FaultKind.Kill, FaultKind.Isolate, FaultKind.Wipe) with { Replicas = 2, Sloppy = true },
+        Defect.RepairRestamps => DivergingReplicas(drawn),
+        Defect.LateAckCounts => LateAcks(drawn),
+        Defect.RepairNotStored => ReadRepairs(drawn),
+        Defect.ExpiryStampedAfresh => Expiries(drawn),
+        Defect.UnreadableIsNotFound => ShortTimeouts(Unreadable(drawn)),
         Defect.ActorReused => Restarts(drawn),
         Defect.TombstoneDroppedEarly => Deletes(drawn),
         Defect.StaleEpochAccepted => Moves(drawn, FaultKind.CutOneWay, FaultKind.Pause, FaultKind.SlowLink),
         Defect.QuorumInOneSet => Moves(drawn, FaultKind.Isolate, FaultKind.CutOneWay),
         Defect.VoteForgotten => Elections(drawn),
         Defect.FloorForgotten => Flushes(drawn),
-        Defect.RemovedNotFenced => Returns(drawn),
-        Defect.PromiseNotGiven or Defect.PromisedIsApplied => Coordinators(drawn, FaultKind.CutBothWays, FaultKind.CutOneWay, FaultKind.Pause),
-        Defect.ChangesUnnamed or Defect.ChangeRenamed or Defect.SettledTooEarly => Coordinators(drawn, FaultKind.Kill, FaultKind.Pause, FaultKind.CutOneWay),
+        Defect.RemovedNotFenced => ReturningNodes(drawn),
+        Defect.PromiseNotGiven or Defect.PromisedIsApplied => RivalCoordinators(drawn, FaultKind.CutBothWays, FaultKind.CutOneWay, FaultKind.Pause),
+        Defect.ChangesUnnamed or Defect.ChangeRenamed or Defect.SettledTooEarly => RivalCoordinators(drawn, FaultKind.Kill, FaultKind.Pause, FaultKind.CutOneWay),
         Defect.AddLost or Defect.RemovalUndone => OfFamily(drawn, "s"),
         Defect.OrderLost or Defect.PopForgotten => OfFamily(drawn, "l"),
         Defect.ScoreKept => OfFamily(drawn, "z"),
@@ -59,13 +59,13 @@ internal static class Provocation
         Defect.EntryLost or Defect.DeliveryForgotten => OfFamily(drawn, "m"),
         Defect.UnitKeyUnwritten => OldCommits(drawn, FaultKind.ClockJump),
         Defect.SetTorn => OldCommits(drawn, FaultKind.Kill, FaultKind.Isolate),
-        Defect.WakeUpForgotten => Waits(drawn),
-        Defect.SumStored => Counts(drawn),
+        Defect.WakeUpForgotten => BlockedClients(drawn),
+        Defect.SumStored => Counters(drawn),
         Defect.IndexEntryKept => Queries(drawn, FaultKind.Pause),
         Defect.QueryMarksAlwaysMatch => Queries(drawn, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.CutOneWay),
         Defect.RoundJoinedLate => HotReads(drawn),
         Defect.WatchOmitsDeletes or Defect.WatchOmitsValues => Watched(Queries(drawn, FaultKind.Pause)),
-        Defect.ProposalToFiveReplicas => Proposals(drawn) with { Nodes = 5, Copies = 5 },
+        Defect.ProposalToFiveReplicas => Proposals(drawn) with { Nodes = 5, Replicas = 5 },
         >= Defect.ProposalStoredFirst and <= Defect.NoEffectNotConfirmed => Proposals(drawn),
         >= Defect.BaseUnchecked and <= Defect.RecoveryNeedsSyncedReplicas => CommitProvocation.Of(defect),
         >= Defect.PipelineNotOrdered and <= Defect.MultiKeyReadNotValidated => CommitProvocation.OfPipelines(defect),
@@ -76,7 +76,7 @@ internal static class Provocation
         Defect.HoldsNotReleased => HealthyRuns.Draw(seed: 1),
         >= Defect.SweepIgnoresLeases and <= Defect.RetiredTreeForgotten => Paged(defect, drawn),
         >= Defect.PromiseNotLogged => OfPolicies(defect, drawn),
-        _ => Strict(drawn, FaultKind.Kill),
+        _ => StrictQuorums(drawn, FaultKind.Kill),
     };
 
     /// <summary>
@@ -85,7 +85,7 @@ internal static class Provocation
     /// </summary>
     private static RunSettings Paged(Defect defect, RunSettings drawn)
     {
-        RunSettings strict = Strict(drawn, FaultKind.Isolate), paged = PagingWorkload.Into(strict, new SeededRandom(1));
+        RunSettings strict = StrictQuorums(drawn, FaultKind.Isolate), paged = PagingWorkload.Into(strict, new SeededRandom(1));
         return paged with
         {
             Faults = strict.Faults,
@@ -98,15 +98,15 @@ internal static class Provocation
 
     private static RunSettings OfPolicies(Defect defect, RunSettings drawn) => defect switch
     {
-        Defect.PromiseNotLogged => Rivals(drawn),
-        Defect.StampUsedAgain => Registers(Restarts(drawn)),
-        Defect.ReadNotFinished => HalfDone(Reading(Registers(Crashes(drawn)), "p", 30)),
-        Defect.ExpiryNotDecided => Reading(Registers(Crashes(drawn)), "e", 300),
-        Defect.RegisterInOneSet => Registers(Moves(drawn, FaultKind.Isolate, FaultKind.CutOneWay)),
+        Defect.PromiseNotLogged => CrashingBridge(drawn),
+        Defect.StampUsedAgain => Linearizable(Restarts(drawn)),
+        Defect.ReadNotFinished => StrandedWrites(ReadHeavy(Linearizable(Crashes(drawn)), "p", 30)),
+        Defect.ExpiryNotDecided => ReadHeavy(Linearizable(Crashes(drawn)), "e", 300),
+        Defect.RegisterInOneSet => Linearizable(Moves(drawn, FaultKind.Isolate, FaultKind.CutOneWay)),
         Defect.WipedCopyVotes => WipedBridge(drawn),
-        Defect.AcceptanceNotLogged => Registers(Strict(drawn, FaultKind.PowerLossEverywhere, FaultKind.Isolate)),
-        Defect.SiblingsDropped => Registers(Strict(drawn, FaultKind.CutBothWays)) with { SiblingClients = 3, Ordered = OrderedCommands.None },
-        _ => Registers(Coordinators(drawn, FaultKind.CutBothWays, FaultKind.Isolate)),
+        Defect.AcceptanceNotLogged => Linearizable(StrictQuorums(drawn, FaultKind.PowerLossEverywhere, FaultKind.Isolate)),
+        Defect.SiblingsDropped => Linearizable(StrictQuorums(drawn, FaultKind.CutBothWays)) with { SiblingClients = 3, Ordered = OrderedCommands.None },
+        _ => Linearizable(RivalCoordinators(drawn, FaultKind.CutBothWays, FaultKind.Isolate)),
     };
 
     /// <summary>
@@ -114,7 +114,7 @@ internal static class Provocation
     /// </summary>
     private static RunSettings Proposals(RunSettings drawn)
     {
-        RunSettings settings = Coordinators(drawn, FaultKind.CutOneWay, FaultKind.SlowLink, FaultKind.BreakConnections);
+        RunSettings settings = RivalCoordinators(drawn, FaultKind.CutOneWay, FaultKind.SlowLink, FaultKind.BreakConnections);
         return settings with
         {
             Storage = settings.Storage with { LargeRows = null },
@@ -124,7 +124,7 @@ internal static class Provocation
         };
     }
 
-    private static RunSettings Registers(RunSettings settings) => PolicyRuns.WithPolicies(settings with
+    private static RunSettings Linearizable(RunSettings settings) => PolicyRuns.WithPolicies(settings with
     {
         OrderedWorkload = WorkloadOptions.Ordered with
         {
@@ -140,10 +140,10 @@ internal static class Provocation
     /// <summary>Frequent kills make coordinators change often, and operations time out quickly.</summary>
     private static RunSettings Crashes(RunSettings drawn)
     {
-        RunSettings hasty = Hasty(Coordinators(drawn, FaultKind.Kill));
-        return hasty with
+        RunSettings settings = ShortTimeouts(RivalCoordinators(drawn, FaultKind.Kill));
+        return settings with
         {
-            Faults = hasty.Faults with
+            Faults = settings.Faults with
             {
                 IntervalMeanMicros = SecondMicros / 2,
                 DurationMicrosMax = SecondMicros,
@@ -156,7 +156,7 @@ internal static class Provocation
     /// Coordinators are cut off with writes that no other replica has. These writes stay unreplicated, because repair
     /// is slow and there are too many keys for most to be overwritten.
     /// </summary>
-    private static RunSettings HalfDone(RunSettings settings) => settings with
+    private static RunSettings StrandedWrites(RunSettings settings) => settings with
     {
         Partitions = 1,
         Node = settings.Node with { RepairBytesPerSecondMax = 60 },
@@ -170,7 +170,7 @@ internal static class Provocation
     };
 
     /// <summary>Writes are rare, so that several reads see each write.</summary>
-    private static RunSettings Reading(RunSettings settings, string families, int readWeight) => settings with
+    private static RunSettings ReadHeavy(RunSettings settings, string families, int readWeight) => settings with
     {
         OrderedWorkload = settings.OrderedWorkload with
         {
@@ -190,10 +190,10 @@ internal static class Provocation
     /// bridge. The bridge often loses power after it has made a Paxos promise to one node, and before it has synced the
     /// write. The other node then sends an older write, which the lost promise should have blocked.
     /// </summary>
-    private static RunSettings Rivals(RunSettings drawn)
+    private static RunSettings CrashingBridge(RunSettings drawn)
     {
-        RunSettings registers = Registers(Coordinators(drawn, FaultKind.PowerLoss));
-        return registers with
+        RunSettings settings = Linearizable(RivalCoordinators(drawn, FaultKind.PowerLoss));
+        return settings with
         {
             Partitions = 1,
             Shards = 1,
@@ -201,13 +201,13 @@ internal static class Provocation
             Network = new NetworkOptions { DelayMinMicros = 500, SpikeChance = 0 },
             DiskMicrosMin = 100,
             DiskMicrosMean = 8_000,
-            Faults = registers.Faults with
+            Faults = settings.Faults with
             {
                 TargetsBridge = true,
                 IntervalMeanMicros = 700_000,
                 DurationMicrosMax = 400_000,
             },
-            Node = registers.Node with
+            Node = settings.Node with
             {
                 HeartbeatIntervalMs = 50,
                 IndirectProbes = 0,
@@ -216,7 +216,7 @@ internal static class Provocation
                 OperationTimeoutMs = 300,
                 ForwardTimeoutMs = 700,
             },
-            OrderedWorkload = registers.OrderedWorkload with
+            OrderedWorkload = settings.OrderedWorkload with
             {
                 Families = "x",
                 Keys = 30,
@@ -236,15 +236,15 @@ internal static class Provocation
     }
 
     /// <summary>
-    /// Like <see cref="Rivals"/>, but the bridge is wiped. It cannot catch up while one of the other nodes is cut off
+    /// Like <see cref="CrashingBridge"/>, but the bridge is wiped. It cannot catch up while one of the other nodes is cut off
     /// from it, so no reachable replica has that node's increments.
     /// </summary>
     private static RunSettings WipedBridge(RunSettings drawn)
     {
-        RunSettings rivals = Rivals(drawn);
-        return rivals with
+        RunSettings settings = CrashingBridge(drawn);
+        return settings with
         {
-            Faults = rivals.Faults with
+            Faults = settings.Faults with
             {
                 Kinds = [FaultKind.Wipe],
                 IntervalMeanMicros = 3 * SecondMicros / 2,
@@ -253,12 +253,12 @@ internal static class Provocation
         };
     }
 
-    private static RunSettings Strict(RunSettings drawn, params FaultKind[] kinds) => drawn with
+    private static RunSettings StrictQuorums(RunSettings drawn, params FaultKind[] kinds) => drawn with
     {
         Changes = ChangeOptions.None,
         Nodes = 3,
-        DataCentres = 1,
-        Copies = 3,
+        DataCenters = 1,
+        Replicas = 3,
         Sloppy = false,
         ReadLevel = ConsistencyLevel.Quorum,
         WriteLevel = ConsistencyLevel.Quorum,
@@ -266,7 +266,7 @@ internal static class Provocation
         Storage = drawn.Storage with { Durability = Durability.Always },
         Faults = new FaultOptions { Kinds = kinds, IntervalMeanMicros = 3 * SecondMicros / 2, DurationMicrosMax = SecondMicros / 2 },
         OrderedWorkload = drawn.OrderedWorkload with { StreamShare = 0 },
-        Units = TransactionWorkload.None,
+        Transactions = TransactionWorkload.None,
         Waits = WaitWorkload.None,
         Counts = CountWorkload.None,
         Workload = drawn.Workload with { PauseMeanMicros = 10_000, Clients = 8, OtherLevelShare = 0, KeyLifeMicros = 3 * SecondMicros },
@@ -277,14 +277,14 @@ internal static class Provocation
     /// <summary>
     /// Kills a single-node cluster. A kill loses only that node's unwritten log, so other replicas would hide the loss.
     /// </summary>
-    private static RunSettings BeforeWrite(RunSettings drawn)
+    private static RunSettings UnwrittenLog(RunSettings drawn)
     {
-        RunSettings alone = Alone(Strict(drawn, FaultKind.Kill));
-        return alone with { Storage = alone.Storage with { Durability = Durability.OperatingSystem } };
+        RunSettings settings = SingleNode(StrictQuorums(drawn, FaultKind.Kill));
+        return settings with { Storage = settings.Storage with { Durability = Durability.OperatingSystem } };
     }
 
     private static RunSettings Queries(RunSettings drawn, params FaultKind[] kinds) =>
-        Strict(drawn, kinds) with
+        StrictQuorums(drawn, kinds) with
         {
             IsUpgraded = false,
             Workload = drawn.Workload with { Clients = 1 },
@@ -299,7 +299,7 @@ internal static class Provocation
     /// </summary>
     private static RunSettings HotReads(RunSettings drawn)
     {
-        RunSettings strict = Strict(drawn, FaultKind.SlowLink);
+        RunSettings strict = StrictQuorums(drawn, FaultKind.SlowLink);
         return strict with
         {
             Nodes = 5,
@@ -321,17 +321,17 @@ internal static class Provocation
         };
     }
 
-    private static RunSettings Alone(RunSettings settings) => settings with { Nodes = 1, Copies = 1 };
+    private static RunSettings SingleNode(RunSettings settings) => settings with { Nodes = 1, Replicas = 1 };
 
     /// <summary>
     /// Shortens the operation timeout, because the quorum checker only reports a replica that was out of sync for the
     /// entire duration of a request.
     /// </summary>
-    private static RunSettings Hasty(RunSettings settings) => settings with { Node = settings.Node with { OperationTimeoutMs = 300 } };
+    private static RunSettings ShortTimeouts(RunSettings settings) => settings with { Node = settings.Node with { OperationTimeoutMs = 300 } };
 
     private static RunSettings Hints(RunSettings drawn, params FaultKind[] kinds)
     {
-        RunSettings strict = Strict(drawn, kinds);
+        RunSettings strict = StrictQuorums(drawn, kinds);
         return strict with
         {
             Nodes = 5,
@@ -341,9 +341,9 @@ internal static class Provocation
     }
 
     /// <summary>Replicas miss writes for a while, and messages are late.</summary>
-    private static RunSettings Apart(RunSettings drawn)
+    private static RunSettings DivergingReplicas(RunSettings drawn)
     {
-        RunSettings strict = Strict(drawn, FaultKind.SlowLink, FaultKind.CutOneWay, FaultKind.CutBothWays, FaultKind.Pause);
+        RunSettings strict = StrictQuorums(drawn, FaultKind.SlowLink, FaultKind.CutOneWay, FaultKind.CutBothWays, FaultKind.Pause);
         return strict with
         {
             Faults = strict.Faults with { IntervalMeanMicros = SecondMicros / 2, DurationMicrosMax = SecondMicros },
@@ -353,9 +353,9 @@ internal static class Provocation
     }
 
     /// <summary>Acknowledgments are delayed, while one-way cuts block newer writes.</summary>
-    private static RunSettings Late(RunSettings drawn)
+    private static RunSettings LateAcks(RunSettings drawn)
     {
-        RunSettings strict = Strict(drawn, FaultKind.SlowLink, FaultKind.CutOneWay);
+        RunSettings strict = StrictQuorums(drawn, FaultKind.SlowLink, FaultKind.CutOneWay);
         return strict with
         {
             Faults = strict.Faults with { IntervalMeanMicros = SecondMicros / 4, DurationMicrosMax = 2 * SecondMicros },
@@ -365,9 +365,9 @@ internal static class Provocation
     }
 
     /// <summary>Writes often reach only one replica, so read repair must copy them to the others.</summary>
-    private static RunSettings HalfWritten(RunSettings drawn)
+    private static RunSettings ReadRepairs(RunSettings drawn)
     {
-        RunSettings strict = Strict(drawn, FaultKind.BreakConnections, FaultKind.BreakConnections, FaultKind.CutBothWays);
+        RunSettings strict = StrictQuorums(drawn, FaultKind.BreakConnections, FaultKind.BreakConnections, FaultKind.CutBothWays);
         return strict with
         {
             Partitions = 32,
@@ -389,12 +389,12 @@ internal static class Provocation
         };
     }
 
-    private static RunSettings Deadlines(RunSettings drawn)
+    private static RunSettings Expiries(RunSettings drawn)
     {
-        RunSettings apart = Apart(drawn);
-        return apart with
+        RunSettings settings = DivergingReplicas(drawn);
+        return settings with
         {
-            Workload = apart.Workload with
+            Workload = settings.Workload with
             {
                 ExpireWeight = 20,
                 WriteWeight = 10,
@@ -407,7 +407,7 @@ internal static class Provocation
 
     private static RunSettings Unreadable(RunSettings drawn)
     {
-        RunSettings strict = Strict(drawn, FaultKind.FlipBits, FaultKind.FlipBits, FaultKind.FlipBits, FaultKind.Isolate, FaultKind.CutBothWays);
+        RunSettings strict = StrictQuorums(drawn, FaultKind.FlipBits, FaultKind.FlipBits, FaultKind.FlipBits, FaultKind.Isolate, FaultKind.CutBothWays);
         return strict with
         {
             Storage = strict.Storage with { SegmentBytes = 1 << 14, ResidentBytesMax = 1 << 15 },
@@ -421,14 +421,14 @@ internal static class Provocation
     /// <summary>Clocks jump backward, and power losses destroy the writes with the newest timestamps.</summary>
     private static RunSettings Restarts(RunSettings drawn)
     {
-        RunSettings strict = Strict(drawn, FaultKind.ClockJump, FaultKind.PowerLossEverywhere);
+        RunSettings strict = StrictQuorums(drawn, FaultKind.ClockJump, FaultKind.PowerLossEverywhere);
         return strict with { Partitions = 1, Faults = strict.Faults with { IntervalMeanMicros = SecondMicros / 2, DurationMicrosMax = 2 * SecondMicros } };
     }
 
     /// <summary>Nodes constantly join and leave, so partitions keep moving.</summary>
     private static RunSettings Moves(RunSettings drawn, params FaultKind[] kinds)
     {
-        RunSettings strict = Strict(drawn, kinds);
+        RunSettings strict = StrictQuorums(drawn, kinds);
         return strict with
         {
             Nodes = 4,
@@ -451,13 +451,13 @@ internal static class Provocation
     /// Removed nodes restart with their old data, and some clients use consistency levels that such a node can meet by
     /// itself.
     /// </summary>
-    private static RunSettings Returns(RunSettings drawn)
+    private static RunSettings ReturningNodes(RunSettings drawn)
     {
         RunSettings moves = Moves(drawn, FaultKind.Pause, FaultKind.SlowLink);
         return moves with
         {
             Nodes = 5,
-            Changes = moves.Changes with { Kinds = [ChangeKind.Join, ChangeKind.Remove], DeadReturn = true },
+            Changes = moves.Changes with { Kinds = [ChangeKind.Join, ChangeKind.Remove], RestartsRemovedNodes = true },
             Workload = moves.Workload with { OtherLevelShare = 0.5 },
         };
     }
@@ -477,7 +477,7 @@ internal static class Provocation
     /// <summary>A replica restarts while rows that FLUSHDB has logically deleted are still on its disk.</summary>
     private static RunSettings Flushes(RunSettings drawn)
     {
-        RunSettings strict = Strict(drawn, FaultKind.Kill, FaultKind.Isolate);
+        RunSettings strict = StrictQuorums(drawn, FaultKind.Kill, FaultKind.Isolate);
         return strict with
         {
             Faults = strict.Faults with { IntervalMeanMicros = SecondMicros / 2 },
@@ -488,7 +488,7 @@ internal static class Provocation
     /// <summary>A replica is away for longer than tombstones are kept.</summary>
     private static RunSettings Deletes(RunSettings drawn)
     {
-        RunSettings strict = Strict(drawn, FaultKind.Isolate, FaultKind.Kill, FaultKind.Pause);
+        RunSettings strict = StrictQuorums(drawn, FaultKind.Isolate, FaultKind.Kill, FaultKind.Pause);
         return strict with
         {
             Faults = strict.Faults with { DurationMicrosMax = 3 * SecondMicros },
@@ -497,31 +497,31 @@ internal static class Provocation
     }
 
     /// <summary>Transactions on few keys commit with the protocol that a rolling upgrade still uses.</summary>
-    private static RunSettings OldCommits(RunSettings drawn, params FaultKind[] kinds) => Coordinators(drawn, kinds) with
+    private static RunSettings OldCommits(RunSettings drawn, params FaultKind[] kinds) => RivalCoordinators(drawn, kinds) with
     {
         LevelMax = ClusterLevel.AtomicCommits - 1,
         Ordered = OrderedCommands.None,
-        Units = new TransactionWorkload { Clients = 6, PauseMeanMicros = 10_000 },
+        Transactions = new TransactionWorkload { Clients = 6, PauseMeanMicros = 10_000 },
     };
 
     /// <summary>
     /// Clients block on lists. Clocks have no skew, because timestamps decide which client blocked first.
     /// </summary>
-    private static RunSettings Waits(RunSettings drawn)
+    private static RunSettings BlockedClients(RunSettings drawn)
     {
-        RunSettings settings = Coordinators(drawn, FaultKind.Kill);
+        RunSettings settings = RivalCoordinators(drawn, FaultKind.Kill);
         return settings with
         {
             InitialSkewMsMax = 0,
             OrderedWorkload = settings.OrderedWorkload with { Clients = 1 },
-            Units = TransactionWorkload.None,
+            Transactions = TransactionWorkload.None,
             Waits = new WaitWorkload()
         };
     }
 
     /// <summary>Two data centers increment the same counters concurrently.</summary>
-    private static RunSettings Counts(RunSettings drawn) =>
-        Strict(drawn, FaultKind.CutBothWays) with { DataCentres = 2, Nodes = 4, Copies = 4, IsUpgraded = false, Counts = new CountWorkload() };
+    private static RunSettings Counters(RunSettings drawn) =>
+        StrictQuorums(drawn, FaultKind.CutBothWays) with { DataCenters = 2, Nodes = 4, Replicas = 4, IsUpgraded = false, Counts = new CountWorkload() };
 
     /// <summary>
     /// Clients use one type of collection. Coordinators change often, so a value that any replica stored wrongly
@@ -529,16 +529,16 @@ internal static class Provocation
     /// </summary>
     private static RunSettings OfFamily(RunSettings drawn, string families)
     {
-        RunSettings settings = Coordinators(drawn, FaultKind.Kill, FaultKind.Pause, FaultKind.Isolate);
+        RunSettings settings = RivalCoordinators(drawn, FaultKind.Kill, FaultKind.Pause, FaultKind.Isolate);
         return settings with { OrderedWorkload = settings.OrderedWorkload with { Families = families } };
     }
 
     /// <summary>
     /// Several nodes coordinate updates of the same key at once, because they disagree about which nodes are up.
     /// </summary>
-    private static RunSettings Coordinators(RunSettings drawn, params FaultKind[] kinds)
+    private static RunSettings RivalCoordinators(RunSettings drawn, params FaultKind[] kinds)
     {
-        RunSettings strict = Strict(drawn, kinds);
+        RunSettings strict = StrictQuorums(drawn, kinds);
         return strict with
         {
             IsUpgraded = false,

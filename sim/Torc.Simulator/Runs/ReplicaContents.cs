@@ -12,34 +12,34 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Runs;
 
-internal delegate void RowLook(ReadOnlySpan<byte> key, in RowView row);
+internal delegate void ReplicaRowVisitor(ReadOnlySpan<byte> key, in RowView row);
 
 /// <summary>
 /// Reads a node's rows, including tombstones, directly from its stores, so that replicas can be compared after the
 /// faults are healed. If the node still has rows of a partition that it no longer replicates, the partition is added to
-/// <paramref name="former"/>.
+/// <paramref name="leftovers"/>.
 /// </summary>
-internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<ReplicaTree> trees, List<(int Node, int Partition)> former) : IScanVisitor
+internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<ReplicaTree> trees, List<(int Node, int Partition)> leftovers) : IScanVisitor
 {
     private const int RecordsPerScan = 1024;
     private int _partition;
     private byte _keyspace;
     private ulong _root;
     private bool _wasRead;
-    private Version _floor;
-    private readonly ByteWriter _joined = new();
+    private Version _flushWatermark;
+    private readonly ByteWriter _merged = new();
 
     /// <summary>Called for each row of database 0 that is newer than the last FLUSHDB.</summary>
-    public RowLook? OnRow { get; init; }
+    public ReplicaRowVisitor? OnRow { get; init; }
 
     public void Visit(in RecordView record)
     {
-        bool decodes = RowView.TryDecode(Version.FromNumber(record.Version), OnRow is null ? record.Row : WholeOf(record), out RowView row);
+        bool decodes = RowView.TryDecode(Version.FromNumber(record.Version), OnRow is null ? record.Row : FullRowOf(record), out RowView row);
         string key = $"{_keyspace}:{Encoding.UTF8.GetString(record.Key)}";
         _wasRead &= decodes;
-        if (decodes && row.MaxVersion <= _floor)
+        if (decodes && row.MaxVersion <= _flushWatermark)
             return; // The row was flushed, and is only waiting to be removed.
-        JoinFloor(ref row);
+        ApplyFlushWatermark(ref row);
         if (decodes && _keyspace == 0)
             OnRow?.Invoke(record.Key, row);
         _root ^= decodes ? RowHash.Of(record.Hash, row, Version.None) : 0;
@@ -55,12 +55,12 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
             bool isHere = torc.ShardOf(_partition) == shard.Index;
             bool owned = isHere && map.IsReplica(_partition, (ushort)node);
             if (isHere && !owned && HoldsRows(shard.Store))
-                former.Add((node, _partition));
+                leftovers.Add((node, _partition));
             for (_keyspace = 0; owned && _keyspace < KeyspaceSettings.DataKeyspacesMax; _keyspace++)
             {
                 _root = 0;
                 _wasRead = true;
-                _floor = shard.FlushWatermarkOf(_keyspace, _partition);
+                _flushWatermark = shard.FlushWatermarkOf(_keyspace, _partition);
                 CollectKeyspace(shard.Store, disk);
                 bool isBuilt = shard.TryGetTreeRoot(_keyspace, _partition, out ulong root);
                 trees.Add(new ReplicaTree(node, _partition, _keyspace, isBuilt, root, _root, _wasRead));
@@ -69,23 +69,23 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
     }
 
     /// <summary>Returns the entire encoded row. For a large row, the record itself has only the beginning.</summary>
-    private static ReadOnlySpan<byte> WholeOf(scoped in RecordView record)
+    private static ReadOnlySpan<byte> FullRowOf(scoped in RecordView record)
     {
         if (record.Large is not { } large)
             return record.Row;
-        byte[] whole = new byte[large.Length];
-        large.CopyTo(whole);
-        return whole;
+        byte[] bytes = new byte[large.Length];
+        large.CopyTo(bytes);
+        return bytes;
     }
 
     /// <summary>Removes the parts of a row that are older than the last FLUSHDB.</summary>
-    private void JoinFloor(ref RowView row)
+    private void ApplyFlushWatermark(ref RowView row)
     {
-        if (_floor.IsNone || row.IsAbsent)
+        if (_flushWatermark.IsNone || row.IsAbsent)
             return;
-        _joined.Clear();
-        if (RowMerge.Merge(row, RowView.Tombstone(_floor), _joined, out Version max) == MergeOutcome.Combined)
-            Check.That(RowView.TryDecode(max, _joined.Written, out row));
+        _merged.Clear();
+        if (RowMerge.Merge(row, RowView.Tombstone(_flushWatermark), _merged, out Version max) == MergeOutcome.Combined)
+            Check.That(RowView.TryDecode(max, _merged.Written, out row));
     }
 
     private bool HoldsRows(ShardStore store)
@@ -111,7 +111,7 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
             if (outcome == ScanOutcome.Cold)
             {
                 ColdRead read = cold!;
-                disk.ReadAside(() => read.Run(disk));
+                disk.ReadUntracked(() => read.Run(disk));
                 finished = cold;
                 continue;
             }

@@ -24,7 +24,7 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     private readonly List<(long AtMicros, int Partition)> _hintedWrites = [];
     private readonly Dictionary<Unsigned128, long> _stampedMicros = [];
     private readonly SortedSet<int> _damaged = [];
-    private CoalescingCounts _tamedBefore;
+    private CoalescingCounts _coalescedBefore;
     private EnvelopeCounts _envelopesBefore;
 
     public StampChecker Stamps { get; } = new();
@@ -47,7 +47,7 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     public IReadOnlyDictionary<string, long> Counts => _counts;
 
     /// <summary>The counts of coalesced hot-key requests, summed over all nodes and their restarts.</summary>
-    public CoalescingCounts Tamed => _nodes.Values.Aggregate(_tamedBefore, static (sum, node) => sum + node.HotKeys.Coalescing);
+    public CoalescingCounts Coalesced => _nodes.Values.Aggregate(_coalescedBefore, static (sum, node) => sum + node.HotKeys.Coalescing);
 
     /// <summary>
     /// The counts of envelopes (messages that forward transactions), summed over all nodes and their restarts.
@@ -59,22 +59,22 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
 
     public void OnNodeStarted(int node, TorcNode torc)
     {
-        _tamedBefore += _nodes.GetValueOrDefault(node)?.HotKeys.Coalescing ?? default;
+        _coalescedBefore += _nodes.GetValueOrDefault(node)?.HotKeys.Coalescing ?? default;
         if (_nodes.TryGetValue(node, out TorcNode? earlier))
             _envelopesBefore = AddEnvelopes(_envelopesBefore, earlier);
         _nodes[node] = torc;
         _damaged.Remove(node);
         for (int partition = 0; partition < torc.PartitionCount; partition++)
         {
-            Quorums.SetComplete(torc.Identity.Self.Id, partition, torc.IsCompleteHere(partition), queue.NowMicros);
-            Quorums.SetComplete(torc.Identity.Self.Id, partition, false, queue.NowMicros, isLocal: true);
+            Quorums.SetInSync(torc.Identity.Self.Id, partition, torc.IsInSyncHere(partition), queue.NowMicros);
+            Quorums.SetInSync(torc.Identity.Self.Id, partition, false, queue.NowMicros, isLocal: true);
         }
         MarkRecovered(node);
     }
 
     public void OnMapDurable(int node, NodeIdentity identity, ClusterMap map)
     {
-        Maps.Held(node, identity.Self.Birth, map);
+        Maps.Persisted(node, identity.Self.Birth, map);
         if (map.IsRemoved(identity.Self.Id))
             Fences.Learned(node, identity.Incarnation);
         if (!Placements.TryAdd(map, queue.NowMicros))
@@ -101,41 +101,41 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
             history.Losses.Lost(node, queue.NowMicros);
     }
 
-    public void OnNodeEvent(int node, in NodeEvent happened)
+    public void OnNodeEvent(int node, in NodeEvent nodeEvent)
     {
-        queue.Observe(((ulong)happened.Kind << 32) | ((ulong)node << 16) | happened.Partition);
-        queue.Observe(happened.Version.Stamp);
-        string name = happened.Kind.ToString();
+        queue.Observe(((ulong)nodeEvent.Kind << 32) | ((ulong)node << 16) | nodeEvent.Partition);
+        queue.Observe(nodeEvent.Version.Stamp);
+        string name = nodeEvent.Kind.ToString();
         _counts[name] = _counts.GetValueOrDefault(name) + 1;
         NodeIdentity identity = _nodes[node].Identity;
-        switch (happened.Kind)
+        switch (nodeEvent.Kind)
         {
             case NodeEventKind.Stamped:
                 Fences.Acted(queue.NowMicros, node, identity.Incarnation, "stamped a write");
-                _stampedMicros.TryAdd(happened.Version.ToNumber(), queue.NowMicros);
-                Stamps.Issued(new StampIssued(queue.NowMicros, node, happened.Partition, happened.Version.ToNumber()));
+                _stampedMicros.TryAdd(nodeEvent.Version.ToNumber(), queue.NowMicros);
+                Stamps.Issued(new StampIssued(queue.NowMicros, node, nodeEvent.Partition, nodeEvent.Version.ToNumber()));
                 break;
             case NodeEventKind.LevelMet:
-                if (happened.Hinted != 0)
-                    _hintedWrites.Add((queue.NowMicros, happened.Partition));
+                if (nodeEvent.Hinted != 0)
+                    _hintedWrites.Add((queue.NowMicros, nodeEvent.Partition));
                 Fences.Acted(queue.NowMicros, node, identity.Incarnation, "acknowledged a write");
-                WriteDecided decided = Describe(identity.Self.Id, happened);
+                WriteDecided decided = Describe(identity.Self.Id, nodeEvent);
                 Quorums.Decided(decided);
-                Arrivals.Decided(decided, happened.Version.ToNumber(), placements.MapOf(happened.Epoch).EpochOf(happened.Partition));
+                Arrivals.Decided(decided, nodeEvent.Version.ToNumber(), placements.MapOf(nodeEvent.Epoch).EpochOf(nodeEvent.Partition));
                 break;
             case NodeEventKind.DamagedRead:
                 _damaged.Add(node);
                 break;
             case NodeEventKind.PartitionComplete:
-                Quorums.SetComplete(identity.Self.Id, happened.Partition, true, queue.NowMicros);
+                Quorums.SetInSync(identity.Self.Id, nodeEvent.Partition, true, queue.NowMicros);
                 MarkRecovered(node);
                 break;
             case NodeEventKind.LocalSyncChanged:
-                Quorums.SetComplete(
-                    identity.Self.Id, happened.Partition, happened.Count == 1, queue.NowMicros, isLocal: true);
+                Quorums.SetInSync(
+                    identity.Self.Id, nodeEvent.Partition, nodeEvent.Count == 1, queue.NowMicros, isLocal: true);
                 break;
             case NodeEventKind.PartitionIncomplete:
-                Quorums.SetComplete(identity.Self.Id, happened.Partition, false, queue.NowMicros);
+                Quorums.SetInSync(identity.Self.Id, nodeEvent.Partition, false, queue.NowMicros);
                 break;
             case NodeEventKind.Removed:
                 Fences.Learned(node, identity.Incarnation);
@@ -157,16 +157,16 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     /// Returns whether a node has found an unreadable record since it started. The checkers cannot know which rows such
     /// a node has excluded.
     /// </summary>
-    public bool HasMetDamage(int node) => _damaged.Contains(node);
+    public bool HasSeenCorruption(int node) => _damaged.Contains(node);
 
     /// <summary>Returns whether all of a node's replicas are in sync, including those that are moving to it.</summary>
-    public static bool IsWhole(TorcNode torc)
+    public static bool IsInSync(TorcNode torc)
     {
         if (torc.View.Map is not { } map)
             return false;
         foreach (ushort partition in map.PartitionsOf(torc.Identity.Self.Id))
         {
-            if (!torc.IsCompleteHere(partition))
+            if (!torc.IsInSyncHere(partition))
                 return false;
         }
         return true;
@@ -186,7 +186,7 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
         {
             int partition = map.PartitionOf(Slots.Of(System.Text.Encoding.UTF8.GetBytes(operation.Key)));
             operation.MovedMicros = Placements.MovedMicros(partition);
-            operation.CopiesLeast = Placements.CopiesLeast(partition);
+            operation.ReplicasMin = Placements.ReplicasMin(partition);
             if (operation.Kind == OperationKind.Write && operation.Outcome == OperationOutcome.Done)
                 operation.MayBeHinted = hinted[partition].Any(at => at >= operation.InvokedMicros && at <= operation.CompletedMicros);
         }
@@ -198,32 +198,32 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     /// </summary>
     private void MarkRecovered(int node)
     {
-        if (!Placements.WasSloppy && !isCorrupted(node) && IsWhole(_nodes[node]))
+        if (!Placements.WasSloppy && !isCorrupted(node) && IsInSync(_nodes[node]))
             history.Losses.Recovered(node, queue.NowMicros);
     }
 
     private static EnvelopeCounts AddEnvelopes(EnvelopeCounts counts, TorcNode node) =>
         node.Shards.Aggregate(counts, static (sum, shard) => sum.Plus(shard.Homes.Counts));
 
-    private WriteDecided Describe(int node, in NodeEvent happened)
+    private WriteDecided Describe(int node, in NodeEvent nodeEvent)
     {
-        DecidedBatches sets = Placements.SetsOf(happened.Epoch, happened.Partition);
+        PartitionReplicaSets sets = Placements.SetsOf(nodeEvent.Epoch, nodeEvent.Partition);
         var counted = new List<int>();
         var hinted = new List<int>();
         for (int index = 0; index < 64; index++)
         {
             int member = index < sets.Members.Count ? sets.Members[index] : -1;
-            if ((happened.Replicas & (1UL << index)) != 0)
+            if ((nodeEvent.Replicas & (1UL << index)) != 0)
                 counted.Add(member);
-            if ((happened.Hinted & (1UL << index)) != 0)
+            if ((nodeEvent.Hinted & (1UL << index)) != 0)
                 hinted.Add(member);
         }
         // Replicas are contacted after the write gets its timestamp, which may be long ago if the coordinator was
         // paused. For a write without a recorded timestamp, such as the removal of a TTL, use the age in the event.
         long started = _stampedMicros.GetValueOrDefault(
-            happened.Version.ToNumber(),
-            queue.NowMicros - Math.Max(happened.AgeMicros, 2L * settings.Node.OperationTimeoutMs * Instant.MicrosPerMs));
-        return new WriteDecided(started, queue.NowMicros, node, happened.Partition, happened.Level, counted)
+            nodeEvent.Version.ToNumber(),
+            queue.NowMicros - Math.Max(nodeEvent.AgeMicros, 2L * settings.Node.OperationTimeoutMs * Instant.MicrosPerMs));
+        return new WriteDecided(started, queue.NowMicros, node, nodeEvent.Partition, nodeEvent.Level, counted)
         {
             Sets = sets,
             HintedFor = hinted,

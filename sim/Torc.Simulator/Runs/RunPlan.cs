@@ -34,7 +34,7 @@ public sealed record RunPlan
     public const int FirstOrderedClient = 100;
 
     /// <summary>The lowest number of the clients that send transactions.</summary>
-    public const int FirstUnitClient = 200;
+    public const int FirstTransactionClient = 200;
 
     /// <summary>The lowest number of the clients that block on lists.</summary>
     public const int FirstWaitingClient = 300;
@@ -42,7 +42,7 @@ public sealed record RunPlan
     /// <summary>The lowest number of the clients that increment counters in several data centers.</summary>
     public const int FirstCountingClient = 500;
 
-    public static bool SendsUnits(int client) => client is >= FirstUnitClient and < FirstWaitingClient;
+    public static bool SendsTransactions(int client) => client is >= FirstTransactionClient and < FirstWaitingClient;
 
     /// <summary>The numbers of the clients in the run.</summary>
     public required ImmutableArray<int> Clients { get; init; }
@@ -56,11 +56,11 @@ public sealed record RunPlan
 
     public static RunPlan Draw(
         ulong seed, long durationMicros, Defect defect = Defect.None, bool changes = false,
-            OrderedCommands? ordered = null, bool units = false, bool cache = false, bool indexes = false,
+            OrderedCommands? ordered = null, bool transactions = false, bool cache = false, bool indexes = false,
             bool policies = false,
         bool? paging = null)
     {
-        RunSettings settings = Provocation.Of(defect, RunSettings.Draw(new SeededRandom(seed), changes, units, mayHaveHotKeys: defect == Defect.None));
+        RunSettings settings = Provocation.Of(defect, RunSettings.Draw(new SeededRandom(seed), changes, transactions, mayHaveHotKeys: defect == Defect.None));
         if (defect == Defect.None)
             settings = WithMixedShardsAndLedger(settings, new SeededRandom(seed));
         if (paging == true)
@@ -82,9 +82,9 @@ public sealed record RunPlan
     private static RunSettings WithMixedShardsAndLedger(RunSettings settings, SeededRandom random) => settings with
     {
         HasMixedShards = random.Fork("mixed shards").Chance(MixedShardsShare),
-        Ledger = settings.Units.Clients > 0 ? new LedgerWorkload() : LedgerWorkload.None,
-        Pipelines = settings.Units.Clients > 0 ? new PipelineWorkload() : PipelineWorkload.None,
-        Queues = settings.Units.Clients > 0
+        Ledger = settings.Transactions.Clients > 0 ? new LedgerWorkload() : LedgerWorkload.None,
+        Pipelines = settings.Transactions.Clients > 0 ? new PipelineWorkload() : PipelineWorkload.None,
+        Queues = settings.Transactions.Clients > 0
             ? new QueueWorkload { IsTagged = random.Fork("queue").Chance(0.5) }
             : QueueWorkload.None,
     };
@@ -105,7 +105,7 @@ public sealed record RunPlan
                 : [.. Fault.Plan(settings.Faults, random.Fork("fault plan"), MachinesOf(settings), durationMicros)],
             Changes = [.. PlannedChange.Plan(settings.Changes, random.Fork("change plan"), durationMicros)],
             Clients = [.. Enumerable.Range(0, settings.Workload.Clients), .. Enumerable.Range(FirstOrderedClient, settings.OrderedClients),
-                .. Enumerable.Range(FirstUnitClient, settings.UnitClients), .. Enumerable.Range(FirstWaitingClient, settings.WaitingClients),
+                .. Enumerable.Range(FirstTransactionClient, settings.TransactionClientCount), .. Enumerable.Range(FirstWaitingClient, settings.WaitingClients),
                 .. Enumerable.Range(FirstCountingClient, settings.CountingClients)],
         };
     }

@@ -14,7 +14,7 @@ public static class RunReport
         return string.Create(CultureInfo.InvariantCulture,
             $"seed {result.Plan.Seed} hash {result.EventHash:x16} {(result.Failed ? "FAILED" : "ok")}: "
             + $"{simulated:F0} s simulated in {elapsedSeconds:F1} s ({simulated / Math.Max(elapsedSeconds, 0.001):F0}x), {result.Events} events; "
-            + $"{settings.Nodes} nodes x{settings.Copies}, {settings.Partitions} partitions, "
+            + $"{settings.Nodes} nodes x{settings.Replicas}, {settings.Partitions} partitions, "
             + $"{(settings.HasMixedShards ? "mixed" : settings.Shards)} shards, {settings.Storage.Durability}; "
             + $"{Join(result.Operations)}; {result.Flushes} flushes, {result.Plan.Faults.Length} faults, {result.Plan.Changes.Length} changes");
     }
@@ -23,13 +23,13 @@ public static class RunReport
     public static string Details(RunResult result) =>
         $"  faults: {Join(result.Faults)}\n"
         + $"  requested changes: {Join(result.Changes)}; {result.Maps} maps, {result.ChangesEnded} changes ended\n"
-        + $"  {result.Units}; {result.FoundEvicted} keys found evicted; {result.Queries} queries; "
+        + $"  {result.Transactions}; {result.FoundEvicted} keys found evicted; {result.Queries} queries; "
         + $"{result.Watched.Answers} answers to watchers, {result.Watched.Resets} from the start; {result.Waits}; "
         + $"{result.LedgerCalls} ledger calls; {result.PipelineReads} reads of pipelined writes; "
         + $"counted {result.Counted}; {result.Conflicts} reads found siblings\n"
-        + $"  coalesced on hot keys: {result.Tamed.Reads} reads, {result.Tamed.Writes} writes, "
-        + $"{result.Tamed.Increments} increments\n"
-        + $"  {Homes(result)}\n  {result.Paging}\n  node events: {Join(result.NodeEvents)}";
+        + $"  coalesced on hot keys: {result.Coalesced.Reads} reads, {result.Coalesced.Writes} writes, "
+        + $"{result.Coalesced.Increments} increments\n"
+        + $"  {JobQueueSummary(result)}\n  {result.Paging}\n  node events: {Join(result.NodeEvents)}";
 
     public static string Violations(RunResult result)
     {
@@ -55,7 +55,7 @@ public static class RunReport
         return text.ToString();
     }
 
-    private static string Homes(RunResult result) =>
+    private static string JobQueueSummary(RunResult result) =>
         $"{result.QueueMoves} moves of jobs; {result.Envelopes.Sent} envelopes; settlements: "
         + $"{result.Envelopes.Recovered} recovered, {result.Envelopes.Cancelled} cancelled, {result.Envelopes.Unknown} unknown";
 

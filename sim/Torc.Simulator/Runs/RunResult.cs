@@ -33,7 +33,7 @@ public sealed record RunResult(
     public IReadOnlyList<string> KeyTrace { get; init; } = [];
 
     /// <summary>A summary of the transaction workload.</summary>
-    public string Units { get; init; } = "";
+    public string Transactions { get; init; } = "";
 
     /// <summary>A summary of the workload that blocks on lists.</summary>
     public string Waits { get; init; } = "";
@@ -76,16 +76,16 @@ public sealed record RunResult(
     public long Queries { get; init; }
 
     /// <summary>The counts of hot-key requests that were coalesced with other requests.</summary>
-    public CoalescingCounts Tamed { get; init; }
+    public CoalescingCounts Coalesced { get; init; }
 
     /// <summary>FLUSHDBs that were acknowledged.</summary>
     public int Flushes { get; init; }
 
-    /// <summary>Bytes that nodes sent to nodes of other data centres.</summary>
-    public long BytesAcross { get; init; }
+    /// <summary>Bytes that nodes sent to nodes of other data centers.</summary>
+    public long CrossSiteBytes { get; init; }
 
     /// <summary>The start time and the latency of each successful operation.</summary>
-    public IReadOnlyList<(long AtMicros, long Micros)> Answers { get; init; } = [];
+    public IReadOnlyList<(long AtMicros, long Micros)> Latencies { get; init; } = [];
 
     /// <summary>The number of operations of each client, which is needed to shrink a failing run.</summary>
     public IReadOnlyDictionary<int, int> OperationsPerClient { get; init; } = new Dictionary<int, int>();

@@ -36,13 +36,13 @@ public sealed record RunSettings
     /// <summary>
     /// The replication factor: either a total that is spread over the data centers, or a number for each data center.
     /// </summary>
-    public ReplicationFactor Copies { get; init; } = 3;
+    public ReplicationFactor Replicas { get; init; } = 3;
 
     /// <summary>The total number of replicas of each key.</summary>
-    public int ReplicationFactor => Copies.Total;
+    public int ReplicationFactor => Replicas.Total;
 
     /// <summary>The number of data centers. Nodes are assigned to them in round-robin order.</summary>
-    public int DataCentres { get; init; } = 1;
+    public int DataCenters { get; init; } = 1;
 
     /// <summary>The initial weight of every node, which determines its share of the partitions.</summary>
     public int Weight { get; init; } = 1;
@@ -82,7 +82,7 @@ public sealed record RunSettings
 
     public int SiblingClients { get; init; }
 
-    public NodeOptions Node { get; init; } = new() { TracesPromises = true };
+    public NodeOptions Node { get; init; } = new() { TracesWrites = true };
 
     /// <summary>
     /// The storage options. Log segments are small by default, because every restart scans the newest segments in full.
@@ -103,14 +103,14 @@ public sealed record RunSettings
     /// The number of clients of <see cref="OrderedWorkload"/>. It is 0 where Torc does not guarantee linearizability:
     /// with local consistency levels in several data centers, and during a rolling upgrade.
     /// </summary>
-    public int OrderedClients => Ordered == OrderedCommands.None || !HasOneOrder ? 0 : OrderedWorkload.Clients;
+    public int OrderedClients => Ordered == OrderedCommands.None || !IsLinearizable ? 0 : OrderedWorkload.Clients;
 
-    private bool HasOneOrder => !IsUpgraded && (HasPolicies || DataCentres == 1 || (!Levels.IsLocal(ReadLevel) && !Levels.IsLocal(WriteLevel)));
+    private bool IsLinearizable => !IsUpgraded && (HasPolicies || DataCenters == 1 || (!Levels.IsLocal(ReadLevel) && !Levels.IsLocal(WriteLevel)));
 
     /// <summary>The workload that sends transactions.</summary>
-    public TransactionWorkload Units { get; init; } = TransactionWorkload.None;
+    public TransactionWorkload Transactions { get; init; } = TransactionWorkload.None;
 
-    public int UnitClients => HasOneOrder ? Units.Clients : 0;
+    public int TransactionClientCount => IsLinearizable ? Transactions.Clients : 0;
 
     public LedgerWorkload Ledger { get; init; } = LedgerWorkload.None;
 
@@ -125,17 +125,17 @@ public sealed record RunSettings
     /// Whether the ledger, pipeline and job queue workloads can run. They need transactions that are atomic across
     /// partitions.
     /// </summary>
-    public bool HasLedger => HasOneOrder && LevelMax >= ClusterLevel.AtomicCommits;
+    public bool HasLedger => IsLinearizable && LevelMax >= ClusterLevel.AtomicCommits;
 
     /// <summary>The workload that pushes to lists and blocks on them.</summary>
     public WaitWorkload Waits { get; init; } = WaitWorkload.None;
 
-    public int WaitingClients => HasOneOrder ? Waits.Clients : 0;
+    public int WaitingClients => IsLinearizable ? Waits.Clients : 0;
 
     /// <summary>The workload that increments counters in several data centers at LOCAL_QUORUM.</summary>
     public CountWorkload Counts { get; init; } = CountWorkload.None;
 
-    public int CountingClients => DataCentres > 1 && !IsUpgraded ? Counts.Clients : 0;
+    public int CountingClients => DataCenters > 1 && !IsUpgraded ? Counts.Clients : 0;
 
     /// <summary>The workload whose keys are evicted (see <see cref="CacheWorkload.Into"/>).</summary>
     public CacheWorkload Cache { get; init; } = CacheWorkload.None;
@@ -201,7 +201,7 @@ public sealed record RunSettings
     internal FormationSettings Formation => new(
         [.. Enumerable.Range(0, Nodes).Select(SimulatedMachine.AddressOf)],
         OmitsPartitions ? null : Partitions,
-        Copies,
+        Replicas,
         [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id => new KeyspaceSettings((byte)id, ReadLevel, WriteLevel, Sloppy, PolicyOf(id)))]);
 
     private KeyspacePolicy PolicyOf(int keyspace) => (HasPolicies, keyspace) switch
@@ -213,60 +213,60 @@ public sealed record RunSettings
     };
 
     private const double ChangesShare = 0.33;
-    private const double UnitsShare = 0.4;
+    private const double TransactionsShare = 0.4;
     private const double WaitsShare = 0.4;
     private const double CountsShare = 0.6;
-    private const double CopiesByDataCentreShare = 0.5;
-    private const int CopiesInDataCentreMax = 3;
+    private const double PerDataCenterFactorShare = 0.5;
+    private const int ReplicasPerDataCenterMax = 3;
 
     /// <summary>Generates random settings. The same seed always gives the same settings.</summary>
     /// <param name="root">The run's root random number generator.</param>
     /// <param name="changes">If true, the run always includes topology changes. Otherwise the seed decides.</param>
-    /// <param name="units">If true, the run always includes the transaction, blocking and counter workloads.</param>
+    /// <param name="transactions">If true, the run always includes the transaction, blocking and counter workloads.</param>
     /// <param name="mayHaveHotKeys">If false, the hot-key thresholds are never lowered.</param>
-    public static RunSettings Draw(SeededRandom root, bool changes = false, bool units = false, bool mayHaveHotKeys = true)
+    public static RunSettings Draw(SeededRandom root, bool changes = false, bool transactions = false, bool mayHaveHotKeys = true)
     {
         SeededRandom random = root.Fork("settings");
         int nodes = random.Chance(0.7) ? 3 : 1 + random.Below(5);
-        int dataCentres = 1;
-        SeededRandom places = root.Fork("data centres");
-        if (places.Chance(0.25))
+        int dataCenters = 1;
+        SeededRandom siteRandom = root.Fork("data centres");
+        if (siteRandom.Chance(0.25))
         {
-            dataCentres = 2 + places.Below(2);
-            nodes = Math.Max(nodes, dataCentres + places.Below(4));
+            dataCenters = 2 + siteRandom.Below(2);
+            nodes = Math.Max(nodes, dataCenters + siteRandom.Below(4));
         }
-        ConsistencyLevel[] across = [ConsistencyLevel.Quorum, ConsistencyLevel.LocalQuorum, ConsistencyLevel.EachQuorum];
+        ConsistencyLevel[] multiSiteLevels = [ConsistencyLevel.Quorum, ConsistencyLevel.LocalQuorum, ConsistencyLevel.EachQuorum];
         SeededRandom spare = root.Fork("spare nodes");
         SeededRandom operators = root.Fork("changes");
         bool hasChanges = operators.Chance(ChangesShare) || changes;
-        int copies = Math.Min(nodes, random.Chance(0.8) ? 3 : 1 + random.Below(5));
+        int replicas = Math.Min(nodes, random.Chance(0.8) ? 3 : 1 + random.Below(5));
         nodes += spare.Chance(0.35) ? 1 + spare.Below(2) : 0;
         bool isUpgraded = root.Fork("upgrade").Chance(0.3);
-        SeededRandom apart = root.Fork("copies");
+        SeededRandom replicaRandom = root.Fork("copies");
         // The oldest cluster level does not support a replication factor per data center.
-        bool areApart = dataCentres > 1 && !isUpgraded && apart.Chance(CopiesByDataCentreShare);
+        bool isPerDataCenter = dataCenters > 1 && !isUpgraded && replicaRandom.Chance(PerDataCenterFactorShare);
         StorageOptions storage = DrawStorage(random.Fork("storage"));
         var settings = new RunSettings
         {
             Nodes = nodes,
             Sloppy = spare.Chance(0.6),
-            DataCentres = dataCentres,
-            Copies = areApart
-                ? DrawCopies(apart, [.. Enumerable.Range(0, nodes).CountBy(node => node % dataCentres)
-                .Select(centre => (SimulatedMachine.DataCentreOf(centre.Key, dataCentres), centre.Value))])
-                : copies,
-            ReadLevel = dataCentres == 1 ? ConsistencyLevel.Quorum : across[places.Below(across.Length)],
-            WriteLevel = dataCentres == 1 ? ConsistencyLevel.Quorum : across[places.Below(across.Length)],
+            DataCenters = dataCenters,
+            Replicas = isPerDataCenter
+                ? DrawReplicationFactor(replicaRandom, [.. Enumerable.Range(0, nodes).CountBy(node => node % dataCenters)
+                .Select(center => (SimulatedMachine.DataCenterOf(center.Key, dataCenters), center.Value))])
+                : replicas,
+            ReadLevel = dataCenters == 1 ? ConsistencyLevel.Quorum : multiSiteLevels[siteRandom.Below(multiSiteLevels.Length)],
+            WriteLevel = dataCenters == 1 ? ConsistencyLevel.Quorum : multiSiteLevels[siteRandom.Below(multiSiteLevels.Length)],
             Partitions = 1 << random.Below(6),
             Shards = 1 + random.Below(3),
-            Node = WithParts(DrawNode(random.Fork("node")), storage, root.Fork("parts")),
+            Node = WithSmallChunks(DrawNode(random.Fork("node")), storage, root.Fork("parts")),
             Storage = storage,
             Network = NetworkOptions.Draw(random.Fork("network")),
             Workload = WorkloadOptions.Draw(random.Fork("workload")),
             OrderedWorkload = WorkloadOptions.DrawOrdered(random.Fork("ordered workload")),
-            Units = root.Fork("units").Chance(units ? 1 : UnitsShare) ? TransactionWorkload.Draw(root.Fork("unit workload")) : TransactionWorkload.None,
-            Waits = root.Fork("waits").Chance(units ? 1 : WaitsShare) ? WaitWorkload.Draw(root.Fork("wait workload")) : WaitWorkload.None,
-            Counts = root.Fork("counts").Chance(units ? 1 : CountsShare) ? CountWorkload.Draw(root.Fork("count workload")) : CountWorkload.None,
+            Transactions = root.Fork("units").Chance(transactions ? 1 : TransactionsShare) ? TransactionWorkload.Draw(root.Fork("unit workload")) : TransactionWorkload.None,
+            Waits = root.Fork("waits").Chance(transactions ? 1 : WaitsShare) ? WaitWorkload.Draw(root.Fork("wait workload")) : WaitWorkload.None,
+            Counts = root.Fork("counts").Chance(transactions ? 1 : CountsShare) ? CountWorkload.Draw(root.Fork("count workload")) : CountWorkload.None,
             Faults = FaultOptions.Draw(random.Fork("faults")),
             Changes = hasChanges ? ChangeOptions.Draw(operators) : ChangeOptions.None,
             DiskMicrosMin = random.Between(20, 500),
@@ -296,16 +296,16 @@ public sealed record RunSettings
     /// Picks a number of replicas for each data center, up to its number of nodes. Some data centers may get none, but
     /// never all.
     /// </summary>
-    internal static ReplicationFactor DrawCopies(SeededRandom random, IReadOnlyList<(string Name, int Nodes)> dataCentres)
+    internal static ReplicationFactor DrawReplicationFactor(SeededRandom random, IReadOnlyList<(string Name, int Nodes)> dataCenters)
     {
-        int sure = random.Below(dataCentres.Count);
-        var drawn = new List<DataCentreReplicas>();
-        for (int index = 0; index < dataCentres.Count; index++)
+        int nonEmptyIndex = random.Below(dataCenters.Count);
+        var drawn = new List<DataCenterReplicas>();
+        for (int index = 0; index < dataCenters.Count; index++)
         {
-            (string name, int nodes) = dataCentres[index];
-            int copies = (int)random.Between(index == sure ? 1 : 0, Math.Min(nodes, CopiesInDataCentreMax) + 1);
-            if (copies > 0)
-                drawn.Add(new DataCentreReplicas(name, copies));
+            (string name, int nodes) = dataCenters[index];
+            int replicas = (int)random.Between(index == nonEmptyIndex ? 1 : 0, Math.Min(nodes, ReplicasPerDataCenterMax) + 1);
+            if (replicas > 0)
+                drawn.Add(new DataCenterReplicas(name, replicas));
         }
         return Core.Maps.ReplicationFactor.Of(drawn, out string problem) ?? throw new InvariantException(problem);
     }
@@ -314,14 +314,14 @@ public sealed record RunSettings
     /// Usually makes chunks tiny, so that the simulator's short values are chunked too. Runs with small segments are
     /// left alone, because a list of chunk IDs is then about as large as the value, and might not fit in a record.
     /// </summary>
-    private static NodeOptions WithParts(NodeOptions node, StorageOptions storage, SeededRandom random) =>
+    private static NodeOptions WithSmallChunks(NodeOptions node, StorageOptions storage, SeededRandom random) =>
         storage.SegmentBytes < 1 << 15 || random.Chance(0.2)
             ? node
             : node with { ChunkedRowBytesMin = (int)random.Between(16, 300), ChunkBytes = (int)random.Between(32, 200) };
 
     private static NodeOptions DrawNode(SeededRandom random) => new()
     {
-        TracesPromises = true,
+        TracesWrites = true,
         OperationTimeoutMs = (int)random.Between(300, 3_000),
         ForwardTimeoutMs = (int)random.Between(3_000, 4_000),
         SpeculativeReadMs = (int)random.Between(10, 200),

@@ -12,23 +12,23 @@ public sealed class Shrinker
 {
     private const long DurationStepMicros = 250_000;
     private readonly Func<RunPlan, RunResult> _run;
-    private readonly Func<bool> _mayGoOn;
+    private readonly Func<bool> _hasTimeLeft;
     private RunResult _smallest;
 
     /// <param name="failed">A run that failed.</param>
     /// <param name="run">Runs a plan.</param>
-    /// <param name="mayGoOn">Returns false once the time budget is used up.</param>
-    private Shrinker(RunResult failed, Func<RunPlan, RunResult> run, Func<bool> mayGoOn)
+    /// <param name="hasTimeLeft">Returns false once the time budget is used up.</param>
+    private Shrinker(RunResult failed, Func<RunPlan, RunResult> run, Func<bool> hasTimeLeft)
     {
         _smallest = failed;
         _run = run;
-        _mayGoOn = mayGoOn;
+        _hasTimeLeft = hasTimeLeft;
     }
 
     /// <summary>Returns the smallest failing run that can be found within the time budget.</summary>
-    public static RunResult Shrink(RunResult failed, Func<RunPlan, RunResult> run, Func<bool> mayGoOn)
+    public static RunResult Shrink(RunResult failed, Func<RunPlan, RunResult> run, Func<bool> hasTimeLeft)
     {
-        var shrinker = new Shrinker(failed, run, mayGoOn);
+        var shrinker = new Shrinker(failed, run, hasTimeLeft);
         shrinker.ShrinkDuration();
         shrinker.ShrinkFaults();
         shrinker.ShrinkChanges();
@@ -105,7 +105,7 @@ public sealed class Shrinker
     /// <summary>Runs a smaller plan, and adopts it if it breaks the same invariant as the original.</summary>
     private bool Try(RunPlan plan)
     {
-        if (!_mayGoOn())
+        if (!_hasTimeLeft())
             return false;
         RunResult result = _run(plan);
         int wanted = _smallest.Violations[0].Invariant;

@@ -67,8 +67,8 @@ public sealed class SimulationRun
     private readonly Machines _machines;
     private readonly Operator _operator;
     private readonly List<SimulatedClient> _clients = [];
-    private readonly TransactionClients _units;
-    private readonly TransactionChecker _unitChecker;
+    private readonly TransactionClients _transactions;
+    private readonly TransactionChecker _transactionChecker;
     private readonly LedgerClients _ledger;
     private readonly Sites.SiteClients _siteClients;
     private readonly PipelineClients _pipelines;
@@ -97,7 +97,7 @@ public sealed class SimulationRun
         _injector = new FaultInjector(settings, _queue, _network, _machines, _history.Losses);
         _observer = new RunObserver(settings, _queue, _history, placements, _injector.IsCorrupted);
         _operator = new Operator(settings, _queue, _machines, placements, _history.Losses, random.Fork("operator"));
-        _trees = new TreeSampling(_machines, node => _injector.IsCorrupted(node) || _observer.HasMetDamage(node));
+        _trees = new TreeSampling(_machines, node => _injector.IsCorrupted(node) || _observer.HasSeenCorruption(node));
         _nodes = new NodeChecker(_machines, _injector.IsCorrupted);
         FormationSettings formation = plan.Defect switch
         {
@@ -105,7 +105,7 @@ public sealed class SimulationRun
             Defect.PolicyIgnored => (settings with { HasPolicies = false }).Formation,
             _ => settings.Formation,
         };
-        CommandTable commands = FeedRuns.Stages(plan.Defect) ? BrokenFeedCommands.CreateTable(plan.Defect) : Commands;
+        CommandTable commands = FeedRuns.Exercises(plan.Defect) ? BrokenFeedCommands.CreateTable(plan.Defect) : Commands;
         var context = new ClusterContext(settings, formation, _queue, _network, commands, _observer, plan.Defect)
         {
             Members = () => [.. placements.Newest?.Nodes.Select(node => node.PeerAddress) ?? []],
@@ -113,10 +113,10 @@ public sealed class SimulationRun
         };
         for (int machine = 0; machine < RunPlan.MachinesOf(settings); machine++)
             _machines.Add(new SimulatedMachine(machine, context, random.Fork($"machine {machine}")));
-        var clients = new ClientContext(settings.Workload, _queue, _network, _history, () => _machines.InService, ReportNonsense, plan.Defect);
+        var clients = new ClientContext(settings.Workload, _queue, _network, _history, () => _machines.InService, ReportBadReply, plan.Defect);
         ClientContext ordered = clients with { History = _ordered, Options = OrderedWorkloadOf(settings) };
-        var callers = new CallerContext(_queue, _network, () => _machines.InService, ReportNonsense, plan.Defect);
-        _units = new TransactionClients(plan, callers, random.Fork("units"), ClusterContext.EpochWallMs);
+        var callers = new CallerContext(_queue, _network, () => _machines.InService, ReportBadReply, plan.Defect);
+        _transactions = new TransactionClients(plan, callers, random.Fork("units"), ClusterContext.EpochWallMs);
         LedgerWorkload ledger = settings.HasLedger ? settings.Ledger : LedgerWorkload.None;
         _ledger = new LedgerClients(ledger, callers, random.Fork("ledger"));
         _siteClients = new Sites.SiteClients(plan, callers, random.Fork("site clients"));
@@ -133,8 +133,8 @@ public sealed class SimulationRun
         _collections = [.. Enumerable.Range(0, settings.CollectionClients).Select(client => new CollectionClient(
             client, (CollectionKind)((firstKind + client) % Enum.GetValues<CollectionKind>().Length),
             settings.Paging.PauseMeanMicros, callers, random.Fork($"collection {client}")))];
-        _unitChecker = new TransactionChecker((group, since) => TransactionPlan.KeysOf(group).Min(key => HoldsUntil(key, since)));
-        foreach (int client in plan.Clients.Where(static client => client < RunPlan.FirstUnitClient))
+        _transactionChecker = new TransactionChecker((group, since) => TransactionPlan.KeysOf(group).Min(key => IntactUntil(key, since)));
+        foreach (int client in plan.Clients.Where(static client => client < RunPlan.FirstTransactionClient))
         {
             bool isOrdered = client >= RunPlan.FirstOrderedClient;
             _clients.Add(new SimulatedClient(
@@ -180,7 +180,7 @@ public sealed class SimulationRun
             _machines.Install(machine);
         foreach (SimulatedClient client in _clients)
             client.Start();
-        _units.Start();
+        _transactions.Start();
         _ledger.Start();
         _siteClients.Start();
         _pipelines.Start();
@@ -198,7 +198,7 @@ public sealed class SimulationRun
             Step();
         foreach (SimulatedClient client in _clients)
             client.Stop();
-        _units.Stop();
+        _transactions.Stop();
         _ledger.Stop();
         _siteClients.Stop();
         _pipelines.Stop();
@@ -213,7 +213,7 @@ public sealed class SimulationRun
         _injector.HealAll();
         _operator.Heal();
         if (Converge("topology changes did not finish", () => _operator.IsDone)
-            && Converge("the cluster did not get back in sync", IsWhole)
+            && Converge("the cluster did not get back in sync", IsInSync)
             && Converge("not every hint was delivered", HasNoHints))
             ReadEverything();
         if (_plan.Settings.Paging.AwaitsCleanup && _violations.Count == 0)
@@ -249,7 +249,7 @@ public sealed class SimulationRun
             if (machine.Host is { } host)
                 _observer.Sample(machine.Id, host);
         }
-        _trees.Look(_queue.NowMicros);
+        _trees.Sample(_queue.NowMicros);
         if (_plan.Settings.Paging.IsAny)
             _nodes.Sample(_queue.NowMicros);
     }
@@ -277,7 +277,7 @@ public sealed class SimulationRun
         _hasCheckedOrphans = true;
     }
 
-    private bool IsWhole() => _observer.Placements.Newest is { } map && _machines.AreWhole(map);
+    private bool IsInSync() => _observer.Placements.Newest is { } map && _machines.AreInSync(map);
 
     private bool HasNoHints() => _machines.Members.All(machine => machine.Host is { } host && host.Shards.All(shard => shard.Shard.HintBytes.Count == 0));
 
@@ -289,7 +289,7 @@ public sealed class SimulationRun
         && _machines.Members.All(static machine => machine.Host?.Node.View is { Map: { } map } view
             && view.Peers.All(peer => peer.Responsiveness == Responsiveness.Responsive
                 && Enumerable.Range(0, map.PartitionCount).All(partition =>
-                    !map.IsReplica(partition, peer.Node.Id) || view.IsPeerComplete(peer.Node.Id, partition))));
+                    !map.IsReplica(partition, peer.Node.Id) || view.IsPeerInSync(peer.Node.Id, partition))));
 
     private bool IsQuiet() => _lists.IsQuiet && _counts.IsQuiet && _siblings.IsQuiet && _pipelines.IsQuiet
         && Array.TrueForAll(_collections, static client => client.IsDone);
@@ -302,7 +302,7 @@ public sealed class SimulationRun
     private void ReadEverything()
     {
         _history.HintsDeliveredMicros = _queue.NowMicros;
-        if (!ReadKeys(_history) || !ReadKeys(_ordered) || !ReadUnits() || !Converge("clients did not finish", IsQuiet))
+        if (!ReadKeys(_history) || !ReadKeys(_ordered) || !ReadTransactionKeys() || !Converge("clients did not finish", IsQuiet))
             return;
         if (_feeds is not null && !CheckFeeds(_feeds))
             return;
@@ -316,7 +316,7 @@ public sealed class SimulationRun
                 () => _lists.IsDone && _counts.IsRead && _siblings.IsRead)
             && Converge("the job queue could not be read", () => _jobs.IsRead)
             && Converge("locks or claims of transactions remain", HasNoLocks)
-            && Converge("the replicas did not agree", () => _operator.IsDone && IsWhole() && !Disagreements().Any()) && _plan.Settings.Indexes.Clients > 0)
+            && Converge("the replicas did not agree", () => _operator.IsDone && IsInSync() && !Disagreements().Any()) && _plan.Settings.Indexes.Clients > 0)
             CheckIndexes();
     }
 
@@ -339,9 +339,9 @@ public sealed class SimulationRun
     /// </summary>
     private void CheckIndexes()
     {
-        if (Converge("indexes were not built", () => _indexes.IsQuiet && IsWhole() && _machines.Members.All(IndexChecker.IsAtRest)))
+        if (Converge("indexes were not built", () => _indexes.IsQuiet && IsInSync() && _machines.Members.All(IndexChecker.IsIdle)))
             _violations.AddRange(_machines.Members.SelectMany(IndexChecker.Check).Take(ViolationsPerCheckerMax));
-        if (_observer.Placements.Newest!.Level < ClusterLevel.Rosters)
+        if (_observer.Placements.Newest!.Level < ClusterLevel.PrefixIndexes)
             return; // The cluster never reached the level that supports watchers.
         _indexes.Watchers.ForEach(static watcher => watcher.Compare());
         // Allow extra time, because a watcher of all keys may have to read thousands of them one by one from a slow
@@ -350,17 +350,17 @@ public sealed class SimulationRun
             () => _indexes.Watchers.TrueForAll(static watcher => watcher.Difference is null), 4 * ConvergenceMicrosMax))
             _violations.AddRange(_indexes.Watchers.Select(static watcher => watcher.Difference)
                 .OfType<string>()
-                .Select(static how => new Violation(WatchInvariant, $"a watcher differs from the store: {how}")));
+                .Select(static difference => new Violation(WatchInvariant, $"a watcher differs from the store: {difference}")));
     }
 
     /// <summary>
     /// Reads the key groups of the transaction workload. Each batch of groups has its own timeout, because a
     /// transaction may take 100 ms with a slow network or slow disks.
     /// </summary>
-    private bool ReadUnits() => _units.Groups.Chunk(GroupsAtOnce).All(groups =>
+    private bool ReadTransactionKeys() => _transactions.Groups.Chunk(GroupsAtOnce).All(groups =>
     {
-        _units.Read(groups);
-        return Converge("not every group of keys could be read", () => _units.IsDone);
+        _transactions.Read(groups);
+        return Converge("not every group of keys could be read", () => _transactions.IsDone);
     });
 
     private bool ReadKeys(History history) =>
@@ -369,7 +369,7 @@ public sealed class SimulationRun
 
     private bool ReadKeyspace(History history, IGrouping<int, string> keys)
     {
-        var reader = new VerifyingReader(_queue, _network, history, [.. _machines.Members.Select(machine => machine.Id)], keys.Key, ReportNonsense);
+        var reader = new VerifyingReader(_queue, _network, history, [.. _machines.Members.Select(machine => machine.Id)], keys.Key, ReportBadReply);
         reader.Start(keys);
         return Converge("not every key could be read at level ALL", () => reader.IsDone);
     }
@@ -378,19 +378,19 @@ public sealed class SimulationRun
     {
         var rows = new List<ReplicaRow>();
         var trees = new List<ReplicaTree>();
-        var former = new List<(int Node, int Partition)>();
+        var leftovers = new List<(int Node, int Partition)>();
         foreach (SimulatedMachine machine in _machines.Members)
         {
             if (machine.Host is not { } host || !host.Node.View.IsFormed)
                 return [new Violation(ConvergenceInvariant, $"machine {machine.Id} is down, or knows no map")];
-            var contents = new ReplicaContents(host.Node.Identity.Self.Id, rows, trees, former);
+            var contents = new ReplicaContents(host.Node.Identity.Self.Id, rows, trees, leftovers);
             foreach (ShardHost shard in host.Shards)
                 contents.Collect(shard.Shard, machine.Disks[shard.Shard.Index], host.Node);
         }
         return AgreementChecker.Check(rows, _observer.ReplicasOf)
             .Concat(TreeChecker.Check(trees))
-            .Concat(former.Select(copy => new Violation(ConvergenceInvariant,
-                $"node {copy.Node} keeps rows of partition {copy.Partition}, which it no longer replicates")));
+            .Concat(leftovers.Select(leftover => new Violation(ConvergenceInvariant,
+                $"node {leftover.Node} keeps rows of partition {leftover.Partition}, which it no longer replicates")));
     }
 
     private void CheckAll()
@@ -401,18 +401,18 @@ public sealed class SimulationRun
             AppendChecker.Check(_history),
             ExpiryChecker.Check(_history),
             OrderChecker.Check(
-                _ordered.Operations, new OrderOptions { WithPlainWrites = _plan.Settings.Ordered == OrderedCommands.All, HoldsUntilMicros = HoldsUntil }),
-            _units.Check(_unitChecker),
+                _ordered.Operations, new OrderOptions { WithPlainWrites = _plan.Settings.Ordered == OrderedCommands.All, CheckUntilMicros = IntactUntil }),
+            _transactions.Check(_transactionChecker),
             _siteClients.Violations,
-            _ledger.Check(mayHaveLost: LedgerCalls.Accounts.Any(key => HoldsUntil(key, 0) < long.MaxValue - 1)),
-            _pipelines.Check(key => HoldsUntil(key, 0), HasCountedHints),
-            _jobs.Check(mayHaveLost: _jobs.Keys.Any(key => HoldsUntil(key, 0) < long.MaxValue - 1)),
-            _lists.Check(list => HoldsUntil(list, 0) != long.MaxValue - 1),
+            _ledger.Check(mayHaveLost: LedgerCalls.Accounts.Any(key => IntactUntil(key, 0) < long.MaxValue - 1)),
+            _pipelines.Check(key => IntactUntil(key, 0), HasCountedHints),
+            _jobs.Check(mayHaveLost: _jobs.Keys.Any(key => IntactUntil(key, 0) < long.MaxValue - 1)),
+            _lists.Check(list => IntactUntil(list, 0) != long.MaxValue - 1),
             _counts.Check(mayHaveLost: _history.Losses.Excuses(1, 0, _queue.NowMicros)),
             _siblings.Check(mayHaveLost: _history.Losses.Excuses(1, 0, _queue.NowMicros)),
-            _caches.Check(key => HasCountedHints ? -1 : HoldsUntil(key, 0)),
-            _indexes.Check(key => HoldsUntil(key, 0)),
-            _collections.SelectMany(client => client.Check(key => HoldsUntil(key, 0))),
+            _caches.Check(key => HasCountedHints ? -1 : IntactUntil(key, 0)),
+            _indexes.Check(key => IntactUntil(key, 0)),
+            _collections.SelectMany(client => client.Check(key => IntactUntil(key, 0))),
             _nodes.Violations,
             _observer.Stamps.Violations,
             _observer.Quorums.Violations,
@@ -432,14 +432,14 @@ public sealed class SimulationRun
     /// Returns the time up to which a key's replies can be checked: just before the first fault, since the key's first
     /// use, that may have destroyed data on a quorum of its replicas.
     /// </summary>
-    private long HoldsUntil(IReadOnlyList<Operation> operations) => HoldsUntil(operations[0].Key, operations[0].InvokedMicros);
+    private long IntactUntil(IReadOnlyList<Operation> operations) => IntactUntil(operations[0].Key, operations[0].InvokedMicros);
 
-    private long HoldsUntil(string key, long sinceMicros)
+    private long IntactUntil(string key, long sinceMicros)
     {
         if (_observer.Placements.Newest is not { } map)
             return long.MaxValue;
-        int copies = _observer.Placements.CopiesLeast(map.PartitionOf(Slots.Of(Encoding.UTF8.GetBytes(key))));
-        return _history.Losses.FirstAtOnce(Levels.Required(ConsistencyLevel.Quorum, copies), sinceMicros) - 1;
+        int replicas = _observer.Placements.ReplicasMin(map.PartitionOf(Slots.Of(Encoding.UTF8.GetBytes(key))));
+        return _history.Losses.FirstSimultaneousLoss(Levels.Required(ConsistencyLevel.Quorum, replicas), sinceMicros) - 1;
     }
 
     private bool HasCountedHints =>
@@ -456,7 +456,7 @@ public sealed class SimulationRun
         return $"{cluster}; " + string.Join("; ", _machines.InService.Select(machine => machine.Host is not { } host
             ? $"machine {machine.Id} is down"
             : $"machine {machine.Id} {host.Node.View.Membership} node {host.Node.Identity.Self.Id} "
-                + $"epoch {host.Node.View.Map?.Epoch} in-sync {RunObserver.IsWhole(host.Node)} "
+                + $"epoch {host.Node.View.Map?.Epoch} in-sync {RunObserver.IsInSync(host.Node)} "
                 + $"up [{string.Join(' ', host.Node.View.Peers.Where(peer => host.Node.View.IsUp(peer.Node.Id)).Select(peer => peer.Node.Id))}]"));
     }
 
@@ -469,8 +469,8 @@ public sealed class SimulationRun
         var text = new StringBuilder();
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {
-            DecidedBatches sets = _observer.Placements.SetsOf(map.Epoch, partition);
-            string members = string.Join(' ', sets.Members.Select(node => IsWholeOn(map, node, partition) ? $"{node}" : $"{node}?"));
+            PartitionReplicaSets sets = _observer.Placements.SetsOf(map.Epoch, partition);
+            string members = string.Join(' ', sets.Members.Select(node => IsInSyncOn(map, node, partition) ? $"{node}" : $"{node}?"));
             if (map.MoveOf(partition) is { } move)
                 text.Append($", partition {partition} {move.Stage}: {members} to {string.Join(' ', move.Replicas.ToArray())}");
             else if (members.Contains('?', StringComparison.Ordinal))
@@ -479,11 +479,11 @@ public sealed class SimulationRun
         return text.ToString();
     }
 
-    private bool IsWholeOn(ClusterMap map, int node, int partition) =>
+    private bool IsInSyncOn(ClusterMap map, int node, int partition) =>
         map.NodeOf((ushort)node) is { } listed && _machines.Of(listed).Host is { } host
-        && host.Node.IsCompleteHere(partition);
+        && host.Node.IsInSyncHere(partition);
 
-    private void ReportNonsense(string what)
+    private void ReportBadReply(string what)
     {
         if (_violations.Count < ViolationsPerCheckerMax)
             _violations.Add(new Violation(0, $"at {_queue.NowMicros} us: {what}"));
@@ -499,10 +499,10 @@ public sealed class SimulationRun
         ? []
         : [.. _history.On(key).Select(static operation => operation.ToString()), .. _feeds?.TraceOf(key) ?? []];
 
-    private bool IsAcross(int from, int to) =>
-        from < _plan.Settings.Nodes && to < _plan.Settings.Nodes && from % _plan.Settings.DataCentres != to % _plan.Settings.DataCentres;
+    private bool IsCrossSite(int from, int to) =>
+        from < _plan.Settings.Nodes && to < _plan.Settings.Nodes && from % _plan.Settings.DataCenters != to % _plan.Settings.DataCenters;
 
-    private IEnumerable<Operation> AllOperations => _history.Operations.Concat(_ordered.Operations).Concat(_units.Units);
+    private IEnumerable<Operation> AllOperations => _history.Operations.Concat(_ordered.Operations).Concat(_transactions.Transactions);
 
     private PagingCoverage CountPaging() => _machines.All.Aggregate(
         new PagingCoverage
@@ -528,7 +528,7 @@ public sealed class SimulationRun
         Maps = _observer.Placements.MapCount,
         ChangesEnded = _observer.Placements.ChangesEnded,
         Waits = $"{_lists.Calls.Count(static call => call.Taken is not null)} elements taken by {_lists.Calls.Count(static call => call.Pushed is null)} calls",
-        Units = $"{_unitChecker.Groups} key groups with transactions, of which {_unitChecker.TooHard} were too hard to check",
+        Transactions = $"{_transactionChecker.Groups} key groups with transactions, of which {_transactionChecker.TooHard} were too hard to check",
         LedgerCalls = _ledger.Succeeded,
         SiteCalls = _siteClients.Succeeded,
         PipelineReads = _pipelines.Reads,
@@ -541,11 +541,11 @@ public sealed class SimulationRun
         FoundEvicted = _caches.Missed,
         Queries = _indexes.Answered,
         Watched = (_indexes.Watchers.Sum(static watcher => watcher.Answers), _indexes.Watchers.Sum(static watcher => watcher.Resets)),
-        Tamed = _observer.Tamed,
+        Coalesced = _observer.Coalesced,
         Flushes = _history.Flushes.Count(static flush => flush.Outcome == OperationOutcome.Done),
-        BytesAcross = _network.BytesSent.Where(link => IsAcross(link.Key.From, link.Key.To)).Sum(link => link.Value),
+        CrossSiteBytes = _network.BytesSent.Where(link => IsCrossSite(link.Key.From, link.Key.To)).Sum(link => link.Value),
         KeyTrace = TraceOf(_violations.Find(violation => violation.Key.Length > 0)?.Key),
-        Answers = [.. _history.Operations.Where(operation => operation.Outcome is OperationOutcome.Done or OperationOutcome.NotApplied)
+        Latencies = [.. _history.Operations.Where(operation => operation.Outcome is OperationOutcome.Done or OperationOutcome.NotApplied)
             .Select(operation => (operation.InvokedMicros, operation.CompletedMicros - operation.InvokedMicros))],
         OperationsPerClient = AllOperations.GroupBy(operation => operation.Observer).ToDictionary(group => group.Key, group => group.Count()),
     };

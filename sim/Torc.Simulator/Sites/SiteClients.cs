@@ -13,7 +13,7 @@ namespace Torc.Simulator.Sites;
 internal sealed class SiteClients(RunPlan plan, CallerContext context, SeededRandom random) : PacedClients
 {
     private const int ProgressInvariant = 22, FirstClient = 7_000;
-    private const long StartMicros = 8_000_000, PatienceMicros = 5_000_000, PauseMeanMicros = 50_000;
+    private const long StartMicros = 8_000_000, TimeoutMicros = 5_000_000, PauseMeanMicros = 50_000;
     private const double SharedKeysShare = 0.3;
 
     private const string Transfer = "redis.call('DECR', KEYS[1]) return redis.call('INCR', KEYS[2])";
@@ -37,7 +37,7 @@ internal sealed class SiteClients(RunPlan plan, CallerContext context, SeededRan
     }
 
     protected override void Connect(Client client) => client.Caller.ConnectTo(
-        context.Machines().First(machine => machine.Id == client.Number), PatienceMicros, () => Pause(client),
+        context.Machines().First(machine => machine.Id == client.Number), TimeoutMicros, () => Pause(client),
         () => Reconnect(client));
 
     protected override long NextPauseMicros(Client client) => 1 + (long)client.Random.Exponential(PauseMeanMicros);
@@ -52,7 +52,7 @@ internal sealed class SiteClients(RunPlan plan, CallerContext context, SeededRan
         string prefix = client.Random.Chance(SharedKeysShare) ? "sites" : $"sites{client.Number}";
         string[][] commands = Draw(client.Random, prefix);
         long startedMicros = context.Queue.NowMicros;
-        client.Caller.Call(commands, PatienceMicros, replies =>
+        client.Caller.Call(commands, TimeoutMicros, replies =>
         {
             RespValue? error = replies?.SelectMany(ItemsOf).FirstOrDefault(static reply => reply.IsError);
             if (replies is not null && error is null)

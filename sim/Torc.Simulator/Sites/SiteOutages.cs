@@ -17,7 +17,7 @@ internal static class SiteOutages
     {
         List<Fault> faults = [];
         int site = random.Below(Sites);
-        for (long at = FirstMicros; at < durationMicros && settings.DataCentres == Sites; at += PeriodMicros)
+        for (long at = FirstMicros; at < durationMicros && settings.DataCenters == Sites; at += PeriodMicros)
         {
             site = (site + 1) % Sites;
             FaultKind kind = Kinds[random.Below(Kinds.Length)];

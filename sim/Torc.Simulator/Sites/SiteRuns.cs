@@ -59,14 +59,14 @@ public static class SiteRuns
         SeededRandom random = new SeededRandom(seed).Fork("sites");
         int sites = replicas.Count;
         int nodesMin = replicas.Select((count, site) => ((count - 1) * sites) + site + 1).Max();
-        List<DataCentreReplicas> placed =
-            [.. replicas.Select((count, site) => new DataCentreReplicas(NameOf(site), count))];
+        List<DataCenterReplicas> placed =
+            [.. replicas.Select((count, site) => new DataCenterReplicas(NameOf(site), count))];
         int timeoutMs = Math.Max(settings.Node.OperationTimeoutMs, OperationTimeoutMsMin);
         return settings with
         {
             Nodes = nodesMin + random.Below(SpareNodesMax + 1),
-            DataCentres = sites,
-            Copies = ReplicationFactor.Of(placed, out string problem) ?? throw new InvariantException(problem),
+            DataCenters = sites,
+            Replicas = ReplicationFactor.Of(placed, out string problem) ?? throw new InvariantException(problem),
             ReadLevel = ConsistencyLevel.Quorum,
             WriteLevel = ConsistencyLevel.Quorum,
             IsUpgraded = false,
@@ -74,7 +74,7 @@ public static class SiteRuns
             Network = settings.Network with { Sites = new SiteDistances(sites, Draw(), Draw(), Draw()) },
         };
 
-        string NameOf(int site) => SimulatedMachine.DataCentreOf(site, sites);
+        string NameOf(int site) => SimulatedMachine.DataCenterOf(site, sites);
 
         long Draw() => random.Between(RoundTripMicrosMin, RoundTripMicrosMax + 1);
     }

@@ -47,15 +47,15 @@ public sealed class EventQueue
     /// </summary>
     public bool RunNext(long untilMicros = long.MaxValue)
     {
-        while (_events.TryPeek(out ScheduledEvent? next, out (long AtMicros, long Sequence) place))
+        while (_events.TryPeek(out ScheduledEvent? next, out (long AtMicros, long Sequence) due))
         {
-            if (place.AtMicros > untilMicros)
+            if (due.AtMicros > untilMicros)
                 break;
             _events.Dequeue();
             if (next.IsCancelled)
                 continue;
-            NowMicros = place.AtMicros;
-            Observe((ulong)place.AtMicros);
+            NowMicros = due.AtMicros;
+            Observe((ulong)due.AtMicros);
             Observe(next.Label);
             EventsRun++;
             next.Run();

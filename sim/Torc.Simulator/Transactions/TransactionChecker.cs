@@ -23,22 +23,22 @@ internal sealed class TransactionChecker(Func<string, long, long> holdsUntilMicr
     public IEnumerable<Violation> Check(History history)
     {
         foreach (IGrouping<string, Operation> group in history.Operations
-            .GroupBy(static unit => unit.Key, StringComparer.Ordinal)
+            .GroupBy(static transaction => transaction.Key, StringComparer.Ordinal)
             .OrderBy(static group => group.Key, StringComparer.Ordinal))
         {
             Groups++;
-            Operation[] units = [.. group];
-            if (Judge(units, holdsUntilMicros(group.Key, units[0].InvokedMicros)) is { } violation)
+            Operation[] transactions = [.. group];
+            if (CheckGroup(transactions, holdsUntilMicros(group.Key, transactions[0].InvokedMicros)) is { } violation)
                 yield return violation;
         }
     }
 
-    private Violation? Judge(Operation[] units, long untilMicros)
+    private Violation? CheckGroup(Operation[] transactions, long untilMicros)
     {
-        OrderVerdict verdict = OrderSearch.Run(units, untilMicros, StepsMax);
+        OrderVerdict verdict = OrderSearch.Run(transactions, untilMicros, StepsMax);
         TooHard += verdict == OrderVerdict.TooHard ? 1 : 0;
         return verdict == OrderVerdict.Impossible
-            ? new Violation(Invariant, Counterexample.Find(units, untilMicros, StepsMax).ToString(), units[0].Key)
+            ? new Violation(Invariant, Counterexample.Find(transactions, untilMicros, StepsMax).ToString(), transactions[0].Key)
             : null;
     }
 }

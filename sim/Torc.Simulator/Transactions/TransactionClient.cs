@@ -57,27 +57,27 @@ internal sealed class TransactionClient
         IsDone = _toRead.Count == 0;
         if (!IsDone)
         {
-            _caller.Connect(PatienceMicros, () => Run([TransactionPlan.Reading(_toRead.Peek())], unit =>
+            _caller.Connect(TimeoutMicros, () => Run([TransactionPlan.Reading(_toRead.Peek())], transaction =>
             {
-                if (unit.Outcome == OperationOutcome.Done)
+                if (transaction.Outcome == OperationOutcome.Done)
                     _toRead.Dequeue();
                 else
-                    _caller.Leave(); // the node may have left the cluster
-                _caller.After(unit.Outcome == OperationOutcome.Done ? 0 : RetryMicros, ReadNext);
+                    _caller.Disconnect(); // the node may have left the cluster
+                _caller.After(transaction.Outcome == OperationOutcome.Done ? 0 : RetryMicros, ReadNext);
             }));
         }
     }
 
-    private long PatienceMicros => _workload.PatienceMs * Instant.MicrosPerMs;
+    private long TimeoutMicros => _workload.TimeoutMs * Instant.MicrosPerMs;
 
     private void Pause()
     {
         if (_random.Chance(LeaveChance))
-            _caller.Leave();
+            _caller.Disconnect();
         _caller.After(1 + (long)_random.Exponential(_workload.PauseMeanMicros), () =>
         {
             if (!_stopped)
-                _caller.Connect(PatienceMicros, Begin);
+                _caller.Connect(TimeoutMicros, Begin);
         });
     }
 
@@ -100,14 +100,14 @@ internal sealed class TransactionClient
             return;
         }
         string[] keys = [.. plan.Watched.Select(name => TransactionPlan.Key(plan.Group, name))];
-        _caller.Call([["WATCH", .. keys], .. keys.Select(static key => (string[])["GET", key])], PatienceMicros, replies =>
+        _caller.Call([["WATCH", .. keys], .. keys.Select(static key => (string[])["GET", key])], TimeoutMicros, replies =>
         {
             if (replies is not null && !Array.Exists(replies, static reply => reply.IsError))
             {
                 Run([plan.With([.. replies[1..].Select(TransactionReplies.TextOf)])], _ => Pause());
                 return;
             }
-            _caller.Leave(); // disconnecting clears the watched keys
+            _caller.Disconnect(); // disconnecting clears the watched keys
             Pause();
         });
     }
@@ -117,18 +117,18 @@ internal sealed class TransactionClient
     {
         // A superseded SET is sent again with a new timestamp, so it can take effect twice before it is answered.
         Operation? firstAttempt = plans is [{ IsBlindWrite: true } write] ? Record(write) : null;
-        Operation[] units = Array.ConvertAll(plans, Record);
-        _caller.Call([.. plans.SelectMany(static plan => plan.Sent())], PatienceMicros, replies =>
+        Operation[] operations = Array.ConvertAll(plans, Record);
+        _caller.Call([.. plans.SelectMany(static plan => plan.ToRequests())], TimeoutMicros, replies =>
         {
             if (firstAttempt is not null)
                 TransactionReplies.TryComplete(firstAttempt, plans[0].Form, replies?[0], _context.Queue.NowMicros);
-            for (int index = 0; index < units.Length; index++)
+            for (int index = 0; index < operations.Length; index++)
             {
-                RespValue? reply = replies?[^(units.Length - index)];
-                if (!TransactionReplies.TryComplete(units[index], plans[index].Form, reply, _context.Queue.NowMicros))
-                    _context.ReportNonsense($"{units[index]} was answered {reply}");
+                RespValue? reply = replies?[^(operations.Length - index)];
+                if (!TransactionReplies.TryComplete(operations[index], plans[index].Form, reply, _context.Queue.NowMicros))
+                    _context.ReportBadReply($"{operations[index]} was answered {reply}");
             }
-            answered(units[^1]);
+            answered(operations[^1]);
         });
     }
 

@@ -18,17 +18,17 @@ internal sealed class TransactionClients
     public TransactionClients(RunPlan plan, CallerContext context, SeededRandom random, long epochWallMs)
     {
         _history = new History(plan.Settings.ReplicationFactor, epochWallMs);
-        _reader = new TransactionClient(context, plan.Settings.Units, _history, Reader, random.Fork("reader"), static _ => false);
-        foreach (int client in plan.Clients.Where(RunPlan.SendsUnits))
+        _reader = new TransactionClient(context, plan.Settings.Transactions, _history, Reader, random.Fork("reader"), static _ => false);
+        foreach (int client in plan.Clients.Where(RunPlan.SendsTransactions))
             _clients.Add(new TransactionClient(
                 context, WorkloadOf(plan.Settings), _history, client, random.Fork($"client {client}"),
                 number => plan.IsDropped(client, number)));
     }
 
-    public IReadOnlyList<Operation> Units => _history.Operations;
+    public IReadOnlyList<Operation> Transactions => _history.Operations;
 
     /// <summary>The groups of keys that were used.</summary>
-    public string[] Groups => [.. _history.Operations.Select(static unit => unit.Key).Distinct().Order(StringComparer.Ordinal)];
+    public string[] Groups => [.. _history.Operations.Select(static operation => operation.Key).Distinct().Order(StringComparer.Ordinal)];
 
     /// <summary>Whether the final reads after the run have finished.</summary>
     public bool IsDone => _reader.IsDone;
@@ -46,12 +46,12 @@ internal sealed class TransactionClients
     /// and their MSET goes inside MULTI. A SET that a sloppy quorum has acknowledged is not visible at once, so it has
     /// no place in a serial order.
     /// </summary>
-    private static TransactionWorkload WorkloadOf(RunSettings settings) => settings.Units with
+    private static TransactionWorkload WorkloadOf(RunSettings settings) => settings.Transactions with
     {
-        HasBlindWrites = settings.Units.HasBlindWrites && !settings.Sloppy,
+        HasBlindWrites = settings.Transactions.HasBlindWrites && !settings.Sloppy,
         MsetForm = settings.LevelMax >= ClusterLevel.AtomicCommits ? TransactionForm.Command : TransactionForm.Multi,
         Groups = settings.LevelMax >= ClusterLevel.AtomicCommits
-            ? settings.Units.Groups
-            : [.. settings.Units.Groups.Select(static number => number & ~1).Distinct()],
+            ? settings.Transactions.Groups
+            : [.. settings.Transactions.Groups.Select(static number => number & ~1).Distinct()],
     };
 }

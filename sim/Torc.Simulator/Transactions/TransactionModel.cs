@@ -17,13 +17,13 @@ internal static class TransactionModel
     public const string Nil = "-", NoSuchKey = "none";
 
     /// <summary>Runs a transaction on a serialized state, and returns the expected reply and the next state.</summary>
-    public static (string Answer, string? Next) Run(Operation unit, string? text)
+    public static (string Answer, string? Next) Run(Operation transaction, string? text)
     {
-        if (unit.Answer == Aborted)
+        if (transaction.Answer == Aborted)
             return (Aborted, text);
         var state = new TransactionState(text);
         var answers = new List<string>();
-        foreach (string command in unit.Value!.Split(';'))
+        foreach (string command in transaction.Value!.Split(';'))
         {
             string[] words = command.Split(' ');
             if (words[0] == "EXPECT" && (state[words[1]] ?? Nil) != words[2])

@@ -84,7 +84,7 @@ internal sealed record TransactionPlan(string Group, string Commands, Transactio
     }
 
     /// <summary>The requests to send. The last one's reply is the result.</summary>
-    public IReadOnlyList<string[]> Sent()
+    public IReadOnlyList<string[]> ToRequests()
     {
         string[][] commands =
         [

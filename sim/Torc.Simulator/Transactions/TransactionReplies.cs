@@ -11,35 +11,35 @@ internal static class TransactionReplies
     private const string NoSuchKey = "ERR no such key";
 
     /// <summary>Records a transaction's outcome. Returns false if the reply is an unexpected error.</summary>
-    /// <param name="unit">The transaction to complete.</param>
+    /// <param name="transaction">The transaction to complete.</param>
     /// <param name="form">How the transaction was sent.</param>
     /// <param name="last">The reply to its last request, or null if there is none.</param>
     /// <param name="nowMicros">The time at which the reply arrived.</param>
-    public static bool TryComplete(Operation unit, TransactionForm form, RespValue? last, long nowMicros)
+    public static bool TryComplete(Operation transaction, TransactionForm form, RespValue? last, long nowMicros)
     {
         if (last is null)
         {
-            History.Complete(unit, OperationOutcome.Unknown, nowMicros);
+            History.Complete(transaction, OperationOutcome.Unknown, nowMicros);
             return true;
         }
-        string word = last.IsError ? last.Text.Split(' ')[0] : "";
-        if (word is "TIMEOUT")
+        string errorCode = last.IsError ? last.Text.Split(' ')[0] : "";
+        if (errorCode is "TIMEOUT")
         {
-            History.Complete(unit, OperationOutcome.Unknown, nowMicros);
+            History.Complete(transaction, OperationOutcome.Unknown, nowMicros);
             return true;
         }
         // If a command is rejected while it is being queued, EXEC rejects the whole transaction.
-        if (word == "EXECABORT" || ReplyReading.IsRefusal(word))
+        if (errorCode == "EXECABORT" || ReplyReading.IsRefusal(errorCode))
         {
-            History.Complete(unit, OperationOutcome.Refused, nowMicros);
+            History.Complete(transaction, OperationOutcome.Refused, nowMicros);
             return true;
         }
-        Func<RespValue, string> textOf = TransactionPlan.KindOf(unit.Key) == GroupKind.Lists ? TextInOrderOf : TextOf;
+        Func<RespValue, string> textOf = TransactionPlan.KindOf(transaction.Key) == GroupKind.Lists ? TextInOrderOf : TextOf;
         if (form == TransactionForm.Command || last.IsError)
-            unit.Answer = textOf(last);
+            transaction.Answer = textOf(last);
         else
-            unit.Answer = last.IsNull ? TransactionModel.Aborted : string.Join(';', last.Items.Select(textOf));
-        History.Complete(unit, OperationOutcome.Done, nowMicros);
+            transaction.Answer = last.IsNull ? TransactionModel.Aborted : string.Join(';', last.Items.Select(textOf));
+        History.Complete(transaction, OperationOutcome.Done, nowMicros);
         return !last.IsError || last.Text == NoSuchKey;
     }
 

@@ -11,7 +11,7 @@ public sealed record TransactionWorkload
     /// The mean number of transactions per group if nothing delays them. A longer history would have too many possible
     /// orders for the checker to search.
     /// </summary>
-    private const int UnitsMean = 30;
+    private const int TransactionsMean = 30;
 
     private const long GroupLifeMicrosMax = 3_000_000;
 
@@ -32,16 +32,16 @@ public sealed record TransactionWorkload
     public long PauseMeanMicros { get; init; } = 30_000;
 
     /// <summary>How long a client waits for a reply before it reconnects, in milliseconds.</summary>
-    public long PatienceMs { get; init; } = 6_000;
+    public long TimeoutMs { get; init; } = 6_000;
 
     /// <summary>How long a group is used before clients switch to fresh keys, which keeps each history short.</summary>
-    public long GroupLifeMicros => Math.Min(GroupLifeMicrosMax, UnitsMean * PauseMeanMicros * Groups.Count / Math.Max(1, Clients));
+    public long GroupLifeMicros => Math.Min(GroupLifeMicrosMax, TransactionsMean * PauseMeanMicros * Groups.Count / Math.Max(1, Clients));
 
     public static TransactionWorkload Draw(SeededRandom random) => new()
     {
         Clients = (int)random.Between(2, 6),
         PauseMeanMicros = random.Between(10_000, 100_000),
-        PatienceMs = random.Between(1_000, 12_000),
+        TimeoutMs = random.Between(1_000, 12_000),
         Groups = [.. Enumerable.Range(0, 1 << random.Below(5)).Select(_ => random.Below(GroupNumbers)).Distinct()],
     };
 }

@@ -9,7 +9,7 @@ namespace Torc.Simulator.Waits;
 /// <summary>A simulated client that either pushes to lists or pops from them with BLPOP and BRPOP.</summary>
 internal sealed class ListClient(CallerContext context, WaitWorkload workload, List<ListCall> calls, int index, SeededRandom random, Func<int, bool> isDropped)
 {
-    private const long PatienceMicros = 12_000_000, ImpatienceMicros = 700_000;
+    private const long TimeoutMicros = 12_000_000, ShortTimeoutMicros = 700_000;
     private const double LeaveChance = 0.05;
     private const int WaitMsMax = 4_000;
     private readonly Caller _caller = new(context, index, random.Fork("connections"));
@@ -25,7 +25,7 @@ internal sealed class ListClient(CallerContext context, WaitWorkload workload, L
     private void Pause() => _caller.After(1 + (long)random.Exponential(workload.PauseMeanMicros), () =>
     {
         if (!_stopped)
-            _caller.Connect(PatienceMicros, Begin);
+            _caller.Connect(TimeoutMicros, Begin);
     });
 
     private void Begin()
@@ -36,7 +36,7 @@ internal sealed class ListClient(CallerContext context, WaitWorkload workload, L
         if (isDropped(number))
             Pause();
         else if (index % 2 == 0)
-            Take();
+            Pop();
         else
             Push();
     }
@@ -48,7 +48,7 @@ internal sealed class ListClient(CallerContext context, WaitWorkload workload, L
         Send(call, [random.Chance(0.8) ? "RPUSH" : "LPUSH", call.Lists[0], element]);
     }
 
-    private void Take()
+    private void Pop()
     {
         int first = random.Below(workload.Lists);
         string[] lists = [.. Enumerable.Range(first, 1 + random.Below(workload.Lists)).Select(list => ListAt(list % workload.Lists))];
@@ -60,10 +60,10 @@ internal sealed class ListClient(CallerContext context, WaitWorkload workload, L
     {
         calls.Add(call);
         // Some clients disconnect while they are blocked, to check that no element is delivered to them afterward.
-        _caller.Call([command], random.Chance(LeaveChance) ? ImpatienceMicros : PatienceMicros, replies =>
+        _caller.Call([command], random.Chance(LeaveChance) ? ShortTimeoutMicros : TimeoutMicros, replies =>
         {
             if (!ListReplies.TryComplete(call, replies?[0], context.Queue.NowMicros))
-                context.ReportNonsense($"{call} was answered {replies![0]}");
+                context.ReportBadReply($"{call} was answered {replies![0]}");
             Pause();
         });
     }
@@ -80,8 +80,8 @@ internal static class ListReplies
     /// <param name="nowMicros">The time at which the reply arrived.</param>
     public static bool TryComplete(ListCall call, RespValue? reply, long nowMicros)
     {
-        string word = reply is { IsError: true } ? reply.Text.Split(' ')[0] : "";
-        if (reply is null || word == "TIMEOUT")
+        string errorCode = reply is { IsError: true } ? reply.Text.Split(' ')[0] : "";
+        if (reply is null || errorCode == "TIMEOUT")
         {
             call.Outcome = OperationOutcome.Unknown;
             return true;

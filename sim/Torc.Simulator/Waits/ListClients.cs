@@ -13,7 +13,7 @@ namespace Torc.Simulator.Waits;
 internal sealed class ListClients
 {
     private const int Reader = 399;
-    private const long PatienceMicros = 5_000_000, RetryMicros = 50_000;
+    private const long TimeoutMicros = 5_000_000, RetryMicros = 50_000;
 
     /// <summary>
     /// With a larger clock error, nodes cannot determine which client blocked first, so all clients of the trial
@@ -33,7 +33,7 @@ internal sealed class ListClients
     private readonly SeededRandom _random;
     private readonly List<ListCall> _calls = [];
     private readonly List<ListClient> _clients = [];
-    private readonly Dictionary<string, string[]> _left = [];
+    private readonly Dictionary<string, string[]> _remaining = [];
     private readonly Caller _reader;
     private ServingTrial? _trial;
     private bool _isRead;
@@ -68,11 +68,11 @@ internal sealed class ListClients
         if (_clients.Count == 0)
             return;
         Read([.. _calls.SelectMany(static call => call.Lists).Distinct().Order(StringComparer.Ordinal)], 0);
-        bool isClose = clockErrorMs <= ClockErrorMsMax;
+        bool clocksAgree = clockErrorMs <= ClockErrorMsMax;
         long delay = _settings.Network.DelayMinMicros + _settings.Network.DelayMeanMicros, disk = _settings.DiskMicrosMin + _settings.DiskMicrosMean;
-        _trial = new ServingTrial(_context, isClose ? members : [members[_random.Below(members.Count)]], _random.Fork("trial"))
+        _trial = new ServingTrial(_context, clocksAgree ? members : [members[_random.Below(members.Count)]], _random.Fork("trial"))
         {
-            SpacingMicros = SpacingMicrosMin + DelaysToNode * delay + (isClose ? 2 * clockErrorMs * Instant.MicrosPerMs : 0),
+            SpacingMicros = SpacingMicrosMin + DelaysToNode * delay + (clocksAgree ? 2 * clockErrorMs * Instant.MicrosPerMs : 0),
             SettlingMicros = SpacingMicrosMin + DelaysToWait * (delay + disk),
             SpansSites = _settings.Network.Sites is not null,
         };
@@ -82,9 +82,9 @@ internal sealed class ListClients
     /// <param name="mayHaveLost">Whether a fault may have destroyed acknowledged writes to a given list.</param>
     public IEnumerable<Violation> Check(Func<string, bool> mayHaveLost)
     {
-        foreach (string list in _left.Keys.Where(mayHaveLost).ToArray())
-            _left.Remove(list);
-        return (_isRead ? ElementChecker.Check(_calls, _left) : []).Concat(_trial?.Check() ?? []);
+        foreach (string list in _remaining.Keys.Where(mayHaveLost).ToArray())
+            _remaining.Remove(list);
+        return (_isRead ? ElementChecker.Check(_calls, _remaining) : []).Concat(_trial?.Check() ?? []);
     }
 
     private void Read(string[] lists, int next)
@@ -92,13 +92,13 @@ internal sealed class ListClients
         _isRead = next == lists.Length;
         if (!_isRead)
         {
-            _reader.Connect(PatienceMicros, () => _reader.Call([["LRANGE", lists[next], "0", "-1"]], PatienceMicros, replies =>
+            _reader.Connect(TimeoutMicros, () => _reader.Call([["LRANGE", lists[next], "0", "-1"]], TimeoutMicros, replies =>
             {
                 bool isAnswered = replies is not null && !replies[0].IsError;
                 if (isAnswered)
-                    _left[lists[next]] = [.. replies![0].Items.Select(static element => element.Text)];
+                    _remaining[lists[next]] = [.. replies![0].Items.Select(static element => element.Text)];
                 else
-                    _reader.Leave(); // the node may have left the cluster
+                    _reader.Disconnect(); // the node may have left the cluster
                 _reader.After(isAnswered ? 1 : RetryMicros, () => Read(lists, isAnswered ? next + 1 : next));
             }));
         }

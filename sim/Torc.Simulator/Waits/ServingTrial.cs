@@ -15,7 +15,7 @@ internal sealed class ServingTrial
 {
     private const int Invariant = 14, Waiters = 4;
     private const int FirstClient = 400;
-    private const long PatienceMicros = 60_000_000;
+    private const long TimeoutMicros = 60_000_000;
 
     /// <summary>
     /// The time limit for serving all clients. A node renews a blocked client's wait at least every 1.5 seconds, which
@@ -32,7 +32,7 @@ internal sealed class ServingTrial
     private readonly string _list;
     private readonly WaitQueueWatch _queue;
     private long _pushedMicros = long.MaxValue;
-    private bool _isVoid;
+    private bool _pushFailed;
 
     /// <param name="context">The environment shared by all simulated clients.</param>
     /// <param name="machines">The machines of the cluster's members.</param>
@@ -67,14 +67,14 @@ internal sealed class ServingTrial
     private bool IsQuick => (Waiters - 1) * SpacingMicros + SettlingMicros < QuickMicrosMax;
 
     /// <summary>Whether all clients were served, the time limit has passed, or the push failed.</summary>
-    public bool IsDone => _isVoid || Array.TrueForAll(_calls, static call => call is { Outcome: not OperationOutcome.Pending })
+    public bool IsDone => _pushFailed || Array.TrueForAll(_calls, static call => call is { Outcome: not OperationOutcome.Pending })
         || (_pushedMicros != long.MaxValue && _context.Queue.NowMicros - _pushedMicros > ServedMicrosMax);
 
     public void Start() => Connect(0);
 
     public IEnumerable<Violation> Check()
     {
-        for (int index = 0; index < Waiters && !_isVoid; index++)
+        for (int index = 0; index < Waiters && !_pushFailed; index++)
         {
             if (_calls[index] is not { } call)
                 continue;
@@ -82,13 +82,13 @@ internal sealed class ServingTrial
             if (call.Outcome == OperationOutcome.Pending)
                 yield return new Violation(
                     Invariant, $"{call}, although {expected} was available for {ServedMicrosMax / 1_000_000} s", _list);
-            else if (IsQuick && !IsServedInTurn(index))
+            else if (IsQuick && !IsServedInOrder(index))
                 yield return new Violation(Invariant, $"{call}, but waiter {index} should get {expected}", _list);
         }
     }
 
     /// <summary>Whether the client received a distinct element, and was not overtaken while it was queued.</summary>
-    private bool IsServedInTurn(int index)
+    private bool IsServedInOrder(int index)
     {
         string[] pushed = [.. Enumerable.Range(0, Waiters).Select(Element)];
         int[] taken = Array.ConvertAll(_calls, call => Array.IndexOf(pushed, call?.Taken?.Element));
@@ -104,7 +104,7 @@ internal sealed class ServingTrial
     private void Connect(int index)
     {
         Caller caller = index < Waiters ? _callers[index] : _pusher;
-        caller.ConnectTo(_machines[index % _machines.Count], PatienceMicros, () =>
+        caller.ConnectTo(_machines[index % _machines.Count], TimeoutMicros, () =>
         {
             if (index < Waiters)
                 Connect(index + 1);
@@ -116,10 +116,10 @@ internal sealed class ServingTrial
     private void Wait(int index)
     {
         ListCall call = _calls[index] = new ListCall(FirstClient + index, [_list], _context.Queue.NowMicros);
-        _callers[index].Call([["BLPOP", _list, "0"]], PatienceMicros, replies =>
+        _callers[index].Call([["BLPOP", _list, "0"]], TimeoutMicros, replies =>
         {
             if (!ListReplies.TryComplete(call, replies?[0], _context.Queue.NowMicros))
-                _context.ReportNonsense($"{call} was answered {replies![0]}");
+                _context.ReportBadReply($"{call} was answered {replies![0]}");
         });
         if (index + 1 < Waiters)
             _pusher.After(SpacingMicros, () => Wait(index + 1));
@@ -129,10 +129,10 @@ internal sealed class ServingTrial
             _pusher.After(SettlingMicros, Push);
     }
 
-    private void Push() => _pusher.Call([["RPUSH", _list, .. Enumerable.Range(0, Waiters).Select(Element)]], PatienceMicros, replies =>
+    private void Push() => _pusher.Call([["RPUSH", _list, .. Enumerable.Range(0, Waiters).Select(Element)]], TimeoutMicros, replies =>
     {
         _pushedMicros = _context.Queue.NowMicros;
         // The push can fail because some runs have disks and networks that are too slow for their timeouts.
-        _isVoid = replies is null || replies[0].IsError;
+        _pushFailed = replies is null || replies[0].IsError;
     });
 }

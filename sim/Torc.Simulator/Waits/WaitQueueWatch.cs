@@ -19,7 +19,7 @@ internal sealed class WaitQueueWatch(CallerContext context, string list, int cli
     private ulong[] _lockIds = []; // ordered by the time at which their clients blocked
 
     /// <summary>Whether the wait of the client at this queue position expired before the client was served.</summary>
-    public bool WasRenewed(int place) => place < _lockIds.Length && _expired.Contains(_lockIds[place]);
+    public bool WasRenewed(int position) => position < _lockIds.Length && _expired.Contains(_lockIds[position]);
 
     /// <summary>
     /// Calls <paramref name="next"/> once all clients are queued, or after a timeout. After a timeout, no wait counts
@@ -27,7 +27,7 @@ internal sealed class WaitQueueWatch(CallerContext context, string list, int cli
     /// </summary>
     public void AwaitAll(Action next, long waitedMicros = 0)
     {
-        LockOperation[] waits = [.. Waits().Select(static wait => wait.Operation)];
+        HoldOperation[] waits = [.. Waits().Select(static wait => wait.Operation)];
         if (waits.Length == clients)
         {
             _lockIds = [.. waits.OrderBy(wait => waits.Count(other => other.CameBefore(wait)))
@@ -50,7 +50,7 @@ internal sealed class WaitQueueWatch(CallerContext context, string list, int cli
 
     private void Poll(Action action) => context.Queue.After(PollMicros, ClusterContext.Label(0), action);
 
-    private IEnumerable<(LockOperation Operation, long LeftMicros)> Waits() =>
+    private IEnumerable<(HoldOperation Operation, long LeftMicros)> Waits() =>
         from host in context.Machines().Select(static machine => machine.Host).OfType<NodeHost>()
         from shard in host.Node.Shards
         from operation in shard.BlockedClients.All

@@ -14,7 +14,7 @@ namespace Torc.Simulator.Watchers;
 /// </summary>
 internal sealed class WatchClient(CallerContext context, int index, string prefix, SeededRandom random, IndexClients documents)
 {
-    private const long PatienceMicros = 15_000_000, AwayMeanMicros = 3_000_000;
+    private const long TimeoutMicros = 15_000_000, OfflineMeanMicros = 3_000_000;
 
     private static readonly string[] Errors =
     [
@@ -37,7 +37,7 @@ internal sealed class WatchClient(CallerContext context, int index, string prefi
     /// </summary>
     public string? Difference { get; private set; } = "it was not compared";
 
-    public void Start() => _caller.After(1 + (long)random.Exponential(20_000), () => _caller.Connect(PatienceMicros, Watch));
+    public void Start() => _caller.After(1 + (long)random.Exponential(20_000), () => _caller.Connect(TimeoutMicros, Watch));
 
     /// <summary>Starts comparing the local copy with the store after each reply, until they match.</summary>
     public void Compare() => _compares = true;
@@ -62,28 +62,28 @@ internal sealed class WatchClient(CallerContext context, int index, string prefi
     private void Watch()
     {
         long beganMicros = context.Queue.NowMicros;
-        _caller.Call([["TORC.WATCH", prefix, "FROM", _revision, "WAIT", $"{random.Below(3) * 400}"]], PatienceMicros, replies =>
+        _caller.Call([["TORC.WATCH", prefix, "FROM", _revision, "WAIT", $"{random.Below(3) * 400}"]], TimeoutMicros, replies =>
         {
             if (replies is [{ IsError: true } error] && !Array.Exists(Errors, start => error.Text.StartsWith(start, StringComparison.Ordinal)))
-                context.ReportNonsense($"client {index} got {error} for TORC.WATCH");
-            bool isWhole = replies is [{ IsError: false } answer] && Take(answer, beganMicros);
-            if (isWhole && _compares)
+                context.ReportBadReply($"client {index} got {error} for TORC.WATCH");
+            bool isCaughtUp = replies is [{ IsError: false } answer] && Apply(answer, beganMicros);
+            if (isCaughtUp && _compares)
                 ReadAll();
-            else if (isWhole && !random.Chance(0.03))
+            else if (isCaughtUp && !random.Chance(0.03))
                 Start();
             else
-                GoAway(isWhole ? AwayMeanMicros : AwayMeanMicros / 10);
+                Disconnect(isCaughtUp ? OfflineMeanMicros : OfflineMeanMicros / 10);
         });
     }
 
-    private void GoAway(long meanMicros)
+    private void Disconnect(long meanMicros)
     {
-        _caller.Leave();
+        _caller.Disconnect();
         _caller.After((long)random.Exponential(meanMicros), Start);
     }
 
     /// <summary>Applies a reply to the local copy. Returns false if the server has more changes to send.</summary>
-    private bool Take(RespValue answer, long beganMicros)
+    private bool Apply(RespValue answer, long beganMicros)
     {
         (_revision, Answers) = (answer.Items[1].Text, Answers + 1);
         if (answer.Items[3].Integer == 1)
@@ -91,7 +91,7 @@ internal sealed class WatchClient(CallerContext context, int index, string prefi
             Resets++;
             _copy.Clear();
         }
-        foreach (IReadOnlyList<RespValue> change in answer.Items[7].Items.Select(static change => change.Items).Where(IsTold))
+        foreach (IReadOnlyList<RespValue> change in answer.Items[7].Items.Select(static change => change.Items).Where(IsDelivered))
         {
             if (change[1].Text == "none")
                 _copy.Remove(change[0].Text);
@@ -100,7 +100,7 @@ internal sealed class WatchClient(CallerContext context, int index, string prefi
         }
         if (answer.Items[5].Integer == 1)
             return false;
-        documents.Judge($"watcher {index}", beganMicros, static _ => true, [.. _copy
+        documents.CheckQuery($"watcher {index}", beganMicros, static _ => true, [.. _copy
             .Where(static pair => pair.Key.StartsWith(IndexClient.Prefix, StringComparison.Ordinal))
             .Select(static pair => (pair.Key, long.Parse(
                 pair.Value.Value.Split(' ')
@@ -110,18 +110,18 @@ internal sealed class WatchClient(CallerContext context, int index, string prefi
     }
 
     /// <summary>Returns false if a deliberately injected defect drops this change, to test the checker.</summary>
-    private bool IsTold(IReadOnlyList<RespValue> change) =>
+    private bool IsDelivered(IReadOnlyList<RespValue> change) =>
         change[1].Text == "none" ? context.Defect != Defect.WatchOmitsDeletes : context.Defect != Defect.WatchOmitsValues || !_copy.ContainsKey(change[0].Text);
 
     private void ReadAll() => _caller.Call(
         [["KEYS", prefix + "*"], .. _copy.Select(static pair => ReadOf(pair.Key, pair.Value.Type))],
-        PatienceMicros, replies =>
+        TimeoutMicros, replies =>
     {
         Difference = replies is null || replies[0].IsError ? $"the keys cannot be listed: {replies?[0]}"
             : replies[0].Items.Select(static key => key.Text).Except(_copy.Keys)
                 .Concat(_copy.Keys.Except(replies[0].Items.Select(static key => key.Text)))
-                .FirstOrDefault() is { } odd
-                ? $"it {(_copy.ContainsKey(odd) ? "still has" : "lacks")} {odd}"
+                .FirstOrDefault() is { } unmatchedKey
+                ? $"it {(_copy.ContainsKey(unmatchedKey) ? "still has" : "lacks")} {unmatchedKey}"
             : _copy.Zip(replies.Skip(1))
                 .Where(static both => both.First.Value.Value != TextOf(both.First.Value.Type, both.Second))
                 .Select(static both => $"it has another value of {both.First.Key}").FirstOrDefault();

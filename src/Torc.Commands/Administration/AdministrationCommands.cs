@@ -22,7 +22,7 @@ internal static class AdministrationCommands
         Make("lastsave", "1.0.0", OnLastSave,
             "Returns this node's current time, because every write is logged before it is acknowledged.") with
         {
-            Flags = CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast, Categories = Fast, Tips = CommandTips.Changing,
+            Flags = CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast, Categories = Fast, Tips = CommandTips.Nondeterministic,
         },
         Make("save", "1.0.0", static (in context) => OnSave(context, "OK"),
             "Accepted for compatibility. There is nothing to save, because every write is logged before it is "

@@ -167,13 +167,13 @@ internal static class CommandCommand
         if (!TryKeys(context, out CommandSpec spec, out List<int> keys))
             return;
         context.Reply.ArrayHeader(keys.Count);
-        for (int place = 0; place < keys.Count; place++)
+        for (int index = 0; index < keys.Count; index++)
         {
             context.Reply.ArrayHeader(2);
-            context.Reply.Bulk(context.Arguments[keys[place]]);
+            context.Reply.Bulk(context.Arguments[keys[index]]);
             CommandDescriptions.WriteWords(
                 context.Reply,
-                spec.KeyUseOfCall?.Invoke(context.Arguments, 2).Split(' ') ?? KeySpecFlags.OfKey(spec, place),
+                spec.KeyUseOfCall?.Invoke(context.Arguments, 2).Split(' ') ?? KeySpecFlags.OfKey(spec, index),
                 context.Request.Protocol);
         }
     }
@@ -203,8 +203,8 @@ internal static class CommandCommand
             context.Reply.Error("ERR Invalid arguments specified for command"u8);
         else
         {
-            foreach (int place in spec.Keys.Of(arguments, from: 2))
-                keys.Add(place);
+            foreach (int index in spec.Keys.Of(arguments, from: 2))
+                keys.Add(index);
             if (keys.Count == 0 && spec.IsScript)
                 return true;
             if (keys.Count == 0)

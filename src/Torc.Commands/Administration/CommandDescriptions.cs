@@ -116,25 +116,25 @@ internal static class CommandDescriptions
     private static void WriteKeySpecifications(ByteWriter reply, CommandSpec spec, RespProtocol protocol)
     {
         KeyPositions keys = spec.Keys;
-        int counted = keys.CountAt > 0 ? 1 : 0, unknown = spec.KeyUses.Count(static use => use[0] == KeySpecFlags.UnknownPlace);
+        int counted = keys.CountAt > 0 ? 1 : 0, unknown = spec.KeyUses.Count(static use => use[0] == KeySpecFlags.UnknownPosition);
         int plain = keys.First == 0 ? 0 : Math.Max(spec.KeyUses.Count - counted - unknown, 1);
         reply.SetHeader(plain + counted + unknown + (keys.Word is null ? 0 : 1), protocol);
-        for (int place = 0; place < plain; place++)
+        for (int index = 0; index < plain; index++)
         {
-            bool isLast = place == plain - 1;
-            int last = plain == 1 || isLast ? (keys.Last < 0 ? keys.Last : keys.Last - keys.First - place) : 0;
+            bool isLast = index == plain - 1;
+            int last = plain == 1 || isLast ? (keys.Last < 0 ? keys.Last : keys.Last - keys.First - index) : 0;
             WriteKeySpecification(
-                reply, KeySpecFlags.Declared(spec, place), keys.First + place, "range",
+                reply, KeySpecFlags.Declared(spec, index), keys.First + index, "range",
                 ["lastkey", "keystep", "limit"], [last, keys.Step, 0], protocol);
         }
         if (counted > 0)
             WriteKeySpecification(
                 reply, KeySpecFlags.Declared(spec, plain), keys.CountAt, "keynum",
                 ["keynumidx", "firstkey", "keystep"], [0, 1, Math.Max(keys.Step, 1)], protocol);
-        for (int place = plain + counted; place < plain + counted + unknown; place++)
-            WriteUnknownKeys(reply, KeySpecFlags.Declared(spec, place)[1..], protocol);
+        for (int index = plain + counted; index < plain + counted + unknown; index++)
+            WriteUnknownKeys(reply, KeySpecFlags.Declared(spec, index)[1..], protocol);
         if (keys.Word is not null)
-            WriteKeysBehindWord(reply, spec, protocol);
+            WriteKeysAfterKeyword(reply, spec, protocol);
     }
 
     private static void WriteUnknownKeys(ByteWriter reply, string[] flags, RespProtocol protocol)
@@ -152,7 +152,7 @@ internal static class CommandDescriptions
         }
     }
 
-    private static void WriteKeysBehindWord(ByteWriter reply, CommandSpec spec, RespProtocol protocol)
+    private static void WriteKeysAfterKeyword(ByteWriter reply, CommandSpec spec, RespProtocol protocol)
     {
         bool isExact = spec.Keys.FindRange is null;
         string[] flags = KeySpecFlags.Declared(spec);

@@ -19,7 +19,7 @@ internal static class ConfigCommand
         "REWRITE", "    Save the changes made by CONFIG SET to this node's settings file.",
     ];
 
-    private static readonly string[] SecretMarks = ["pas", "secret", "auth", "encryption", "autoscale-command", "access-key", "otlp-headers"];
+    private static readonly string[] SecretNameFragments = ["pas", "secret", "auth", "encryption", "autoscale-command", "access-key", "otlp-headers"];
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -62,12 +62,12 @@ internal static class ConfigCommand
     /// Whether an argument must be redacted in logs: it either follows the name of a secret setting, even a mistyped or
     /// misplaced name, or contains both such a name and its value.
     /// </summary>
-    private static bool IsSecret(CommandBuffer arguments, int place) =>
-        (place > 2 && NamesSecret(arguments[place - 1])) || (arguments[place].ContainsAny((byte)'=', (byte)' ') && NamesSecret(arguments[place]));
+    private static bool IsSecret(CommandBuffer arguments, int index) =>
+        (index > 2 && NamesSecret(arguments[index - 1])) || (arguments[index].ContainsAny((byte)'=', (byte)' ') && NamesSecret(arguments[index]));
 
     private static bool NamesSecret(ReadOnlySpan<byte> argument) =>
         argument.Text() is var name
-        && Array.Exists(SecretMarks, mark => name.Contains(mark, StringComparison.OrdinalIgnoreCase));
+        && Array.Exists(SecretNameFragments, fragment => name.Contains(fragment, StringComparison.OrdinalIgnoreCase));
 
     private static void OnGet(in SessionContext context)
     {
@@ -90,11 +90,11 @@ internal static class ConfigCommand
         }
     }
 
-    private static string EffectiveValue(in SessionContext context, string name, string own) => name switch
+    private static string EffectiveValue(in SessionContext context, string name, string configured) => name switch
     {
         "databases" when context.Session.IsClusterClient => "1",
         "notify-keyspace-events" => KeyEventLetters.Show(context.Session.Node.Broker.WantedEvents),
-        _ => own,
+        _ => configured,
     };
 
     private static void OnSet(in SessionContext context)
@@ -104,7 +104,7 @@ internal static class ConfigCommand
             context.Reply.Error(CommandErrors.Syntax);
             return;
         }
-        var wishes = new List<KeyValuePair<string, string>>();
+        var settings = new List<KeyValuePair<string, string>>();
         for (int i = 2; i < context.Arguments.Count; i += 2)
         {
             string name = context.Arguments[i].Text();
@@ -113,15 +113,15 @@ internal static class ConfigCommand
                 context.Reply.Error($"ERR CONFIG SET failed (possibly related to argument '{name}') - the value is not UTF-8 text");
                 return;
             }
-            wishes.Add(KeyValuePair.Create(name, value));
+            settings.Add(KeyValuePair.Create(name, value));
         }
-        bool isInVain = context.Session.Node.Access.IsPasswordOverridden
-            && wishes.Exists(static wish => wish.Value.Length > 0
-            && wish.Key.Equals("requirepass", StringComparison.OrdinalIgnoreCase));
-        Answer(context, isInVain
+        bool setsIgnoredPassword = context.Session.Node.Access.IsPasswordOverridden
+            && settings.Exists(static setting => setting.Value.Length > 0
+            && setting.Key.Equals("requirepass", StringComparison.OrdinalIgnoreCase));
+        Answer(context, setsIgnoredPassword
             ? "CONFIG SET failed (possibly related to argument 'requirepass') - the default user's passwords are "
                 + "managed by ACL rules; change them with ACL SETUSER default"
-            : context.Host.Configure(wishes));
+            : context.Host.Configure(settings));
         context.Session.Login.Refresh();
     }
 

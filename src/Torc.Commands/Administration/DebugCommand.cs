@@ -81,14 +81,14 @@ internal static class DebugCommand
     private static bool IsAllowed(Request request, ByteWriter reply)
     {
         DebugAccess access = request.Session?.Node.Options.DebugAccess ?? DebugAccess.No;
-        if (access == DebugAccess.Yes || (access == DebugAccess.Local && IsOfThisMachine(request.Session!.Address)))
+        if (access == DebugAccess.Yes || (access == DebugAccess.Local && IsLocalAddress(request.Session!.Address)))
             return true;
         reply.Error(
             "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server."u8);
         return false;
     }
 
-    private static bool IsOfThisMachine(string address) =>
+    private static bool IsLocalAddress(string address) =>
         address.StartsWith('/') // a Unix socket
         || address.StartsWith("127.", StringComparison.Ordinal)
         || address.StartsWith("[::1]", StringComparison.Ordinal)
@@ -108,7 +108,7 @@ internal static class DebugCommand
             reply.Error("ERR DEBUG SLEEP cannot run during a CLIENT PAUSE of writes; wait for the pause to end, or "u8
                 + "send CLIENT UNPAUSE"u8);
         else
-            session.Node.Pause.Begin(session.Now.MonotonicMicros + (long)(seconds * 1_000 * Instant.MicrosPerMs), isOfAll: true);
+            session.Node.Pause.Begin(session.Now.MonotonicMicros + (long)(seconds * 1_000 * Instant.MicrosPerMs), pausesAll: true);
         return reply.Length == 0;
     }
 

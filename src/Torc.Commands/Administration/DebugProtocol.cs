@@ -39,7 +39,7 @@ internal static class DebugProtocol
                 WriteAggregate(context.Arguments[2], reply, protocol);
                 break;
             default:
-                WriteBeside(context.Arguments[2], reply, protocol);
+                WriteOutOfBand(context.Arguments[2], reply, protocol);
                 break;
         }
     }
@@ -63,7 +63,7 @@ internal static class DebugProtocol
     }
 
     /// <summary>Writes a reply preceded by an attribute or a push message, or an error for an unknown type.</summary>
-    private static void WriteBeside(ReadOnlySpan<byte> type, ByteWriter reply, RespProtocol protocol)
+    private static void WriteOutOfBand(ReadOnlySpan<byte> type, ByteWriter reply, RespProtocol protocol)
     {
         if (type.Is("attrib"u8))
         {

@@ -18,7 +18,7 @@ internal static class InfoCommand
         new()
         {
             Name = "info", Arity = -1, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), Flags = CommandFlags.Loading | CommandFlags.Stale,
-            Tips = CommandTips.OfOneShard, Categories = CategoryNames.Dangerous, Group = "server", Since = "1.0.0", Syntax = "[section [section ...]]",
+            Tips = CommandTips.AllShardsSpecial, Categories = CategoryNames.Dangerous, Group = "server", Since = "1.0.0", Syntax = "[section [section ...]]",
             MakeJob = static () => new KeySizesJob(),
             Complexity = "O(1); the keyspace section is O(P) for P partitions, and keysizes is O(N) for N keys",
             Summary = "Reports this node's state and counters. The keyspace section counts the keys of the whole "
@@ -29,8 +29,8 @@ internal static class InfoCommand
     private sealed class Plan() : CountPlan(isDetailed: true)
     {
         private readonly long[] _keys = new long[KeyspaceSettings.UserKeyspacesMax];
-        private readonly long[] _withDeadline = new long[KeyspaceSettings.UserKeyspacesMax];
-        private readonly long[] _withFieldDeadlines = new long[KeyspaceSettings.UserKeyspacesMax];
+        private readonly long[] _withExpiry = new long[KeyspaceSettings.UserKeyspacesMax];
+        private readonly long[] _withFieldExpiry = new long[KeyspaceSettings.UserKeyspacesMax];
         private int _unanswered;
         private KeySizesQuery? _sizes;
 
@@ -67,12 +67,12 @@ internal static class InfoCommand
             }
             var reader = new ReplyReader(reply);
             bool countsHashes = reader.ArrayHeader() == 3 * _keys.Length;
-            for (int place = 0; place < _keys.Length; place++)
+            for (int physicalDb = 0; physicalDb < _keys.Length; physicalDb++)
             {
-                byte keyspace = context.Databases.NameOf((byte)place);
+                byte keyspace = context.Databases.DatabaseOf((byte)physicalDb);
                 _keys[keyspace] += reader.Integer();
-                _withDeadline[keyspace] += reader.Integer();
-                _withFieldDeadlines[keyspace] += countsHashes ? reader.Integer() : 0;
+                _withExpiry[keyspace] += reader.Integer();
+                _withFieldExpiry[keyspace] += countsHashes ? reader.Integer() : 0;
             }
         }
 
@@ -107,8 +107,8 @@ internal static class InfoCommand
         /// </summary>
         private static long MeanMsToLive(Session session, int keyspace)
         {
-            byte place = session.View.Map!.Places.PlaceOf((byte)keyspace);
-            double[] seen = [.. session.Node.Shards.Select(shard => shard.Keys.MeanMsToLive(place)).Where(static mean => mean > 0)];
+            byte physicalDb = session.View.Map!.StorageIds.StorageIdOf((byte)keyspace);
+            double[] seen = [.. session.Node.Shards.Select(shard => shard.Keys.MeanMsToLive(physicalDb)).Where(static mean => mean > 0)];
             return seen.Length == 0 ? 0 : (long)seen.Average();
         }
 
@@ -118,9 +118,9 @@ internal static class InfoCommand
             {
                 if (_keys[keyspace] == 0)
                     continue;
-                text.Append($"db{keyspace}:keys={_keys[keyspace]},expires={_withDeadline[keyspace]},");
+                text.Append($"db{keyspace}:keys={_keys[keyspace]},expires={_withExpiry[keyspace]},");
                 text.Append($"avg_ttl={MeanMsToLive(session, keyspace)},");
-                text.Append($"{session.Node.Options.Dialect.FieldTtlCountName}={_withFieldDeadlines[keyspace]}\r\n");
+                text.Append($"{session.Node.Options.Dialect.FieldTtlCountName}={_withFieldExpiry[keyspace]}\r\n");
             }
             if (_unanswered > 0)
                 text.Append($"torc_partitions_not_counted:{_unanswered}\r\n");

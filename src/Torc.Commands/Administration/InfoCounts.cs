@@ -14,7 +14,7 @@ namespace Torc.Commands.Administration;
 internal static class InfoCounts
 {
     /// <summary>Redis counters for features that Torc does not have. They are always reported as 0.</summary>
-    private static readonly string[] NeverHappens =
+    private static readonly string[] AlwaysZero =
     [
         "sync_full", "sync_partial_ok", "sync_partial_err", "evicted_clients", "total_eviction_exceeded_time", "current_eviction_exceeded_time",
         "latest_fork_usec", "total_forks", "migrate_cached_sockets", "slave_expires_tracked_keys",
@@ -67,7 +67,7 @@ internal static class InfoCounts
         InfoSections.Line(text, "tracking_total_prefixes", tracked.Prefixes);
         foreach ((string name, DenialReason reason) in Denials)
             InfoSections.Line(text, "acl_access_denied_" + name, session.Node.Access.Denials.CountOf(reason));
-        foreach (string name in NeverHappens)
+        foreach (string name in AlwaysZero)
             InfoSections.Line(text, name, 0);
     }
 
@@ -84,8 +84,8 @@ internal static class InfoCounts
 
     public static void Errors(Session session, StringBuilder text)
     {
-        foreach ((string word, long count) in session.Node.Metrics.Errors.ByCode)
-            InfoSections.Line(text, "errorstat_" + word, string.Create(CultureInfo.InvariantCulture, $"count={count}"));
+        foreach ((string code, long count) in session.Node.Metrics.Errors.ByCode)
+            InfoSections.Line(text, "errorstat_" + code, string.Create(CultureInfo.InvariantCulture, $"count={count}"));
     }
 
     public static void Limits(Session session, StringBuilder text)

@@ -149,13 +149,13 @@ internal static class InfoSections
     private static void Search(Session session, StringBuilder text)
     {
         NodeIndexes indexes = session.Node.Indexes;
-        IndexFigures figures = indexes.Figures;
+        SearchIndexStats figures = indexes.Stats;
         Line(text, "search_number_of_indexes", indexes.Count);
         Size(text, "search_used_memory_indexes", figures.Bytes);
         Line(text, "search_global_total_user", indexes.Cursors.Count);
         Line(text, "torc_index_documents", figures.Documents);
         Line(text, "torc_index_partitions_unbuilt", figures.Unbuilt);
-        Line(text, "torc_index_parts_given_up", figures.GivenUp);
+        Line(text, "torc_index_parts_given_up", figures.Unloaded);
         Line(text, "torc_cursor_bytes", indexes.Cursors.Bytes);
     }
 
@@ -205,7 +205,7 @@ internal static class InfoSections
         Line(text, "role", "master");
         Line(text, "connected_slaves", 0);
         Line(text, "master_failover_state", "no-failover");
-        Line(text, "master_replid", session.View.Map is { } map ? NodeNames.OfData(map.ClusterId) : NodeNames.None);
+        Line(text, "master_replid", session.View.Map is { } map ? NodeNames.ReplicationId(map.ClusterId) : NodeNames.None);
         Line(text, "master_replid2", NodeNames.None);
         Line(text, "master_repl_offset", 0);
         Line(text, "second_repl_offset", -1);
@@ -213,16 +213,16 @@ internal static class InfoSections
         Line(text, "repl_backlog_size", 0);
         Line(text, "repl_backlog_first_byte_offset", 0);
         Line(text, "repl_backlog_histlen", 0);
-        DataCentres(session, text);
+        DataCenters(session, text);
         Line(text, "torc_replication_factor", session.View.Map?.ReplicationFactor ?? 0);
-        if (session.View.Map?.Copies is { IsByDataCentre: true } copies)
-            Line(text, "torc_copies", string.Join(',', copies.ByDataCentre.Select(centre => $"{centre.DataCentre}={centre.Copies}")));
+        if (session.View.Map?.WantedReplicas is { IsByDataCenter: true } copies)
+            Line(text, "torc_copies", string.Join(',', copies.ByDataCenter.Select(center => $"{center.DataCenter}={center.Replicas}")));
     }
 
-    private static void DataCentres(Session session, StringBuilder text)
+    private static void DataCenters(Session session, StringBuilder text)
     {
-        foreach (DataCentreLag lag in session.Host.Storage.RemoteDataCentres)
-            Line(text, "torc_dc_" + lag.DataCentre, $"behind_ms={lag.BehindMicros / 1_000},hint_bytes={lag.HintBytes}");
+        foreach (DataCenterLag lag in session.Host.Storage.RemoteDataCenters)
+            Line(text, "torc_dc_" + lag.DataCenter, $"behind_ms={lag.BehindMicros / 1_000},hint_bytes={lag.HintBytes}");
     }
 
     private static void Repair(Session session, StringBuilder text)
@@ -280,7 +280,7 @@ internal static class InfoSections
         Line(text, name + "_human", Decimal(bytes / (1024.0 * 1024.0), "F2") + "M");
     }
 
-    private static string Percent(long part, long whole) => Decimal(whole == 0 ? 0 : 100.0 * part / whole, "F2") + "%";
+    private static string Percent(long part, long total) => Decimal(total == 0 ? 0 : 100.0 * part / total, "F2") + "%";
 
     internal static string Decimal(double value, string format) => value.ToString(format, CultureInfo.InvariantCulture);
 

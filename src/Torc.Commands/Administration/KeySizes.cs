@@ -30,7 +30,7 @@ internal sealed class KeySizes
     private readonly Dictionary<(byte Place, byte Type, byte Bin), long> _keys = [];
 
     /// <summary>Counts a live row, unless its type has no histogram. A chunked row need not be loaded.</summary>
-    public void Add(byte place, in RowView row, long wallMs)
+    public void Add(byte physicalDb, in RowView row, long wallMs)
     {
         for (byte type = 0; type < Types.Length; type++)
         {
@@ -39,15 +39,15 @@ internal sealed class KeySizes
             int size = row.Kind == RowKind.String
                 ? row.ValueLength
                 : row.Large?.Count ?? new ElementReader(row, wallMs).Count();
-            Add(place, type, (byte)(size == 0 ? 0 : BitOperations.Log2((uint)size) + 1), keys: 1);
+            Add(physicalDb, type, (byte)(size == 0 ? 0 : BitOperations.Log2((uint)size) + 1), keys: 1);
         }
     }
 
     public void Write(ByteWriter to)
     {
-        foreach (((byte place, byte type, byte bin), long keys) in _keys.OrderBy(static pair => pair.Key))
+        foreach (((byte physicalDb, byte type, byte bin), long keys) in _keys.OrderBy(static pair => pair.Key))
         {
-            to.Write([place, type, bin]);
+            to.Write([physicalDb, type, bin]);
             to.WriteInt64(keys);
         }
     }
@@ -60,12 +60,12 @@ internal sealed class KeySizes
     }
 
     /// <summary>Appends the lines of one database, such as <c>db0_distrib_lists_items:4=2,1K=1</c>.</summary>
-    public void AppendLines(StringBuilder text, int database, byte place)
+    public void AppendLines(StringBuilder text, int database, byte physicalDb)
     {
         for (int type = 0; type < Types.Length; type++)
         {
             string bins = string.Join(',', _keys
-                .Where(pair => pair.Key.Place == place && pair.Key.Type == type)
+                .Where(pair => pair.Key.Place == physicalDb && pair.Key.Type == type)
                 .OrderBy(static pair => pair.Key.Bin)
                 .Select(static pair => $"{LabelOf(pair.Key.Bin)}={pair.Value}"));
             if (bins.Length > 0)
@@ -76,6 +76,6 @@ internal sealed class KeySizes
     private static string LabelOf(int bin) =>
         bin == 0 ? "0" : $"{1 << ((bin - 1) % BinsPerUnit)}{Units.ElementAtOrDefault((bin - 1) / BinsPerUnit)}";
 
-    private void Add(byte place, byte type, byte bin, long keys) =>
-        _keys[(place, type, bin)] = _keys.GetValueOrDefault((place, type, bin)) + keys;
+    private void Add(byte physicalDb, byte type, byte bin, long keys) =>
+        _keys[(physicalDb, type, bin)] = _keys.GetValueOrDefault((physicalDb, type, bin)) + keys;
 }

@@ -19,9 +19,9 @@ internal sealed class KeySizesJob : ShardJob
                 if (Shard.Store.Counts(Keyspace, partition).Live == 0)
                     continue;
                 var walk = new RowWalk(Shard, Keyspace, partition, static _ => true, Visit);
-                while (!walk.IsOver)
-                    yield return walk.Step(Finished) ?? PendingIoWait.ForOthers;
-                if (walk.MetDamage)
+                while (!walk.IsFinished)
+                    yield return walk.Step(Finished) ?? PendingIoWait.Yield;
+                if (walk.FoundDamage)
                     FailForDamage();
             }
         }

@@ -51,6 +51,6 @@ internal sealed class KeySizesQuery
         }
         int databases = _context.Session.IsClusterClient ? 1 : KeyspaceSettings.UserKeyspacesMax;
         for (byte database = 0; database < databases; database++)
-            _sizes.AppendLines(text, database, _context.Databases.PlaceOf(database));
+            _sizes.AppendLines(text, database, _context.Databases.StorageIdOf(database));
     }
 }

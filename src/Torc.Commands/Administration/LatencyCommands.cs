@@ -51,7 +51,7 @@ internal static class LatencyCommands
         Kind = CommandKind.Session,
         OnSession = handler,
         Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale,
-        Tips = CommandTips.OfEachNode,
+        Tips = CommandTips.AllNodesSpecial,
         Categories = CategoryNames.Administration,
         Group = "server",
         Since = "2.8.13",
@@ -64,11 +64,11 @@ internal static class LatencyCommands
         LatencyMonitor monitor = context.Session.Node.Metrics.Latency;
         LatencyEvent[] seen = [.. monitor.Seen];
         context.Reply.ArrayHeader(seen.Length);
-        foreach (LatencyEvent happened in seen)
+        foreach (LatencyEvent latencyEvent in seen)
         {
-            LatencySeries series = monitor[happened];
+            LatencySeries series = monitor[latencyEvent];
             context.Reply.ArrayHeader(4);
-            context.Reply.Bulk(LatencyMonitor.NameOf(happened));
+            context.Reply.Bulk(LatencyMonitor.NameOf(latencyEvent));
             context.Reply.Integer(series.Samples[^1].UnixSeconds);
             context.Reply.Integer(series.Samples[^1].Milliseconds);
             context.Reply.Integer(series.MillisecondsMax);
@@ -105,12 +105,12 @@ internal static class LatencyCommands
     {
         LatencyMonitor monitor = context.Session.Node.Metrics.Latency;
         int reset = 0;
-        foreach (LatencyEvent happened in Enum.GetValues<LatencyEvent>())
+        foreach (LatencyEvent latencyEvent in Enum.GetValues<LatencyEvent>())
         {
-            bool isMeant = context.Arguments.Count == 2;
+            bool isSelected = context.Arguments.Count == 2;
             for (int i = 2; i < context.Arguments.Count; i++)
-                isMeant |= LatencyMonitor.Find(context.Arguments[i].Text()) == happened;
-            reset += isMeant && monitor.Reset(happened) ? 1 : 0;
+                isSelected |= LatencyMonitor.Find(context.Arguments[i].Text()) == latencyEvent;
+            reset += isSelected && monitor.Reset(latencyEvent) ? 1 : 0;
         }
         context.Reply.Integer(reset);
     }
@@ -118,14 +118,14 @@ internal static class LatencyCommands
     private static void OnHistogram(in SessionContext context)
     {
         IReadOnlyList<CommandCounter> counters = context.Session.Node.Metrics.Commands;
-        CommandCounter[] commands = [.. AskedFor(context).Select(spec => counters[spec.Number]).Where(static command => command.Calls > 0)];
+        CommandCounter[] commands = [.. RequestedCommands(context).Select(spec => counters[spec.Number]).Where(static command => command.Calls > 0)];
         context.Reply.MapHeader(commands.Length, context.Request.Protocol);
         foreach (CommandCounter command in commands)
             WriteHistogram(context.Reply, command, context.Request.Protocol);
     }
 
     /// <summary>Returns the named commands along with their subcommands, or all commands if none is named.</summary>
-    private static List<CommandSpec> AskedFor(in SessionContext context)
+    private static List<CommandSpec> RequestedCommands(in SessionContext context)
     {
         var specs = new List<CommandSpec>();
         if (context.Arguments.Count == 2)
@@ -168,8 +168,8 @@ internal static class LatencyCommands
         }
     }
 
-    private static LatencySeries SeriesOf(in SessionContext context) => LatencyMonitor.Find(context.Arguments[2].Text()) is { } happened
-        ? context.Session.Node.Metrics.Latency[happened]
+    private static LatencySeries SeriesOf(in SessionContext context) => LatencyMonitor.Find(context.Arguments[2].Text()) is { } latencyEvent
+        ? context.Session.Node.Metrics.Latency[latencyEvent]
         : LatencySeries.Empty;
 
     /// <summary>Makes client input safe for an error message: at most 64 printable ASCII characters.</summary>

@@ -47,20 +47,20 @@ internal static class LatencyReport
         if (seen.Length == 0)
         {
             return monitor.IsOn
-                ? $"No event has taken {monitor.FromMs} ms or longer since the latency monitor was enabled or reset.\n"
+                ? $"No event has taken {monitor.ThresholdMs} ms or longer since the latency monitor was enabled or reset.\n"
                 : "The latency monitor is off. Enable it with CONFIG SET latency-monitor-threshold <milliseconds>; 100 "
                     + "is a good starting value.\n";
         }
         var text = new StringBuilder("This node has recorded the following latency spikes:\n\n");
-        foreach (LatencyEvent happened in seen)
+        foreach (LatencyEvent latencyEvent in seen)
         {
-            LatencySeries series = monitor[happened];
+            LatencySeries series = monitor[latencyEvent];
             double mean = series.Samples.Average(static sample => sample.Milliseconds);
-            text.Append(CultureInfo.InvariantCulture, $"- {LatencyMonitor.NameOf(happened)}: spikes in "
+            text.Append(CultureInfo.InvariantCulture, $"- {LatencyMonitor.NameOf(latencyEvent)}: spikes in "
                 + $"{series.Samples.Length} separate seconds, average {mean:F0} ms, maximum {series.MillisecondsMax} "
                 + $"ms, ");
             text.Append(CultureInfo.InvariantCulture,
-                $"most recently {Age(unixSeconds - series.Samples[^1].UnixSeconds)} ago. {AdviceOn(happened)}\n");
+                $"most recently {Age(unixSeconds - series.Samples[^1].UnixSeconds)} ago. {AdviceOn(latencyEvent)}\n");
         }
         if (metrics.SlowLog.Threshold < 0)
             text.Append("\nThe slow log is off. To record slow commands, use CONFIG SET slowlog-log-slower-than "
@@ -68,7 +68,7 @@ internal static class LatencyReport
         return text.ToString();
     }
 
-    private static string AdviceOn(LatencyEvent happened) => happened switch
+    private static string AdviceOn(LatencyEvent latencyEvent) => latencyEvent switch
     {
         LatencyEvent.Command or LatencyEvent.FastCommand =>
             "SLOWLOG GET lists the slow commands. Their duration includes waiting for other replicas and for the disk, "

@@ -53,7 +53,7 @@ public sealed record RepairFigures
         if (node.View.Map is not { } map)
             return figures;
         for (int partition = 0; partition < map.PartitionCount; partition++)
-            figures.Incomplete += map.IsReplica(partition, node.View.Self) && !node.IsCompleteHere(partition) ? 1 : 0;
+            figures.Incomplete += map.IsReplica(partition, node.View.Self) && !node.IsInSyncHere(partition) ? 1 : 0;
         return figures;
     }
 

@@ -67,8 +67,8 @@ internal sealed record SyntaxArgument(string Name, string Type, string? Token, b
             return;
         SyntaxArgument inner = choices[0];
         int repeated = inner.Type == "block" ? inner.Parts.Count : 1;
-        bool repeatsWhatStandsBefore = inner.IsMultiple && sequence.Count >= repeated && sequence[^repeated].Name == inner.Name;
-        if (!repeatsWhatStandsBefore)
+        bool repeatsPrevious = inner.IsMultiple && sequence.Count >= repeated && sequence[^repeated].Name == inner.Name;
+        if (!repeatsPrevious)
         {
             sequence.Add(inner with { IsOptional = true });
             return;

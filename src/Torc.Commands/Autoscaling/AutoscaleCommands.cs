@@ -22,7 +22,7 @@ internal static class AutoscaleCommands
     /// </summary>
     private delegate ScalingPolicy? PolicyChange(ScalingPolicy policy, int[] numbers);
 
-    private static readonly Word[] Words =
+    private static readonly PolicySubcommand[] PolicySubcommands =
     [
         new("on",
             "Lets the autoscaler change node weights, add nodes and drain nodes.",
@@ -73,11 +73,11 @@ internal static class AutoscaleCommands
                     Summary = "Reports the scaling policy, the autoscaler's current decision and its reason, recent "
                         + "actions, and each node's load.",
                 },
-                .. Words.Select(static word => word.Spec),
+                .. PolicySubcommands.Select(static subcommand => subcommand.Spec),
                 HelpCommand.Make("torc.autoscale", "1.0.0", CategoryNames.Administration,
                     ["STATUS",
                         "    Shows the scaling policy, the reason for the current decision, and each node's load.",
-                        .. Words.SelectMany(static word => word.Help)], "cluster"),
+                        .. PolicySubcommands.SelectMany(static subcommand => subcommand.Help)], "cluster"),
             ],
         },
     ];
@@ -89,7 +89,7 @@ internal static class AutoscaleCommands
         (ScalingState state, string reason, string provisioner) = context.Session.Node.Autoscaler.Status;
         ScalingPolicy policy = state.Policy;
         ByteWriter reply = context.Reply;
-        (string, string)[] texts = [("mode", policy.Word), ("reason", reason), ("provisioner", provisioner)];
+        (string, string)[] texts = [("mode", policy.StatusText), ("reason", reason), ("provisioner", provisioner)];
         (string, long)[] numbers =
         [
             ("controller", state.Controller == NodeInfo.NoId ? -1 : state.Controller), ("nodes-min", policy.NodesMin), ("nodes-max", policy.NodesMax),
@@ -142,10 +142,10 @@ internal static class AutoscaleCommands
 
     /// <summary>A subcommand that changes the policy.</summary>
     /// <param name="Syntax">
-    /// The names of the numeric arguments, each of which ranges from <paramref name="Least"/> to
-    /// <paramref name="Most"/>.
+    /// The names of the numeric arguments, each of which ranges from <paramref name="Min"/> to
+    /// <paramref name="Max"/>.
     /// </param>
-    private sealed record Word(string Name, string Summary, PolicyChange Change, string Syntax = "", int Least = 0, int Most = 0)
+    private sealed record PolicySubcommand(string Name, string Summary, PolicyChange Change, string Syntax = "", int Min = 0, int Max = 0)
     {
         private string[] Numbers => Syntax.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
@@ -166,30 +166,30 @@ internal static class AutoscaleCommands
         };
     }
 
-    private sealed class Plan(Word word) : MapPlan("the scaling rules")
+    private sealed class Plan(PolicySubcommand subcommand) : MapPlan("the scaling rules")
     {
         public override void Start(PlanContext context)
         {
             int[] numbers = new int[context.Arguments.Count - 2];
-            if (FindFault(context, numbers) is { } fault)
+            if (Validate(context, numbers) is { } error)
             {
-                context.Reply.Error("ERR " + fault);
+                context.Reply.Error("ERR " + error);
                 context.Finish();
                 return;
             }
-            string command = string.Join(' ', numbers.Select(static number => $"{number}").Prepend(word.Name));
+            string command = string.Join(' ', numbers.Select(static number => $"{number}").Prepend(subcommand.Name));
             var note = new ScalingNote(context.Session.Now.WallMs, $"Set by the operator: {command}.");
-            Ask(context, new OperatorRequest.ChangeScaling(policy => word.Change(policy, numbers) ?? policy, note));
+            Submit(context, new OperatorRequest.ChangeScaling(policy => subcommand.Change(policy, numbers) ?? policy, note));
         }
 
-        private string? FindFault(PlanContext context, int[] numbers)
+        private string? Validate(PlanContext context, int[] numbers)
         {
             ClusterMap map = context.Session.View.Map!;
             for (int at = 0; at < numbers.Length; at++)
             {
-                if (!ArgumentText.TryInteger(context.Arguments[at + 2], out long number) || number < word.Least || number > word.Most)
-                    return $"'{context.Arguments[at + 2].Text()}' is not a number from {word.Least} to {word.Most}. "
-                        + $"Usage: {word.Help[0]}";
+                if (!ArgumentText.TryInteger(context.Arguments[at + 2], out long number) || number < subcommand.Min || number > subcommand.Max)
+                    return $"'{context.Arguments[at + 2].Text()}' is not a number from {subcommand.Min} to {subcommand.Max}. "
+                        + $"Usage: {subcommand.Help[0]}";
                 numbers[at] = (int)number;
             }
             if (numbers is [int least, int most] && (least > most || most < map.ReplicationFactor))
@@ -199,7 +199,7 @@ internal static class AutoscaleCommands
                     : $"the upper bound {most} is below the replication factor {map.ReplicationFactor}. "
                         + "Raise the bound, or lower the replication factor first";
             }
-            return word.Change(ScalingState.Of(map).Policy, numbers) is null
+            return subcommand.Change(ScalingState.Of(map).Policy, numbers) is null
                 ? "autoscaling is off. Enable it with ON or SUGGEST first"
                 : null;
         }

@@ -20,7 +20,7 @@ public sealed class Autoscaler : IAutoscaler
 
     private readonly TorcNode _node;
     private ScalingController? _controller;
-    private ClusterMap? _seen;
+    private ClusterMap? _lastMap;
     private long _nextMicros;
     private volatile string _ownReason = "";
 
@@ -42,14 +42,14 @@ public sealed class Autoscaler : IAutoscaler
         {
             ClusterView view = _node.View;
             ScalingState state = ScalingState.Of(view.Map);
-            string own = Provisioner?.Name ?? "";
+            string ownProvisioner = Provisioner?.Name ?? "";
             if (state is { Policy.Mode: ScalingMode.Off, Task: ScalingTask.None })
                 return new ScalingStatus(state with { Controller = NodeInfo.NoId },
                     "Autoscaling is off. Run 'torc autoscale suggest' to see recommendations, or 'torc autoscale on' "
-                        + "to apply them.", own);
+                        + "to apply them.", ownProvisioner);
             (string reason, string provisioner) = state.Controller == view.Self
-                ? (_ownReason, own)
-                : Loads.ToldBy(state.Controller) is { } told ? (told.Reason, told.Provisioner) : ("", own);
+                ? (_ownReason, ownProvisioner)
+                : Loads.ReportOf(state.Controller) is { } report ? (report.Reason, report.Provisioner) : ("", ownProvisioner);
             if (reason.Length == 0)
                 reason = "No controller is reachable. If a majority of the voters is up, they elect one in seconds.";
             return new ScalingStatus(state, reason, provisioner);
@@ -63,18 +63,18 @@ public sealed class Autoscaler : IAutoscaler
 
     bool IAutoscaler.IsController => _ownReason.Length > 0;
 
-    void IAutoscaler.SendLoad(ushort to, Outbox outbox) => Loads.Tell(to, outbox);
+    void IAutoscaler.SendLoad(ushort to, Outbox outbox) => Loads.SendReport(to, outbox);
 
-    bool IAutoscaler.TryTakeLoad(ushort from, ReadOnlySpan<byte> body) => Loads.TryTake(from, body);
+    bool IAutoscaler.TryTakeLoad(ushort from, ReadOnlySpan<byte> body) => Loads.TryReceive(from, body);
 
     void IAutoscaler.OnLinkDown(ushort from) => Loads.LinkDown(from);
 
     ClusterMap? IAutoscaler.Step(ClusterMap map, Instant now)
     {
         ClusterView view = _node.View;
-        if (map.Scaling.IsEmpty || view.Map != map || (map == _seen && now.MonotonicMicros < _nextMicros))
+        if (map.Scaling.IsEmpty || view.Map != map || (map == _lastMap && now.MonotonicMicros < _nextMicros))
             return null;
-        (_seen, _nextMicros) = (map, now.MonotonicMicros + StepMicros);
+        (_lastMap, _nextMicros) = (map, now.MonotonicMicros + StepMicros);
         _controller ??= new ScalingController(view.Self, Provisioner);
         ClusterMap? next = _controller.Step(Observe(view, now));
         _ownReason = _controller.Reason;
@@ -82,18 +82,18 @@ public sealed class Autoscaler : IAutoscaler
     }
 
     public ClusterSnapshot Observe(ClusterView view, Instant now) =>
-        new(view.Map!, [.. view.Peers.Select(peer => See(view, peer))], view.Candidates, now);
+        new(view.Map!, [.. view.Peers.Select(peer => SnapshotOf(view, peer))], view.Candidates, now);
 
-    private MemberSnapshot See(ClusterView view, PeerState peer)
+    private MemberSnapshot SnapshotOf(ClusterView view, PeerState peer)
     {
         ushort id = peer.Node.Id;
-        bool isSelf = id == view.Self, isWhole = true;
-        int reported = isSelf ? _node.PartitionCount : peer.Incomplete.Length;
-        for (int partition = 0; partition < reported && isWhole; partition++)
-            isWhole = (isSelf ? _node.IsCompleteHere(partition) : peer.IsComplete(partition))
+        bool isSelf = id == view.Self, isInSync = true;
+        int reported = isSelf ? _node.PartitionCount : peer.CatchingUp.Length;
+        for (int partition = 0; partition < reported && isInSync; partition++)
+            isInSync = (isSelf ? _node.IsInSyncHere(partition) : peer.IsInSync(partition))
                 || !view.Map!.IsReplica(partition, id);
-        bool hasProvisioner = isSelf ? Provisioner is not null : Loads.ToldBy(id) is { Provisioner.Length: > 0 };
-        return new MemberSnapshot(id, peer.IsStopping ? null : Loads.Of(id), view.IsAlive(id), isWhole, hasProvisioner)
+        bool hasProvisioner = isSelf ? Provisioner is not null : Loads.ReportOf(id) is { Provisioner.Length: > 0 };
+        return new MemberSnapshot(id, peer.IsStopping ? null : Loads.Of(id), view.IsAlive(id), isInSync, hasProvisioner)
         {
             IsFull = peer.HasFullDisk,
         };

@@ -15,12 +15,12 @@ public sealed class LoadBoard
     private readonly TorcNode _node;
     private LoadCounts? _before, _spare;
     private volatile NodeLoad? _own;
-    private volatile ImmutableDictionary<ushort, LoadMessage> _told = ImmutableDictionary<ushort, LoadMessage>.Empty;
+    private volatile ImmutableDictionary<ushort, LoadMessage> _reports = ImmutableDictionary<ushort, LoadMessage>.Empty;
 
     internal LoadBoard(TorcNode node) => _node = node;
 
     /// <summary>Returns a member's load, or null if the member is down or has not reported yet. Thread-safe.</summary>
-    public NodeLoad? Of(ushort member) => member == _node.View.Self ? _own : ToldBy(member)?.Load;
+    public NodeLoad? Of(ushort member) => member == _node.View.Self ? _own : ReportOf(member)?.Load;
 
     /// <summary>
     /// Samples this node's load. Call it about once a second, from one thread at a time. If the host never calls it,
@@ -40,21 +40,21 @@ public sealed class LoadBoard
         (_before, _spare) = (counts, _before);
     }
 
-    internal LoadMessage? ToldBy(ushort member) => _node.View.IsUp(member) ? _told.GetValueOrDefault(member) : null;
+    internal LoadMessage? ReportOf(ushort member) => _node.View.IsUp(member) ? _reports.GetValueOrDefault(member) : null;
 
-    internal void Tell(ushort to, Outbox outbox)
+    internal void SendReport(ushort to, Outbox outbox)
     {
         if (_own is { } own && _node.View.Map is { Level: >= ClusterLevel.Scaling })
             new LoadMessage(own, _node.Autoscaler.Provisioner?.Name ?? "", _node.Autoscaler.OwnReason).Write(outbox.Immediate(to));
     }
 
-    internal bool TryTake(ushort from, ReadOnlySpan<byte> body)
+    internal bool TryReceive(ushort from, ReadOnlySpan<byte> body)
     {
         if (!LoadMessage.TryRead(body, out LoadMessage? message))
             return false;
-        _told = _told.SetItem(from, message);
+        _reports = _reports.SetItem(from, message);
         return true;
     }
 
-    internal void LinkDown(ushort from) => _told = _told.Remove(from);
+    internal void LinkDown(ushort from) => _reports = _reports.Remove(from);
 }

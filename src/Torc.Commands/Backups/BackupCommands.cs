@@ -63,15 +63,15 @@ internal static class BackupCommands
             Syntax = "<subcommand> [argument ...]", Summary = "Groups the subcommands that take and manage backups.",
             Subcommands =
             [
-                .. Subcommands.Select(static one => new CommandSpec
+                .. Subcommands.Select(static entry => new CommandSpec
                 {
-                    Name = $"{Container}|{one.Name}", Arity = one.Arity, Kind = CommandKind.Plan, MakePlan = () => new BackupPlan(one.Name),
+                    Name = $"{Container}|{entry.Name}", Arity = entry.Arity, Kind = CommandKind.Plan, MakePlan = () => new BackupPlan(entry.Name),
                     Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti | CommandFlags.Stale,
-                    Categories = CategoryNames.Administration, Group = Group, Syntax = one.Syntax, Summary = one.Summary,
+                    Categories = CategoryNames.Administration, Group = Group, Syntax = entry.Syntax, Summary = entry.Summary,
                 }),
                 HelpCommand.Make(Container, "", CategoryNames.Administration,
-                    [.. Subcommands.SelectMany(static one =>
-                    (string[])[$"{one.Name.ToUpperInvariant()} {one.Syntax}".TrimEnd(), "    " + one.Summary])],
+                    [.. Subcommands.SelectMany(static entry =>
+                    (string[])[$"{entry.Name.ToUpperInvariant()} {entry.Syntax}".TrimEnd(), "    " + entry.Summary])],
                     Group),
             ],
         },
@@ -89,7 +89,7 @@ internal static class BackupCommands
         public override void Start(PlanContext context)
         {
             (_context, Session session, CommandBuffer arguments) = (context, context.Session, context.Arguments);
-            if (session.Host.Backups is not { } desk)
+            if (session.Host.Backups is not { } dispatcher)
             {
                 Refuse(session.Host.Storage.Mode == "memory"
                     ? "ERR this node keeps its data in memory only, but backups are made from the logs on disk; change "
@@ -108,7 +108,7 @@ internal static class BackupCommands
                     ? [subcommand, System.Text.Encoding.UTF8.GetString(arguments[^1])]
                     : [subcommand],
                     context.Call.Protocol);
-                desk.Begin(_call);
+                dispatcher.Begin(_call);
             }
         }
 

@@ -23,7 +23,7 @@ internal static class BloomAccess
             return;
         using var patch = new ByteWriter();
         row.WritePatch(patch);
-        context.Patch(RowKind.Bloom, context.Row.DeadlineMs, patch.Written);
+        context.Patch(RowKind.Bloom, context.Row.ExpiryMs, patch.Written);
     }
 
     private static bool IsFilter(bool isLive, RowKind kind, ByteWriter reply)

@@ -16,7 +16,7 @@ internal static class BloomCommands
 
     private static CommandSpec[] Descriptions =>
     [
-        Family.Change("bf.reserve", -4, Since, "key error_rate capacity [EXPANSION expansion] [NONSCALING]",
+        Family.Update("bf.reserve", -4, Since, "key error_rate capacity [EXPANSION expansion] [NONSCALING]",
             BloomWrites.OnReserve, "RW insert", "Creates an empty Bloom filter."),
         Add("bf.add", 3, "key item", BloomWrites.OnAdd,
             "Adds an item to a Bloom filter, creating the filter if needed. Returns 0 if the item may already exist."),
@@ -34,7 +34,7 @@ internal static class BloomCommands
             "Returns the capacity, size and item count of a Bloom filter.", isFast: true),
         Family.Read(BloomChunks.Scan, 3, Since, "key iterator", BloomChunks.OnScan,
             "Returns the next iterator and one chunk of a Bloom filter. Start at 0, and stop when 0 is returned."),
-        Family.Change(BloomChunks.Load, 4, Since, "key iterator data", BloomChunks.OnLoad, "RW update",
+        Family.Update(BloomChunks.Load, 4, Since, "key iterator data", BloomChunks.OnLoad, "RW update",
             "Restores one chunk that BF.SCANDUMP returned in Torc or Redis.", isFast: false) with
         {
             KindFor = BloomChunks.KindOfLoad,
@@ -43,5 +43,5 @@ internal static class BloomCommands
     ];
 
     private static CommandSpec Add(string name, int arity, string syntax, WriteHandler handler, string summary) =>
-        Family.Change(name, arity, Since, syntax, handler, "RW access update", summary) with { Event = "bf.add" };
+        Family.Update(name, arity, Since, syntax, handler, "RW access update", summary) with { Event = "bf.add" };
 }

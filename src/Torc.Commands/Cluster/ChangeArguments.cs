@@ -22,9 +22,9 @@ internal static class ChangeArguments
     public static ChangeRequest? Read(CommandBuffer arguments, int at, ClusterView view, out string problem)
     {
         problem = $"ERR no valid change was given; expected {Syntax}";
-        string what = at < arguments.Count ? arguments[at].Text().ToUpperInvariant() : "";
+        string verb = at < arguments.Count ? arguments[at].Text().ToUpperInvariant() : "";
         int count = arguments.Count - at - 1;
-        switch (what)
+        switch (verb)
         {
             case "JOIN":
                 return Candidates(arguments, at + 1, view, out problem) is { } joining ? new ChangeRequest.Join(joining) : null;
@@ -40,7 +40,7 @@ internal static class ChangeArguments
             case "REBALANCE" when count == 0:
                 return new ChangeRequest.Rebalance();
             case "COPIES" when count == 1:
-                return Copies(arguments[at + 1].Text(), out problem);
+                return ParseReplicationFactor(arguments[at + 1].Text(), out problem);
             case "KEYSPACE" when count is 3 or 5 or 7:
                 return Keyspace(arguments, at + 1, view, out problem);
             case "FAILBACK" when count == 1:
@@ -61,13 +61,13 @@ internal static class ChangeArguments
         if ((arguments.Count != at + 2 && !isForced) || !IsWord(arguments, at, "FAILOVER"))
             return null;
         string name = arguments[at + 1].Text();
-        return new OperatorRequest.FailOver(map => DataCentreOutage.PlanFailover(node, map, name, isForced));
+        return new OperatorRequest.FailOver(map => DataCenterOutage.PlanFailover(node, map, name, isForced));
     }
 
-    private static ChangeRequest.Failback Failback(string dataCentre, ClusterView view)
+    private static ChangeRequest.Failback Failback(string dataCenter, ClusterView view)
     {
-        IEnumerable<NodeInfo> waiting = view.Candidates.Where(node => node.DataCentre == dataCentre);
-        return new(dataCentre, [.. waiting.OrderBy(static node => node.PeerAddress, StringComparer.Ordinal)]);
+        IEnumerable<NodeInfo> waiting = view.Candidates.Where(node => node.DataCenter == dataCenter);
+        return new(dataCenter, [.. waiting.OrderBy(static node => node.PeerAddress, StringComparer.Ordinal)]);
     }
 
     private static bool IsWord(CommandBuffer arguments, int at, string word) =>
@@ -175,16 +175,16 @@ internal static class ChangeArguments
         return new ChangeRequest.Keyspaces([settings]);
     }
 
-    private static ChangeRequest.ReplicationFactor? Copies(string text, out string problem)
+    private static ChangeRequest.ReplicationFactor? ParseReplicationFactor(string text, out string problem)
     {
-        bool isSound = ReplicationFactor.TryParse(text, out ReplicationFactor? copies, out problem);
+        bool isValid = ReplicationFactor.TryParse(text, out ReplicationFactor? factor, out problem);
         problem = $"ERR {problem}";
-        return isSound ? new ChangeRequest.ReplicationFactor(copies!) : null;
+        return isValid ? new ChangeRequest.ReplicationFactor(factor!) : null;
     }
 
-    private static long? Number(CommandBuffer arguments, int at, long most, out string problem)
+    private static long? Number(CommandBuffer arguments, int at, long max, out string problem)
     {
-        problem = $"ERR '{arguments[at].Text()}' is not a number from 0 to {most}";
-        return ArgumentText.TryInteger(arguments[at], out long number) && number >= 0 && number <= most ? number : null;
+        problem = $"ERR '{arguments[at].Text()}' is not a number from 0 to {max}";
+        return ArgumentText.TryInteger(arguments[at], out long number) && number >= 0 && number <= max ? number : null;
     }
 }

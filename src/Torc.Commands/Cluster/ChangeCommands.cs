@@ -121,14 +121,14 @@ internal static class ChangeCommands
     private static void OnChange(in SessionContext context)
     {
         if (TryPlan(context, 1, out OperatorRequest change, out PlacementPlan plan))
-            WritePlan(context, plan, Ask(context, change));
+            WritePlan(context, plan, Submit(context, change));
     }
 
     /// <summary>Submits a change to the control plane, and returns its request number.</summary>
-    private static long Ask(in SessionContext context, OperatorRequest wish)
+    private static long Submit(in SessionContext context, OperatorRequest request)
     {
         var authorization = new MapAuthorization(context.Session, context.Request);
-        return context.Host.RequestChange(wish with { Authorize = authorization.Check });
+        return context.Host.RequestChange(request with { Authorize = authorization.Check });
     }
 
     /// <summary>
@@ -149,7 +149,7 @@ internal static class ChangeCommands
         if (!TryMap(context, out ClusterMap map))
             return;
         if (map.IsChanging)
-            context.Reply.Integer(Ask(context, new OperatorRequest.Cancel()));
+            context.Reply.Integer(Submit(context, new OperatorRequest.Cancel()));
         else
             context.Reply.Error("ERR no cluster change is in progress"u8);
     }
@@ -159,7 +159,7 @@ internal static class ChangeCommands
         if (!TryMap(context, out _))
             return;
         if (ChangeArguments.NodeIds(context.Arguments, 2, out string problem) is { } lost)
-            context.Reply.Integer(Ask(context, new OperatorRequest.RecoverVoters(lost)));
+            context.Reply.Integer(Submit(context, new OperatorRequest.RecoverVoters(lost)));
         else
             context.Reply.Error(problem);
     }
@@ -178,7 +178,7 @@ internal static class ChangeCommands
         }
         else if (ChangeArguments.Read(context.Arguments, at, context.View, out string problem) is { } request)
         {
-            plan = ScalingSteps.PlanOfOperator(map, request);
+            plan = ScalingSteps.PlanOperatorChange(map, request);
             change = new OperatorRequest.Change(request) { Shown = (map, plan) };
         }
         else
@@ -250,10 +250,10 @@ internal static class ChangeCommands
     }
 
     /// <summary>Estimates the bytes to move from the average size of this node's replicas.</summary>
-    private static long EstimateBytes(in SessionContext context, ClusterMap map, int copies)
+    private static long EstimateBytes(in SessionContext context, ClusterMap map, int replicas)
     {
         int held = map.CountReplicasOn(context.View.Self);
-        return held == 0 ? 0 : (long)((double)context.Host.Storage.RecordBytes / held * copies);
+        return held == 0 ? 0 : (long)((double)context.Host.Storage.RecordBytes / held * replicas);
     }
 
     private static void OnRequest(in SessionContext context)
@@ -339,12 +339,12 @@ internal static class ChangeCommands
     /// <summary>The name and the state of each data center that was ever declared lost.</summary>
     private static void WriteFailovers(ByteWriter reply, ClusterMap map)
     {
-        string[] names = [.. map.Failovers.All.Select(static failover => failover.DataCentre).Distinct()];
+        string[] names = [.. map.Failovers.All.Select(static failover => failover.DataCenter).Distinct()];
         reply.Bulk("failovers"u8);
         reply.ArrayHeader(names.Length);
         foreach (string name in names)
         {
-            NodeInfo? member = map.Nodes.FirstOrDefault(node => node.DataCentre == name);
+            NodeInfo? member = map.Nodes.FirstOrDefault(node => node.DataCenter == name);
             reply.ArrayHeader(2);
             reply.Bulk(name);
             reply.Bulk((map.Failovers.Find(name), member) switch

@@ -11,14 +11,14 @@ public static class ChangeWaits
     {
         ClusterMap map = view.Map!;
         if (view.Membership >= MembershipState.Removed)
-            return [MembershipErrors.OfFormer(view.Membership)];
+            return [MembershipErrors.ForFormerMember(view.Membership)];
         var waits = new List<string>();
         if (!map.IsChanging)
             return waits;
         foreach (NodeInfo node in map.Nodes)
         {
             bool isUp = view.IsUp(node.Id);
-            if (!isUp && TakesCopies(map, node.Id))
+            if (!isUp && ReceivesReplicas(map, node.Id))
                 waits.Add($"Node {node.Id} must receive replicas but is down. Start it, or cancel the change.");
             else if (!isUp && node.State != NodeState.Gone && map.IsFailingOver)
                 waits.Add($"Node {node.Id} is down, and may have the only surviving copy of some writes. Start it or, "
@@ -46,7 +46,7 @@ public static class ChangeWaits
     /// <summary>Nodes that the change under way cannot move replicas to, because they are full.</summary>
     public static IEnumerable<ushort> NodesWithoutSpace(ClusterView view) =>
         from peer in view.Peers
-        where peer.HasFullDisk && view.IsUp(peer.Node.Id) && TakesCopies(view.Map!, peer.Node.Id)
+        where peer.HasFullDisk && view.IsUp(peer.Node.Id) && ReceivesReplicas(view.Map!, peer.Node.Id)
         select peer.Node.Id;
 
     /// <summary>Returns warnings about down nodes that a planned change would have to wait for.</summary>
@@ -55,7 +55,7 @@ public static class ChangeWaits
         where plan.Moves.Count > 0 && !view.IsUp(node.Id) && plan.First!.NodeOf(node.Id) is { State: not NodeState.Gone }
         select $"Node {node.Id} is down. Any data that must move to or from it will wait until it is back.";
 
-    private static bool TakesCopies(ClusterMap map, ushort node)
+    private static bool ReceivesReplicas(ClusterMap map, ushort node)
     {
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {

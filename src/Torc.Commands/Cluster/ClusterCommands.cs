@@ -68,7 +68,7 @@ internal static class ClusterCommands
         Kind = CommandKind.Session,
         OnSession = handler,
         Flags = name is "slots" or "shards" ? CommandFlags.Loading | CommandFlags.Stale : CommandFlags.Stale,
-        Tips = name is "keyslot" or "myid" ? [] : CommandTips.Changing,
+        Tips = name is "keyslot" or "myid" ? [] : CommandTips.Nondeterministic,
         Categories = CategoryNames.Slow,
         Group = "cluster",
         Since = since,

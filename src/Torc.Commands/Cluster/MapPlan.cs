@@ -13,8 +13,8 @@ namespace Torc.Commands.Cluster;
 /// finds the change on every node.
 /// </summary>
 /// <param name="subject">The subject of error messages, such as "the databases".</param>
-/// <param name="how">Text that follows the verb "change" in error messages, such as " their policies".</param>
-internal abstract class MapPlan(string subject, string how = "") : CommandPlan
+/// <param name="verbSuffix">Text that follows the verb "change" in error messages, such as " their policies".</param>
+internal abstract class MapPlan(string subject, string verbSuffix = "") : CommandPlan
 {
     /// <summary>
     /// The time limit for the change. A running node that takes longer to adopt the map either has a full disk or is
@@ -35,11 +35,11 @@ internal abstract class MapPlan(string subject, string how = "") : CommandPlan
             Wait(context);
     }
 
-    protected void Ask(PlanContext context, OperatorRequest wish)
+    protected void Submit(PlanContext context, OperatorRequest request)
     {
         _startedMicros = context.Session.Now.MonotonicMicros;
         _authorization = new MapAuthorization(context.Session, context.Call, PrefixRights);
-        _request = context.Session.Host.RequestChange(wish with { Authorize = _authorization.Check });
+        _request = context.Session.Host.RequestChange(request with { Authorize = _authorization.Check });
         Wait(context);
     }
 
@@ -53,7 +53,7 @@ internal abstract class MapPlan(string subject, string how = "") : CommandPlan
     protected virtual void OnDone(PlanContext context) => context.Reply.Ok();
 
     /// <summary>Writes the reply if the change was refused or its outcome is unknown.</summary>
-    protected virtual void OnRefused(PlanContext context, string why) => context.Reply.Error($"TIMEOUT {subject} may not have changed{how}: {why}");
+    protected virtual void OnRefused(PlanContext context, string reason) => context.Reply.Error($"TIMEOUT {subject} may not have changed{verbSuffix}: {reason}");
 
     protected virtual void Finish(PlanContext context) => context.Finish();
 
@@ -76,12 +76,12 @@ internal abstract class MapPlan(string subject, string how = "") : CommandPlan
         else if (_epoch > 0 && !IsAnyBehind(view, _epoch) && context.Session.Node.MapEpochInShards >= _epoch)
             OnDone(context);
         else if (ReplyReader.IsError(tick)) // this node is rejecting requests, so polling would only add load
-            context.Reply.Error($"TIMEOUT {subject} may still change{how}: {ReplyReader.ErrorText(tick).Text()}");
+            context.Reply.Error($"TIMEOUT {subject} may still change{verbSuffix}: {ReplyReader.ErrorText(tick).Text()}");
         else if (isLate)
             context.Reply.Error(_isDecided
-                ? $"TIMEOUT {subject} have changed{how}, but not all nodes have applied the change yet; check the "
+                ? $"TIMEOUT {subject} have changed{verbSuffix}, but not all nodes have applied the change yet; check the "
                     + "nodes with torc status"
-                : $"TIMEOUT {subject} may still change{how}: the voters have not decided yet");
+                : $"TIMEOUT {subject} may still change{verbSuffix}: the voters have not decided yet");
         else
             return false;
         return true;

@@ -27,7 +27,7 @@ internal static class SlotKeysCommands
         MakePlan = static () => new Plan(),
         Check = CheckArguments,
         Flags = CommandFlags.Stale,
-        Tips = name == "getkeysinslot" ? CommandTips.Changing : [],
+        Tips = name == "getkeysinslot" ? CommandTips.Nondeterministic : [],
         Categories = CategoryNames.Slow,
         Group = "cluster",
         Since = "3.0.0",

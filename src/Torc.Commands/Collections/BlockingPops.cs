@@ -37,32 +37,32 @@ internal static class BlockingPops
     ];
 
     private static CommandSpec Make(CollectionFamily family, string name, string since, string command, RowKind kind, string summary) => new Blocking(
-        kind, BeforeLast, static arguments => Blocking.Seconds(arguments[^1]), static (arguments, key, one) =>
+        kind, BeforeLast, static arguments => Blocking.Seconds(arguments[^1]), static (arguments, key, singleKeyCommand) =>
         {
-            one.Add(arguments[0]);
-            one.Add(arguments[key]);
-            one.Add(arguments[^1]);
+            singleKeyCommand.Add(arguments[0]);
+            singleKeyCommand.Add(arguments[key]);
+            singleKeyCommand.Add(arguments[^1]);
         }).Of(family.Plan(
             name, -3, since, "key [key ...] timeout", () => new FirstPopPlan(command), BeforeLast, ["RW access delete"], summary, isWrite: true, grows: false,
             check: static (request, reply) => Blocking.CheckSeconds(request.Arguments[^1], reply)),
             kind == RowKind.SortedSet ? CommandFlags.Fast : CommandFlags.None);
 
-    private static CommandSpec MakeCounted(CollectionFamily family, string name, RowKind kind, string words, string first, string other, string summary)
+    private static CommandSpec MakeCounted(CollectionFamily family, string name, RowKind kind, string directions, string frontCommand, string backCommand, string summary)
     {
         bool isList = kind == RowKind.List;
-        var blocking = new Blocking(kind, Counted, static arguments => Blocking.Seconds(arguments[1]), static (arguments, key, one) =>
+        var blocking = new Blocking(kind, Counted, static arguments => Blocking.Seconds(arguments[1]), static (arguments, key, singleKeyCommand) =>
         {
-            one.Add(arguments[0]);
-            one.Add(arguments[1]);
-            one.Add("1"u8);
-            one.Add(arguments[key]);
-            for (int i = FirstKeyPlan.WordAt(arguments, 2); i < arguments.Count; i++)
-                one.Add(arguments[i]);
+            singleKeyCommand.Add(arguments[0]);
+            singleKeyCommand.Add(arguments[1]);
+            singleKeyCommand.Add("1"u8);
+            singleKeyCommand.Add(arguments[key]);
+            for (int i = FirstKeyPlan.DirectionAt(arguments, 2); i < arguments.Count; i++)
+                singleKeyCommand.Add(arguments[i]);
         });
         return blocking.Of(family.Plan(
-            name, -5, "7.0.0", $"timeout numkeys key [key ...] {words} [COUNT count]",
+            name, -5, "7.0.0", $"timeout numkeys key [key ...] {directions} [COUNT count]",
             () => new FirstKeyPlan(
-                arguments => IsFirst(arguments[FirstKeyPlan.WordAt(arguments, 2)]) ? first : other,
+                arguments => PopsFromFront(arguments[FirstKeyPlan.DirectionAt(arguments, 2)]) ? frontCommand : backCommand,
                 hasScores: !isList, countAt: 2),
             Counted, ["RW access delete"], summary,
             isWrite: true, grows: false, check: (request, reply) => Blocking.CheckSeconds(request.Arguments[1], reply)
@@ -71,7 +71,7 @@ internal static class BlockingPops
                     : FirstKeyPlan.Accepts(request, "MIN"u8, "MAX"u8, reply, 2))), CommandFlags.None);
     }
 
-    private static bool IsFirst(ReadOnlySpan<byte> word) => word.Is("LEFT"u8) || word.Is("MIN"u8);
+    private static bool PopsFromFront(ReadOnlySpan<byte> word) => word.Is("LEFT"u8) || word.Is("MIN"u8);
 
     /// <summary>
     /// Tries to pop from each key in order, and replies with the first non-empty key and its element.
@@ -80,14 +80,14 @@ internal static class BlockingPops
     {
         private int _key = 1;
 
-        public override void Start(PlanContext context) => Ask(context);
+        public override void Start(PlanContext context) => IssuePop(context);
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
             bool isEmpty = ReplyReader.IsNull(reply) || reply.SequenceEqual("*0\r\n"u8);
             if (isEmpty && ++_key < context.Arguments.Count - 1)
             {
-                Ask(context);
+                IssuePop(context);
                 return;
             }
             if (isEmpty)
@@ -107,7 +107,7 @@ internal static class BlockingPops
             context.Reply.Write(hasScore ? reply["*2\r\n".Length..] : reply);
         }
 
-        private void Ask(PlanContext context)
+        private void IssuePop(PlanContext context)
         {
             Request request = context.NewRequest(command);
             request.Arguments.Add(context.Arguments[_key]);

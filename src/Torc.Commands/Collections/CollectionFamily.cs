@@ -33,7 +33,7 @@ internal sealed class CollectionFamily(string group, string category, string siz
         };
 
     /// <summary>Builds the spec of a single-key read-modify-write.</summary>
-    public CommandSpec Change(
+    public CommandSpec Update(
         string name, int arity, string since, string syntax, WriteHandler handler, string uses, string summary,
         bool isFast = true, bool grows = true, IReadOnlyList<string>? tips = null, ArgumentCheck? check = null)
     {

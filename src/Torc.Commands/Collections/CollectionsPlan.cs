@@ -105,7 +105,7 @@ internal abstract class CollectionsPlan : PartsPlan
     /// <summary>
     /// Checks that all existing keys have one of the given types. Otherwise, it finishes with WRONGTYPE.
     /// </summary>
-    protected static bool AreOf(PlanContext context, MovedRow?[] rows, params ReadOnlySpan<RowKind> kinds)
+    protected static bool CheckTypes(PlanContext context, MovedRow?[] rows, params ReadOnlySpan<RowKind> kinds)
     {
         foreach (MovedRow? row in rows)
         {
@@ -134,7 +134,7 @@ internal abstract class CollectionsPlan : PartsPlan
         }
         else if (_phase == Phase.ReadingSources || !TryAskForSubset(context, keyAt))
         {
-            MovedRow.Ask(context, context.Arguments[keyAt], context.Call.ReadLevel);
+            MovedRow.Fetch(context, context.Arguments[keyAt], context.Call.ReadLevel);
         }
     }
 

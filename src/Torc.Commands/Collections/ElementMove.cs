@@ -33,15 +33,15 @@ internal static class ElementMove
     /// back and returns the error. A source that was deleted with its last element also gets its expiry time back.
     /// </summary>
     public static byte[]? Add(
-        in TransactionContext context, ReadOnlySpan<byte> element, string add, string putBack, long sourceDeadlineMs)
+        in TransactionContext context, ReadOnlySpan<byte> element, string add, string putBack, long sourceExpiryMs)
     {
         ReadOnlySpan<byte> added = context.Run(add, Destination, element);
         if (!ReplyReader.IsError(added))
             return null;
         byte[] error = added.ToArray();
         context.Run(putBack, Source, element);
-        if (sourceDeadlineMs != 0 && context.DeadlineMsOf(Source) == 0)
-            context.Run("pexpireat", Source, Encoding.ASCII.GetBytes($"{sourceDeadlineMs}"));
+        if (sourceExpiryMs != 0 && context.ExpiryMsOf(Source) == 0)
+            context.Run("pexpireat", Source, Encoding.ASCII.GetBytes($"{sourceExpiryMs}"));
         return error;
     }
 

@@ -15,9 +15,9 @@ internal static class ElementRemoval
         int before = elements.Count;
         for (int i = 2; i < context.Arguments.Count && elements.Count > 0; i++)
         {
-            int place = elements.Find(context.Arguments[i]);
-            if (place >= 0)
-                elements.Remove(place);
+            int index = elements.Find(context.Arguments[i]);
+            if (index >= 0)
+                elements.Remove(index);
         }
         int removed = before - elements.Count;
         context.StoreIf(removed > 0, kind, ref elements);

@@ -18,7 +18,7 @@ internal static class ElementScan
     {
         public ReadOnlySpan<byte> Pattern;
         public bool HasPattern;
-        public bool LeavesValues;
+        public bool OmitsValues;
         public int Count;
     }
 
@@ -28,7 +28,7 @@ internal static class ElementScan
         if (!error.IsEmpty)
             reply.Error(error);
         return error.IsEmpty && GlobPattern.Check(options.Pattern, reply)
-            && (kind != RowKind.SortedSet || !options.LeavesValues || Redis8Options.Check(request, "NOSCORES", reply));
+            && (kind != RowKind.SortedSet || !options.OmitsValues || Redis8Options.Check(request, "NOSCORES", reply));
     }
 
     public static void Answer(in ReadContext context, RowKind kind)
@@ -36,9 +36,9 @@ internal static class ElementScan
         TryParse(context.Arguments, kind, out Options options);
         if (context.IsLive && context.Row.Kind == kind && context.Row.Large is LargeRow large)
         {
-            using var some = new ByteWriter();
-            ulong cursor = large.Scan(ulong.Parse(context.Arguments[2], NumberStyles.None, CultureInfo.InvariantCulture), options.Count, some);
-            Answer(context, kind, options, cursor, new ElementReader(kind, some.Written, 0));
+            using var batch = new ByteWriter();
+            ulong cursor = large.Scan(ulong.Parse(context.Arguments[2], NumberStyles.None, CultureInfo.InvariantCulture), options.Count, batch);
+            Answer(context, kind, options, cursor, new ElementReader(kind, batch.Written, 0));
             return;
         }
         if (context.TryElements(kind, out ElementReader elements))
@@ -49,9 +49,9 @@ internal static class ElementScan
     {
         GlobPattern? pattern = options.HasPattern ? new GlobPattern(options.Pattern) : null;
         int found = 0;
-        for (ElementReader looked = elements; looked.MoveNext();)
-            found += Wants(pattern, looked) ? 1 : 0;
-        bool hasPairs = kind != RowKind.Set && !options.LeavesValues;
+        for (ElementReader counter = elements; counter.MoveNext();)
+            found += Matches(pattern, counter) ? 1 : 0;
+        bool hasPairs = kind != RowKind.Set && !options.OmitsValues;
         context.Reply.ArrayHeader(2);
         Span<byte> text = stackalloc byte[CursorBytesMax];
         cursor.TryFormat(text, out int length, default, CultureInfo.InvariantCulture);
@@ -60,7 +60,7 @@ internal static class ElementScan
         int start = context.Reply.Length;
         while (elements.MoveNext())
         {
-            if (!Wants(pattern, elements))
+            if (!Matches(pattern, elements))
                 continue;
             context.Reply.Bulk(elements.Name);
             if (hasPairs && kind == RowKind.Hash)
@@ -72,7 +72,7 @@ internal static class ElementScan
             IntegerOrder.Sort(context.Reply, start, found);
     }
 
-    private static bool Wants(GlobPattern? pattern, in ElementReader elements) => pattern?.Matches(elements.Name) ?? true;
+    private static bool Matches(GlobPattern? pattern, in ElementReader elements) => pattern?.Matches(elements.Name) ?? true;
 
     private static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, RowKind kind, out Options options)
     {
@@ -88,7 +88,7 @@ internal static class ElementScan
                 return "ERR NOSCORES option can only be used in ZSCAN"u8;
             if (isNoValues || isNoScores)
             {
-                options.LeavesValues = true;
+                options.OmitsValues = true;
                 continue;
             }
             if (i + 1 == arguments.Count)

@@ -17,13 +17,13 @@ internal sealed class FirstKeyPlan(Func<CommandBuffer, string> command, bool has
     /// <summary>
     /// Validates <c>numkeys key … direction [COUNT count]</c>, given the two valid direction keywords.
     /// </summary>
-    public static bool Accepts(Request request, ReadOnlySpan<byte> one, ReadOnlySpan<byte> other, ByteWriter reply, int countAt = 1)
+    public static bool Accepts(Request request, ReadOnlySpan<byte> front, ReadOnlySpan<byte> back, ByteWriter reply, int countAt = 1)
     {
         if (!CountedKeys.Check(request, countAt, reply, needsMore: true))
             return false;
         CommandBuffer arguments = request.Arguments;
-        int at = WordAt(arguments, countAt);
-        bool isValid = at < arguments.Count && (arguments[at].Is(one) || arguments[at].Is(other))
+        int at = DirectionAt(arguments, countAt);
+        bool isValid = at < arguments.Count && (arguments[at].Is(front) || arguments[at].Is(back))
             && (at + 1 == arguments.Count || (at + 3 == arguments.Count && arguments[at + 1].Is("COUNT"u8)));
         if (!isValid)
             reply.Error(CommandErrors.Syntax);
@@ -35,16 +35,16 @@ internal sealed class FirstKeyPlan(Func<CommandBuffer, string> command, bool has
     }
 
     /// <summary>Returns the index of the direction keyword, such as LEFT or MIN, which follows the keys.</summary>
-    public static int WordAt(CommandBuffer arguments, int countAt = 1) => countAt + 1 + (int)ArgumentText.Integer(arguments[countAt]);
+    public static int DirectionAt(CommandBuffer arguments, int countAt = 1) => countAt + 1 + (int)ArgumentText.Integer(arguments[countAt]);
 
-    public override void Start(PlanContext context) => Ask(context);
+    public override void Start(PlanContext context) => IssuePop(context);
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
         bool isEmpty = ReplyReader.IsNull(reply) || reply.SequenceEqual("*0\r\n"u8);
-        if (isEmpty && ++_key < WordAt(context.Arguments, countAt))
+        if (isEmpty && ++_key < DirectionAt(context.Arguments, countAt))
         {
-            Ask(context);
+            IssuePop(context);
             return;
         }
         if (ReplyReader.IsError(reply))
@@ -77,10 +77,10 @@ internal sealed class FirstKeyPlan(Func<CommandBuffer, string> command, bool has
         }
     }
 
-    private void Ask(PlanContext context)
+    private void IssuePop(PlanContext context)
     {
         CommandBuffer arguments = context.Arguments;
-        int at = WordAt(arguments, countAt);
+        int at = DirectionAt(arguments, countAt);
         Request request = context.NewRequest(command(arguments));
         request.Protocol = RespProtocol.Resp2; // RESP2 returns scores as strings, which Answer parses
         request.Arguments.Add(arguments[_key]);

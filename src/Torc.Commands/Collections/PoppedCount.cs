@@ -22,5 +22,5 @@ internal static class PoppedCount
     }
 
     /// <summary>Returns the number of elements to pop, limited to the number available.</summary>
-    public static int Of(CommandBuffer arguments, int there) => (int)Math.Min(arguments.Count == 2 ? 1 : ArgumentText.Integer(arguments[2]), there);
+    public static int Of(CommandBuffer arguments, int available) => (int)Math.Min(arguments.Count == 2 ? 1 : ArgumentText.Integer(arguments[2]), available);
 }

@@ -18,7 +18,7 @@ internal static class RandomElements
     /// If a collection has more than 1,024 elements and less than 1/16 of them are requested, they are sampled without
     /// visiting every element.
     /// </summary>
-    private const int ManyElements = 1024, FewOneIn = 16;
+    private const int SparseElementsMin = 1024, SparseDivisor = 16;
 
     /// <summary>
     /// Creates a random generator that differs for each command, but is deterministic when the simulator replays a run.
@@ -41,7 +41,7 @@ internal static class RandomElements
     public static int[] Choose(SeededRandom random, int from, int count)
     {
         int[] chosen = ArrayPool<int>.Shared.Rent(Math.Max(count, 1));
-        if (from > ManyElements && count < from / FewOneIn)
+        if (from > SparseElementsMin && count < from / SparseDivisor)
         {
             ChooseFew(random, from, chosen.AsSpan(0, count));
             return chosen;
@@ -99,14 +99,14 @@ internal static class RandomElements
         int firstMember = context.Reply.Length;
         for (int i = 0; i < count && !ReplyLimit.IsOver(context.Reply, start); i++)
         {
-            int place = elements.At(chosen is null ? random.Below(elements.Count) : chosen[i]);
+            int index = elements.At(chosen is null ? random.Below(elements.Count) : chosen[i]);
             if (isNested)
                 context.Reply.ArrayHeader(2);
-            context.Reply.Bulk(elements.Name(place));
+            context.Reply.Bulk(elements.Name(index));
             if (withValues && kind == RowKind.SortedSet)
-                context.Reply.Double(elements.Score(place), context.Request.Protocol);
+                context.Reply.Double(elements.Score(index), context.Request.Protocol);
             else if (withValues)
-                context.Reply.Bulk(elements.Value(place));
+                context.Reply.Bulk(elements.Value(index));
         }
         if (kind == RowKind.Set && asked >= elements.Count && !ReplyReader.IsError(context.Reply.Written[start..]))
             IntegerOrder.Sort(context.Reply, firstMember, count);

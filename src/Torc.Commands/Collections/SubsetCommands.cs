@@ -88,8 +88,8 @@ internal static class SubsetCommands
         var names = new ElementReader((RowKind)NumberArgument.At(context.Arguments, 2), context.Arguments[3], 0);
         while (names.MoveNext())
         {
-            if (members.Find(names.Name) is >= 0 and int place)
-                found.Add(names.Name, score: members.Score(place));
+            if (members.Find(names.Name) is >= 0 and int index)
+                found.Add(names.Name, score: members.Score(index));
         }
         using var packed = new ByteWriter();
         found.Pack(packed);
@@ -102,7 +102,7 @@ internal static class SubsetCommands
     {
         if (!context.TryElements(RowKind.SortedSet, out ElementReader members))
             return;
-        MemberRange.TryParse(context.Arguments, 2, RangeBy.Index, isReversed: false, isOpen: true,
+        MemberRange.TryParse(context.Arguments, 2, RangeBy.Index, isReversed: false, isZRange: true,
             out MemberRange range);
         (int first, int count) = range.Locate(members);
         using var packed = new ByteWriter();

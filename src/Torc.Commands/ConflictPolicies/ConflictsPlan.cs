@@ -26,7 +26,7 @@ internal sealed class ConflictsPlan : CommandPlan
         MakePlan = static () => new ConflictsPlan(),
         Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti,
         Level = ClusterLevel.ActiveActive,
-        Tips = CommandTips.Changing,
+        Tips = CommandTips.Nondeterministic,
         Categories = CategoryNames.Administration,
         Group = "server",
         Syntax = "[COUNT count]",
@@ -57,7 +57,7 @@ internal sealed class ConflictsPlan : CommandPlan
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
         if (ConflictListing.Read(reply) is { } listing)
-            Merge(listing, _nodes[part].DataCentre);
+            Merge(listing, _nodes[part].DataCenter);
         else
             _missing.Add(_nodes[part].Id);
         if (context.Outstanding == 0)
@@ -119,7 +119,7 @@ internal sealed class ConflictsPlan : CommandPlan
         reply.Bulk("cut");
         reply.Integer(conflict.IsTruncated ? 1 : 0);
         reply.Bulk("db");
-        reply.Integer(context.Databases.NameOf(conflict.Place));
+        reply.Integer(context.Databases.DatabaseOf(conflict.Keyspace));
         reply.Bulk("dc");
         reply.Bulk(dataCenter);
         reply.Bulk("lost-writes");

@@ -54,15 +54,15 @@ internal sealed class PolicyPlan : CommandPlan
     public override void Start(PlanContext context)
     {
         _keyspace = (byte)ArgumentText.Integer(context.Arguments[2]);
-        KeyspacePolicy present = context.Session.View.Map!.Keyspaces[_keyspace].Policy;
+        KeyspacePolicy current = context.Session.View.Map!.Keyspaces[_keyspace].Policy;
         if (context.Arguments.Count == 3)
         {
-            context.Reply.Bulk(KeyspacePolicies.NameOf(present));
+            context.Reply.Bulk(KeyspacePolicies.NameOf(current));
             context.Finish();
             return;
         }
         _ = KeyspacePolicies.TryParse(context.Arguments[3].Text(), out _policy);
-        if (_policy == present)
+        if (_policy == current)
         {
             context.Reply.Ok();
             context.Finish();
@@ -168,12 +168,12 @@ internal sealed class PolicyPlan : CommandPlan
 
     private void SetPolicy(PlanContext context) => Propose(
         context, Phase.Setting,
-        new OperatorRequest.SetPolicy(_keyspace, _policy, context.Databases.PlaceOf(_keyspace), _fenceEpoch));
+        new OperatorRequest.SetPolicy(_keyspace, _policy, context.Databases.StorageIdOf(_keyspace), _fenceEpoch));
 
-    private void Propose(PlanContext context, Phase phase, OperatorRequest wish)
+    private void Propose(PlanContext context, Phase phase, OperatorRequest request)
     {
         _phase = phase;
-        _step = new MapStep(this, wish);
+        _step = new MapStep(this, request);
         _step.Start(context);
     }
 
@@ -235,16 +235,16 @@ internal sealed class PolicyPlan : CommandPlan
     }
 
     /// <summary>Proposes one of the two cluster maps and waits for it. Writes a reply only on failure.</summary>
-    private sealed class MapStep(PolicyPlan owner, OperatorRequest wish) : MapPlan("the databases", " their policies")
+    private sealed class MapStep(PolicyPlan owner, OperatorRequest request) : MapPlan("the databases", " their policies")
     {
         private bool _isDone;
 
-        public override void Start(PlanContext context) => Ask(context, wish);
+        public override void Start(PlanContext context) => Submit(context, request);
 
         protected override void OnDone(PlanContext context) => _isDone = true;
 
-        protected override void OnRefused(PlanContext context, string why) =>
-            context.Reply.Error($"ERR the policy may not have changed: {why}");
+        protected override void OnRefused(PlanContext context, string reason) =>
+            context.Reply.Error($"ERR the policy may not have changed: {reason}");
 
         protected override void Finish(PlanContext context) => owner.OnStepEnded(context, _isDone);
     }

@@ -20,7 +20,7 @@ internal static class SiblingCommands
     /// A key's values may take 1/16 of the maximum value size, so that concurrent writes from several coordinators
     /// still fit in one record when they are merged.
     /// </summary>
-    private const int BytesOneIn = 16;
+    private const int SizeLimitDivisor = 16;
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -62,7 +62,7 @@ internal static class SiblingCommands
         CommandBuffer arguments = request.Arguments;
         if (arguments.Count != 3 && (arguments.Count != SiblingRules.ContextAt + 1 || !arguments[3].Is("CONTEXT"u8)))
             reply.Error(CommandErrors.Syntax);
-        else if (SiblingRules.SeenBy(request, request.Session!.View.Map!.Places.PlaceOf(request.Keyspace)) is null)
+        else if (SiblingRules.SeenBy(request, request.Session!.View.Map!.StorageIds.StorageIdOf(request.Keyspace)) is null)
             reply.Error("ERR the context is not valid for this key; pass the context that TORC.GET returned for it, "u8
                 + "unchanged"u8);
         else
@@ -109,7 +109,7 @@ internal static class SiblingCommands
         var siblings = SiblingSet.Of(context.Row, context.IsLive);
         siblings.Replace(seen);
         List<Sibling> kept = siblings.Values;
-        int bytesMax = context.ValueBytesMax / BytesOneIn;
+        int bytesMax = context.ValueBytesMax / SizeLimitDivisor;
         const string Advice = "read them with TORC.GET, merge them, and write the result with the returned context";
         if (kept.Count >= ValuesMax)
         {

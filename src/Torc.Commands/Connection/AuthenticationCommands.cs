@@ -17,14 +17,14 @@ internal static class AuthenticationCommands
     [
         new()
         {
-            Name = "auth", Arity = -2, Kind = CommandKind.Session, OnSession = OnAuth, IsSecret = static (_, place) => place > 0,
+            Name = "auth", Arity = -2, Kind = CommandKind.Session, OnSession = OnAuth, IsSecret = static (_, index) => index > 0,
             Flags = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast | CommandFlags.NoAuth | CommandFlags.AllowBusy,
             Categories = CategoryNames.Connection, Group = "connection", Since = "1.0.0", Syntax = "[username] password",
             Summary = "Logs in as the given user, or as the default user.",
         },
         new()
         {
-            Name = "hello", Arity = -1, Kind = CommandKind.Session, OnSession = OnHello, IsSecret = IsLogin,
+            Name = "hello", Arity = -1, Kind = CommandKind.Session, OnSession = OnHello, IsSecret = IsCredential,
             Flags = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale | CommandFlags.Fast | CommandFlags.NoAuth | CommandFlags.AllowBusy,
             Categories = CategoryNames.Connection, Group = "connection", Since = "6.0.0",
             Syntax = "[protover [AUTH username password] [SETNAME clientname]]",
@@ -36,12 +36,12 @@ internal static class AuthenticationCommands
     /// Whether an argument of HELLO must be redacted in logs: the two arguments after AUTH, and any unexpected
     /// argument, which may be a misplaced password.
     /// </summary>
-    private static bool IsLogin(CommandBuffer arguments, int place)
+    private static bool IsCredential(CommandBuffer arguments, int index)
     {
-        if (place == 0 || (place == 1 && arguments[1].Length == 1))
+        if (index == 0 || (index == 1 && arguments[1].Length == 1))
             return false;
-        bool isBehindAuth = arguments[place - 1].Is("AUTH"u8) || (place > 2 && arguments[place - 2].Is("AUTH"u8));
-        return isBehindAuth || !(arguments[place].Is("AUTH"u8) || arguments[place].Is("SETNAME"u8) || arguments[place - 1].Is("SETNAME"u8));
+        bool followsAuth = arguments[index - 1].Is("AUTH"u8) || (index > 2 && arguments[index - 2].Is("AUTH"u8));
+        return followsAuth || !(arguments[index].Is("AUTH"u8) || arguments[index].Is("SETNAME"u8) || arguments[index - 1].Is("SETNAME"u8));
     }
 
     private static void OnAuth(in SessionContext context)
@@ -80,9 +80,9 @@ internal static class AuthenticationCommands
         RespProtocol protocol = context.Session.Protocol;
         if (arguments.Count > 1 && !TryProtocol(context, arguments[1], out protocol))
             return;
-        if (!TryOptions(arguments, out HelloOptions options, out int wrong))
+        if (!TryOptions(arguments, out HelloOptions options, out int errorIndex))
         {
-            context.Reply.Error($"ERR Syntax error in HELLO option '{arguments[wrong].Text()}'");
+            context.Reply.Error($"ERR Syntax error in HELLO option '{arguments[errorIndex].Text()}'");
             return;
         }
         if (options.HasLogin && !context.Session.Login.TryLogIn(context.Request, options.User, options.Password))
@@ -118,22 +118,22 @@ internal static class AuthenticationCommands
         return false;
     }
 
-    private static bool TryOptions(CommandBuffer arguments, out HelloOptions options, out int wrong)
+    private static bool TryOptions(CommandBuffer arguments, out HelloOptions options, out int errorIndex)
     {
         options = default;
-        for (wrong = 2; wrong < arguments.Count; wrong++)
+        for (errorIndex = 2; errorIndex < arguments.Count; errorIndex++)
         {
-            ReadOnlySpan<byte> option = arguments[wrong];
-            if (option.Is("AUTH"u8) && wrong + 2 < arguments.Count)
+            ReadOnlySpan<byte> option = arguments[errorIndex];
+            if (option.Is("AUTH"u8) && errorIndex + 2 < arguments.Count)
             {
                 options.HasLogin = true;
-                options.User = arguments[++wrong];
-                options.Password = arguments[++wrong];
+                options.User = arguments[++errorIndex];
+                options.Password = arguments[++errorIndex];
             }
-            else if (option.Is("SETNAME"u8) && wrong + 1 < arguments.Count)
+            else if (option.Is("SETNAME"u8) && errorIndex + 1 < arguments.Count)
             {
                 options.HasName = true;
-                options.Name = arguments[++wrong];
+                options.Name = arguments[++errorIndex];
             }
             else
             {

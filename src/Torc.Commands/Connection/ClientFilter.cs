@@ -133,19 +133,19 @@ internal sealed class ClientFilter
             ? client => client.Keyspace == database
             : Fail(error.Text());
 
-    private Condition? HasLetters(string name, string letters, string known, Func<ClientDescription, string> of)
+    private Condition? HasLetters(string name, string letters, string known, Func<ClientDescription, string> selector)
     {
         char[] wanted = [.. letters.Distinct()];
         return wanted.All(known.Contains)
-            ? client => wanted.All(of(client).Contains)
+            ? client => wanted.All(selector(client).Contains)
             : Fail($"ERR Unknown {name} found in the provided filter: {letters}");
     }
 
-    private Condition? AtLeast(string name, ReadOnlySpan<byte> value, Func<ClientDescription, long> of)
+    private Condition? AtLeast(string name, ReadOnlySpan<byte> value, Func<ClientDescription, long> selector)
     {
         if (!ArgumentText.TryInteger(value, out long seconds))
             return Fail($"ERR {name} is not an integer or out of range");
-        return seconds > 0 ? client => of(client) >= seconds : Fail($"ERR {name} should be greater than 0");
+        return seconds > 0 ? client => selector(client) >= seconds : Fail($"ERR {name} should be greater than 0");
     }
 
     private Condition? Fail(string error)

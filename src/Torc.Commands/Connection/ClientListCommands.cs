@@ -16,7 +16,7 @@ internal static class ClientListCommands
         new()
         {
             Name = "client|list", Arity = -2, Kind = CommandKind.Session, OnSession = OnList, Flags = Plain | CommandFlags.Admin,
-            Tips = CommandTips.Changing,
+            Tips = CommandTips.Nondeterministic,
             Categories = CategoryNames.ConnectionAdmin, Group = "connection", Since = "2.4.0",
             Complexity = "O(N) for N connections",
             Syntax = ClientFilter.Syntax,
@@ -26,7 +26,7 @@ internal static class ClientListCommands
         new()
         {
             Name = "client|info", Arity = 2, Kind = CommandKind.Session, OnSession = OnInfo, Flags = Plain,
-            Tips = CommandTips.Changing,
+            Tips = CommandTips.Nondeterministic,
             Categories = CategoryNames.ConnectionSlow, Group = "connection", Since = "6.2.0",
             Summary = "Describes this connection in the format of CLIENT LIST.",
         },

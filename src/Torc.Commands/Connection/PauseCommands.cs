@@ -36,12 +36,12 @@ internal static class PauseCommands
     private static void OnPause(in SessionContext context)
     {
         CommandBuffer arguments = context.Arguments;
-        bool isOfWrites = arguments.Count == 4 && arguments[3].Is("WRITE"u8);
+        bool isWritesOnly = arguments.Count == 4 && arguments[3].Is("WRITE"u8);
         if (arguments.Count > 4)
         {
             context.Reply.Error(CommandErrors.WrongArgumentCount(context.Request.Spec));
         }
-        else if (arguments.Count == 4 && !isOfWrites && !arguments[3].Is("ALL"u8))
+        else if (arguments.Count == 4 && !isWritesOnly && !arguments[3].Is("ALL"u8))
         {
             context.Reply.Error("ERR CLIENT PAUSE mode must be WRITE or ALL"u8);
         }
@@ -55,7 +55,7 @@ internal static class PauseCommands
         }
         else
         {
-            context.Session.Node.Pause.Begin(context.Now.MonotonicMicros + ms * Instant.MicrosPerMs, isOfAll: !isOfWrites);
+            context.Session.Node.Pause.Begin(context.Now.MonotonicMicros + ms * Instant.MicrosPerMs, pausesAll: !isWritesOnly);
             context.Reply.Ok();
         }
     }

@@ -60,8 +60,8 @@ internal static class TrackingCommands
 
     private static void OnTracking(Broker broker, Request request)
     {
-        Tracking? now = request.Session!.Broker.Subscriber?.Tracking;
-        string? error = TrackingOptions.TryRead(request, now, out bool isOn, out Tracking wanted);
+        Tracking? current = request.Session!.Broker.Subscriber?.Tracking;
+        string? error = TrackingOptions.TryRead(request, current, out bool isOn, out Tracking wanted);
         if (error is null)
         {
             broker.Track(request, isOn ? wanted : null);

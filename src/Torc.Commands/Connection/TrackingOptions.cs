@@ -12,27 +12,27 @@ internal static class TrackingOptions
 
     /// <summary>Parses the command. Returns an error message, or null on success.</summary>
     /// <param name="request">The command.</param>
-    /// <param name="now">The connection's current tracking settings, or null if tracking is off.</param>
+    /// <param name="current">The connection's current tracking settings, or null if tracking is off.</param>
     /// <param name="isOn">Whether the command turns tracking on.</param>
     /// <param name="wanted">The requested tracking settings.</param>
-    public static string? TryRead(Request request, Tracking? now, out bool isOn, out Tracking wanted)
+    public static string? TryRead(Request request, Tracking? current, out bool isOn, out Tracking wanted)
     {
         wanted = new Tracking();
         isOn = request.Arguments[2].Is("ON"u8);
         var prefixes = new List<byte[]>();
         for (int i = 3; i < request.Arguments.Count; i++)
         {
-            if (TryTake(request, ref i, ref wanted, prefixes) is { } error)
+            if (ParseOption(request, ref i, ref wanted, prefixes) is { } error)
                 return error;
         }
         if (prefixes.Count > 0 && !wanted.IsBroadcast)
             return "ERR PREFIX option requires BCAST mode to be enabled";
         if (!isOn)
             return request.Arguments[2].Is("OFF"u8) ? null : CommandErrors.Syntax.Text();
-        return Contradiction(wanted, now) ?? (wanted.IsBroadcast ? TryJoin(now?.Prefixes ?? [], prefixes, ref wanted) : null);
+        return FindConflict(wanted, current) ?? (wanted.IsBroadcast ? AddPrefixes(current?.Prefixes ?? [], prefixes, ref wanted) : null);
     }
 
-    private static string? TryTake(Request request, ref int at, ref Tracking wanted, List<byte[]> prefixes)
+    private static string? ParseOption(Request request, ref int at, ref Tracking wanted, List<byte[]> prefixes)
     {
         CommandBuffer arguments = request.Arguments;
         ReadOnlySpan<byte> option = arguments[at];
@@ -74,15 +74,15 @@ internal static class TrackingOptions
         return null;
     }
 
-    private static string? Contradiction(Tracking wanted, Tracking? now)
+    private static string? FindConflict(Tracking wanted, Tracking? current)
     {
-        if (now is not null && now.IsBroadcast != wanted.IsBroadcast)
+        if (current is not null && current.IsBroadcast != wanted.IsBroadcast)
             return "ERR You can't switch BCAST mode on/off before disabling tracking for this client, and then re-enabling it with a different mode.";
         if (wanted.IsBroadcast && (wanted.OptsIn || wanted.OptsOut))
             return "ERR OPTIN and OPTOUT are not compatible with BCAST";
         if (wanted.OptsIn && wanted.OptsOut)
             return "ERR You can't specify both OPTIN mode and OPTOUT mode";
-        return now is not null && ((wanted.OptsIn && now.OptsOut) || (wanted.OptsOut && now.OptsIn))
+        return current is not null && ((wanted.OptsIn && current.OptsOut) || (wanted.OptsOut && current.OptsIn))
             ? "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with a different mode."
             : null;
     }
@@ -91,7 +91,7 @@ internal static class TrackingOptions
     /// Adds the new prefixes to the connection's existing ones. If none is given, it adds the empty prefix, which
     /// matches all keys. Returns an error message, or null.
     /// </summary>
-    private static string? TryJoin(IReadOnlyList<byte[]> existing, List<byte[]> prefixes, ref Tracking wanted)
+    private static string? AddPrefixes(IReadOnlyList<byte[]> existing, List<byte[]> prefixes, ref Tracking wanted)
     {
         if (existing.Count + prefixes.Count > PrefixesMax)
             return $"ERR a client can track at most {PrefixesMax} prefixes; use fewer, shorter prefixes";

@@ -94,10 +94,10 @@ internal static class WaitCommand
                 context.Reply.Error("ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled."u8);
                 return;
             }
-            bool isSure = isLogged && storage.Durability == "always";
+            bool isSynced = isLogged && storage.Durability == "always";
             context.Reply.ArrayHeader(2);
-            context.Reply.Integer(isSure ? 1 : 0);
-            context.Reply.Integer(isSure ? replicas : 0);
+            context.Reply.Integer(isSynced ? 1 : 0);
+            context.Reply.Integer(isSynced ? replicas : 0);
         }
     }
 }

@@ -18,7 +18,7 @@ internal static class DumpCommands
         {
             Name = "dump", Arity = 2, Kind = CommandKind.Read, OnRead = OnDump, Flags = CommandFlags.ReadOnly, Keys = KeyPositions.One, KeyUses = ["RO access"],
             Categories = CategoryNames.KeyspaceReadSlow, Since = "2.6.0", Syntax = "key",
-            Complexity = "O(N) in the size of the value", Tips = CommandTips.Changing, Level = ClusterLevel.Collections,
+            Complexity = "O(N) in the size of the value", Tips = CommandTips.Nondeterministic, Level = ClusterLevel.Collections,
             Summary = "Serializes a key's value, without its TTL, for RESTORE in Torc or Redis.",
         },
         MakeRestore("restore", "2.6.0", "Creates a key from a DUMP payload of Torc, Redis 2.6 to 8.8 or Valkey 9. The "
@@ -106,9 +106,9 @@ internal static class DumpCommands
         using var value = new ByteWriter();
         if (context.IsLive && !options.Replaces)
             context.Reply.Error("BUSYKEY Target key name already exists."u8);
-        else if (!ArgumentText.TryInteger(arguments[2], out long deadlineMs))
+        else if (!ArgumentText.TryInteger(arguments[2], out long expiryMs))
             context.Reply.Error(CommandErrors.NotInteger);
-        else if (deadlineMs < 0 || !ArgumentText.TryAdd(deadlineMs, context.Now.WallMs, out long afterMs))
+        else if (expiryMs < 0 || !ArgumentText.TryAdd(expiryMs, context.Now.WallMs, out long afterMs))
             context.Reply.Error("ERR Invalid TTL value, must be >= 0"u8);
         else if (!TryOpen(context, arguments[3], out DumpReader dump))
             context.Reply.Error("ERR DUMP payload version or checksum are wrong"u8);
@@ -117,7 +117,7 @@ internal static class DumpCommands
         else if (value.Length > context.ValueBytesMax)
             context.Reply.Error(CommandErrors.StringTooLong);
         else
-            Store(ref context, kind, value.Written, options.IsAbsolute || deadlineMs == 0 ? deadlineMs : afterMs);
+            Store(ref context, kind, value.Written, options.IsAbsolute || expiryMs == 0 ? expiryMs : afterMs);
     }
 
     /// <summary>As in Redis 8, a checksum of zero means that the payload has none.</summary>
@@ -141,15 +141,15 @@ internal static class DumpCommands
             reply.Error("ERR Bad data format"u8);
     }
 
-    private static void Store(ref WriteContext context, RowKind kind, ReadOnlySpan<byte> value, long deadlineMs)
+    private static void Store(ref WriteContext context, RowKind kind, ReadOnlySpan<byte> value, long expiryMs)
     {
         context.Reply.Ok();
-        bool isOver = deadlineMs != 0 && deadlineMs <= context.Now.WallMs;
-        if (isOver && context.IsLive)
+        bool isExpired = expiryMs != 0 && expiryMs <= context.Now.WallMs;
+        if (isExpired && context.IsLive)
             context.Delete();
-        else if (!isOver && kind == RowKind.String)
-            context.SetString(value, deadlineMs);
-        else if (!isOver)
-            context.SetValue(kind, deadlineMs).Write(value);
+        else if (!isExpired && kind == RowKind.String)
+            context.SetString(value, expiryMs);
+        else if (!isExpired)
+            context.SetValue(kind, expiryMs).Write(value);
     }
 }

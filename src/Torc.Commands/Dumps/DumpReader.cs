@@ -15,13 +15,13 @@ internal ref struct DumpReader
     public const byte OneByteInteger = 0xC0, TwoByteInteger = 0xC1, FourByteInteger = 0xC2, Compressed = 0xC3;
     public const int FooterBytes = 10;
 
-    private ByteReader _parts;
+    private ByteReader _input;
     private long _expandedBytesMax;
 
     /// <summary>Reads contents that have no version and checksum after them.</summary>
     public DumpReader(ReadOnlySpan<byte> contents, long expandedBytesMax)
     {
-        _parts = new ByteReader(contents);
+        _input = new ByteReader(contents);
         _expandedBytesMax = expandedBytesMax;
     }
 
@@ -33,12 +33,12 @@ internal ref struct DumpReader
     /// <summary>How many more bytes may be decompressed.</summary>
     public readonly long ExpandedBytesMax => _expandedBytesMax;
 
-    public readonly int Remaining => _parts.Remaining;
+    public readonly int Remaining => _input.Remaining;
 
-    public readonly bool Failed => _parts.Failed;
+    public readonly bool Failed => _input.Failed;
 
     /// <summary>Whether the entire input was read without an error.</summary>
-    public readonly bool IsComplete => _parts.Complete;
+    public readonly bool IsComplete => _input.Complete;
 
     /// <summary>
     /// Opens a dump, or returns false if its checksum is wrong. The version is not checked, so a dump from a newer
@@ -51,35 +51,35 @@ internal ref struct DumpReader
     /// <param name="reader">A reader positioned at the start of the payload.</param>
     public static bool TryOpen(ReadOnlySpan<byte> dump, long expandedBytesMax, out DumpReader reader)
     {
-        bool isWhole = dump.Length >= FooterBytes && BinaryPrimitives.ReadUInt64LittleEndian(dump[^8..]) == DumpChecksum.Of(dump[..^8]);
-        reader = new DumpReader(isWhole ? dump[..^FooterBytes] : default, expandedBytesMax);
-        return isWhole;
+        bool isValid = dump.Length >= FooterBytes && BinaryPrimitives.ReadUInt64LittleEndian(dump[^8..]) == DumpChecksum.Of(dump[..^8]);
+        reader = new DumpReader(isValid ? dump[..^FooterBytes] : default, expandedBytesMax);
+        return isValid;
     }
 
-    public byte Byte() => _parts.ReadByte();
+    public byte Byte() => _input.ReadByte();
 
     /// <summary>Reads a fixed-width 64-bit number.</summary>
-    public ulong FixedNumber() => _parts.ReadUInt64();
+    public ulong FixedNumber() => _input.ReadUInt64();
 
-    public ReadOnlySpan<byte> Take(int length) => _parts.Take(length);
+    public ReadOnlySpan<byte> Take(int length) => _input.Take(length);
 
-    public ulong Number() => NumberFrom(_parts.ReadByte());
+    public ulong Number() => NumberFrom(_input.ReadByte());
 
     /// <summary>
     /// Reads an item count. Fails if it exceeds the remaining bytes, because each item takes at least one byte.
     /// </summary>
-    public int Count() => CountFrom(_parts.ReadByte());
+    public int Count() => CountFrom(_input.ReadByte());
 
     public byte[] Text()
     {
-        byte first = _parts.ReadByte();
+        byte first = _input.ReadByte();
         return first switch
         {
-            OneByteInteger => Digits((sbyte)_parts.ReadByte()),
-            TwoByteInteger => Digits((short)_parts.ReadUInt16()),
-            FourByteInteger => Digits((int)_parts.ReadUInt32()),
+            OneByteInteger => Digits((sbyte)_input.ReadByte()),
+            TwoByteInteger => Digits((short)_input.ReadUInt16()),
+            FourByteInteger => Digits((int)_input.ReadUInt32()),
             Compressed => ReadCompressed(),
-            _ => _parts.Take(CountFrom(first)).ToArray(),
+            _ => _input.Take(CountFrom(first)).ToArray(),
         };
     }
 
@@ -87,7 +87,7 @@ internal ref struct DumpReader
 
     public int Fail()
     {
-        _parts.Take(-1);
+        _input.Take(-1);
         return 0;
     }
 
@@ -101,15 +101,15 @@ internal ref struct DumpReader
     private int CountFrom(byte first)
     {
         ulong count = NumberFrom(first);
-        return count <= (ulong)_parts.Remaining ? (int)count : Fail();
+        return count <= (ulong)_input.Remaining ? (int)count : Fail();
     }
 
     private ulong NumberFrom(byte first) => (first >> 6) switch
     {
         0 => first,
-        1 => (ulong)((first & 0x3F) << 8 | _parts.ReadByte()),
-        _ when first == FourBytes => BinaryPrimitives.ReverseEndianness(_parts.ReadUInt32()),
-        _ when first == EightBytes => BinaryPrimitives.ReverseEndianness(_parts.ReadUInt64()),
+        1 => (ulong)((first & 0x3F) << 8 | _input.ReadByte()),
+        _ when first == FourBytes => BinaryPrimitives.ReverseEndianness(_input.ReadUInt32()),
+        _ when first == EightBytes => BinaryPrimitives.ReverseEndianness(_input.ReadUInt64()),
         _ => (ulong)Fail(),
     };
 
@@ -123,7 +123,7 @@ internal ref struct DumpReader
         if (IsTooLong)
             Fail();
         byte[] text = Failed ? [] : new byte[length];
-        if (!Lzf.TryExpand(_parts.Take(stored), text))
+        if (!Lzf.TryExpand(_input.Take(stored), text))
             Fail();
         return text;
     }

@@ -35,14 +35,14 @@ internal enum DumpType : byte
     StreamWithActivity = 21,
 
     /// <summary>A hash with field TTLs, as Valkey 9 writes it. Previews of Redis 7.4 also used this number.</summary>
-    ValkeyHashWithDeadlines = 22,
+    ValkeyHashWithTtls = 22,
 
     /// <summary>
-    /// Previews of Redis 7.4: <see cref="ListPackHashWithDeadlines"/> without the earliest expiry time.
+    /// Previews of Redis 7.4: <see cref="ListPackHashWithTtls"/> without the earliest expiry time.
     /// </summary>
-    PreviewListPackHashWithDeadlines = 23,
-    HashWithDeadlines = 24,
-    ListPackHashWithDeadlines = 25,
+    PreviewListPackHashWithTtls = 23,
+    HashWithTtls = 24,
+    ListPackHashWithTtls = 25,
 
     /// <summary>Redis 8.6: also has the idempotency IDs of producers.</summary>
     StreamWithProducers = 26,

@@ -17,101 +17,101 @@ internal static class PackedItems
 
     public static bool TryReadListPack(ReadOnlySpan<byte> packed, List<byte[]> items)
     {
-        var parts = new ByteReader(packed);
-        parts.Take(6);
+        var reader = new ByteReader(packed);
+        reader.Take(6);
         while (true)
         {
-            int before = parts.Remaining;
-            byte first = parts.ReadByte();
-            if (first == End || parts.Failed)
-                return parts.Complete;
-            items.Add(ReadListPackItem(first, ref parts));
-            int length = before - parts.Remaining;
+            int before = reader.Remaining;
+            byte first = reader.ReadByte();
+            if (first == End || reader.Failed)
+                return reader.Complete;
+            items.Add(ReadListPackItem(first, ref reader));
+            int length = before - reader.Remaining;
             int lengthBytes = length switch { < 1 << 7 => 1, < 1 << 14 => 2, < 1 << 21 => 3, < 1 << 28 => 4, _ => 5 };
             // Some servers write the largest length of each size, such as 16,383, with a leading zero byte.
-            if (parts.Take(lengthBytes) is [0, _, ..])
-                parts.ReadByte();
+            if (reader.Take(lengthBytes) is [0, _, ..])
+                reader.ReadByte();
         }
     }
 
     public static bool TryReadZipList(ReadOnlySpan<byte> packed, List<byte[]> items)
     {
-        var parts = new ByteReader(packed);
-        parts.Take(10);
+        var reader = new ByteReader(packed);
+        reader.Take(10);
         while (true)
         {
-            byte first = parts.ReadByte();
-            if (first == End || parts.Failed)
-                return parts.Complete;
+            byte first = reader.ReadByte();
+            if (first == End || reader.Failed)
+                return reader.Complete;
             if (first == 0xFE)
-                parts.Take(4);
-            items.Add(ReadZipListItem(parts.ReadByte(), ref parts));
+                reader.Take(4);
+            items.Add(ReadZipListItem(reader.ReadByte(), ref reader));
         }
     }
 
     public static bool TryReadZipMap(ReadOnlySpan<byte> packed, List<byte[]> items)
     {
-        var parts = new ByteReader(packed[Math.Min(1, packed.Length)..]);
-        for (bool isValue = false; parts.ReadByte() is not End and byte first && !parts.Failed; isValue = !isValue)
+        var reader = new ByteReader(packed[Math.Min(1, packed.Length)..]);
+        for (bool isValue = false; reader.ReadByte() is not End and byte first && !reader.Failed; isValue = !isValue)
         {
-            int length = first == 0xFE ? (int)parts.ReadUInt32() : first;
-            int unused = isValue ? parts.ReadByte() : 0;
-            items.Add(parts.Take(length).ToArray());
-            parts.Take(unused);
+            int length = first == 0xFE ? (int)reader.ReadUInt32() : first;
+            int unused = isValue ? reader.ReadByte() : 0;
+            items.Add(reader.Take(length).ToArray());
+            reader.Take(unused);
         }
-        return parts.Complete;
+        return reader.Complete;
     }
 
     public static bool TryReadIntegers(ReadOnlySpan<byte> packed, List<byte[]> items)
     {
-        var parts = new ByteReader(packed);
-        uint width = parts.ReadUInt32(), count = parts.ReadUInt32();
-        for (; count > 0 && !parts.Failed; count--)
+        var reader = new ByteReader(packed);
+        uint width = reader.ReadUInt32(), count = reader.ReadUInt32();
+        for (; count > 0 && !reader.Failed; count--)
         {
             items.Add(DumpReader.Digits(width switch
             {
-                2 => (short)parts.ReadUInt16(),
-                4 => (int)parts.ReadUInt32(),
-                8 => parts.ReadInt64(),
-                _ => Fail(ref parts).Length,
+                2 => (short)reader.ReadUInt16(),
+                4 => (int)reader.ReadUInt32(),
+                8 => reader.ReadInt64(),
+                _ => Fail(ref reader).Length,
             }));
         }
-        return parts.Complete;
+        return reader.Complete;
     }
 
-    private static byte[] ReadListPackItem(byte first, ref ByteReader parts) => first switch
+    private static byte[] ReadListPackItem(byte first, ref ByteReader reader) => first switch
     {
         < 0x80 => DumpReader.Digits(first),
-        < 0xC0 => parts.Take(first & 0x3F).ToArray(),
-        < 0xE0 => DumpReader.Digits(((first & 0x1F) << 8 | parts.ReadByte()) << 19 >> 19), // sign-extend 13 bits
-        < 0xF0 => parts.Take((first & 0x0F) << 8 | parts.ReadByte()).ToArray(),
-        0xF0 => parts.Take((int)parts.ReadUInt32()).ToArray(),
-        0xF1 => DumpReader.Digits((short)parts.ReadUInt16()),
-        0xF2 => DumpReader.Digits(ReadThreeBytes(ref parts)),
-        0xF3 => DumpReader.Digits((int)parts.ReadUInt32()),
-        0xF4 => DumpReader.Digits(parts.ReadInt64()),
-        _ => Fail(ref parts),
+        < 0xC0 => reader.Take(first & 0x3F).ToArray(),
+        < 0xE0 => DumpReader.Digits(((first & 0x1F) << 8 | reader.ReadByte()) << 19 >> 19), // sign-extend 13 bits
+        < 0xF0 => reader.Take((first & 0x0F) << 8 | reader.ReadByte()).ToArray(),
+        0xF0 => reader.Take((int)reader.ReadUInt32()).ToArray(),
+        0xF1 => DumpReader.Digits((short)reader.ReadUInt16()),
+        0xF2 => DumpReader.Digits(ReadThreeBytes(ref reader)),
+        0xF3 => DumpReader.Digits((int)reader.ReadUInt32()),
+        0xF4 => DumpReader.Digits(reader.ReadInt64()),
+        _ => Fail(ref reader),
     };
 
-    private static byte[] ReadZipListItem(byte first, ref ByteReader parts) => first switch
+    private static byte[] ReadZipListItem(byte first, ref ByteReader reader) => first switch
     {
-        < 0x40 => parts.Take(first).ToArray(),
-        < 0x80 => parts.Take((first & 0x3F) << 8 | parts.ReadByte()).ToArray(),
-        0x80 => parts.Take((int)System.Buffers.Binary.BinaryPrimitives.ReverseEndianness(parts.ReadUInt32())).ToArray(),
-        0xC0 => DumpReader.Digits((short)parts.ReadUInt16()),
-        0xD0 => DumpReader.Digits((int)parts.ReadUInt32()),
-        0xE0 => DumpReader.Digits(parts.ReadInt64()),
-        0xF0 => DumpReader.Digits(ReadThreeBytes(ref parts)),
-        0xFE => DumpReader.Digits((sbyte)parts.ReadByte()),
+        < 0x40 => reader.Take(first).ToArray(),
+        < 0x80 => reader.Take((first & 0x3F) << 8 | reader.ReadByte()).ToArray(),
+        0x80 => reader.Take((int)System.Buffers.Binary.BinaryPrimitives.ReverseEndianness(reader.ReadUInt32())).ToArray(),
+        0xC0 => DumpReader.Digits((short)reader.ReadUInt16()),
+        0xD0 => DumpReader.Digits((int)reader.ReadUInt32()),
+        0xE0 => DumpReader.Digits(reader.ReadInt64()),
+        0xF0 => DumpReader.Digits(ReadThreeBytes(ref reader)),
+        0xFE => DumpReader.Digits((sbyte)reader.ReadByte()),
         > 0xF0 and < 0xFE => DumpReader.Digits((first & 0x0F) - 1),
-        _ => Fail(ref parts),
+        _ => Fail(ref reader),
     };
 
-    private static int ReadThreeBytes(ref ByteReader parts) => parts.ReadUInt16() | (sbyte)parts.ReadByte() << 16;
+    private static int ReadThreeBytes(ref ByteReader reader) => reader.ReadUInt16() | (sbyte)reader.ReadByte() << 16;
 
-    private static byte[] Fail(ref ByteReader parts)
+    private static byte[] Fail(ref ByteReader reader)
     {
-        parts.Take(-1);
+        reader.Take(-1);
         return [];
     }
 }

@@ -55,35 +55,35 @@ internal static class StreamDump
         return type;
     }
 
-    public static bool TryRead(ref DumpReader parts, DumpType type, ByteWriter value)
+    public static bool TryRead(ref DumpReader dump, DumpType type, ByteWriter value)
     {
         using var stream = new StreamBuilder();
         using var entries = new ByteWriter();
-        if (!TryReadBlocks(ref parts, stream, entries))
+        if (!TryReadBlocks(ref dump, stream, entries))
             return false;
         var totals = new EntryTotals(stream.Count, new StreamView(entries.Written).FirstId, stream.LastId);
-        return TryReadEnd(ref parts, type, totals, stream, value);
+        return TryReadEnd(ref dump, type, totals, stream, value);
     }
 
     /// <summary>Reads a number of listpacks and nothing else, and packs them as a stream without groups.</summary>
-    public static bool TryReadBatch(ref DumpReader parts, ByteWriter value)
+    public static bool TryReadBatch(ref DumpReader dump, ByteWriter value)
     {
         using var stream = new StreamBuilder();
-        return TryReadBlocks(ref parts, stream, value) && parts.IsComplete;
+        return TryReadBlocks(ref dump, stream, value) && dump.IsComplete;
     }
 
     /// <summary>Reads everything after the listpacks, and packs it as a stream without entries.</summary>
-    public static bool TryReadEnd(ref DumpReader parts, DumpType type, EntryTotals entries, ByteWriter value)
+    public static bool TryReadEnd(ref DumpReader dump, DumpType type, EntryTotals entries, ByteWriter value)
     {
         using var stream = new StreamBuilder();
-        return TryReadEnd(ref parts, type, entries, stream, value);
+        return TryReadEnd(ref dump, type, entries, stream, value);
     }
 
-    private static bool TryReadBlocks(ref DumpReader parts, StreamBuilder stream, ByteWriter value)
+    private static bool TryReadBlocks(ref DumpReader dump, StreamBuilder stream, ByteWriter value)
     {
-        for (int left = parts.Count(); left > 0; left--)
+        for (int left = dump.Count(); left > 0; left--)
         {
-            if (parts.Text() is not { Length: IdBytes } first || !TryReadEntries(parts.Text(), IdOf(first), stream))
+            if (dump.Text() is not { Length: IdBytes } first || !TryReadEntries(dump.Text(), IdOf(first), stream))
                 return false;
         }
         stream.Pack(value, stream.LastId, StreamId.Zero, stream.Count);
@@ -91,31 +91,31 @@ internal static class StreamDump
     }
 
     private static bool TryReadEnd(
-        ref DumpReader parts, DumpType type, EntryTotals entries, StreamBuilder stream, ByteWriter value)
+        ref DumpReader dump, DumpType type, EntryTotals entries, StreamBuilder stream, ByteWriter value)
     {
-        bool isRight = true;
-        ulong count = parts.Number();
-        StreamId lastId = ReadId(ref parts), removedId = StreamId.Zero;
+        bool isValid = true;
+        ulong count = dump.Number();
+        StreamId lastId = ReadId(ref dump), removedId = StreamId.Zero;
         ulong added = count;
         if (type != DumpType.OldStream)
         {
-            ReadId(ref parts); // skip the first entry's ID, which is already known
-            removedId = ReadId(ref parts);
-            added = parts.Number();
+            ReadId(ref dump); // skip the first entry's ID, which is already known
+            removedId = ReadId(ref dump);
+            added = dump.Number();
         }
         bool hasReleased = false;
-        for (int left = parts.Count(); left > 0 && isRight && !parts.Failed; left--)
+        for (int left = dump.Count(); left > 0 && isValid && !dump.Failed; left--)
         {
-            byte[] name = parts.Text();
-            StreamGroup group = ReadGroup(ref parts, type, entries, lastId);
+            byte[] name = dump.Text();
+            StreamGroup group = ReadGroup(ref dump, type, entries, lastId);
             hasReleased |= group.ReleasedEntries().Length > 0;
-            isRight = stream.TryAddGroup(name, group);
+            isValid = stream.TryAddGroup(name, group);
         }
         using var producers = new ByteWriter();
         IdempotencyHeader header =
-            type >= DumpType.StreamWithProducers ? ReadProducers(ref parts, producers) : IdempotencyHeader.Default;
-        isRight &= count == (ulong)entries.Count && entries.LastId <= lastId && added <= long.MaxValue;
-        if (!isRight || !parts.IsComplete || !header.IsValid)
+            type >= DumpType.StreamWithProducers ? ReadProducers(ref dump, producers) : IdempotencyHeader.Default;
+        isValid &= count == (ulong)entries.Count && entries.LastId <= lastId && added <= long.MaxValue;
+        if (!isValid || !dump.IsComplete || !header.IsValid)
             return false;
         stream.Pack(value, lastId, removedId, (long)added);
         if (hasReleased || producers.Length > 0 || header != IdempotencyHeader.Default)
@@ -156,25 +156,25 @@ internal static class StreamDump
         DumpWriter.Number(to, (ulong)producers.Header.Duplicates);
     }
 
-    private static IdempotencyHeader ReadProducers(ref DumpReader parts, ByteWriter producers)
+    private static IdempotencyHeader ReadProducers(ref DumpReader dump, ByteWriter producers)
     {
-        long durationSeconds = (long)parts.Number();
-        long idsMax = (long)parts.Number();
+        long durationSeconds = (long)dump.Number();
+        long idsMax = (long)dump.Number();
         using var records = new ByteWriter();
         byte[] previous = [];
-        for (int left = parts.Count(); left > 0 && !parts.Failed; left--)
+        for (int left = dump.Count(); left > 0 && !dump.Failed; left--)
         {
-            byte[] name = parts.Text();
+            byte[] name = dump.Text();
             if (name.AsSpan().SequenceCompareTo(previous) <= 0)
-                parts.Fail();
+                dump.Fail();
             previous = name;
             records.Clear();
-            for (int ids = parts.Count(); ids > 0 && !parts.Failed; ids--)
-                ProducerRecords.Write(records, parts.Text(), ReadId(ref parts));
+            for (int ids = dump.Count(); ids > 0 && !dump.Failed; ids--)
+                ProducerRecords.Write(records, dump.Text(), ReadId(ref dump));
             if (records.Length > 0)
                 StreamProducers.WriteProducer(producers, name, records.Written);
         }
-        return new IdempotencyHeader(durationSeconds, idsMax, (long)parts.Number(), (long)parts.Number());
+        return new IdempotencyHeader(durationSeconds, idsMax, (long)dump.Number(), (long)dump.Number());
     }
 
     private static void WriteEntries(ByteWriter to, ListPackWriter list, ref StreamEntries entries, int count)
@@ -279,47 +279,47 @@ internal static class StreamDump
             WriteRawId(to, pending.Id);
     }
 
-    private static StreamGroup ReadGroup(ref DumpReader parts, DumpType type, EntryTotals entries, StreamId streamEnd)
+    private static StreamGroup ReadGroup(ref DumpReader dump, DumpType type, EntryTotals entries, StreamId streamEnd)
     {
-        StreamId lastId = ReadId(ref parts);
-        long read = type == DumpType.OldStream ? entries.CountUpTo(lastId, streamEnd) : unchecked((long)parts.Number());
+        StreamId lastId = ReadId(ref dump);
+        long read = type == DumpType.OldStream ? entries.CountUpTo(lastId, streamEnd) : unchecked((long)dump.Number());
         var group = StreamGroup.Create(lastId, read);
         var deliveries = new Dictionary<StreamId, (long Ms, long Count)>();
-        for (int left = parts.Count(); left > 0 && !parts.Failed; left--)
+        for (int left = dump.Count(); left > 0 && !dump.Failed; left--)
         {
-            StreamId id = IdOf(parts.Take(IdBytes));
-            deliveries[id] = ((long)parts.FixedNumber(), (long)parts.Number());
+            StreamId id = IdOf(dump.Take(IdBytes));
+            deliveries[id] = ((long)dump.FixedNumber(), (long)dump.Number());
         }
         StreamId[] ids = [.. deliveries.Keys];
-        group.MakeRoom(ids);
-        for (int left = parts.Count(); left > 0 && !parts.Failed; left--)
+        group.ReserveSlots(ids);
+        for (int left = dump.Count(); left > 0 && !dump.Failed; left--)
         {
-            byte[] name = parts.Text();
-            long seenMs = (long)parts.FixedNumber();
-            long activeMs = type >= DumpType.StreamWithActivity ? (long)parts.FixedNumber() : seenMs;
+            byte[] name = dump.Text();
+            long seenMs = (long)dump.FixedNumber();
+            long activeMs = type >= DumpType.StreamWithActivity ? (long)dump.FixedNumber() : seenMs;
             if (group.FindConsumer(name) >= 0)
-                parts.Fail();
+                dump.Fail();
             int consumer = group.AddConsumer(name, seenMs);
             group.Consumers[consumer].ActiveMs = activeMs;
-            for (int pending = parts.Count(); pending > 0 && !parts.Failed; pending--)
+            for (int pending = dump.Count(); pending > 0 && !dump.Failed; pending--)
             {
-                StreamId id = IdOf(parts.Take(IdBytes));
+                StreamId id = IdOf(dump.Take(IdBytes));
                 if (deliveries.Remove(id, out (long Ms, long Count) delivery))
-                    group.Give(id, consumer, delivery.Ms, delivery.Count);
+                    group.Assign(id, consumer, delivery.Ms, delivery.Count);
                 else
-                    parts.Fail();
+                    dump.Fail();
             }
         }
-        for (int left = type >= DumpType.StreamWithReleased ? parts.Count() : 0; left > 0 && !parts.Failed; left--)
+        for (int left = type >= DumpType.StreamWithReleased ? dump.Count() : 0; left > 0 && !dump.Failed; left--)
         {
-            StreamId id = IdOf(parts.Take(IdBytes));
+            StreamId id = IdOf(dump.Take(IdBytes));
             if (deliveries.Remove(id, out (long Ms, long Count) delivery))
                 group.Release(id, delivery.Count);
             else
-                parts.Fail();
+                dump.Fail();
         }
         if (deliveries.Count > 0)
-            parts.Fail(); // A pending entry is neither owned nor released.
+            dump.Fail(); // A pending entry is neither owned nor released.
         return group;
     }
 
@@ -329,7 +329,7 @@ internal static class StreamDump
         DumpWriter.Number(to, id.Number);
     }
 
-    private static StreamId ReadId(ref DumpReader parts) => new(parts.Number(), parts.Number());
+    private static StreamId ReadId(ref DumpReader dump) => new(dump.Number(), dump.Number());
 
     private static void WriteRawId(ByteWriter to, StreamId id)
     {

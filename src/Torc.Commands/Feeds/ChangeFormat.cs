@@ -23,9 +23,9 @@ internal sealed class ChangeFormat : IChangeFormat
         if (change.IsReplacement || kind != change.Before.Kind || IsScalar(kind) || kind == RowKind.Bloom)
         {
             return new ChangeValues(
-                wanted.HasFlag(FeedValues.Old) ? Whole(change.Before, change.BeforeMs, isNew: false, bytesMax) : [],
+                wanted.HasFlag(FeedValues.Old) ? FormatFullValue(change.Before, change.BeforeMs, isNew: false, bytesMax) : [],
                 Deleted: [],
-                wanted.HasFlag(FeedValues.New) ? Whole(change.After, change.AfterMs, isNew: true, bytesMax) : []);
+                wanted.HasFlag(FeedValues.New) ? FormatFullValue(change.After, change.AfterMs, isNew: true, bytesMax) : []);
         }
         if (!change.Before.IsLoaded || !change.After.IsLoaded)
             return ChangeValues.Truncated;
@@ -41,27 +41,27 @@ internal sealed class ChangeFormat : IChangeFormat
 
     private static ChangeValues Describe(RowKind kind, ElementDifference difference, FeedValues wanted)
     {
-        (List<ChangedElement> old, List<ChangedElement> now) = ShownElements.Of(kind, difference);
+        (List<ChangedElement> old, List<ChangedElement> current) = ShownElements.Of(kind, difference);
         using var deleted = new ByteWriter();
-        foreach (ChangedElement element in kind == RowKind.List ? old : Match(old, now))
+        foreach (ChangedElement element in kind == RowKind.List ? old : Match(old, current))
             WriteField(deleted, "del:"u8, element.Name, default);
         return new ChangeValues(
-            wanted.HasFlag(FeedValues.Old) ? Fields(kind, old, isNew: false, isWhole: false) : [],
+            wanted.HasFlag(FeedValues.Old) ? Fields(kind, old, isNew: false, isFullValue: false) : [],
             deleted.Written.ToArray(),
-            wanted.HasFlag(FeedValues.New) ? Fields(kind, now, isNew: true, isWhole: false) : []);
+            wanted.HasFlag(FeedValues.New) ? Fields(kind, current, isNew: true, isFullValue: false) : []);
     }
 
     /// <summary>Removes unchanged elements from both lists, and returns the elements that were deleted.</summary>
-    private static List<ChangedElement> Match(List<ChangedElement> old, List<ChangedElement> now)
+    private static List<ChangedElement> Match(List<ChangedElement> old, List<ChangedElement> current)
     {
-        if (old.Count == 0 || now.Count == 0)
+        if (old.Count == 0 || current.Count == 0)
             return old;
         var byName = new Dictionary<byte[], ChangedElement>(BytesComparer.Instance);
-        now.ForEach(element => byName[element.Name] = element);
+        current.ForEach(element => byName[element.Name] = element);
         old.RemoveAll(element => byName.TryGetValue(element.Name, out ChangedElement other)
-            && other.Value.AsSpan().SequenceEqual(element.Value) && other.DeadlineMs == element.DeadlineMs
+            && other.Value.AsSpan().SequenceEqual(element.Value) && other.ExpiryMs == element.ExpiryMs
             && byName.Remove(element.Name));
-        now.RemoveAll(element => !byName.ContainsKey(element.Name));
+        current.RemoveAll(element => !byName.ContainsKey(element.Name));
         return old.FindAll(element => !byName.ContainsKey(element.Name));
     }
 
@@ -69,7 +69,7 @@ internal sealed class ChangeFormat : IChangeFormat
     /// Formats an entire value. Returns null if it is too large, or is a Bloom filter, whose bits are of no use to a
     /// consumer.
     /// </summary>
-    private static byte[]? Whole(in RowView row, long wallMs, bool isNew, int bytesMax)
+    private static byte[]? FormatFullValue(in RowView row, long wallMs, bool isNew, int bytesMax)
     {
         if (row.Kind == RowKind.None)
             return [];
@@ -83,14 +83,14 @@ internal sealed class ChangeFormat : IChangeFormat
         }
         var all = new ElementDifference(row.Kind, bytesMax);
         all.Compare(default, 0, row.Value, wallMs);
-        return all.IsTooLarge ? null : Fields(row.Kind, ShownElements.Of(row.Kind, all).Now, isNew, isWhole: true);
+        return all.IsTooLarge ? null : Fields(row.Kind, ShownElements.Of(row.Kind, all).Now, isNew, isFullValue: true);
     }
 
-    private static byte[] Fields(RowKind kind, List<ChangedElement> elements, bool isNew, bool isWhole)
+    private static byte[] Fields(RowKind kind, List<ChangedElement> elements, bool isNew, bool isFullValue)
     {
         using var to = new ByteWriter();
         ReadOnlySpan<byte> prefix = isNew ? "new:"u8 : "old:"u8;
-        if (isNew && isWhole)
+        if (isNew && isFullValue)
             FeedEntry.WriteField(to, "reset"u8, "1"u8);
         foreach (ChangedElement element in elements)
         {
@@ -98,8 +98,8 @@ internal sealed class ChangeFormat : IChangeFormat
                 WriteStreamEntry(to, [.. prefix, .. element.Name, (byte)':'], element.Value);
             else
                 WriteField(to, prefix, element.Name, element.Value);
-            if (isNew && element.DeadlineMs != 0)
-                FeedEntry.WriteField(to, [.. "expires:"u8, .. element.Name], element.DeadlineMs);
+            if (isNew && element.ExpiryMs != 0)
+                FeedEntry.WriteField(to, [.. "expires:"u8, .. element.Name], element.ExpiryMs);
         }
         return to.Written.ToArray();
     }

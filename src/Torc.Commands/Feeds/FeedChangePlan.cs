@@ -74,14 +74,14 @@ internal abstract class FeedChangePlan() : MapPlan("the feeds")
         return error is null;
     }
 
-    protected void Propose(PlanContext context) => Ask(
+    protected void Propose(PlanContext context) => Submit(
         context,
         new OperatorRequest.ChangeFeeds(map => HasBegun(map) || FindObstacle(map) is not null ? null : Apply(map)));
 
     protected override void OnDone(PlanContext context) =>
         _deadlineMicros = context.Session.Now.MonotonicMicros + (WaitMsMax * Instant.MicrosPerMs);
 
-    protected override void OnRefused(PlanContext context, string why)
+    protected override void OnRefused(PlanContext context, string reason)
     {
         ClusterMap map = context.Session.View.Map!;
         if (HasBegun(map))
@@ -89,7 +89,7 @@ internal abstract class FeedChangePlan() : MapPlan("the feeds")
         else if (FindObstacle(map) is { } error)
             context.Reply.Error(error);
         else
-            base.OnRefused(context, why);
+            base.OnRefused(context, reason);
     }
 
     protected override void Finish(PlanContext context)

@@ -49,7 +49,7 @@ internal sealed class FeedInfoPlan : PartsPlan
     {
         if (context.Session.View.Map!.Feeds.Find(context.Arguments[2]) is not { } feed)
         {
-            context.Reply.Error($"ERR no such feed '{GroupAccess.Shown(context.Arguments[2])}'; see TORC.FEED LIST");
+            context.Reply.Error($"ERR no such feed '{GroupAccess.DisplayText(context.Arguments[2])}'; see TORC.FEED LIST");
             context.Finish();
             return;
         }

@@ -37,7 +37,7 @@ public static class FeedOptions
     internal static string? Parse(Request request, out FeedDefinition feed)
     {
         CommandBuffer arguments = request.Arguments;
-        feed = new FeedDefinition(Id: 0, arguments[NameAt].Text(), request.Keyspace, Place: 0, Prefix: []);
+        feed = new FeedDefinition(Id: 0, arguments[NameAt].Text(), request.Keyspace, StorageId: 0, Prefix: []);
         if (!FeedDefinition.IsValidName(feed.Name))
         {
             return $"ERR invalid feed name; use 1 to {FeedDefinition.NameLengthMax} letters, digits, hyphens, "

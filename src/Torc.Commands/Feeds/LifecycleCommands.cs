@@ -59,7 +59,7 @@ internal static class LifecycleCommands
         {
             using var stream = new StreamBuilder();
             var start = new StreamId((ulong)feed.StartMs, 0);
-            stream.Pack(context.SetValue(RowKind.Stream, deadlineMs: 0), start, removedId: StreamId.Zero, added: 0);
+            stream.Pack(context.SetValue(RowKind.Stream, expiryMs: 0), start, removedId: StreamId.Zero, added: 0);
         }
         context.Reply.Integer(feed.StartMs);
     }

@@ -23,9 +23,9 @@ internal static class RelayCommands
     public static IEnumerable<CommandSpec> Specs => new[]
     {
         EntryCommands.Family.Read(RelaySteps.Peek, 3, Since, "", OnPeek, "Reads the oldest entries of an outbox."),
-        EntryCommands.Family.Change(
+        EntryCommands.Family.Update(
             RelaySteps.Trim, 4, Since, "", OnTrim, "RW delete", "Applies a feed's retention limits.", grows: false),
-        EntryCommands.Family.Change(
+        EntryCommands.Family.Update(
             RelaySteps.Append, 4, Since, "", OnAppend, "RW insert", "Appends entries to a feed's stream."),
         EntryCommands.Family.Plan(
             RelaySteps.Move, -4, Since, "", static () => new RelayPlan(), KeyPositions.One, ["RW insert"],
@@ -97,7 +97,7 @@ internal static class RelayCommands
         }
         using var patch = new ByteWriter(context.Arguments[3].Length);
         FeedStream.WriteAppend(stream, context.Arguments[3], context.Now.WallMs, patch);
-        context.Patch(RowKind.Stream, deadlineMs: 0, patch.Written);
+        context.Patch(RowKind.Stream, expiryMs: 0, patch.Written);
         context.Reply.Ok();
     }
 

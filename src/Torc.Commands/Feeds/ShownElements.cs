@@ -15,8 +15,8 @@ internal static class ShownElements
         if (kind != RowKind.Series)
             return (Of(kind, difference.Removed), Of(kind, difference.Added));
         // Adding one sample rewrites a whole block, so drop the unchanged samples before formatting.
-        List<Sample> old = SamplesIn(difference.Removed), now = SamplesIn(difference.Added);
-        return ([.. old.Except(now).Select(Of)], [.. now.Except(old).Select(Of)]);
+        List<Sample> old = SamplesIn(difference.Removed), current = SamplesIn(difference.Added);
+        return ([.. old.Except(current).Select(Of)], [.. current.Except(old).Select(Of)]);
     }
 
     private static List<ChangedElement> Of(RowKind kind, List<ChangedElement> stored) => kind switch

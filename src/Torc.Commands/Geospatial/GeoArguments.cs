@@ -27,20 +27,20 @@ internal static class GeoArguments
     }
 
     /// <summary>Returns the number of meters in a unit. Returns 0 and sets the error if the unit is unknown.</summary>
-    public static double MetresIn(ReadOnlySpan<byte> unit, ref string? error)
+    public static double MetersIn(ReadOnlySpan<byte> unit, ref string? error)
     {
-        double metres = unit.Is("m"u8) ? 1 : unit.Is("km"u8) ? 1000 : unit.Is("ft"u8) ? 0.3048 : unit.Is("mi"u8) ? 1609.34 : 0;
-        if (metres == 0)
+        double meters = unit.Is("m"u8) ? 1 : unit.Is("km"u8) ? 1000 : unit.Is("ft"u8) ? 0.3048 : unit.Is("mi"u8) ? 1609.34 : 0;
+        if (meters == 0)
             error = "ERR unsupported unit provided. please use M, KM, FT, MI";
-        return metres;
+        return meters;
     }
 
     /// <summary>Writes a distance with four decimal places.</summary>
     public static void ReplyDistance(double distance, ByteWriter reply)
     {
         Span<byte> text = stackalloc byte[CoordinateBytesMax];
-        long parts = (long)Math.Round(distance * 10_000, MidpointRounding.ToEven);
-        Check.That(Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"{parts / 10_000}.{parts % 10_000:0000}", out int length));
+        long tenThousandths = (long)Math.Round(distance * 10_000, MidpointRounding.ToEven);
+        Check.That(Utf8.TryWrite(text, CultureInfo.InvariantCulture, $"{tenThousandths / 10_000}.{tenThousandths % 10_000:0000}", out int length));
         reply.Bulk(text[..length]);
     }
 

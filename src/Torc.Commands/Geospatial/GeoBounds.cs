@@ -10,6 +10,6 @@ internal readonly record struct GeoBounds(double West, double East, double South
 
     /// <summary>Whether the box reaches beyond a cell and its eight neighbors.</summary>
     public bool Exceeds(in GeoCell cell) =>
-        cell.Beside(0, 1).North < North || cell.Beside(0, -1).South > South
-        || cell.Beside(1, 0).East < East || cell.Beside(-1, 0).West > West;
+        cell.Neighbor(0, 1).North < North || cell.Neighbor(0, -1).South > South
+        || cell.Neighbor(1, 0).East < East || cell.Neighbor(-1, 0).West > West;
 }

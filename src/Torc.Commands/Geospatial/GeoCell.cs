@@ -35,7 +35,7 @@ internal readonly record struct GeoCell(uint Column, uint Row, int Steps)
 
     /// <summary>Returns the cell that contains a point.</summary>
     public static GeoCell At(in GeoPoint point, int steps, double latitudeMax = LatitudeMax) =>
-        new(Part(point.Longitude, LongitudeMax, steps), Part(point.Latitude, latitudeMax, steps), steps);
+        new(IndexOf(point.Longitude, LongitudeMax, steps), IndexOf(point.Latitude, latitudeMax, steps), steps);
 
     /// <summary>Decodes a sorted set score into its cell.</summary>
     public static GeoCell Of(double score) => new(Gather((ulong)score >> 1), Gather((ulong)score), StepsMax);
@@ -44,11 +44,11 @@ internal readonly record struct GeoCell(uint Column, uint Row, int Steps)
     /// Returns the cell at an offset to the east and north. Negative offsets go west and south, and the grid wraps
     /// around at its edges.
     /// </summary>
-    public GeoCell Beside(int east, int north) => this with { Column = Move(Column, east), Row = Move(Row, north) };
+    public GeoCell Neighbor(int east, int north) => this with { Column = Move(Column, east), Row = Move(Row, north) };
 
-    private static uint Part(double degrees, double max, int steps) => (uint)((degrees + max) / (max + max) * (1UL << steps));
+    private static uint IndexOf(double degrees, double max, int steps) => (uint)((degrees + max) / (max + max) * (1UL << steps));
 
-    private double Edge(uint fields, double max) => -max + fields * 1.0 / (1UL << Steps) * (max + max);
+    private double Edge(uint index, double max) => -max + index * 1.0 / (1UL << Steps) * (max + max);
 
     private uint Move(uint at, int by) => by == 0 ? at : (uint)(at + by) & ((1U << Steps) - 1);
 

@@ -17,7 +17,7 @@ internal static class GeoCommands
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Family.Change("geoadd", -5, "3.2.0", "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]", OnAdd, "RW update",
+        Family.Update("geoadd", -5, "3.2.0", "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]", OnAdd, "RW update",
             "Adds members at the given coordinates to a sorted set, or moves existing members, and returns how many "
                 + "are new.",
             isFast: false, check: CheckAdd)
@@ -32,7 +32,7 @@ internal static class GeoCommands
 
     private static (bool IfNew, bool IfThere, bool CountsMoved, int PlacesAt) Options(CommandBuffer arguments)
     {
-        bool ifNew = false, ifThere = false, countsMoved = false;
+        bool ifNew = false, ifExists = false, countsMoved = false;
         int at = 2;
         for (; at < arguments.Count; at++)
         {
@@ -40,20 +40,20 @@ internal static class GeoCommands
             if (word.Is("NX"u8))
                 ifNew = true;
             else if (word.Is("XX"u8))
-                ifThere = true;
+                ifExists = true;
             else if (word.Is("CH"u8))
                 countsMoved = true;
             else
                 break;
         }
-        return (ifNew, ifThere, countsMoved, at);
+        return (ifNew, ifExists, countsMoved, at);
     }
 
     private static bool CheckAdd(Request request, ByteWriter reply)
     {
         CommandBuffer arguments = request.Arguments;
-        (bool ifNew, bool ifThere, _, int at) = Options(arguments);
-        string? error = at == arguments.Count || (arguments.Count - at) % 3 != 0 || (ifNew && ifThere) ? "ERR syntax error" : null;
+        (bool ifNew, bool ifExists, _, int at) = Options(arguments);
+        string? error = at == arguments.Count || (arguments.Count - at) % 3 != 0 || (ifNew && ifExists) ? "ERR syntax error" : null;
         for (; error is null && at < arguments.Count; at += 3)
             GeoArguments.PointAt(arguments, at, ref error);
         if (error is not null)
@@ -66,21 +66,21 @@ internal static class GeoCommands
         if (!context.TryPartialElements(RowKind.SortedSet, out ElementTable members))
             return;
         CommandBuffer arguments = context.Arguments;
-        (bool ifNew, bool ifThere, bool countsMoved, int at) = Options(arguments);
+        (bool ifNew, bool ifExists, bool countsMoved, int at) = Options(arguments);
         int added = 0, moved = 0;
         string? error = null;
         for (; at < arguments.Count; at += 3)
         {
             double score = GeoArguments.PointAt(arguments, at, ref error)!.Value.Score;
-            int place = members.Find(arguments[at + 2]);
-            if (place < 0 && !ifThere)
+            int index = members.Find(arguments[at + 2]);
+            if (index < 0 && !ifExists)
             {
                 members.Add(arguments[at + 2], score: score);
                 added++;
             }
-            else if (place >= 0 && !ifNew && members.Score(place) != score)
+            else if (index >= 0 && !ifNew && members.Score(index) != score)
             {
-                members.SetScore(place, score);
+                members.SetScore(index, score);
                 moved++;
             }
         }
@@ -95,9 +95,9 @@ internal static class GeoCommands
         context.Reply.ArrayHeader(context.Arguments.Count - 2);
         for (int i = 2; i < context.Arguments.Count; i++)
         {
-            int place = members.Find(context.Arguments[i]);
-            if (place >= 0)
-                GeoArguments.ReplyPoint(GeoPoint.Of(members.Score(place)), context.Request.Protocol, context.Reply);
+            int index = members.Find(context.Arguments[i]);
+            if (index >= 0)
+                GeoArguments.ReplyPoint(GeoPoint.Of(members.Score(index)), context.Request.Protocol, context.Reply);
             else
                 context.Reply.NullArray(context.Request.Protocol);
         }
@@ -112,13 +112,13 @@ internal static class GeoCommands
         context.Reply.ArrayHeader(context.Arguments.Count - 2);
         for (int i = 2; i < context.Arguments.Count; i++)
         {
-            int place = members.Find(context.Arguments[i]);
-            if (place < 0)
+            int index = members.Find(context.Arguments[i]);
+            if (index < 0)
             {
                 context.Reply.Null(context.Request.Protocol);
                 continue;
             }
-            GeoPoint.Of(members.Score(place)).WriteHash(hash);
+            GeoPoint.Of(members.Score(index)).WriteHash(hash);
             context.Reply.Bulk(hash);
         }
         members.Dispose();
@@ -128,7 +128,7 @@ internal static class GeoCommands
     {
         string? error = request.Arguments.Count > 5 ? "ERR syntax error" : null;
         if (request.Arguments.Count == 5)
-            GeoArguments.MetresIn(request.Arguments[4], ref error);
+            GeoArguments.MetersIn(request.Arguments[4], ref error);
         if (error is not null)
             reply.Error(error);
         return error is null;
@@ -145,7 +145,7 @@ internal static class GeoCommands
             return;
         }
         string? error = null;
-        double metres = context.Arguments.Count == 5 ? GeoArguments.MetresIn(context.Arguments[4], ref error) : 1;
-        GeoArguments.ReplyDistance(GeoPoint.Of(first.Score).DistanceTo(GeoPoint.Of(second.Score)) / metres, context.Reply);
+        double meters = context.Arguments.Count == 5 ? GeoArguments.MetersIn(context.Arguments[4], ref error) : 1;
+        GeoArguments.ReplyDistance(GeoPoint.Of(first.Score).DistanceTo(GeoPoint.Of(second.Score)) / meters, context.Reply);
     }
 }

@@ -3,7 +3,7 @@ namespace Torc.Commands.Geospatial;
 /// <summary>A longitude and latitude, in degrees.</summary>
 internal readonly record struct GeoPoint(double Longitude, double Latitude)
 {
-    public const double EarthRadiusMetres = 6372797.560856;
+    public const double EarthRadiusMeters = 6372797.560856;
 
     private const double Radians = Math.PI / 180;
 
@@ -33,15 +33,15 @@ internal readonly record struct GeoPoint(double Longitude, double Latitude)
     /// <summary>Returns the great-circle distance in meters, using the haversine formula.</summary>
     public double DistanceTo(in GeoPoint other)
     {
-        double across = Math.Sin((ToRadians(other.Longitude) - ToRadians(Longitude)) / 2);
-        if (across == 0)
+        double sinHalfLongitude = Math.Sin((ToRadians(other.Longitude) - ToRadians(Longitude)) / 2);
+        if (sinHalfLongitude == 0)
             return DistanceNorth(other);
-        double own = ToRadians(Latitude), others = ToRadians(other.Latitude), along = Math.Sin((others - own) / 2);
-        return 2 * EarthRadiusMetres * Math.Asin(Math.Sqrt(along * along + Math.Cos(own) * Math.Cos(others) * across * across));
+        double fromLatitude = ToRadians(Latitude), toLatitude = ToRadians(other.Latitude), sinHalfLatitude = Math.Sin((toLatitude - fromLatitude) / 2);
+        return 2 * EarthRadiusMeters * Math.Asin(Math.Sqrt(sinHalfLatitude * sinHalfLatitude + Math.Cos(fromLatitude) * Math.Cos(toLatitude) * sinHalfLongitude * sinHalfLongitude));
     }
 
     /// <summary>Returns the north-south distance to another point, in meters.</summary>
-    public double DistanceNorth(in GeoPoint other) => EarthRadiusMetres * Math.Abs(ToRadians(other.Latitude) - ToRadians(Latitude));
+    public double DistanceNorth(in GeoPoint other) => EarthRadiusMeters * Math.Abs(ToRadians(other.Latitude) - ToRadians(Latitude));
 
     /// <summary>
     /// Writes the standard 11-character geohash. A score only has enough bits for ten characters, so the last is always

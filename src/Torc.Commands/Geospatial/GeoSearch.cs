@@ -27,10 +27,10 @@ internal static class GeoSearch
         GeoPoint center = options.Center ?? options.Polygon?.Centroid() ?? default;
         if (options.MemberAt > 0)
         {
-            ElementReader one = members;
-            if (!one.MoveTo(arguments[options.MemberAt]))
+            ElementReader member = members;
+            if (!member.MoveTo(arguments[options.MemberAt]))
                 return null;
-            center = GeoPoint.Of(one.Score);
+            center = GeoPoint.Of(member.Score);
         }
         GeoShape shape = options.Shape(center);
         var found = new List<Found>();
@@ -56,7 +56,7 @@ internal static class GeoSearch
                 found.Add(new Found(inCell.Name.ToArray(), inCell.Score, distance / options.Unit, cell));
             }
         }
-        Arrange(found, options);
+        SortAndLimit(found, options);
         return found;
     }
 
@@ -64,33 +64,33 @@ internal static class GeoSearch
     {
         int parts = 1 + (options.WithDistance ? 1 : 0) + (options.WithHash ? 1 : 0) + (options.WithPoint ? 1 : 0);
         reply.ArrayHeader(found.Count);
-        foreach (Found one in found)
+        foreach (Found member in found)
         {
             if (parts > 1)
                 reply.ArrayHeader(parts);
-            reply.Bulk(one.Name);
+            reply.Bulk(member.Name);
             if (options.WithDistance)
-                GeoArguments.ReplyDistance(one.Distance, reply);
+                GeoArguments.ReplyDistance(member.Distance, reply);
             if (options.WithHash)
-                reply.Integer((long)one.Score);
+                reply.Integer((long)member.Score);
             if (options.WithPoint)
-                GeoArguments.ReplyPoint(GeoPoint.Of(one.Score), protocol, reply);
+                GeoArguments.ReplyPoint(GeoPoint.Of(member.Score), protocol, reply);
         }
     }
 
     /// <summary>
     /// Sorts the results and applies COUNT, which selects the nearest members unless ANY or DESC is given.
     /// </summary>
-    private static void Arrange(List<Found> found, in GeoSearchOptions options)
+    private static void SortAndLimit(List<Found> found, in GeoSearchOptions options)
     {
         int wanted = options.Count == 0 ? found.Count : (int)Math.Min(options.Count, found.Count);
-        IEnumerable<Found> ordered = found.OrderBy(static one => one.Cell);
+        IEnumerable<Found> ordered = found.OrderBy(static member => member.Cell);
         if (options.IsAny)
             ordered = ordered.Take(wanted);
         if (options.IsDescending is true)
-            ordered = ordered.OrderByDescending(static one => one.Distance);
+            ordered = ordered.OrderByDescending(static member => member.Distance);
         else if (options.IsDescending is false || (options.Count > 0 && !options.IsAny))
-            ordered = ordered.OrderBy(static one => one.Distance);
+            ordered = ordered.OrderBy(static member => member.Distance);
         Found[] kept = [.. ordered.Take(wanted)];
         found.Clear();
         found.AddRange(kept);

@@ -9,35 +9,35 @@ namespace Torc.Commands.Geospatial;
 /// <summary>GEOSEARCH, GEOSEARCHSTORE and the older GEORADIUS and GEORADIUSBYMEMBER with their read-only forms.</summary>
 internal static class GeoSearchCommands
 {
-    private const string Unit = " <M | KM | FT | MI>", Number = " [COUNT count [ANY]]", Order = " [ASC | DESC]", Parts = " [WITHCOORD] [WITHDIST] [WITHHASH]";
-    private const string Around = " [FROMMEMBER member | FROMLONLAT longitude latitude] <BYRADIUS radius" + Unit
-        + " | BYBOX width height" + Unit + " | BYPOLYGON num-vertices longitude latitude [longitude latitude ...]>"
-        + Order + Number;
-    private const string Point = "key longitude latitude radius" + Unit + Parts + Number + Order, Member = "key member radius" + Unit + Parts + Number + Order;
-    private const string Kept = " [STORE key | STOREDIST key]";
+    private const string UnitSyntax = " <M | KM | FT | MI>", CountSyntax = " [COUNT count [ANY]]", OrderSyntax = " [ASC | DESC]", WithSyntax = " [WITHCOORD] [WITHDIST] [WITHHASH]";
+    private const string AreaSyntax = " [FROMMEMBER member | FROMLONLAT longitude latitude] <BYRADIUS radius" + UnitSyntax
+        + " | BYBOX width height" + UnitSyntax + " | BYPOLYGON num-vertices longitude latitude [longitude latitude ...]>"
+        + OrderSyntax + CountSyntax;
+    private const string PointSyntax = "key longitude latitude radius" + UnitSyntax + WithSyntax + CountSyntax + OrderSyntax, MemberSyntax = "key member radius" + UnitSyntax + WithSyntax + CountSyntax + OrderSyntax;
+    private const string StoreSyntax = " [STORE key | STOREDIST key]";
 
-    private static readonly string[] MayStore = ["RO access", "? OW update"];
+    private static readonly string[] StoreKeyUses = ["RO access", "? OW update"];
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Reading("geosearch", -7, "6.2.0", "key" + Around + Parts, GeoSearchForm.Search,
+        Reading("geosearch", -7, "6.2.0", "key" + AreaSyntax + WithSyntax, GeoSearchForm.Search,
             "Finds the members that lie within a circle, rectangle or polygon. Only a polygon needs no center."),
-        GeoCommands.Family.Plan("geosearchstore", -8, "6.2.0", "destination source" + Around + " [STOREDIST]",
+        GeoCommands.Family.Plan("geosearchstore", -8, "6.2.0", "destination source" + AreaSyntax + " [STOREDIST]",
             static () => new Plan(GeoSearchForm.Store, sourceAt: 2), KeyPositions.Two,
             ["OW update", "RO access"],
                 "Like GEOSEARCH, but stores the members at the destination key.",
                 isWrite: true,
             check: static (request, reply) => Check(request, GeoSearchForm.Store, mayStore: true, reply))
                 with { EventsOfPlan = EventsOf, IsTransaction = static _ => true },
-        Storing("georadius", -6, Point + Kept, GeoSearchForm.Radius,
+        Storing("georadius", -6, PointSyntax + StoreSyntax, GeoSearchForm.Radius,
             "Finds the members within a radius of a point, and returns or stores them.")
             with { EventsOfPlan = EventsOf },
-        Storing("georadiusbymember", -5, Member + Kept, GeoSearchForm.RadiusByMember,
+        Storing("georadiusbymember", -5, MemberSyntax + StoreSyntax, GeoSearchForm.RadiusByMember,
             "Finds the members within a radius of another member, and returns or stores them.")
             with { EventsOfPlan = EventsOf },
-        Reading("georadius_ro", -6, "3.2.10", Point, GeoSearchForm.Radius,
+        Reading("georadius_ro", -6, "3.2.10", PointSyntax, GeoSearchForm.Radius,
             "Finds the members within a radius of a point. This is the read-only form of GEORADIUS."),
-        Reading("georadiusbymember_ro", -5, "3.2.10", Member, GeoSearchForm.RadiusByMember,
+        Reading("georadiusbymember_ro", -5, "3.2.10", MemberSyntax, GeoSearchForm.RadiusByMember,
             "Finds the members within a radius of another member. This is the read-only form of GEORADIUSBYMEMBER."),
     ];
 
@@ -72,7 +72,7 @@ internal static class GeoSearchCommands
     private static CommandSpec Storing(string name, int arity, string syntax, GeoSearchForm form, string summary)
     {
         CommandSpec spec = GeoCommands.Family.Plan(
-            name, arity, "3.2.0", syntax, () => new Plan(form, sourceAt: 1), KeyPositions.One, MayStore, summary,
+            name, arity, "3.2.0", syntax, () => new Plan(form, sourceAt: 1), KeyPositions.One, StoreKeyUses, summary,
             isWrite: true, check: (request, reply) => Check(request, form, mayStore: true, reply));
         return spec with
         {
@@ -120,7 +120,7 @@ internal static class GeoSearchCommands
 
         protected override void Combine(PlanContext context, MovedRow?[] rows)
         {
-            if (!AreOf(context, rows, RowKind.SortedSet))
+            if (!CheckTypes(context, rows, RowKind.SortedSet))
                 return;
             GeoSearchOptions.TryParse(context.Arguments, form, mayStore: true, out GeoSearchOptions options);
             List<GeoSearch.Found>? found = rows[0] is { } row
@@ -133,8 +133,8 @@ internal static class GeoSearchCommands
                 return;
             }
             var result = new ElementTable(RowKind.SortedSet, default, 0);
-            foreach (GeoSearch.Found one in found)
-                result.Add(one.Name, score: options.StoresDistance ? one.Distance : one.Score);
+            foreach (GeoSearch.Found match in found)
+                result.Add(match.Name, score: options.StoresDistance ? match.Distance : match.Score);
             using var packed = new ByteWriter();
             result.Pack(packed);
             result.Dispose();

@@ -124,10 +124,10 @@ internal struct GeoSearchOptions
 
     private int TakeStore(CommandBuffer arguments, int at)
     {
-        bool ofDistance = arguments[at].Is("STOREDIST"u8);
-        if ((!ofDistance && !arguments[at].Is("STORE"u8)) || at + 1 == arguments.Count)
+        bool isStoreDist = arguments[at].Is("STOREDIST"u8);
+        if ((!isStoreDist && !arguments[at].Is("STORE"u8)) || at + 1 == arguments.Count)
             return 0;
-        StoresDistance = ofDistance;
+        StoresDistance = isStoreDist;
         StoreAt = at + 1;
         return 2;
     }
@@ -188,7 +188,7 @@ internal struct GeoSearchOptions
         else if (radius < 0)
             error = "ERR radius cannot be negative";
         else
-            Unit = GeoArguments.MetresIn(arguments[at + 1], ref error);
+            Unit = GeoArguments.MetersIn(arguments[at + 1], ref error);
         _width = _height = radius * 2;
         _hasShape = true;
     }
@@ -202,7 +202,7 @@ internal struct GeoSearchOptions
         else if (_width < 0 || _height < 0)
             error = "ERR height or width cannot be negative";
         else
-            Unit = GeoArguments.MetresIn(arguments[at + 2], ref error);
+            Unit = GeoArguments.MetersIn(arguments[at + 2], ref error);
         _isBox = _hasShape = true;
     }
 

@@ -6,7 +6,7 @@ namespace Torc.Commands.Geospatial;
 internal readonly record struct GeoShape(GeoPoint Center, bool IsBox, double Width, double Height)
 {
     /// <summary>Half the width of the Mercator projection, which is half the earth's circumference.</summary>
-    private const double MapMetresMax = 20037726.37;
+    private const double MapMetersMax = 20037726.37;
 
     /// <summary>If set, the polygon takes the place of the width and height.</summary>
     public GeoPolygon? Polygon { get; init; }
@@ -20,19 +20,19 @@ internal readonly record struct GeoShape(GeoPoint Center, bool IsBox, double Wid
     {
         GeoBounds bounds = Polygon?.Bounds() ?? BoundsAroundCenter();
         (double west, double east, double south, double north) = bounds;
-        GeoCell own = Polygon is null ? CenterCell(bounds) : CenterCellOfPolygon(bounds);
-        bool mayLeaveOut = own.Steps >= 2;
-        bool withSouth = !mayLeaveOut || own.South >= south, withNorth = !mayLeaveOut || own.North <= north;
-        bool withWest = !mayLeaveOut || own.West >= west, withEast = !mayLeaveOut || own.East <= east;
+        GeoCell center = Polygon is null ? CenterCell(bounds) : CenterCellOfPolygon(bounds);
+        bool mayLeaveOut = center.Steps >= 2;
+        bool withSouth = !mayLeaveOut || center.South >= south, withNorth = !mayLeaveOut || center.North <= north;
+        bool withWest = !mayLeaveOut || center.West >= west, withEast = !mayLeaveOut || center.East <= east;
 
         int count = 0;
-        cells[count++] = own;
+        cells[count++] = center;
         ReadOnlySpan<(int East, int North)> sides = [(0, 1), (0, -1), (1, 0), (-1, 0), (1, 1), (-1, 1), (1, -1), (-1, -1)];
         foreach ((int columns, int rows) in sides)
         {
             bool isWanted = (rows <= 0 || withNorth) && (rows >= 0 || withSouth) && (columns <= 0 || withEast) && (columns >= 0 || withWest);
             if (isWanted)
-                cells[count++] = own.Beside(columns, rows);
+                cells[count++] = center.Neighbor(columns, rows);
         }
         return count;
     }
@@ -51,12 +51,12 @@ internal readonly record struct GeoShape(GeoPoint Center, bool IsBox, double Wid
 
     private GeoBounds BoundsAroundCenter()
     {
-        double high = GeoPoint.ToDegrees(Height / 2 / GeoPoint.EarthRadiusMetres);
-        double north = Center.Latitude + high, south = Center.Latitude - high;
+        double latitudeDelta = GeoPoint.ToDegrees(Height / 2 / GeoPoint.EarthRadiusMeters);
+        double north = Center.Latitude + latitudeDelta, south = Center.Latitude - latitudeDelta;
         // The edge that is farther from the equator spans more degrees.
         double farEdge = GeoPoint.ToRadians(Center.Latitude < 0 ? south : north);
-        double wide = GeoPoint.ToDegrees(Width / 2 / GeoPoint.EarthRadiusMetres / Math.Cos(farEdge));
-        return new GeoBounds(Center.Longitude - wide, Center.Longitude + wide, south, north);
+        double longitudeDelta = GeoPoint.ToDegrees(Width / 2 / GeoPoint.EarthRadiusMeters / Math.Cos(farEdge));
+        return new GeoBounds(Center.Longitude - longitudeDelta, Center.Longitude + longitudeDelta, south, north);
     }
 
     private GeoCell CenterCell(in GeoBounds bounds)
@@ -85,12 +85,12 @@ internal readonly record struct GeoShape(GeoPoint Center, bool IsBox, double Wid
     /// Estimates the grid precision at which a cell and its neighbors cover a radius. It uses a coarser grid near the
     /// poles, where cells are narrow.
     /// </summary>
-    private int StepsFor(double metres)
+    private int StepsFor(double meters)
     {
-        if (metres == 0)
+        if (meters == 0)
             return GeoCell.StepsMax;
         int steps = -1;
-        for (; metres < MapMetresMax; metres *= 2)
+        for (; meters < MapMetersMax; meters *= 2)
             steps++;
         if (Math.Abs(Center.Latitude) > 66)
             steps--;

@@ -14,7 +14,7 @@ namespace Torc.Commands.Hashes;
 internal static class FieldExpiryCommands
 {
     /// <summary>The per-field reply codes of HEXPIRE and related commands.</summary>
-    private const long NoField = -2, NoDeadline = -1, Refused = 0, Done = 1, Ended = 2;
+    private const long NoField = -2, NoExpiry = -1, Refused = 0, Done = 1, Removed = 2;
 
     private static readonly byte Deleted = KeyEvents.Find("hdel");
 
@@ -30,36 +30,36 @@ internal static class FieldExpiryCommands
         Expire("hpexpireat", ExpiryUnit.UnixMilliseconds, "unix-time-milliseconds",
             "Makes hash fields expire at a Unix time, given in milliseconds.")
             with { Event = "hexpire" },
-        Ask("httl", static (deadline, now) => (deadline - now + 999) / 1000,
+        TtlQuery("httl", static (expiry, now) => (expiry - now + 999) / 1000,
             "Reports how many seconds remain until each given field expires."),
-        Ask("hpttl", static (deadline, now) => deadline - now,
+        TtlQuery("hpttl", static (expiry, now) => expiry - now,
             "Reports how many milliseconds remain until each given field expires."),
-        Ask("hexpiretime", static (deadline, _) => ((deadline - 1) / 1000) + 1,
+        TtlQuery("hexpiretime", static (expiry, _) => ((expiry - 1) / 1000) + 1,
             "Reports when each given field expires, in Unix seconds."),
-        Ask("hpexpiretime", static (deadline, _) => deadline,
+        TtlQuery("hpexpiretime", static (expiry, _) => expiry,
             "Reports when each given field expires, in Unix milliseconds."),
-        HashCommands.Family.Change("hpersist", -5, "7.4.0", "key FIELDS numfields field [field ...]", OnPersist, "RW update",
+        HashCommands.Family.Update("hpersist", -5, "7.4.0", "key FIELDS numfields field [field ...]", OnPersist, "RW update",
             "Clears the TTL of hash fields, so that they no longer expire.", grows: false,
             check: FieldList.Check),
     ];
 
-    private static CommandSpec Expire(string name, ExpiryUnit unit, string amount, string summary) => HashCommands.Family.Change(
+    private static CommandSpec Expire(string name, ExpiryUnit unit, string amount, string summary) => HashCommands.Family.Update(
         name, -6, "7.4.0", $"key {amount} [NX | XX | GT | LT] FIELDS numfields field [field ...]",
         (ref WriteContext context) => OnExpire(ref context, unit), "RW update", summary,
         check: (request, reply) => FieldOptions.Check(request, reply, FieldCommand.Expire, unit));
 
-    private static CommandSpec Ask(string name, Func<long, long, long> tell, string summary) => HashCommands.Family.Read(
-        name, -5, "7.4.0", "key FIELDS numfields field [field ...]", (in ReadContext context) => OnAsk(context, tell), summary, isFast: true, uses: "RO access",
-        tips: name is "httl" or "hpttl" ? CommandTips.Changing : [], check: FieldList.Check);
+    private static CommandSpec TtlQuery(string name, Func<long, long, long> convert, string summary) => HashCommands.Family.Read(
+        name, -5, "7.4.0", "key FIELDS numfields field [field ...]", (in ReadContext context) => OnTtlQuery(context, convert), summary, isFast: true, uses: "RO access",
+        tips: name is "httl" or "hpttl" ? CommandTips.Nondeterministic : [], check: FieldList.Check);
 
     private static void OnExpire(ref WriteContext context, ExpiryUnit unit)
     {
         CommandBuffer arguments = context.Arguments;
         var options = FieldOptions.Of(context.Request, FieldCommand.Expire, unit);
-        long deadline = options.ExpiryTime(context.Now)!.Value;
-        if (!TryFields(context, deadline, out ElementTable fields))
+        long expiry = options.ExpiryTime(context.Now)!.Value;
+        if (!TryFields(context, expiry, out ElementTable fields))
             return;
-        if (deadline <= context.Now.WallMs)
+        if (expiry <= context.Now.WallMs)
             context.Event = Deleted;
         FieldList list = options.Fields;
         int before = fields.Count;
@@ -67,16 +67,16 @@ internal static class FieldExpiryCommands
         context.Reply.ArrayHeader(list.Count);
         for (int i = 0; i < list.Count; i++)
         {
-            int place = fields.Find(arguments[list.First + i]);
-            long outcome = place < 0 ? NoField
-                : !ExpiryCondition.Applies(options.Conditions, fields.DeadlineMs(place), deadline) ? Refused
-                : deadline <= context.Now.WallMs ? Ended
+            int index = fields.Find(arguments[list.First + i]);
+            long outcome = index < 0 ? NoField
+                : !ExpiryCondition.Applies(options.Conditions, fields.ExpiryMs(index), expiry) ? Refused
+                : expiry <= context.Now.WallMs ? Removed
                 : Done;
-            if (outcome == Ended)
-                fields.Remove(place);
+            if (outcome == Removed)
+                fields.Remove(index);
             else if (outcome == Done)
-                fields.SetDeadline(place, deadline);
-            changed |= outcome is Ended or Done;
+                fields.SetExpiry(index, expiry);
+            changed |= outcome is Removed or Done;
             context.Reply.Integer(outcome);
         }
         ReportExpired(ref context, before - fields.Count);
@@ -111,17 +111,17 @@ internal static class FieldExpiryCommands
         context.Reply.ArrayHeader(list.Count);
         for (int i = 0; i < list.Count; i++)
         {
-            int place = fields.Find(context.Arguments[list.First + i]);
-            long outcome = place < 0 ? NoField : fields.DeadlineMs(place) == 0 ? NoDeadline : Done;
+            int index = fields.Find(context.Arguments[list.First + i]);
+            long outcome = index < 0 ? NoField : fields.ExpiryMs(index) == 0 ? NoExpiry : Done;
             if (outcome == Done)
-                fields.SetDeadline(place, 0);
+                fields.SetExpiry(index, 0);
             changed |= outcome == Done;
             context.Reply.Integer(outcome);
         }
         context.StoreIf(changed, RowKind.Hash, ref fields);
     }
 
-    private static void OnAsk(in ReadContext context, Func<long, long, long> tell)
+    private static void OnTtlQuery(in ReadContext context, Func<long, long, long> convert)
     {
         if (!context.TryPartialElements(RowKind.Hash, out ElementTable fields))
             return;
@@ -129,9 +129,9 @@ internal static class FieldExpiryCommands
         context.Reply.ArrayHeader(list.Count);
         for (int i = 0; i < list.Count; i++)
         {
-            int place = fields.Find(context.Arguments[list.First + i]);
-            long deadline = place < 0 ? 0 : fields.DeadlineMs(place);
-            context.Reply.Integer(place < 0 ? NoField : deadline == 0 ? NoDeadline : tell(deadline, context.Now.WallMs));
+            int index = fields.Find(context.Arguments[list.First + i]);
+            long expiry = index < 0 ? 0 : fields.ExpiryMs(index);
+            context.Reply.Integer(index < 0 ? NoField : expiry == 0 ? NoExpiry : convert(expiry, context.Now.WallMs));
         }
         fields.Dispose();
     }

@@ -59,7 +59,7 @@ internal struct FieldOptions
 
     /// <summary>The new expiry time in Unix milliseconds, or null if the call gives none.</summary>
     public readonly long? ExpiryTime(Instant now) =>
-        _unit == ExpiryUnit.None ? null : ExpiryOption.Deadline(_expiryMs, _unit, now);
+        _unit == ExpiryUnit.None ? null : ExpiryOption.ToExpiry(_expiryMs, _unit, now);
 
     /// <summary>
     /// Checks that FIELDS is the last clause, if the emulated server (Redis or Valkey) requires that.
@@ -98,7 +98,7 @@ internal struct FieldOptions
     private string? TakeFields(Request request, ref int at)
     {
         bool isExpire = _command == FieldCommand.Expire;
-        int left = request.Arguments.Count - at - 2, each = _command == FieldCommand.Set ? 2 : 1;
+        int left = request.Arguments.Count - at - 2, argumentsPerField = _command == FieldCommand.Set ? 2 : 1;
         if (Fields.Count > 0)
             return "ERR FIELDS keyword specified multiple times";
         if (isExpire && left < 1)
@@ -107,10 +107,10 @@ internal struct FieldOptions
             return CommandErrors.WrongArgumentCount(request.Spec);
         if (!ArgumentText.TryInteger(request.Arguments[++at], out long count) || count is < 1 or > int.MaxValue)
             return isExpire ? "ERR Parameter `numFields` should be greater than 0" : "ERR invalid number of fields";
-        if (count * each > left)
+        if (count * argumentsPerField > left)
             return "ERR wrong number of arguments";
         Fields = new FieldList(at + 1, (int)count);
-        at += Fields.Count * each;
+        at += Fields.Count * argumentsPerField;
         return null;
     }
 

@@ -16,14 +16,14 @@ internal static class FieldValueCommands
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        HashCommands.Family.Change("hgetdel", -5, "8.0.0", "key FIELDS numfields field [field ...]", OnGetDelete, "RW access delete",
+        HashCommands.Family.Update("hgetdel", -5, "8.0.0", "key FIELDS numfields field [field ...]", OnGetDelete, "RW access delete",
             "Reads hash fields and deletes them in one step.", grows: false,
             check: FieldList.Check) with { Event = "hdel" },
-        HashCommands.Family.Change("hgetex", -5, "8.0.0", $"key [{Units} | PERSIST] FIELDS numfields field [field ...]", OnGetExpire, "RW access update",
+        HashCommands.Family.Update("hgetex", -5, "8.0.0", $"key [{Units} | PERSIST] FIELDS numfields field [field ...]", OnGetExpire, "RW access update",
             "Reads hash fields, and optionally sets or clears their TTL.",
             check: static (request, reply) => FieldOptions.Check(request, reply, FieldCommand.Get))
             with { Event = "hexpire" },
-        HashCommands.Family.Change("hsetex", -6, "8.0.0",
+        HashCommands.Family.Update("hsetex", -6, "8.0.0",
             $"key [NX | XX] [FNX | FXX] [{Units} | KEEPTTL] FIELDS numfields field value [field value ...]",
             OnSetExpire, "RW update",
             "Writes hash fields with an optional TTL. FNX requires that none of the fields exists, and FXX that all "
@@ -43,9 +43,9 @@ internal static class FieldValueCommands
         // No reply size check is needed, because each value is deleted when read, so it is returned at most once.
         for (int i = 0; i < list.Count; i++)
         {
-            int place = AnswerValue(context, ref fields, context.Arguments[list.First + i]);
-            if (place >= 0)
-                fields.Remove(place);
+            int index = AnswerValue(context, ref fields, context.Arguments[list.First + i]);
+            if (index >= 0)
+                fields.Remove(index);
         }
         context.StoreIf(fields.Count < before, RowKind.Hash, ref fields);
     }
@@ -57,8 +57,8 @@ internal static class FieldValueCommands
         long? expiryTime = options.ExpiryTime(context.Now);
         if (!FieldExpiryCommands.TryFields(context, expiryTime, out ElementTable fields))
             return;
-        bool isOver = expiryTime <= context.Now.WallMs;
-        context.Event = isOver ? Deleted : options.Persists ? Persisted : ExpirySet;
+        bool isExpired = expiryTime <= context.Now.WallMs;
+        context.Event = isExpired ? Deleted : options.Persists ? Persisted : ExpirySet;
         FieldList list = options.Fields;
         bool changed = false;
         int start = context.Reply.Length, before = fields.Count;
@@ -70,14 +70,14 @@ internal static class FieldValueCommands
                 fields.Dispose();
                 return;
             }
-            int place = AnswerValue(context, ref fields, context.Arguments[list.First + i]);
-            if (place < 0 || (expiryTime is null && !(options.Persists && fields.DeadlineMs(place) != 0)))
+            int index = AnswerValue(context, ref fields, context.Arguments[list.First + i]);
+            if (index < 0 || (expiryTime is null && !(options.Persists && fields.ExpiryMs(index) != 0)))
                 continue;
             changed = true;
-            if (isOver)
-                fields.Remove(place);
+            if (isExpired)
+                fields.Remove(index);
             else
-                fields.SetDeadline(place, expiryTime ?? 0);
+                fields.SetExpiry(index, expiryTime ?? 0);
         }
         FieldExpiryCommands.ReportExpired(ref context, before - fields.Count);
         context.StoreIf(changed, RowKind.Hash, ref fields);
@@ -85,12 +85,12 @@ internal static class FieldValueCommands
 
     private static int AnswerValue(in WriteContext context, ref ElementTable fields, ReadOnlySpan<byte> name)
     {
-        int place = fields.Find(name);
-        if (place < 0)
+        int index = fields.Find(name);
+        if (index < 0)
             context.Reply.Null(context.Request.Protocol);
         else
-            context.Reply.Bulk(fields.Value(place));
-        return place;
+            context.Reply.Bulk(fields.Value(index));
+        return index;
     }
 
     private static void OnSetExpire(ref WriteContext context)
@@ -104,20 +104,20 @@ internal static class FieldValueCommands
         bool applies = options.KeyMustExist is null || options.KeyMustExist == context.IsLive;
         for (int i = 0; i < list.Count && applies && options.FieldsMustExist is { } mustExist; i++)
             applies = fields.Find(arguments[list.First + i * 2]) >= 0 == mustExist;
-        bool isOver = expiryTime <= context.Now.WallMs;
-        if (applies && isOver)
+        bool isExpired = expiryTime <= context.Now.WallMs;
+        if (applies && isExpired)
             FieldExpiryCommands.ReportExpired(ref context, list.Count);
         if (expiryTime is not null)
-            context.NextEvent = isOver && context.Expired.IsNone ? Deleted : ExpirySet;
+            context.NextEvent = isExpired && context.Expired.IsNone ? Deleted : ExpirySet;
         for (int i = 0; i < list.Count && applies; i++)
         {
             ReadOnlySpan<byte> name = arguments[list.First + i * 2];
-            int place = fields.Find(name);
-            long deadline = options.KeepsTtl && place >= 0 ? fields.DeadlineMs(place) : expiryTime ?? 0;
-            if (isOver && place >= 0)
-                fields.Remove(place);
-            else if (!isOver)
-                HashCommands.Put(ref fields, name, arguments[list.First + i * 2 + 1], deadline);
+            int index = fields.Find(name);
+            long expiry = options.KeepsTtl && index >= 0 ? fields.ExpiryMs(index) : expiryTime ?? 0;
+            if (isExpired && index >= 0)
+                fields.Remove(index);
+            else if (!isExpired)
+                HashCommands.Put(ref fields, name, arguments[list.First + i * 2 + 1], expiry);
         }
         context.StoreIf(applies, RowKind.Hash, ref fields);
         context.Reply.Integer(applies ? 1 : 0);

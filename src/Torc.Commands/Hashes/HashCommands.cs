@@ -16,24 +16,24 @@ internal static class HashCommands
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Family.Change("hset", -4, "2.0.0", "key field value [field value ...]", OnSet, "RW update",
+        Family.Update("hset", -4, "2.0.0", "key field value [field value ...]", OnSet, "RW update",
             "Writes fields to a hash and returns how many of them are new.", check: CheckPairs)
             with { ElementName = 2 },
-        Family.Change("hmset", -4, "2.0.0", "key field value [field value ...]", OnSet, "RW update",
+        Family.Update("hmset", -4, "2.0.0", "key field value [field value ...]", OnSet, "RW update",
             "Writes fields to a hash, like HSET, but replies with OK.", check: CheckPairs)
             with { Event = "hset", ElementName = 2 },
-        Family.Change("hsetnx", 4, "2.0.0", "key field value", OnSetNew, "RW insert",
+        Family.Update("hsetnx", 4, "2.0.0", "key field value", OnSetNew, "RW insert",
             "Writes a hash field unless it already exists.")
             with { Event = "hset", ElementName = 2 },
-        Family.Change("hincrby", 4, "2.0.0", "key field increment", OnAdd, "RW access update",
+        Family.Update("hincrby", 4, "2.0.0", "key field increment", OnAdd, "RW access update",
             "Adds an integer to a hash field and returns the result. A missing field counts as 0.",
             check: static (request, reply) => ArgumentText.AreIntegers(request, 3, 3, reply))
             with { ElementName = 2 },
-        Family.Change("hincrbyfloat", 4, "2.6.0", "key field increment", OnAddFloat, "RW access update",
+        Family.Update("hincrbyfloat", 4, "2.6.0", "key field increment", OnAddFloat, "RW access update",
             "Adds a floating-point number to a hash field and returns the result. A missing field counts as 0.",
             check: CheckFloat)
             with { ElementName = 2 },
-        Family.Change("hdel", -3, "2.0.0", "key field [field ...]",
+        Family.Update("hdel", -3, "2.0.0", "key field [field ...]",
             static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.Hash), "RW delete",
             "Removes fields from a hash. Removing the last field deletes the key.", grows: false)
             with { ElementName = 2 },
@@ -56,11 +56,11 @@ internal static class HashCommands
             "Lists a hash's values, without the field names.", tips: CommandTips.AnyOrder),
         Family.Read("hrandfield", -2, "6.2.0", "key [count [WITHVALUES]]", static (in ReadContext context) => RandomElements.Answer(context, RowKind.Hash),
             "Picks hash fields at random. A positive count picks distinct fields, and a negative count allows repeats.",
-            tips: CommandTips.Changing, check: CheckRandom),
+            tips: CommandTips.Nondeterministic, check: CheckRandom),
         Family.Read("hscan", -3, "2.8.0", "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
             static (in ReadContext context) => ElementScan.Answer(context, RowKind.Hash),
             "Reads a hash in batches, using a cursor.",
-            tips: CommandTips.Changing,
+            tips: CommandTips.Nondeterministic,
             check: static (request, reply) => ElementScan.Check(request, reply, RowKind.Hash)),
     ];
 
@@ -86,7 +86,7 @@ internal static class HashCommands
     private static void OnSet(ref WriteContext context)
     {
         if (context.Arguments.Count == 4 && context.Request.Spec.Name == "hset" && context.IsLive
-            && context.Row is { Kind: RowKind.Hash, Large: null } && !ElementReader.HasDeadlines(context.Row.Value))
+            && context.Row is { Kind: RowKind.Hash, Large: null } && !ElementReader.HasExpiries(context.Row.Value))
         {
             SetOne(ref context, context.Row.Value);
             return;
@@ -96,7 +96,7 @@ internal static class HashCommands
         int before = fields.Count;
         CommandBuffer arguments = context.Arguments;
         for (int i = 2; i < arguments.Count; i += 2)
-            Put(ref fields, arguments[i], arguments[i + 1], deadlineMs: 0);
+            Put(ref fields, arguments[i], arguments[i + 1], expiryMs: 0);
         int added = fields.Count - before;
         context.Store(RowKind.Hash, ref fields);
         if (context.Request.Spec.Name == "hmset")
@@ -112,27 +112,27 @@ internal static class HashCommands
     {
         var fields = new ElementReader(RowKind.Hash, packed, wallMs: 0);
         int count = fields.Left, begin = fields.End;
-        bool isThere = fields.MoveTo(context.Arguments[2]);
+        bool exists = fields.MoveTo(context.Arguments[2]);
         ByteWriter to = context.UpdateValue(RowKind.Hash);
-        ElementWriter.Header(to, isThere ? count : count + 1);
-        to.Write(packed[begin..(isThere ? fields.Start : packed.Length)]);
+        ElementWriter.Header(to, exists ? count : count + 1);
+        to.Write(packed[begin..(exists ? fields.Start : packed.Length)]);
         ElementWriter.Bytes(to, context.Arguments[2]);
         ElementWriter.Bytes(to, context.Arguments[3]);
-        to.Write(packed[(isThere ? fields.End : packed.Length)..]);
-        context.Reply.Integer(isThere ? 0 : 1);
+        to.Write(packed[(exists ? fields.End : packed.Length)..]);
+        context.Reply.Integer(exists ? 0 : 1);
     }
 
     /// <summary>Sets a field's value and expiry time.</summary>
-    internal static void Put(ref ElementTable fields, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, long deadlineMs)
+    internal static void Put(ref ElementTable fields, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, long expiryMs)
     {
-        int place = fields.Find(name);
-        if (place < 0)
+        int index = fields.Find(name);
+        if (index < 0)
         {
-            fields.Add(name, value, deadlineMs: deadlineMs);
+            fields.Add(name, value, expiryMs: expiryMs);
             return;
         }
-        fields.SetValue(place, value);
-        fields.SetDeadline(place, deadlineMs);
+        fields.SetValue(index, value);
+        fields.SetExpiry(index, expiryMs);
     }
 
     private static void OnSetNew(ref WriteContext context)
@@ -151,8 +151,8 @@ internal static class HashCommands
         if (!context.TryPartialElements(RowKind.Hash, out ElementTable fields))
             return;
         long increment = ArgumentText.Integer(context.Arguments[3]), old = 0;
-        int place = fields.Find(context.Arguments[2]);
-        bool isNumber = place < 0 || ArgumentText.TryInteger(fields.Value(place), out old);
+        int index = fields.Find(context.Arguments[2]);
+        bool isNumber = index < 0 || ArgumentText.TryInteger(fields.Value(index), out old);
         if (!ArgumentText.TryAdd(old, increment, out long sum) || !isNumber)
         {
             fields.Dispose();
@@ -161,7 +161,7 @@ internal static class HashCommands
         }
         Span<byte> text = stackalloc byte[IntegerBytesMax];
         Check.That(sum.TryFormat(text, out int length, default, CultureInfo.InvariantCulture));
-        SetNumber(ref context, ref fields, place, text[..length]);
+        SetNumber(ref context, ref fields, index, text[..length]);
         context.Reply.Integer(sum);
     }
 
@@ -170,8 +170,8 @@ internal static class HashCommands
         if (!context.TryPartialElements(RowKind.Hash, out ElementTable fields))
             return;
         ExtendedFloat old = default;
-        int place = fields.Find(context.Arguments[2]);
-        bool isNumber = place < 0 || ExtendedFloat.TryParse(fields.Value(place), out old);
+        int index = fields.Find(context.Arguments[2]);
+        bool isNumber = index < 0 || ExtendedFloat.TryParse(fields.Value(index), out old);
         Check.That(ExtendedFloat.TryParse(context.Arguments[3], out ExtendedFloat increment));
         ExtendedFloat sum = old + increment;
         if (!isNumber || !sum.IsFinite)
@@ -182,17 +182,17 @@ internal static class HashCommands
         }
         using var text = new ByteWriter();
         sum.Format(text);
-        SetNumber(ref context, ref fields, place, text.Written);
+        SetNumber(ref context, ref fields, index, text.Written);
         context.Reply.Bulk(text.Written);
     }
 
     /// <summary>Stores the result of an increment. The field keeps its TTL.</summary>
-    private static void SetNumber(ref WriteContext context, ref ElementTable fields, int place, scoped ReadOnlySpan<byte> text)
+    private static void SetNumber(ref WriteContext context, ref ElementTable fields, int index, scoped ReadOnlySpan<byte> text)
     {
-        if (place < 0)
+        if (index < 0)
             fields.Add(context.Arguments[2], text);
         else
-            fields.SetValue(place, text);
+            fields.SetValue(index, text);
         context.Store(RowKind.Hash, ref fields);
     }
 
@@ -214,9 +214,9 @@ internal static class HashCommands
         context.Reply.ArrayHeader(context.Arguments.Count - 2);
         for (int i = 2; i < context.Arguments.Count && !ReplyLimit.IsOver(context.Reply, start); i++)
         {
-            int place = fields.Find(context.Arguments[i]);
-            if (place >= 0)
-                context.Reply.Bulk(fields.Value(place));
+            int index = fields.Find(context.Arguments[i]);
+            if (index >= 0)
+                context.Reply.Bulk(fields.Value(index));
             else
                 context.Reply.Null(context.Request.Protocol);
         }

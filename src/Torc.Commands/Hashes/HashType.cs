@@ -9,8 +9,8 @@ namespace Torc.Commands.Hashes;
 
 internal sealed class HashType() : CollectionType(RowKind.Hash, "hash",
 [
-    DumpType.Hash, DumpType.ZipListHash, DumpType.ListPackHash, DumpType.HashWithDeadlines,
-    DumpType.ListPackHashWithDeadlines, DumpType.ZipMap, DumpType.ValkeyHashWithDeadlines,
+    DumpType.Hash, DumpType.ZipListHash, DumpType.ListPackHash, DumpType.HashWithTtls,
+    DumpType.ListPackHashWithTtls, DumpType.ZipMap, DumpType.ValkeyHashWithTtls,
 ])
 {
     /// <summary>The RDB version of Redis 7.4, which introduced field expiry.</summary>
@@ -25,14 +25,14 @@ internal sealed class HashType() : CollectionType(RowKind.Hash, "hash",
 
     public override ushort Dump(ByteWriter to, ReadOnlySpan<byte> value, long wallMs)
     {
-        if (ElementDump.LeastDeadline(new ElementReader(Kind, value, wallMs)) == 0)
+        if (ElementDump.EarliestExpiry(new ElementReader(Kind, value, wallMs)) == 0)
             return base.Dump(to, value, wallMs);
-        to.WriteByte((byte)DumpType.HashWithDeadlines);
+        to.WriteByte((byte)DumpType.HashWithTtls);
         ElementDump.Write(to, Kind, value, wallMs);
         return FieldExpiryDumpVersion;
     }
 
-    public override bool MayBeChunked(ReadOnlySpan<byte> value) => !ElementReader.HasDeadlines(value);
+    public override bool MayBeChunked(ReadOnlySpan<byte> value) => !ElementReader.HasExpiries(value);
 
     public override void WriteValue(ByteWriter to, scoped in RowView row, long wallMs, RespProtocol protocol)
     {

@@ -47,7 +47,7 @@ internal static class HotKeysCommands
         new()
         {
             Name = "torc.hotkeys", Arity = -1, Kind = CommandKind.Plan, MakePlan = static () => new ClusterHotKeysPlan(), Flags = Flags | CommandFlags.NoMulti,
-            Tips = CommandTips.Changing,
+            Tips = CommandTips.Nondeterministic,
             Categories = CategoryNames.Administration,
             Group = "server",
             Syntax = "[COUNT count] [BY <REQUESTS | BYTES | CPU>] [LOCAL]",
@@ -64,7 +64,7 @@ internal static class HotKeysCommands
         Kind = CommandKind.Session,
         OnSession = handler,
         Flags = Flags,
-        Tips = name == "get" ? CommandTips.Changing : [],
+        Tips = name == "get" ? CommandTips.Nondeterministic : [],
         Categories = CategoryNames.Administration,
         Group = "server",
         Since = Since,
@@ -77,10 +77,10 @@ internal static class HotKeysCommands
         const string running = "ERR hotkey tracking session already in progress";
         TorcNode node = context.Session.Node;
         HotKeyTracking? before = node.HotKeys.Tracking;
-        TrackingRequest wish = new();
-        if ((before is { End: null } ? running : StartOptions.Read(context.Arguments, out wish)) is { } error)
+        TrackingRequest options = new();
+        if ((before is { End: null } ? running : StartOptions.Read(context.Arguments, out options)) is { } error)
             context.Reply.Error(error);
-        else if (node.HotKeys.TryReplace(before, new HotKeyTracking(wish, node.Shards.Count, TrackingMark.Of(context.Now, context.Host))))
+        else if (node.HotKeys.TryReplace(before, new HotKeyTracking(options, node.Shards.Count, TrackingMark.Of(context.Now, context.Host))))
             context.Reply.Ok();
         else
             context.Reply.Error(running);
@@ -97,8 +97,8 @@ internal static class HotKeysCommands
     private static void OnReset(in SessionContext context)
     {
         NodeHotKeys hot = context.Session.Node.HotKeys;
-        HotKeyTracking? trial = hot.Tracking;
-        if (trial is not { End: null } && hot.TryReplace(trial, null))
+        HotKeyTracking? tracking = hot.Tracking;
+        if (tracking is not { End: null } && hot.TryReplace(tracking, null))
             context.Reply.Ok();
         else
             context.Reply.Error("ERR hotkey tracking session in progress, stop tracking first"u8);
@@ -107,8 +107,8 @@ internal static class HotKeysCommands
     private static void OnGet(in SessionContext context)
     {
         NodeHotKeys hot = context.Session.Node.HotKeys;
-        TrackingReport report = hot.Tracking is { } trial
-            ? TrackingReport.Of(trial, trial.End ?? TrackingMark.Of(context.Now, context.Host), hot.Places)
+        TrackingReport report = hot.Tracking is { } tracking
+            ? TrackingReport.Of(tracking, tracking.End ?? TrackingMark.Of(context.Now, context.Host), hot.Databases)
             : TrackingReport.OfLastSeconds(hot, context.Now);
         report.Write(context.Reply, context.Request.Protocol, context.Session.Login);
     }

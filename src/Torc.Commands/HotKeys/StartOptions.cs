@@ -15,12 +15,12 @@ internal static class StartOptions
     private const string SyntaxError = "ERR syntax error";
 
     /// <summary>Parses the arguments. Returns an error message, or null on success.</summary>
-    public static string? Read(CommandBuffer arguments, out TrackingRequest wish)
+    public static string? Read(CommandBuffer arguments, out TrackingRequest options)
     {
-        wish = new TrackingRequest { HasCpu = false, HasBytes = false };
-        string? error = ReadMetrics(arguments, ref wish, out int at);
+        options = new TrackingRequest { HasCpu = false, HasBytes = false };
+        string? error = ReadMetrics(arguments, ref options, out int at);
         while (error is null && at < arguments.Count)
-            error = at + 1 < arguments.Count ? ReadOption(arguments, ref at, ref wish) : SyntaxError;
+            error = at + 1 < arguments.Count ? ReadOption(arguments, ref at, ref options) : SyntaxError;
         return error;
     }
 
@@ -32,7 +32,7 @@ internal static class StartOptions
         return isValid;
     }
 
-    private static string? ReadMetrics(CommandBuffer arguments, ref TrackingRequest wish, out int at)
+    private static string? ReadMetrics(CommandBuffer arguments, ref TrackingRequest options, out int at)
     {
         at = FirstMetricAt;
         if (arguments.Count < FirstMetricAt || !arguments[2].Is("METRICS"u8))
@@ -43,17 +43,17 @@ internal static class StartOptions
             return "ERR METRICS count does not match number of metric types provided";
         for (; at < FirstMetricAt + count; at++)
         {
-            bool isProcessor = arguments[at].Is("CPU"u8);
-            if (!isProcessor && !arguments[at].Is("NET"u8))
+            bool isCpu = arguments[at].Is("CPU"u8);
+            if (!isCpu && !arguments[at].Is("NET"u8))
                 return "ERR METRICS no valid metrics passed. Supported: CPU|NET";
-            if (isProcessor ? wish.HasCpu : wish.HasBytes)
-                return $"ERR METRICS {(isProcessor ? "CPU" : "NET")} defined more than once!";
-            wish = isProcessor ? wish with { HasCpu = true } : wish with { HasBytes = true };
+            if (isCpu ? options.HasCpu : options.HasBytes)
+                return $"ERR METRICS {(isCpu ? "CPU" : "NET")} defined more than once!";
+            options = isCpu ? options with { HasCpu = true } : options with { HasBytes = true };
         }
         return null;
     }
 
-    private static string? ReadOption(CommandBuffer arguments, ref int at, ref TrackingRequest wish)
+    private static string? ReadOption(CommandBuffer arguments, ref int at, ref TrackingRequest options)
     {
         ReadOnlySpan<byte> name = arguments[at++], value = arguments[at++];
         (int max, string error) = name.Is("COUNT"u8) ? (CountMax, $"ERR COUNT must be between 1 and {CountMax}")
@@ -64,14 +64,14 @@ internal static class StartOptions
         if (!TryCount(value, max, out int number))
             return error;
         if (name.Is("SLOTS"u8))
-            return ReadSlots(arguments, number, ref at, ref wish);
-        wish = name.Is("COUNT"u8) ? wish with { Count = number } : name.Is("DURATION"u8) ? wish with { Seconds = number } : wish with { SampleRatio = number };
+            return ReadSlots(arguments, number, ref at, ref options);
+        options = name.Is("COUNT"u8) ? options with { Count = number } : name.Is("DURATION"u8) ? options with { Seconds = number } : options with { SampleRatio = number };
         return null;
     }
 
-    private static string? ReadSlots(CommandBuffer arguments, int count, ref int at, ref TrackingRequest wish)
+    private static string? ReadSlots(CommandBuffer arguments, int count, ref int at, ref TrackingRequest options)
     {
-        if (wish.Slots.Length > 0)
+        if (options.Slots.Length > 0)
             return "ERR SLOTS parameter already specified";
         if (at + count > arguments.Count)
             return "ERR not enough slot numbers provided";
@@ -83,7 +83,7 @@ internal static class StartOptions
             if (!slots.Add((ushort)slot))
                 return "ERR duplicate slot number";
         }
-        wish = wish with { Slots = [.. slots] };
+        options = options with { Slots = [.. slots] };
         return null;
     }
 }

@@ -10,7 +10,7 @@ namespace Torc.Commands.HotKeys;
 /// The reply of HOTKEYS GET: an array that holds one map. Its figures are totals over the measured period, extrapolated
 /// if requests were sampled.
 /// </summary>
-/// <param name="Wish">The options of HOTKEYS START.</param>
+/// <param name="Options">The options of HOTKEYS START.</param>
 /// <param name="IsActive">Whether tracking is still running.</param>
 /// <param name="Start">The start of the measured period.</param>
 /// <param name="End">The end of the measured period.</param>
@@ -18,7 +18,7 @@ namespace Torc.Commands.HotKeys;
 /// <param name="Selected">The total load of the selected slots.</param>
 /// <param name="All">The total load of all slots.</param>
 internal sealed record TrackingReport(
-    TrackingRequest Wish, bool IsActive, TrackingMark Start, TrackingMark End, IReadOnlyList<HotKey> Keys,
+    TrackingRequest Options, bool IsActive, TrackingMark Start, TrackingMark End, IReadOnlyList<HotKey> Keys,
     KeyLoad Selected, KeyLoad All)
 {
     private const double MsPerSecond = 1_000;
@@ -26,15 +26,15 @@ internal sealed record TrackingReport(
     /// <summary>Whether the CPU time of the whole process was measured.</summary>
     private bool HasProcessTimes { get; init; }
 
-    public static TrackingReport Of(HotKeyTracking trial, TrackingMark end, DatabaseMapping places)
+    public static TrackingReport Of(HotKeyTracking tracking, TrackingMark end, DatabaseMapping databases)
     {
-        KeyLoad selected = TotalOf(trial.Selected);
+        KeyLoad selected = TotalOf(tracking.Selected);
         return new TrackingReport(
-            trial.Request, trial.End is null, trial.Start, end,
-            [.. trial.Selected.SelectMany(sketch => sketch.Keys(places, 1))],
-            selected, selected + TotalOf(trial.Others))
+            tracking.Request, tracking.End is null, tracking.Start, end,
+            [.. tracking.Selected.SelectMany(sketch => sketch.Keys(databases, 1))],
+            selected, selected + TotalOf(tracking.Others))
         {
-            HasProcessTimes = trial.Request.HasCpu,
+            HasProcessTimes = tracking.Request.HasCpu,
         };
     }
 
@@ -59,15 +59,15 @@ internal sealed record TrackingReport(
         (string Name, double Value)[] figures = [.. Figures()];
         HotKey[] shown = [.. Keys.Where(key => key.IsShownTo(login))];
         reply.ArrayHeader(1);
-        reply.MapHeader(3 + figures.Length + (Wish.HasCpu ? 1 : 0) + (Wish.HasBytes ? 1 : 0), protocol);
+        reply.MapHeader(3 + figures.Length + (Options.HasCpu ? 1 : 0) + (Options.HasBytes ? 1 : 0), protocol);
         Write(reply, "tracking-active", IsActive ? 1 : 0);
-        Write(reply, "sample-ratio", Wish.SampleRatio);
+        Write(reply, "sample-ratio", Options.SampleRatio);
         WriteSlots(reply);
         foreach ((string name, double value) in figures)
             Write(reply, name, value);
-        if (Wish.HasCpu)
+        if (Options.HasCpu)
             WriteKeys(reply, "by-cpu-time-us", shown, HotKeyOrder.Processor);
-        if (Wish.HasBytes)
+        if (Options.HasBytes)
             WriteKeys(reply, "by-net-bytes", shown, HotKeyOrder.Bytes);
     }
 
@@ -81,7 +81,7 @@ internal sealed record TrackingReport(
 
     private IEnumerable<(string Name, double Value)> Figures()
     {
-        bool hasSlots = Wish.Slots.Length > 0, isSampled = hasSlots && Wish.SampleRatio > 1;
+        bool hasSlots = Options.Slots.Length > 0, isSampled = hasSlots && Options.SampleRatio > 1;
         (bool IsTold, string Name, double Value)[] all =
         [
             (isSampled, "sampled-commands-selected-slots-us", Selected.ProcessorMicros),
@@ -94,7 +94,7 @@ internal sealed record TrackingReport(
             (true, "collection-duration-ms", End.Now.MsSince(Start.Now)),
             (HasProcessTimes, "total-cpu-time-user-ms", (End.UserSeconds - Start.UserSeconds) * MsPerSecond),
             (HasProcessTimes, "total-cpu-time-sys-ms", (End.SystemSeconds - Start.SystemSeconds) * MsPerSecond),
-            (Wish.HasBytes, "total-net-bytes", Selected.Bytes),
+            (Options.HasBytes, "total-net-bytes", Selected.Bytes),
         ];
         return all.Where(static figure => figure.IsTold).Select(static figure => (figure.Name, figure.Value));
     }
@@ -102,8 +102,8 @@ internal sealed record TrackingReport(
     /// <summary>Writes the selected slots as ranges, each as [first, last] or as a single slot.</summary>
     private void WriteSlots(ByteWriter reply)
     {
-        (int First, int Last)[] ranges = Wish.Slots.Length == 0 ? [(0, Slots.Count - 1)]
-            : [.. Wish.Slots.Index()
+        (int First, int Last)[] ranges = Options.Slots.Length == 0 ? [(0, Slots.Count - 1)]
+            : [.. Options.Slots.Index()
                 .GroupBy(static slot => slot.Item - slot.Index, static slot => (int)slot.Item)
                 .Select(static run => (run.First(), run.Last()))];
         reply.Bulk("selected-slots");
@@ -119,7 +119,7 @@ internal sealed record TrackingReport(
 
     private void WriteKeys(ByteWriter reply, string name, HotKey[] shown, HotKeyOrder order)
     {
-        IReadOnlyList<HotKey> keys = HotKey.Top(shown, Wish.Count, order);
+        IReadOnlyList<HotKey> keys = HotKey.Top(shown, Options.Count, order);
         reply.Bulk(name);
         reply.ArrayHeader(2 * keys.Count);
         foreach (HotKey key in keys)

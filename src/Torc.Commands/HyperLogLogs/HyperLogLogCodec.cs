@@ -17,14 +17,14 @@ internal static class HyperLogLogCodec
 
     private const int SparseValueMax = 32, SparseRunMax = 4, ShortZerosMax = 64;
 
-    public static ReadOnlySpan<byte> NotOneError => "WRONGTYPE Key is not a valid HyperLogLog string value."u8;
+    public static ReadOnlySpan<byte> WrongTypeError => "WRONGTYPE Key is not a valid HyperLogLog string value."u8;
 
     public static ReadOnlySpan<byte> DamagedError => "INVALIDOBJ Corrupted HLL object detected"u8;
 
     /// <summary>
     /// Checks that a value has the header and length of a HyperLogLog, without decoding the registers.
     /// </summary>
-    public static bool IsOne(ReadOnlySpan<byte> value) =>
+    public static bool IsHyperLogLog(ReadOnlySpan<byte> value) =>
         value.Length >= HeaderBytes && value.StartsWith("HYLL"u8) && (IsDense(value) ? value.Length == DenseBytes : IsSparse(value));
 
     public static bool IsDense(ReadOnlySpan<byte> value) => value[EncodingAt] == 0;
@@ -46,9 +46,9 @@ internal static class HyperLogLogCodec
             return TryMergeSparse(packed, registers);
         for (int at = 0; at < registers.Length; at += 4, packed = packed[3..])
         {
-            int four = packed[0] | packed[1] << 8 | packed[2] << 16;
+            int fourRegisters = packed[0] | packed[1] << 8 | packed[2] << 16;
             for (int i = 0; i < 4; i++)
-                registers[at + i] = Math.Max(registers[at + i], (byte)(four >> i * RegisterBits & 0x3F));
+                registers[at + i] = Math.Max(registers[at + i], (byte)(fourRegisters >> i * RegisterBits & 0x3F));
         }
         return true;
     }
@@ -64,8 +64,8 @@ internal static class HyperLogLogCodec
         WriteHeader(0, to);
         for (int at = 0; at < registers.Length; at += 4)
         {
-            int four = registers[at] | registers[at + 1] << RegisterBits | registers[at + 2] << 2 * RegisterBits | registers[at + 3] << 3 * RegisterBits;
-            to.Write([(byte)four, (byte)(four >> 8), (byte)(four >> 16)]);
+            int fourRegisters = registers[at] | registers[at + 1] << RegisterBits | registers[at + 2] << 2 * RegisterBits | registers[at + 3] << 3 * RegisterBits;
+            to.Write([(byte)fourRegisters, (byte)(fourRegisters >> 8), (byte)(fourRegisters >> 16)]);
         }
     }
 

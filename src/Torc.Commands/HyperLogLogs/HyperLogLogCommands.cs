@@ -13,17 +13,17 @@ namespace Torc.Commands.HyperLogLogs;
 /// </summary>
 internal static class HyperLogLogCommands
 {
-    private const string UpTo = " The estimate is usually within one percent.";
+    private const string AccuracyNote = " The estimate is usually within one percent.";
 
     public static readonly CollectionFamily Family = new("hyperloglog", "hyperloglog",
         "the number of elements or keys given");
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Family.Change("pfadd", -2, "2.8.9", "key [element [element ...]]", OnAdd, "RW insert",
+        Family.Update("pfadd", -2, "2.8.9", "key [element [element ...]]", OnAdd, "RW insert",
             "Records elements in a HyperLogLog, and returns 1 if that changed it."),
         Family.Plan("pfcount", -2, "2.8.9", "key [key ...]", static () => new Plan(isMerge: false), KeyPositions.All, ["RW access"],
-            "Estimates the number of distinct elements in the union of the given HyperLogLogs." + UpTo) with
+            "Estimates the number of distinct elements in the union of the given HyperLogLogs." + AccuracyNote) with
         {
             Traits = CommandTraits.Propagated,
             KindFor = static arguments => arguments.Count == 2 ? CommandKind.Read : CommandKind.Plan,
@@ -41,10 +41,10 @@ internal static class HyperLogLogCommands
     /// </summary>
     public static bool TryMerge(ReadOnlySpan<byte> value, Span<byte> registers, ByteWriter reply)
     {
-        bool isOne = HyperLogLogCodec.IsOne(value);
-        if (isOne && HyperLogLogCodec.TryMerge(value, registers))
+        bool isHyperLogLog = HyperLogLogCodec.IsHyperLogLog(value);
+        if (isHyperLogLog && HyperLogLogCodec.TryMerge(value, registers))
             return true;
-        reply.Error(isOne ? HyperLogLogCodec.DamagedError : HyperLogLogCodec.NotOneError);
+        reply.Error(isHyperLogLog ? HyperLogLogCodec.DamagedError : HyperLogLogCodec.WrongTypeError);
         return false;
     }
 
@@ -77,7 +77,7 @@ internal static class HyperLogLogCommands
         registers.Clear();
         if (!context.IsLive)
             context.Reply.Integer(0);
-        else if (HyperLogLogCodec.IsOne(value) && HyperLogLogCodec.TryEstimate(value, out long estimate))
+        else if (HyperLogLogCodec.IsHyperLogLog(value) && HyperLogLogCodec.TryEstimate(value, out long estimate))
             context.Reply.Integer(estimate);
         else if (TryMerge(value, registers, context.Reply))
             context.Reply.Integer(Registers.Estimate(registers));
@@ -92,7 +92,7 @@ internal static class HyperLogLogCommands
 
         protected override void Combine(PlanContext context, MovedRow?[] rows)
         {
-            if (!AreOf(context, rows, RowKind.String))
+            if (!CheckTypes(context, rows, RowKind.String))
                 return;
             var registers = new byte[Registers.Count];
             bool isDense = false;

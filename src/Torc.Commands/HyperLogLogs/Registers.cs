@@ -53,16 +53,16 @@ internal static class Registers
     }
 
     /// <summary>Ertl's sigma function, which corrects for registers that are still zero.</summary>
-    private static double Sigma(double part)
+    private static double Sigma(double fraction)
     {
-        if (part == 1)
+        if (fraction == 1)
             return double.PositiveInfinity;
-        double sum = part, before, weight = 1;
+        double sum = fraction, before, weight = 1;
         do
         {
-            part *= part;
+            fraction *= fraction;
             before = sum;
-            sum += part * weight;
+            sum += fraction * weight;
             weight += weight;
         }
         while (sum != before);
@@ -70,17 +70,17 @@ internal static class Registers
     }
 
     /// <summary>Ertl's tau function, which corrects for saturated registers.</summary>
-    private static double Tau(double part)
+    private static double Tau(double fraction)
     {
-        if (part is 0 or 1)
+        if (fraction is 0 or 1)
             return 0;
-        double sum = 1 - part, before, weight = 1;
+        double sum = 1 - fraction, before, weight = 1;
         do
         {
-            part = Math.Sqrt(part);
+            fraction = Math.Sqrt(fraction);
             before = sum;
             weight *= 0.5;
-            sum -= Math.Pow(1 - part, 2) * weight;
+            sum -= Math.Pow(1 - fraction, 2) * weight;
         }
         while (sum != before);
         return sum / 3;

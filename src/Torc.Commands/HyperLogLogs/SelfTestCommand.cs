@@ -48,17 +48,17 @@ internal static class SelfTestCommand
                 continue;
             next *= 10;
             bool isNear = Math.Abs(Registers.Estimate(registers) - count) <= Math.Ceiling(count * ErrorMax);
-            if (!isNear || !IsReadAgain(registers, isDense: true) || !IsReadAgain(registers, isDense: false))
+            if (!isNear || !RoundTrips(registers, isDense: true) || !RoundTrips(registers, isDense: false))
                 return false;
         }
         return true;
     }
 
-    private static bool IsReadAgain(ReadOnlySpan<byte> registers, bool isDense)
+    private static bool RoundTrips(ReadOnlySpan<byte> registers, bool isDense)
     {
         using var value = new ByteWriter();
         HyperLogLogCodec.Write(registers, isDense ? 0 : CommandOptions.Default.SparseHyperLogLogBytesMax, value);
         var read = new byte[Registers.Count];
-        return HyperLogLogCodec.IsOne(value.Written) && HyperLogLogCodec.TryMerge(value.Written, read) && registers.SequenceEqual(read);
+        return HyperLogLogCodec.IsHyperLogLog(value.Written) && HyperLogLogCodec.TryMerge(value.Written, read) && registers.SequenceEqual(read);
     }
 }

@@ -16,19 +16,19 @@ internal static class JsonArrayCommands
         JsonCall.Read("json.arrindex", -4, "1.0.0", "key path value [start [stop]]", OnIndex,
             "Finds the first index of a value in each array at a path, or -1. The stop index is exclusive, and 0 means "
                 + "the end."),
-        JsonCall.Change("json.arrappend", -4, "1.0.0", "key path value [value ...]", OnAppend,
+        JsonCall.Update("json.arrappend", -4, "1.0.0", "key path value [value ...]", OnAppend,
             "Adds values to the end of each array at a path."),
-        JsonCall.Change("json.arrinsert", -5, "1.0.0", "key path index value [value ...]", OnInsert,
+        JsonCall.Update("json.arrinsert", -5, "1.0.0", "key path index value [value ...]", OnInsert,
             "Inserts values before an index in each array at a path."),
-        JsonCall.Change("json.arrpop", -2, "1.0.0", "key [path [index]]", OnPop,
+        JsonCall.Update("json.arrpop", -2, "1.0.0", "key [path [index]]", OnPop,
             "Pops an element from each array at a path: the last element, or the one nearest to the given index.",
             grows: false),
-        JsonCall.Change("json.arrtrim", 5, "1.0.0", "key path start stop", OnTrim,
+        JsonCall.Update("json.arrtrim", 5, "1.0.0", "key path start stop", OnTrim,
             "Keeps only the elements from start to stop of each array at a path.", grows: false),
     ];
 
     /// <summary>Resolves a possibly negative index and clamps it to the array. Returns 0 for an empty array.</summary>
-    private static int Nearest(long index, int count) => (int)Math.Clamp(index < 0 ? index + count : index, 0, Math.Max(count - 1, 0));
+    private static int ClampIndex(long index, int count) => (int)Math.Clamp(index < 0 ? index + count : index, 0, Math.Max(count - 1, 0));
 
     private static void OnLength(JsonCall call)
     {
@@ -38,20 +38,20 @@ internal static class JsonArrayCommands
         else if (!call.Exists)
             call.Reply.Null(call.Protocol);
         else if (path.Find(call.Tree) is [int first, ..])
-            Answer(call.Tree.TypeOf(first) == JsonType.Array ? first : throw DocumentPath.Missing(path.Written, NoArray));
+            Answer(call.Tree.TypeOf(first) == JsonType.Array ? first : throw DocumentPath.Missing(path.Original, NoArray));
         else
-            throw DocumentPath.Missing(path.Written);
+            throw DocumentPath.Missing(path.Original);
 
         void Answer(int array) => call.Reply.Integer(call.Tree.CountChildren(array));
     }
 
     private static void OnIndex(JsonCall call)
     {
-        call.TakesUpTo(5);
+        call.RejectArgumentsAfter(5);
         DocumentPath path = call.PathAt(2);
         (long start, long stop) = (call.IntegerAt(4), call.IntegerAt(5));
         using var wanted = new JsonTree(call.ValuesAt(3, 3, out _), call.Limits);
-        JsonTree tree = call.Exists ? call.Tree : throw DocumentPath.Missing(path.Written);
+        JsonTree tree = call.Exists ? call.Tree : throw DocumentPath.Missing(path.Original);
         if (path.IsLegacy)
             Answer(call.OfType(path.FindFirst(tree), JsonType.Array, "array"));
         else
@@ -60,7 +60,7 @@ internal static class JsonArrayCommands
         void Answer(int array)
         {
             List<int> elements = tree.ListChildren(array);
-            int first = Nearest(start, elements.Count), end = (int)Math.Clamp(stop > 0 ? stop : stop + elements.Count, first, elements.Count);
+            int first = ClampIndex(start, elements.Count), end = (int)Math.Clamp(stop > 0 ? stop : stop + elements.Count, first, elements.Count);
             call.Reply.Integer(elements.FindIndex(first, end - first, element => tree.IsEqual(element, wanted, JsonTree.Root)));
         }
     }
@@ -68,7 +68,7 @@ internal static class JsonArrayCommands
     private static void OnAppend(JsonCall call)
     {
         DocumentPath path = call.PathAt(2);
-        Insert(call, path, path.Written, firstValue: 3, static count => count);
+        Insert(call, path, path.Original, firstValue: 3, static count => count);
     }
 
     private static void OnInsert(JsonCall call)
@@ -80,7 +80,7 @@ internal static class JsonArrayCommands
             : throw new JsonRefusalException("ERR index out of bounds"));
     }
 
-    private static void Insert(JsonCall call, DocumentPath path, string nameOfPath, int firstValue, Func<int, int> placeAmong)
+    private static void Insert(JsonCall call, DocumentPath path, string nameOfPath, int firstValue, Func<int, int> positionForLength)
     {
         byte[] values = call.ValuesAt(firstValue, call.Arguments.Count - 1, out int depth);
         call.ChangeEach(path, JsonType.Array, () => DocumentPath.Missing(nameOfPath, NoArray), Answer, Change, depth);
@@ -93,8 +93,8 @@ internal static class JsonArrayCommands
 
         void Change(JsonRewrite rewrite, int array)
         {
-            int count = call.Tree.CountChildren(array), place = placeAmong(count);
-            if (place == count)
+            int count = call.Tree.CountChildren(array), position = positionForLength(count);
+            if (position == count)
             {
                 rewrite.KeepOpen(array);
                 rewrite.Add(values);
@@ -104,7 +104,7 @@ internal static class JsonArrayCommands
                 rewrite.To.WriteByte((byte)'[');
                 foreach (int element in call.Tree.Children(array))
                 {
-                    if (place-- == 0)
+                    if (position-- == 0)
                         rewrite.Add(values);
                     rewrite.Keep(element);
                 }
@@ -118,8 +118,8 @@ internal static class JsonArrayCommands
         var layout = new JsonLayout(call);
         int pathAt = call.Arguments.Count > 3 && call.Arguments[2].Is("FORMAT"u8) ? 4 : 2;
         if (pathAt == 4)
-            layout.Choose(call.Arguments[3], "STRINGS"u8);
-        call.TakesUpTo(pathAt + 1);
+            layout.ParseFormat(call.Arguments[3], "STRINGS"u8);
+        call.RejectArgumentsAfter(pathAt + 1);
         DocumentPath path = call.PathAt(pathAt);
         long index = call.IntegerAt(pathAt + 1, otherwise: -1);
         if (path.IsLegacy && layout.Format != JsonFormat.String)
@@ -130,7 +130,7 @@ internal static class JsonArrayCommands
         {
             List<int> elements = call.Tree.ListChildren(array);
             if (elements.Count > 0)
-                layout.Answer(elements[Nearest(index, elements.Count)]);
+                layout.Answer(elements[ClampIndex(index, elements.Count)]);
             else
                 call.Reply.Null(call.Protocol);
             return elements.Count > 0;
@@ -139,7 +139,7 @@ internal static class JsonArrayCommands
         void Change(JsonRewrite rewrite, int array)
         {
             List<int> elements = call.Tree.ListChildren(array);
-            elements.RemoveAt(Nearest(index, elements.Count));
+            elements.RemoveAt(ClampIndex(index, elements.Count));
             KeepOnly(rewrite, elements);
         }
     }
@@ -159,7 +159,7 @@ internal static class JsonArrayCommands
         List<int> Kept(int array)
         {
             List<int> elements = call.Tree.ListChildren(array);
-            int first = Nearest(start, elements.Count), last = Nearest(stop, elements.Count);
+            int first = ClampIndex(start, elements.Count), last = ClampIndex(stop, elements.Count);
             return elements.Count == 0 || start >= elements.Count || first > last ? [] : elements[first..(last + 1)];
         }
     }

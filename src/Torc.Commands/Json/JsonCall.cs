@@ -15,7 +15,7 @@ namespace Torc.Commands.Json;
 internal sealed class JsonCall : IDisposable
 {
     /// <summary>The cost of parsing one character of a path, charged to the command's work limit.</summary>
-    private const int StepsOfPathCharacter = 16;
+    private const int StepsPerPathCharacter = 16;
 
     private static readonly CollectionFamily Family = new("json", "json", "the size of the document");
 
@@ -51,13 +51,13 @@ internal sealed class JsonCall : IDisposable
         : throw new JsonRefusalException("ERR could not perform this operation on a key that doesn't exist");
 
     /// <summary>Whether this is a dry run, which reports errors as usual but does not store the change.</summary>
-    public bool IsTrial { get; set; }
+    public bool IsDryRun { get; set; }
 
     public static CommandSpec Read(string name, int arity, string since, string syntax, Action<JsonCall> handler, string summary) =>
         Family.Read(name, arity, since, syntax, (in context) => OnRead(context, handler), summary);
 
-    public static CommandSpec Change(string name, int arity, string since, string syntax, Action<JsonCall> handler, string summary, bool grows = true) =>
-        Family.Change(name, arity, since, syntax, (ref context) => OnWrite(ref context, handler), "RW access update", summary, isFast: false, grows);
+    public static CommandSpec Update(string name, int arity, string since, string syntax, Action<JsonCall> handler, string summary, bool grows = true) =>
+        Family.Update(name, arity, since, syntax, (ref context) => OnWrite(ref context, handler), "RW access update", summary, isFast: false, grows);
 
     public static CommandSpec Plan(
         string name, int arity, string since, string syntax, Func<CommandPlan> plan, KeyPositions keys, bool isWrite,
@@ -68,10 +68,10 @@ internal sealed class JsonCall : IDisposable
         new($"WRONGTYPE wrong type of path value - expected {expected} but found {JsonText.NameOfType(found)}");
 
     /// <summary>Parses the path in an argument. Defaults to the root if the argument is absent.</summary>
-    public DocumentPath PathAt(int place)
+    public DocumentPath PathAt(int index)
     {
-        DocumentPath path = place < Arguments.Count ? DocumentPath.Parse(Arguments[place]) : DocumentPath.LegacyRoot;
-        Limits.Spend(StepsOfPathCharacter * path.Text.Length);
+        DocumentPath path = index < Arguments.Count ? DocumentPath.Parse(Arguments[index]) : DocumentPath.LegacyRoot;
+        Limits.Spend(StepsPerPathCharacter * path.Text.Length);
         return path;
     }
 
@@ -79,21 +79,21 @@ internal sealed class JsonCall : IDisposable
     public int OfType(int value, JsonType type, string name) => Tree.TypeOf(value) == type ? value : throw WrongType(name, Tree.Text(value));
 
     /// <summary>Parses an optional path, which must be the last argument.</summary>
-    public DocumentPath LastPathAt(int place)
+    public DocumentPath LastPathAt(int index)
     {
-        TakesUpTo(place);
-        return PathAt(place);
+        RejectArgumentsAfter(index);
+        return PathAt(index);
     }
 
-    public void TakesUpTo(int place)
+    public void RejectArgumentsAfter(int index)
     {
-        if (Arguments.Count > place + 1)
+        if (Arguments.Count > index + 1)
             throw new JsonRefusalException(CommandErrors.WrongArgumentCount(_request.Spec));
     }
 
-    public long IntegerAt(int place, long otherwise = 0) =>
-        place >= Arguments.Count ? otherwise
-            : ArgumentText.TryInteger(Arguments[place], out long number) ? number
+    public long IntegerAt(int index, long otherwise = 0) =>
+        index >= Arguments.Count ? otherwise
+            : ArgumentText.TryInteger(Arguments[index], out long number) ? number
             : throw new JsonRefusalException(CommandErrors.NotInteger.Text());
 
     /// <summary>Converts a range of arguments to compact JSON, separated by commas.</summary>
@@ -101,10 +101,10 @@ internal sealed class JsonCall : IDisposable
     {
         using var values = new ByteWriter();
         depth = 0;
-        for (int place = first; place <= last; place++)
+        for (int index = first; index <= last; index++)
         {
-            values.Write(place > first ? ","u8 : default);
-            depth = Math.Max(depth, JsonText.Compact(Arguments[place], values));
+            values.Write(index > first ? ","u8 : default);
+            depth = Math.Max(depth, JsonText.Compact(Arguments[index], values));
             if (values.Length > JsonLimits.DocumentBytesMax)
                 throw JsonLimits.TooLong(JsonLimits.DocumentBytesMax);
         }
@@ -162,9 +162,9 @@ internal sealed class JsonCall : IDisposable
     {
         if (chosen.Count == 0)
             return 0;
-        using var made = new ByteWriter(_document.Length);
-        int changed = JsonRewrite.Run(Tree, chosen, change, addedDepth, made);
-        Replace(made.Written);
+        using var rewritten = new ByteWriter(_document.Length);
+        int changed = JsonRewrite.Run(Tree, chosen, change, addedDepth, rewritten);
+        Replace(rewritten.Written);
         return changed;
     }
 
@@ -192,7 +192,7 @@ internal sealed class JsonCall : IDisposable
     private static void OnWrite(ref WriteContext context, Action<JsonCall> handler)
     {
         using JsonCall? call = Open(context.Request, context.Row, context.IsLive, context.Reply);
-        if (call is null || !call.TryRun(handler, BytesMaxOf(context)) || !call._isChanged || call.IsTrial)
+        if (call is null || !call.TryRun(handler, BytesMaxOf(context)) || !call._isChanged || call.IsDryRun)
             return;
         if (call.Exists)
             context.UpdateValue(RowKind.Json).Write(call.Document);

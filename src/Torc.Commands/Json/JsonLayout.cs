@@ -38,12 +38,12 @@ internal sealed class JsonLayout(JsonCall call)
 
     /// <summary>Parses the argument of the FORMAT option.</summary>
     /// <param name="word">The format name that the client sent.</param>
-    /// <param name="ofText">This command's name for the default text format: STRING or STRINGS.</param>
-    public void Choose(ReadOnlySpan<byte> word, ReadOnlySpan<byte> ofText)
+    /// <param name="textFormatName">This command's name for the default text format: STRING or STRINGS.</param>
+    public void ParseFormat(ReadOnlySpan<byte> word, ReadOnlySpan<byte> textFormatName)
     {
         if (call.Protocol != RespProtocol.Resp3)
             throw new JsonRefusalException("ERR FORMAT argument is not supported on RESP2");
-        Format = word.Is(ofText) ? JsonFormat.String
+        Format = word.Is(textFormatName) ? JsonFormat.String
             : word.Is("EXPAND1"u8) ? JsonFormat.Expand1
             : word.Is("EXPAND"u8) ? JsonFormat.Expand
             : throw new JsonRefusalException("ERR wrong reply format");
@@ -53,7 +53,7 @@ internal sealed class JsonLayout(JsonCall call)
     public void Write(int value, int depth, ByteWriter to)
     {
         ReadOnlySpan<byte> text = Tree.Text(value);
-        if (IsCompact || Tree.Behind(value) == value + 1)
+        if (IsCompact || Tree.SubtreeEnd(value) == value + 1)
         {
             to.Write(text);
             JsonLimits.CheckReply(to.Length);
@@ -104,7 +104,7 @@ internal sealed class JsonLayout(JsonCall call)
         JsonType type = Tree.TypeOf(value);
         if (Format == JsonFormat.Expand || (Format == JsonFormat.Expand1 && type < JsonType.String))
         {
-            Expand(value, isMarked: false);
+            Expand(value, isJsonResp: false);
             return;
         }
         using var text = new ByteWriter();
@@ -115,17 +115,17 @@ internal sealed class JsonLayout(JsonCall call)
     }
 
     /// <param name="value">The value to write as RESP types.</param>
-    /// <param name="isMarked">
+    /// <param name="isJsonResp">
     /// Whether to use the format of JSON.RESP, in which arrays and objects are arrays that start with their opening
     /// bracket, and booleans are simple strings.
     /// </param>
-    public void Expand(int value, bool isMarked)
+    public void Expand(int value, bool isJsonResp)
     {
         (ByteWriter reply, JsonType type) = (call.Reply, Tree.TypeOf(value));
         ReadOnlySpan<byte> text = Tree.Text(value);
         if (type == JsonType.Null)
             reply.Null(call.Protocol);
-        else if (type == JsonType.Boolean && isMarked)
+        else if (type == JsonType.Boolean && isJsonResp)
             reply.SimpleString(text);
         else if (type == JsonType.Boolean)
             reply.Boolean(text[0] == 't', call.Protocol);
@@ -133,20 +133,20 @@ internal sealed class JsonLayout(JsonCall call)
             JsonNumber.Of(text).Reply(reply, call.Protocol);
         else if (type == JsonType.String)
             reply.Bulk(JsonText.Unquote(text));
-        else if (isMarked)
+        else if (isJsonResp)
             reply.ArrayHeader(1 + (Tree.CountChildren(value) * (type == JsonType.Object ? 2 : 1)));
         else if (type == JsonType.Object)
             reply.MapHeader(Tree.CountChildren(value), call.Protocol);
         else
             reply.ArrayHeader(Tree.CountChildren(value));
-        if (isMarked && type >= JsonType.Array)
+        if (isJsonResp && type >= JsonType.Array)
             reply.SimpleString(text[..1]);
         JsonLimits.CheckReply(reply.Length - _replyStart);
         foreach (int child in Tree.Children(value))
         {
             if (type == JsonType.Object)
                 reply.Bulk(JsonText.Unquote(Tree.Name(child)));
-            Expand(child, isMarked);
+            Expand(child, isJsonResp);
         }
     }
 

@@ -19,14 +19,14 @@ internal static class JsonManyCommands
     public static IEnumerable<CommandSpec> Specs =>
     [
         JsonCall.Plan(
-            "json.mget", -3, "1.0.0", "key [key ...] path", static () => new Gets(), new KeyPositions(1, -2, 1), isWrite: false, CheckPath,
+            "json.mget", -3, "1.0.0", "key [key ...] path", static () => new JsonMgetPlan(), new KeyPositions(1, -2, 1), isWrite: false, CheckPath,
             "Reads the same path from several documents. At QUORUM and above, it never sees part of a "
                 + "transaction.") with { Traits = CommandTraits.AtomicAtQuorum },
         JsonCall.Plan(
-            "json.mset", -4, "2.6.0", "key path value [key path value ...]", static () => new Sets(), new KeyPositions(1, -1, 3), isWrite: true, CheckTriples,
+            "json.mset", -4, "2.6.0", "key path value [key path value ...]", static () => new JsonMsetPlan(), new KeyPositions(1, -1, 3), isWrite: true, CheckTriples,
             "Writes values to several documents in one transaction. At a local consistency level, another client's "
                 + "write may be interleaved.") with { IsTransaction = static _ => true },
-        JsonCall.Change(SetOne, -5, "2.6.0", "", OnSetOne, "Sets values in one document.") with
+        JsonCall.Update(SetOne, -5, "2.6.0", "", OnSetOne, "Sets values in one document.") with
         {
             Event = "json.mset",
             Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory
@@ -56,17 +56,17 @@ internal static class JsonManyCommands
 
     private static void OnSetOne(JsonCall call)
     {
-        call.IsTrial = call.Arguments[2].Is("TRY"u8);
-        for (int place = 3; place < call.Arguments.Count; place += 2)
+        call.IsDryRun = call.Arguments[2].Is("TRY"u8);
+        for (int index = 3; index < call.Arguments.Count; index += 2)
         {
-            if (place > 3)
+            if (index > 3)
                 call.Limits.Spend(call.Document.Length / 4); // each additional path parses the document again
-            JsonWriteCommands.Set(call, place);
+            JsonWriteCommands.Set(call, index);
         }
         call.Reply.Ok();
     }
 
-    private sealed class Gets : MultiStringCommands.ManyGets
+    private sealed class JsonMgetPlan : MultiStringCommands.ManyGets
     {
         protected override int CountKeys(CommandBuffer arguments) => arguments.Count - 2;
 
@@ -86,18 +86,18 @@ internal static class JsonManyCommands
     /// <summary>
     /// Runs JSON.MSET. With several keys, it does a dry run first, and writes only if no key reports an error.
     /// </summary>
-    private sealed class Sets : PartsPlan
+    private sealed class JsonMsetPlan : PartsPlan
     {
         private List<int[]> _triplesByKey = [];
         private byte[]? _refusal;
-        private bool _isTrying;
+        private bool _isDryRun;
 
         public override void Start(PlanContext context)
         {
             CommandBuffer arguments = context.Arguments;
             _triplesByKey = [.. Enumerable.Range(0, arguments.Count / 3).Select(static triple => 1 + (3 * triple))
                 .GroupBy(key => Encoding.Latin1.GetString(arguments[key]), static (_, triples) => triples.ToArray(), StringComparer.Ordinal)];
-            _isTrying = _triplesByKey.Count > 1;
+            _isDryRun = _triplesByKey.Count > 1;
             Begin(context, _triplesByKey.Count);
         }
 
@@ -105,7 +105,7 @@ internal static class JsonManyCommands
         {
             Request request = context.NewRequest(SetOne);
             request.Arguments.Add(context.Arguments[_triplesByKey[part][0]]);
-            request.Arguments.Add(_isTrying ? "TRY"u8 : "SET"u8);
+            request.Arguments.Add(_isDryRun ? "TRY"u8 : "SET"u8);
             foreach (int key in _triplesByKey[part])
             {
                 request.Arguments.Add(context.Arguments[key + 1]);
@@ -114,16 +114,16 @@ internal static class JsonManyCommands
             context.Issue(request);
         }
 
-        protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => _isTrying;
+        protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => _isDryRun;
 
         protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply) =>
             _refusal ??= ReplyReader.IsError(reply) ? reply.ToArray() : null;
 
         protected override void OnAllDone(PlanContext context)
         {
-            if (_isTrying && _refusal is null)
+            if (_isDryRun && _refusal is null)
             {
-                _isTrying = false;
+                _isDryRun = false;
                 Begin(context, _triplesByKey.Count);
                 return;
             }

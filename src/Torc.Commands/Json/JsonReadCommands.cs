@@ -79,35 +79,35 @@ internal static class JsonReadCommands
     {
         CommandBuffer arguments = call.Arguments;
         List<DocumentPath> paths = [];
-        for (int place = 2; place < arguments.Count; place++)
+        for (int index = 2; index < arguments.Count; index++)
         {
-            ReadOnlySpan<byte> word = arguments[place];
+            ReadOnlySpan<byte> word = arguments[index];
             if (word.Is("INDENT"u8))
-                layout.Indent = ValueAt(++place);
+                layout.Indent = ValueAt(++index);
             else if (word.Is("NEWLINE"u8))
-                layout.NewLine = ValueAt(++place);
+                layout.NewLine = ValueAt(++index);
             else if (word.Is("SPACE"u8))
-                layout.Space = ValueAt(++place);
+                layout.Space = ValueAt(++index);
             else if (word.Is("FORMAT"u8))
-                layout.Choose(ValueAt(++place), "STRING"u8);
+                layout.ParseFormat(ValueAt(++index), "STRING"u8);
             else if (!word.Is("NOESCAPE"u8))
-                paths.Add(call.PathAt(place));
+                paths.Add(call.PathAt(index));
         }
         return paths.Count > 0 ? paths : [DocumentPath.LegacyRoot];
 
-        byte[] ValueAt(int place) => place < arguments.Count ? arguments[place].ToArray() : throw new JsonRefusalException(CommandErrors.Syntax.Text());
+        byte[] ValueAt(int index) => index < arguments.Count ? arguments[index].ToArray() : throw new JsonRefusalException(CommandErrors.Syntax.Text());
     }
 
     /// <summary>Writes a JSON object that maps each path to its result.</summary>
     private static void WriteByPaths(JsonCall call, JsonLayout layout, List<DocumentPath> paths, bool isLegacy, ByteWriter text)
     {
         text.WriteByte((byte)'{');
-        foreach (DocumentPath path in paths.DistinctBy(static path => path.Written))
+        foreach (DocumentPath path in paths.DistinctBy(static path => path.Original))
         {
             List<int> values = path.Find(call.Tree);
-            layout.Begin(text.Length == 1, [.. JsonText.Quote(path.Written), (byte)':'], 1, text);
+            layout.Begin(text.Length == 1, [.. JsonText.Quote(path.Original), (byte)':'], 1, text);
             if (isLegacy)
-                layout.Write(values is [int first, ..] ? first : throw DocumentPath.Missing(path.Written), 1, text);
+                layout.Write(values is [int first, ..] ? first : throw DocumentPath.Missing(path.Original), 1, text);
             else
                 layout.Write(values, 1, text);
         }
@@ -176,9 +176,9 @@ internal static class JsonReadCommands
         if (!call.Exists)
             call.Reply.Null(call.Protocol);
         else if (path.IsLegacy)
-            layout.Expand(path.FindFirst(call.Tree), isMarked: true);
+            layout.Expand(path.FindFirst(call.Tree), isJsonResp: true);
         else
-            call.AnswerEach(path.Find(call.Tree), null, value => layout.Expand(value, isMarked: true));
+            call.AnswerEach(path.Find(call.Tree), null, value => layout.Expand(value, isJsonResp: true));
     }
 
     private static void OnMemory(JsonCall call)

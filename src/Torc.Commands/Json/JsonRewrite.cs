@@ -39,8 +39,8 @@ internal sealed class JsonRewrite
         rewrite.Value(JsonTree.Root);
         if (addedDepth > 0 && tree.Depth + addedDepth > JsonLimits.DepthMax)
         {
-            using var made = new JsonTree(to.Written, new JsonLimits());
-            if (made.Depth > JsonLimits.DepthMax)
+            using var rewritten = new JsonTree(to.Written, new JsonLimits());
+            if (rewritten.Depth > JsonLimits.DepthMax)
                 throw JsonLimits.TooDeep;
         }
         return rewrite.Changed;
@@ -96,9 +96,9 @@ internal sealed class JsonRewrite
         To.WriteByte((byte)'{');
         foreach (int member in value != JsonTree.None && _tree.TypeOf(value) == JsonType.Object ? _tree.ListChildren(value) : [])
         {
-            if (wanted.TryGetValue(_tree.KeyOf(member), out int inner, out int place))
+            if (wanted.TryGetValue(_tree.KeyOf(member), out int inner, out int index))
             {
-                wanted.SetAt(place, JsonTree.None);
+                wanted.SetAt(index, JsonTree.None);
                 MergeMember(member, patches, inner);
             }
             else
@@ -139,9 +139,9 @@ internal sealed class JsonRewrite
 
     private bool HasChosenInside(int value)
     {
-        if (_tree.Behind(value) == value + 1)
+        if (_tree.SubtreeEnd(value) == value + 1)
             return false;
-        int place = CollectionsMarshal.AsSpan(_chosen).BinarySearch(value + 1);
-        return place >= 0 || (~place < _chosen.Count && _chosen[~place] < _tree.Behind(value));
+        int index = CollectionsMarshal.AsSpan(_chosen).BinarySearch(value + 1);
+        return index >= 0 || (~index < _chosen.Count && _chosen[~index] < _tree.SubtreeEnd(value));
     }
 }

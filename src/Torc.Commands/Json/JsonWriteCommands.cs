@@ -11,18 +11,18 @@ internal static class JsonWriteCommands
 {
     public static IEnumerable<CommandSpec> Specs =>
     [
-        JsonCall.Change("json.set", -4, "1.0.0", "key path value [NX | XX]", OnSet,
+        JsonCall.Update("json.set", -4, "1.0.0", "key path value [NX | XX]", OnSet,
             "Replaces the values at a path, or adds an object member. To create a key, use the root path."),
-        JsonCall.Change("json.merge", 4, "2.6.0", "key path value", OnMerge,
+        JsonCall.Update("json.merge", 4, "2.6.0", "key path value", OnMerge,
             "Applies a JSON merge patch (RFC 7396) to the values at a path. A null in the patch removes that member."),
-        JsonCall.Change("json.del", -2, "1.0.0", "key [path]", OnDelete,
+        JsonCall.Update("json.del", -2, "1.0.0", "key [path]", OnDelete,
             "Removes the values at a path. Removing the root, or the last value in it, deletes the key.", grows: false),
-        JsonCall.Change("json.forget", -2, "1.0.0", "key [path]", OnDelete, "Same as JSON.DEL.", grows: false)
+        JsonCall.Update("json.forget", -2, "1.0.0", "key [path]", OnDelete, "Same as JSON.DEL.", grows: false)
             with { Event = "json.del" },
-        JsonCall.Change("json.clear", -2, "2.0.0", "key [path]", OnClear,
+        JsonCall.Update("json.clear", -2, "2.0.0", "key [path]", OnClear,
             "Empties the arrays and objects at a path, and sets the numbers there to 0.", grows: false),
-        JsonCall.Change("json.toggle", 3, "2.0.0", "key path", OnToggle, "Inverts each boolean at a path."),
-        JsonCall.Change("json.strappend", -3, "1.0.0", "key [path] value", OnAppend, "Appends a JSON string to each string at a path."),
+        JsonCall.Update("json.toggle", 3, "2.0.0", "key path", OnToggle, "Inverts each boolean at a path."),
+        JsonCall.Update("json.strappend", -3, "1.0.0", "key [path] value", OnAppend, "Appends a JSON string to each string at a path."),
         Arithmetic("json.numincrby", static (number, other) => number.Plus(other),
             "Adds a number to each number at a path."),
         Arithmetic("json.nummultby", static (number, other) => number.Times(other),
@@ -33,10 +33,10 @@ internal static class JsonWriteCommands
     /// <summary>
     /// Sets the path in the given argument to the value in the next argument. Returns false if nothing was set.
     /// </summary>
-    public static bool Set(JsonCall call, int place, bool ifMissing = false, bool ifPresent = false)
+    public static bool Set(JsonCall call, int pathAt, bool ifMissing = false, bool ifPresent = false)
     {
-        DocumentPath path = call.PathAt(place);
-        byte[] value = call.ValuesAt(place + 1, place + 1, out int depth);
+        DocumentPath path = call.PathAt(pathAt);
+        byte[] value = call.ValuesAt(pathAt + 1, pathAt + 1, out int depth);
         if (path.IsRoot || !call.Exists)
             return (call.Exists ? !ifMissing : !ifPresent) && SetRoot(call, path, value);
         List<int> found = ifMissing ? [] : path.Find(call.Tree);
@@ -46,7 +46,7 @@ internal static class JsonWriteCommands
     }
 
     private static CommandSpec Arithmetic(string name, Func<JsonNumber, JsonNumber, JsonNumber> calculate, string summary) =>
-        JsonCall.Change(name, 4, "1.0.0", "key path value", call => OnArithmetic(call, calculate), summary, grows: false);
+        JsonCall.Update(name, 4, "1.0.0", "key path value", call => OnArithmetic(call, calculate), summary, grows: false);
 
     private static bool SetRoot(JsonCall call, DocumentPath path, byte[] value)
     {
@@ -125,7 +125,7 @@ internal static class JsonWriteCommands
         DocumentPath path = call.LastPathAt(2);
         JsonTree tree = call.Tree;
         List<int> found = path.Find(tree);
-        found.RemoveAll(value => tree.TypeOf(value) == JsonType.Number ? JsonNumber.Of(tree.Text(value)).Real == 0 : tree.Behind(value) == value + 1);
+        found.RemoveAll(value => tree.TypeOf(value) == JsonType.Number ? JsonNumber.Of(tree.Text(value)).Real == 0 : tree.SubtreeEnd(value) == value + 1);
         call.Reply.Integer(call.Rewrite(found, (rewrite, value) => rewrite.To.Write(
             tree.TypeOf(value) switch { JsonType.Object => "{}"u8, JsonType.Array => "[]"u8, _ => "0"u8 })));
     }
@@ -134,23 +134,23 @@ internal static class JsonWriteCommands
     {
         DocumentPath path = call.PathAt(2);
         call.ChangeEach(path, JsonType.Boolean, () => DocumentPath.Missing(path.Text, "not a bool"), Answer,
-            (rewrite, value) => rewrite.To.Write(Turned(value)));
+            (rewrite, value) => rewrite.To.Write(Toggled(value)));
 
-        ReadOnlySpan<byte> Turned(int value) => call.Tree.Text(value)[0] == 't' ? "false"u8 : "true"u8;
+        ReadOnlySpan<byte> Toggled(int value) => call.Tree.Text(value)[0] == 't' ? "false"u8 : "true"u8;
 
         bool Answer(int value)
         {
             if (path.IsLegacy)
-                call.Reply.Bulk(Turned(value));
+                call.Reply.Bulk(Toggled(value));
             else
-                call.Reply.Integer(Turned(value)[0] == 't' ? 1 : 0);
+                call.Reply.Integer(Toggled(value)[0] == 't' ? 1 : 0);
             return true;
         }
     }
 
     private static void OnAppend(JsonCall call)
     {
-        call.TakesUpTo(3);
+        call.RejectArgumentsAfter(3);
         int last = call.Arguments.Count - 1;
         DocumentPath path = last == 3 ? call.PathAt(2) : DocumentPath.LegacyRoot;
         byte[] added = call.ValuesAt(last, last, out _);

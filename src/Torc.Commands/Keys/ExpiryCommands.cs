@@ -34,15 +34,15 @@ internal static class ExpiryCommands
             KeyUses = ["RW update"],
             Since = "2.2.0", Syntax = "key", Summary = "Clears a key's TTL, so that it no longer expires.",
         },
-        Ask("ttl", "1.0.0", OnTtl,
+        TtlQuery("ttl", "1.0.0", OnTtl,
             "Reports how many seconds remain until a key expires: -1 if it has no TTL, and -2 if it is missing.")
             with { Traits = CommandTraits.MetadataOnly },
-        Ask("pttl", "2.6.0", OnPttl, "Like TTL, but in milliseconds.")
+        TtlQuery("pttl", "2.6.0", OnPttl, "Like TTL, but in milliseconds.")
             with { Traits = CommandTraits.MetadataOnly },
-        Ask("expiretime", "7.0.0", OnExpireTime,
+        TtlQuery("expiretime", "7.0.0", OnExpireTime,
             "Reports when a key expires, in Unix seconds: -1 if it has no TTL, and -2 if it is missing.")
             with { Traits = CommandTraits.MetadataOnly },
-        Ask("pexpiretime", "7.0.0", OnPexpireTime, "Like EXPIRETIME, but in Unix milliseconds.")
+        TtlQuery("pexpiretime", "7.0.0", OnPexpireTime, "Like EXPIRETIME, but in Unix milliseconds.")
             with { Traits = CommandTraits.MetadataOnly },
     ];
 
@@ -62,14 +62,14 @@ internal static class ExpiryCommands
         Summary = summary,
     };
 
-    private static CommandSpec Ask(string name, string since, ReadHandler handler, string summary) => new()
+    private static CommandSpec TtlQuery(string name, string since, ReadHandler handler, string summary) => new()
     {
         Name = name,
         Arity = 2,
         Kind = CommandKind.Read,
         OnRead = handler,
         Flags = CommandFlags.ReadOnly | CommandFlags.Fast | CommandFlags.Passive,
-        Tips = name is "ttl" or "pttl" ? CommandTips.Changing : [],
+        Tips = name is "ttl" or "pttl" ? CommandTips.Nondeterministic : [],
         Keys = KeyPositions.One,
         Categories = CategoryNames.KeyspaceRead,
         Since = since,
@@ -110,20 +110,20 @@ internal static class ExpiryCommands
     {
         bool valid = ExpiryOption.TryMilliseconds(ArgumentText.Integer(context.Arguments[2]), unit, out long ms);
         Check.That(valid);
-        long deadline = ExpiryOption.Deadline(ms, unit, context.Now);
-        bool applies = context.IsLive && ExpiryCondition.Applies(ConditionsOf(context.Arguments), context.Row.DeadlineMs, deadline);
-        if (applies && deadline <= context.Now.WallMs)
+        long expiry = ExpiryOption.ToExpiry(ms, unit, context.Now);
+        bool applies = context.IsLive && ExpiryCondition.Applies(ConditionsOf(context.Arguments), context.Row.ExpiryMs, expiry);
+        if (applies && expiry <= context.Now.WallMs)
             context.DeleteForPastTtl();
         else if (applies)
-            context.SetDeadline(deadline);
+            context.SetExpiry(expiry);
         context.Reply.Integer(applies ? 1 : 0);
     }
 
     private static void OnPersist(ref WriteContext context)
     {
-        bool applies = context.IsLive && context.Row.HasDeadline;
+        bool applies = context.IsLive && context.Row.HasExpiry;
         if (applies)
-            context.SetDeadline(0);
+            context.SetExpiry(0);
         context.Reply.Integer(applies ? 1 : 0);
     }
 
@@ -142,12 +142,12 @@ internal static class ExpiryCommands
             context.Reply.Integer(-2);
             return;
         }
-        if (!context.Row.HasDeadline)
+        if (!context.Row.HasExpiry)
         {
             context.Reply.Integer(-1);
             return;
         }
-        long ms = context.Row.DeadlineMs - (fromNow ? context.Now.WallMs : 0);
+        long ms = context.Row.ExpiryMs - (fromNow ? context.Now.WallMs : 0);
         context.Reply.Integer(inSeconds ? ms / 1000 + (ms % 1000 >= 500 ? 1 : 0) : ms);
     }
 }

@@ -29,16 +29,16 @@ internal static class ExpiryCondition
 
     /// <param name="conditions">The conditions, all of which must hold.</param>
     /// <param name="current">The current expiry time, or 0 for none, which compares as later than any time.</param>
-    /// <param name="deadline">The new expiry time.</param>
-    public static bool Applies(ExpiryConditions conditions, long current, long deadline)
+    /// <param name="expiry">The new expiry time.</param>
+    public static bool Applies(ExpiryConditions conditions, long current, long expiry)
     {
         if ((conditions & ExpiryConditions.IfNoExpiry) != 0 && current != 0)
             return false;
         if ((conditions & ExpiryConditions.IfExpiry) != 0 && current == 0)
             return false;
-        if ((conditions & ExpiryConditions.IfLater) != 0 && (current == 0 || deadline <= current))
+        if ((conditions & ExpiryConditions.IfLater) != 0 && (current == 0 || expiry <= current))
             return false;
-        return (conditions & ExpiryConditions.IfEarlier) == 0 || current == 0 || deadline < current;
+        return (conditions & ExpiryConditions.IfEarlier) == 0 || current == 0 || expiry < current;
     }
 
     /// <summary>Returns the error for conditions that exclude each other, or null.</summary>

@@ -21,7 +21,7 @@ internal static class KeyspaceCommands
     [
         new()
         {
-            Name = "dbsize", Arity = 1, Kind = CommandKind.Plan, MakePlan = static () => new Size(),
+            Name = "dbsize", Arity = 1, Kind = CommandKind.Plan, MakePlan = static () => new DbSizePlan(),
             Reconcile = UncommittedKeys.Count,
             Flags = CommandFlags.ReadOnly | CommandFlags.Fast, Categories = CategoryNames.KeyspaceRead, Group = "server",
             Tips = CommandTips.SumOfShards,
@@ -74,7 +74,7 @@ internal static class KeyspaceCommands
         return valid;
     }
 
-    private sealed class Size() : CountPlan(isDetailed: false)
+    private sealed class DbSizePlan() : CountPlan(isDetailed: false)
     {
         private long _keys;
 
@@ -98,7 +98,7 @@ internal static class KeyspaceCommands
 
         public override void Start(PlanContext context)
         {
-            _partitions = context.Session.IsClusterClient ? Unsettled(context.Session) : context.Partitions;
+            _partitions = context.Session.IsClusterClient ? ClusterClientPartitions(context.Session) : context.Partitions;
             _survey = PartitionSurvey.TryStart(context, TaskPurpose.SurveyRecords);
             if (_survey is null)
                 BeginFlushing(context);
@@ -133,14 +133,14 @@ internal static class KeyspaceCommands
         /// master changed so recently that nodes may disagree. Sending the command to every master then misses no
         /// partition.
         /// </summary>
-        private static IReadOnlyList<ushort> Unsettled(Session session) =>
+        private static IReadOnlyList<ushort> ClusterClientPartitions(Session session) =>
             session.Node.Topology.At(session.Now)?.OwnOrUnsettled(session.Now, session.Node.Control.LinkSilenceMs * Instant.MicrosPerMs) ?? [];
 
         protected override void Issue(PlanContext context, int part)
         {
             Request request = context.NewRequest(InternalCommands.Flush);
             request.Keyspace = KeyspaceSettings.SystemId;
-            request.Arguments.Add([context.Databases.PlaceOf(_parts[part].Database)]);
+            request.Arguments.Add([context.Databases.StorageIdOf(_parts[part].Database)]);
             context.IssueToPartition(request, _parts[part].Partition);
         }
 

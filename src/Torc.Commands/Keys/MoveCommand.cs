@@ -38,7 +38,7 @@ internal static class MoveCommand
         private MovedRow? _row;
         private bool _isPut;
 
-        public override void Start(PlanContext context) => MovedRow.Ask(context, context.Arguments[1]);
+        public override void Start(PlanContext context) => MovedRow.Fetch(context, context.Arguments[1]);
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {

@@ -20,13 +20,13 @@ internal static class ObjectCommand
             Summary = "Groups the subcommands that show how a key is stored and used.",
             Subcommands =
             [
-                Ask("encoding", OnEncoding, "Names the encoding that Redis would choose for the value."),
-                Ask("freq", OnFrequency, "Estimates how often the key was used recently, up to 32, as counted by the "
+                Subcommand("encoding", OnEncoding, "Names the encoding that Redis would choose for the value."),
+                Subcommand("freq", OnFrequency, "Estimates how often the key was used recently, up to 32, as counted by the "
                     + "node that answers. Requires an LFU `maxmemory-policy`."),
-                Ask("idletime", OnIdleTime, "Reports the seconds since the key was last written through any node, or "
+                Subcommand("idletime", OnIdleTime, "Reports the seconds since the key was last written through any node, or "
                     + "read through the node that answers. A read counts only while that node keeps the value in "
                     + "memory."),
-                Ask("refcount", OnReferenceCount,
+                Subcommand("refcount", OnReferenceCount,
                     "Always returns 1 for an existing key, because keys do not share values."),
                 HelpCommand.Make("object", "2.2.3", CategoryNames.KeyspaceSlow,
                 [
@@ -40,7 +40,7 @@ internal static class ObjectCommand
         },
     ];
 
-    private static CommandSpec Ask(string name, ReadHandler handler, string summary) => new()
+    private static CommandSpec Subcommand(string name, ReadHandler handler, string summary) => new()
     {
         Name = "object|" + name,
         Arity = 3,
@@ -48,7 +48,7 @@ internal static class ObjectCommand
         OnRead = handler,
         Flags = CommandFlags.ReadOnly | CommandFlags.Passive,
         Traits = CommandTraits.ReadsAccessTime,
-        Tips = CommandTips.Changing,
+        Tips = CommandTips.Nondeterministic,
         Keys = SecondArgument,
         KeyUses = ["RO"],
         Categories = CategoryNames.KeyspaceReadSlow,

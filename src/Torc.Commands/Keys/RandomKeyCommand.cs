@@ -16,7 +16,7 @@ internal static class RandomKeyCommand
     /// <summary>
     /// After this many empty partitions, the plan asks the nodes which partitions have keys (a survey).
     /// </summary>
-    private const int TurnsBeforeSurvey = 4;
+    private const int PartitionsBeforeSurvey = 4;
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -25,7 +25,7 @@ internal static class RandomKeyCommand
             Name = "randomkey", Arity = 1, Kind = CommandKind.Plan, MakePlan = static () => new Plan(),
             Reconcile = UncommittedKeys.Pick,
             Flags = CommandFlags.ReadOnly, Categories = CategoryNames.KeyspaceReadSlow,
-            Tips = CommandTips.OfOneShard,
+            Tips = CommandTips.AllShardsSpecial,
             Since = "1.0.0",
             Summary = "Picks a key at random from the current database, across the whole cluster." + KeyspaceCommands.OnClusterPort,
             Complexity = "O(1) if most partitions have keys, and at worst O(P) for P partitions",
@@ -36,28 +36,28 @@ internal static class RandomKeyCommand
     {
         private IReadOnlyList<ushort> _partitions = [];
         private PartitionSurvey? _survey;
-        private int _place; // the current position in _partitions
+        private int _index; // the current position in _partitions
 
         /// <summary>
         /// The number of partitions scanned to their end. The first partition is entered at a random position, so it is
         /// scanned again from its start at the end.
         /// </summary>
-        private int _turns;
+        private int _partitionsScanned;
 
         public override void Start(PlanContext context) => Search(context, context.Partitions);
 
         private void Search(PlanContext context, IReadOnlyList<ushort> partitions)
         {
             _partitions = partitions;
-            _turns = 0;
+            _partitionsScanned = 0;
             if (_partitions.Count == 0)
             {
                 AnswerNone(context);
                 return;
             }
             SeededRandom random = context.Session.Random;
-            _place = random.Below(_partitions.Count);
-            ScanRequests.Issue(context, _partitions[_place], random.Next(), RangeBudget);
+            _index = random.Below(_partitions.Count);
+            ScanRequests.Issue(context, _partitions[_index], random.Next(), RangeBudget);
         }
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
@@ -86,28 +86,28 @@ internal static class RandomKeyCommand
             }
             if (candidates.Count == 0)
             {
-                GoOn(context, end);
+                ScanNext(context, end);
                 return;
             }
             context.Reply.Bulk(candidates[context.Session.Random.Below(candidates.Count)]);
             context.Finish();
         }
 
-        private void GoOn(PlanContext context, ulong end)
+        private void ScanNext(PlanContext context, ulong end)
         {
             int partitions = _partitions.Count;
-            if (end == 0 && _turns++ == partitions)
+            if (end == 0 && _partitionsScanned++ == partitions)
             {
                 AnswerNone(context);
                 return;
             }
-            if (_turns == TurnsBeforeSurvey)
+            if (_partitionsScanned == PartitionsBeforeSurvey)
                 _survey ??= PartitionSurvey.TryStart(context, TaskPurpose.SurveyKeys);
             if (_survey is { IsDone: false })
                 return;
             if (end == 0)
-                _place = (_place + 1) % partitions;
-            ScanRequests.Issue(context, _partitions[_place], end, RangeBudget);
+                _index = (_index + 1) % partitions;
+            ScanRequests.Issue(context, _partitions[_index], end, RangeBudget);
         }
 
         private static void AnswerNone(PlanContext context)

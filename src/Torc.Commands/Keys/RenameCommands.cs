@@ -14,7 +14,7 @@ internal static class RenameCommands
     /// <summary>The rename gives up with a TIMEOUT error if the source changes during this many attempts.</summary>
     public const int AttemptsMax = 8;
 
-    private const string Promise =
+    private const string AtomicityNote =
         " Both keys change in one transaction. At a local consistency level, Torc instead writes the destination, with "
             + "the TTL, and then deletes the source, so both keys exist briefly but the value is never missing. If the "
             + "source is written in between, it is moved again. After a TIMEOUT, both keys may exist.";
@@ -28,7 +28,7 @@ internal static class RenameCommands
             Flags = CommandFlags.Write, Keys = new KeyPositions(1, 2, 1), Categories = CategoryNames.KeyspaceWriteSlow,
             KeyUses = ["RW access delete", "OW update"],
             Since = "1.0.0", Syntax = "key newkey",
-            Summary = "Gives a key a new name, replacing any key that has that name." + Promise,
+            Summary = "Gives a key a new name, replacing any key that has that name." + AtomicityNote,
         },
         new()
         {
@@ -37,7 +37,7 @@ internal static class RenameCommands
             Flags = CommandFlags.Write | CommandFlags.Fast, Keys = new KeyPositions(1, 2, 1), Categories = CategoryNames.KeyspaceWrite,
             KeyUses = ["RW access delete", "OW insert"],
             Since = "1.0.0", Syntax = "key newkey",
-            Summary = "Gives a key a new name, unless that name is already in use." + Promise,
+            Summary = "Gives a key a new name, unless that name is already in use." + AtomicityNote,
         },
     ];
 
@@ -46,7 +46,7 @@ internal static class RenameCommands
         ReadSource,
         WriteDestination,
         DeleteSource,
-        LookAtDestination,
+        ReadDestination,
         DeleteDestination,
     }
 
@@ -56,7 +56,7 @@ internal static class RenameCommands
         private Step _step = Step.ReadSource;
         private int _attempts;
 
-        public override void Start(PlanContext context) => MovedRow.Ask(context, context.Arguments[1]);
+        public override void Start(PlanContext context) => MovedRow.Fetch(context, context.Arguments[1]);
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
@@ -83,7 +83,7 @@ internal static class RenameCommands
                 case Step.DeleteSource:
                     TryAgain(context);
                     break;
-                case Step.LookAtDestination when MovedRow.From(reply) is { } written && written.HasSameValue(_written!):
+                case Step.ReadDestination when MovedRow.From(reply) is { } written && written.HasSameValue(_written!):
                     _step = Step.DeleteDestination;
                     written.Remove(context, context.Arguments[2]);
                     break;
@@ -108,8 +108,8 @@ internal static class RenameCommands
             {
                 // Other clients have popped the source's last elements since it was copied. Delete the destination, so
                 // that those elements are not delivered twice.
-                _step = Step.LookAtDestination;
-                MovedRow.Ask(context, context.Arguments[2]);
+                _step = Step.ReadDestination;
+                MovedRow.Fetch(context, context.Arguments[2]);
             }
             else if (_row is null)
             {
@@ -138,7 +138,7 @@ internal static class RenameCommands
                 return;
             }
             _step = Step.ReadSource;
-            MovedRow.Ask(context, context.Arguments[1]);
+            MovedRow.Fetch(context, context.Arguments[1]);
         }
 
         private void Fail(PlanContext context, ReadOnlySpan<byte> reply)

@@ -46,7 +46,7 @@ internal static class ScanCommand
         {
             Name = "clusterscan", Arity = -2, Kind = CommandKind.Plan, MakePlan = static () => new Plan(),
             Check = CheckOptions, Reconcile = UncommittedKeys.Scan,
-            Flags = CommandFlags.ReadOnly, Categories = CategoryNames.KeyspaceReadSlow, Tips = CommandTips.Changing,
+            Flags = CommandFlags.ReadOnly, Categories = CategoryNames.KeyspaceReadSlow, Tips = CommandTips.Nondeterministic,
             Group = "cluster", Since = "9.1.0", Syntax = "cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]",
             Complexity = "O(count) per call, and O(N) to scan all N keys in the cluster",
             Summary = "Like SCAN, but covers the whole cluster, or one slot, on the port for cluster clients too.",
@@ -134,7 +134,7 @@ internal static class ScanCommand
         private IReadOnlyList<ushort> _partitions = [];
         private PartitionSurvey? _survey;
         private KeyFilter _filter;
-        private int _place; // the position in _partitions at which to continue
+        private int _index; // the position in _partitions at which to continue
         private ulong _hash; // the key hash at which to continue in that partition
         private int _windowSize = 1;
         private int _firstPart;
@@ -156,14 +156,14 @@ internal static class ScanCommand
             bool isKnown = ScanCursor.TryDecode(options.Cursor, context.Session.Node.PartitionCount, out ScanCursor from);
             Check.That(isKnown);
             // If this node is no longer the master of the cursor's partition, continue with the next partition.
-            while (_place < _partitions.Count && _partitions[_place] < from.Partition)
-                _place++;
-            if (_place == _partitions.Count)
+            while (_index < _partitions.Count && _partitions[_index] < from.Partition)
+                _index++;
+            if (_index == _partitions.Count)
             {
                 Finish(context, 0);
                 return;
             }
-            _hash = _partitions[_place] == from.Partition ? from.Hash : 0;
+            _hash = _partitions[_index] == from.Partition ? from.Hash : 0;
             IssueWindow(context);
         }
 
@@ -193,8 +193,8 @@ internal static class ScanCommand
 
         private void SkipEmptyPartitions(PlanContext context, PartitionSurvey survey)
         {
-            _partitions = survey.Occupied(context.Call.Keyspace, _partitions.Skip(_place));
-            _place = 0;
+            _partitions = survey.Occupied(context.Call.Keyspace, _partitions.Skip(_index));
+            _index = 0;
             if (_partitions.Count == 0)
                 Finish(context, 0);
             else
@@ -204,11 +204,11 @@ internal static class ScanCommand
         private void IssueWindow(PlanContext context)
         {
             TryParse(context.Arguments, out Options options);
-            int count = Math.Min(_windowSize, _partitions.Count - _place);
+            int count = Math.Min(_windowSize, _partitions.Count - _index);
             _window = new PartReplies(count);
             for (int i = 0; i < count; i++)
             {
-                int part = ScanRequests.Issue(context, _partitions[_place + i], i == 0 ? _hash : 0, _budget, options.Kind);
+                int part = ScanRequests.Issue(context, _partitions[_index + i], i == 0 ? _hash : 0, _budget, options.Kind);
                 if (i == 0)
                     _firstPart = part;
             }
@@ -221,17 +221,17 @@ internal static class ScanCommand
         private bool TakeWindow(PlanContext context)
         {
             TryParse(context.Arguments, out Options options);
-            int count = Math.Min(_window.Count, _partitions.Count - _place);
-            bool wentOn = true;
-            for (int i = 0; i < count && wentOn && _visited < options.Count; i++)
-                wentOn = Take(context, _window[i], options);
+            int count = Math.Min(_window.Count, _partitions.Count - _index);
+            bool isExhausted = true;
+            for (int i = 0; i < count && isExhausted && _visited < options.Count; i++)
+                isExhausted = Take(context, _window[i], options);
             if (context.Finished)
                 return false;
             _window.Release();
-            if (_place == _partitions.Count)
+            if (_index == _partitions.Count)
                 Finish(context, 0);
             else if (_visited >= options.Count || _partitionsDone >= PartitionsPerCallMax)
-                Finish(context, new ScanCursor(_partitions[_place], _hash).Encode(context.Session.Node.PartitionCount));
+                Finish(context, new ScanCursor(_partitions[_index], _hash).Encode(context.Session.Node.PartitionCount));
             return !context.Finished;
         }
 
@@ -247,7 +247,7 @@ internal static class ScanCommand
             ulong aligned = ScanCursor.Align(end, context.Session.Node.PartitionCount);
             if (end != 0 && aligned <= _hash)
             {
-                AskForMore(context);
+                GrowBudget(context);
                 return false;
             }
             for (int i = 0; i < keys; i++)
@@ -259,7 +259,7 @@ internal static class ScanCommand
             _partitionsDone += end == 0 ? 1 : 0;
             // A range that stops before the end of its partition has used up the budget, on live keys or tombstones.
             _visited = end == 0 ? _visited + keys : Math.Max(_visited, options.Count);
-            _place += end == 0 ? 1 : 0;
+            _index += end == 0 ? 1 : 0;
             _hash = end == 0 ? 0 : aligned;
             return end == 0;
         }
@@ -273,7 +273,7 @@ internal static class ScanCommand
         }
 
         /// <summary>Doubles the record budget, because the last range was too short to advance the cursor.</summary>
-        private void AskForMore(PlanContext context)
+        private void GrowBudget(PlanContext context)
         {
             _windowSize = 1;
             if (_budget < ScanRequests.BudgetMax)

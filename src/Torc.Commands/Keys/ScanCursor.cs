@@ -17,16 +17,16 @@ namespace Torc.Commands.Keys;
 /// </remarks>
 internal readonly record struct ScanCursor(int Partition, ulong Hash)
 {
-    private const int PlaceBits = 37;
+    private const int PositionBits = 37;
     private const int CheckBits = 16;
 
     /// <summary>Decodes a cursor. Returns false if it is out of range or its checksum is wrong.</summary>
     public static bool TryDecode(ulong cursor, int partitionCount, out ScanCursor position)
     {
-        ulong place = cursor >> CheckBits;
+        ulong packed = cursor >> CheckBits;
         int hashBits = HashBits(partitionCount);
-        position = new ScanCursor((int)(place >> hashBits), place << (64 - hashBits));
-        return cursor == 0 || (place >> PlaceBits == 0 && (ushort)cursor == Check(place));
+        position = new ScanCursor((int)(packed >> hashBits), packed << (64 - hashBits));
+        return cursor == 0 || (packed >> PositionBits == 0 && (ushort)cursor == Checksum(packed));
     }
 
     /// <summary>Rounds a hash down to the nearest position that a cursor can encode.</summary>
@@ -39,16 +39,16 @@ internal readonly record struct ScanCursor(int Partition, ulong Hash)
     public ulong Encode(int partitionCount)
     {
         int hashBits = HashBits(partitionCount);
-        ulong place = (ulong)Partition << hashBits | Hash >> (64 - hashBits);
-        return place << CheckBits | Check(place);
+        ulong packed = (ulong)Partition << hashBits | Hash >> (64 - hashBits);
+        return packed << CheckBits | Checksum(packed);
     }
 
-    private static int HashBits(int partitionCount) => PlaceBits - System.Numerics.BitOperations.Log2((uint)partitionCount);
+    private static int HashBits(int partitionCount) => PositionBits - System.Numerics.BitOperations.Log2((uint)partitionCount);
 
-    private static ushort Check(ulong place)
+    private static ushort Checksum(ulong packed)
     {
         Span<byte> bytes = stackalloc byte[sizeof(ulong)];
-        System.Buffers.Binary.BinaryPrimitives.WriteUInt64LittleEndian(bytes, place);
+        System.Buffers.Binary.BinaryPrimitives.WriteUInt64LittleEndian(bytes, packed);
         return Crc16.Compute(bytes);
     }
 }

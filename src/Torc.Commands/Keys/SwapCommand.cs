@@ -17,7 +17,7 @@ internal static class SwapCommand
     [
         new()
         {
-            Name = "swapdb", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), Check = Check, Level = ClusterLevel.KeyspacePlaces,
+            Name = "swapdb", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), Check = Check, Level = ClusterLevel.SwappedDatabases,
             Traits = CommandTraits.Audited,
             Flags = CommandFlags.Write | CommandFlags.Fast | CommandFlags.NoScript, Categories = CategoryNames.KeyspaceSwap, Group = "server", Since = "4.0.0",
             Syntax = "index1 index2", Complexity = "O(1)",
@@ -53,7 +53,7 @@ internal static class SwapCommand
             string? obstacle = swap.FindFeedObstacle(context.Session.View.Map!);
             if (one != other && obstacle is null && keyspaces[one].Policy == keyspaces[other].Policy)
             {
-                Ask(context, swap);
+                Submit(context, swap);
                 return;
             }
             if (one == other)

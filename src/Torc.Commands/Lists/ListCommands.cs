@@ -22,17 +22,17 @@ internal static class ListCommands
         Family.Read("lrange", 4, "1.0.0", "key start stop", OnRange,
             "Reads the list elements from start to stop, inclusive.",
             check: static (request, reply) => ArgumentText.AreIntegers(request, 2, 3, reply)),
-        Family.Change("lset", 4, "1.0.0", "key index element", OnSet, "RW update",
+        Family.Update("lset", 4, "1.0.0", "key index element", OnSet, "RW update",
             "Replaces the list element at an index.",
             isFast: false, check: static (request, reply) => ArgumentText.AreIntegers(request, 2, 2, reply)),
-        Family.Change("linsert", 5, "2.2.0", "key <BEFORE | AFTER> pivot element", OnInsert, "RW insert",
+        Family.Update("linsert", 5, "2.2.0", "key <BEFORE | AFTER> pivot element", OnInsert, "RW insert",
             "Adds an element next to the first occurrence of the pivot, either before or after it.",
             isFast: false, check: CheckInsert),
-        Family.Change("lrem", 4, "1.0.0", "key count element", OnRemove, "RW delete",
+        Family.Update("lrem", 4, "1.0.0", "key count element", OnRemove, "RW delete",
             "Removes up to count occurrences of an element, starting at the head, or at the tail if count is negative. "
                 + "A count of 0 removes all occurrences.",
             isFast: false, grows: false, check: static (request, reply) => ArgumentText.AreIntegers(request, 2, 2, reply)),
-        Family.Change("ltrim", 4, "1.0.0", "key start stop", OnTrim, "RW delete",
+        Family.Update("ltrim", 4, "1.0.0", "key start stop", OnTrim, "RW delete",
             "Keeps only the list elements from start to stop, inclusive.",
             isFast: false, grows: false, check: static (request, reply) => ArgumentText.AreIntegers(request, 2, 3, reply)),
     ];
@@ -72,11 +72,11 @@ internal static class ListCommands
             return;
         long index = ArgumentText.Integer(context.Arguments[2]);
         index += index < 0 ? elements.Count : 0;
-        bool isThere = index >= 0 && index < elements.Count;
-        if (isThere)
+        bool isInRange = index >= 0 && index < elements.Count;
+        if (isInRange)
             elements.SetName(elements.At((int)index), context.Arguments[3]);
-        context.StoreIf(isThere, RowKind.List, ref elements);
-        if (isThere)
+        context.StoreIf(isInRange, RowKind.List, ref elements);
+        if (isInRange)
             context.Reply.Ok();
         else
             context.Reply.Error(context.IsLive ? "ERR index out of range"u8 : CommandErrors.NoSuchKey);

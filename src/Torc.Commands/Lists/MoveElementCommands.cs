@@ -18,7 +18,7 @@ internal static class MoveElementCommands
     /// Blocks only on the source key. When that key has an element, the original command runs unchanged.
     /// </summary>
     private static readonly Blocking Wait = new(
-        RowKind.List, KeyPositions.One, static arguments => Blocking.Seconds(arguments[^1]), static (arguments, _, one) => one.CopyFrom(arguments));
+        RowKind.List, KeyPositions.One, static arguments => Blocking.Seconds(arguments[^1]), static (arguments, _, command) => command.CopyFrom(arguments));
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -92,10 +92,10 @@ internal static class MoveElementCommands
             context.Reply.Null(context.Request.Protocol);
             return;
         }
-        int count = elements.Count, place = elements.At(fromHead ? 0 : count - 1);
-        byte[] element = elements.Name(place).ToArray();
+        int count = elements.Count, index = elements.At(fromHead ? 0 : count - 1);
+        byte[] element = elements.Name(index).ToArray();
         // As in Redis, a move to the same end is a write too, which WATCH and subscribers notice.
-        elements.Remove(place);
+        elements.Remove(index);
         elements.Insert(toHead ? 0 : count, element);
         context.Store(RowKind.List, ref elements);
         context.Reply.Bulk(element);
@@ -113,11 +113,11 @@ internal static class MoveElementCommands
         if (!ElementMove.CheckDestination(context, RowKind.List, "llen"))
             return;
         bool fromHead = TakesFromHead(arguments), toHead = PutsAtHead(arguments);
-        long deadlineMs = 0; // only needed if the pop deletes the source
+        long expiryMs = 0; // only needed if the pop deletes the source
         int replyStart = context.Reply.Length;
         if (!context.TryPop(ElementMove.Source, fromHead, fromHead ? PoppedAtHead : PoppedAtTail))
         {
-            deadlineMs = context.DeadlineMsOf(ElementMove.Source);
+            expiryMs = context.ExpiryMsOf(ElementMove.Source);
             context.Reply.Write(context.Run(fromHead ? "lpop" : "rpop", ElementMove.Source));
         }
         ReadOnlySpan<byte> popped = context.Reply.Written[replyStart..];
@@ -125,7 +125,7 @@ internal static class MoveElementCommands
             return;
         ReadOnlySpan<byte> element = ReplyReader.BulkOf(popped);
         if (context.TryPush(ElementMove.Destination, toHead, element, toHead ? PushedAtHead : PushedAtTail)
-            || ElementMove.Add(context, element, PushAt(toHead), PushAt(fromHead), deadlineMs) is not { } error)
+            || ElementMove.Add(context, element, PushAt(toHead), PushAt(fromHead), expiryMs) is not { } error)
             return;
         context.Reply.Truncate(replyStart);
         context.Reply.Write(error);

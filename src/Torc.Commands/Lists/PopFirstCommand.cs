@@ -10,7 +10,7 @@ internal static class PopFirstCommand
     [
         ListCommands.Family.Plan(
             "lmpop", -4, "7.0.0", "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
-            static () => new FirstKeyPlan(static arguments => arguments[FirstKeyPlan.WordAt(arguments)].Is("LEFT"u8) ? "lpop" : "rpop", hasScores: false),
+            static () => new FirstKeyPlan(static arguments => arguments[FirstKeyPlan.DirectionAt(arguments)].Is("LEFT"u8) ? "lpop" : "rpop", hasScores: false),
             new KeyPositions(0, 0, 0, CountAt: 1), ["RW access delete"],
                 "Pops up to count elements from the first non-empty list.",
             isWrite: true, grows: false,

@@ -63,17 +63,17 @@ internal static class PositionCommand
         if (!context.TryElements(RowKind.List, out ElementReader elements))
             return;
         TryParse(context.Arguments, out Options options);
-        long passed = Math.Min(Math.Abs(options.Rank) - 1, int.MaxValue),
+        long skipped = Math.Min(Math.Abs(options.Rank) - 1, int.MaxValue),
             wanted = options.Count switch { < 0 => 1, 0 or > int.MaxValue => int.MaxValue, _ => options.Count };
         List<int> found = ListSearch.Find(
-            elements, context.Arguments[2], fromEnd: options.Rank < 0, passed + wanted,
+            elements, context.Arguments[2], fromEnd: options.Rank < 0, skipped + wanted,
             options.LengthMax == 0 ? long.MaxValue : options.LengthMax);
-        found.RemoveRange(0, (int)Math.Min(passed, found.Count));
+        found.RemoveRange(0, (int)Math.Min(skipped, found.Count));
         if (options.Count < 0 && found.Count == 0)
             context.Reply.Null(context.Request.Protocol);
         else if (options.Count >= 0)
             context.Reply.ArrayHeader(found.Count);
-        foreach (int place in found)
-            context.Reply.Integer(place);
+        foreach (int index in found)
+            context.Reply.Integer(index);
     }
 }

@@ -21,21 +21,21 @@ internal static class QueueCommands
 
     private static CommandSpec Push(string name, string since, string summary)
     {
-        bool atHead = name[0] == 'l', isOld = name[^1] == 'x';
-        return ListCommands.Family.Change(
+        bool atHead = name[0] == 'l', mustExist = name[^1] == 'x';
+        return ListCommands.Family.Update(
             name, -3, since, "key element [element ...]",
-            (ref WriteContext context) => OnPush(ref context, atHead, isOld), "RW insert", summary);
+            (ref WriteContext context) => OnPush(ref context, atHead, mustExist), "RW insert", summary);
     }
 
     private static CommandSpec Pop(string name, string summary)
     {
         bool atHead = name[0] == 'l';
-        return ListCommands.Family.Change(
+        return ListCommands.Family.Update(
             name, -2, "1.0.0", "key [count]", (ref WriteContext context) => OnPop(ref context, atHead),
             "RW access delete", summary, grows: false, check: PoppedCount.Check);
     }
 
-    private static void OnPush(ref WriteContext context, bool atHead, bool isOld)
+    private static void OnPush(ref WriteContext context, bool atHead, bool mustExist)
     {
         if (context.TryLarge(RowKind.List, out LargeRow? large))
         {
@@ -44,7 +44,7 @@ internal static class QueueCommands
         }
         if (!context.TryElements(RowKind.List, out ReadOnlySpan<byte> packed))
             return;
-        if (isOld && !context.IsLive)
+        if (mustExist && !context.IsLive)
         {
             context.Reply.Integer(0);
             return;
@@ -94,13 +94,13 @@ internal static class QueueCommands
         if (!context.TryElements(RowKind.List, out ReadOnlySpan<byte> packed))
             return;
         var elements = new ElementReader(RowKind.List, packed, 0);
-        bool isOne = context.Arguments.Count == 2;
+        bool isSingle = context.Arguments.Count == 2;
         int count = elements.Left, start = elements.End, taken = PoppedCount.Of(context.Arguments, count);
-        if (count == 0 && isOne)
+        if (count == 0 && isSingle)
             context.Reply.Null(context.Request.Protocol);
         else if (count == 0)
             context.Reply.NullArray(context.Request.Protocol);
-        else if (!isOne)
+        else if (!isSingle)
             context.Reply.ArrayHeader(taken);
         if (taken == 0)
             return;
@@ -143,8 +143,8 @@ internal static class QueueCommands
     private static void AnswerFromTail(ByteWriter reply, ReadOnlySpan<byte> packed, int count)
     {
         var elements = new ElementTable(RowKind.List, packed, 0);
-        for (int place = elements.Places - 1; count-- > 0; place--)
-            reply.Bulk(elements.Name(place));
+        for (int index = elements.SlotCount - 1; count-- > 0; index--)
+            reply.Bulk(elements.Name(index));
         elements.Dispose();
     }
 }

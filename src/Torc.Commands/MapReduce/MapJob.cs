@@ -62,7 +62,7 @@ internal sealed class MapJob : PrefixJob
     protected override IEnumerable<PendingIoWait> AfterStep()
     {
         if (_copies.Length == 0)
-            return [PendingIoWait.ForOthers];
+            return [PendingIoWait.Yield];
         _machine.Feed(_copies.WrittenMemory);
         return RunScript();
     }
@@ -71,13 +71,13 @@ internal sealed class MapJob : PrefixJob
     {
         MapReduceStep step = MapReduceStep.Paused;
         while (step == MapReduceStep.Paused)
-            yield return PendingIoWait.Aside(() => step = _machine.Step());
+            yield return PendingIoWait.InBackground(() => step = _machine.Step());
         _copies.Clear();
         if (step == MapReduceStep.Failed)
             Fail(_call.ErrorOf(_machine));
     }
 
-    protected override bool Wants(RowKind kind) => KindOf(kind) is { } own && own == (_call.Kind ?? own);
+    protected override bool Wants(RowKind kind) => KindOf(kind) is { } mapped && mapped == (_call.Kind ?? mapped);
 
     protected override string? Excess(long bytes) => bytes <= Math.Min(_call.MemoryBytesMax, FullValueLimit.BytesMax) ? null
         : "has more than "

@@ -46,16 +46,16 @@ internal static class MapReduceCommands
                         + "and returns the reduced values. Each key is counted once, even if a node fails during the "
                         + "job.",
                 },
-                OfNode("status", -2, OnStatus, "[name]",
+                LocalSubcommand("status", -2, OnStatus, "[name]",
                     "Reports the progress of the map-reduce jobs that this user started on this node."),
-                OfNode("cancel", 3, OnCancel, "name", "Cancels the jobs with the given name that this user started on "
+                LocalSubcommand("cancel", 3, OnCancel, "name", "Cancels the jobs with the given name that this user started on "
                     + "this node, and returns how many there were."),
                 HelpCommand.Make(Container, "", Categories, Help, "scripting"),
             ],
         },
     ];
 
-    private static CommandSpec OfNode(string name, int arity, SessionHandler handler, string syntax, string summary) => new()
+    private static CommandSpec LocalSubcommand(string name, int arity, SessionHandler handler, string syntax, string summary) => new()
     {
         Name = $"{Container}|{name}",
         Arity = arity,
@@ -68,7 +68,7 @@ internal static class MapReduceCommands
         Summary = summary,
     };
 
-    private static List<MapReduceProgress> Named(in SessionContext context) =>
+    private static List<MapReduceProgress> FindJobs(in SessionContext context) =>
         context.Session.Node.MapReduces.Find(context.Session.Login.UserName, context.Arguments.Count > 2 ? context.Arguments[2].Text() : null);
 
     private static void OnStatus(in SessionContext context)
@@ -79,7 +79,7 @@ internal static class MapReduceCommands
             reply.Error(CommandErrors.WrongArgumentCount(context.Request.Spec));
             return;
         }
-        List<MapReduceProgress> running = Named(context);
+        List<MapReduceProgress> running = FindJobs(context);
         int partitions = context.Session.Node.PartitionCount;
         reply.ArrayHeader(running.Count);
         foreach (MapReduceProgress progress in running)
@@ -108,7 +108,7 @@ internal static class MapReduceCommands
 
     private static void OnCancel(in SessionContext context)
     {
-        List<MapReduceProgress> running = Named(context);
+        List<MapReduceProgress> running = FindJobs(context);
         running.ForEach(static progress => progress.Cancel());
         context.Reply.Integer(running.Count);
     }

@@ -29,7 +29,7 @@ internal sealed class MapReducePlan : CommandPlan
     private ScatterGatherQuery? _gather;
     // Written by the script's thread, and read after the request numbered _pausePart has completed.
     private MapReduceStep _step;
-    private bool _isHungry;
+    private bool _needsInput;
     private int _pausePart = -1, _tickPart = -1;
 
     public override bool EndsWithClient => true;
@@ -50,7 +50,7 @@ internal sealed class MapReducePlan : CommandPlan
             End(context, $"BUSY this node is already running the maximum of {MapReduceTable.RunningMax} map-reduce "
                 + "jobs; try again when one has finished");
         else
-            GoOn(context);
+            Advance(context);
     }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
@@ -71,18 +71,18 @@ internal sealed class MapReducePlan : CommandPlan
         else if (hasStepped)
             OnStepped(context);
         else
-            GoOn(context);
+            Advance(context);
     }
 
-    public override void OnClosed(PlanContext context) => LetGo(context);
+    public override void OnClosed(PlanContext context) => Release(context);
 
-    private void GoOn(PlanContext context)
+    private void Advance(PlanContext context)
     {
-        if (_isHungry)
+        if (_needsInput)
             Feed(context);
         if (_gather?.Error is { } error)
             End(context, error);
-        else if (!_isHungry && _pausePart < 0)
+        else if (!_needsInput && _pausePart < 0)
             _pausePart = TaskCommand.Pause(context, () => _step = _machine.Step());
 
         // Wake up on every tick to check for a timeout, or a cancellation from another connection, because no other
@@ -105,24 +105,24 @@ internal sealed class MapReducePlan : CommandPlan
                 Spreads = true,
                 ComparesFirst = true,
                 TimeLimit = _call.TimeLimit
-            }, Take);
+            }, OnPartialResult);
             _gather.Start();
         }
-        while (_isHungry && _answers.TryDequeue(out (int Part, byte[] Reply) answer))
+        while (_needsInput && _answers.TryDequeue(out (int Part, byte[] Reply) answer))
             _gather.OnReply(answer.Part, answer.Reply);
-        if (!_isHungry || !_gather.IsOver)
+        if (!_needsInput || !_gather.IsOver)
             return;
         _machine.EndInput();
-        _isHungry = false;
+        _needsInput = false;
     }
 
-    private void Take(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> partial)
+    private void OnPartialResult(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> partial)
     {
         _progress!.Add(partitions.Length, new ByteReader(partial.Span).ReadInt64());
         if (partial.Length <= sizeof(long))
             return;
         _machine.Feed(partial[sizeof(long)..]);
-        _isHungry = false;
+        _needsInput = false;
     }
 
     private void OnStepped(PlanContext context)
@@ -138,21 +138,21 @@ internal sealed class MapReducePlan : CommandPlan
                 End(context, null);
                 break;
             default:
-                _isHungry = _step == MapReduceStep.Hungry;
-                GoOn(context);
+                _needsInput = _step == MapReduceStep.NeedsInput;
+                Advance(context);
                 break;
         }
     }
 
     private void End(PlanContext context, string? error)
     {
-        LetGo(context);
+        Release(context);
         if (error is not null)
             context.Reply.Error(error);
         context.Finish();
     }
 
-    private void LetGo(PlanContext context)
+    private void Release(PlanContext context)
     {
         _gather?.Cancel();
         if (_progress is not null)

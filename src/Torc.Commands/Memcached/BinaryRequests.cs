@@ -21,7 +21,7 @@ internal sealed class BinaryRequests(Session session, CommandDraft draft, Pendin
         ReplyForm form = Prepare(request, call);
         bool needsKey = call.ReturnsKey || form == ReplyForm.Stats;
         pending.Add(form, isQuiet: false, _response.Written, key: needsKey ? request.Key : default, binary: call);
-        if (form != ReplyForm.Note)
+        if (form != ReplyForm.Literal)
             draft.Send(session, now);
     }
 
@@ -36,7 +36,7 @@ internal sealed class BinaryRequests(Session session, CommandDraft draft, Pendin
                 session.CloseAfterOutput = true;
                 if (request.Error.Length > 0)
                     return Fail(call, BinaryStatus.InvalidArguments, request.Error);
-                return call.IsQuiet ? ReplyForm.Note : Succeed(call);
+                return call.IsQuiet ? ReplyForm.Literal : Succeed(call);
             case MemcachedVerb.Refused when !Enum.IsDefined(call.Opcode):
                 return Fail(call, BinaryStatus.UnknownCommand);
             case MemcachedVerb.Refused:
@@ -55,17 +55,17 @@ internal sealed class BinaryRequests(Session session, CommandDraft draft, Pendin
                 // As in the text protocol, the value that the client meant to replace must not be served any more.
                 call.Fail(_response, BinaryStatus.TooLarge);
                 draft.Begin(ItemCommands.Delete, request.Key);
-                return ReplyForm.NoteAnyway;
+                return ReplyForm.LiteralAlways;
             case MemcachedVerb.StoreTooLarge:
                 return Fail(call, BinaryStatus.TooLarge);
             case MemcachedVerb.FlushAll:
                 draft.Begin("flushdb"u8);
-                return ReplyForm.NoteUnlessError;
+                return ReplyForm.LiteralUnlessError;
             case MemcachedVerb.Stats:
                 return MemcachedStats.Draft(request.Key, draft)
                     ?? (MemcachedStats.IsEmptyGroup(request.Key) ? Succeed(call) : Fail(call, BinaryStatus.NotFound));
             default:
-                return ItemRequests.Write(request, draft, isWhole: true);
+                return ItemRequests.Write(request, draft, isAuthenticated: true);
         }
     }
 
@@ -86,12 +86,12 @@ internal sealed class BinaryRequests(Session session, CommandDraft draft, Pendin
     private ReplyForm Succeed(BinaryCall call, ReadOnlySpan<byte> value = default)
     {
         call.Respond(_response, value: value);
-        return ReplyForm.Note;
+        return ReplyForm.Literal;
     }
 
     private ReplyForm Fail(BinaryCall call, BinaryStatus status, string message = "")
     {
         call.Fail(_response, status, Encoding.ASCII.GetBytes(message));
-        return ReplyForm.Note;
+        return ReplyForm.Literal;
     }
 }

@@ -23,11 +23,11 @@ internal static class ItemCas
     /// <summary>
     /// Returns the CAS value for a write: the client's NEWCAS, or a hash of the timestamp and request ID.
     /// </summary>
-    public static ulong Draw(in WriteContext context, in ItemOptions options)
+    public static ulong ForWrite(in WriteContext context, in ItemOptions options)
     {
-        RequestId name = context.Request.RequestId;
-        ulong write = StableHash.Combine(Hash(context.Stamp) ^ context.StampSalt, name.Node);
-        return options.NewCas != 0 ? options.NewCas : Fit(StableHash.Combine(write, name.Number));
+        RequestId requestId = context.Request.RequestId;
+        ulong write = StableHash.Combine(Hash(context.Stamp) ^ context.StampSalt, requestId.Node);
+        return options.NewCas != 0 ? options.NewCas : Fit(StableHash.Combine(write, requestId.Number));
     }
 
     /// <summary>

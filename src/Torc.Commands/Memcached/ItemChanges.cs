@@ -24,37 +24,37 @@ internal static class ItemChanges
 
     private const int NumberBytesMax = 20;
 
-    private static readonly byte Stored = KeyEvents.Find("set"), Appended = KeyEvents.Find("append"), Counted = KeyEvents.Find("incrby"),
+    private static readonly byte Stored = KeyEvents.Find("set"), Appended = KeyEvents.Find("append"), Incremented = KeyEvents.Find("incrby"),
         Deleted = KeyEvents.Find("del"), Touched = KeyEvents.Find("expire");
 
     public static void OnSet(ref WriteContext context)
     {
-        var options = ItemOptions.Of(context.Arguments, ItemCommands.BehindValue);
-        bool isJoined = options.Has(ItemOption.Append | ItemOption.Prepend);
-        var attributes = new ItemAttributes(ItemCas.Draw(context, options), options.Flags, ItemMarks.None);
-        long deadlineMs = ItemOptions.DeadlineOf(isJoined ? options.Vivify : options.Ttl, context.Now);
-        if (options.Has(ItemOption.Modes | ItemOption.Cas) && !MayStore(ref context, options, ref attributes, ref deadlineMs))
+        var options = ItemOptions.Of(context.Arguments, ItemCommands.AfterValue);
+        bool isConcat = options.Has(ItemOption.Append | ItemOption.Prepend);
+        var attributes = new ItemAttributes(ItemCas.ForWrite(context, options), options.Flags, ItemMarks.None);
+        long expiryMs = ItemOptions.ExpiryOf(isConcat ? options.Vivify : options.Ttl, context.Now);
+        if (options.Has(ItemOption.Modes | ItemOption.Cas) && !MayStore(ref context, options, ref attributes, ref expiryMs))
             return;
         scoped ReadOnlySpan<byte> value = context.Arguments[2], old = default;
-        if (isJoined && !StringRow.TryValue(context.Row, context.IsLive, context.Reply, out old))
+        if (isConcat && !StringRow.TryValue(context.Row, context.IsLive, context.Reply, out old))
             return;
         if (!Fits(context, old.Length + value.Length))
             return;
-        context.Event = isJoined ? Appended : Stored;
-        if (Begin(ref context, attributes, deadlineMs, isRelative: isJoined && !options.Has(ItemOption.Cas)) is { } to)
+        context.Event = isConcat ? Appended : Stored;
+        if (Begin(ref context, attributes, expiryMs, isRelative: isConcat && !options.Has(ItemOption.Cas)) is { } to)
         {
             to.Write(options.Has(ItemOption.Prepend) ? value : old);
             to.Write(options.Has(ItemOption.Prepend) ? old : value);
         }
         if (options.Has(ItemOption.WithCas))
-            Describe(context, attributes, deadlineMs, old.Length + value.Length).Write(context.Reply, withValue: false);
+            Describe(context, attributes, expiryMs, old.Length + value.Length).Write(context.Reply, withValue: false);
         else
             Answer(context, ItemOutcome.Done);
     }
 
     public static void OnTouch(ref WriteContext context)
     {
-        var options = ItemOptions.Of(context.Arguments, ItemCommands.BehindKey);
+        var options = ItemOptions.Of(context.Arguments, ItemCommands.AfterKey);
         context.IsLookUp = true;
         if (!context.IsLive && options.Has(ItemOption.Vivify))
         {
@@ -69,27 +69,27 @@ internal static class ItemChanges
         if (!IsExpected(context, options))
             return;
         ItemAttributes before = context.Row.Attributes with { Cas = ItemCas.Of(context.Row) };
-        bool isDue = (options.Has(ItemOption.Claim) && before.Marks == ItemMarks.Stale)
-            || (options.Has(ItemOption.Recache) && context.Row.HasDeadline && context.Row.DeadlineMs < ItemOptions.DeadlineOf(options.Recache, context.Now));
-        bool wins = isDue && (before.Marks & ItemMarks.Claimed) == 0;
-        long deadlineMs = options.Has(ItemOption.Ttl) ? ItemOptions.DeadlineOf(options.Ttl, context.Now) : context.Row.DeadlineMs;
-        ItemReply item = Describe(context, before, deadlineMs, context.Row.ValueLength, wins);
-        if (!ItemCommands.TryAnswer(context.Row, item, options, context.Request, context.Reply) || (!wins && deadlineMs == context.Row.DeadlineMs))
+        bool needsRecache = (options.Has(ItemOption.Claim) && before.Marks == ItemMarks.Stale)
+            || (options.Has(ItemOption.Recache) && context.Row.HasExpiry && context.Row.ExpiryMs < ItemOptions.ExpiryOf(options.Recache, context.Now));
+        bool wins = needsRecache && (before.Marks & ItemMarks.Claimed) == 0;
+        long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, context.Now) : context.Row.ExpiryMs;
+        ItemReply item = Describe(context, before, expiryMs, context.Row.ValueLength, wins);
+        if (!ItemCommands.TryAnswer(context.Row, item, options, context.Request, context.Reply) || (!wins && expiryMs == context.Row.ExpiryMs))
             return;
-        context.Event = deadlineMs == context.Row.DeadlineMs ? (byte)0 : Touched;
+        context.Event = expiryMs == context.Row.ExpiryMs ? (byte)0 : Touched;
         if (context.Row.ValueLength <= BytesMax(context))
             Begin(
-                ref context, wins ? before with { Marks = before.Marks | ItemMarks.Claimed } : before, deadlineMs,
+                ref context, wins ? before with { Marks = before.Marks | ItemMarks.Claimed } : before, expiryMs,
                 isRelative: false)?.Write(context.Row.Value);
-        else if (HasPassed(context, deadlineMs))
+        else if (HasPassed(context, expiryMs))
             context.Delete();
         else
-            context.SetDeadline(deadlineMs); // A value this large is chunked, and cannot store memcached attributes.
+            context.SetExpiry(expiryMs); // A value this large is chunked, and cannot store memcached attributes.
     }
 
     public static void OnIncrement(ref WriteContext context)
     {
-        var options = ItemOptions.Of(context.Arguments, ItemCommands.BehindValue);
+        var options = ItemOptions.Of(context.Arguments, ItemCommands.AfterValue);
         Span<byte> text = stackalloc byte[NumberBytesMax];
         if (!context.IsLive && options.Has(ItemOption.Vivify))
         {
@@ -107,16 +107,16 @@ internal static class ItemChanges
         }
         MemcachedWords.TryUnsigned(context.Arguments[2], out ulong delta);
         ReadOnlySpan<byte> value = Format(options.Has(ItemOption.Decr) ? number - Math.Min(number, delta) : unchecked(number + delta), text);
-        ItemAttributes attributes = context.Row.Attributes with { Cas = ItemCas.Draw(context, options) };
-        long deadlineMs = options.Has(ItemOption.Ttl) ? ItemOptions.DeadlineOf(options.Ttl, context.Now) : context.Row.DeadlineMs;
-        context.Event = Counted;
-        Begin(ref context, attributes, deadlineMs, isRelative: !options.Has(ItemOption.Cas))?.Write(value);
-        Answer(context, Describe(context, attributes, deadlineMs, value.Length), options, value);
+        ItemAttributes attributes = context.Row.Attributes with { Cas = ItemCas.ForWrite(context, options) };
+        long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, context.Now) : context.Row.ExpiryMs;
+        context.Event = Incremented;
+        Begin(ref context, attributes, expiryMs, isRelative: !options.Has(ItemOption.Cas))?.Write(value);
+        Answer(context, Describe(context, attributes, expiryMs, value.Length), options, value);
     }
 
     public static void OnDelete(ref WriteContext context)
     {
-        var options = ItemOptions.Of(context.Arguments, ItemCommands.BehindKey);
+        var options = ItemOptions.Of(context.Arguments, ItemCommands.AfterKey);
         bool isKept = options.Has(ItemOption.Invalidate | ItemOption.Empty);
         if ((!context.IsLive || isKept || options.Has(ItemOption.Cas)) && !IsExpected(context, options))
             return;
@@ -129,11 +129,11 @@ internal static class ItemChanges
         }
         bool isEmptied = options.Has(ItemOption.Empty), isStale = options.Has(ItemOption.Invalidate);
         var attributes = new ItemAttributes(
-            ItemCas.Draw(context, options), isEmptied ? 0 : context.Row.Attributes.Flags,
+            ItemCas.ForWrite(context, options), isEmptied ? 0 : context.Row.Attributes.Flags,
             isStale ? ItemMarks.Stale : ItemMarks.None);
-        long deadlineMs = options.Has(ItemOption.Ttl) ? ItemOptions.DeadlineOf(options.Ttl, context.Now) : context.Row.DeadlineMs;
+        long expiryMs = options.Has(ItemOption.Ttl) ? ItemOptions.ExpiryOf(options.Ttl, context.Now) : context.Row.ExpiryMs;
         context.Event = Stored;
-        Begin(ref context, attributes, deadlineMs, isRelative: false)?.Write(isEmptied ? default : context.Row.Value);
+        Begin(ref context, attributes, expiryMs, isRelative: false)?.Write(isEmptied ? default : context.Row.Value);
         Answer(context, ItemOutcome.Done);
     }
 
@@ -141,25 +141,25 @@ internal static class ItemChanges
     /// Checks the storage mode and the CAS value. Writes the reply and returns false if they forbid the write.
     /// Otherwise it updates the attributes and expiry time with anything that is inherited from the old item.
     /// </summary>
-    private static bool MayStore(ref WriteContext context, in ItemOptions options, ref ItemAttributes attributes, ref long deadlineMs)
+    private static bool MayStore(ref WriteContext context, in ItemOptions options, ref ItemAttributes attributes, ref long expiryMs)
     {
-        bool isJoined = options.Has(ItemOption.Append | ItemOption.Prepend);
+        bool isConcat = options.Has(ItemOption.Append | ItemOption.Prepend);
         if (options.Has(ItemOption.Add))
             return !context.IsLive || Answer(context, ItemOutcome.NotStored);
         if (!context.IsLive)
-            return (isJoined && options.Has(ItemOption.Vivify))
+            return (isConcat && options.Has(ItemOption.Vivify))
                 || Answer(context,
-                !isJoined && options.Has(ItemOption.Cas) ? ItemOutcome.NotFound : ItemOutcome.NotStored);
+                !isConcat && options.Has(ItemOption.Cas) ? ItemOutcome.NotFound : ItemOutcome.NotStored);
         if (!IsString(context))
             return false;
         ItemAttributes old = context.Row.Attributes;
-        bool isOther = options.Has(ItemOption.Cas) && options.Cas != ItemCas.Of(context.Row);
-        if (isOther && (isJoined || !options.Has(ItemOption.Invalidate)))
+        bool isCasMismatch = options.Has(ItemOption.Cas) && options.Cas != ItemCas.Of(context.Row);
+        if (isCasMismatch && (isConcat || !options.Has(ItemOption.Invalidate)))
             return Answer(context, ItemOutcome.Exists);
-        if (isJoined)
-            (attributes, deadlineMs) = (attributes with { Flags = old.Flags }, context.Row.DeadlineMs);
-        else if (isOther)
-            (attributes, deadlineMs) = (attributes with { Marks = old.Marks | ItemMarks.Stale }, context.Row.DeadlineMs);
+        if (isConcat)
+            (attributes, expiryMs) = (attributes with { Flags = old.Flags }, context.Row.ExpiryMs);
+        else if (isCasMismatch)
+            (attributes, expiryMs) = (attributes with { Marks = old.Marks | ItemMarks.Stale }, context.Row.ExpiryMs);
         return true;
     }
 
@@ -168,11 +168,11 @@ internal static class ItemChanges
     /// </summary>
     private static void Vivify(ref WriteContext context, in ItemOptions options, scoped ReadOnlySpan<byte> value, ItemMarks marks)
     {
-        var attributes = new ItemAttributes(ItemCas.Draw(context, options), 0, ItemMarks.None);
-        long deadlineMs = ItemOptions.DeadlineOf(options.Vivify, context.Now);
+        var attributes = new ItemAttributes(ItemCas.ForWrite(context, options), 0, ItemMarks.None);
+        long expiryMs = ItemOptions.ExpiryOf(options.Vivify, context.Now);
         context.Event = Stored;
-        Begin(ref context, attributes with { Marks = marks }, deadlineMs, isRelative: false)?.Write(value);
-        Answer(context, Describe(context, attributes, deadlineMs, value.Length, wins: marks == ItemMarks.Claimed), options, value);
+        Begin(ref context, attributes with { Marks = marks }, expiryMs, isRelative: false)?.Write(value);
+        Answer(context, Describe(context, attributes, expiryMs, value.Length, wins: marks == ItemMarks.Claimed), options, value);
     }
 
     /// <summary>
@@ -204,19 +204,19 @@ internal static class ItemChanges
     /// Starts writing an item, and returns the buffer for its value. If the expiry time has passed, it deletes the key
     /// and returns null.
     /// </summary>
-    private static ByteWriter? Begin(ref WriteContext context, ItemAttributes attributes, long deadlineMs, bool isRelative)
+    private static ByteWriter? Begin(ref WriteContext context, ItemAttributes attributes, long expiryMs, bool isRelative)
     {
-        if (!HasPassed(context, deadlineMs))
-            return context.SetItem(attributes, deadlineMs, isRelative);
+        if (!HasPassed(context, expiryMs))
+            return context.SetItem(attributes, expiryMs, isRelative);
         context.Event = Deleted;
         context.Delete();
         return null;
     }
 
-    private static bool HasPassed(in WriteContext context, long deadlineMs) => deadlineMs != 0 && deadlineMs <= context.Now.WallMs;
+    private static bool HasPassed(in WriteContext context, long expiryMs) => expiryMs != 0 && expiryMs <= context.Now.WallMs;
 
-    private static ItemReply Describe(in WriteContext context, ItemAttributes attributes, long deadlineMs, int bytes, bool wins = false) =>
-        new(attributes.Flags, attributes.Cas, ItemReply.TtlOf(deadlineMs, context.Now), bytes,
+    private static ItemReply Describe(in WriteContext context, ItemAttributes attributes, long expiryMs, int bytes, bool wins = false) =>
+        new(attributes.Flags, attributes.Cas, ItemReply.TtlOf(expiryMs, context.Now), bytes,
             (ItemState)attributes.Marks | (wins ? ItemState.Won : ItemState.None));
 
     /// <summary>

@@ -19,18 +19,18 @@ internal static class ItemCommands
     /// <summary>
     /// The argument index of the first option: after the key, or after the value or delta that follows it.
     /// </summary>
-    public const int BehindKey = 2, BehindValue = 3;
+    public const int AfterKey = 2, AfterValue = 3;
 
-    private const ItemOption Shown = ItemOption.WithValue | ItemOption.WithCas;
-    private const CommandFlags Alone = CommandFlags.NoScript | CommandFlags.NoMulti;
+    private const ItemOption ReplyOptions = ItemOption.WithValue | ItemOption.WithCas;
+    private const CommandFlags NotInTransactions = CommandFlags.NoScript | CommandFlags.NoMulti;
 
-    public static CommandSpec Get { get; } = Described("torc.mcget", BehindKey, Shown, "key [WITHVALUE] [WITHCAS]",
+    public static CommandSpec Get { get; } = MakeSpec("torc.mcget", AfterKey, ReplyOptions, "key [WITHVALUE] [WITHCAS]",
         "Reads a memcached item: its flags, CAS value, TTL in seconds, size, state, a 0, and optionally its value. "
             + "Returns 3 if the key does not hold a string.") with
     {
         Kind = CommandKind.Read,
         OnRead = OnGet,
-        Flags = Alone | CommandFlags.ReadOnly | CommandFlags.Fast,
+        Flags = NotInTransactions | CommandFlags.ReadOnly | CommandFlags.Fast,
         Categories = CategoryNames.StringRead,
     };
 
@@ -42,34 +42,34 @@ internal static class ItemCommands
             + "seconds.",
     };
 
-    public static CommandSpec Set { get; } = Described(
-        "torc.mcset", BehindValue,
+    public static CommandSpec Set { get; } = MakeSpec(
+        "torc.mcset", AfterValue,
         ItemOption.Modes | ItemOption.Flags | ItemOption.Ttl | ItemOption.Cas | ItemOption.NewCas | ItemOption.Vivify
             | ItemOption.Invalidate | ItemOption.WithCas,
         "key value [ADD | REPLACE | APPEND | PREPEND] [FLAGS flags] [TTL time] [CAS cas] [NEWCAS cas] [VIVIFY time] [INVALIDATE] [WITHCAS]",
         "Implements memcached's storage commands. Returns 0 or the item on success, 1 if the mode forbids the write, 2 "
             + "if the CAS value differs, and 3 if there is no item to compare with.") with
     {
-        KindFor = static arguments => ItemOptions.Of(arguments, BehindValue).Has(ItemOption.Modes | ItemOption.Cas)
+        KindFor = static arguments => ItemOptions.Of(arguments, AfterValue).Has(ItemOption.Modes | ItemOption.Cas)
             ? CommandKind.ReadModifyWrite
             : CommandKind.Write,
         OnWrite = ItemChanges.OnSet,
         KeyUses = ["RW update"],
     };
 
-    public static CommandSpec Touch { get; } = Described(
-        "torc.mctouch", BehindKey, Shown | ItemOption.Times | ItemOption.Cas | ItemOption.NewCas | ItemOption.Claim,
+    public static CommandSpec Touch { get; } = MakeSpec(
+        "torc.mctouch", AfterKey, ReplyOptions | ItemOption.Times | ItemOption.Cas | ItemOption.NewCas | ItemOption.Claim,
         "key [TTL time] [VIVIFY time] [RECACHE time] [CLAIM] [CAS cas] [NEWCAS cas] [WITHVALUE] [WITHCAS]",
         "Implements memcached's touch, gat and mg: changes an item's TTL or claims the right to recache it, and "
             + "returns the item.") with
     {
         OnWrite = ItemChanges.OnTouch,
-        Flags = Alone | CommandFlags.Write | CommandFlags.Fast,
+        Flags = NotInTransactions | CommandFlags.Write | CommandFlags.Fast,
         KeyUses = ["RW access update"],
     };
 
-    public static CommandSpec Increment { get; } = Described(
-        "torc.mcincr", BehindValue, Shown | ItemOption.Decr | ItemOption.Ttl | ItemOption.Vivify | ItemOption.Initial | ItemOption.Cas | ItemOption.NewCas,
+    public static CommandSpec Increment { get; } = MakeSpec(
+        "torc.mcincr", AfterValue, ReplyOptions | ItemOption.Decr | ItemOption.Ttl | ItemOption.Vivify | ItemOption.Initial | ItemOption.Cas | ItemOption.NewCas,
         "key delta [DECR] [TTL time] [VIVIFY time] [INITIAL number] [CAS cas] [NEWCAS cas] [WITHVALUE] [WITHCAS]",
         "Implements memcached's incr and decr on an unsigned 64-bit number, which wraps on overflow and stops at 0. "
             + "Returns the item.") with
@@ -78,14 +78,14 @@ internal static class ItemCommands
         KeyUses = ["RW access update"],
     };
 
-    public static CommandSpec Delete { get; } = Described(
-        "torc.mcdel", BehindKey, ItemOption.Cas | ItemOption.NewCas | ItemOption.Invalidate | ItemOption.Empty | ItemOption.Ttl,
+    public static CommandSpec Delete { get; } = MakeSpec(
+        "torc.mcdel", AfterKey, ItemOption.Cas | ItemOption.NewCas | ItemOption.Invalidate | ItemOption.Empty | ItemOption.Ttl,
         "key [CAS cas] [INVALIDATE] [EMPTY] [TTL time] [NEWCAS cas]",
         "Implements memcached's delete and md: deletes, invalidates or empties an item. Returns 0, 2 or 3, like "
             + "TORC.MCSET.") with
     {
         OnWrite = ItemChanges.OnDelete,
-        Flags = Alone | CommandFlags.Write | CommandFlags.Fast,
+        Flags = NotInTransactions | CommandFlags.Write | CommandFlags.Fast,
         KeyUses = ["RW delete"],
     };
 
@@ -108,13 +108,13 @@ internal static class ItemCommands
         return !withValue || StringRow.ReplyValue(row, isLive: true, request, reply);
     }
 
-    private static CommandSpec Described(string name, int first, ItemOption taken, string syntax, string summary) => new()
+    private static CommandSpec MakeSpec(string name, int first, ItemOption allowed, string syntax, string summary) => new()
     {
         Name = name,
         Arity = -first,
         Kind = CommandKind.ReadModifyWrite,
-        Check = (request, reply) => AreRight(request, first, taken, reply),
-        Flags = Alone | CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.Fast,
+        Check = (request, reply) => CheckArguments(request, first, allowed, reply),
+        Flags = NotInTransactions | CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.Fast,
         Keys = KeyPositions.One,
         Level = ClusterLevel.Collections,
         Categories = CategoryNames.StringWrite,
@@ -123,11 +123,11 @@ internal static class ItemCommands
         Summary = summary,
     };
 
-    private static bool AreRight(Request request, int first, ItemOption taken, ByteWriter reply)
+    private static bool CheckArguments(Request request, int first, ItemOption allowed, ByteWriter reply)
     {
-        if (!ItemOptions.TryParse(request.Arguments, first, out ItemOptions options) || options.Has(~taken))
+        if (!ItemOptions.TryParse(request.Arguments, first, out ItemOptions options) || options.Has(~allowed))
             reply.Error(CommandErrors.Syntax);
-        else if ((taken & ItemOption.Decr) != 0 && !MemcachedWords.TryUnsigned(request.Arguments[2], out _))
+        else if ((allowed & ItemOption.Decr) != 0 && !MemcachedWords.TryUnsigned(request.Arguments[2], out _))
             reply.Error(CommandErrors.NotInteger);
         else
             return true;
@@ -142,10 +142,10 @@ internal static class ItemCommands
             context.Reply.Integer((long)ItemOutcome.NotFound);
             return;
         }
-        var options = ItemOptions.Of(context.Arguments, BehindKey);
+        var options = ItemOptions.Of(context.Arguments, AfterKey);
         ItemAttributes attributes = row.Attributes;
         var item = new ItemReply(
-            attributes.Flags, options.Has(ItemOption.WithCas) ? ItemCas.Of(row) : attributes.Cas, ItemReply.TtlOf(row.DeadlineMs, context.Now), row.ValueLength,
+            attributes.Flags, options.Has(ItemOption.WithCas) ? ItemCas.Of(row) : attributes.Cas, ItemReply.TtlOf(row.ExpiryMs, context.Now), row.ValueLength,
             (ItemState)attributes.Marks | (context.UnusedSeconds is null ? ItemState.None : ItemState.Used),
             context.Request.Spec.Has(CommandFlags.Passive) ? ObjectCommand.IdleSeconds(context) : 0);
         TryAnswer(row, item, options, context.Request, context.Reply);

@@ -59,7 +59,7 @@ internal struct ItemOptions
     public readonly bool Has(ItemOption options) => (Given & options) != 0;
 
     /// <summary>Converts a memcached expiry time to Unix milliseconds. Returns 0 for no expiry.</summary>
-    public static long DeadlineOf(long time, Instant now) => time switch
+    public static long ExpiryOf(long time, Instant now) => time switch
     {
         0 => 0,
         < 0 => 1,
@@ -83,7 +83,7 @@ internal struct ItemOptions
             if (option == ItemOption.None || options.Has(option) || ((option & ItemOption.Modes) != 0 && options.Has(ItemOption.Modes)))
                 return false;
             options.Given |= option;
-            if ((option & (ItemOption.Times | ItemOption.Numbers)) != 0 && (++at == arguments.Count || !options.TryTake(option, arguments[at])))
+            if ((option & (ItemOption.Times | ItemOption.Numbers)) != 0 && (++at == arguments.Count || !options.TryParseValue(option, arguments[at])))
                 return false;
         }
         return true;
@@ -99,7 +99,7 @@ internal struct ItemOptions
         return ItemOption.None;
     }
 
-    private bool TryTake(ItemOption option, ReadOnlySpan<byte> word)
+    private bool TryParseValue(ItemOption option, ReadOnlySpan<byte> word)
     {
         switch (option)
         {

@@ -30,16 +30,16 @@ internal enum ItemState { None = 0, Stale = 1, Claimed = 2, Won = 4, Used = 8 }
 /// </param>
 internal readonly record struct ItemReply(uint Flags, ulong Cas, long TtlSeconds, int Bytes, ItemState State, long IdleSeconds = 0)
 {
-    private const int Numbers = 6;
+    private const int IntegerCount = 6;
 
-    public static long TtlOf(long deadlineMs, Instant now) => deadlineMs == 0 ? -1 : Math.Max(0, deadlineMs - now.WallMs + 999) / 1000;
+    public static long TtlOf(long expiryMs, Instant now) => expiryMs == 0 ? -1 : Math.Max(0, expiryMs - now.WallMs + 999) / 1000;
 
     /// <summary>
     /// Writes the reply. If <paramref name="withValue"/> is true, the caller must append the value as a bulk string.
     /// </summary>
     public void Write(ByteWriter to, bool withValue)
     {
-        to.ArrayHeader(withValue ? Numbers + 1 : Numbers);
+        to.ArrayHeader(withValue ? IntegerCount + 1 : IntegerCount);
         to.Integer(Flags);
         to.Integer((long)Cas);
         to.Integer(TtlSeconds);
@@ -57,7 +57,7 @@ internal readonly record struct ItemReply(uint Flags, ulong Cas, long TtlSeconds
         value = default;
         if (reply.Rest[0] == ':')
             return (ItemOutcome)reply.Integer();
-        bool hasValue = reply.ArrayHeader() > Numbers;
+        bool hasValue = reply.ArrayHeader() > IntegerCount;
         item = new ItemReply((uint)reply.Integer(), (ulong)reply.Integer(), reply.Integer(), (int)reply.Integer(), (ItemState)reply.Integer(), reply.Integer());
         if (hasValue)
             value = reply.Bulk();

@@ -10,27 +10,27 @@ internal static class ItemRequests
 
     /// <param name="request">A single-key request.</param>
     /// <param name="draft">Receives the command.</param>
-    /// <param name="isWhole">
+    /// <param name="isAuthenticated">
     /// If false, the value and the options are omitted, because an unauthenticated client may send only short commands,
     /// and the command will be refused anyway.
     /// </param>
-    public static ReplyForm Write(MemcachedRequest request, CommandDraft draft, bool isWhole)
+    public static ReplyForm Write(MemcachedRequest request, CommandDraft draft, bool isAuthenticated)
     {
         switch (request.Verb)
         {
             case MemcachedVerb.Store:
-                draft.Begin(ItemCommands.Set, request.Key).Add(isWhole ? request.Value.Written : default);
-                if (isWhole)
+                draft.Begin(ItemCommands.Set, request.Key).Add(isAuthenticated ? request.Value.Written : default);
+                if (isAuthenticated)
                     AddStore(request, draft);
                 return request.IsMeta ? ReplyForm.MetaStore : ReplyForm.Stored;
             case MemcachedVerb.Delete:
                 draft.Begin(ItemCommands.Delete, request.Key);
-                if (isWhole)
-                    AddChange(request, draft).With(ItemOption.Invalidate, request.Invalidates).With(ItemOption.Empty, request.Empties);
+                if (isAuthenticated)
+                    AddWriteOptions(request, draft).With(ItemOption.Invalidate, request.Invalidates).With(ItemOption.Empty, request.Empties);
                 return request.IsMeta ? ReplyForm.MetaDelete : ReplyForm.Deleted;
             case MemcachedVerb.Count:
                 draft.Begin(ItemCommands.Increment, request.Key).Add(request.Delta);
-                if (isWhole)
+                if (isAuthenticated)
                     AddCount(request, draft);
                 return request.IsMeta ? ReplyForm.MetaCount : ReplyForm.Number;
             case MemcachedVerb.Describe:
@@ -38,7 +38,7 @@ internal static class ItemRequests
                 return ReplyForm.Description;
             default:
                 draft.Begin(Touches(request) ? ItemCommands.Touch : request.IsPassive ? ItemCommands.Peek : ItemCommands.Get, request.Key);
-                if (isWhole)
+                if (isAuthenticated)
                     AddRead(request, draft);
                 return request.Verb == MemcachedVerb.Touch ? ReplyForm.Touched
                     : request.IsMeta ? ReplyForm.MetaGet
@@ -56,16 +56,16 @@ internal static class ItemRequests
             MemcachedMode.Prepend => ItemOption.Prepend,
             _ => ItemOption.None,
         };
-        AddChange(request, draft).With(mode, mode != ItemOption.None).With(ItemOption.Flags, request.Flags == 0 ? null : (uint?)request.Flags)
+        AddWriteOptions(request, draft).With(mode, mode != ItemOption.None).With(ItemOption.Flags, request.Flags == 0 ? null : (uint?)request.Flags)
             .With(ItemOption.Vivify, request.VivifyTtl).With(ItemOption.Invalidate, request.Invalidates)
-            .With(ItemOption.WithCas, request.WantsCas || request.Returned.Written.IndexOf(" s"u8) >= 0);
+            .With(ItemOption.WithCas, request.WantsCas || request.ReplyFlags.Written.IndexOf(" s"u8) >= 0);
     }
 
     private static void AddCount(MemcachedRequest request, CommandDraft draft) =>
-        AddChange(request, draft).With(ItemOption.Decr, request.Mode == MemcachedMode.Decrement).With(ItemOption.WithValue, request.WantsValue)
+        AddWriteOptions(request, draft).With(ItemOption.Decr, request.Mode == MemcachedMode.Decrement).With(ItemOption.WithValue, request.WantsValue)
             .With(ItemOption.Vivify, request.VivifyTtl).With(ItemOption.Initial, request.Initial == 0 ? null : (ulong?)request.Initial);
 
-    private static CommandDraft AddChange(MemcachedRequest request, CommandDraft draft) =>
+    private static CommandDraft AddWriteOptions(MemcachedRequest request, CommandDraft draft) =>
         draft.With(ItemOption.Ttl, request.Ttl).With(ItemOption.Cas, request.Cas).With(ItemOption.NewCas, request.NewCas);
 
     private static void AddRead(MemcachedRequest request, CommandDraft draft)

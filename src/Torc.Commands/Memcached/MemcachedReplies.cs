@@ -44,24 +44,24 @@ internal static class MemcachedReplies
 
     /// <param name="to">The client's output buffer.</param>
     /// <param name="pending">The request that is being answered.</param>
-    /// <param name="note">
-    /// The text to echo from the request: its key, or <see cref="MemcachedRequest.Returned"/> for a meta command.
+    /// <param name="echo">
+    /// The text to echo from the request: its key, or <see cref="MemcachedRequest.ReplyFlags"/> for a meta command.
     /// </param>
     /// <param name="outcome">The command's outcome.</param>
     /// <param name="item">The item's metadata, or empty if the command did not return it.</param>
     /// <param name="value">The item's value, or empty if the command did not return it.</param>
-    public static void Write(ByteWriter to, in PendingReply pending, ReadOnlySpan<byte> note, ItemOutcome outcome, in ItemReply item, ReadOnlySpan<byte> value)
+    public static void Write(ByteWriter to, in PendingReply pending, ReadOnlySpan<byte> echo, ItemOutcome outcome, in ItemReply item, ReadOnlySpan<byte> value)
     {
         if (pending.Form >= ReplyForm.MetaGet)
-            WriteMeta(to, pending, note, outcome, item, value);
+            WriteMeta(to, pending, echo, outcome, item, value);
         else if (pending.IsQuiet || (pending.Form is ReplyForm.Value or ReplyForm.ValueWithCas && outcome != ItemOutcome.Done))
             return;
         else if (pending.Form == ReplyForm.Description)
-            WriteDescription(to, note, outcome, item);
+            WriteDescription(to, echo, outcome, item);
         else if (outcome != ItemOutcome.Done)
             to.Write(outcome == ItemOutcome.NotStored ? "NOT_STORED\r\n"u8 : outcome == ItemOutcome.Exists ? "EXISTS\r\n"u8 : "NOT_FOUND\r\n"u8);
         else if (pending.Form is ReplyForm.Value or ReplyForm.ValueWithCas)
-            WriteValue(to, note, item, value, pending.Form == ReplyForm.ValueWithCas);
+            WriteValue(to, echo, item, value, pending.Form == ReplyForm.ValueWithCas);
         else if (pending.Form == ReplyForm.Number)
             WriteLine(to, value);
         else

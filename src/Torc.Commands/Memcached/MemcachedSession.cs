@@ -27,9 +27,9 @@ public sealed class MemcachedSession(Session session) : IDisposable
     private readonly ByteWriter _output = new(4096);
     private readonly Queue<(byte[] Key, ulong Cas)> _claims = new();
     private bool _isHalfSent; // the current request needs two commands, and only the first has been sent
-    private bool _hasListFailed; // an error has ended the reply to a multi-key get
+    private bool _hasGetFailed; // an error has ended the reply to a multi-key get
     private BinaryRequests? _binary;
-    private ItemReply? _use;
+    private ItemReply? _accessInfo;
     private Instant _now;
 
     /// <summary>Whether more input can be accepted now. See <see cref="Session.TakesCommands"/>.</summary>
@@ -37,7 +37,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
 
     public bool TakesManyCommands => session.TakesManyCommands && _pending.Count <= PendingMax / 2;
 
-    private bool IsIn => session.Login.IsAuthenticated;
+    private bool IsAuthenticated => session.Login.IsAuthenticated;
 
     private int ItemBytesMax => Math.Min(session.Node.Limits.BulkBytesMax, session.Node.ShortCommandBytes - MemcachedRequest.KeyBytesMax);
 
@@ -55,7 +55,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
         {
             ReadOnlySpan<byte> rest = piece.Span;
             while (!rest.IsEmpty && TakesCommands)
-                TakeRequest(ref rest);
+                ReadRequest(ref rest);
             taken += piece.Length - rest.Length;
             if (!rest.IsEmpty)
                 break;
@@ -77,7 +77,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
             if (TakesCommands && !_isHalfSent)
                 Run(_draft.Begin(ItemCommands.Touch, claim.Key).With(ItemOption.Claim)
                     .With<ulong>(ItemOption.Cas, claim.Cas),
-                    ReplyForm.NoteAnyway, isQuiet: true, default);
+                    ReplyForm.LiteralAlways, isQuiet: true, default);
         }
     }
 
@@ -103,7 +103,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
     /// Reads and dispatches one request. Its last byte stays in the input until all its commands are sent, because the
     /// host calls again only if input remains.
     /// </summary>
-    private void TakeRequest(ref ReadOnlySpan<byte> input)
+    private void ReadRequest(ref ReadOnlySpan<byte> input)
     {
         ReadOnlySpan<byte> before = input;
         MemcachedRequest request = _reader.Request;
@@ -114,11 +114,11 @@ public sealed class MemcachedSession(Session session) : IDisposable
             RunOnItem(request);
             return;
         }
-        if (!_reader.TryRead(ref input, IsIn ? ItemBytesMax : MemcachedRequest.LoginBytesMax))
+        if (!_reader.TryRead(ref input, IsAuthenticated ? ItemBytesMax : MemcachedRequest.LoginBytesMax))
             return;
-        if (request is { Verb: MemcachedVerb.Get, WantsUse: true })
+        if (request is { Verb: MemcachedVerb.Get, WantsAccessInfo: true })
         {
-            Run(_draft.Begin(ItemCommands.Peek, request.Key), ReplyForm.Use, isQuiet: true, default);
+            Run(_draft.Begin(ItemCommands.Peek, request.Key), ReplyForm.AccessInfo, isQuiet: true, default);
             _isHalfSent = true;
             input = before[^(input.Length + 1)..];
             return;
@@ -126,51 +126,51 @@ public sealed class MemcachedSession(Session session) : IDisposable
         if (request.Binary is { } call)
             (_binary ??= new BinaryRequests(session, _draft, _pending)).Take(request, call, _now);
         else
-            Take(request);
+            Dispatch(request);
         request.Value.ClearAndKeep(KeptBytesMax);
     }
 
-    private void Take(MemcachedRequest request)
+    private void Dispatch(MemcachedRequest request)
     {
         bool isSilent = request is { IsQuiet: true, IsMeta: false };
         switch (request.Verb)
         {
-            case MemcachedVerb.Store when !IsIn && request is { IsMeta: false, Mode: MemcachedMode.Set, Cas: null }:
+            case MemcachedVerb.Store when !IsAuthenticated && request is { IsMeta: false, Mode: MemcachedMode.Set, Cas: null }:
                 LogIn(request);
                 break;
             case MemcachedVerb.StoreTooLarge when request is { Mode: MemcachedMode.Set, Cas: null }:
                 // As in memcached, delete the old value, so that it is not served after a failed overwrite.
-                Run(_draft.Begin(ItemCommands.Delete, request.Key), ReplyForm.NoteAnyway, isSilent, Line(MemcachedErrors.TooLarge));
+                Run(_draft.Begin(ItemCommands.Delete, request.Key), ReplyForm.LiteralAlways, isSilent, Line(MemcachedErrors.TooLarge));
                 break;
             case MemcachedVerb.StoreTooLarge or MemcachedVerb.Refused:
-                _pending.Add(ReplyForm.Note, isSilent, Line(request.Verb == MemcachedVerb.Refused ? request.Error : MemcachedErrors.TooLarge));
+                _pending.Add(ReplyForm.Literal, isSilent, Line(request.Verb == MemcachedVerb.Refused ? request.Error : MemcachedErrors.TooLarge));
                 break;
             case MemcachedVerb.EndOfKeys:
                 _pending.Add(ReplyForm.EndOfKeys, isQuiet: false, request.Error.Length == 0 ? "END\r\n"u8 : Line(request.Error));
                 break;
             case MemcachedVerb.Close:
-                _pending.Add(ReplyForm.Note, isQuiet: request.Error.Length == 0, Line(request.Error));
+                _pending.Add(ReplyForm.Literal, isQuiet: request.Error.Length == 0, Line(request.Error));
                 session.CloseAfterOutput = true;
                 break;
             case MemcachedVerb.NoOperation:
-                Say("MN\r\n"u8, isSilent);
+                QueueReply("MN\r\n"u8, isSilent);
                 break;
             case MemcachedVerb.Version:
-                Say(Line($"VERSION {MemcachedStats.Version}"), isSilent);
+                QueueReply(Line($"VERSION {MemcachedStats.Version}"), isSilent);
                 break;
             case MemcachedVerb.Verbosity:
-                Say("OK\r\n"u8, isSilent);
+                QueueReply("OK\r\n"u8, isSilent);
                 break;
             case MemcachedVerb.FlushAll:
-                Run(_draft.Begin("flushdb"u8), ReplyForm.NoteUnlessError, isSilent, "OK\r\n"u8);
+                Run(_draft.Begin("flushdb"u8), ReplyForm.LiteralUnlessError, isSilent, "OK\r\n"u8);
                 break;
             case MemcachedVerb.MemoryLimit:
                 _draft.Begin("config"u8).Add("set"u8).Add("maxmemory-scope"u8).Add("data"u8)
                     .Add("maxmemory"u8).Add(request.MemoryLimitBytes);
-                Run(_draft, ReplyForm.NoteUnlessError, isSilent, "OK\r\n"u8);
+                Run(_draft, ReplyForm.LiteralUnlessError, isSilent, "OK\r\n"u8);
                 break;
             case MemcachedVerb.Stats:
-                TakeStats(request.Key);
+                DispatchStats(request.Key);
                 break;
             default:
                 RunOnItem(request);
@@ -180,13 +180,13 @@ public sealed class MemcachedSession(Session session) : IDisposable
 
     private void RunOnItem(MemcachedRequest request)
     {
-        bool isWhole = IsIn;
-        ReplyForm form = ItemRequests.Write(request, _draft, isWhole);
-        if (!isWhole)
+        bool isAuthenticated = IsAuthenticated;
+        ReplyForm form = ItemRequests.Write(request, _draft, isAuthenticated);
+        if (!isAuthenticated)
             // Add an invalid option, so that the truncated command fails even if authentication has just been disabled.
             _draft.Add("CUT"u8);
-        ReadOnlySpan<byte> note = request.IsMeta ? request.Returned.Written : form is ReplyForm.Value or ReplyForm.ValueWithCas ? request.Key : default;
-        _pending.Add(form, request.IsQuiet, note, request.WantsValue, form == ReplyForm.MetaGet && !ItemRequests.Touches(request) ? request.Key : default);
+        ReadOnlySpan<byte> literal = request.IsMeta ? request.ReplyFlags.Written : form is ReplyForm.Value or ReplyForm.ValueWithCas ? request.Key : default;
+        _pending.Add(form, request.IsQuiet, literal, request.WantsValue, form == ReplyForm.MetaGet && !ItemRequests.Touches(request) ? request.Key : default);
         _draft.Send(session, _now);
     }
 
@@ -196,27 +196,27 @@ public sealed class MemcachedSession(Session session) : IDisposable
         ReadOnlySpan<byte> value = request.Value.Written;
         int space = value.IndexOf((byte)' ');
         if (space < 0)
-            _pending.Add(ReplyForm.Note, isQuiet: false, Line(MemcachedErrors.PasswordFormat));
+            _pending.Add(ReplyForm.Literal, isQuiet: false, Line(MemcachedErrors.PasswordFormat));
         else
             Run(_draft.Begin("auth"u8).Add(value[..space]).Add(value[(space + 1)..]), ReplyForm.Login, isQuiet: false, "STORED\r\n"u8);
     }
 
-    private void TakeStats(ReadOnlySpan<byte> group)
+    private void DispatchStats(ReadOnlySpan<byte> group)
     {
         if (MemcachedStats.Draft(group, _draft) is not { } form)
         {
-            Say(MemcachedStats.IsEmptyGroup(group) ? "END\r\n"u8 : Line(MemcachedErrors.Unknown), isQuiet: false);
+            QueueReply(MemcachedStats.IsEmptyGroup(group) ? "END\r\n"u8 : Line(MemcachedErrors.Unknown), isQuiet: false);
             return;
         }
         _pending.Add(form, isQuiet: false, form == ReplyForm.Stats ? [] : "RESET\r\n"u8, key: group);
         _draft.Send(session, _now);
     }
 
-    private void Say(ReadOnlySpan<byte> reply, bool isQuiet) => _pending.Add(ReplyForm.Note, isQuiet, IsIn ? reply : Line(MemcachedErrors.Unauthenticated));
+    private void QueueReply(ReadOnlySpan<byte> reply, bool isQuiet) => _pending.Add(ReplyForm.Literal, isQuiet, IsAuthenticated ? reply : Line(MemcachedErrors.Unauthenticated));
 
-    private void Run(CommandDraft command, ReplyForm form, bool isQuiet, ReadOnlySpan<byte> note)
+    private void Run(CommandDraft command, ReplyForm form, bool isQuiet, ReadOnlySpan<byte> literal)
     {
-        _pending.Add(form, isQuiet, note);
+        _pending.Add(form, isQuiet, literal);
         command.Send(session, _now);
     }
 
@@ -225,27 +225,27 @@ public sealed class MemcachedSession(Session session) : IDisposable
     private void Translate()
     {
         ReadOnlySpan<byte> replies = session.Output.Written;
-        while (_pending.TryPeek(out PendingReply pending, out ReadOnlySpan<byte> note, out ReadOnlySpan<byte> key) && !(pending.HasCommand && replies.IsEmpty))
+        while (_pending.TryPeek(out PendingReply pending, out ReadOnlySpan<byte> literal, out ReadOnlySpan<byte> key) && !(pending.HasCommand && replies.IsEmpty))
         {
             if (pending.Form == ReplyForm.Stats && !ReplyReader.IsError(replies))
-                replies = TranslateStats(replies, pending.Binary, isOfSettings: !key.IsEmpty);
-            else if (pending is { HasCommand: true, Binary: { } call, Form: not ReplyForm.NoteAnyway })
+                replies = TranslateStats(replies, pending.Binary, wantsSettings: !key.IsEmpty);
+            else if (pending is { HasCommand: true, Binary: { } call, Form: not ReplyForm.LiteralAlways })
                 replies = BinaryReplies.Translate(_output, replies, call, pending.Form, key);
             else if (pending.HasCommand)
-                replies = ReplyReader.IsError(replies) ? TranslateError(replies, pending, note) : Translate(replies, pending, note, key);
-            else if (!pending.IsQuiet && !(pending.Form == ReplyForm.EndOfKeys && _hasListFailed))
-                _output.Write(note);
-            _hasListFailed &= pending.Form != ReplyForm.EndOfKeys;
+                replies = ReplyReader.IsError(replies) ? TranslateError(replies, pending, literal) : Translate(replies, pending, literal, key);
+            else if (!pending.IsQuiet && !(pending.Form == ReplyForm.EndOfKeys && _hasGetFailed))
+                _output.Write(literal);
+            _hasGetFailed &= pending.Form != ReplyForm.EndOfKeys;
             _pending.RemoveFirst();
         }
         Check.That(replies.IsEmpty);
         session.Output.ClearAndKeep(KeptBytesMax);
     }
 
-    private ReadOnlySpan<byte> TranslateStats(ReadOnlySpan<byte> replies, BinaryCall? binary, bool isOfSettings)
+    private ReadOnlySpan<byte> TranslateStats(ReadOnlySpan<byte> replies, BinaryCall? binary, bool wantsSettings)
     {
         var reader = new ReplyReader(replies);
-        List<(string Name, string Value)> stats = MemcachedStats.From(reader.Bulk(), isOfSettings, ItemBytesMax, _now);
+        List<(string Name, string Value)> stats = MemcachedStats.From(reader.Bulk(), wantsSettings, ItemBytesMax, _now);
         if (binary is { } call)
             BinaryReplies.WriteStats(_output, call, stats);
         else
@@ -254,35 +254,35 @@ public sealed class MemcachedSession(Session session) : IDisposable
     }
 
     /// <summary>Translates the first reply, which is an error, and returns the remaining replies.</summary>
-    private ReadOnlySpan<byte> TranslateError(ReadOnlySpan<byte> replies, PendingReply pending, ReadOnlySpan<byte> note)
+    private ReadOnlySpan<byte> TranslateError(ReadOnlySpan<byte> replies, PendingReply pending, ReadOnlySpan<byte> literal)
     {
         ReadOnlySpan<byte> error = ReplyReader.ErrorText(replies);
-        bool isListed = pending.Form is ReplyForm.Value or ReplyForm.ValueWithCas;
-        bool isSilent = isListed ? _hasListFailed : pending is { IsQuiet: true, Form: < ReplyForm.MetaGet };
-        if (!isSilent && pending.Form == ReplyForm.NoteAnyway)
-            _output.Write(note);
+        bool isGet = pending.Form is ReplyForm.Value or ReplyForm.ValueWithCas;
+        bool isSilent = isGet ? _hasGetFailed : pending is { IsQuiet: true, Form: < ReplyForm.MetaGet };
+        if (!isSilent && pending.Form == ReplyForm.LiteralAlways)
+            _output.Write(literal);
         else if (!isSilent)
             MemcachedReplies.WriteError(_output, error, pending.Form == ReplyForm.Login);
-        _hasListFailed |= isListed;
-        _use = null;
+        _hasGetFailed |= isGet;
+        _accessInfo = null;
         return replies[(error.Length + "-\r\n".Length)..];
     }
 
     /// <summary>Translates the first reply, which is not an error, and returns the remaining replies.</summary>
-    private ReadOnlySpan<byte> Translate(ReadOnlySpan<byte> replies, PendingReply pending, ReadOnlySpan<byte> note, ReadOnlySpan<byte> key)
+    private ReadOnlySpan<byte> Translate(ReadOnlySpan<byte> replies, PendingReply pending, ReadOnlySpan<byte> literal, ReadOnlySpan<byte> key)
     {
         var reader = new ReplyReader(replies);
         if (replies[0] == '+')
         {
-            _output.Write(pending.IsQuiet ? default : note);
+            _output.Write(pending.IsQuiet ? default : literal);
             return replies[(replies.IndexOf((byte)'\n') + 1)..];
         }
         ItemOutcome outcome = ItemReply.Read(ref reader, out ItemReply item, out ReadOnlySpan<byte> value);
-        if (pending.Form == ReplyForm.NoteAnyway)
-            _output.Write(pending.IsQuiet ? default : note);
-        else if (pending.Form != ReplyForm.Use && !(_hasListFailed && pending.Form is ReplyForm.Value or ReplyForm.ValueWithCas))
-            MemcachedReplies.Write(_output, pending, note, outcome, Told(item, key), value);
-        _use = pending.Form == ReplyForm.Use ? item : null;
+        if (pending.Form == ReplyForm.LiteralAlways)
+            _output.Write(pending.IsQuiet ? default : literal);
+        else if (pending.Form != ReplyForm.AccessInfo && !(_hasGetFailed && pending.Form is ReplyForm.Value or ReplyForm.ValueWithCas))
+            MemcachedReplies.Write(_output, pending, literal, outcome, WithReportedState(item, key), value);
+        _accessInfo = pending.Form == ReplyForm.AccessInfo ? item : null;
         return reader.Rest;
     }
 
@@ -291,13 +291,13 @@ public sealed class MemcachedSession(Session session) : IDisposable
     /// refresh a stale item. The client gets the W (won) flag anyway, and a separate command records the claim
     /// afterward. Running every <c>mg</c> as an update would double its cost for the sake of this rare case.
     /// </summary>
-    private ItemReply Told(ItemReply item, ReadOnlySpan<byte> keyOfRead)
+    private ItemReply WithReportedState(ItemReply item, ReadOnlySpan<byte> keyOfRead)
     {
         if (!keyOfRead.IsEmpty && (item.State & (ItemState.Stale | ItemState.Claimed)) == ItemState.Stale)
         {
             _claims.Enqueue((keyOfRead.ToArray(), item.Cas));
             item = item with { State = item.State | ItemState.Won };
         }
-        return _use is { } use ? item with { State = (item.State & ~ItemState.Used) | (use.State & ItemState.Used), IdleSeconds = use.IdleSeconds } : item;
+        return _accessInfo is { } accessInfo ? item with { State = (item.State & ~ItemState.Used) | (accessInfo.State & ItemState.Used), IdleSeconds = accessInfo.IdleSeconds } : item;
     }
 }

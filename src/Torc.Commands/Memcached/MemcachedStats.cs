@@ -40,7 +40,7 @@ internal static class MemcachedStats
         if (!group.SequenceEqual("reset"u8))
             return null;
         draft.Begin("config"u8).Add("resetstat"u8);
-        return ReplyForm.NoteUnlessError;
+        return ReplyForm.LiteralUnlessError;
     }
 
     /// <summary>Torc has no slabs and no classes of items, so the groups that list them are empty.</summary>
@@ -48,22 +48,22 @@ internal static class MemcachedStats
         Encoding.ASCII.GetString(group) is "items" or "slabs" or "sizes" or "conns" or "cachedump";
 
     public static List<(string Name, string Value)> From(
-        ReadOnlySpan<byte> info, bool isOfSettings, int itemBytesMax, Instant now)
+        ReadOnlySpan<byte> info, bool wantsSettings, int itemBytesMax, Instant now)
     {
         List<(string, string)> stats = [];
-        var figures = new Dictionary<string, string>(StringComparer.Ordinal);
+        var infoFields = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (string line in Encoding.UTF8.GetString(info).Split("\r\n"))
         {
             if (line.Split(':', 2) is [string name, string value])
-                figures[name] = value;
+                infoFields[name] = value;
         }
-        foreach ((string stat, string name) in isOfSettings ? Settings : General)
-            Add(stat, figures.GetValueOrDefault(name, "0"));
-        if (isOfSettings)
+        foreach ((string stat, string name) in wantsSettings ? Settings : General)
+            Add(stat, infoFields.GetValueOrDefault(name, "0"));
+        if (wantsSettings)
         {
             Add("item_size_max", itemBytesMax);
             Add("cas_enabled", "yes");
-            Add("evictions", figures.GetValueOrDefault("maxmemory_policy") == "noeviction" ? "off" : "on");
+            Add("evictions", infoFields.GetValueOrDefault("maxmemory_policy") == "noeviction" ? "off" : "on");
         }
         else
         {
@@ -80,6 +80,6 @@ internal static class MemcachedStats
             stats.Add((stat, Convert.ToString(value, CultureInfo.InvariantCulture)!));
 
         // For a cmdstat line such as "calls=3,usec=10", this returns the number of calls.
-        long Number(string name) => long.Parse(figures.GetValueOrDefault(name, "0").Split(',')[0].Split('=')[^1], CultureInfo.InvariantCulture);
+        long Number(string name) => long.Parse(infoFields.GetValueOrDefault(name, "0").Split(',')[0].Split('=')[^1], CultureInfo.InvariantCulture);
     }
 }

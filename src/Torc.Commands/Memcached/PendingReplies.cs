@@ -6,7 +6,7 @@ namespace Torc.Commands.Memcached;
 internal enum ReplyForm : byte
 {
     /// <summary>No command was run. The reply is the literal text that was queued with the request.</summary>
-    Note,
+    Literal,
 
     /// <summary>
     /// The literal that ends the reply to a multi-key get. It is omitted if an error has already ended that reply.
@@ -14,15 +14,15 @@ internal enum ReplyForm : byte
     EndOfKeys,
 
     /// <summary>The queued literal if the command succeeds, and otherwise its error.</summary>
-    NoteUnlessError,
+    LiteralUnlessError,
 
     /// <summary>The queued literal, regardless of the command's result.</summary>
-    NoteAnyway,
+    LiteralAlways,
 
     /// <summary>
     /// Nothing is sent. The result says whether and when the item was accessed, which the next reply includes.
     /// </summary>
-    Use,
+    AccessInfo,
 
     Login,
     Stats,
@@ -43,7 +43,7 @@ internal enum ReplyForm : byte
 /// <param name="Form">The format of the reply.</param>
 /// <param name="IsQuiet">Whether the request has <c>noreply</c> or the meta flag q.</param>
 /// <param name="WantsValue">Whether the request has the meta flag v.</param>
-/// <param name="NoteBytes">
+/// <param name="LiteralBytes">
 /// The length of the queued literal, which is either the entire reply or the text that it echoes from the request.
 /// </param>
 /// <param name="KeyBytes">
@@ -51,7 +51,7 @@ internal enum ReplyForm : byte
 /// </param>
 /// <param name="Binary">The binary protocol request, or null in the text and meta protocols.</param>
 internal readonly record struct PendingReply(
-    ReplyForm Form, bool IsQuiet, bool WantsValue, int NoteBytes, int KeyBytes, BinaryCall? Binary)
+    ReplyForm Form, bool IsQuiet, bool WantsValue, int LiteralBytes, int KeyBytes, BinaryCall? Binary)
 {
     /// <summary>Whether the request waits for the reply to a command.</summary>
     public bool HasCommand => Form > ReplyForm.EndOfKeys;
@@ -72,27 +72,27 @@ internal sealed class PendingReplies : IDisposable
     public int Count => _queue.Count;
 
     public void Add(
-        ReplyForm form, bool isQuiet, ReadOnlySpan<byte> note, bool wantsValue = false,
+        ReplyForm form, bool isQuiet, ReadOnlySpan<byte> literal, bool wantsValue = false,
         ReadOnlySpan<byte> key = default, BinaryCall? binary = null)
     {
-        _queue.Enqueue(new PendingReply(form, isQuiet, wantsValue, note.Length, key.Length, binary));
-        _bytes.Write(note);
+        _queue.Enqueue(new PendingReply(form, isQuiet, wantsValue, literal.Length, key.Length, binary));
+        _bytes.Write(literal);
         _bytes.Write(key);
     }
 
     /// <summary>Gets the oldest request. The spans are valid until the queue is modified.</summary>
-    public bool TryPeek(out PendingReply first, out ReadOnlySpan<byte> note, out ReadOnlySpan<byte> key)
+    public bool TryPeek(out PendingReply first, out ReadOnlySpan<byte> literal, out ReadOnlySpan<byte> key)
     {
-        bool isThere = _queue.TryPeek(out first);
-        note = _bytes.Written.Slice(_start, first.NoteBytes);
-        key = _bytes.Written.Slice(_start + first.NoteBytes, first.KeyBytes);
-        return isThere;
+        bool found = _queue.TryPeek(out first);
+        literal = _bytes.Written.Slice(_start, first.LiteralBytes);
+        key = _bytes.Written.Slice(_start + first.LiteralBytes, first.KeyBytes);
+        return found;
     }
 
     public void RemoveFirst()
     {
         PendingReply first = _queue.Dequeue();
-        _start += first.NoteBytes + first.KeyBytes;
+        _start += first.LiteralBytes + first.KeyBytes;
         int left = _bytes.Length - _start;
         if (left > 0 && _start < Math.Max(left, KeptBytesMax))
             return;

@@ -17,17 +17,17 @@ public static class HeldExpiry
     /// <summary>Twice this is still below 2^46, the latest expiry time of a hash field.</summary>
     public const long ShiftMs = 35_000_000_000_000;
 
-    public static bool IsHeld(long deadlineMs) => deadlineMs is > ShiftMs and <= 2 * ShiftMs;
+    public static bool IsHeld(long expiryMs) => expiryMs is > ShiftMs and <= 2 * ShiftMs;
 
-    public static long Hold(long deadlineMs) => deadlineMs switch
+    public static long Hold(long expiryMs) => expiryMs switch
     {
-        > 0 and <= ShiftMs => deadlineMs + ShiftMs,
-        _ when IsHeld(deadlineMs) => throw new InvalidDataException(
+        > 0 and <= ShiftMs => expiryMs + ShiftMs,
+        _ when IsHeld(expiryMs) => throw new InvalidDataException(
             "an expiry time between the years 3079 and 4188 cannot be replayed. Remove it with PERSIST on the source"),
-        _ => deadlineMs,
+        _ => expiryMs,
     };
 
-    public static long Release(long deadlineMs) => IsHeld(deadlineMs) ? deadlineMs - ShiftMs : deadlineMs;
+    public static long Release(long expiryMs) => IsHeld(expiryMs) ? expiryMs - ShiftMs : expiryMs;
 
     public static SavedValue Hold(SavedValue value) => Convert(value, Hold);
 
@@ -53,8 +53,8 @@ public static class HeldExpiry
         if (at == 0 || at >= command.Length || !long.TryParse(command[at], out long time) || time > 2 * ShiftMs)
             return;
         long unitMs = unit[0] == 'E' ? 1_000 : 1;
-        long deadlineMs = (time * unitMs) + (unit is "EX" or "PX" ? nowMs : 0);
-        if (time > 0 && Hold(deadlineMs) != deadlineMs)
+        long expiryMs = (time * unitMs) + (unit is "EX" or "PX" ? nowMs : 0);
+        if (time > 0 && Hold(expiryMs) != expiryMs)
             command[at] = DumpReader.Digits(time + (ShiftMs / unitMs));
     }
 
@@ -78,14 +78,14 @@ public static class HeldExpiry
 
     private static SavedValue Convert(SavedValue value, Func<long, long> convert)
     {
-        ValueHead head = value.Head with { DeadlineMs = convert(value.Head.DeadlineMs) };
-        if (!head.HasFieldDeadlines(value.Bytes))
+        ValueHead head = value.Head with { ExpiryMs = convert(value.Head.ExpiryMs) };
+        if (!head.HasFieldExpiries(value.Bytes))
             return value with { Head = head };
         var fields = new ElementTable(RowKind.Hash, value.Bytes, wallMs: 0);
         try
         {
-            for (int place = 0; place < fields.Places; place++)
-                fields.SetDeadline(place, convert(fields.DeadlineMs(place)));
+            for (int index = 0; index < fields.SlotCount; index++)
+                fields.SetExpiry(index, convert(fields.ExpiryMs(index)));
             using var packed = new ByteWriter();
             fields.Pack(packed);
             return new SavedValue(value.Key, head, packed.Written.ToArray());

@@ -18,7 +18,7 @@ internal static class MigrateCommands
             Flags = Standalone | CommandFlags.Write | CommandFlags.MovableKeys, Level = ClusterLevel.Redis8,
             Keys = new KeyPositions(3, 3, 1, Word: "KEYS", WordFrom: -2, FindRange: MigrateOptions.FindKeys),
             KeyUses = ["RW access delete"],
-            IsSecret = MigrateOptions.IsSecret, Categories = CategoryNames.Flush, Tips = CommandTips.Changing,
+            IsSecret = MigrateOptions.IsSecret, Categories = CategoryNames.Flush, Tips = CommandTips.Nondeterministic,
             Since = "2.6.0", Complexity = "O(N) in the size of the values",
             Syntax = "host port key destination-db timeout [COPY] [REPLACE] [AUTH password | AUTH2 username password] "
                 + "[KEYS key [key ...]]",

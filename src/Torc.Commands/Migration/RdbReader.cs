@@ -25,7 +25,7 @@ public sealed class RdbReader(SourceInput input, SpoolOptions? spool = null) : I
     private readonly long _start = input.Offset;
     private RdbSpooler? _spooler;
     private ulong _checksum;
-    private long _database, _deadlineMs;
+    private long _database, _expiryMs;
     private bool _isValkey, _isFromServer, _hasSlots;
 
     /// <summary>Where the current item begins.</summary>
@@ -99,10 +99,10 @@ public sealed class RdbReader(SourceInput input, SpoolOptions? spool = null) : I
                 _database = long.CreateSaturating(_scanner.ReadNumber());
                 return null;
             case RdbOpcode.ExpiryMs:
-                _deadlineMs = Math.Max(1, ReadInt64());
+                _expiryMs = Math.Max(1, ReadInt64());
                 return null;
             case RdbOpcode.ExpirySeconds:
-                _deadlineMs = Math.Max(1, 1_000L * BinaryPrimitives.ReadUInt32LittleEndian(input.Take(sizeof(uint))));
+                _expiryMs = Math.Max(1, 1_000L * BinaryPrimitives.ReadUInt32LittleEndian(input.Take(sizeof(uint))));
                 return null;
             case RdbOpcode.Frequency:
                 input.ReadByte();
@@ -169,15 +169,15 @@ public sealed class RdbReader(SourceInput input, SpoolOptions? spool = null) : I
     {
         Key = _scanner.ReadText();
         IsInValue = true;
-        long deadlineMs = _deadlineMs;
-        _deadlineMs = 0;
+        long expiryMs = _expiryMs;
+        _expiryMs = 0;
         if (!TryReadPayload(type))
         {
-            return _spooler!.Finish(Key, deadlineMs) is { } spooled
+            return _spooler!.Finish(Key, expiryMs) is { } spooled
                 ? new KeyRecord(_database, spooled)
                 : new UnsupportedRecord(_database, Key, RdbValues.DamagedProblem);
         }
-        if (RdbValues.TryDecode(Key, deadlineMs, _payload.Written, out string problem) is { } value)
+        if (RdbValues.TryDecode(Key, expiryMs, _payload.Written, out string problem) is { } value)
             return new KeyRecord(_database, value);
         return ValueDump.IsEmptyCollection(_payload.Written)
             ? new WarningRecord("the snapshot has collections without elements, which are skipped, as Redis does")
@@ -191,13 +191,13 @@ public sealed class RdbReader(SourceInput input, SpoolOptions? spool = null) : I
     {
         int start = input.Retained.Length;
         _payload.Clear();
-        if (!_isValkey && type is DumpType.ValkeyHashWithDeadlines or DumpType.PreviewListPackHashWithDeadlines)
+        if (!_isValkey && type is DumpType.ValkeyHashWithTtls or DumpType.PreviewListPackHashWithTtls)
         {
             // Previews of Redis 7.4 saved absolute expiry times. The released format saves (time - base + 1), so a base
             // of 1 converts between them.
-            DumpType released = type == DumpType.PreviewListPackHashWithDeadlines
-                ? DumpType.ListPackHashWithDeadlines
-                : DumpType.HashWithDeadlines;
+            DumpType released = type == DumpType.PreviewListPackHashWithTtls
+                ? DumpType.ListPackHashWithTtls
+                : DumpType.HashWithTtls;
             _scanner.SkipPreviewHash(released);
             _payload.WriteByte((byte)released);
             _payload.WriteInt64(1);

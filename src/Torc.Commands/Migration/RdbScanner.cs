@@ -57,7 +57,7 @@ internal sealed class RdbScanner(SourceInput input)
     /// </summary>
     public void SkipPreviewHash(DumpType releasedType)
     {
-        if (releasedType == DumpType.HashWithDeadlines)
+        if (releasedType == DumpType.HashWithTtls)
             SkipElements(releasedType);
         else
             SkipText();
@@ -72,15 +72,15 @@ internal sealed class RdbScanner(SourceInput input)
                 or DumpType.ListPackSortedSet or DumpType.ListPackSet:
                 SkipText();
                 break;
-            case DumpType.ListPackHashWithDeadlines:
+            case DumpType.ListPackHashWithTtls:
                 input.Take(sizeof(long));
                 SkipText();
                 break;
             case DumpType.List or DumpType.Set or DumpType.OldSortedSet or DumpType.Hash or DumpType.SortedSet
-                or DumpType.ZipLists or DumpType.ListPacks or DumpType.ValkeyHashWithDeadlines:
+                or DumpType.ZipLists or DumpType.ListPacks or DumpType.ValkeyHashWithTtls:
                 SkipElements(type);
                 break;
-            case DumpType.HashWithDeadlines:
+            case DumpType.HashWithTtls:
                 input.Take(sizeof(long));
                 SkipElements(type);
                 break;
@@ -130,12 +130,12 @@ internal sealed class RdbScanner(SourceInput input)
     /// <summary>Skips an element, a list's node, or the ID and the listpack of a stream's block.</summary>
     public void SkipElement(DumpType type)
     {
-        if (type is DumpType.ListPacks or DumpType.HashWithDeadlines)
+        if (type is DumpType.ListPacks or DumpType.HashWithTtls)
             ReadNumber();
         SkipText();
-        if (type is DumpType.Hash or DumpType.HashWithDeadlines or DumpType.ValkeyHashWithDeadlines || IsStream(type))
+        if (type is DumpType.Hash or DumpType.HashWithTtls or DumpType.ValkeyHashWithTtls || IsStream(type))
             SkipText();
-        if (type is DumpType.SortedSet or DumpType.ValkeyHashWithDeadlines)
+        if (type is DumpType.SortedSet or DumpType.ValkeyHashWithTtls)
             input.Take(sizeof(long));
         if (type == DumpType.OldSortedSet && input.ReadByte() is < FirstSpecialScore and var length)
             input.Take(length);

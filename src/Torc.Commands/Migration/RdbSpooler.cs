@@ -59,7 +59,7 @@ internal sealed class RdbSpooler(SourceInput input, RdbScanner scanner, SpoolOpt
     }
 
     /// <summary>Reads to the end of the value. Returns null if it is damaged.</summary>
-    public SavedValue? Finish(byte[] key, long deadlineMs)
+    public SavedValue? Finish(byte[] key, long expiryMs)
     {
         var collection = new SpooledCollection(KindOf(_type), _file!);
         bool isValid = true;
@@ -75,7 +75,7 @@ internal sealed class RdbSpooler(SourceInput input, RdbScanner scanner, SpoolOpt
             scanner.SkipStreamEnd(_type);
         if (!isValid || !(collection.Kind == RowKind.Stream ? TryEndStream(collection) : collection.TryEnd()))
             return null;
-        var head = new ValueHead(collection.Kind, deadlineMs);
+        var head = new ValueHead(collection.Kind, expiryMs);
         return new SavedValue(key, head, collection.Header.ToArray()) { Trees = new Content(collection) };
     }
 
@@ -139,6 +139,6 @@ internal sealed class RdbSpooler(SourceInput input, RdbScanner scanner, SpoolOpt
 
         public ValueTrees ForUpload() => new(
             collection.Nodes(new PagingOptions().Shape),
-            () => ValueTrees.StubOf(collection.Kind, collection.Header.ToArray(), collection.Roots, ContentLength));
+            () => ValueTrees.ManifestOf(collection.Kind, collection.Header.ToArray(), collection.Roots, ContentLength));
     }
 }

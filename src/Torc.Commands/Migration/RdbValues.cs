@@ -13,11 +13,11 @@ public static class RdbValues
     internal const string DamagedProblem = "the value is damaged or empty";
 
     /// <summary>Decodes a payload of DUMP. Returns null, with the reason, if Torc cannot store it.</summary>
-    public static SavedValue? TryRestore(byte[] key, long deadlineMs, ReadOnlySpan<byte> dump, out string problem)
+    public static SavedValue? TryRestore(byte[] key, long expiryMs, ReadOnlySpan<byte> dump, out string problem)
     {
         problem = "the DUMP payload has a wrong checksum";
         return DumpReader.TryOpen(dump, 0, out _)
-            ? TryDecode(key, deadlineMs, dump[..^DumpReader.FooterBytes], out problem)
+            ? TryDecode(key, expiryMs, dump[..^DumpReader.FooterBytes], out problem)
             : null;
     }
 
@@ -39,13 +39,13 @@ public static class RdbValues
         return JsonDocumentType.TryCompact(text, compact) ? compact.Written.ToArray() : null;
     }
 
-    internal static SavedValue? TryDecode(byte[] key, long deadlineMs, ReadOnlySpan<byte> encoded, out string problem)
+    internal static SavedValue? TryDecode(byte[] key, long expiryMs, ReadOnlySpan<byte> encoded, out string problem)
     {
         using var value = new ByteWriter();
         var reader = new DumpReader(encoded, SourceInput.RecordBytesMax);
         problem = "";
         if (ValueDump.TryRead(ref reader, value, out RowKind kind))
-            return new SavedValue(key, new ValueHead(kind, deadlineMs), value.Written.ToArray());
+            return new SavedValue(key, new ValueHead(kind, expiryMs), value.Written.ToArray());
         problem = ValueDump.UnsupportedType(encoded) is { } type
             ? $"Torc does not support {type}"
             : DamagedProblem;

@@ -46,7 +46,7 @@ public sealed class RdbWriter : IExportWriter
     {
         BeginKey(database, value.Head);
         _value.Clear();
-        if (_isForValkey && value.Head.HasFieldDeadlines(value.Bytes))
+        if (_isForValkey && value.Head.HasFieldExpiries(value.Bytes))
             ElementDump.WriteValkeyHash(_value, value.Bytes);
         else
             WriteValue(database, value);
@@ -60,7 +60,7 @@ public sealed class RdbWriter : IExportWriter
     public bool TryWriteInPieces(int database, SavedValue start, IEnumerable<ReadOnlyMemory<byte>> rest)
     {
         RowKind kind = start.Head.Kind;
-        if (DataTypes.Find(kind) is not CollectionType type || start.Head.HasFieldDeadlines(start.Bytes))
+        if (DataTypes.Find(kind) is not CollectionType type || start.Head.HasFieldExpiries(start.Bytes))
             return false;
         ReadOnlySpan<byte> first = start.Bytes;
         Varint.TryRead(ref first, out ulong header);
@@ -125,10 +125,10 @@ public sealed class RdbWriter : IExportWriter
             _pending.WriteByte((byte)RdbOpcode.SelectDatabase);
             DumpWriter.Number(_pending, (ulong)database);
         }
-        if (head.DeadlineMs != 0)
+        if (head.ExpiryMs != 0)
         {
             _pending.WriteByte((byte)RdbOpcode.ExpiryMs);
-            _pending.WriteInt64(head.DeadlineMs);
+            _pending.WriteInt64(head.ExpiryMs);
         }
     }
 

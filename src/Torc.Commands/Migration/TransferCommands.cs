@@ -12,7 +12,7 @@ namespace Torc.Commands.Migration;
 internal static class TransferCommands
 {
     private const int ReplyHeadBytesMax = 1 << 10;
-    private const CommandFlags NoteFlags = CommandFlags.NoScript | CommandFlags.NoMulti;
+    private const CommandFlags ImportFlags = CommandFlags.NoScript | CommandFlags.NoMulti;
 
     private static readonly string[] Help =
     [
@@ -54,26 +54,26 @@ internal static class TransferCommands
             Syntax = "<subcommand> [argument ...]", Summary = "Groups the subcommands that torc import uses.",
             Subcommands =
             [
-                MakeNote("get", 2, "", "Returns the phase and source of an unfinished import, or an empty string.") with
+                MakeImportSubcommand("get", 2, "", "Returns the phase and source of an unfinished import, or an empty string.") with
                 {
                     Categories = CategoryNames.KeyspaceReadSlow,
                 },
-                MakeNote("set", 3, "text", "Records the phase and source of an unfinished import.") with
+                MakeImportSubcommand("set", 3, "text", "Records the phase and source of an unfinished import.") with
                 {
-                    Flags = NoteFlags | CommandFlags.Admin,
+                    Flags = ImportFlags | CommandFlags.Admin,
                 },
                 HelpCommand.Make("torc.import", "1.0.0", ["slow"], Help, "server"),
             ],
         },
     ];
 
-    private static CommandSpec MakeNote(string name, int arity, string syntax, string summary) => new()
+    private static CommandSpec MakeImportSubcommand(string name, int arity, string syntax, string summary) => new()
     {
         Name = "torc.import|" + name,
         Arity = arity,
         Kind = CommandKind.Plan,
         MakePlan = static () => new NotePlan([.. ImportNote.Key]),
-        Flags = NoteFlags,
+        Flags = ImportFlags,
         Level = ClusterLevel.Redis8,
         Categories = CategoryNames.Administration,
         Group = "server",
@@ -123,16 +123,16 @@ internal static class TransferCommands
         context.Reply.Ok();
         if (!context.IsLive)
             return;
-        long deadlineMs = HeldExpiry.Release(context.Row.DeadlineMs);
-        byte[]? fields = context.Row.HasFieldDeadlines
+        long expiryMs = HeldExpiry.Release(context.Row.ExpiryMs);
+        byte[]? fields = context.Row.HasFieldExpiries
             ? HeldExpiry.Release(new SavedValue([], ValueHead.Of(context.Row), context.Row.Value.ToArray())).Bytes
             : null;
-        if ((deadlineMs != 0 && deadlineMs <= context.Now.WallMs)
+        if ((expiryMs != 0 && expiryMs <= context.Now.WallMs)
             || (fields is not null && !ElementReader.HasLive(fields, context.Now.WallMs)))
             context.Delete();
         else if (fields is not null && !context.Row.Value.SequenceEqual(fields))
-            context.SetValue(RowKind.Hash, deadlineMs).Write(fields);
-        else if (deadlineMs != context.Row.DeadlineMs)
-            context.SetDeadline(deadlineMs);
+            context.SetValue(RowKind.Hash, expiryMs).Write(fields);
+        else if (expiryMs != context.Row.ExpiryMs)
+            context.SetExpiry(expiryMs);
     }
 }

@@ -23,7 +23,7 @@ public static class ValueFingerprint
         {
             case RowKind.Hash or RowKind.Set or RowKind.SortedSet:
                 return OfUnordered(new ElementReader(value.Head.Kind, value.Bytes, nowMs), contents);
-            case RowKind.String when HyperLogLogCodec.IsOne(value.Bytes):
+            case RowKind.String when HyperLogLogCodec.IsHyperLogLog(value.Bytes):
                 byte[] registers = new byte[Registers.Count];
                 return XxHash128.HashToUInt128(
                     HyperLogLogCodec.TryMerge(value.Bytes, registers) ? registers : value.Bytes);
@@ -44,7 +44,7 @@ public static class ValueFingerprint
             element.WriteBlob(elements.Name);
             element.WriteBlob(elements.Value);
             element.WriteInt64(elements.Score == 0 ? 0 : BitConverter.DoubleToInt64Bits(elements.Score));
-            element.WriteInt64(elements.DeadlineMs);
+            element.WriteInt64(elements.ExpiryMs);
             sum ^= XxHash128.HashToUInt128(element.Written);
         }
         return sum;

@@ -16,7 +16,7 @@ internal abstract class PrefixIndexJob : ShardJob
     private const int EagerWaitsMax = 1_024;
 
     private readonly Dictionary<ushort, ulong> _digests = [];
-    private PrefixIndex _roster = null!;
+    private PrefixIndex _index = null!;
     private int _waits;
     private long _beganMicros;
 
@@ -27,58 +27,58 @@ internal abstract class PrefixIndexJob : ShardJob
     public override void TryDigest()
     {
         foreach (ushort partition in Partitions)
-            TryLookAt(partition);
+            TryGetPartition(partition);
     }
 
     public override IEnumerable<PendingIoWait> List(KeyListing keys)
     {
         foreach (ushort partition in Partitions)
         {
-            PrefixIndexPartition? part;
-            while ((part = TryLookAt(partition)) is null)
-                yield return ForBuild();
-            foreach ((byte[] key, PrefixIndexEntry entry) in part.Present.OrderBy(static entry => entry.Value.Mark))
-                keys.Add(partition, key, entry.Mark);
+            PrefixIndexPartition? partitionIndex;
+            while ((partitionIndex = TryGetPartition(partition)) is null)
+                yield return WaitForBuild();
+            foreach ((byte[] key, PrefixIndexEntry entry) in partitionIndex.Present.OrderBy(static entry => entry.Value.Fingerprint))
+                keys.Add(partition, key, entry.Fingerprint);
         }
     }
 
     /// <summary>
     /// Gets or creates the index, from <see cref="ShardJob.Open"/>. Fails the task if there are too many indexes.
     /// </summary>
-    protected bool TryUse(PrefixIndexScope subject)
+    protected bool TryUse(PrefixIndexScope scope)
     {
         _beganMicros = Shard.Now.MonotonicMicros;
-        if (Shard.Rosters.Use(Keyspace, subject) is { } roster)
-            _roster = roster;
+        if (Shard.PrefixIndexes.GetOrCreate(Keyspace, scope) is { } index)
+            _index = index;
         else
-            Fail($"ERR more than {ShardPrefixIndexes.RostersMax} prefixes were watched within a minute; have clients "
+            Fail($"ERR more than {ShardPrefixIndexes.IndexesMax} prefixes were watched within a minute; have clients "
                 + "watch a shared prefix");
         return Error is null;
     }
 
-    protected PendingIoWait ForBuild() => _waits++ < EagerWaitsMax ? PendingIoWait.ForOthers : PendingIoWait.Later;
+    protected PendingIoWait WaitForBuild() => _waits++ < EagerWaitsMax ? PendingIoWait.Yield : PendingIoWait.Later;
 
     /// <summary>
     /// Returns a partition's index as of the query's time, and records its digest. Returns null if the index is not
     /// ready or the task has failed.
     /// </summary>
-    protected PrefixIndexPartition? TryLookAt(ushort partition)
+    protected PrefixIndexPartition? TryGetPartition(ushort partition)
     {
-        if (_roster.GivenUp is { } why)
+        if (_index.AbandonReason is { } reason)
         {
-            Fail(why);
+            Fail(reason);
             return null;
         }
-        PrefixIndexPartition part = _roster[partition];
-        if (!part.IsReady)
+        PrefixIndexPartition partitionIndex = _index[partition];
+        if (!partitionIndex.IsReady)
         {
-            if (part.Failure is { } failure && failure.Micros >= _beganMicros)
+            if (partitionIndex.Failure is { } failure && failure.Micros >= _beganMicros)
                 Fail(failure.Error);
-            _roster.Build();
+            _index.Build();
             return null;
         }
-        part.MoveTo(WallMs);
-        _digests[partition] = part.Digest;
-        return part;
+        partitionIndex.MoveTo(WallMs);
+        _digests[partition] = partitionIndex.Digest;
+        return partitionIndex;
     }
 }

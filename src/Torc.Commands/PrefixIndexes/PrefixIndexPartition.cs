@@ -10,11 +10,11 @@ using Torc.Node.Clients.PubSub;
 
 namespace Torc.Commands.PrefixIndexes;
 
-/// <param name="Mark">The row's fingerprint, or 0 if the key was deleted.</param>
-/// <param name="EndMs">The expiry time, or <see cref="long.MaxValue"/> for none.</param>
-/// <param name="Counts">Whether the key exists and has not expired.</param>
+/// <param name="Fingerprint">The row's fingerprint, or 0 if the key was deleted.</param>
+/// <param name="ExpiryMs">The expiry time, or <see cref="long.MaxValue"/> for none.</param>
+/// <param name="IsLive">Whether the key exists and has not expired.</param>
 /// <param name="Step">The sequence number of the key's last change.</param>
-internal readonly record struct PrefixIndexEntry(ulong Mark, long EndMs, byte[] Note, bool Counts, long Step);
+internal readonly record struct PrefixIndexEntry(ulong Fingerprint, long ExpiryMs, byte[] Payload, bool IsLive, long Step);
 
 internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
 {
@@ -22,17 +22,17 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
     /// The history keeps the most recent states and, separately, the states most recently reported to watchers, so that
     /// a frequently written key cannot evict the latter.
     /// </summary>
-    private const int StatesMax = 512, ToldMax = 64;
+    private const int StatesMax = 512, ReportedMax = 64;
 
     /// <summary>The minimum number of deleted keys that the history retains.</summary>
-    private const int GoneMin = 1_024;
+    private const int DeletedMin = 1_024;
 
     private readonly Dictionary<byte[], PrefixIndexEntry> _entries = new(new NameComparer(seed));
-    private readonly Queue<(ulong Digest, long Step)> _states = [], _told = [];
+    private readonly Queue<(ulong Digest, long Step)> _states = [], _reported = [];
     private ulong _sum;
-    private long _step, _oldestStep, _lastToldStep = -1;
+    private long _step, _oldestStep, _lastReportedStep = -1;
     private long _wallMs, _sinceMs, _untilMs = long.MaxValue; // No key expires between _sinceMs and _untilMs.
-    private int _gone;
+    private int _deleted;
 
     /// <summary>Whether the initial scan has visited all rows.</summary>
     public bool IsBuilt { get; set; }
@@ -58,18 +58,18 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
     public int Count => _entries.Count;
 
     /// <summary>The live keys, in no particular order.</summary>
-    public IEnumerable<KeyValuePair<byte[], PrefixIndexEntry>> Present => _entries.Where(static entry => entry.Value.Counts);
+    public IEnumerable<KeyValuePair<byte[], PrefixIndexEntry>> Present => _entries.Where(static entry => entry.Value.IsLive);
 
-    /// <param name="mark">The row's fingerprint, or 0 if the key was deleted.</param>
-    public void Set(ReadOnlySpan<byte> key, ulong mark, long endMs, ReadOnlySpan<byte> note)
+    /// <param name="fingerprint">The row's fingerprint, or 0 if the key was deleted.</param>
+    public void Set(ReadOnlySpan<byte> key, ulong fingerprint, long expiryMs, ReadOnlySpan<byte> payload)
     {
         Dictionary<byte[], PrefixIndexEntry>.AlternateLookup<ReadOnlySpan<byte>> byName = _entries.GetAlternateLookup<ReadOnlySpan<byte>>();
         bool isKnown = byName.TryGetValue(key, out PrefixIndexEntry old);
-        if (old.Mark == mark && (mark == 0 || old.EndMs == endMs))
+        if (old.Fingerprint == fingerprint && (fingerprint == 0 || old.ExpiryMs == expiryMs))
             return;
-        _gone += (mark == 0 ? 1 : 0) - (isKnown && old.Mark == 0 ? 1 : 0);
-        byName[key] = Changed(old, old with { Mark = mark, EndMs = endMs, Note = note.ToArray() });
-        if (_gone > 2 * Math.Max(hasHistory ? GoneMin : 0, _entries.Count - _gone))
+        _deleted += (fingerprint == 0 ? 1 : 0) - (isKnown && old.Fingerprint == 0 ? 1 : 0);
+        byName[key] = ApplyChange(old, old with { Fingerprint = fingerprint, ExpiryMs = expiryMs, Payload = payload.ToArray() });
+        if (_deleted > 2 * Math.Max(hasHistory ? DeletedMin : 0, _entries.Count - _deleted))
             ForgetOlderHalf();
     }
 
@@ -97,16 +97,16 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
         foreach (byte[] key in _entries.Keys)
         {
             ref PrefixIndexEntry entry = ref CollectionsMarshal.GetValueRefOrNullRef(_entries, key);
-            entry = Changed(entry, entry);
+            entry = ApplyChange(entry, entry);
         }
     }
 
     /// <summary>Returns the current digest, and remembers that this state was reported to a watcher.</summary>
-    public ulong Tell()
+    public ulong ReportDigest()
     {
-        if (_lastToldStep != _step)
-            Remember(_told, ToldMax);
-        _lastToldStep = _step;
+        if (_lastReportedStep != _step)
+            Remember(_reported, ReportedMax);
+        _lastReportedStep = _step;
         return Digest;
     }
 
@@ -118,12 +118,12 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
     {
         if (digest == Digest)
             return [];
-        long since = digest == 0 ? 0 : _told.Concat(_states).Where(state => state.Digest == digest).Select(static state => state.Step).DefaultIfEmpty(-1).Max();
+        long since = digest == 0 ? 0 : _reported.Concat(_states).Where(state => state.Digest == digest).Select(static state => state.Step).DefaultIfEmpty(-1).Max();
         if (digest != 0 && since < _oldestStep)
             return null;
         List<(byte[] Key, bool IsThere)> changed = [.. _entries
-            .Where(entry => digest == 0 ? entry.Value.Counts : entry.Value.Step > since)
-            .Select(static entry => (entry.Key, entry.Value.Counts))];
+            .Where(entry => digest == 0 ? entry.Value.IsLive : entry.Value.Step > since)
+            .Select(static entry => (entry.Key, entry.Value.IsLive))];
         changed.Sort(static (one, other) => one.Key.AsSpan().SequenceCompareTo(other.Key));
         return changed;
     }
@@ -131,20 +131,20 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
     /// <summary>
     /// Updates the digest and the history for an entry that replaces an old one, and returns the entry to store.
     /// </summary>
-    private PrefixIndexEntry Changed(PrefixIndexEntry old, PrefixIndexEntry entry)
+    private PrefixIndexEntry ApplyChange(PrefixIndexEntry old, PrefixIndexEntry entry)
     {
-        bool counts = entry.Mark != 0 && entry.EndMs > _wallMs;
-        if (counts)
-            _untilMs = Math.Min(_untilMs, entry.EndMs);
-        else if (entry.Mark != 0)
-            _sinceMs = Math.Max(_sinceMs, entry.EndMs);
-        (ulong before, ulong after) = (old.Counts ? old.Mark : 0, counts ? entry.Mark : 0);
+        bool isLive = entry.Fingerprint != 0 && entry.ExpiryMs > _wallMs;
+        if (isLive)
+            _untilMs = Math.Min(_untilMs, entry.ExpiryMs);
+        else if (entry.Fingerprint != 0)
+            _sinceMs = Math.Max(_sinceMs, entry.ExpiryMs);
+        (ulong before, ulong after) = (old.IsLive ? old.Fingerprint : 0, isLive ? entry.Fingerprint : 0);
         if (before == after)
-            return entry with { Counts = counts };
+            return entry with { IsLive = isLive };
         if (hasHistory && IsBuilt)
             Remember(_states, StatesMax);
         _sum += after - before;
-        return entry with { Counts = counts, Step = ++_step };
+        return entry with { IsLive = isLive, Step = ++_step };
     }
 
     private void Remember(Queue<(ulong, long)> states, int countMax)
@@ -157,12 +157,12 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
     private void ForgetOlderHalf()
     {
         foreach ((byte[] key, PrefixIndexEntry entry) in _entries
-            .Where(static entry => entry.Value.Mark == 0)
+            .Where(static entry => entry.Value.Fingerprint == 0)
             .OrderBy(static entry => entry.Value.Step)
-            .Take((_gone + 1) / 2).ToArray())
+            .Take((_deleted + 1) / 2).ToArray())
         {
             _entries.Remove(key);
-            (_oldestStep, _gone) = (Math.Max(_oldestStep, entry.Step), _gone - 1);
+            (_oldestStep, _deleted) = (Math.Max(_oldestStep, entry.Step), _deleted - 1);
         }
     }
 }

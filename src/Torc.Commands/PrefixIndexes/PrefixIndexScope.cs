@@ -12,17 +12,17 @@ internal abstract class PrefixIndexScope
     public virtual bool HasHistory => false;
 
     /// <summary>Whether entries carry a payload taken from the value, which requires loading chunked rows.</summary>
-    public virtual bool HasNotes => false;
+    public virtual bool HasPayloads => false;
 
-    public virtual bool Takes(RowKind kind) => true;
+    public virtual bool Includes(RowKind kind) => true;
 
     /// <summary>Returns the data that the index stores for a row, such as the labels of a time series.</summary>
-    public virtual ReadOnlySpan<byte> NoteOf(scoped in RowView row) => default;
+    public virtual ReadOnlySpan<byte> PayloadOf(scoped in RowView row) => default;
 
     /// <summary>
     /// Returns a nonzero hash that is equal on all replicas that have the same payload or, without payloads, the same
     /// row.
     /// </summary>
-    public ulong MarkOf(ReadOnlySpan<byte> key, scoped in RowView row, ReadOnlySpan<byte> note) =>
-        Math.Max(StableHash.Hash64(key, HasNotes ? StableHash.Hash64(note) : row.Digest), 1);
+    public ulong FingerprintOf(ReadOnlySpan<byte> key, scoped in RowView row, ReadOnlySpan<byte> payload) =>
+        Math.Max(StableHash.Hash64(key, HasPayloads ? StableHash.Hash64(payload) : row.Digest), 1);
 }

@@ -19,42 +19,42 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
     /// <summary>
     /// The maximum number of indexes per type of scope. Every write is compared with the prefix of every index.
     /// </summary>
-    public const int RostersMax = 256;
+    public const int IndexesMax = 256;
 
     /// <summary>
     /// The maximum number of keys in all indexes together. A key costs about 100 bytes plus its name.
     /// </summary>
     public const int KeysMax = 2_000_000;
 
-    private const long UnusedMicrosMax = 600_000_000, TendedMicros = 1_000_000;
+    private const long UnusedMicrosMax = 600_000_000, CleanupIntervalMicros = 1_000_000;
 
     /// <summary>
     /// An index that has been idle this long may be evicted for a new one. An abandoned index may be rebuilt after the
     /// same time.
     /// </summary>
-    private const long RestedMicros = 60_000_000;
+    private const long EvictableAfterMicros = 60_000_000;
 
     private readonly List<PrefixIndex> _all = [];
     private readonly HashSet<ushort> _damaged = [];
-    private long _nextTendedMicros;
+    private long _nextCleanupMicros;
 
     /// <summary>
     /// Gets or creates the index for a scope, which may still be under construction. Returns null if there are too many
     /// indexes.
     /// </summary>
-    public PrefixIndex? Use(byte keyspace, PrefixIndexScope subject)
+    public PrefixIndex? GetOrCreate(byte keyspace, PrefixIndexScope scope)
     {
-        PrefixIndex? roster = _all.Find(known => known.Keyspace == keyspace
-            && known.Subject.GetType() == subject.GetType()
-            && known.Subject.Prefix.AsSpan().SequenceEqual(subject.Prefix));
-        if (roster is null && _all.Count >= RostersMax)
-            Drop(RestedMicros);
-        if (roster is null && _all.Count(known => known.Subject.GetType() == subject.GetType()) < RostersMax)
-            _all.Add(roster = new PrefixIndex(shard, keyspace, subject));
-        if (roster is { GivenUp: null })
-            roster.UsedMicros = shard.Now.MonotonicMicros;
-        roster?.Build();
-        return roster;
+        PrefixIndex? index = _all.Find(known => known.Keyspace == keyspace
+            && known.Scope.GetType() == scope.GetType()
+            && known.Scope.Prefix.AsSpan().SequenceEqual(scope.Prefix));
+        if (index is null && _all.Count >= IndexesMax)
+            Drop(EvictableAfterMicros);
+        if (index is null && _all.Count(known => known.Scope.GetType() == scope.GetType()) < IndexesMax)
+            _all.Add(index = new PrefixIndex(shard, keyspace, scope));
+        if (index is { AbandonReason: null })
+            index.UsedMicros = shard.Now.MonotonicMicros;
+        index?.Build();
+        return index;
     }
 
     public bool Observes(byte keyspace) => _all.Count > 0;
@@ -65,12 +65,12 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
 
     public void OnTick()
     {
-        if (_all.Count == 0 || shard.Now.MonotonicMicros < _nextTendedMicros)
+        if (_all.Count == 0 || shard.Now.MonotonicMicros < _nextCleanupMicros)
             return;
-        _nextTendedMicros = shard.Deadline(0) + TendedMicros;
+        _nextCleanupMicros = shard.Deadline(0) + CleanupIntervalMicros;
         Drop(UnusedMicrosMax);
-        while (_all.Sum(static roster => roster.Keys) > KeysMax)
-            _all.MaxBy(static roster => roster.Keys)!.GiveUp($"ERR watched prefixes and series have more than "
+        while (_all.Sum(static index => index.Keys) > KeysMax)
+            _all.MaxBy(static index => index.Keys)!.Abandon($"ERR watched prefixes and series have more than "
                 + $"{KeysMax} keys in one shard: watch a longer prefix, or add nodes");
     }
 
@@ -79,14 +79,14 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
     /// </summary>
     public void OnStored(in RecordKey key, in RowView row, bool hasSameContent)
     {
-        foreach (PrefixIndex roster in _all)
+        foreach (PrefixIndex index in _all)
         {
-            if (roster.Keyspace != key.Keyspace || roster.GivenUp is not null || !key.Key.StartsWith(roster.Subject.Prefix))
+            if (index.Keyspace != key.Keyspace || index.AbandonReason is not null || !key.Key.StartsWith(index.Scope.Prefix))
                 continue;
-            if (row.Large is LargeEdit && roster.Subject.HasNotes && roster.Subject.Takes(row.Kind))
-                TakeStored(roster, key);
+            if (row.Large is LargeEdit && index.Scope.HasPayloads && index.Scope.Includes(row.Kind))
+                UpdateFromStore(index, key);
             else
-                roster.Take(key.Partition, key.Key, row);
+                index.Update(key.Partition, key.Key, row);
         }
     }
 
@@ -96,7 +96,7 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
     /// </summary>
     public void OnDamaged(ushort partition) => _damaged.Add(partition);
 
-    public void OnComplete(ushort partition)
+    public void OnCaughtUp(ushort partition)
     {
         if (_damaged.Remove(partition))
             Reset(null, partition);
@@ -109,31 +109,31 @@ internal sealed class ShardPrefixIndexes(Shard shard) : IRowObserver
     /// <param name="partition">A partition of this shard.</param>
     private void Reset(byte? keyspace, ushort partition)
     {
-        foreach (PrefixIndex roster in _all)
+        foreach (PrefixIndex index in _all)
         {
-            if (roster.GivenUp is null && roster.Keyspace == (keyspace ?? roster.Keyspace))
-                roster[partition].Reset();
+            if (index.AbandonReason is null && index.Keyspace == (keyspace ?? index.Keyspace))
+                index[partition].Reset();
         }
     }
 
     /// <summary>
     /// Rereads a row from the store and indexes it, because an edit of a large row carries only the row's header.
     /// </summary>
-    private void TakeStored(PrefixIndex roster, in RecordKey key)
+    private void UpdateFromStore(PrefixIndex index, in RecordKey key)
     {
         if (shard.Store.Find(key, null, out RecordView record, out _) == FindOutcome.Found && LocalRows.TryDecode(record, out RowView row))
-            roster.Take(key.Partition, key.Key, row);
+            index.Update(key.Partition, key.Key, row);
         else
-            roster.Defer(key.Partition, key.Key);
+            index.Defer(key.Partition, key.Key);
     }
 
     private void Drop(long unusedMicros)
     {
-        foreach (PrefixIndex unused in _all.FindAll(roster =>
-            shard.Now.MonotonicMicros - roster.UsedMicros
-            > (roster.GivenUp is null ? unusedMicros : RestedMicros)))
+        foreach (PrefixIndex unused in _all.FindAll(index =>
+            shard.Now.MonotonicMicros - index.UsedMicros
+            > (index.AbandonReason is null ? unusedMicros : EvictableAfterMicros)))
         {
-            unused.GiveUp("UNAVAILABLE the query took too long; try again");
+            unused.Abandon("UNAVAILABLE the query took too long; try again");
             _all.Remove(unused);
         }
     }

@@ -16,7 +16,7 @@ internal sealed record WatchCommand(byte[] Prefix, Revision? From, long? WaitMs)
         Traits = CommandTraits.LongPoll,
         Arity = -2,
         Kind = CommandKind.Plan,
-        Level = ClusterLevel.Rosters,
+        Level = ClusterLevel.PrefixIndexes,
         Flags = CommandFlags.ReadOnly | CommandFlags.Blocking | CommandFlags.NoScript | CommandFlags.NoMulti,
         Categories = ["keyspace", "read", "slow", "blocking"],
         Syntax = "prefix [FROM revision] [WAIT milliseconds]",
@@ -32,14 +32,14 @@ internal sealed record WatchCommand(byte[] Prefix, Revision? From, long? WaitMs)
     {
         var command = new WatchCommand(arguments[1].ToArray(), null, null);
         error = "";
-        for (int place = 2; place < arguments.Count && error.Length == 0; place += 2)
+        for (int at = 2; at < arguments.Count && error.Length == 0; at += 2)
         {
-            bool hasValue = place + 1 < arguments.Count;
-            if (hasValue && arguments[place].Is("FROM"u8))
-                (command, error) = WithRevision(command, arguments[place + 1], partitions);
-            else if (!hasValue || !arguments[place].Is("WAIT"u8))
+            bool hasValue = at + 1 < arguments.Count;
+            if (hasValue && arguments[at].Is("FROM"u8))
+                (command, error) = WithRevision(command, arguments[at + 1], partitions);
+            else if (!hasValue || !arguments[at].Is("WAIT"u8))
                 error = CommandErrors.Syntax.Text();
-            else if (ArgumentText.TryInteger(arguments[place + 1], out long waitMs) && waitMs is >= 0 and <= int.MaxValue)
+            else if (ArgumentText.TryInteger(arguments[at + 1], out long waitMs) && waitMs is >= 0 and <= int.MaxValue)
                 command = command with { WaitMs = waitMs };
             else
                 error = $"ERR WAIT must be from 0 to {int.MaxValue} milliseconds";

@@ -14,7 +14,7 @@ internal enum WatchOptions
     None = 0,
 
     /// <summary>Ignore the command's revision, and return all keys.</summary>
-    FromNothing = 1,
+    FromScratch = 1,
     InResp3 = 2,
 }
 
@@ -26,7 +26,7 @@ internal enum WatchOutcome : byte
     More,
 
     /// <summary>The history does not reach back to the revision.</summary>
-    Lost,
+    HistoryLost,
 }
 
 /// <summary>
@@ -40,23 +40,23 @@ internal sealed class WatchJob : PrefixIndexJob
     /// <summary>For a longer value, only the type is returned.</summary>
     public const int ValueBytesMax = 1 << 20;
 
-    private const int PartialBytesUsual = 1 << 20, PartitionBytesMax = 32 << 20, KeysInStep = 1_024, BytesInStep = 4 << 20;
+    private const int SoftLimitBytes = 1 << 20, PartitionBytesMax = 32 << 20, KeysInStep = 1_024, BytesInStep = 4 << 20;
 
     /// <summary>
     /// After this time, the task returns the changes that it has so far. A task that timed out would return nothing, so
     /// its retries would make no progress.
     /// </summary>
-    private const int UsualMs = 1_000;
+    private const int SoftLimitMs = 1_000;
 
     private readonly SortedDictionary<byte[], byte[]> _changes = new(BytesComparer.Instance);
     private Revision? _from;
     private WatchOutcome _outcome;
-    private long _bytes, _usualUntilMicros;
+    private long _bytes, _softDeadlineMicros;
     private int _keysOfStep, _bytesOfStep;
 
-    private WatchOptions Terms => (WatchOptions)CurrentTask.Subject;
+    private WatchOptions RequestedOptions => (WatchOptions)CurrentTask.Subject;
 
-    private RespProtocol Protocol => Terms.HasFlag(WatchOptions.InResp3) ? RespProtocol.Resp3 : RespProtocol.Resp2;
+    private RespProtocol Protocol => RequestedOptions.HasFlag(WatchOptions.InResp3) ? RespProtocol.Resp3 : RespProtocol.Resp2;
 
     public override bool Open()
     {
@@ -65,42 +65,42 @@ internal sealed class WatchJob : PrefixIndexJob
             Fail(error);
             return false;
         }
-        _from = Terms.HasFlag(WatchOptions.FromNothing) ? null : command.From;
+        _from = RequestedOptions.HasFlag(WatchOptions.FromScratch) ? null : command.From;
         return TryUse(new AllKeys(command.Prefix));
     }
 
     public override IEnumerable<PendingIoWait> Compute(ByteWriter partial)
     {
         partial.WriteByte(0);
-        _usualUntilMicros = Shard.Deadline(UsualMs);
+        _softDeadlineMicros = Shard.Deadline(SoftLimitMs);
         foreach (ushort partition in Partitions)
         {
             // Keys may change while they are read, so repeat until the partition's digest matches the state last read.
-            ulong had = _from?[partition] ?? 0, told = had;
-            for (PrefixIndexPartition? part; (part = TryLookAt(partition)) is null || (part.Digest != told && GoesOn(partial));)
+            ulong known = _from?[partition] ?? 0, reported = known;
+            for (PrefixIndexPartition? index; (index = TryGetPartition(partition)) is null || (index.Digest != reported && ShouldContinue(partial));)
             {
-                List<(byte[] Key, bool IsThere)>? changed = part?.ChangedSince(told);
-                if (part is null)
-                    yield return ForBuild();
+                List<(byte[] Key, bool IsThere)>? changed = index?.ChangedSince(reported);
+                if (index is null)
+                    yield return WaitForBuild();
                 else if (changed is null)
-                    _outcome = WatchOutcome.Lost;
+                    _outcome = WatchOutcome.HistoryLost;
                 else
-                    told = part.Tell();
+                    reported = index.ReportDigest();
                 foreach (PendingIoWait wait in Read(partition, changed ?? []))
                     yield return wait;
             }
-            if (told != had)
-                Write(partial, partition, told);
+            if (reported != known)
+                Write(partial, partition, reported);
             _changes.Clear();
             _bytes = 0;
         }
         partial.Patch(0, 1)[0] = (byte)_outcome;
     }
 
-    private bool GoesOn(ByteWriter partial)
+    private bool ShouldContinue(ByteWriter partial)
     {
-        bool isLate = partial.Length > sizeof(WatchOutcome) && Shard.Now.MonotonicMicros > _usualUntilMicros;
-        if (_outcome == WatchOutcome.All && (isLate || partial.Length > PartialBytesUsual))
+        bool isLate = partial.Length > sizeof(WatchOutcome) && Shard.Now.MonotonicMicros > _softDeadlineMicros;
+        if (_outcome == WatchOutcome.All && (isLate || partial.Length > SoftLimitBytes))
             _outcome = WatchOutcome.More;
         return _outcome == WatchOutcome.All;
     }
@@ -117,9 +117,9 @@ internal sealed class WatchJob : PrefixIndexJob
 
     private IEnumerable<PendingIoWait> Read(ushort partition, List<(byte[] Key, bool IsThere)> changed)
     {
-        foreach ((byte[] key, bool isThere) in changed)
+        foreach ((byte[] key, bool exists) in changed)
         {
-            while (TryRead(partition, key, isThere) is { } wait)
+            while (TryRead(partition, key, exists) is { } wait)
                 yield return wait;
             if (_bytes > PartitionBytesMax)
                 Fail($"ERR the watched keys in one partition exceed {PartitionBytesMax >> 20} MB; watch a longer "
@@ -127,7 +127,7 @@ internal sealed class WatchJob : PrefixIndexJob
             if (++_keysOfStep < KeysInStep && _bytesOfStep < BytesInStep)
                 continue;
             (_keysOfStep, _bytesOfStep) = (0, 0);
-            yield return PendingIoWait.ForOthers;
+            yield return PendingIoWait.Yield;
         }
     }
 
@@ -135,12 +135,12 @@ internal sealed class WatchJob : PrefixIndexJob
     /// Adds a key to the changes. Returns the I/O to wait for if its row or its chunks must be loaded first, and
     /// otherwise null.
     /// </summary>
-    private PendingIoWait? TryRead(ushort partition, byte[] name, bool isThere)
+    private PendingIoWait? TryRead(ushort partition, byte[] name, bool exists)
     {
         var key = new RecordKey(Keyspace, partition, name);
         RowView row = RowView.Absent;
         ColdRead? cold = null;
-        FindOutcome found = isThere ? Shard.Rows.Read(key, Finished, Shard.Outbox, out row, out cold) : FindOutcome.NotFound;
+        FindOutcome found = exists ? Shard.Rows.Read(key, Finished, Shard.Outbox, out row, out cold) : FindOutcome.NotFound;
         if (found == FindOutcome.Cold)
             return new PendingIoWait(cold);
         if (found == FindOutcome.Damaged)

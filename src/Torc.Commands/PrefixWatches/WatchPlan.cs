@@ -18,19 +18,19 @@ namespace Torc.Commands.PrefixWatches;
 
 internal sealed class WatchPlan : CommandPlan, IUnblockable
 {
-    private const int PauseMs = 50, LookTimeoutMs = 10_000;
+    private const int PauseMs = 50, PollTimeoutMs = 10_000;
 
     /// <summary>The maximum age at which another watcher's poll is reused.</summary>
     private const long SharedMicros = 50_000;
 
-    private const long ReminderMicros = 5_000_000;
+    private const long KeepAliveIntervalMicros = 5_000_000;
 
     private readonly ByteWriter _changes = new();
     private PlanContext _context = null!;
     private WatchCommand _command = null!;
     private Revision _revision = null!;
     private ScatterGatherQuery? _gather;
-    private WatchSnapshot _look = null!;
+    private WatchSnapshot _poll = null!;
     private WatchOutcome _outcome;
     private bool _isReset, _differs;
     private int _count, _pausePart = -1;
@@ -42,7 +42,7 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
 
     private long NowMicros => Session.Now.MonotonicMicros;
 
-    private ulong Name => StableHash.Hash64(_command.Prefix, (ulong)_context.Databases.PlaceOf(_context.Call.Keyspace) << 8 | (byte)_context.Call.ReadLevel);
+    private ulong WatchId => StableHash.Hash64(_command.Prefix, (ulong)_context.Databases.StorageIdOf(_context.Call.Keyspace) << 8 | (byte)_context.Call.ReadLevel);
 
     public override void Start(PlanContext context)
     {
@@ -54,7 +54,7 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
         }
         (_command, _isReset, _endMicros) = (command, command.From is null, NowMicros + (command.WaitMs * Instant.MicrosPerMs) ?? long.MaxValue);
         _revision = command.From ?? new Revision(Session.Node.PartitionCount);
-        Look(StableHash.Hash64(_revision.Encode()));
+        Poll(StableHash.Hash64(_revision.Encode()));
     }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
@@ -70,7 +70,7 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
         else if (_gather is not null)
         {
             _gather.OnReply(part, reply);
-            EndLookIfOver();
+            FinishPollIfDone();
         }
     }
 
@@ -88,48 +88,48 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
     private void OnPaused()
     {
         _context.RefreshMapping();
-        if (Session.Node.Sightings.Find(Name) is { } last && last.State == _look.State && NowMicros - last.Micros < SharedMicros)
+        if (Session.Node.WatchSnapshots.Find(WatchId) is { } last && last.State == _poll.State && NowMicros - last.Micros < SharedMicros)
             PauseOrAnswer();
         else
-            Look(_look.State);
+            Poll(_poll.State);
     }
 
     /// <param name="state">
     /// The hash of this watcher's revision. Other watchers with that revision treat the poll as done while it is
     /// running.
     /// </param>
-    private void Look(ulong state)
+    private void Poll(ulong state)
     {
         Session.Login.Refresh();
-        if (Session.Login.Reauthorize(_context.Call, isOfExec: false) is { } denied)
+        if (Session.Login.Reauthorize(_context.Call, isAtExec: false) is { } denied)
             Fail(denied);
         else if (!Session.Login.TryAdmitPrefix(_context.Call, _command.Prefix, KeyRights.Read, _context.Reply))
             _context.Finish();
         if (_context.Finished)
             return;
-        WatchSnapshot? last = Session.Node.Sightings.Find(Name);
-        bool reminds = last is null || NowMicros - last.RemindedMicros > ReminderMicros;
-        _look = new WatchSnapshot(Name, state, NowMicros, reminds ? NowMicros : last!.RemindedMicros);
+        WatchSnapshot? last = Session.Node.WatchSnapshots.Find(WatchId);
+        bool needsKeepAlive = last is null || NowMicros - last.KeepAliveMicros > KeepAliveIntervalMicros;
+        _poll = new WatchSnapshot(WatchId, state, NowMicros, needsKeepAlive ? NowMicros : last!.KeepAliveMicros);
         if (last is null || last.State == state)
-            Session.Node.Sightings.Note(_look);
-        if (reminds)
-            RemindReplicas();
-        WatchOptions terms = (_isReset ? WatchOptions.FromNothing : 0) | (_context.Call.Protocol == RespProtocol.Resp3 ? WatchOptions.InResp3 : 0);
-        _gather = new ScatterGatherQuery(_context, new GatherOptions(LookTimeoutMs)
+            Session.Node.WatchSnapshots.Store(_poll);
+        if (needsKeepAlive)
+            SendKeepAlives();
+        WatchOptions options = (_isReset ? WatchOptions.FromScratch : 0) | (_context.Call.Protocol == RespProtocol.Resp3 ? WatchOptions.InResp3 : 0);
+        _gather = new ScatterGatherQuery(_context, new GatherOptions(PollTimeoutMs)
         {
-            Subject = (ulong)terms,
+            Subject = (ulong)options,
             TimeLimit = "the first watch of a prefix scans all keys, and the scan continues in the background; "
                 + "try again"
-        }, Take);
+        }, MergePartial);
         _gather.Start();
-        EndLookIfOver();
+        FinishPollIfDone();
     }
 
     /// <summary>
     /// Asks every shard to maintain a prefix index and its history, even on replicas that the consistency level does
     /// not read, because they may have to answer when others fail. The replies are ignored.
     /// </summary>
-    private void RemindReplicas()
+    private void SendKeepAlives()
     {
         ClusterView view = Session.View;
         HashSet<(ushort Node, int Shard)> asked = [];
@@ -140,15 +140,15 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
                 if (view.IsUp(node) && asked.Add((node, partition % (Session.Node.TaskLayouts.ShardsOf(node) ?? Session.Node.Shards.Count))))
                     TaskCommand.Issue(_context, new TaskRequest(TaskPurpose.Roots, node, [partition])
                     {
-                        Id = Session.NextLockId(),
+                        Id = Session.NextHoldId(),
                         KnownEpoch = view.Map.Epoch,
-                        MsLeft = LookTimeoutMs
+                        MsLeft = PollTimeoutMs
                     });
             }
         }
     }
 
-    private void Take(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> partial)
+    private void MergePartial(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> partial)
     {
         var from = new ByteReader(partial.Span);
         _outcome = (WatchOutcome)Math.Max((byte)_outcome, from.ReadByte());
@@ -160,7 +160,7 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
         }
     }
 
-    private void EndLookIfOver()
+    private void FinishPollIfDone()
     {
         if (_gather is not { IsOver: true } gather)
             return;
@@ -169,16 +169,16 @@ internal sealed class WatchPlan : CommandPlan, IUnblockable
         {
             Fail(error);
         }
-        else if (_outcome == WatchOutcome.Lost)
+        else if (_outcome == WatchOutcome.HistoryLost)
         {
             (_revision, _isReset, _outcome, _count) = (new Revision(Session.Node.PartitionCount), true, WatchOutcome.All, 0);
             _changes.Clear();
-            Look(_look.State);
+            Poll(_poll.State);
         }
         else
         {
-            if (_outcome == WatchOutcome.All && !(Session.Node.Sightings.Find(Name)?.Micros > _look.Micros))
-                Session.Node.Sightings.Note(_differs || _isReset ? _look with { State = StableHash.Hash64(_revision.Encode()) } : _look);
+            if (_outcome == WatchOutcome.All && !(Session.Node.WatchSnapshots.Find(WatchId)?.Micros > _poll.Micros))
+                Session.Node.WatchSnapshots.Store(_differs || _isReset ? _poll with { State = StableHash.Hash64(_revision.Encode()) } : _poll);
             PauseOrAnswer();
         }
     }

@@ -10,11 +10,11 @@ namespace Torc.Commands.PubSub;
 internal static class SubscribeCommands
 {
     private const CommandFlags Flags = CommandFlags.PubSub | CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale | CommandFlags.WhileSubscribed;
-    private const string OfChannels = "O(N) for N channels";
+    private const string PerChannelComplexity = "O(N) for N channels";
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Make("subscribe", -2, "2.0.0", TopicKind.Channel, "channel [channel ...]", OfChannels,
+        Make("subscribe", -2, "2.0.0", TopicKind.Channel, "channel [channel ...]", PerChannelComplexity,
             "Subscribes this connection to channels. It receives the messages that are published through any node."),
         Make("unsubscribe", -1, "2.0.0", TopicKind.Channel, "[channel [channel ...]]", "O(N) for N channels",
             "Ends this connection's subscriptions to the given channels, or to all channels."),
@@ -23,7 +23,7 @@ internal static class SubscribeCommands
                 + "through."),
         Make("punsubscribe", -1, "2.0.0", TopicKind.Pattern, "[pattern [pattern ...]]", "O(N) for N patterns",
             "Ends this connection's subscriptions to the given patterns, or to all patterns."),
-        Make("ssubscribe", -2, "7.0.0", TopicKind.ShardChannel, "shardchannel [shardchannel ...]", OfChannels,
+        Make("ssubscribe", -2, "7.0.0", TopicKind.ShardChannel, "shardchannel [shardchannel ...]", PerChannelComplexity,
             "Subscribes this connection to shard channels. On the port for cluster clients, send it to the master of "
                 + "their slot.")
             with { Traits = CommandTraits.FailsInTransaction },

@@ -33,8 +33,8 @@ internal sealed class AuditJob : ShardJob
 
     public override bool Open()
     {
-        if (Arguments.Count == PagedLoad.StubAt + 1 && Partitions.Length == 1
-            && TreeAudit.ReadStub(Arguments[PagedLoad.StubAt]) is { } row)
+        if (Arguments.Count == PagedLoad.ManifestAt + 1 && Partitions.Length == 1
+            && TreeAudit.ReadManifest(Arguments[PagedLoad.ManifestAt]) is { } row)
             _row = row;
         else
             Fail(TaskCommand.MalformedError);
@@ -55,7 +55,7 @@ internal sealed class AuditJob : ShardJob
     private AuditState Poll()
     {
         ReadOnlySpan<byte> key = Arguments[PagedLoad.KeyAt];
-        TreeRoots roots = _row.Parts!.Trees!;
+        TreeRoots roots = _row.Manifest!.Trees!;
         if (!PagedLoad.CanPage(Shard, Shard.View.Map!) || !Shard.Chunks.MayChunk(key))
             return AuditState.Unsupported;
         if (roots.Nodes.Any(root => root.Id.Length > Shard.RecordBytesMax))
@@ -63,7 +63,7 @@ internal sealed class AuditJob : ShardJob
         if (_row.Kind == RowKind.Stream && StreamAudit.GroupsLengthOf(_row) > Shard.Chunks.BytesMaxOf(key))
             return AuditState.GroupsTooLarge;
         ChunkOwner owner = Shard.Chunks.OwnerOf(new RecordKey(Keyspace, Partitions[0], key));
-        if (owner.Tasks.OfType<Audit>().FirstOrDefault(audit => audit.IsOf(_row)) is { } started)
+        if (owner.Tasks.OfType<Audit>().FirstOrDefault(audit => audit.Matches(_row)) is { } started)
             return started.Report();
         owner.Start(new Audit(owner, _row));
         return AuditState.Running;
@@ -81,13 +81,13 @@ internal sealed class AuditJob : ShardJob
 
         private AuditState _state = AuditState.Running;
 
-        private TreeRoots Roots => row.Parts!.Trees!;
+        private TreeRoots Roots => row.Manifest!.Trees!;
 
         private bool IsLeased => owner.Trees.Leases.Exists(lease =>
             lease.IsComplete && lease.Roots == Roots && Shard.Now.MonotonicMicros < lease.UntilMicros);
 
-        public bool IsOf(LargeRow other) =>
-            other.Kind == row.Kind && other.Parts!.Trees == Roots && other.ContentLength == row.ContentLength
+        public bool Matches(LargeRow other) =>
+            other.Kind == row.Kind && other.Manifest!.Trees == Roots && other.ContentLength == row.ContentLength
             && other.Header.SequenceEqual(row.Header);
 
         /// <summary>Renews the lease of trees that have passed, because other replicas may take much longer.</summary>
@@ -97,7 +97,7 @@ internal sealed class AuditJob : ShardJob
                 return _state;
             if (!IsLeased)
                 return AuditState.Running; // this audit is about to end, and the next poll starts another
-            owner.Trees.AddLease(Roots, ChunkSweep.UnusedMs(Shard));
+            owner.Trees.AddLease(Roots, ChunkSweep.UnusedGraceMs(Shard));
             return AuditState.Passed;
         }
 
@@ -108,12 +108,12 @@ internal sealed class AuditJob : ShardJob
             if (_state == AuditState.Running)
             {
                 _state = AuditState.Passed;
-                owner.Trees.AddLease(Roots, ChunkSweep.UnusedMs(Shard));
+                owner.Trees.AddLease(Roots, ChunkSweep.UnusedGraceMs(Shard));
                 while (IsLeased) // the write of the manifest shortens the lease
                     yield return PendingIoWait.Later;
                 yield break;
             }
-            for (long until = Shard.Deadline(ChunkSweep.FormerMs(Shard)); Shard.Now.MonotonicMicros < until;)
+            for (long until = Shard.Deadline(ChunkSweep.ReleasedGraceMs(Shard)); Shard.Now.MonotonicMicros < until;)
                 yield return PendingIoWait.Later; // stay alive so that the next poll finds the failure
         }
 
@@ -136,22 +136,22 @@ internal sealed class AuditJob : ShardJob
 
         private IEnumerable<PendingIoWait> Check(TreeAudit audit, ChunkId[] nodes)
         {
-            owner.Trees.InUseUntilMicros = Shard.Deadline(ChunkSweep.UnusedMs(Shard));
+            owner.Trees.InUseUntilMicros = Shard.Deadline(ChunkSweep.UnusedGraceMs(Shard));
             Array.ForEach(nodes, owner.Trees.Claim);
             var search = new ChunkSearch(this, owner.Trees, nodes);
-            foreach (PendingIoWait wait in search.Run(keeps: true))
+            foreach (PendingIoWait wait in search.Run(stores: true))
                 yield return wait;
             if (search.FetchedBytes > 0)
                 // Schedule a cleanup, in case no manifest ever refers to the fetched nodes.
                 Shard.Paging.Scrub.Request(owner.Key.Partition);
-            if (search.HasFailedToKeep || Array.IndexOf(search.Found, null) >= 0)
+            if (search.HasFailedToStore || Array.IndexOf(search.Found, null) >= 0)
             {
                 _state = AuditState.Incomplete;
                 yield break;
             }
-            bool isRight = false;
-            yield return PendingIoWait.Aside(() => isRight = audit.TryAccept(search.Found!));
-            if (!isRight)
+            bool isValid = false;
+            yield return PendingIoWait.InBackground(() => isValid = audit.TryAccept(search.Found!));
+            if (!isValid)
                 _state = AuditState.Malformed;
         }
     }

@@ -12,35 +12,35 @@ internal sealed class ChunkedValue
 {
     private readonly Version _version;
     private readonly LargeRow _row;
-    private readonly Action<ReadOnlySpan<byte>> _take;
+    private readonly Action<ReadOnlySpan<byte>> _onPiece;
     private RowLoader? _loader;
 
     /// <param name="row">A chunked row.</param>
-    /// <param name="take">
+    /// <param name="onPiece">
     /// Receives the value in pieces. If the value has no journal, its chunks are passed through without buffering.
     /// </param>
-    public ChunkedValue(in RowView row, Action<ReadOnlySpan<byte>> take)
+    public ChunkedValue(in RowView row, Action<ReadOnlySpan<byte>> onPiece)
     {
         bool isRow = RowView.TryDecode(row.MaxVersion, row.Encoded, out RowView own);
         Check.That(isRow);
-        (_version, _row, _take) = (row.MaxVersion, (LargeRow)own.Large!, take);
+        (_version, _row, _onPiece) = (row.MaxVersion, (LargeRow)own.Large!, onPiece);
         if (!HasJournal)
-            take(_row.Header);
+            onPiece(_row.Header);
     }
 
-    /// <summary>The chunks that the caller must pass to <see cref="Take"/>, in this order.</summary>
-    public IEnumerable<ChunkId> Parts => _row.Parts!.All;
+    /// <summary>The chunks that the caller must pass to <see cref="AddChunk"/>, in this order.</summary>
+    public IEnumerable<ChunkId> Chunks => _row.Manifest!.All;
 
-    private bool HasJournal => _row.Parts!.JournalBytes > 0;
+    private bool HasJournal => _row.Manifest!.JournalBytes > 0;
 
     private RowLoader Loader => _loader ??= new RowLoader(_row);
 
-    public void Take(ReadOnlySpan<byte> part)
+    public void AddChunk(ReadOnlySpan<byte> chunk)
     {
         if (HasJournal)
-            Loader.Take(part);
+            Loader.Consume(chunk);
         else
-            _take(part);
+            _onPiece(chunk);
     }
 
     /// <summary>Finishes the value. Returns false if the chunks do not match the row's manifest.</summary>
@@ -51,7 +51,7 @@ internal sealed class ChunkedValue
         if (!Loader.TryEnd())
             return false;
         _row.View(_version, out RowView row);
-        _take(row.Value);
+        _onPiece(row.Value);
         return true;
     }
 }

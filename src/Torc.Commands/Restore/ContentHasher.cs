@@ -16,7 +16,7 @@ namespace Torc.Commands.Restore;
 internal sealed class ContentHasher
 {
     private readonly XxHash128 _hash = new();
-    private readonly List<byte> _begun = []; // an element that continues in the next piece
+    private readonly List<byte> _partialElement = []; // an element that continues in the next piece
     private RowKind _kind;
     private Phase _phase;
     private UInt128 _sum;
@@ -44,28 +44,28 @@ internal sealed class ContentHasher
         _kind = head.Kind;
         _phase = level >= ClusterLevel.PagedRows && NameOrder.AppliesTo(_kind) ? Phase.Header : Phase.Bytes;
         _sum = 0;
-        _begun.Clear();
+        _partialElement.Clear();
     }
 
     /// <summary>The first piece must contain the value's whole header.</summary>
     public void Append(ReadOnlySpan<byte> piece)
     {
         if (_phase == Phase.Header)
-            _phase = !ElementReader.HasDeadlines(piece) && Varint.TryRead(ref piece, out _)
+            _phase = !ElementReader.HasExpiries(piece) && Varint.TryRead(ref piece, out _)
                 ? Phase.Elements
                 : Phase.Bytes;
         if (_phase == Phase.Bytes)
         {
             _hash.Append(piece);
         }
-        else if (_begun.Count == 0)
+        else if (_partialElement.Count == 0)
         {
-            _begun.AddRange(piece[AddElements(piece)..]);
+            _partialElement.AddRange(piece[AddElements(piece)..]);
         }
         else
         {
-            _begun.AddRange(piece);
-            _begun.RemoveRange(0, AddElements(CollectionsMarshal.AsSpan(_begun)));
+            _partialElement.AddRange(piece);
+            _partialElement.RemoveRange(0, AddElements(CollectionsMarshal.AsSpan(_partialElement)));
         }
     }
 
@@ -76,7 +76,7 @@ internal sealed class ContentHasher
             Span<byte> sum = stackalloc byte[2 * sizeof(ulong)];
             BinaryPrimitives.WriteUInt128LittleEndian(sum, _sum);
             _hash.Append(sum);
-            _hash.Append(CollectionsMarshal.AsSpan(_begun));
+            _hash.Append(CollectionsMarshal.AsSpan(_partialElement));
         }
         return new ContentRoot(1, _hash.GetCurrentHashAsUInt128());
     }

@@ -21,11 +21,11 @@ internal sealed class LongLoad : CommandPlan
     private const int KeyAt = 2, HeadAt = 3, PiecesAt = 4;
     private const int StepBytes = 4 << 20;
 
-    private readonly List<ChunkId> _parts = [];
+    private readonly List<ChunkId> _chunks = [];
     private IEnumerator<bool> _steps = null!;
     private ValueHead _head;
     private byte[] _value = [];
-    private bool _isRight;
+    private bool _isValid;
 
     /// <summary>The length of the value's header, which precedes the content that is stored in chunks.</summary>
     private int HeaderBytes => ValuePatch.HeaderBytesOf(_head.Kind, _value);
@@ -33,7 +33,7 @@ internal sealed class LongLoad : CommandPlan
     public override void Start(PlanContext context)
     {
         _steps = Run(context).GetEnumerator();
-        GoOn(context);
+        Resume(context);
     }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
@@ -45,11 +45,11 @@ internal sealed class LongLoad : CommandPlan
         }
         else if (context.Outstanding == 0)
         {
-            GoOn(context);
+            Resume(context);
         }
     }
 
-    private void GoOn(PlanContext context)
+    private void Resume(PlanContext context)
     {
         if (!_steps.MoveNext())
             context.Finish();
@@ -59,7 +59,7 @@ internal sealed class LongLoad : CommandPlan
     private IEnumerable<bool> Run(PlanContext context)
     {
         CommandBuffer arguments = context.Arguments;
-        Shard limits = context.Session.Node.Shards[0];
+        Shard shard = context.Session.Node.Shards[0];
         int length = Enumerable.Range(PiecesAt, arguments.Count - PiecesAt).Sum(at => arguments[at].Length);
         if (!ValueHead.TryRead(arguments[HeadAt], out _head))
         {
@@ -74,48 +74,48 @@ internal sealed class LongLoad : CommandPlan
             TaskCommand.Pause(context);
             yield return true;
         }
-        int partedBytesMax = Math.Min(limits.Chunks.BytesMaxOf(arguments[KeyAt]), _head.Kind == RowKind.String ? RespLimits.RefusedBulkBytesMax : int.MaxValue);
+        int chunkedBytesMax = Math.Min(shard.Chunks.BytesMaxOf(arguments[KeyAt]), _head.Kind == RowKind.String ? RespLimits.RefusedBulkBytesMax : int.MaxValue);
         bool keepsSiblings = context.Session.View.Map!.Keyspaces[context.Call.Keyspace].Policy == KeyspacePolicy.Siblings;
-        bool isInParts = !keepsSiblings && _head.MayBeInParts(_value) && length >= limits.Chunks.BytesMin
-            && length <= partedBytesMax && partedBytesMax > limits.RecordBytesMax;
-        if (!isInParts && length + arguments[KeyAt].Length > limits.RecordBytesMax)
+        bool isChunked = !keepsSiblings && _head.MayBeChunked(_value) && length >= shard.Chunks.BytesMin
+            && length <= chunkedBytesMax && chunkedBytesMax > shard.RecordBytesMax;
+        if (!isChunked && length + arguments[KeyAt].Length > shard.RecordBytesMax)
         {
             context.Reply.Error($"ERR a value of {length} bytes is too large for this cluster's segment-bytes; restore "
                 + "into a cluster whose segments are at least as large as those of the backup");
             yield break;
         }
-        Chunker? cutter = isInParts ? limits.Chunks.Splitter : null;
-        TaskCommand.Pause(context, () => CheckAndCut(cutter));
+        Chunker? chunker = isChunked ? shard.Chunks.Splitter : null;
+        TaskCommand.Pause(context, () => ValidateAndSplit(chunker));
         yield return true;
-        if (!_isRight)
+        if (!_isValid)
         {
             context.Reply.Error(RestoreCommands.ValueError);
             yield break;
         }
         if (DataTypes.Find(_head.Kind)?.CheckClusterLevel(context.Call, _value, context.Reply) == false)
             yield break;
-        for (int next = 0, offset = HeaderBytes; next < _parts.Count;)
+        for (int next = 0, offset = HeaderBytes; next < _chunks.Count;)
         {
-            for (; next < _parts.Count && context.Outstanding < ChunkCommand.InFlightMax; offset += _parts[next++].Length)
-                ChunkCommand.Issue(context, context.Databases.PlaceOf(context.Call.Keyspace), arguments[KeyAt],
-                    _parts[next], _value.AsSpan(offset, _parts[next].Length));
+            for (; next < _chunks.Count && context.Outstanding < ChunkCommand.InFlightMax; offset += _chunks[next++].Length)
+                ChunkCommand.Issue(context, context.Databases.StorageIdOf(context.Call.Keyspace), arguments[KeyAt],
+                    _chunks[next], _value.AsSpan(offset, _chunks[next].Length));
             yield return true;
         }
-        context.Issue(isInParts ? OfStub(context) : OfValue(context));
+        context.Issue(isChunked ? ManifestRequest(context) : ValueRequest(context));
         yield return true;
         context.Reply.Ok();
     }
 
-    private void CheckAndCut(Chunker? cutter)
+    private void ValidateAndSplit(Chunker? chunker)
     {
-        _isRight = _head.Takes(_value);
-        if (!_isRight || cutter is null)
+        _isValid = _head.IsValidValue(_value);
+        if (!_isValid || chunker is null)
             return;
-        for (int offset = HeaderBytes; offset < _value.Length; offset += _parts[^1].Length)
-            _parts.Add(ChunkId.Of(cutter.Value.First(_value.AsSpan(offset))));
+        for (int offset = HeaderBytes; offset < _value.Length; offset += _chunks[^1].Length)
+            _chunks.Add(ChunkId.Of(chunker.Value.First(_value.AsSpan(offset))));
     }
 
-    private Request OfValue(PlanContext context)
+    private Request ValueRequest(PlanContext context)
     {
         Request request = context.NewRequest(RestoreCommands.Load);
         request.Arguments.Add(context.Arguments[KeyAt]);
@@ -124,17 +124,17 @@ internal sealed class LongLoad : CommandPlan
         return request;
     }
 
-    private Request OfStub(PlanContext context)
+    private Request ManifestRequest(PlanContext context)
     {
-        using ByteWriter summary = new(), stub = new();
+        using ByteWriter summary = new(), manifest = new();
         byte[] header = _value[..HeaderBytes];
-        RowWriter.Value(summary, new Version(1, 0), _head.Kind, header, deadlineMs: 0);
-        new ChunkManifest().With(header, _parts, journalBytes: 0).WriteStub(stub, summary.Written, _value.Length - header.Length);
+        RowWriter.Value(summary, new Version(1, 0), _head.Kind, header, expiryMs: 0);
+        new ChunkManifest().With(header, _chunks, journalBytes: 0).WriteManifest(manifest, summary.Written, _value.Length - header.Length);
         Request request = context.NewRequest(InternalCommands.Put);
         request.Arguments.Add(context.Arguments[KeyAt]);
         NumberArgument.Add(request.Arguments, (ulong)((int)_head.Kind + InternalCommands.ManifestKind));
-        request.Arguments.Add(stub.Written);
-        NumberArgument.Add(request.Arguments, (ulong)_head.DeadlineMs);
+        request.Arguments.Add(manifest.Written);
+        NumberArgument.Add(request.Arguments, (ulong)_head.ExpiryMs);
         return request;
     }
 }

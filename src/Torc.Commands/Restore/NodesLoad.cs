@@ -52,11 +52,11 @@ internal sealed class NodesLoad : CommandPlan
     private void IssueMore(PlanContext context)
     {
         CommandBuffer arguments = context.Arguments;
-        byte place = context.Databases.PlaceOf(context.Call.Keyspace);
+        byte keyspace = context.Databases.StorageIdOf(context.Call.Keyspace);
         while (_next < arguments.Count && context.Outstanding < InFlightMax)
         {
             ReadOnlySpan<byte> node = arguments[_next++];
-            ChunkCommand.Issue(context, place, arguments[KeyAt], ChunkId.Of(node), node, ChunkFlags.Node);
+            ChunkCommand.Issue(context, keyspace, arguments[KeyAt], ChunkId.Of(node), node, ChunkFlags.Node);
         }
     }
 }

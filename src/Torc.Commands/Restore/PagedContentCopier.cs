@@ -22,8 +22,8 @@ internal sealed class PagedContentCopier(ShardJob job, byte[] key, Version versi
     /// <summary>Whether the copy failed because the row has changed or is unreadable.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <param name="take">Receives each piece, on another thread.</param>
-    public IEnumerable<PendingIoWait> Run(Action<ReadOnlySpan<byte>> take)
+    /// <param name="onPiece">Receives each piece, on another thread.</param>
+    public IEnumerable<PendingIoWait> Run(Action<ReadOnlySpan<byte>> onPiece)
     {
         byte[] buffer = new byte[Math.Min(PieceBytes, contentLength)];
         for (long offset = 0; offset < contentLength && !HasFailed; offset += buffer.Length)
@@ -32,7 +32,7 @@ internal sealed class PagedContentCopier(ShardJob job, byte[] key, Version versi
             _faults = default;
             while (TryCopy(offset, piece.Span) is { } wait)
                 yield return wait;
-            yield return PendingIoWait.Aside(() => take(piece.Span));
+            yield return PendingIoWait.InBackground(() => onPiece(piece.Span));
         }
     }
 

@@ -15,12 +15,12 @@ namespace Torc.Commands.Restore;
 /// </summary>
 internal sealed class PagedLoad : CommandPlan
 {
-    public const int KeyAt = 2, HeadAt = 3, StubAt = 4;
+    public const int KeyAt = 2, HeadAt = 3, ManifestAt = 4;
 
     public const string UnsupportedError = "ERR this value has to be paged, which requires cluster level 9 and nodes "
         + "that keep their data on disk";
 
-    private const int PatienceMs = 30_000;
+    private const int TimeoutMs = 30_000;
 
     private readonly List<AuditState> _states = [];
     private ValueHead _head;
@@ -37,7 +37,7 @@ internal sealed class PagedLoad : CommandPlan
             context.Reply.Error(UnsupportedError);
         else if (!ValueHead.TryRead(context.Arguments[HeadAt], out _head))
             context.Reply.Error(RestoreCommands.HeadError);
-        else if (TreeAudit.ReadStub(context.Arguments[StubAt])?.Kind != _head.Kind)
+        else if (TreeAudit.ReadManifest(context.Arguments[ManifestAt])?.Kind != _head.Kind)
             context.Reply.Error(RestoreCommands.ValueError);
         else
             AskReplicas(context, map);
@@ -62,11 +62,11 @@ internal sealed class PagedLoad : CommandPlan
         {
             TaskCommand.Issue(context, new TaskRequest(TaskPurpose.Compute, node, [partition])
             {
-                Id = context.Session.NextLockId(),
+                Id = context.Session.NextHoldId(),
                 NeededEpoch = map.EpochOf(partition),
                 KnownEpoch = map.Epoch,
                 WallMs = context.Session.Now.WallMs,
-                MsLeft = PatienceMs,
+                MsLeft = TimeoutMs,
             });
         }
     }
@@ -117,8 +117,8 @@ internal sealed class PagedLoad : CommandPlan
         Request request = context.NewRequest(InternalCommands.Put);
         request.Arguments.Add(context.Arguments[KeyAt]);
         NumberArgument.Add(request.Arguments, (ulong)((int)_head.Kind + InternalCommands.ManifestKind));
-        request.Arguments.Add(context.Arguments[StubAt]);
-        NumberArgument.Add(request.Arguments, (ulong)_head.DeadlineMs);
+        request.Arguments.Add(context.Arguments[ManifestAt]);
+        NumberArgument.Add(request.Arguments, (ulong)_head.ExpiryMs);
         context.Issue(request);
     }
 }

@@ -30,8 +30,8 @@ internal static class RestoreCommands
     public const string ValueError = "ERR the payload is not a valid value of its type; this command is only for torc "
         + "restore, which must be the same version as the node";
 
-    private const CommandFlags Alone = CommandFlags.NoScript | CommandFlags.NoMulti;
-    private const CommandFlags Writes = Alone | CommandFlags.Write | CommandFlags.DenyOutOfMemory;
+    private const CommandFlags Standalone = CommandFlags.NoScript | CommandFlags.NoMulti;
+    private const CommandFlags Writes = Standalone | CommandFlags.Write | CommandFlags.DenyOutOfMemory;
 
     private static readonly string[] Help =
     [
@@ -112,7 +112,7 @@ internal static class RestoreCommands
         Arity = arity,
         Kind = CommandKind.Plan,
         MakePlan = plan,
-        Flags = Alone | CommandFlags.Admin,
+        Flags = Standalone | CommandFlags.Admin,
         Level = ClusterLevel.Collections,
         Categories = CategoryNames.Administration,
         Group = "server",
@@ -124,7 +124,7 @@ internal static class RestoreCommands
     {
         if (!ValueHead.TryRead(request.Arguments[2], out ValueHead head))
             reply.Error(HeadError);
-        else if (head.Kind != RowKind.String && !head.Takes(request.Arguments[3].ToArray()))
+        else if (head.Kind != RowKind.String && !head.IsValidValue(request.Arguments[3].ToArray()))
             reply.Error(ValueError);
         else
             return DataTypes.Find(head.Kind)?.CheckClusterLevel(request, request.Arguments[3], reply) ?? true;
@@ -139,7 +139,7 @@ internal static class RestoreCommands
             LoadSiblings(ref context, head);
             return;
         }
-        ByteWriter value = head.Item.IsNone ? context.SetValue(head.Kind, head.DeadlineMs) : context.SetItem(head.Item, head.DeadlineMs, isRelative: false);
+        ByteWriter value = head.Item.IsNone ? context.SetValue(head.Kind, head.ExpiryMs) : context.SetItem(head.Item, head.ExpiryMs, isRelative: false);
         value.Write(context.Arguments[3]);
         context.Reply.Ok();
     }
@@ -153,7 +153,7 @@ internal static class RestoreCommands
             return;
         }
         using var row = new ByteWriter();
-        context.SetRow(SiblingSet.WriteAnew(row, context.Stamp, ValueHead.SiblingsIn(context.Arguments[3])!, head.DeadlineMs)).Write(row.Written);
+        context.SetRow(SiblingSet.WriteNewRow(row, context.Stamp, ValueHead.SiblingsIn(context.Arguments[3])!, head.ExpiryMs)).Write(row.Written);
         context.Reply.Ok();
     }
 
@@ -162,7 +162,7 @@ internal static class RestoreCommands
         if (!ClusterCommands.TryMap(context, out ClusterMap map))
             return;
         TorcNode node = context.Session.Node;
-        (string Name, long Value)[] figures =
+        (string Name, long Value)[] properties =
         [
             ("level", map.Level), ("nodes", map.Nodes.Count), ("partitions", map.PartitionCount),
             ("copies", map.ReplicasPerPartition), ("time", context.Now.WallMs),
@@ -177,8 +177,8 @@ internal static class RestoreCommands
             ("partitions-down", Enumerable.Range(0, map.PartitionCount).Count(partition => IsDown(map.ReplicasOf(partition).ToArray(), node.View))),
         ];
         ByteWriter reply = context.Reply;
-        reply.MapHeader(figures.Length + 5, context.Request.Protocol);
-        foreach ((string name, long value) in figures)
+        reply.MapHeader(properties.Length + 5, context.Request.Protocol);
+        foreach ((string name, long value) in properties)
         {
             reply.Bulk(name);
             reply.Integer(value);

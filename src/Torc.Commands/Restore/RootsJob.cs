@@ -22,7 +22,7 @@ internal sealed class RootsJob : ShardJob
     private const string Unreadable =
         "UNAVAILABLE a value changed while it was being read, or is unreadable; try again";
 
-    private readonly Queue<byte[]> _long = [];
+    private readonly Queue<byte[]> _longKeys = [];
     private readonly ContentHasher _hasher = new();
     private byte[] _keyspaces = [];
     private ContentRoot _root;
@@ -50,20 +50,20 @@ internal sealed class RootsJob : ShardJob
     public override IEnumerable<PendingIoWait> Compute(ByteWriter partial)
     {
         partial.ArrayHeader(2 * _keyspaces.Length);
-        foreach (byte name in _keyspaces)
+        foreach (byte database in _keyspaces)
         {
-            (Keyspace, _root) = (Shard.View.Map!.Places.PlaceOf(name), default);
+            (Keyspace, _root) = (Shard.View.Map!.StorageIds.StorageIdOf(database), default);
             var walk = new RowWalk(Shard, Keyspace, Partitions[0], static _ => true, Visit);
-            while (!walk.IsOver && Shard.Store.Counts(Keyspace, Partitions[0]).Records > 0)
+            while (!walk.IsFinished && Shard.Store.Counts(Keyspace, Partitions[0]).Records > 0)
             {
-                yield return walk.Step(Finished) ?? PendingIoWait.ForOthers;
-                while (_long.TryDequeue(out byte[]? key))
+                yield return walk.Step(Finished) ?? PendingIoWait.Yield;
+                while (_longKeys.TryDequeue(out byte[]? key))
                 {
                     foreach (PendingIoWait wait in AddLong(key))
                         yield return wait;
                 }
             }
-            if (walk.MetDamage)
+            if (walk.FoundDamage)
                 Fail(Unreadable);
             partial.Integer(_root.Keys);
             partial.Bulk(_root.HashText);
@@ -78,16 +78,16 @@ internal sealed class RootsJob : ShardJob
         if (Shard.View.Map!.Feeds.TryFindStream(Keyspace, key, out _, out _))
             return; // skip the streams of change feeds, which a restore recreates empty
         if (row.Large is not null || row.Length > ShortRowBytesMax)
-            _long.Enqueue(key.ToArray());
+            _longKeys.Enqueue(key.ToArray());
         else
             Add(key, row);
     }
 
     private void Add(ReadOnlySpan<byte> key, in RowView row)
     {
-        if (row.IsLive(WallMs) && ValueHead.Of(row) is var head && head.FirstEndMs(row.Value) > WallMs)
+        if (row.IsLive(WallMs) && ValueHead.Of(row) is var head && head.EarliestExpiryMs(row.Value) > WallMs)
             _root += ContentRoot.Of(key, head, ValueHead.ValueOf(row), Shard.View.Map!.Level);
-        (row.Large as LargeRow)?.Rest();
+        (row.Large as LargeRow)?.ReleaseFlattened();
     }
 
     private IEnumerable<PendingIoWait> AddLong(byte[] key)
@@ -95,7 +95,7 @@ internal sealed class RootsJob : ShardJob
         IEnumerable<PendingIoWait> rest;
         while (!TryBegin(key, out rest, out ColdRead? cold))
             yield return new PendingIoWait(cold);
-        foreach (PendingIoWait wait in rest.Prepend(PendingIoWait.ForOthers))
+        foreach (PendingIoWait wait in rest.Prepend(PendingIoWait.Yield))
             yield return wait;
     }
 
@@ -110,18 +110,18 @@ internal sealed class RootsJob : ShardJob
 
     private IEnumerable<PendingIoWait> AddChunked(byte[] key, ChunkedValue value)
     {
-        foreach (ChunkId part in value.Parts)
+        foreach (ChunkId chunk in value.Chunks)
         {
             byte[]? bytes;
-            while (!TryRead(key, part, out bytes, out ColdRead? cold))
+            while (!TryRead(key, chunk, out bytes, out ColdRead? cold))
                 yield return new PendingIoWait(cold);
             if (bytes is null)
                 Fail(Unreadable);
-            yield return PendingIoWait.Aside(() => value.Take(bytes));
+            yield return PendingIoWait.InBackground(() => value.AddChunk(bytes));
         }
-        bool isWhole = false;
-        yield return PendingIoWait.Aside(() => isWhole = value.TryEnd());
-        if (!isWhole)
+        bool isValid = false;
+        yield return PendingIoWait.InBackground(() => isValid = value.TryEnd());
+        if (!isValid)
             Fail(Unreadable);
         _root += _hasher.End();
     }
@@ -158,9 +158,9 @@ internal sealed class RootsJob : ShardJob
         return found != FindOutcome.Cold;
     }
 
-    private bool TryRead(byte[] key, ChunkId part, out byte[]? bytes, out ColdRead? cold)
+    private bool TryRead(byte[] key, ChunkId chunk, out byte[]? bytes, out ColdRead? cold)
     {
-        FindOutcome found = Shard.Store.Find(ChunkOwner.KeyOf(part, new RecordKey(Keyspace, Partitions[0], key)), Finished, out RecordView record, out cold);
+        FindOutcome found = Shard.Store.Find(ChunkOwner.KeyOf(chunk, new RecordKey(Keyspace, Partitions[0], key)), Finished, out RecordView record, out cold);
         bytes = found == FindOutcome.Found ? record.Row.ToArray() : null;
         return found != FindOutcome.Cold;
     }

@@ -14,10 +14,10 @@ namespace Torc.Commands.Restore;
 /// </summary>
 internal sealed class RootsPlan : CommandPlan
 {
-    public const int PartitionAt = 2, HorizonAt = 3, KeyspacesAt = 4;
+    public const int PartitionAt = 2, ExpiryCutoffAt = 3, KeyspacesAt = 4;
 
     /// <summary>The timeout is long because a partition can hold many gigabytes, and a retry starts over.</summary>
-    private const int PatienceMs = 6 * 3_600_000;
+    private const int TimeoutMs = 6 * 3_600_000;
 
     private ushort[] _replicas = [];
     private TaskReply[] _answers = [];
@@ -31,13 +31,13 @@ internal sealed class RootsPlan : CommandPlan
         CommandBuffer arguments = context.Arguments;
         if (!ArgumentText.TryInteger(arguments[PartitionAt], out long partition) || partition < 0 || partition >= map.PartitionCount)
             context.Reply.Error($"ERR the partition must be a number from 0 to {map.PartitionCount - 1}");
-        else if (!ArgumentText.TryInteger(arguments[HorizonAt], out long horizonMs) || horizonMs <= 0)
+        else if (!ArgumentText.TryInteger(arguments[ExpiryCutoffAt], out long expiryCutoffMs) || expiryCutoffMs <= 0)
             context.Reply.Error(CommandErrors.NotInteger);
         else if (RootsJob.KeyspacesOf(arguments) is null)
             context.Reply.Error($"ERR specify at most {KeyspaceSettings.UserKeyspacesMax} databases, each from 0 to "
                 + $"{KeyspaceSettings.UserKeyspacesMax - 1}");
         else if (context.Session.Login.TryAdmitPrefix(context.Call, default, KeyRights.Read, context.Reply))
-            Ask(context, map, (ushort)partition, horizonMs);
+            AskReplicas(context, map, (ushort)partition, expiryCutoffMs);
         if (context.Outstanding == 0)
             context.Finish();
     }
@@ -60,7 +60,7 @@ internal sealed class RootsPlan : CommandPlan
         context.Finish();
     }
 
-    private void Ask(PlanContext context, ClusterMap map, ushort partition, long horizonMs)
+    private void AskReplicas(PlanContext context, ClusterMap map, ushort partition, long expiryCutoffMs)
     {
         _replicas = map.ReplicasOf(partition).ToArray();
         _answers = new TaskReply[_replicas.Length];
@@ -68,11 +68,11 @@ internal sealed class RootsPlan : CommandPlan
         {
             TaskCommand.Issue(context, new TaskRequest(TaskPurpose.Compute, node, [partition])
             {
-                Id = context.Session.NextLockId(),
+                Id = context.Session.NextHoldId(),
                 NeededEpoch = map.EpochOf(partition),
                 KnownEpoch = map.Epoch,
-                WallMs = horizonMs,
-                MsLeft = PatienceMs,
+                WallMs = expiryCutoffMs,
+                MsLeft = TimeoutMs,
             });
         }
     }

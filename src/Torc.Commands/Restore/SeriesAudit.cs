@@ -5,7 +5,7 @@ using Torc.Core.Cells.Trees;
 
 namespace Torc.Commands.Restore;
 
-/// <summary>Applies the rules of <see cref="SeriesRow.IsRight"/> to a paged time series, one block at a time.</summary>
+/// <summary>Applies the rules of <see cref="SeriesRow.IsValid"/> to a paged time series, one block at a time.</summary>
 /// <param name="elements">
 /// The number of sample blocks, plus one for the head (the series' metadata), which follows them.
 /// </param>
@@ -36,7 +36,7 @@ internal sealed class SeriesAudit(int elements) : IContentAudit
         using var series = new ByteWriter();
         ElementWriter.Header(series, count: 1);
         series.Write(element);
-        return SeriesRow.IsRight(series.WrittenMemory);
+        return SeriesRow.IsValid(series.WrittenMemory);
     }
 
     private bool TryAcceptBlock(ReadOnlySpan<byte> element)

@@ -11,14 +11,14 @@ namespace Torc.Commands.Restore;
 /// <code>kind u8 | expiry in Unix ms i64, 0 for none | only for a memcached item: CAS u64, flags u32, marks u8</code>
 /// A string with concurrent values has the kind Sibling here, and its bytes are those values as blobs, oldest first.
 /// </summary>
-public readonly record struct ValueHead(RowKind Kind, long DeadlineMs, ItemAttributes Item = default)
+public readonly record struct ValueHead(RowKind Kind, long ExpiryMs, ItemAttributes Item = default)
 {
-    public static ValueHead Of(in RowView row) => HasSeveral(row) ? new(RowKind.Sibling, row.DeadlineMs) : new(row.Kind, row.DeadlineMs, row.Attributes);
+    public static ValueHead Of(in RowView row) => HasSiblings(row) ? new(RowKind.Sibling, row.ExpiryMs) : new(row.Kind, row.ExpiryMs, row.Attributes);
 
     /// <summary>Returns the value's bytes in the form that matches the metadata from <see cref="Of"/>.</summary>
     public static ReadOnlySpan<byte> ValueOf(scoped in RowView row)
     {
-        if (!HasSeveral(row))
+        if (!HasSiblings(row))
             return row.Value;
         using var all = new ByteWriter();
         SiblingSet.Of(row, isLive: true).Values.ForEach(value => all.WriteBlob(value.Value));
@@ -47,14 +47,14 @@ public readonly record struct ValueHead(RowKind Kind, long DeadlineMs, ItemAttri
             if (head.Item.IsNone || head.Item.Marks > (ItemMarks.Stale | ItemMarks.Claimed))
                 return false;
         }
-        return reader.Complete && head.DeadlineMs >= 0 && Enum.IsDefined(head.Kind) && head.Kind is not (RowKind.None or RowKind.Counter);
+        return reader.Complete && head.ExpiryMs >= 0 && Enum.IsDefined(head.Kind) && head.Kind is not (RowKind.None or RowKind.Counter);
     }
 
     public byte[] Encode()
     {
         using var to = new ByteWriter();
         to.WriteByte((byte)Kind);
-        to.WriteInt64(DeadlineMs);
+        to.WriteInt64(ExpiryMs);
         if (!Item.IsNone)
         {
             to.WriteUInt64(Item.Cas);
@@ -67,24 +67,24 @@ public readonly record struct ValueHead(RowKind Kind, long DeadlineMs, ItemAttri
     /// <summary>
     /// Returns the earliest expiry time of the key or any hash field, or <see cref="long.MaxValue"/> if there is none.
     /// </summary>
-    public long FirstEndMs(ReadOnlySpan<byte> value)
+    public long EarliestExpiryMs(ReadOnlySpan<byte> value)
     {
-        long ofFields = HasFieldDeadlines(value) ? ElementDump.LeastDeadline(new ElementReader(Kind, value, 0)) : 0;
-        return Math.Min(DeadlineMs == 0 ? long.MaxValue : DeadlineMs, ofFields == 0 ? long.MaxValue : ofFields);
+        long fieldExpiryMs = HasFieldExpiries(value) ? ElementDump.EarliestExpiry(new ElementReader(Kind, value, 0)) : 0;
+        return Math.Min(ExpiryMs == 0 ? long.MaxValue : ExpiryMs, fieldExpiryMs == 0 ? long.MaxValue : fieldExpiryMs);
     }
 
     /// <summary>Returns whether the value can be stored in chunks.</summary>
-    public bool MayBeInParts(ReadOnlySpan<byte> value) => Item.IsNone && DataTypes.Find(Kind)?.MayBeChunked(value) == true;
+    public bool MayBeChunked(ReadOnlySpan<byte> value) => Item.IsNone && DataTypes.Find(Kind)?.MayBeChunked(value) == true;
 
     /// <summary>Returns whether untrusted bytes are a valid stored value of this kind.</summary>
-    public bool Takes(ReadOnlyMemory<byte> value) =>
+    public bool IsValidValue(ReadOnlyMemory<byte> value) =>
         Kind == RowKind.Sibling ? SiblingsIn(value.Span) is not null
         : !NameOrder.IsFlagged(Kind, value.Span) && DataTypes.Of(Kind).IsValid(value);
 
-    private static bool HasSeveral(scoped in RowView row) =>
+    private static bool HasSiblings(scoped in RowView row) =>
         row.Kind == RowKind.String && !row.SiblingsVersion.IsNone
         && SiblingSet.Of(row, isLive: true).Values.Count > 1;
 
-    public bool HasFieldDeadlines(ReadOnlySpan<byte> value) =>
-        Kind == RowKind.Hash && ElementReader.HasDeadlines(value);
+    public bool HasFieldExpiries(ReadOnlySpan<byte> value) =>
+        Kind == RowKind.Hash && ElementReader.HasExpiries(value);
 }

@@ -8,11 +8,11 @@ namespace Torc.Commands.Restore;
 
 /// <summary>A collection in the form that <see cref="NodesLoad"/> and <see cref="PagedLoad"/> accept.</summary>
 /// <param name="Nodes">The nodes of its trees in any order, which are produced as they are enumerated.</param>
-/// <param name="Stub">Returns its manifest, after the nodes have been enumerated.</param>
-public sealed record ValueTrees(IEnumerable<byte[]> Nodes, Func<byte[]> Stub)
+/// <param name="Manifest">Returns its manifest, after the nodes have been enumerated.</param>
+public sealed record ValueTrees(IEnumerable<byte[]> Nodes, Func<byte[]> Manifest)
 {
     public static bool Supports(RowKind kind, ReadOnlySpan<byte> value) =>
-        PagedValue.Supports(kind) && !(kind == RowKind.Hash && ElementReader.HasDeadlines(value));
+        PagedValue.Supports(kind) && !(kind == RowKind.Hash && ElementReader.HasExpiries(value));
 
     /// <summary>Converts a valid value that is in one piece.</summary>
     public static ValueTrees Of(RowKind kind, byte[] value)
@@ -20,7 +20,7 @@ public sealed record ValueTrees(IEnumerable<byte[]> Nodes, Func<byte[]> Stub)
         int headerBytes = ValuePatch.HeaderBytesOf(kind, value);
         byte[] header = NameOrder.WithFlag(kind, value.AsSpan(0, headerBytes));
         var trees = new TreeConversion(kind, value, new PagingOptions().Shape);
-        return new ValueTrees(Enumerate(), () => StubOf(kind, header, trees.Roots, value.Length - headerBytes));
+        return new ValueTrees(Enumerate(), () => ManifestOf(kind, header, trees.Roots, value.Length - headerBytes));
 
         IEnumerable<byte[]> Enumerate()
         {
@@ -29,11 +29,11 @@ public sealed record ValueTrees(IEnumerable<byte[]> Nodes, Func<byte[]> Stub)
         }
     }
 
-    internal static byte[] StubOf(RowKind kind, byte[] header, TreeRoots roots, long contentBytes)
+    internal static byte[] ManifestOf(RowKind kind, byte[] header, TreeRoots roots, long contentBytes)
     {
-        using ByteWriter summary = new(), stub = new();
-        RowWriter.Value(summary, new Version(1, 0), kind, header, deadlineMs: 0);
-        new ChunkManifest().With(header, roots, journalBytes: 0).WriteStub(stub, summary.Written, contentBytes);
-        return stub.Written.ToArray();
+        using ByteWriter summary = new(), manifest = new();
+        RowWriter.Value(summary, new Version(1, 0), kind, header, expiryMs: 0);
+        new ChunkManifest().With(header, roots, journalBytes: 0).WriteManifest(manifest, summary.Written, contentBytes);
+        return manifest.Written.ToArray();
     }
 }

@@ -18,7 +18,7 @@ internal static class FunctionChanges
             return;
         }
         byte[] source = arguments[^1].ToArray();
-        if (Find(context, source, functions, replaces, null, out string problem) is not { } library)
+        if (TryCompile(context, source, functions, replaces, null, out string problem) is not { } library)
         {
             Fail(context, problem);
             return;
@@ -68,7 +68,7 @@ internal static class FunctionChanges
         var restored = new List<FunctionLibrary>();
         foreach (byte[] source in sources)
         {
-            if (Find(context, source, flushes ? FunctionTable.Empty : functions, replaces, restored, out string problem)
+            if (TryCompile(context, source, flushes ? FunctionTable.Empty : functions, replaces, restored, out string problem)
                 is not { } library)
             {
                 Fail(context, problem);
@@ -96,7 +96,7 @@ internal static class FunctionChanges
     /// The earlier libraries of the same FUNCTION RESTORE payload, or null for FUNCTION LOAD.
     /// </param>
     /// <param name="problem">The error message, if the result is null.</param>
-    private static FunctionLibrary? Find(
+    private static FunctionLibrary? TryCompile(
         PlanContext context, byte[] source, FunctionTable functions, bool replaces, List<FunctionLibrary>? restored,
         out string problem)
     {

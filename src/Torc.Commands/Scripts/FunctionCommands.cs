@@ -9,8 +9,8 @@ namespace Torc.Commands.Scripts;
 /// <summary>FUNCTION: manages the function libraries, which all nodes share.</summary>
 internal static class FunctionCommands
 {
-    private const CommandFlags Growing = CommandFlags.NoScript | CommandFlags.Write | CommandFlags.DenyOutOfMemory;
-    private static readonly IReadOnlyList<string> Categories = ["slow", "scripting"], Writing = ["write", "slow", "scripting"];
+    private const CommandFlags InstallFlags = CommandFlags.NoScript | CommandFlags.Write | CommandFlags.DenyOutOfMemory;
+    private static readonly IReadOnlyList<string> Categories = ["slow", "scripting"], WriteCategories = ["write", "slow", "scripting"];
 
     private static readonly string[] Help =
     [
@@ -37,7 +37,7 @@ internal static class FunctionCommands
             Subcommands =
             [
                 Make("load", -3, FunctionChanges.Load, "[REPLACE] function-code",
-                    "Installs a library of Lua functions on all nodes.", isWrite: true) with { Flags = Growing },
+                    "Installs a library of Lua functions on all nodes.", isWrite: true) with { Flags = InstallFlags },
                 Make("delete", 3, FunctionChanges.Delete, "library-name",
                     "Uninstalls a library from all nodes.", isWrite: true),
                 Make("flush", -2, FunctionChanges.Flush, "[ASYNC | SYNC]",
@@ -46,14 +46,14 @@ internal static class FunctionCommands
                     Check = static (request, reply) => ScriptCommands.CheckFlush(request, reply, "FUNCTION"),
                 },
                 Make("restore", -3, FunctionChanges.Restore, "serialized-value [FLUSH | APPEND | REPLACE]",
-                    "Installs the libraries in a FUNCTION DUMP payload.", isWrite: true) with { Flags = Growing },
+                    "Installs the libraries in a FUNCTION DUMP payload.", isWrite: true) with { Flags = InstallFlags },
                 Make("dump", 2, Dump, "", "Serializes every library for FUNCTION RESTORE in Torc or Redis."),
                 Make("list", -2, List, "[LIBRARYNAME library-name-pattern] [WITHCODE]",
                     "Describes the installed libraries and their functions, optionally with the source "
                         + "code.") with { Tips = CommandTips.AnyOrder },
                 Make("stats", 2, Stats, "",
                     "Reports how many libraries and functions are installed.")
-                    with { Flags = CommandFlags.NoScript | CommandFlags.AllowBusy, Tips = CommandTips.OfOneShard },
+                    with { Flags = CommandFlags.NoScript | CommandFlags.AllowBusy, Tips = CommandTips.AllShardsSpecial },
                 Make("kill", 2, null, "",
                     "Aborts the functions that are running on this node, and discards their writes.") with
                 {
@@ -76,7 +76,7 @@ internal static class FunctionCommands
         Kind = CommandKind.Plan,
         MakePlan = step is null ? null : () => isWrite ? new FunctionPlan(step) : new FunctionReadPlan(step),
         Flags = CommandFlags.NoScript | (isWrite ? CommandFlags.Write : CommandFlags.None),
-        Categories = isWrite ? Writing : Categories,
+        Categories = isWrite ? WriteCategories : Categories,
         Level = ClusterLevel.Collections,
         Group = "scripting",
         Since = "7.0.0",

@@ -12,7 +12,7 @@ internal static class FunctionDump
     /// <summary>The limit on the total size of compressed libraries after decompression.</summary>
     private const long ExpandedBytesMax = 32 << 20;
 
-    private const byte LibraryMark = 245;
+    private const byte LibraryOpcode = 245;
     private const ushort Version = 10;
 
     public static byte[] Write(IReadOnlyList<FunctionLibrary> libraries)
@@ -20,7 +20,7 @@ internal static class FunctionDump
         using var to = new ByteWriter();
         foreach (FunctionLibrary library in libraries)
         {
-            to.WriteByte(LibraryMark);
+            to.WriteByte(LibraryOpcode);
             DumpWriter.Text(to, library.Source.Span);
         }
         DumpWriter.End(to, Version);
@@ -30,14 +30,14 @@ internal static class FunctionDump
     public static bool TryRead(ReadOnlySpan<byte> payload, out List<byte[]> sources)
     {
         sources = [];
-        if (!DumpReader.TryOpen(payload, ExpandedBytesMax, out DumpReader parts))
+        if (!DumpReader.TryOpen(payload, ExpandedBytesMax, out DumpReader reader))
             return false;
-        while (!parts.IsComplete && !parts.Failed)
+        while (!reader.IsComplete && !reader.Failed)
         {
-            if (parts.Byte() != LibraryMark)
+            if (reader.Byte() != LibraryOpcode)
                 return false;
-            sources.Add(parts.Text());
+            sources.Add(reader.Text());
         }
-        return parts.IsComplete;
+        return reader.IsComplete;
     }
 }

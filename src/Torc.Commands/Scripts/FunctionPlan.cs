@@ -21,7 +21,7 @@ internal sealed class FunctionReadPlan(FunctionStep step) : CommandPlan
     {
         if (!ReplyReader.IsError(reply))
         {
-            step(context, ScriptStore.TakeFunctions(context.Session.Node.Scripts, reply));
+            step(context, ScriptStore.CacheFunctions(context.Session.Node.Scripts, reply));
         }
         else if (!_lookup!.TryAgain(context, reply))
         {
@@ -43,7 +43,7 @@ internal sealed class FunctionPlan(FunctionStep step) : CommandPlan
     {
         Reading,
         Changing,
-        Spreading,
+        Propagating,
         Rereading,
     }
 
@@ -51,7 +51,7 @@ internal sealed class FunctionPlan(FunctionStep step) : CommandPlan
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        if (_phase == Phase.Spreading)
+        if (_phase == Phase.Propagating)
         {
             _phase = Phase.Rereading;
             Start(context);
@@ -59,7 +59,7 @@ internal sealed class FunctionPlan(FunctionStep step) : CommandPlan
         else if (_phase == Phase.Rereading)
         {
             if (!ReplyReader.IsError(reply))
-                ScriptStore.TakeFunctions(context.Session.Node.Scripts, reply);
+                ScriptStore.CacheFunctions(context.Session.Node.Scripts, reply);
             context.Finish();
         }
         else if (ReplyReader.IsError(reply))
@@ -71,12 +71,12 @@ internal sealed class FunctionPlan(FunctionStep step) : CommandPlan
         else if (_phase == Phase.Reading)
         {
             _phase = Phase.Changing;
-            step(context, ScriptStore.TakeFunctions(context.Session.Node.Scripts, reply));
+            step(context, ScriptStore.CacheFunctions(context.Session.Node.Scripts, reply));
         }
         else if (context.Outstanding == 0 && ScriptStore.IsReadLocally(context))
         {
-            _phase = Phase.Spreading;
-            ScriptStore.Spread(context, ScriptStore.Functions);
+            _phase = Phase.Propagating;
+            ScriptStore.Propagate(context, ScriptStore.Functions);
         }
         else if (context.Outstanding == 0)
         {

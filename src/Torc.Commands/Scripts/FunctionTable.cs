@@ -35,9 +35,9 @@ internal sealed class FunctionTable
 
     public bool TryFind(string name, [NotNullWhen(true)] out FunctionLibrary? library, [NotNullWhen(true)] out ScriptFunction? function)
     {
-        bool isThere = _functions.TryGetValue(name, out (FunctionLibrary Library, ScriptFunction Function) found);
+        bool exists = _functions.TryGetValue(name, out (FunctionLibrary Library, ScriptFunction Function) found);
         (library, function) = found;
-        return isThere;
+        return exists;
     }
 
     /// <summary>

@@ -8,14 +8,14 @@ namespace Torc.Commands.Scripts;
 /// the operation timeout so that a stalled node cannot block the key for long. When the script yields, all its holds
 /// are extended if a third of that time has passed.
 /// </summary>
-internal sealed class LockRenewal(PlanContext context)
+internal sealed class HoldRenewal(PlanContext context)
 {
     private const int RenewalsPerTimeout = 3;
 
     private long _dueMicros; // no hold needs renewal before this time
     private HoldCheck? _check;
 
-    public bool IsUnderWay => _check is { IsDone: false };
+    public bool IsInProgress => _check is { IsDone: false };
 
     /// <summary>
     /// Whether the last renewal found an expired hold, so that other clients may have changed its key.
@@ -32,11 +32,11 @@ internal sealed class LockRenewal(PlanContext context)
     {
         if (NowMicros < _dueMicros)
             return false;
-        _dueMicros = rows.Locked.Select(static row => row.AskedMicros).DefaultIfEmpty(NowMicros).Min() + IntervalMicros;
+        _dueMicros = rows.Held.Select(static row => row.HoldRequestedMicros).DefaultIfEmpty(NowMicros).Min() + IntervalMicros;
         if (NowMicros < _dueMicros)
             return false;
-        _check = new HoldCheck(context, rows.Locked);
-        return IsUnderWay;
+        _check = new HoldCheck(context, rows.Held);
+        return IsInProgress;
     }
 
     public void OnReply(int part, ReadOnlySpan<byte> reply)

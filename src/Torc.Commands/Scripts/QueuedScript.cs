@@ -41,9 +41,9 @@ internal sealed class QueuedScript(TransactionExecutor commands, Request call, S
 
     private bool RunSlices(ScriptWait wait, ByteWriter reply)
     {
-        for (; wait == ScriptWait.Turn && _slices < SlicesMax; _slices++)
+        for (; wait == ScriptWait.Yield && _slices < SlicesMax; _slices++)
             wait = _run.Continue(commands, reply);
-        if (wait == ScriptWait.Turn)
+        if (wait == ScriptWait.Yield)
             _run.Stop(TooLong, reply);
         return wait != ScriptWait.Command;
     }

@@ -24,7 +24,7 @@ internal sealed class ScriptCall
     {
         CommandBuffer arguments = request.Arguments;
         if (!ArgumentText.TryInteger(arguments[CountAt], out long keys))
-            reply.Error(IsOfFunction(request.Spec) ? "ERR Bad number of keys provided"u8 : CommandErrors.NotInteger);
+            reply.Error(IsFunctionCommand(request.Spec) ? "ERR Bad number of keys provided"u8 : CommandErrors.NotInteger);
         else if (keys > arguments.Count - CountAt - 1)
             reply.Error("ERR Number of keys can't be greater than number of args"u8);
         else if (keys < 0)
@@ -35,7 +35,7 @@ internal sealed class ScriptCall
     }
 
     /// <summary>Returns whether the command concerns a function, as FCALL does, rather than a script.</summary>
-    public static bool IsOfFunction(CommandSpec spec) => spec.Name.StartsWith('f');
+    public static bool IsFunctionCommand(CommandSpec spec) => spec.Name.StartsWith('f');
 
     /// <summary>Normalizes the SHA-1 argument of EVALSHA to lowercase.</summary>
     public static string HashOf(ReadOnlySpan<byte> argument) => argument.Text().ToLowerInvariant();
@@ -52,7 +52,7 @@ internal sealed class ScriptCall
         bool isReadOnly = call.Spec.Name.EndsWith("_ro", StringComparison.Ordinal);
         ScriptCache cache = session.Node.Scripts;
         ReadOnlySpan<byte> name = call.Arguments[1];
-        if (IsOfFunction(call.Spec))
+        if (IsFunctionCommand(call.Spec))
         {
             functions ??= cache.Functions;
             if (!functions.TryFind(name.Text(), out FunctionLibrary? library, out ScriptFunction? function))

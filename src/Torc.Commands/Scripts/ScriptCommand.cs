@@ -29,7 +29,7 @@ internal sealed class ScriptCommand(FunctionTable? functions) : IScriptCommand
     public bool IsPortable(Session session, Request call)
     {
         using var ignored = new ByteWriter();
-        return !ScriptCall.IsOfFunction(call.Spec) && ScriptTrace.IfWanted(session) is null
+        return !ScriptCall.IsFunctionCommand(call.Spec) && ScriptTrace.IfWanted(session) is null
             && call.Spec.Check!(call, ignored) && ScriptCall.TryFind(session, call, ignored, out _);
     }
 

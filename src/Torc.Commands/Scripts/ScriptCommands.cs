@@ -9,10 +9,10 @@ namespace Torc.Commands.Scripts;
 /// <summary>EVAL, EVALSHA, FCALL, and SCRIPT.</summary>
 internal static class ScriptCommands
 {
-    private const CommandFlags Running = CommandFlags.NoScript | CommandFlags.Stale | CommandFlags.MovableKeys
+    private const CommandFlags EvalFlags = CommandFlags.NoScript | CommandFlags.Stale | CommandFlags.MovableKeys
         | CommandFlags.NoMandatoryKeys | CommandFlags.SkipMonitor;
     private static readonly IReadOnlyList<string> Categories = ["slow", "scripting"];
-    private static readonly KeyPositions Counted = new(0, 0, 0, CountAt: 2);
+    private static readonly KeyPositions EvalKeys = new(0, 0, 0, CountAt: 2);
 
     private static readonly string[] Help =
     [
@@ -45,24 +45,24 @@ internal static class ScriptCommands
             Summary = "Groups the subcommands that manage cached and running scripts.",
             Subcommands =
             [
-                Sub("load", 3, static () => new LoadPlan(), "script",
+                MakeStoreCommand("load", 3, static () => new LoadPlan(), "script",
                     "Stores a script for all nodes, without running it, and returns its SHA-1 hash.") with
                 {
                     Flags = CommandFlags.NoScript | CommandFlags.Stale, Tips = CommandTips.AllNodesSucceed,
                 },
-                Sub("exists", -3, static () => new ExistsPlan(), "sha1 [sha1 ...]",
+                MakeStoreCommand("exists", -3, static () => new ExistsPlan(), "sha1 [sha1 ...]",
                     "Reports whether each script was loaded through any node with SCRIPT LOAD, or has run on this "
                         + "node.") with { Tips = CommandTips.TrueOnAllShards },
-                Sub("show", 3, static () => new ShowPlan(), "sha1",
+                MakeStoreCommand("show", 3, static () => new ShowPlan(), "sha1",
                     "Returns the source of a script that was loaded through any node, or has run on this node.")
                     with { Since = "8.0.0" },
-                Sub("flush", -2, static () => new FlushPlan(), "[ASYNC | SYNC]",
+                MakeStoreCommand("flush", -2, static () => new FlushPlan(), "[ASYNC | SYNC]",
                     "Unloads the stored scripts for all nodes. Another node that has run a script may keep it cached "
                         + "until that node restarts.")
                     with { Tips = CommandTips.AllNodesSucceed, Traits = CommandTraits.SplitsTransaction },
-                OfNode("kill", 2, OnKill, "",
+                MakeLocalCommand("kill", 2, OnKill, "",
                     "Aborts the scripts that are running on this node, and discards their writes.") with { Tips = CommandTips.OneShardSucceeds },
-                OfNode("debug", 3, OnDebug, "<YES | SYNC | NO>",
+                MakeLocalCommand("debug", 3, OnDebug, "<YES | SYNC | NO>",
                     "Accepted for compatibility. Torc has no script debugger."),
                 HelpCommand.Make("script", "5.0.0", Categories, Help, "scripting"),
             ],
@@ -71,7 +71,7 @@ internal static class ScriptCommands
 
     internal static void OnKill(in SessionContext context)
     {
-        bool isFunctionKill = ScriptCall.IsOfFunction(context.Request.Spec);
+        bool isFunctionKill = ScriptCall.IsFunctionCommand(context.Request.Spec);
         if (context.Session.Node.Scripts.Running.TryKill(isFunctionKill) is { } error)
             context.Reply.Error(error);
         else
@@ -99,8 +99,8 @@ internal static class ScriptCommands
         MakePlan = static () => new ScriptPlan(),
         Script = ScriptCommand.Instance,
         Check = ScriptCall.Check,
-        Flags = Running | (isReadOnly ? CommandFlags.ReadOnly : CommandFlags.None),
-        Keys = Counted,
+        Flags = EvalFlags | (isReadOnly ? CommandFlags.ReadOnly : CommandFlags.None),
+        Keys = EvalKeys,
         KeyUses = [isReadOnly ? "RO access" : "RW access update"],
         Categories = Categories,
         Level = ClusterLevel.Collections,
@@ -111,8 +111,8 @@ internal static class ScriptCommands
         Summary = summary,
     };
 
-    private static CommandSpec Sub(string name, int arity, Func<CommandPlan> plan, string syntax, string summary) =>
-        OfNode(name, arity, null, syntax, summary) with
+    private static CommandSpec MakeStoreCommand(string name, int arity, Func<CommandPlan> plan, string syntax, string summary) =>
+        MakeLocalCommand(name, arity, null, syntax, summary) with
     {
         Kind = CommandKind.Plan,
         MakePlan = plan,
@@ -120,7 +120,7 @@ internal static class ScriptCommands
         Check = name == "flush" ? static (request, reply) => CheckFlush(request, reply, "SCRIPT") : null,
     };
 
-    private static CommandSpec OfNode(string name, int arity, SessionHandler? handler, string syntax, string summary) => new()
+    private static CommandSpec MakeLocalCommand(string name, int arity, SessionHandler? handler, string syntax, string summary) => new()
     {
         Name = "script|" + name,
         Arity = arity,
@@ -161,7 +161,7 @@ internal static class ScriptCommands
             else if (!_isStored && ScriptStore.IsReadLocally(context))
             {
                 _isStored = true;
-                ScriptStore.Spread(context, ScriptStore.Scripts);
+                ScriptStore.Propagate(context, ScriptStore.Scripts);
                 return;
             }
             context.Finish();

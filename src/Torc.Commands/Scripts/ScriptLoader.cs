@@ -22,7 +22,7 @@ internal sealed class ScriptLoader : IScriptLoader
         _context = context;
         _firstPart = context.Issued;
         _wanted = new Queue<string?>(calls
-            .Select(static call => ScriptCall.IsOfFunction(call.Spec) ? null : ScriptCall.HashOf(call.Arguments[1]))
+            .Select(static call => ScriptCall.IsFunctionCommand(call.Spec) ? null : ScriptCall.HashOf(call.Arguments[1]))
             .Distinct());
         LookUpNext();
     }
@@ -35,7 +35,7 @@ internal sealed class ScriptLoader : IScriptLoader
     public IScriptCommand Command => new ScriptCommand(Functions);
 
     public static bool IsNeededFor(PlanContext context, Request call) =>
-        (call.Spec.IsScript && ScriptCall.IsOfFunction(call.Spec))
+        (call.Spec.IsScript && ScriptCall.IsFunctionCommand(call.Spec))
         || (call.Spec.Name.StartsWith("evalsha", StringComparison.Ordinal)
             && !context.Session.Node.Scripts.TryFind(call.Arguments[1], out _));
 
@@ -48,7 +48,7 @@ internal sealed class ScriptLoader : IScriptLoader
             return false;
         ScriptCache cache = _context.Session.Node.Scripts;
         if (_wanted.Dequeue() is null)
-            Functions = ScriptStore.TakeFunctions(cache, reply);
+            Functions = ScriptStore.CacheFunctions(cache, reply);
         else if (!ReplyReader.IsNull(reply)
             && CompiledScript.TryCompile(ReplyReader.BulkOf(reply), out CompiledScript? script, out _))
             cache.Add(script);

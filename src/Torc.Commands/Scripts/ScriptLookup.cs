@@ -9,7 +9,7 @@ namespace Torc.Commands.Scripts;
 /// <summary>
 /// One read of the <see cref="ScriptStore"/>, from a majority of all replicas. For a client at a local read level, it
 /// first asks a local quorum, which has every change that was made while this data center could be reached
-/// (<see cref="ScriptStore.Spread"/>).
+/// (<see cref="ScriptStore.Propagate"/>).
 /// </summary>
 internal sealed class ScriptLookup
 {

@@ -18,13 +18,13 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
 {
     private PlanContext _context = null!;
     private ScriptCall? _script;
-    private Transaction? _unit;
+    private Transaction? _transaction;
     private ScriptRun? _run;
     private TransactionExecutor _commands = null!;
     private ExternalCommands? _external;
-    private LockRenewal? _renewal;
+    private HoldRenewal? _renewal;
     private long _cpuNanos; // CPU time used by the current run
-    private int _turnPart = -1;
+    private int _yieldPart = -1;
     private ScriptLoader? _loader;
     private long _startedMicros;
     private int? _seed; // the random seed, which stays the same when the script runs again
@@ -39,9 +39,9 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     public override void Start(PlanContext context)
     {
         _context = context;
-        if (_unit is not null)
+        if (_transaction is not null)
         {
-            _unit.Begin();
+            _transaction.Begin();
             return;
         }
         if (ScriptLoader.IsNeededFor(context, context.Call))
@@ -57,9 +57,9 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     internal override Transaction? Prepare(PlanContext context)
     {
         _context = context;
-        if (_unit is null && !ScriptCall.IsOfFunction(context.Call.Spec) && FindScript() is null)
+        if (_transaction is null && !ScriptCall.IsFunctionCommand(context.Call.Spec) && FindScript() is null)
             context.Reply.Clear();
-        return _unit;
+        return _transaction;
     }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
@@ -68,67 +68,67 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         {
             OnLoaderReply(_loader, part, reply);
         }
-        else if (part == _turnPart)
+        else if (part == _yieldPart)
         {
-            _turnPart = -1;
-            OnTurn();
+            _yieldPart = -1;
+            OnResumed();
         }
-        else if (_renewal is { IsUnderWay: true })
+        else if (_renewal is { IsInProgress: true })
         {
             _renewal.OnReply(part, reply);
-            if (!_renewal.IsUnderWay)
+            if (!_renewal.IsInProgress)
                 OnRenewed(_renewal);
         }
         else if (_external is { IsWaiting: true })
         {
             _external.OnReply(part, reply);
             if (!_external.IsWaiting)
-                _unit!.Continue(Handle(ScriptWait.Command));
+                _transaction!.Continue(Handle(ScriptWait.Command));
         }
         else if (_external is null || part >= _external.EndPart)
         {
-            _unit?.OnReply(part, reply);
+            _transaction?.OnReply(part, reply);
         }
     }
 
     public override void OnClosed(PlanContext context)
     {
-        _unit?.Close();
+        _transaction?.Close();
         _external?.Close();
         if (!context.IsShared)
             EndRun();
     }
 
-    TransactionOutcome ITransactionBody.Run(Transaction unit)
+    TransactionOutcome ITransactionBody.Run(Transaction transaction)
     {
         EndRun();
         _external?.Rewind();
         _startedMicros = _context.Session.Now.MonotonicMicros;
         _cpuNanos = 0;
         _context.Reply.Clear();
-        _commands = new TransactionExecutor(unit);
+        _commands = new TransactionExecutor(transaction);
         _trace = ScriptTrace.IfWanted(_context.Session);
         _seed ??= _context.NewSeed();
         _run = new ScriptRun(_context.Session, _context.Call, _script!, _seed.Value) { Trace = _trace };
         TransactionOutcome outcome = Handle(_run.Start(_commands, _context.Reply));
-        if (unit.IsInTurn)
+        if (transaction.IsInTurn)
             EndRun(); // release the interpreter, so that the shard's next script can reuse it
         return outcome;
     }
 
-    void ITransactionBody.OnValidated(Transaction unit) => unit.Continue(Handle(ScriptWait.Command));
+    void ITransactionBody.OnValidated(Transaction transaction) => transaction.Continue(Handle(ScriptWait.Command));
 
-    void ITransactionBody.OnDone(Transaction unit)
+    void ITransactionBody.OnDone(Transaction transaction)
     {
-        foreach ((Request message, _) in unit.Messages)
+        foreach ((Request message, _) in transaction.Messages)
             _context.SendToBroker(message);
         Finish();
     }
 
-    void ITransactionBody.OnFailed(Transaction unit, ReadOnlySpan<byte> error)
+    void ITransactionBody.OnFailed(Transaction transaction, ReadOnlySpan<byte> error)
     {
         _context.Reply.Clear();
-        if (ErrorKinds.CodeOf(error) == "ERR" && ExceededRoundLimit(unit.Rows) is { } rounds)
+        if (ErrorKinds.CodeOf(error) == "ERR" && ExceededRoundLimit(transaction.Rows) is { } rounds)
         {
             _context.Reply.Error(
                 $"ERR the script has more than {rounds} commands that each depend on the previous reply, on a value "
@@ -171,7 +171,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
 
     /// <summary>Creates the transaction, or writes the error and returns null.</summary>
     private Transaction? FindScript() =>
-        _unit = ScriptCall.TryFind(_context.Session, _context.Call, _context.Reply, out _script, _loader?.Functions)
+        _transaction = ScriptCall.TryFind(_context.Session, _context.Call, _context.Reply, out _script, _loader?.Functions)
             ? new Transaction(_context, this) { UsesKeysOfCall = true }
             : null;
 
@@ -185,45 +185,45 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
 
     private TransactionOutcome Handle(ScriptWait wait)
     {
-        while (wait == ScriptWait.Command && !_unit!.IsInTurn
-            && (_external ??= new ExternalCommands(_context)).TryRun(_run!.Request, _unit, out ExternalReply answer))
+        while (wait == ScriptWait.Command && !_transaction!.IsInTurn
+            && (_external ??= new ExternalCommands(_context)).TryRun(_run!.Request, _transaction, out ExternalReply answer))
             wait = _run.Resume(_commands, answer, _context.Reply);
         switch (wait)
         {
             case ScriptWait.None:
                 return _commands.NeedsSession ? TransactionOutcome.Waits : TransactionOutcome.Done;
-            case ScriptWait.Turn or ScriptWait.Limit when _unit!.IsInTurn:
+            case ScriptWait.Yield or ScriptWait.Limit when _transaction!.IsInTurn:
                 return TransactionOutcome.Waits;
             case ScriptWait.Limit:
-                _unit!.DiscardIfValid();
+                _transaction!.DiscardIfValid();
                 return TransactionOutcome.Waits;
-            case ScriptWait.Turn:
+            case ScriptWait.Yield:
                 if (_running is null)
-                    Cache.Running.Add(_running = new(ScriptCall.IsOfFunction(_context.Call.Spec), _startedMicros));
-                _turnPart = _context.Issue(LockCommands.NewRequest(_context, LockCommands.Release, _context.Call.Keyspace, default, hold: 0));
+                    Cache.Running.Add(_running = new(ScriptCall.IsFunctionCommand(_context.Call.Spec), _startedMicros));
+                _yieldPart = _context.Issue(HoldCommands.NewRequest(_context, HoldCommands.Release, _context.Call.Keyspace, default, holdId: 0));
                 return TransactionOutcome.Waits;
             default:
                 return TransactionOutcome.Waits;
         }
     }
 
-    private void OnTurn()
+    private void OnResumed()
     {
-        _renewal ??= new LockRenewal(_context);
+        _renewal ??= new HoldRenewal(_context);
         MarkIfBusy(_running!);
         if (_running!.KilledBy is { } command)
         {
             _run!.Stop($"Script killed by user with {command}.", _context.Reply);
-            _unit!.Discard();
+            _transaction!.Discard();
         }
         else if (_cpuNanos > _run!.Limits.CpuMsMax * 1_000_000)
         {
             _run.Stop(_run.Limits.StepsError, _context.Reply);
-            _unit!.DiscardIfValid();
+            _transaction!.DiscardIfValid();
         }
-        else if (!_renewal.TryBegin(_unit!.Rows))
+        else if (!_renewal.TryBegin(_transaction!.Rows))
         {
-            _unit.Continue(Handle(RunSlice()));
+            _transaction.Continue(Handle(RunSlice()));
         }
     }
 
@@ -249,12 +249,12 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         return wait;
     }
 
-    private void OnRenewed(LockRenewal renewal)
+    private void OnRenewed(HoldRenewal renewal)
     {
         if (renewal.IsLost && _running!.KilledBy is null)
-            _unit!.RunAgain();
+            _transaction!.RunAgain();
         else
-            OnTurn();
+            OnResumed();
     }
 
     private void EndRun()

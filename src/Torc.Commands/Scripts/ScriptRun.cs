@@ -16,7 +16,7 @@ internal enum ScriptWait
     Limit,
 
     /// <summary>The script has used up its time slice, and yields to other clients.</summary>
-    Turn,
+    Yield,
 
     /// <summary>
     /// The script waits for <see cref="ScriptRun.Request"/>, a database-wide or pub/sub command that has to run outside
@@ -57,7 +57,7 @@ internal sealed class ScriptRun : IDisposable
     private readonly byte _keyspace; // the connection's database, which a script's SELECT does not change
     private readonly int _seed;
     private ScriptStep _step;
-    private long _bytesAtTurn, _stepsAtTurn, _recordedBytes;
+    private long _bytesAtSliceStart, _stepsAtSliceStart, _recordedBytes;
     private int _calls;
 
     public ScriptRun(Session session, Request call, ScriptCall script, int seed)
@@ -95,7 +95,7 @@ internal sealed class ScriptRun : IDisposable
         Lua.Limits = _session.Node.Options.Scripts;
         Lua.Dialect = _session.Node.Options.Dialect;
         _step = _script.Start(Lua, _call, _seed);
-        return GoOn(commands, reply);
+        return RunUntilWait(commands, reply);
     }
 
     /// <summary>Continues the script after it has yielded.</summary>
@@ -103,9 +103,9 @@ internal sealed class ScriptRun : IDisposable
     {
         if (_step == ScriptStep.Paused)
             _step = Lua.Continue();
-        (_calls, _bytesAtTurn) = (0, commands.BytesWorkedOn);
-        _stepsAtTurn = Lua.StepsTaken;
-        return GoOn(commands, reply);
+        (_calls, _bytesAtSliceStart) = (0, commands.BytesWorkedOn);
+        _stepsAtSliceStart = Lua.StepsTaken;
+        return RunUntilWait(commands, reply);
     }
 
     /// <summary>
@@ -124,7 +124,7 @@ internal sealed class ScriptRun : IDisposable
         }
         Lua.Charge(((long)answer.Requests * StepsPerRequest) + (answer.Bytes.Length / BytesPerStep));
         _step = Lua.Resume(commands.Reconcile(Request, answer.Bytes));
-        return GoOn(commands, reply);
+        return RunUntilWait(commands, reply);
     }
 
     /// <summary>Aborts the script with an error that it cannot catch.</summary>
@@ -141,7 +141,7 @@ internal sealed class ScriptRun : IDisposable
         FreeList<Machine>.Return(_machine);
     }
 
-    private ScriptWait GoOn(TransactionExecutor commands, ByteWriter reply)
+    private ScriptWait RunUntilWait(TransactionExecutor commands, ByteWriter reply)
     {
         while (_step is ScriptStep.Calls or ScriptStep.AsksPermission)
         {
@@ -167,16 +167,16 @@ internal sealed class ScriptRun : IDisposable
 
     private bool IsSliceOver(TransactionExecutor commands) =>
         _calls >= (commands.IsInTurn ? CallsInTurn : CallsInSlice)
-        || commands.BytesWorkedOn - _bytesAtTurn > BytesInSlice
-        || Lua.StepsTaken - _stepsAtTurn > StepsBetweenPausesMax;
+        || commands.BytesWorkedOn - _bytesAtSliceStart > BytesInSlice
+        || Lua.StepsTaken - _stepsAtSliceStart > StepsBetweenPausesMax;
 
     /// <summary>Runs the current command. Returns false if it has to run outside the transaction.</summary>
     private bool TryRun(TransactionExecutor commands)
     {
         long bytesBefore = commands.BytesWorkedOn;
-        commands.Show(Request, isOfScript: true);
+        commands.Show(Request, isFromScript: true);
         Trace?.BeginCommand();
-        if (Request.Kind == CommandKind.Broker && Request.Spec.IsForReplicas)
+        if (Request.Kind == CommandKind.Broker && Request.Spec.IsPropagated)
             _reply.Integer(commands.Publish(Request));
         else if (Request.Kind == CommandKind.Broker || TransactionExecutor.IsDatabaseWide(Request))
             return false;
@@ -190,7 +190,7 @@ internal sealed class ScriptRun : IDisposable
     /// <summary>
     /// Yields, unless the run lacks some rows. Such a run only discovers keys and will be repeated, so it ends here.
     /// </summary>
-    private static ScriptWait Pause(TransactionExecutor commands) => commands.IsIncomplete ? ScriptWait.None : ScriptWait.Turn;
+    private static ScriptWait Pause(TransactionExecutor commands) => commands.IsIncomplete ? ScriptWait.None : ScriptWait.Yield;
 
     private void CountError(bool isTrial)
     {
@@ -223,7 +223,7 @@ internal sealed class ScriptRun : IDisposable
         string? problem = spec is null || spec.Has(CommandFlags.Internal) ? Lua.Dialect.UnknownScriptCommandError
             : !spec.AcceptsArgumentCount(Request.Arguments.Count) ? Lua.Dialect.ScriptArityError
             : called!.Has(CommandFlags.NoScript) ? Lua.Dialect.NotInScriptError
-            : _script.IsReadOnly && called.IsForReplicas ? "ERR Write commands are not allowed from read-only scripts."
+            : _script.IsReadOnly && called.IsPropagated ? "ERR Write commands are not allowed from read-only scripts."
             : commands.MustHideDenial(called, Request.Arguments) ? "NOPERM in a trial run"
             : null;
         if (problem is not null)
@@ -231,7 +231,7 @@ internal sealed class ScriptRun : IDisposable
             _reply.Error(problem);
             return false;
         }
-        if (!CommandGate.TryAdmit(_session, Request, _reply, isOfScript: true))
+        if (!CommandGate.TryAdmit(_session, Request, _reply, isFromScript: true))
             return false;
         CommandCount++;
         if (Request.Spec.Name != "select")

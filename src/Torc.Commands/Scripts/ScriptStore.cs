@@ -24,13 +24,13 @@ internal static class ScriptStore
         Issue(context, ConsistencyLevel.Quorum, command, key, arguments);
 
     public static bool IsReadLocally(PlanContext context) =>
-        context.Session.View.Map is { DataCentreCount: > 1, Level: >= ClusterLevel.LocalScripts };
+        context.Session.View.Map is { DataCenterCount: > 1, Level: >= ClusterLevel.LocalScripts };
 
     /// <summary>
     /// Propagates a write to a quorum in every data center by triggering read repair. The caller ignores an error,
     /// because an unreachable data center must not block changes, and catches up when it returns.
     /// </summary>
-    public static void Spread(PlanContext context, ReadOnlySpan<byte> key) =>
+    public static void Propagate(PlanContext context, ReadOnlySpan<byte> key) =>
         Issue(context, ConsistencyLevel.EachQuorum, "exists", key, []);
 
     public static int Issue(
@@ -51,7 +51,7 @@ internal static class ScriptStore
     /// <summary>
     /// Updates the node's cached libraries from a reply to <see cref="InternalCommands.Row"/>, and returns them.
     /// </summary>
-    public static FunctionTable TakeFunctions(ScriptCache cache, ReadOnlySpan<byte> reply)
+    public static FunctionTable CacheFunctions(ScriptCache cache, ReadOnlySpan<byte> reply)
     {
         MovedRow? row = MovedRow.From(reply);
         Version version = row?.Version ?? Version.None;

@@ -25,16 +25,16 @@ internal sealed class AggregatePlan() : QueryPlan(AggregateQuery.TryParse)
         if (_merge is null)
             base.OnReply(context, part, reply);
         else if (part == _pausePart && IsInTime(context))
-            GoOn(context);
+            Advance(context);
     }
 
     protected override void OnGathered(PlanContext context)
     {
         _merge = ((AggregatePartial)Merged).Finish();
-        GoOn(context);
+        Advance(context);
     }
 
-    private void GoOn(PlanContext context)
+    private void Advance(PlanContext context)
     {
         StepOutcome outcome = _rows is null ? _merge!.Step() : StepOutcome.Done;
         if (outcome == StepOutcome.Failed)
@@ -48,18 +48,18 @@ internal sealed class AggregatePlan() : QueryPlan(AggregateQuery.TryParse)
     private void BeginReply(PlanContext context, AggregateResult result)
     {
         IndexOptions options = context.Session.Node.Options.Search;
-        var question = (AggregateQuery)Question;
-        if (question.CursorCount is not { } count)
+        var query = (AggregateQuery)ParsedQuery;
+        if (query.CursorCount is not { } count)
         {
             _rows = new RowsReply(context, result);
             return;
         }
-        if (result.Remaining > count && context.Session.Node.Indexes.Cursors.Shortage(result.Bytes, options) is { } shortage)
+        if (result.Remaining > count && context.Session.Node.Indexes.Cursors.CapacityError(result.Bytes, options) is { } capacityError)
         {
-            Fail(context, shortage);
+            Fail(context, capacityError);
             return;
         }
-        long idleMs = question.CursorIdleMs is > 0 and long asked ? Math.Min(asked, options.CursorIdleMsMax) : options.CursorIdleMsMax;
-        _rows = new RowsReply(context, result, new Cursor(Math.Max((long)context.Session.NextLockId() & IdMask, 1), Index.Birth, result, count, idleMs), count);
+        long idleMs = query.CursorIdleMs is > 0 and long asked ? Math.Min(asked, options.CursorIdleMsMax) : options.CursorIdleMsMax;
+        _rows = new RowsReply(context, result, new Cursor(Math.Max((long)context.Session.NextHoldId() & IdMask, 1), Index.CreatedEpoch, result, count, idleMs), count);
     }
 }

@@ -63,7 +63,7 @@ internal static class CursorCommand
                 && !(arguments.Count == IdAt + 3 && arguments[IdAt + 1].Is("COUNT"u8)
                 && ArgumentText.TryInteger(arguments[IdAt + 2], out count) && count >= 0))
                 context.Reply.Error("ERR expected COUNT and a number of rows after the cursor");
-            else if (context.Session.Node.Indexes.Cursors.Take(id, index.Birth) is not { } cursor)
+            else if (context.Session.Node.Indexes.Cursors.Take(id, index.CreatedEpoch) is not { } cursor)
                 context.Reply.Error(reads
                     ? $"Cursor not found, id: {id}. It was read to the end, timed out, or belongs to another node"
                     : "Cursor does not exist");

@@ -16,14 +16,14 @@ internal sealed class DeleteDocumentPlan() : QueryPlan(TryParse)
 {
     private int? _deletion;
 
-    protected override KeyRights Needed => KeyRights.Both;
+    protected override KeyRights RequiredRights => KeyRights.Both;
 
     public static bool TryParse(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
-        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error)
+        [NotNullWhen(true)] out IndexQuery? query, [NotNullWhen(false)] out string? error)
     {
         bool isValid = command.Count == 3 || (command.Count == 4 && command[3].Is("DD"u8));
-        question = isValid ? new KeysQuery(Query.OfKeys(definition, command[2].ToArray())) : null;
+        query = isValid ? new KeysQuery(Query.OfKeys(definition, command[2].ToArray())) : null;
         error = isValid ? null : "ERR expected DD or nothing after the key";
         return isValid;
     }

@@ -24,13 +24,13 @@ internal sealed class DropPlan() : QueryPlan(AllKeys)
     private bool _deletes;
     private int _firstPart, _issued, _answered;
 
-    protected override KeyRights Needed => KeyRights.Both;
+    protected override KeyRights RequiredRights => KeyRights.Both;
 
     public static bool AllKeys(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
-        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error)
+        [NotNullWhen(true)] out IndexQuery? query, [NotNullWhen(false)] out string? error)
     {
-        (question, error) = (new KeysQuery(Query.All(definition)), null);
+        (query, error) = (new KeysQuery(Query.All(definition)), null);
         return true;
     }
 
@@ -41,13 +41,13 @@ internal sealed class DropPlan() : QueryPlan(AllKeys)
     public override void Start(PlanContext context)
     {
         CommandBuffer arguments = context.Arguments;
-        bool isOld = context.Call.Spec.Name == "ft.drop", isPlain = arguments.Count == 2 || (arguments.Count == 3 && arguments[2].IsEmpty);
-        if (isPlain ? !isOld : arguments.Count == 3 && arguments[2].Is("KEEPDOCS"u8))
+        bool isLegacyDrop = context.Call.Spec.Name == "ft.drop", isPlain = arguments.Count == 2 || (arguments.Count == 3 && arguments[2].IsEmpty);
+        if (isPlain ? !isLegacyDrop : arguments.Count == 3 && arguments[2].Is("KEEPDOCS"u8))
             Remove(context);
         else if (isPlain || (arguments.Count == 3 && arguments[2].Is("DD"u8)))
             base.Start(context);
         else
-            Fail(context, $"ERR expected {(isOld ? "KEEPDOCS" : "DD")} or nothing after the index name");
+            Fail(context, $"ERR expected {(isLegacyDrop ? "KEEPDOCS" : "DD")} or nothing after the index name");
     }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
@@ -73,7 +73,7 @@ internal sealed class DropPlan() : QueryPlan(AllKeys)
         }
     }
 
-    protected override GatherOptions Adjusted(GatherOptions terms) => terms with { PartitionsMax = PartitionsAtOnceMax, ComparesFirst = true };
+    protected override GatherOptions AdjustOptions(GatherOptions options) => options with { PartitionsMax = PartitionsAtOnceMax, ComparesFirst = true };
 
     protected override void OnGathered(PlanContext context)
     {

@@ -33,7 +33,7 @@ internal abstract class IndexChange() : MapPlan("the indexes")
         ClusterMap map = context.Session.View.Map!;
         if (TryPrepare(context) && TryAdmit(context, map) && Next(map) is not null)
         {
-            Ask(context, new OperatorRequest.ChangeIndexes(Next));
+            Submit(context, new OperatorRequest.ChangeIndexes(Next));
             return;
         }
         if (_error is not null)
@@ -70,12 +70,12 @@ internal abstract class IndexChange() : MapPlan("the indexes")
         return null;
     }
 
-    protected sealed override void OnRefused(PlanContext context, string why)
+    protected sealed override void OnRefused(PlanContext context, string reason)
     {
         if (_error is { } error)
             context.Reply.Error(error);
         else
-            base.OnRefused(context, why);
+            base.OnRefused(context, reason);
     }
 
     private bool TryAdmit(PlanContext context, ClusterMap map) => PrefixRights(map).All(
@@ -132,16 +132,16 @@ internal sealed class CreateIndex : IndexChange
 /// were checked against the old index's prefixes.
 /// </summary>
 /// <param name="at">The argument position of the index name.</param>
-internal abstract class ChangeOfIndex(int at = 1) : IndexChange
+internal abstract class NamedIndexChange(int at = 1) : IndexChange
 {
     private IndexEntry? _named;
-    private string _unknown = "";
+    private string _unknownIndexError = "";
 
     protected IndexDefinition Named => _named!.Definition;
 
     protected override bool TryPrepare(PlanContext context)
     {
-        _unknown = NamedIndex.UnknownError(context.Call.Spec, context.Arguments[at]);
+        _unknownIndexError = NamedIndex.UnknownError(context.Call.Spec, context.Arguments[at]);
         _named = NamedIndex.Find(context.Session, context.Call, context.Reply, at);
         return _named is not null;
     }
@@ -149,7 +149,7 @@ internal abstract class ChangeOfIndex(int at = 1) : IndexChange
     protected override IEnumerable<PrefixRight> RightsNeeded(IndexCatalog catalog) => ToChange(Named);
 
     protected sealed override IndexCatalog? Apply(IndexCatalog catalog, ulong epoch) =>
-        catalog.Indexes.GetValueOrDefault(_named!.Name) is { } index && index.Birth == _named.Birth ? Apply(catalog, index, epoch) : Refuse(_unknown);
+        catalog.Indexes.GetValueOrDefault(_named!.Name) is { } index && index.CreatedEpoch == _named.CreatedEpoch ? Apply(catalog, index, epoch) : Refuse(_unknownIndexError);
 
     protected abstract IndexCatalog? Apply(IndexCatalog catalog, IndexEntry index, ulong epoch);
 }
@@ -159,13 +159,13 @@ internal delegate bool Redefinition(
     [NotNullWhen(true)] out IndexDefinition? after, [NotNullWhen(false)] out string? error);
 
 /// <summary>FT.ALTER and FT.SYNUPDATE.</summary>
-internal sealed class RedefineIndex(Redefinition redefine) : ChangeOfIndex
+internal sealed class RedefineIndex(Redefinition redefine) : NamedIndexChange
 {
     private byte[][] _command = [];
 
     protected override bool TryPrepare(PlanContext context)
     {
-        _command = [.. Enumerable.Range(0, context.Arguments.Count).Select(place => context.Arguments[place].ToArray())];
+        _command = [.. Enumerable.Range(0, context.Arguments.Count).Select(position => context.Arguments[position].ToArray())];
         if (!base.TryPrepare(context))
             return false;
         redefine(Named, context.Arguments, out IndexDefinition? after, out _); // Apply reports any error
@@ -183,13 +183,13 @@ internal sealed class RedefineIndex(Redefinition redefine) : ChangeOfIndex
 }
 
 /// <summary>The step of FT.DROPINDEX that removes the definition. It deletes no documents.</summary>
-internal sealed class RemoveIndex : ChangeOfIndex
+internal sealed class RemoveIndex : NamedIndexChange
 {
     protected override IndexCatalog? Apply(IndexCatalog catalog, IndexEntry index, ulong epoch) => catalog.Without(index);
 }
 
 /// <summary>FT.ALIASADD, or FT.ALIASUPDATE if <paramref name="replaces"/> is true.</summary>
-internal sealed class SetAlias(bool replaces) : ChangeOfIndex(at: 2)
+internal sealed class SetAlias(bool replaces) : NamedIndexChange(at: 2)
 {
     private const int NameBytesMax = 1_024;
 
@@ -218,7 +218,7 @@ internal sealed class SetAlias(bool replaces) : ChangeOfIndex(at: 2)
         : catalog.Aliases.ContainsKey(_alias) && !replaces ? Refuse("Alias already exists")
         : !catalog.Aliases.ContainsKey(_alias) && catalog.Aliases.Count == IndexCatalog.AliasesMax ? Refuse(
             $"ERR a cluster can have at most {IndexCatalog.AliasesMax} aliases; delete an alias first")
-        : catalog with { Aliases = catalog.Aliases.SetItem(_alias, index.Birth) };
+        : catalog with { Aliases = catalog.Aliases.SetItem(_alias, index.CreatedEpoch) };
 }
 
 /// <summary>FT.ALIASDEL.</summary>

@@ -13,7 +13,7 @@ namespace Torc.Commands.Search;
 /// Queries all partitions of an index, merges their partial results and writes the reply. It restarts if the index
 /// changes during the query.
 /// </summary>
-internal class QueryPlan(QuestionReader read) : CommandPlan
+internal class QueryPlan(IndexQueryParser parse) : CommandPlan
 {
     private const string TimeLimit = "TIMEOUT, or the setting search-timeout";
 
@@ -24,11 +24,11 @@ internal class QueryPlan(QuestionReader read) : CommandPlan
 
     protected IndexEntry Index { get; private set; } = null!;
 
-    protected IndexQuery Question { get; private set; } = null!;
+    protected IndexQuery ParsedQuery { get; private set; } = null!;
 
     protected Partial Merged { get; private set; } = null!;
 
-    protected virtual KeyRights Needed => KeyRights.Read;
+    protected virtual KeyRights RequiredRights => KeyRights.Read;
 
     public override void Start(PlanContext context)
     {
@@ -39,7 +39,7 @@ internal class QueryPlan(QuestionReader read) : CommandPlan
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
         _gather!.OnReply(part, reply);
-        EndIfOver(context);
+        FinishIfDone(context);
     }
 
     public override void OnClosed(PlanContext context) => _gather?.Cancel();
@@ -48,13 +48,13 @@ internal class QueryPlan(QuestionReader read) : CommandPlan
     protected virtual void OnGathered(PlanContext context)
     {
         if (context.Call.Spec.Name == "ft.profile")
-            Profile.Write(context.Reply, context.Call.Protocol, Question, Merged, MsSinceStart(context));
+            Profile.Write(context.Reply, context.Call.Protocol, ParsedQuery, Merged, MsSinceStart(context));
         else
             Merged.WriteReply(context.Reply, context.Call.Protocol);
         context.Finish();
     }
 
-    protected virtual GatherOptions Adjusted(GatherOptions terms) => terms;
+    protected virtual GatherOptions AdjustOptions(GatherOptions options) => options;
 
     /// <summary>Fails the command and returns false if it has timed out.</summary>
     protected bool IsInTime(PlanContext context)
@@ -77,44 +77,44 @@ internal class QueryPlan(QuestionReader read) : CommandPlan
     private void Begin(PlanContext context, bool isKnownToBeBuilt = false)
     {
         IndexOptions options = context.Session.Node.Options.Search;
-        if (NamedIndex.Find(context.Session, context.Call, context.Reply, needed: Needed) is not { } index)
+        if (NamedIndex.Find(context.Session, context.Call, context.Reply, needed: RequiredRights) is not { } index)
         {
             context.Finish();
             return;
         }
         SearchLimits limits = options.LimitsAt(context.Session.View.Map!.Level);
-        if (!read(index.Definition, context.Arguments, limits, out IndexQuery? question, out string? error)
-            || (options.HasStrictFields && !question.TryMakeStrict(out question, out error)))
+        if (!parse(index.Definition, context.Arguments, limits, out IndexQuery? query, out string? error)
+            || (options.HasStrictFields && !query.TryMakeStrict(out query, out error)))
         {
             Fail(context, error);
             return;
         }
-        (Index, Question, Merged) = (index, question, question.NewPartial());
-        _timeoutMs = (question.TimeoutMs ?? options.TimeoutMs) is > 0 and < IndexOptions.TimeoutMsMax and long given ? (int)given : IndexOptions.TimeoutMsMax;
+        (Index, ParsedQuery, Merged) = (index, query, query.NewPartial());
+        _timeoutMs = (query.TimeoutMs ?? options.TimeoutMs) is > 0 and < IndexOptions.TimeoutMsMax and long given ? (int)given : IndexOptions.TimeoutMsMax;
         // The replicas' counts differ during a build, so comparing them would only start needless repairs.
-        _asksOneReplica = question is InfoQuery && !isKnownToBeBuilt
-            && context.Session.Node.Indexes.Figures is not { Unbuilt: 0, GivenUp: 0 };
-        var terms = new GatherOptions(_timeoutMs)
+        _asksOneReplica = query is InfoQuery && !isKnownToBeBuilt
+            && context.Session.Node.Indexes.Stats is not { Unbuilt: 0, Unloaded: 0 };
+        var gatherOptions = new GatherOptions(_timeoutMs)
         {
             Subject = index.Revision,
             TimeLimit = TimeLimit,
             Level = _asksOneReplica ? ConsistencyLevel.One : null,
             IsOutdated = () => NamedIndex.CatalogOf(context.Session).Indexes.GetValueOrDefault(index.Name)?.Revision != index.Revision,
         };
-        _gather = new ScatterGatherQuery(context, Adjusted(terms), Take);
+        _gather = new ScatterGatherQuery(context, AdjustOptions(gatherOptions), MergePartial);
         _gather.Start();
-        EndIfOver(context);
+        FinishIfDone(context);
     }
 
-    private void Take(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> bytes)
+    private void MergePartial(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> bytes)
     {
-        if (Question.Decode(bytes.Span) is { } partial)
+        if (ParsedQuery.Decode(bytes.Span) is { } partial)
             Merged.Merge(partial);
         else
             _gather!.Fail(TaskCommand.MalformedError);
     }
 
-    private void EndIfOver(PlanContext context)
+    private void FinishIfDone(PlanContext context)
     {
         if (!_gather!.IsOver)
             return;

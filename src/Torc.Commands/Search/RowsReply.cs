@@ -31,7 +31,7 @@ internal sealed class RowsReply
         {
             context.Reply.Integer(_result.Remaining == 0 ? 0 : _cursor.Id);
             if (_result.Remaining > 0)
-                context.Session.Node.Indexes.Cursors.Keep(_cursor, context.Session.Now);
+                context.Session.Node.Indexes.Cursors.Add(_cursor, context.Session.Now);
         }
         context.Finish();
         return true;

@@ -16,24 +16,24 @@ internal static class SearchCommands
 {
     public const string Group = "search";
 
-    private const string OfMap =
+    private const string MapChangeRemark =
         " It needs a majority of the voters, and returns after every running node has applied the change.";
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Change(
+        MakeChange(
             "ft.create", -4,
             "index [ON HASH | JSON | STRING] [PREFIX count prefix [prefix ...]] [FILTER expression] [option ...] "
             + "SCHEMA field [AS alias] type [option ...] [field ...]",
             "Creates a cluster-wide index over keys in database 0, and builds it in the background.",
             static () => new CreateIndex()),
-        Change(
+        MakeChange(
             "ft.alter", -6, "index SCHEMA ADD field [AS alias] type [option ...] [field ...]",
             "Adds fields to an index and rebuilds the index.",
             static () => new RedefineIndex(
                 static (before, command, [NotNullWhen(true)] out after, [NotNullWhen(false)] out error) =>
                 before.TryAlter(command, out after, out error))),
-        Change(
+        MakeChange(
             "ft.synupdate", -4, "index group [SKIPINITIALSCAN] term [term ...]",
             "Adds terms to a synonym group. The change also applies to existing documents.",
             static () => new RedefineIndex(
@@ -43,19 +43,19 @@ internal static class SearchCommands
             "Drops an index and its aliases. With DD, it first deletes the indexed documents, one at a time."),
         Drop("ft.drop", "index [KEEPDOCS]",
             "The older form of FT.DROPINDEX. It deletes the indexed documents unless you pass KEEPDOCS."),
-        Change("ft.aliasadd", 3, "alias index",
+        MakeChange("ft.aliasadd", 3, "alias index",
             "Creates an alias for an index.", static () => new SetAlias(replaces: false)),
-        Change("ft.aliasupdate", 3, "alias index",
+        MakeChange("ft.aliasupdate", 3, "alias index",
             "Points an alias at an index, replacing its previous target.", static () => new SetAlias(replaces: true)),
-        Change("ft.aliasdel", 2, "alias", "Deletes an alias.", static () => new DeleteAlias()),
-        Ask(
+        MakeChange("ft.aliasdel", 2, "alias", "Deletes an alias.", static () => new DeleteAlias()),
+        MakeQuery(
             "ft.search", -3,
             "index query [NOCONTENT] [RETURN count field [field ...]] [SORTBY field [ASC | DESC]] [LIMIT offset count] "
             + "[PARAMS count name value [name value ...]] [TIMEOUT milliseconds] [DIALECT number] [option ...]",
             "Finds the documents that match a query, at the connection's read level. A document that does not change "
                 + "during the query is counted exactly once.",
             SearchQuery.TryParse, hasQuery: true),
-        Ask(
+        MakeQuery(
             "ft.aggregate", -3,
             "index query [LOAD count field [field ...]] "
             + "[GROUPBY count field [field ...] [REDUCE function count argument [argument ...] [AS name]]] "
@@ -63,9 +63,9 @@ internal static class SearchCommands
             + "[WITHCURSOR [COUNT count]] [option ...]",
             "Groups, reduces and sorts the documents that match a query, at the connection's read level.",
             AggregateQuery.TryParse, hasQuery: true) with { MakePlan = static () => new AggregatePlan() },
-        Ask("ft.profile", -5, "index <SEARCH | AGGREGATE> [LIMITED] QUERY query [option ...]",
-            "Runs a search or aggregation and reports its cost along with the result.", Profiled, hasQuery: true),
-        Ask("ft.mget", -3, "index doc-id [doc-id ...]",
+        MakeQuery("ft.profile", -5, "index <SEARCH | AGGREGATE> [LIMITED] QUERY query [option ...]",
+            "Runs a search or aggregation and reports its cost along with the result.", TryParseProfile, hasQuery: true),
+        MakeQuery("ft.mget", -3, "index doc-id [doc-id ...]",
             "Returns the fields of each key, or nil for a key that is not in the index.",
             LookupQuery.TryParse, hasQuery: true) with { Level = ClusterLevel.Redis8 },
         Make("ft.del", -3, "index doc-id [DD]",
@@ -78,23 +78,23 @@ internal static class SearchCommands
             Categories = ["write", Group, "slow"],
             Level = ClusterLevel.Redis8,
         },
-        Ask("ft.tagvals", 3, "index field",
+        MakeQuery("ft.tagvals", 3, "index field",
             "Lists the distinct values of a TAG field.", TagValuesQuery.TryParse, hasQuery: false),
-        Ask("ft.spellcheck", -3, "index query [DISTANCE distance] [DIALECT number]",
+        MakeQuery("ft.spellcheck", -3, "index query [DISTANCE distance] [DIALECT number]",
             "Suggests indexed terms for the query terms that are not in the index.",
             SpellingQuery.TryParse, hasQuery: false),
-        Ask("ft.info", 2, "index",
+        MakeQuery("ft.info", 2, "index",
             "Describes an index: its fields, its cluster-wide document count and its build progress.",
-            Info, hasQuery: false),
-        Tell("ft.explain", -3, "index query [DIALECT number]",
+            TryParseInfo, hasQuery: false),
+        MakeLocal("ft.explain", -3, "index query [DIALECT number]",
             "Shows how Torc parses a query.",
             static (index, context) => Explanation.Write(index, context.Arguments, context.Reply, context.Call.Protocol, asLines: false)),
-        Tell("ft.explaincli", -3, "index query [DIALECT number]",
+        MakeLocal("ft.explaincli", -3, "index query [DIALECT number]",
             "Like FT.EXPLAIN, but returns an array of lines.",
             static (index, context) => Explanation.Write(index, context.Arguments, context.Reply, context.Call.Protocol, asLines: true)),
-        Tell("ft.syndump", 2, "index", "Returns the terms that have synonyms, with their groups.",
+        MakeLocal("ft.syndump", 2, "index", "Returns the terms that have synonyms, with their groups.",
             static (index, context) => index.WriteSynonyms(context.Reply, context.Call.Protocol)),
-        Make("ft._list", 1, "", "Returns the names of all indexes.", static () => new AtOnce(List)),
+        Make("ft._list", 1, "", "Returns the names of all indexes.", static () => new ImmediatePlan(List)),
         CursorCommand.Spec,
         SearchConfigCommand.Spec,
     ];
@@ -115,41 +115,41 @@ internal static class SearchCommands
         Summary = summary,
     };
 
-    private static CommandSpec Drop(string name, string syntax, string summary) => Change(name, -2, syntax, summary, static () => new DropPlan()) with
+    private static CommandSpec Drop(string name, string syntax, string summary) => MakeChange(name, -2, syntax, summary, static () => new DropPlan()) with
     {
         MakeJob = static () => new IndexJob(DropPlan.AllKeys, hasQuery: true),
         Categories = ["write", Group, "slow", "dangerous"],
         Complexity = "O(1), or O(N) if it deletes N documents",
     };
 
-    private static CommandSpec Change(string name, int arity, string syntax, string summary, Func<CommandPlan> plan) =>
-        Make(name, arity, syntax, summary + OfMap, plan) with { Flags = CommandFlags.Write | CommandFlags.NoScript, Categories = ["write", Group, "slow"] };
+    private static CommandSpec MakeChange(string name, int arity, string syntax, string summary, Func<CommandPlan> plan) =>
+        Make(name, arity, syntax, summary + MapChangeRemark, plan) with { Flags = CommandFlags.Write | CommandFlags.NoScript, Categories = ["write", Group, "slow"] };
 
-    private static CommandSpec Ask(string name, int arity, string syntax, string summary, QuestionReader read, bool hasQuery) =>
-        Make(name, arity, syntax, summary, () => new QueryPlan(read))
-            with { MakeJob = () => new IndexJob(read, hasQuery), Complexity = "O(N) for N documents examined" };
+    private static CommandSpec MakeQuery(string name, int arity, string syntax, string summary, IndexQueryParser parse, bool hasQuery) =>
+        Make(name, arity, syntax, summary, () => new QueryPlan(parse))
+            with { MakeJob = () => new IndexJob(parse, hasQuery), Complexity = "O(N) for N documents examined" };
 
     /// <summary>Creates the spec of a command that is answered from the index definition alone.</summary>
-    private static CommandSpec Tell(
+    private static CommandSpec MakeLocal(
         string name, int arity, string syntax, string summary, Action<IndexDefinition, PlanContext> write)
-        => Make(name, arity, syntax, summary, () => new AtOnce(context =>
+        => Make(name, arity, syntax, summary, () => new ImmediatePlan(context =>
     {
         if (NamedIndex.Find(context.Session, context.Call, context.Reply) is { } index)
             write(index.Definition, context);
     }));
 
-    private static bool Profiled(
+    private static bool TryParseProfile(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
-        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
+        [NotNullWhen(true)] out IndexQuery? query, [NotNullWhen(false)] out string? error) =>
         Profile.IsAggregate(command)
-            ? AggregateQuery.TryParse(definition, command, limits, out question, out error)
-            : SearchQuery.TryParse(definition, command, limits, out question, out error);
+            ? AggregateQuery.TryParse(definition, command, limits, out query, out error)
+            : SearchQuery.TryParse(definition, command, limits, out query, out error);
 
-    private static bool Info(
+    private static bool TryParseInfo(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
-        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error)
+        [NotNullWhen(true)] out IndexQuery? query, [NotNullWhen(false)] out string? error)
     {
-        (question, error) = (new InfoQuery(definition), null);
+        (query, error) = (new InfoQuery(definition), null);
         return true;
     }
 
@@ -165,7 +165,7 @@ internal static class SearchCommands
     /// Replies immediately, without issuing requests. It is a plan so that it waits for an earlier FT.CREATE on the
     /// connection, and behaves like the other FT.* commands in MULTI.
     /// </summary>
-    private sealed class AtOnce(Action<PlanContext> write) : CommandPlan
+    private sealed class ImmediatePlan(Action<PlanContext> write) : CommandPlan
     {
         public override void Start(PlanContext context)
         {

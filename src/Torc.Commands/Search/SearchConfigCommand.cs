@@ -77,14 +77,14 @@ internal static class SearchConfigCommand
 
     private static void OnSet(in SessionContext context)
     {
-        (string name, string wish) = (context.Arguments[2].Text(), context.Arguments[3].Text());
+        (string name, string newValue) = (context.Arguments[2].Text(), context.Arguments[3].Text());
         (string? known, string? setting, string value) = Array.Find(Options, option => option.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
-        if (setting == "search-results-max" && wish == "-1") // in Redis, -1 removes the limit
-            wish = $"{IndexOptions.ResultsLimitMax}";
+        if (setting == "search-results-max" && newValue == "-1") // in Redis, -1 removes the limit
+            newValue = $"{IndexOptions.ResultsLimitMax}";
         string? problem = known is null
             ? $"Invalid option: use one of {string.Join(", ", Options.Select(static option => option.Name))}"
-            : setting is not null ? context.Host.Configure([KeyValuePair.Create(setting, wish)])
-            : wish.Equals(value, StringComparison.OrdinalIgnoreCase) ? null
+            : setting is not null ? context.Host.Configure([KeyValuePair.Create(setting, newValue)])
+            : newValue.Equals(value, StringComparison.OrdinalIgnoreCase) ? null
             : $"{known} is always {value}";
         if (problem is null)
             context.Reply.Ok();

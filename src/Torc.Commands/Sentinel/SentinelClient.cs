@@ -71,7 +71,7 @@ public sealed class SentinelClient : IPortCommands
                 return;
             }
             _subscriptions.Add((kind, name.ToArray()));
-            Confirmations.Joined(context.Reply, kind, name, _subscriptions.Count, _session.Protocol);
+            Confirmations.Subscribed(context.Reply, kind, name, _subscriptions.Count, _session.Protocol);
         }
     }
 
@@ -84,10 +84,10 @@ public sealed class SentinelClient : IPortCommands
         foreach (byte[] name in names)
         {
             Remove(kind, name);
-            Confirmations.Left(context.Reply, kind, name, _subscriptions.Count, _session.Protocol);
+            Confirmations.Unsubscribed(context.Reply, kind, name, _subscriptions.Count, _session.Protocol);
         }
         if (names.Length == 0)
-            Confirmations.LeftNothing(context.Reply, kind, _subscriptions.Count, _session.Protocol);
+            Confirmations.NotSubscribed(context.Reply, kind, _subscriptions.Count, _session.Protocol);
     }
 
     private void Remove(TopicKind kind, ReadOnlySpan<byte> name)

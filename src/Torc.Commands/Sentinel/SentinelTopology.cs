@@ -56,9 +56,9 @@ internal sealed record SentinelTopology(
     {
         if (view is not { Membership: MembershipState.Member, Map: { } map })
             return None;
-        int dataCenter = map.DataCentreOf(view.Self);
+        int dataCenter = map.DataCenterOf(view.Self);
         PeerState[] members = [.. view.Peers.Where(
-            peer => peer.Node.State != NodeState.Gone && map.DataCentreOf(peer.Node.Id) == dataCenter)];
+            peer => peer.Node.State != NodeState.Gone && map.DataCenterOf(peer.Node.Id) == dataCenter)];
         PeerState[] reachable = [.. members.Where(peer => view.IsUp(peer.Node.Id))];
         int quorum = (members.Length + 1) / 2;
         NodeInfo? master = reachable.Length < quorum ? null : reachable.MinBy(Rank)?.Node;

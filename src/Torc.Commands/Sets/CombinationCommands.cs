@@ -9,7 +9,7 @@ namespace Torc.Commands.Sets;
 /// <summary>Union, intersection and difference of sets.</summary>
 internal static class CombinationCommands
 {
-    private static readonly KeyPositions Stored = new(1, -1, 1);
+    private static readonly KeyPositions StoreKeys = new(1, -1, 1);
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -38,7 +38,7 @@ internal static class CombinationCommands
         name, -2, since, "key [key ...]", () => new Plan(combination), KeyPositions.All, ["RO access"], summary, tips: CommandTips.AnyOrder);
 
     private static CommandSpec Store(string name, Combination combination, string uses, string summary) => MemberCommands.Family.Plan(
-        name, -3, "1.0.0", "destination key [key ...]", () => new Plan(combination, isStoring: true), Stored, [uses, "RO access"], summary, isWrite: true) with
+        name, -3, "1.0.0", "destination key [key ...]", () => new Plan(combination, isStoring: true), StoreKeys, [uses, "RO access"], summary, isWrite: true) with
     {
         IsTransaction = static _ => true,
     };
@@ -60,11 +60,11 @@ internal static class CombinationCommands
 
         protected override void Combine(PlanContext context, MovedRow?[] rows)
         {
-            if (!AreOf(context, rows, RowKind.Set))
+            if (!CheckTypes(context, rows, RowKind.Set))
                 return;
             var result = new ElementTable(RowKind.Set, rows[0] is { } first ? first.Value : default, 0);
             for (int i = 1; i < rows.Length; i++)
-                Take(ref result, rows[i] is { } row ? row.Value : default);
+                ApplySet(ref result, rows[i] is { } row ? row.Value : default);
             if (isStoring)
             {
                 using var packed = new ByteWriter();
@@ -78,15 +78,15 @@ internal static class CombinationCommands
             result.Dispose();
         }
 
-        private void Take(ref ElementTable result, ReadOnlySpan<byte> packed)
+        private void ApplySet(ref ElementTable result, ReadOnlySpan<byte> packed)
         {
             if (combination == Combination.Intersection)
             {
                 var others = new ElementTable(RowKind.Set, packed, 0);
-                for (int place = 0; place < result.Places; place++)
+                for (int index = 0; index < result.SlotCount; index++)
                 {
-                    if (result.IsLive(place) && others.Find(result.Name(place)) < 0)
-                        result.Remove(place);
+                    if (result.IsLive(index) && others.Find(result.Name(index)) < 0)
+                        result.Remove(index);
                 }
                 others.Dispose();
                 return;
@@ -94,11 +94,11 @@ internal static class CombinationCommands
             var members = new ElementReader(RowKind.Set, packed, 0);
             while (members.MoveNext())
             {
-                int place = result.Find(members.Name);
-                if (combination == Combination.Union && place < 0)
+                int index = result.Find(members.Name);
+                if (combination == Combination.Union && index < 0)
                     result.Add(members.Name);
-                else if (combination == Combination.Difference && place >= 0)
-                    result.Remove(place);
+                else if (combination == Combination.Difference && index >= 0)
+                    result.Remove(index);
             }
         }
 
@@ -113,10 +113,10 @@ internal static class CombinationCommands
             }
             context.Reply.SetHeader(result.Count, context.Call.Protocol);
             int start = context.Reply.Length;
-            for (int place = 0; place < result.Places; place++)
+            for (int index = 0; index < result.SlotCount; index++)
             {
-                if (result.IsLive(place))
-                    context.Reply.Bulk(result.Name(place));
+                if (result.IsLive(index))
+                    context.Reply.Bulk(result.Name(index));
             }
             IntegerOrder.Sort(context.Reply, start, result.Count);
             context.Finish();

@@ -13,16 +13,16 @@ internal static class MemberCommands
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Family.Change("sadd", -3, "1.0.0", "key member [member ...]", OnAdd, "RW insert",
+        Family.Update("sadd", -3, "1.0.0", "key member [member ...]", OnAdd, "RW insert",
             "Adds members to a set and returns how many of them are new.")
             with { ElementName = 2 },
-        Family.Change("srem", -3, "1.0.0", "key member [member ...]",
+        Family.Update("srem", -3, "1.0.0", "key member [member ...]",
             static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.Set), "RW delete",
             "Removes members from a set. Removing the last member deletes the key.", grows: false)
             with { ElementName = 2 },
-        Family.Change("spop", -2, "1.0.0", "key [count]", OnPop, "RW access delete",
+        Family.Update("spop", -2, "1.0.0", "key [count]", OnPop, "RW access delete",
             "Pops one random member, or up to count members, from a set.",
-            grows: false, tips: CommandTips.Changing, check: PoppedCount.Check),
+            grows: false, tips: CommandTips.Nondeterministic, check: PoppedCount.Check),
         Family.Read("scard", 2, "1.0.0", "key", OnCount, "Counts a set's members.", isFast: true, uses: "RO"),
         Family.Read("sismember", 3, "1.0.0", "key member", OnIsMember,
             "Returns 1 if the set contains the member, and 0 otherwise.", isFast: true, uses: "RO")
@@ -35,11 +35,11 @@ internal static class MemberCommands
         Family.Read("srandmember", -2, "1.0.0", "key [count]", static (in ReadContext context) => RandomElements.Answer(context, RowKind.Set),
             "Picks set members at random. A positive count picks distinct members, and a negative count allows "
                 + "repeats.",
-            tips: CommandTips.Changing, check: CheckRandom),
+            tips: CommandTips.Nondeterministic, check: CheckRandom),
         Family.Read("sscan", -3, "2.8.0", "key cursor [MATCH pattern] [COUNT count]",
             static (in ReadContext context) => ElementScan.Answer(context, RowKind.Set),
             "Reads a set in batches, using a cursor.",
-            tips: CommandTips.Changing,
+            tips: CommandTips.Nondeterministic,
             check: static (request, reply) => ElementScan.Check(request, reply, RowKind.Set)),
     ];
 
@@ -63,21 +63,21 @@ internal static class MemberCommands
         context.IsLookUp = true;
         if (!context.TryPartialElements(RowKind.Set, out ElementTable members))
             return;
-        bool isOne = context.Arguments.Count == 2;
+        bool isSingle = context.Arguments.Count == 2;
         int count = PoppedCount.Of(context.Arguments, members.Count);
         members.CheckRoomFor(count);
         SeededRandom random = RandomElements.For(context.Request, context.Now, members.IsPaged);
         int[] chosen = RandomElements.Choose(random, members.Count, count);
-        if (!isOne)
+        if (!isSingle)
             context.Reply.SetHeader(count, context.Request.Protocol);
         else if (count == 0)
             context.Reply.Null(context.Request.Protocol);
         int start = context.Reply.Length;
         foreach (int rank in chosen.AsSpan(0, count))
         {
-            int place = members.At(rank);
-            context.Reply.Bulk(members.Name(place));
-            members.Remove(place);
+            int index = members.At(rank);
+            context.Reply.Bulk(members.Name(index));
+            members.Remove(index);
         }
         if (members.Count == 0)
             IntegerOrder.Sort(context.Reply, start, count);

@@ -31,11 +31,11 @@ internal static class MoveMemberCommand
         }
         if (!ElementMove.CheckDestination(context, RowKind.Set, "scard"))
             return;
-        long deadlineMs = context.DeadlineMsOf(ElementMove.Source);
+        long expiryMs = context.ExpiryMsOf(ElementMove.Source);
         ReadOnlySpan<byte> removed = context.Run("srem", ElementMove.Source, member);
         if (ReplyReader.IsError(removed) || ElementMove.IsZero(removed))
             context.Reply.Write(removed);
-        else if (ElementMove.Add(context, member, "sadd", putBack: "sadd", deadlineMs) is { } error)
+        else if (ElementMove.Add(context, member, "sadd", putBack: "sadd", expiryMs) is { } error)
             context.Reply.Write(error);
         else
             context.Reply.Integer(1);

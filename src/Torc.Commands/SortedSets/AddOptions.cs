@@ -6,13 +6,13 @@ namespace Torc.Commands.SortedSets;
 /// <summary>The options of ZADD.</summary>
 internal struct AddOptions
 {
-    private bool _ifNew, _ifThere, _ifGreater, _ifLess;
+    private bool _ifNew, _ifExists, _ifGreater, _ifLess;
 
     /// <summary>CH: the reply also counts members whose score changed.</summary>
     public bool CountsChanged { readonly get; private set; }
 
     /// <summary>INCR: the score is added to the member's current score.</summary>
-    public bool Adds { readonly get; private set; }
+    public bool Increments { readonly get; private set; }
 
     /// <summary>The argument position of the first score.</summary>
     public int ScoresAt { readonly get; private set; }
@@ -21,7 +21,7 @@ internal struct AddOptions
     {
         AddOptions options = default;
         int at = 2;
-        while (at < arguments.Count && options.Take(arguments[at]))
+        while (at < arguments.Count && options.TryParseOption(arguments[at]))
             at++;
         options.ScoresAt = at;
         return options;
@@ -35,11 +35,11 @@ internal struct AddOptions
         int rest = arguments.Count - ScoresAt;
         if (rest == 0 || rest % 2 != 0)
             return CommandErrors.Syntax;
-        if (_ifNew && _ifThere)
+        if (_ifNew && _ifExists)
             return "ERR XX and NX options at the same time are not compatible"u8;
         if ((_ifGreater && _ifNew) || (_ifLess && _ifNew) || (_ifGreater && _ifLess))
             return "ERR GT, LT, and/or NX options at the same time are not compatible"u8;
-        if (Adds && rest > 2)
+        if (Increments && rest > 2)
             return "ERR INCR option supports a single increment-element pair"u8;
         return default;
     }
@@ -48,22 +48,22 @@ internal struct AddOptions
     /// Returns whether NX and XX allow writing a member. Check this before INCR computes the sum, so that a skipped
     /// member cannot cause a NaN error.
     /// </summary>
-    public readonly bool Concerns(bool isThere) => isThere ? !_ifNew : !_ifThere;
+    public readonly bool AllowsWrite(bool exists) => exists ? !_ifNew : !_ifExists;
 
     public readonly bool Replaces(double old, double score) => (!_ifGreater || score > old) && (!_ifLess || score < old);
 
-    private bool Take(ReadOnlySpan<byte> word)
+    private bool TryParseOption(ReadOnlySpan<byte> word)
     {
         if (word.Is("NX"u8))
             return _ifNew = true;
         if (word.Is("XX"u8))
-            return _ifThere = true;
+            return _ifExists = true;
         if (word.Is("GT"u8))
             return _ifGreater = true;
         if (word.Is("LT"u8))
             return _ifLess = true;
         if (word.Is("CH"u8))
             return CountsChanged = true;
-        return word.Is("INCR"u8) && (Adds = true);
+        return word.Is("INCR"u8) && (Increments = true);
     }
 }

@@ -21,8 +21,8 @@ internal ref struct MemberRange
 {
     private RangeBy _by;
     private long _start, _stop; // rank bounds
-    private double _least, _greatest;
-    private bool _isLeastOut, _isGreatestOut;
+    private double _min, _max;
+    private bool _isMinExclusive, _isMaxExclusive;
     private ReadOnlySpan<byte> _first, _last; // lexicographic bounds, each beginning with one of [ ( - +
     private long _offset, _limit;
 
@@ -35,9 +35,9 @@ internal ref struct MemberRange
     /// <param name="at">The argument position of the first bound.</param>
     /// <param name="by">The kind of range that the command's name implies.</param>
     /// <param name="isReversed">The direction that the command's name implies.</param>
-    /// <param name="isOpen">Whether BYSCORE, BYLEX and REV are accepted, as in ZRANGE.</param>
+    /// <param name="isZRange">Whether BYSCORE, BYLEX and REV are accepted, as in ZRANGE.</param>
     /// <param name="range">The parsed range.</param>
-    public static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, int at, RangeBy by, bool isReversed, bool isOpen, out MemberRange range)
+    public static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, int at, RangeBy by, bool isReversed, bool isZRange, out MemberRange range)
     {
         range = new MemberRange { _by = by, IsReversed = isReversed, _limit = -1 };
         bool hasLimit = false;
@@ -46,11 +46,11 @@ internal ref struct MemberRange
             ReadOnlySpan<byte> word = arguments[i];
             if (word.Is("WITHSCORES"u8))
                 range.WithScores = true;
-            else if (isOpen && word.Is("BYSCORE"u8))
+            else if (isZRange && word.Is("BYSCORE"u8))
                 range._by = RangeBy.Score;
-            else if (isOpen && word.Is("BYLEX"u8))
+            else if (isZRange && word.Is("BYLEX"u8))
                 range._by = RangeBy.Name;
-            else if (isOpen && word.Is("REV"u8))
+            else if (isZRange && word.Is("REV"u8))
                 range.IsReversed = true;
             else if (word.Is("LIMIT"u8) && i + 2 < arguments.Count)
             {
@@ -65,11 +65,11 @@ internal ref struct MemberRange
             }
         }
         if (hasLimit && range._by == RangeBy.Index)
-            return isOpen ? "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX"u8 : CommandErrors.Syntax;
+            return isZRange ? "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX"u8 : CommandErrors.Syntax;
         if (range.WithScores && range._by == RangeBy.Name)
-            return isOpen ? "ERR syntax error, WITHSCORES not supported in combination with BYLEX"u8 : CommandErrors.Syntax;
+            return isZRange ? "ERR syntax error, WITHSCORES not supported in combination with BYLEX"u8 : CommandErrors.Syntax;
         bool isSwapped = range.IsReversed && range._by != RangeBy.Index;
-        return range.TakeBounds(arguments[isSwapped ? at + 1 : at], arguments[isSwapped ? at : at + 1]);
+        return range.ParseBounds(arguments[isSwapped ? at + 1 : at], arguments[isSwapped ? at : at + 1]);
     }
 
     /// <summary>Returns the ascending rank at which the range starts, and its number of members.</summary>
@@ -80,14 +80,14 @@ internal ref struct MemberRange
         int first = -1, end = 0;
         if (_by == RangeBy.Score && members.IsLarge)
         {
-            first = RankOf(members, _least, _isLeastOut);
-            end = Math.Max(first, RankOf(members, _greatest, !_isGreatestOut));
+            first = RankOf(members, _min, _isMinExclusive);
+            end = Math.Max(first, RankOf(members, _max, !_isMaxExclusive));
             return Limit(first, end);
         }
         if (_by == RangeBy.Name && members.IsLarge && CommonScore(members) is { } score)
         {
-            first = RankOf(members, score, _first, isBehind: _first[0] == '(');
-            end = Math.Max(first, RankOf(members, score, _last, isBehind: _last[0] == '['));
+            first = RankOf(members, score, _first, includesEqual: _first[0] == '(');
+            end = Math.Max(first, RankOf(members, score, _last, includesEqual: _last[0] == '['));
             return Limit(first, end);
         }
         for (; members.MoveNext(); end++)
@@ -95,7 +95,7 @@ internal ref struct MemberRange
             if (first < 0 && IsBefore(members))
                 continue;
             first = first < 0 ? end : first;
-            if (IsBehind(members))
+            if (IsAfter(members))
                 break;
         }
         return Limit(first, end);
@@ -104,16 +104,16 @@ internal ref struct MemberRange
     /// <summary>
     /// Returns the number of members below a score, optionally including those with exactly that score.
     /// </summary>
-    private static int RankOf(in ElementReader members, double score, bool isBehind) =>
-        isBehind && double.IsPositiveInfinity(score) ? members.Left : members.RankOf(isBehind ? Math.BitIncrement(score) : score, default);
+    private static int RankOf(in ElementReader members, double score, bool includesEqual) =>
+        includesEqual && double.IsPositiveInfinity(score) ? members.Left : members.RankOf(includesEqual ? Math.BitIncrement(score) : score, default);
 
     /// <summary>The number of members before a lexicographic bound, optionally including the bound itself.</summary>
-    private static int RankOf(in ElementReader members, double score, ReadOnlySpan<byte> bound, bool isBehind) =>
+    private static int RankOf(in ElementReader members, double score, ReadOnlySpan<byte> bound, bool includesEqual) =>
         bound[0] switch
         {
             (byte)'-' => 0,
             (byte)'+' => members.Left,
-            _ => isBehind ? members.RankOf(score, [.. bound[1..], 0]) : members.RankOf(score, bound[1..]),
+            _ => includesEqual ? members.RankOf(score, [.. bound[1..], 0]) : members.RankOf(score, bound[1..]),
         };
 
     /// <summary>Null if the scores differ, in which case the members are not sorted by name.</summary>
@@ -135,31 +135,31 @@ internal ref struct MemberRange
         return (IsReversed ? end - (int)_offset - taken : first + (int)_offset, taken);
     }
 
-    private ReadOnlySpan<byte> TakeBounds(ReadOnlySpan<byte> least, ReadOnlySpan<byte> greatest)
+    private ReadOnlySpan<byte> ParseBounds(ReadOnlySpan<byte> min, ReadOnlySpan<byte> max)
     {
         switch (_by)
         {
             case RangeBy.Index:
-                return ArgumentText.TryInteger(least, out _start) && ArgumentText.TryInteger(greatest, out _stop) ? default : CommandErrors.NotInteger;
+                return ArgumentText.TryInteger(min, out _start) && ArgumentText.TryInteger(max, out _stop) ? default : CommandErrors.NotInteger;
             case RangeBy.Score:
-                return TryScore(least, out _least, out _isLeastOut)
-                    && TryScore(greatest, out _greatest, out _isGreatestOut)
+                return TryScore(min, out _min, out _isMinExclusive)
+                    && TryScore(max, out _max, out _isMaxExclusive)
                     ? default
                     : "ERR min or max is not a float"u8;
             default:
-                _first = least;
-                _last = greatest;
-                return IsName(least) && IsName(greatest) ? default : "ERR min or max not valid string range item"u8;
+                _first = min;
+                _last = max;
+                return IsLexBound(min) && IsLexBound(max) ? default : "ERR min or max not valid string range item"u8;
         }
     }
 
-    private static bool TryScore(ReadOnlySpan<byte> text, out double score, out bool isOut)
+    private static bool TryScore(ReadOnlySpan<byte> text, out double score, out bool isExclusive)
     {
-        isOut = text.StartsWith("("u8);
-        return ArgumentText.TryDouble(isOut ? text[1..] : text, out score);
+        isExclusive = text.StartsWith("("u8);
+        return ArgumentText.TryDouble(isExclusive ? text[1..] : text, out score);
     }
 
-    private static bool IsName(ReadOnlySpan<byte> text) =>
+    private static bool IsLexBound(ReadOnlySpan<byte> text) =>
         text.SequenceEqual("-"u8) || text.SequenceEqual("+"u8) || text.StartsWith("["u8) || text.StartsWith("("u8);
 
     private readonly (int First, int Count) LocateIndexes(int length)
@@ -169,15 +169,15 @@ internal ref struct MemberRange
     }
 
     private readonly bool IsBefore(in ElementReader member) => _by == RangeBy.Score
-        ? member.Score < _least || (_isLeastOut && member.Score == _least)
-        : Order(member.Name, _first) is var order && (order < 0 || (order == 0 && _first[0] == '('));
+        ? member.Score < _min || (_isMinExclusive && member.Score == _min)
+        : CompareToBound(member.Name, _first) is var order && (order < 0 || (order == 0 && _first[0] == '('));
 
-    private readonly bool IsBehind(in ElementReader member) => _by == RangeBy.Score
-        ? member.Score > _greatest || (_isGreatestOut && member.Score == _greatest)
-        : Order(member.Name, _last) is var order && (order > 0 || (order == 0 && _last[0] == '('));
+    private readonly bool IsAfter(in ElementReader member) => _by == RangeBy.Score
+        ? member.Score > _max || (_isMaxExclusive && member.Score == _max)
+        : CompareToBound(member.Name, _last) is var order && (order > 0 || (order == 0 && _last[0] == '('));
 
     /// <summary>Compares a member's name with a lexicographic bound.</summary>
-    private static int Order(ReadOnlySpan<byte> name, ReadOnlySpan<byte> bound) => bound[0] switch
+    private static int CompareToBound(ReadOnlySpan<byte> name, ReadOnlySpan<byte> bound) => bound[0] switch
     {
         (byte)'-' => 1,
         (byte)'+' => -1,

@@ -12,7 +12,7 @@ internal static class MergeCommands
     private const string Keys = "numkeys key [key ...]", Scores = " [WITHSCORES]";
     private const string Weights = " [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]";
 
-    private static readonly KeyPositions Counted = new(0, 0, 0, CountAt: 1), Stored = new(1, 1, 1, CountAt: 2);
+    private static readonly KeyPositions SourceKeys = new(0, 0, 0, CountAt: 1), StoreKeys = new(1, 1, 1, CountAt: 2);
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -32,7 +32,7 @@ internal static class MergeCommands
             "Like ZDIFF, but writes the result to the destination key.")
             with { EventsOfPlan = PlanEvents.OnFirstKey },
         ScoreCommands.Family.Plan("zintercard", -3, "7.0.0", Keys + " [LIMIT limit]",
-            static () => new Plan(Combination.Intersection, 1, isCounting: true), Counted, ["RO access"],
+            static () => new Plan(Combination.Intersection, 1, isCounting: true), SourceKeys, ["RO access"],
             "Counts the members that are in every one of the sorted sets, up to an optional limit.",
             check: static (request, reply) => CountedKeys.CheckCardinality(request, reply)),
         ScoreCommands.Family.Plan("zrangestore", -5, "6.2.0",
@@ -42,9 +42,9 @@ internal static class MergeCommands
             isWrite: true, check: CheckRange) with { EventsOfPlan = PlanEvents.OnFirstKey, IsTransaction = static _ => true },
         ScoreCommands.Family.Plan("zmpop", -4, "7.0.0", Keys + " <MIN | MAX> [COUNT count]",
             static () => new FirstKeyPlan(
-                static arguments => arguments[FirstKeyPlan.WordAt(arguments)].Is("MIN"u8) ? "zpopmin" : "zpopmax",
+                static arguments => arguments[FirstKeyPlan.DirectionAt(arguments)].Is("MIN"u8) ? "zpopmin" : "zpopmax",
                 hasScores: true),
-            Counted, ["RW access delete"],
+            SourceKeys, ["RW access delete"],
             "Pops up to count of the lowest- or highest-scoring members from the first non-empty sorted set.",
             isWrite: true, grows: false,
             check: static (request, reply) => FirstKeyPlan.Accepts(request, "MIN"u8, "MAX"u8, reply))
@@ -52,11 +52,11 @@ internal static class MergeCommands
     ];
 
     private static CommandSpec Make(string name, string syntax, Combination combination, string summary) => ScoreCommands.Family.Plan(
-        name, -3, "6.2.0", syntax, () => new Plan(combination, 1), Counted, ["RO access"], summary,
+        name, -3, "6.2.0", syntax, () => new Plan(combination, 1), SourceKeys, ["RO access"], summary,
         check: (request, reply) => MergeOptions.Accepts(request, 1, combination, reply));
 
     private static CommandSpec Store(string name, string since, string syntax, Combination combination, string summary) => ScoreCommands.Family.Plan(
-        name, -4, since, "destination " + syntax, () => new Plan(combination, 2), Stored, ["OW update", "RO access"], summary, isWrite: true,
+        name, -4, since, "destination " + syntax, () => new Plan(combination, 2), StoreKeys, ["OW update", "RO access"], summary, isWrite: true,
         check: (request, reply) => MergeOptions.Accepts(request, 2, combination, reply)) with
     {
         IsTransaction = static _ => true,
@@ -64,7 +64,7 @@ internal static class MergeCommands
 
     private static bool CheckRange(Request request, ByteWriter reply)
     {
-        ReadOnlySpan<byte> error = MemberRange.TryParse(request.Arguments, 3, RangeBy.Index, isReversed: false, isOpen: true, out MemberRange range);
+        ReadOnlySpan<byte> error = MemberRange.TryParse(request.Arguments, 3, RangeBy.Index, isReversed: false, isZRange: true, out MemberRange range);
         if (error.IsEmpty && range.WithScores)
             error = CommandErrors.Syntax;
         if (!error.IsEmpty)
@@ -90,7 +90,7 @@ internal static class MergeCommands
 
         protected override void Combine(PlanContext context, MovedRow?[] rows)
         {
-            if (!AreOf(context, rows, RowKind.SortedSet, RowKind.Set))
+            if (!CheckTypes(context, rows, RowKind.SortedSet, RowKind.Set))
                 return;
             MergeOptions options = default;
             if (!isCounting)
@@ -98,7 +98,7 @@ internal static class MergeCommands
             var result = new ElementTable(RowKind.SortedSet, default, 0);
             int[] order = OrderOf(rows);
             for (int i = 0; i < order.Length; i++)
-                Take(ref result, rows[order[i]], i, isCounting ? 1 : options.Weight(context.Arguments, order[i]), options);
+                ApplySet(ref result, rows[order[i]], i, isCounting ? 1 : options.Weight(context.Arguments, order[i]), options);
             using var packed = new ByteWriter();
             result.Pack(packed);
             int count = result.Count;
@@ -126,7 +126,7 @@ internal static class MergeCommands
             return [.. combination == Combination.Difference ? order : order.OrderBy(CountOf)];
         }
 
-        private void Take(ref ElementTable result, MovedRow? row, int number, double weight, in MergeOptions options)
+        private void ApplySet(ref ElementTable result, MovedRow? row, int number, double weight, in MergeOptions options)
         {
             RowKind kind = row?.Kind ?? RowKind.Set;
             ReadOnlySpan<byte> packed = row is null ? default : row.Value;
@@ -141,19 +141,19 @@ internal static class MergeCommands
             {
                 double score = (usesScores ? members.Score : 1) * weight;
                 score = double.IsNaN(score) ? 0 : score; // 0 times infinity is 0, as in Redis
-                int place = number == 0 ? -1 : result.Find(members.Name);
+                int index = number == 0 ? -1 : result.Find(members.Name);
                 if (combination == Combination.Difference && number > 0)
                 {
-                    if (place >= 0)
-                        result.Remove(place);
+                    if (index >= 0)
+                        result.Remove(index);
                 }
-                else if (place < 0)
+                else if (index < 0)
                 {
                     result.Add(members.Name, score: score);
                 }
                 else
                 {
-                    result.SetScore(place, options.Join(result.Score(place), score));
+                    result.SetScore(index, options.Join(result.Score(index), score));
                 }
             }
         }
@@ -161,16 +161,16 @@ internal static class MergeCommands
         private static void Intersect(
             ref ElementTable result, ElementTable others, bool usesScores, double weight, in MergeOptions options)
         {
-            for (int place = 0; place < result.Places; place++)
+            for (int index = 0; index < result.SlotCount; index++)
             {
-                if (!result.IsLive(place))
+                if (!result.IsLive(index))
                     continue;
-                int other = others.Find(result.Name(place));
+                int other = others.Find(result.Name(index));
                 double score = other >= 0 && usesScores ? others.Score(other) : 1;
                 if (other < 0)
-                    result.Remove(place);
+                    result.Remove(index);
                 else
-                    result.SetScore(place, options.Join(result.Score(place), score * weight));
+                    result.SetScore(index, options.Join(result.Score(index), score * weight));
             }
             others.Dispose();
         }
@@ -191,11 +191,11 @@ internal static class MergeCommands
 
         protected override void Combine(PlanContext context, MovedRow?[] rows)
         {
-            if (!AreOf(context, rows, RowKind.SortedSet))
+            if (!CheckTypes(context, rows, RowKind.SortedSet))
                 return;
             ReadOnlySpan<byte> all = rows[0] is { } row ? row.Value : default;
             var members = new ElementReader(RowKind.SortedSet, all, 0);
-            MemberRange.TryParse(context.Arguments, 3, RangeBy.Index, isReversed: false, isOpen: true, out MemberRange range);
+            MemberRange.TryParse(context.Arguments, 3, RangeBy.Index, isReversed: false, isZRange: true, out MemberRange range);
             (int first, int count) = IsLong(0) ? (0, members.Left) : range.Locate(members);
             members.Skip(first);
             int start = members.End;

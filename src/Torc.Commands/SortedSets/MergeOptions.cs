@@ -8,8 +8,8 @@ namespace Torc.Commands.SortedSets;
 internal enum Aggregate
 {
     Sum,
-    Least,
-    Greatest,
+    Min,
+    Max,
 
     /// <summary>The sum of the weights of the sets that contain the member.</summary>
     Count,
@@ -42,7 +42,7 @@ internal struct MergeOptions
             reply.Error(CommandErrors.NoInputKey(request.Spec));
         else if (keys > arguments.Count - at - 1 || !TryParse(arguments, at, combination, isStoring: at == 2, out MergeOptions options))
             reply.Error(CommandErrors.Syntax);
-        else if (!options.HasWeights(arguments))
+        else if (!options.HasValidWeights(arguments))
             reply.Error("ERR weight value is not a float"u8);
         else
             return true;
@@ -52,15 +52,15 @@ internal struct MergeOptions
     public static bool TryParse(CommandBuffer arguments, int at, Combination combination, bool isStoring, out MergeOptions options)
     {
         options = new MergeOptions { KeysAt = at + 1, Keys = (int)ArgumentText.Integer(arguments[at]) };
-        bool isWeighed = combination != Combination.Difference;
+        bool allowsWeights = combination != Combination.Difference;
         for (int i = options.KeysAt + options.Keys; i < arguments.Count; i++)
         {
-            if (isWeighed && arguments[i].Is("WEIGHTS"u8) && arguments.Count - i > options.Keys)
+            if (allowsWeights && arguments[i].Is("WEIGHTS"u8) && arguments.Count - i > options.Keys)
             {
                 options._weightsAt = i + 1;
                 i += options.Keys;
             }
-            else if (isWeighed && arguments[i].Is("AGGREGATE"u8) && i + 1 < arguments.Count && AggregateOf(arguments[i + 1]) is { } aggregate)
+            else if (allowsWeights && arguments[i].Is("AGGREGATE"u8) && i + 1 < arguments.Count && AggregateOf(arguments[i + 1]) is { } aggregate)
             {
                 options.Aggregate = aggregate;
                 i++;
@@ -88,12 +88,12 @@ internal struct MergeOptions
     /// <summary>Aggregates two scores. The sum of opposite infinities is 0, as in Redis.</summary>
     public readonly double Join(double left, double right) => Aggregate switch
     {
-        Aggregate.Least => right < left ? right : left, // keeps left if right is NaN
-        Aggregate.Greatest => right > left ? right : left,
+        Aggregate.Min => right < left ? right : left, // keeps left if right is NaN
+        Aggregate.Max => right > left ? right : left,
         _ => double.IsNaN(left + right) ? 0 : left + right,
     };
 
-    private readonly bool HasWeights(CommandBuffer arguments)
+    private readonly bool HasValidWeights(CommandBuffer arguments)
     {
         for (int key = 0; key < Keys && _weightsAt > 0; key++)
         {
@@ -108,9 +108,9 @@ internal struct MergeOptions
         if (word.Is("SUM"u8))
             return Aggregate.Sum;
         if (word.Is("MIN"u8))
-            return Aggregate.Least;
+            return Aggregate.Min;
         if (word.Is("COUNT"u8))
             return Aggregate.Count;
-        return word.Is("MAX"u8) ? Aggregate.Greatest : null;
+        return word.Is("MAX"u8) ? Aggregate.Max : null;
     }
 }

@@ -55,33 +55,33 @@ internal static class RangeCommands
 
     private static CommandSpec Range(string name, string since, string syntax, RangeBy by, bool isReversed, string summary)
     {
-        bool isOpen = name == "zrange";
+        bool isZRange = name == "zrange";
         return ScoreCommands.Family.Read(
-            name, -4, since, syntax, (in ReadContext context) => OnRange(context, by, isReversed, isOpen), summary,
-            check: (request, reply) => CheckRange(request, 2, by, isReversed, isOpen, reply));
+            name, -4, since, syntax, (in ReadContext context) => OnRange(context, by, isReversed, isZRange), summary,
+            check: (request, reply) => CheckRange(request, 2, by, isReversed, isZRange, reply));
     }
 
     private static CommandSpec Count(string name, string since, RangeBy by, string summary) => ScoreCommands.Family.Read(
         name, 4, since, "key min max", (in ReadContext context) => OnCount(context, by), summary, isFast: true,
         check: (request, reply) => CheckRange(request, 2, by, false, false, reply));
 
-    private static CommandSpec Remove(string name, string since, string syntax, RangeBy by, string summary) => ScoreCommands.Family.Change(
+    private static CommandSpec Remove(string name, string since, string syntax, RangeBy by, string summary) => ScoreCommands.Family.Update(
         name, 4, since, syntax, (ref WriteContext context) => OnRemove(ref context, by), "RW delete", summary, isFast: false, grows: false,
         check: (request, reply) => CheckRange(request, 2, by, false, false, reply));
 
-    internal static bool CheckRange(Request request, int at, RangeBy by, bool isReversed, bool isOpen, ByteWriter reply)
+    internal static bool CheckRange(Request request, int at, RangeBy by, bool isReversed, bool isZRange, ByteWriter reply)
     {
-        ReadOnlySpan<byte> error = MemberRange.TryParse(request.Arguments, at, by, isReversed, isOpen, out _);
+        ReadOnlySpan<byte> error = MemberRange.TryParse(request.Arguments, at, by, isReversed, isZRange, out _);
         if (!error.IsEmpty)
             reply.Error(error);
         return error.IsEmpty;
     }
 
-    private static void OnRange(in ReadContext context, RangeBy by, bool isReversed, bool isOpen)
+    private static void OnRange(in ReadContext context, RangeBy by, bool isReversed, bool isZRange)
     {
         if (!context.TryElements(RowKind.SortedSet, out ElementReader members))
             return;
-        MemberRange.TryParse(context.Arguments, 2, by, isReversed, isOpen, out MemberRange range);
+        MemberRange.TryParse(context.Arguments, 2, by, isReversed, isZRange, out MemberRange range);
         (int first, int count) = range.Locate(members);
         RespProtocol protocol = context.Request.Protocol;
         if (!range.IsReversed)
@@ -107,8 +107,8 @@ internal static class RangeCommands
         context.TryPartialElements(RowKind.SortedSet, out ElementTable all);
         for (int rank = first + count - 1; rank >= first; rank--)
         {
-            int place = all.At(rank);
-            AnswerMember(context.Reply, all.Name(place), all.Score(place), range.WithScores, isNested, protocol);
+            int index = all.At(rank);
+            AnswerMember(context.Reply, all.Name(index), all.Score(index), range.WithScores, isNested, protocol);
         }
         all.Dispose();
     }
@@ -117,7 +117,7 @@ internal static class RangeCommands
     {
         if (!context.TryElements(RowKind.SortedSet, out ElementReader members))
             return;
-        MemberRange.TryParse(context.Arguments, 2, by, isReversed: false, isOpen: false, out MemberRange range);
+        MemberRange.TryParse(context.Arguments, 2, by, isReversed: false, isZRange: false, out MemberRange range);
         context.Reply.Integer(range.Locate(members).Count);
     }
 
@@ -125,8 +125,8 @@ internal static class RangeCommands
     {
         if (context.TryLarge(RowKind.SortedSet, out LargeRow? large))
         {
-            MemberRange.TryParse(context.Arguments, 2, by, isReversed: false, isOpen: false, out MemberRange gone);
-            (int start, int removed) = gone.Locate(new ElementReader(context.Row, 0));
+            MemberRange.TryParse(context.Arguments, 2, by, isReversed: false, isZRange: false, out MemberRange removedRange);
+            (int start, int removed) = removedRange.Locate(new ElementReader(context.Row, 0));
             context.Reply.Integer(removed);
             if (removed > 0)
                 context.Replace(large, start, removed, default, 0);
@@ -135,7 +135,7 @@ internal static class RangeCommands
         if (!context.TryElements(RowKind.SortedSet, out ReadOnlySpan<byte> packed))
             return;
         var members = new ElementReader(RowKind.SortedSet, packed, 0);
-        MemberRange.TryParse(context.Arguments, 2, by, isReversed: false, isOpen: false, out MemberRange range);
+        MemberRange.TryParse(context.Arguments, 2, by, isReversed: false, isZRange: false, out MemberRange range);
         (int first, int count) = range.Locate(members);
         int all = members.Left, begin = members.End;
         context.Reply.Integer(count);

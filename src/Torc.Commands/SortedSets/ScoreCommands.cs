@@ -9,20 +9,20 @@ namespace Torc.Commands.SortedSets;
 /// <summary>Sorted sets: members and their scores. Ranges are in <see cref="RangeCommands"/>.</summary>
 internal static class ScoreCommands
 {
-    private static readonly byte Incremented = KeyEvents.Find("zincr");
+    private static readonly byte IncrementEvent = KeyEvents.Find("zincr");
 
     public static readonly CollectionFamily Family = new("sorted-set", "sortedset");
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Family.Change("zadd", -4, "1.2.0", "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]", OnAdd, "RW update",
+        Family.Update("zadd", -4, "1.2.0", "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]", OnAdd, "RW update",
             "Writes members with their scores to a sorted set, and returns how many of them are new.", check: CheckAdd)
             with { ElementName = ^1 },
-        Family.Change("zincrby", 4, "1.2.0", "key increment member", OnIncrement, "RW access update",
+        Family.Update("zincrby", 4, "1.2.0", "key increment member", OnIncrement, "RW access update",
             "Adds a number to a member's score and returns the result. A missing member starts at 0.",
             check: CheckIncrement)
             with { Event = "zincr", ElementName = ^1 },
-        Family.Change("zrem", -3, "1.2.0", "key member [member ...]",
+        Family.Update("zrem", -3, "1.2.0", "key member [member ...]",
             static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.SortedSet), "RW delete",
             "Removes members from a sorted set. Removing the last member deletes the key.", grows: false)
             with { ElementName = 2 },
@@ -40,15 +40,15 @@ internal static class ScoreCommands
             static (in ReadContext context) => RandomElements.Answer(context, RowKind.SortedSet),
             "Picks set members at random. A positive count picks distinct members, and a negative count allows "
                 + "repeats.",
-            tips: CommandTips.Changing, check: CheckRandom),
+            tips: CommandTips.Nondeterministic, check: CheckRandom),
         Family.Read("zscan", -3, "2.8.0", "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
             static (in ReadContext context) => ElementScan.Answer(context, RowKind.SortedSet),
             "Reads a sorted set in batches, using a cursor.",
-            tips: CommandTips.Changing,
+            tips: CommandTips.Nondeterministic,
             check: static (request, reply) => ElementScan.Check(request, reply, RowKind.SortedSet)),
     ];
 
-    private static CommandSpec Pop(string name, bool fromEnd, string summary) => Family.Change(
+    private static CommandSpec Pop(string name, bool fromEnd, string summary) => Family.Update(
         name, -2, "5.0.0", "key [count]", (ref WriteContext context) => OnPop(ref context, fromEnd), "RW access delete",
         summary, grows: false, check: PoppedCount.Check);
 
@@ -88,39 +88,39 @@ internal static class ScoreCommands
             return;
         CommandBuffer arguments = context.Arguments;
         AddOptions options = AddOptions.Parse(arguments);
-        if (options.Adds)
-            context.Event = Incremented;
+        if (options.Increments)
+            context.Event = IncrementEvent;
         int added = 0, changed = 0;
         double? score = null;
         for (int i = options.ScoresAt; i < arguments.Count; i += 2)
         {
             Check.That(ArgumentText.TryAnyDouble(arguments[i], out double given));
-            int place = members.Find(arguments[i + 1]);
-            if (!options.Concerns(isThere: place >= 0))
+            int index = members.Find(arguments[i + 1]);
+            if (!options.AllowsWrite(exists: index >= 0))
                 continue;
-            double old = place < 0 ? 0 : members.Score(place), wanted = options.Adds && place >= 0 ? old + given : given;
+            double old = index < 0 ? 0 : members.Score(index), wanted = options.Increments && index >= 0 ? old + given : given;
             if (double.IsNaN(wanted))
             {
                 members.Dispose();
                 context.Reply.Error("ERR resulting score is not a number (NaN)"u8);
                 return;
             }
-            if (place >= 0 && !options.Replaces(old, wanted))
+            if (index >= 0 && !options.Replaces(old, wanted))
                 continue;
             score = wanted;
-            if (place < 0)
+            if (index < 0)
             {
                 members.Add(arguments[i + 1], score: wanted);
                 added++;
             }
             else if (old != wanted)
             {
-                members.SetScore(place, wanted);
+                members.SetScore(index, wanted);
                 changed++;
             }
         }
         context.StoreIf(added + changed > 0, RowKind.SortedSet, ref members);
-        if (!options.Adds)
+        if (!options.Increments)
             context.Reply.Integer(options.CountsChanged ? added + changed : added);
         else if (score is { } result)
             context.Reply.Double(result, context.Request.Protocol);
@@ -135,14 +135,14 @@ internal static class ScoreCommands
         if (!context.TryPartialElements(RowKind.SortedSet, out ElementTable members))
             return;
         Check.That(ArgumentText.TryAnyDouble(context.Arguments[2], out double score));
-        int place = members.Find(context.Arguments[3]);
-        if (place >= 0)
-            score += members.Score(place);
+        int index = members.Find(context.Arguments[3]);
+        if (index >= 0)
+            score += members.Score(index);
         bool isNumber = !double.IsNaN(score);
-        if (isNumber && place < 0)
+        if (isNumber && index < 0)
             members.Add(context.Arguments[3], score: score);
         else if (isNumber)
-            members.SetScore(place, score);
+            members.SetScore(index, score);
         context.StoreIf(isNumber, RowKind.SortedSet, ref members);
         if (isNumber)
             context.Reply.Double(score, context.Request.Protocol);
@@ -155,17 +155,17 @@ internal static class ScoreCommands
         context.IsLookUp = true;
         if (!context.TryPartialElements(RowKind.SortedSet, out ElementTable members))
             return;
-        bool isOne = context.Arguments.Count == 2, isNested = !isOne && context.Request.Protocol == RespProtocol.Resp3;
+        bool isSingle = context.Arguments.Count == 2, isNested = !isSingle && context.Request.Protocol == RespProtocol.Resp3;
         int all = members.Count, count = PoppedCount.Of(context.Arguments, all);
         context.Reply.ArrayHeader(isNested ? count : count * 2);
         for (int i = 0; i < count; i++)
         {
-            int place = members.At(fromEnd ? all - 1 - i : i);
+            int index = members.At(fromEnd ? all - 1 - i : i);
             if (isNested)
                 context.Reply.ArrayHeader(2);
-            context.Reply.Bulk(members.Name(place));
-            context.Reply.Double(members.Score(place), context.Request.Protocol);
-            members.Remove(place);
+            context.Reply.Bulk(members.Name(index));
+            context.Reply.Double(members.Score(index), context.Request.Protocol);
+            members.Remove(index);
         }
         context.StoreIf(count > 0, RowKind.SortedSet, ref members);
     }
@@ -193,9 +193,9 @@ internal static class ScoreCommands
         context.Reply.ArrayHeader(context.Arguments.Count - 2);
         for (int i = 2; i < context.Arguments.Count; i++)
         {
-            int place = members.Find(context.Arguments[i]);
-            if (place >= 0)
-                context.Reply.Double(members.Score(place), context.Request.Protocol);
+            int index = members.Find(context.Arguments[i]);
+            if (index >= 0)
+                context.Reply.Double(members.Score(index), context.Request.Protocol);
             else
                 context.Reply.Null(context.Request.Protocol);
         }

@@ -11,16 +11,16 @@ namespace Torc.Commands.Sorting;
 internal static class SortCommand
 {
     private const string Syntax = "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]";
-    private const string Promise =
+    private const string ConsistencyRemark =
         " Without STORE, each key is read separately, so concurrent writes may or may not be reflected.";
 
     public static IEnumerable<CommandSpec> Specs =>
     [
         Make("sort", "1.0.0", Syntax + " [STORE destination]", mayStore: true,
             "Orders the contents of a list, set or sorted set, and returns the result or stores it as a "
-                + "list." + Promise)
+                + "list." + ConsistencyRemark)
             with { EventsOfPlan = EventsOf },
-        Make("sort_ro", "7.0.0", Syntax, mayStore: false, "Like SORT, but read-only." + Promise),
+        Make("sort_ro", "7.0.0", Syntax, mayStore: false, "Like SORT, but read-only." + ConsistencyRemark),
     ];
 
     private static CommandSpec Make(string name, string since, string syntax, bool mayStore, string summary) => new()
@@ -68,7 +68,7 @@ internal static class SortCommand
     {
         ReadKey,
         ReadWeights,
-        ReadAnswers,
+        ReadGetValues,
         Store,
     }
 
@@ -96,13 +96,13 @@ internal static class SortCommand
             switch (_step)
             {
                 case Step.ReadKey:
-                    MovedRow.Ask(context, context.Arguments[1], context.Call.ReadLevel);
+                    MovedRow.Fetch(context, context.Arguments[1], context.Call.ReadLevel);
                     break;
                 case Step.ReadWeights:
-                    _options.By!.Ask(context, _elements[part]);
+                    _options.By!.IssueRead(context, _elements[part]);
                     break;
-                case Step.ReadAnswers:
-                    _options.Get[part % _options.Get.Count].Ask(context, _elements[part / _options.Get.Count]);
+                case Step.ReadGetValues:
+                    _options.Get[part % _options.Get.Count].IssueRead(context, _elements[part / _options.Get.Count]);
                     break;
                 default:
                     _result!.Put(context, context.Arguments[_options.StoreAt], context.Call.Keyspace, onlyIfMissing: false);
@@ -111,13 +111,13 @@ internal static class SortCommand
         }
 
         /// <summary>As in Redis, a BY or GET key of the wrong type counts as missing.</summary>
-        protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => _step is Step.ReadWeights or Step.ReadAnswers && reply.StartsWith("-WRONGTYPE"u8);
+        protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => _step is Step.ReadWeights or Step.ReadGetValues && reply.StartsWith("-WRONGTYPE"u8);
 
         protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
             if (_step == Step.ReadKey)
-                Take(context, MovedRow.From(reply));
-            else if (_step is Step.ReadWeights or Step.ReadAnswers && !ReplyReader.IsError(reply) && !ReplyReader.IsNull(reply))
+                LoadElements(context, MovedRow.From(reply));
+            else if (_step is Step.ReadWeights or Step.ReadGetValues && !ReplyReader.IsError(reply) && !ReplyReader.IsNull(reply))
                 _found[part] = ReplyReader.BulkOf(reply).ToArray();
         }
 
@@ -126,8 +126,8 @@ internal static class SortCommand
             if (_step == Step.ReadKey && _options.By is not null && _elements.Count > 0)
                 Begin(context, Step.ReadWeights, _elements.Count);
             else if (_step <= Step.ReadWeights)
-                Arrange(context);
-            else if (_step == Step.ReadAnswers)
+                SortAndLimit(context);
+            else if (_step == Step.ReadGetValues)
                 Answer(context);
             else
                 Finish(context);
@@ -141,7 +141,7 @@ internal static class SortCommand
             Begin(context, parts);
         }
 
-        private void Take(PlanContext context, MovedRow? row)
+        private void LoadElements(PlanContext context, MovedRow? row)
         {
             if (row is null)
                 return;
@@ -158,7 +158,7 @@ internal static class SortCommand
         }
 
         /// <summary>Sorts the elements, applies LIMIT, and requests the GET values of the remaining elements.</summary>
-        private void Arrange(PlanContext context)
+        private void SortAndLimit(PlanContext context)
         {
             if (!TrySort())
             {
@@ -176,7 +176,7 @@ internal static class SortCommand
                 Answer(context);
                 return;
             }
-            Begin(context, Step.ReadAnswers, _elements.Count * _options.Get.Count);
+            Begin(context, Step.ReadGetValues, _elements.Count * _options.Get.Count);
         }
 
         private bool TrySort()
@@ -225,7 +225,7 @@ internal static class SortCommand
             }
             using var packed = new ByteWriter();
             ElementWriter.Header(packed, _count);
-            foreach (byte[]? one in _found)
+            foreach (byte[]? value in _found)
             {
                 if (ReplyLimit.IsOver(packed, 0))
                 {
@@ -233,7 +233,7 @@ internal static class SortCommand
                     context.Finish();
                     return;
                 }
-                ElementWriter.Bytes(packed, one);
+                ElementWriter.Bytes(packed, value);
             }
             _result = new MovedRow(_count == 0 ? RowKind.None : RowKind.List, packed.Written);
             Begin(context, Step.Store, 1);
@@ -247,8 +247,8 @@ internal static class SortCommand
                 context.Reply.ArrayHeader(_count);
             for (int i = 0; i < _count && _options.StoreAt == 0 && !ReplyLimit.IsOver(context.Reply, 0); i++)
             {
-                if (_found[i] is { } one)
-                    context.Reply.Bulk(one);
+                if (_found[i] is { } value)
+                    context.Reply.Bulk(value);
                 else
                     context.Reply.Null(context.Call.Protocol);
             }

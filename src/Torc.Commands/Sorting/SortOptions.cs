@@ -7,12 +7,12 @@ namespace Torc.Commands.Sorting;
 /// <summary>The arguments of SORT and SORT_RO that follow the key.</summary>
 internal sealed class SortOptions
 {
-    public LookedUpKey? By { get; private set; }
+    public SortKeyPattern? By { get; private set; }
 
     /// <summary>Whether the BY pattern has no asterisk, which disables sorting.</summary>
     public bool KeepsOrder { get; private set; }
 
-    public List<LookedUpKey> Get { get; } = [];
+    public List<SortKeyPattern> Get { get; } = [];
 
     public bool IsAlphabetic { get; private set; }
 
@@ -50,7 +50,7 @@ internal sealed class SortOptions
             else if (word.Is("BY"u8) && rest >= 1)
                 options.SetBy(arguments[++i]);
             else if (word.Is("GET"u8) && rest >= 1)
-                options.Get.Add(new LookedUpKey(arguments[++i]));
+                options.Get.Add(new SortKeyPattern(arguments[++i]));
             else if (mayStore && word.Is("STORE"u8) && rest >= 1)
                 options.StoreAt = ++i;
             else
@@ -69,26 +69,26 @@ internal sealed class SortOptions
     private void SetBy(ReadOnlySpan<byte> pattern)
     {
         KeepsOrder = !pattern.Contains((byte)'*');
-        By = KeepsOrder ? null : new LookedUpKey(pattern);
+        By = KeepsOrder ? null : new SortKeyPattern(pattern);
     }
 }
 
 /// <summary>A pattern of BY or GET: <c>weight_*</c>, <c>object_*->field</c>, or <c>#</c> for the element itself.</summary>
-internal sealed class LookedUpKey
+internal sealed class SortKeyPattern
 {
-    private readonly byte[] _before, _behind, _field;
-    private readonly bool _hasPlace;
+    private readonly byte[] _before, _after, _field;
+    private readonly bool _hasAsterisk;
 
-    public LookedUpKey(ReadOnlySpan<byte> pattern)
+    public SortKeyPattern(ReadOnlySpan<byte> pattern)
     {
         IsElement = pattern.SequenceEqual("#"u8);
-        int place = pattern.IndexOf((byte)'*');
-        int arrow = place < 0 ? -1 : pattern[place..].IndexOf("->"u8) + place;
-        bool hasField = arrow > place && arrow + 2 < pattern.Length;
+        int asterisk = pattern.IndexOf((byte)'*');
+        int arrow = asterisk < 0 ? -1 : pattern[asterisk..].IndexOf("->"u8) + asterisk;
+        bool hasField = arrow > asterisk && arrow + 2 < pattern.Length;
         _field = hasField ? pattern[(arrow + 2)..].ToArray() : [];
-        _hasPlace = place >= 0;
-        _before = _hasPlace ? pattern[..place].ToArray() : [];
-        _behind = _hasPlace ? pattern[(place + 1)..(hasField ? arrow : pattern.Length)].ToArray() : [];
+        _hasAsterisk = asterisk >= 0;
+        _before = _hasAsterisk ? pattern[..asterisk].ToArray() : [];
+        _after = _hasAsterisk ? pattern[(asterisk + 1)..(hasField ? arrow : pattern.Length)].ToArray() : [];
     }
 
     public bool IsElement { get; }
@@ -97,10 +97,10 @@ internal sealed class LookedUpKey
     /// Requests the key or hash field that the pattern names for an element. A pattern without an asterisk requests the
     /// empty key name.
     /// </summary>
-    public void Ask(PlanContext context, ReadOnlySpan<byte> element)
+    public void IssueRead(PlanContext context, ReadOnlySpan<byte> element)
     {
         Request request = context.NewRequest(_field.Length > 0 ? "hget" : "get");
-        request.Arguments.Add(_hasPlace ? [.. _before, .. element, .. _behind] : []);
+        request.Arguments.Add(_hasAsterisk ? [.. _before, .. element, .. _after] : []);
         if (_field.Length > 0)
             request.Arguments.Add(_field);
         context.Issue(request);

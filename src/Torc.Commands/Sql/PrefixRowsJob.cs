@@ -17,18 +17,18 @@ internal sealed class PrefixRowsJob : PrefixJob
     private readonly RowDocuments _documents = new();
     private byte[] _prefix = [];
     private RowScan _scan = null!;
-    private RowSieve _sieve = null!;
+    private RowProcessor _filter = null!;
 
     protected override byte[] Prefix => _prefix;
 
-    protected override bool IsFull => _sieve.IsFull;
+    protected override bool IsFull => _filter.IsFull;
 
     public override bool Open()
     {
         try
         {
-            (_prefix, _scan) = (Arguments[2].ToArray(), RowsQuery.Checked(Arguments[RowsQuery.ScanAt], Shard.Options.Search.Limits));
-            _sieve = new RowSieve(_scan);
+            (_prefix, _scan) = (Arguments[2].ToArray(), RowsQuery.DecodeScan(Arguments[RowsQuery.ScanAt], Shard.Options.Search.Limits));
+            _filter = new RowProcessor(_scan);
         }
         catch (SearchException refusal)
         {
@@ -41,10 +41,10 @@ internal sealed class PrefixRowsJob : PrefixJob
     {
         foreach (PendingIoWait wait in TakeAll())
             yield return wait;
-        RowsQuery.WritePartial(_sieve, partial);
+        RowsQuery.WritePartial(_filter, partial);
     }
 
-    protected override bool Wants(RowKind kind) => KindOf(kind) is { } own && own == (_scan.Kind ?? own);
+    protected override bool Wants(RowKind kind) => KindOf(kind) is { } documentKind && documentKind == (_scan.Kind ?? documentKind);
 
     protected override string? Excess(long bytes) => bytes > RowDocuments.JsonBytesMax
         ? $"exceeds the limit of {RowDocuments.JsonBytesMax} bytes for a table row"
@@ -54,15 +54,15 @@ internal sealed class PrefixRowsJob : PrefixJob
     {
         try
         {
-            _sieve.Add(key, KindOf(row.Kind)!.Value, _documents.Whole(row, WallMs));
+            _filter.Add(key, KindOf(row.Kind)!.Value, _documents.FullDocument(row, WallMs));
         }
         catch (SearchException refusal)
         {
             Fail(refusal.Message);
         }
-        if (_sieve.HasTooMuch)
-            Fail(RowScan.TooMuch);
-        else if (_sieve.RowsRead > Shard.Options.Search.Limits.DocumentsReadMax)
+        if (_filter.IsTooLarge)
+            Fail(RowScan.TooLargeError);
+        else if (_filter.RowsRead > Shard.Options.Search.Limits.DocumentsReadMax)
             Fail($"ERR The query reads more than {Shard.Options.Search.Limits.DocumentsReadMax} documents (search-documents-max): narrow it");
     }
 

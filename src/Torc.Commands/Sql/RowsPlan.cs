@@ -12,7 +12,7 @@ namespace Torc.Commands.Sql;
 /// <c>TORC.ROWS INDEX</c> and <c>PREFIX</c>: gathers the partial results of a range of partitions and returns them
 /// unchanged.
 /// </summary>
-internal sealed class RowsPlan(bool isOfIndex) : CommandPlan, IUnblockable
+internal sealed class RowsPlan(bool usesIndex) : CommandPlan, IUnblockable
 {
     private const int NameAt = 2, RangeAt = RowsQuery.ScanAt + 1;
     private const long ReplyBytesMax = 64 << 20;
@@ -31,38 +31,38 @@ internal sealed class RowsPlan(bool isOfIndex) : CommandPlan, IUnblockable
             || !ArgumentText.TryInteger(arguments[RangeAt + 2], out long timeoutMs)
             || first < 0 || count < 1 || first > all.Count - count || timeoutMs is < 1 or > int.MaxValue)
         {
-            context.Reply.Error(RowsQuery.NoScan);
+            context.Reply.Error(RowsQuery.InvalidScanError);
             context.Finish();
             return;
         }
-        var terms = new GatherOptions((int)timeoutMs)
+        var options = new GatherOptions((int)timeoutMs)
         {
             TimeLimit = "sql-timeout-ms",
             Partitions = count == all.Count ? null : [.. all.Skip((int)first).Take((int)count)]
         };
-        if (isOfIndex && NamedIndex.Find(context.Session, context.Call, context.Reply, NameAt) is { } index)
-            terms = terms with
+        if (usesIndex && NamedIndex.Find(context.Session, context.Call, context.Reply, NameAt) is { } index)
+            options = options with
             {
                 Subject = index.Revision,
                 IsOutdated = () =>
                     NamedIndex.CatalogOf(context.Session).Indexes.GetValueOrDefault(index.Name)?.Revision
                     != index.Revision
             };
-        else if (!isOfIndex && context.Session.Login.TryAdmitPrefix(context.Call, arguments[NameAt], KeyRights.Read, context.Reply))
-            terms = terms with { Spreads = true, ComparesFirst = true };
+        else if (!usesIndex && context.Session.Login.TryAdmitPrefix(context.Call, arguments[NameAt], KeyRights.Read, context.Reply))
+            options = options with { Spreads = true, ComparesFirst = true };
         else
             context.Finish();
         if (context.Finished)
             return;
-        _gather = new ScatterGatherQuery(context, terms, Take);
+        _gather = new ScatterGatherQuery(context, options, AddPartial);
         _gather.Start();
-        EndIfOver();
+        FinishIfDone();
     }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
         _gather!.OnReply(part, reply);
-        EndIfOver();
+        FinishIfDone();
     }
 
     public override void OnClosed(PlanContext context) => _gather?.Cancel();
@@ -70,17 +70,17 @@ internal sealed class RowsPlan(bool isOfIndex) : CommandPlan, IUnblockable
     public void Unblock(bool withError)
     {
         _gather!.Fail("UNBLOCKED client unblocked via CLIENT UNBLOCK");
-        EndIfOver();
+        FinishIfDone();
     }
 
-    private void Take(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> partial)
+    private void AddPartial(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> partial)
     {
         _partials.Add(partial);
         if ((_bytes += partial.Length) > ReplyBytesMax)
-            _gather!.Fail(RowScan.TooMuch);
+            _gather!.Fail(RowScan.TooLargeError);
     }
 
-    private void EndIfOver()
+    private void FinishIfDone()
     {
         if (!_gather!.IsOver)
             return;

@@ -56,19 +56,19 @@ internal static class SqlCommands
                 Make(Rows + "|index", 7, "index " + Range,
                     "Filters, sorts or aggregates the documents of an index.") with
                 {
-                    MakePlan = static () => new RowsPlan(isOfIndex: true),
+                    MakePlan = static () => new RowsPlan(usesIndex: true),
                     MakeJob = static () => new IndexJob(RowsQuery.TryParse, hasQuery: true),
                 },
                 Make(Rows + "|prefix", 7, "prefix " + Range,
                     "Filters, sorts or aggregates the keys with a prefix.") with
                 {
-                    MakePlan = static () => new RowsPlan(isOfIndex: false),
+                    MakePlan = static () => new RowsPlan(usesIndex: false),
                     MakeJob = static () => new PrefixRowsJob(),
                 },
                 Make(Rows + "|series", 3, "prefix", "Lists the time series with a prefix, and their labels.") with
                 {
                     MakePlan = static () => new SeriesReadPlan(SeriesAnswer.Labels),
-                    MakeJob = static () => new SeriesListJob(isOfPrefix: true),
+                    MakeJob = static () => new SeriesListJob(matchesPrefix: true),
                 },
                 HelpCommand.Make(Rows, "", CategoryNames.Slow, Help, SearchCommands.Group),
             ],
@@ -98,7 +98,7 @@ internal static class SqlCommands
         context.Reply.Integer(context.Session.Node.AllPartitions.Count);
         foreach (IndexEntry index in indexes)
         {
-            context.Reply.Integer((long)index.Birth);
+            context.Reply.Integer((long)index.CreatedEpoch);
             context.Reply.Bulk(index.Definition.Encode());
         }
         context.Reply.Integer(context.Session.View.Map?.Level >= ClusterLevel.CheckedScans ? 1 : 0);

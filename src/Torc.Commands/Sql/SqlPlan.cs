@@ -15,7 +15,7 @@ internal sealed class SqlPlan : CommandPlan, IUnblockable
     public override void Start(PlanContext context)
     {
         Session session = context.Session;
-        byte[][] arguments = [.. Enumerable.Range(1, context.Arguments.Count - 1).Select(place => context.Arguments[place].ToArray())];
+        byte[][] arguments = [.. Enumerable.Range(1, context.Arguments.Count - 1).Select(position => context.Arguments[position].ToArray())];
         (_context, _call) = (context, new SqlCall(session, arguments, context.Call.Protocol, session.Login.Identity, session.ReadLevel, session.WriteLevel));
         string? refusal = session.Keyspace != 0 ? "ERR tables are in database 0: SELECT 0 first"
             : session.Host.Sql is { } runner ? runner.Begin(_call)

@@ -13,16 +13,16 @@ internal static class AwaitedEntries
 {
     private const int ChecksPerIdleTime = 10, RetryMsMin = 25, RetryMsMax = 1_000;
 
-    /// <param name="wordFrom">
+    /// <param name="keywordFrom">
     /// The first argument position at which STREAMS can appear: 1 for XREAD, and 4 for XREADGROUP.
     /// </param>
-    public static Blocking Of(int wordFrom) =>
-        new(RowKind.Stream, KeyPositions.Behind("STREAMS", wordFrom), TimeoutMs, Narrow)
+    public static Blocking Of(int keywordFrom) =>
+        new(RowKind.Stream, KeyPositions.AfterKeyword("STREAMS", keywordFrom), TimeoutMs, Narrow)
         {
             IsOptional = true,
-            Fix = wordFrom == 1 ? FixIds : null,
-            EndsWithKey = wordFrom != 1,
-            RetryMs = wordFrom == 1 ? null : RetryMs,
+            PinArguments = keywordFrom == 1 ? ResolveIds : null,
+            EndsWithKey = keywordFrom != 1,
+            RetryMs = keywordFrom == 1 ? null : RetryMs,
         };
 
     private static double TimeoutMs(CommandBuffer arguments)
@@ -40,20 +40,20 @@ internal static class AwaitedEntries
             : null;
     }
 
-    private static void Narrow(CommandBuffer arguments, int key, CommandBuffer one)
+    private static void Narrow(CommandBuffer arguments, int key, CommandBuffer singleKeyCommand)
     {
         ReadOptions.TryParse(arguments, out ReadOptions options);
         for (int i = 0; i < options.KeysAt; i++)
-            one.Add(arguments[i]);
-        one.Add(arguments[key]);
-        one.Add(arguments[key + options.KeyCount]);
+            singleKeyCommand.Add(arguments[i]);
+        singleKeyCommand.Add(arguments[key]);
+        singleKeyCommand.Add(arguments[key + options.KeyCount]);
     }
 
     /// <summary>
     /// Replaces <c>$</c> and <c>+</c> with the stream's current last ID before blocking. Otherwise a retry would
     /// resolve them again, and skip entries that were added during the wait.
     /// </summary>
-    private static void FixIds(CommandBuffer arguments, Transaction unit, byte keyspace, CommandBuffer later)
+    private static void ResolveIds(CommandBuffer arguments, Transaction transaction, byte keyspace, CommandBuffer resolved)
     {
         ReadOptions.TryParse(arguments, out ReadOptions options);
         for (int i = 0; i < arguments.Count; i++)
@@ -61,11 +61,11 @@ internal static class AwaitedEntries
             int key = i - options.KeyCount;
             if (key < options.KeysAt || !(arguments[i].SequenceEqual("$"u8) || arguments[i].SequenceEqual("+"u8)))
             {
-                later.Add(arguments[i]);
+                resolved.Add(arguments[i]);
                 continue;
             }
-            StreamId last = new StreamHeader(unit.HeaderOf(RowKind.Stream, keyspace, arguments[key])).LastId;
-            later.Add(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{last.Ms}-{last.Number}")));
+            StreamId last = new StreamHeader(transaction.HeaderOf(RowKind.Stream, keyspace, arguments[key])).LastId;
+            resolved.Add(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{last.Ms}-{last.Number}")));
         }
     }
 }

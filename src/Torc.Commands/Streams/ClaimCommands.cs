@@ -12,21 +12,21 @@ internal static class ClaimCommands
     private const long CountDefault = 100, CountMax = long.MaxValue / 16;
 
     /// <summary>XAUTOCLAIM scans at most COUNT times this many pending entries.</summary>
-    private const long LooksForEach = 10;
+    private const long ScanFactor = 10;
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        EntryCommands.Family.Change("xclaim", -6, "5.0.0",
+        EntryCommands.Family.Update("xclaim", -6, "5.0.0",
             "key group consumer min-idle-time id [id ...] [IDLE milliseconds] [TIME unix-time-milliseconds] "
                 + "[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID last-id] [KEEPREF]",
             OnClaim, "RW update",
             "Reassigns the given pending entries to a consumer, if they have been idle for long enough. KEEPREF is for "
                 + "`torc import`.",
-            grows: false, tips: CommandTips.Changing) with { ChangesOnlyGroups = true },
-        EntryCommands.Family.Change("xautoclaim", -6, "6.2.0", "key group consumer min-idle-time start [COUNT count] [JUSTID]", OnAutoClaim, "RW delete",
+            grows: false, tips: CommandTips.Nondeterministic) with { ChangesOnlyGroups = true },
+        EntryCommands.Family.Update("xautoclaim", -6, "6.2.0", "key group consumer min-idle-time start [COUNT count] [JUSTID]", OnAutoClaim, "RW delete",
             "Scans a group's pending entries from an ID, reassigns the idle ones to a consumer, and returns the ID to "
                 + "continue from.",
-            grows: false, tips: CommandTips.Changing, check: CheckAutoClaim) with { ChangesOnlyGroups = true },
+            grows: false, tips: CommandTips.Nondeterministic, check: CheckAutoClaim) with { ChangesOnlyGroups = true },
     ];
 
     private struct Options
@@ -35,7 +35,7 @@ internal static class ClaimCommands
         public long IdleMs;
         public long? DeliveredMs;
         public long Deliveries; // RETRYCOUNT, or -1 to increment the delivery count as usual
-        public bool Forces, GivesIds, KeepsDeleted;
+        public bool Forces, IdsOnly, KeepsDeleted;
         public StreamId LastId;
     }
 
@@ -53,7 +53,7 @@ internal static class ClaimCommands
             if (word.Is("FORCE"u8))
                 options.Forces = true;
             else if (word.Is("JUSTID"u8))
-                options.GivesIds = true;
+                options.IdsOnly = true;
             else if (word.Is("KEEPREF"u8))
                 options.KeepsDeleted = true;
             else if (hasMore && word.Is("LASTID"u8))
@@ -72,7 +72,7 @@ internal static class ClaimCommands
             }
             else
             {
-                return $"ERR Unrecognized XCLAIM option '{GroupAccess.Shown(word)}'";
+                return $"ERR Unrecognized XCLAIM option '{GroupAccess.DisplayText(word)}'";
             }
         }
         return null;
@@ -96,7 +96,7 @@ internal static class ClaimCommands
         }
         else if (!RefusesTrimmed(context, stream, group, options))
         {
-            bool isChanged = GroupAccess.See(ref context, group, arguments[3], nowMs, out int consumer);
+            bool isChanged = GroupAccess.TouchConsumer(ref context, group, arguments[3], nowMs, out int consumer);
             if (options.LastId > group.LastId)
             {
                 group.LastId = options.LastId;
@@ -104,8 +104,8 @@ internal static class ClaimCommands
             }
             int before = group.PendingCount;
             List<StreamId> claimed = Claim(arguments, stream, group, consumer, options, nowMs);
-            bool isWhole = TryAnswer(context, stream, claimed, options.GivesIds, context.Reply.Length);
-            if (isWhole && (isChanged || claimed.Count > 0 || group.PendingCount != before))
+            bool replyFits = TryAnswer(context, stream, claimed, options.IdsOnly, context.Reply.Length);
+            if (replyFits && (isChanged || claimed.Count > 0 || group.PendingCount != before))
                 GroupAccess.Store(ref context, stream, arguments[2], group);
         }
         group.Dispose();
@@ -133,23 +133,23 @@ internal static class ClaimCommands
         for (int i = 0; i < ids.Length; i++)
             ids[i] = StreamIdText.Parse(arguments[IdsAt + i]);
         if (options.Forces)
-            group.MakeRoom([.. ids]);
+            group.ReserveSlots([.. ids]);
         long deliveredMs = options.DeliveredMs is { } given && given >= 0 && given <= nowMs ? given : nowMs;
         foreach (StreamId id in ids)
         {
-            int place = group.FindPending(id);
-            if (!finder.TryFind(id, out _) && !(options.KeepsDeleted && place >= 0))
+            int index = group.FindPending(id);
+            if (!finder.TryFind(id, out _) && !(options.KeepsDeleted && index >= 0))
             {
-                if (place >= 0)
-                    group.RemovePending(place);
+                if (index >= 0)
+                    group.RemovePending(index);
                 continue;
             }
-            bool isClaimed = place < 0 ? options.Forces : group.Pending[place].IsIdleFor(options.IdleMs, nowMs);
+            bool isClaimed = index < 0 ? options.Forces : group.Pending[index].IsIdleFor(options.IdleMs, nowMs);
             if (!isClaimed)
                 continue;
-            PendingEntry entry = place < 0 ? new PendingEntry { Deliveries = 1 } : group.Pending[place];
-            long deliveries = options.GivesIds ? entry.Deliveries : entry.NextDeliveries;
-            group.Give(id, consumer, deliveredMs, options.Deliveries >= 0 ? options.Deliveries : deliveries);
+            PendingEntry entry = index < 0 ? new PendingEntry { Deliveries = 1 } : group.Pending[index];
+            long deliveries = options.IdsOnly ? entry.Deliveries : entry.NextDeliveries;
+            group.Assign(id, consumer, deliveredMs, options.Deliveries >= 0 ? options.Deliveries : deliveries);
             group.Consumers[consumer].ActiveMs = nowMs;
             claimed.Add(id);
         }
@@ -161,14 +161,14 @@ internal static class ClaimCommands
     /// which case the caller must not store its changes.
     /// </summary>
     private static bool TryAnswer(
-        in WriteContext context, in StreamView stream, List<StreamId> ids, bool givesIds, int start)
+        in WriteContext context, in StreamView stream, List<StreamId> ids, bool idsOnly, int start)
     {
         ByteWriter reply = context.Reply;
         var finder = new StreamFinder(stream);
         reply.ArrayHeader(ids.Count);
         foreach (StreamId id in ids)
         {
-            if (givesIds)
+            if (idsOnly)
                 reply.Id(id);
             else if (finder.TryFind(id, out StreamEntries entry))
                 reply.Entry(id, entry.Fields);
@@ -192,7 +192,7 @@ internal static class ClaimCommands
     {
         public long IdleMs, Count;
         public StreamId From;
-        public bool GivesIds;
+        public bool IdsOnly;
     }
 
     private static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, out AutoOptions options)
@@ -200,11 +200,11 @@ internal static class ClaimCommands
         options = new AutoOptions { Count = CountDefault };
         if (!ArgumentText.TryInteger(arguments[4], out options.IdleMs))
             return "ERR Invalid min-idle-time argument for XAUTOCLAIM"u8;
-        ReadOnlySpan<byte> error = StreamIdText.TryParseEnd(arguments[5], isStart: true, out options.From);
+        ReadOnlySpan<byte> error = StreamIdText.TryParseBound(arguments[5], isStart: true, out options.From);
         for (int i = 6; i < arguments.Count && error.IsEmpty; i++)
         {
             if (arguments[i].Is("JUSTID"u8))
-                options.GivesIds = true;
+                options.IdsOnly = true;
             else if (i + 1 == arguments.Count || !arguments[i].Is("COUNT"u8))
                 error = CommandErrors.Syntax;
             else if (!ArgumentText.TryInteger(arguments[++i], out options.Count) || options.Count is < 1 or > CountMax)
@@ -230,15 +230,15 @@ internal static class ClaimCommands
             group.Dispose();
             return;
         }
-        bool isChanged = GroupAccess.See(ref context, group, arguments[3], context.Now.WallMs, out int consumer);
-        List<StreamId> claimed = [], gone = [];
-        StreamId next = Claim(stream, group, consumer, options, context.Now.WallMs, claimed, gone);
+        bool isChanged = GroupAccess.TouchConsumer(ref context, group, arguments[3], context.Now.WallMs, out int consumer);
+        List<StreamId> claimed = [], deleted = [];
+        StreamId next = Claim(stream, group, consumer, options, context.Now.WallMs, claimed, deleted);
         int start = context.Reply.Length;
         context.Reply.ArrayHeader(3);
         context.Reply.Id(next);
-        bool isWhole = TryAnswer(context, stream, claimed, options.GivesIds, start)
-            && TryAnswer(context, stream, gone, givesIds: true, start);
-        if (isWhole && (isChanged || claimed.Count + gone.Count > 0))
+        bool replyFits = TryAnswer(context, stream, claimed, options.IdsOnly, start)
+            && TryAnswer(context, stream, deleted, idsOnly: true, start);
+        if (replyFits && (isChanged || claimed.Count + deleted.Count > 0))
             GroupAccess.Store(ref context, stream, arguments[2], group);
         group.Dispose();
     }
@@ -246,26 +246,26 @@ internal static class ClaimCommands
     /// <returns>The ID at which the next scan continues, or 0-0 if the scan is complete.</returns>
     private static StreamId Claim(
         in StreamView stream, StreamGroup group, int consumer, in AutoOptions options, long nowMs,
-        List<StreamId> claimed, List<StreamId> gone)
+        List<StreamId> claimed, List<StreamId> deleted)
     {
         var finder = new StreamFinder(stream);
         Span<PendingEntry> pending = group.Pending;
-        int place = group.PendingFrom(options.From);
-        for (long looks = options.Count * LooksForEach; looks > 0 && claimed.Count + gone.Count < options.Count && place < pending.Length; looks--, place++)
+        int index = group.PendingFrom(options.From);
+        for (long attempts = options.Count * ScanFactor; attempts > 0 && claimed.Count + deleted.Count < options.Count && index < pending.Length; attempts--, index++)
         {
-            ref PendingEntry entry = ref pending[place];
+            ref PendingEntry entry = ref pending[index];
             if (!finder.TryFind(entry.Id, out _))
             {
-                gone.Add(entry.Id);
-                group.RemovePending(place);
+                deleted.Add(entry.Id);
+                group.RemovePending(index);
                 continue;
             }
             if (!entry.IsIdleFor(options.IdleMs, nowMs))
                 continue;
-            group.Give(entry.Id, consumer, nowMs, options.GivesIds ? entry.Deliveries : entry.NextDeliveries);
+            group.Assign(entry.Id, consumer, nowMs, options.IdsOnly ? entry.Deliveries : entry.NextDeliveries);
             group.Consumers[consumer].ActiveMs = nowMs;
             claimed.Add(entry.Id);
         }
-        return place < pending.Length ? pending[place].Id : StreamId.Zero;
+        return index < pending.Length ? pending[index].Id : StreamId.Zero;
     }
 }

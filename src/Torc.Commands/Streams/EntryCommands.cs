@@ -16,24 +16,24 @@ internal static class EntryCommands
     private const string Trimming = "<MAXLEN | MINID> [= | ~] threshold [LIMIT count]";
     private const string Idempotency = "[IDMPAUTO producer | IDMP producer idempotency-id]";
 
-    private static readonly byte Trimmed = KeyEvents.Find("xtrim");
+    private static readonly byte TrimEvent = KeyEvents.Find("xtrim");
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Family.Change("xadd", -5, "5.0.0",
+        Family.Update("xadd", -5, "5.0.0",
             $"key [REPLAY] [NOMKSTREAM] {DeletionCommands.Policies} {Idempotency} [{Trimming}] <* | id> "
                 + "field value [field value ...]",
             OnAdd, "RW update",
             "Adds an entry to a stream and returns its ID. A generated ID comes from the clock of the node that runs "
                 + "the command, and is greater than every ID that the stream has had. IDMP and IDMPAUTO discard a "
                 + "repeated entry. REPLAY is for `torc import`.",
-            tips: CommandTips.Changing, check: CheckAdd),
-        Family.Change("xtrim", -4, "5.0.0", $"key [REPLAY] {Trimming} {DeletionCommands.Policies}", OnTrim, "RW delete",
+            tips: CommandTips.Nondeterministic, check: CheckAdd),
+        Family.Update("xtrim", -4, "5.0.0", $"key [REPLAY] {Trimming} {DeletionCommands.Policies}", OnTrim, "RW delete",
             "Removes a stream's oldest entries, down to a maximum length or up to a minimum ID.",
-            isFast: false, grows: false, tips: CommandTips.Changing, check: CheckTrim),
-        Family.Change("xdel", -3, "5.0.0", "key id [id ...]", OnDelete, "RW delete",
+            isFast: false, grows: false, tips: CommandTips.Nondeterministic, check: CheckTrim),
+        Family.Update("xdel", -3, "5.0.0", "key id [id ...]", OnDelete, "RW delete",
             "Deletes stream entries by ID and returns how many existed.", grows: false),
-        Family.Change("xsetid", -3, "5.0.0", "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]", OnSetId, "RW update",
+        Family.Update("xsetid", -3, "5.0.0", "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]", OnSetId, "RW update",
             "Sets a stream's last ID, which the next entry's ID must exceed.", check: CheckSetId),
         Family.Read("xlen", 2, "5.0.0", "key", OnLength, "Counts a stream's entries.", isFast: true, uses: "RO"),
         .. DeletionCommands.Specs,
@@ -69,7 +69,7 @@ internal static class EntryCommands
         Check.That(NewStreamId.TryParse(arguments[options.IdAt], out NewStreamId wanted));
         if (options.ProducerAt > 0 && IdempotencyCommands.TryAnswerDuplicate(ref context, stream, options))
             return;
-        if (!context.IsLive && options.KeepsAbsent)
+        if (!context.IsLive && options.RequiresStream)
             context.Reply.Null(context.Request.Protocol);
         else if (stream.LastId == StreamId.Max)
             context.Reply.Error("ERR The stream has exhausted the last possible ID, unable to add more items"u8);
@@ -94,7 +94,7 @@ internal static class EntryCommands
         int blockEntriesMax = context.Options.Commands.StreamBlockEntriesMax;
         edit.Add(id, fields, blockEntriesMax);
         if (options.TrimFor(blockEntriesMax) is { } trim && edit.Trim(trim) > 0)
-            context.NextEvent = Trimmed;
+            context.NextEvent = TrimEvent;
         context.Store(edit);
         references?.Dispose();
         producers?.Dispose();

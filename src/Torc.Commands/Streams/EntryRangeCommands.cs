@@ -37,9 +37,9 @@ internal static class EntryRangeCommands
     private static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, bool isReversed, out Options options)
     {
         options = default;
-        ReadOnlySpan<byte> error = StreamIdText.TryParseEnd(arguments[isReversed ? 3 : 2], isStart: true, out options.From);
+        ReadOnlySpan<byte> error = StreamIdText.TryParseBound(arguments[isReversed ? 3 : 2], isStart: true, out options.From);
         if (error.IsEmpty)
-            error = StreamIdText.TryParseEnd(arguments[isReversed ? 2 : 3], isStart: false, out options.To);
+            error = StreamIdText.TryParseBound(arguments[isReversed ? 2 : 3], isStart: false, out options.To);
         for (int i = 4; i < arguments.Count && error.IsEmpty; i += 2)
         {
             if (i + 1 == arguments.Count || !arguments[i].Is("COUNT"u8))

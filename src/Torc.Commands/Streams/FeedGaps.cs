@@ -29,14 +29,14 @@ internal readonly struct FeedGaps
             : !_feed.IsCapturing;
     }
 
-    private string Key => GroupAccess.Shown(_request.Key);
+    private string Key => GroupAccess.DisplayText(_request.Key);
 
     /// <summary>
     /// Compares both numbers, because a request carries the database number inside a transaction, and otherwise the
     /// storage keyspace to which that database is mapped.
     /// </summary>
     private bool IsInOtherDatabase =>
-        _feed is not null && _request.Keyspace != _feed.Database && _request.Keyspace != _feed.Place;
+        _feed is not null && _request.Keyspace != _feed.Database && _request.Keyspace != _feed.StorageId;
 
     public static FeedGaps Of(in ReadContext context) =>
         new(context.Feeds, context.Request, context.IsLive, context.Reply);

@@ -44,16 +44,16 @@ internal static class FullStreamReply
     {
         reply.Bulk("consumers"u8);
         reply.ArrayHeader(group.Consumers.Length);
-        foreach (int place in group.ConsumersByName())
+        foreach (int index in group.ConsumersByName())
         {
-            StreamConsumer consumer = group.Consumers[place];
+            StreamConsumer consumer = group.Consumers[index];
             reply.MapHeader(5, protocol);
             reply.Bulk("name"u8);
-            reply.Bulk(group.NameOf(place));
+            reply.Bulk(group.NameOf(index));
             InfoCommands.Pair(reply, "seen-time"u8, consumer.SeenMs);
             InfoCommands.Pair(reply, "active-time"u8, consumer.ActiveMs);
             InfoCommands.Pair(reply, "pel-count"u8, consumer.Pending);
-            Pending(reply, group, place, countMax);
+            Pending(reply, group, index, countMax);
         }
     }
 
@@ -62,19 +62,19 @@ internal static class FullStreamReply
     /// </summary>
     private static void Pending(ByteWriter reply, StreamGroup group, int consumer, int countMax)
     {
-        bool isOfAll = consumer < 0;
-        int left = Math.Min(isOfAll ? group.PendingCount : group.Consumers[consumer].Pending, countMax);
+        bool allConsumers = consumer < 0;
+        int left = Math.Min(allConsumers ? group.PendingCount : group.Consumers[consumer].Pending, countMax);
         reply.Bulk("pending"u8);
         reply.ArrayHeader(left);
-        for (int place = 0; left > 0; place++)
+        for (int index = 0; left > 0; index++)
         {
-            PendingEntry entry = group.Pending[place];
-            if (!isOfAll && entry.Consumer != consumer)
+            PendingEntry entry = group.Pending[index];
+            if (!allConsumers && entry.Consumer != consumer)
                 continue;
             left--;
-            reply.ArrayHeader(isOfAll ? 4 : 3);
+            reply.ArrayHeader(allConsumers ? 4 : 3);
             reply.Id(entry.Id);
-            if (isOfAll)
+            if (allConsumers)
                 reply.Bulk(group.OwnerOf(entry));
             reply.Integer(entry.DeliveredMs);
             reply.Integer(entry.Deliveries);

@@ -14,7 +14,7 @@ internal static class GroupAccess
     /// The seen time of a consumer that polls without getting entries is stored only at this interval, because each
     /// update is a replicated write.
     /// </summary>
-    private const long SeenApartMs = 10_000;
+    private const long SeenUpdateIntervalMs = 10_000;
 
     /// <summary>The maximum length of a name that is quoted in an error.</summary>
     private const int ShownBytesMax = 1024;
@@ -30,7 +30,7 @@ internal static class GroupAccess
     /// Finds or creates a consumer, and updates its seen time. Returns true if the group must be stored, because the
     /// consumer is new or its stored seen time is outdated.
     /// </summary>
-    public static bool See(ref WriteContext context, StreamGroup group, ReadOnlySpan<byte> name, long nowMs, out int consumer)
+    public static bool TouchConsumer(ref WriteContext context, StreamGroup group, ReadOnlySpan<byte> name, long nowMs, out int consumer)
     {
         consumer = group.FindConsumer(name);
         if (consumer < 0)
@@ -40,9 +40,9 @@ internal static class GroupAccess
             return true;
         }
         ref StreamConsumer found = ref group.Consumers[consumer];
-        bool isLate = Math.Abs(nowMs - found.SeenMs) >= SeenApartMs;
+        bool isOutdated = Math.Abs(nowMs - found.SeenMs) >= SeenUpdateIntervalMs;
         found.SeenMs = nowMs;
-        return isLate;
+        return isOutdated;
     }
 
     /// <summary>Stores a group in the stream, or deletes the named group if <paramref name="group"/> is null.</summary>
@@ -54,12 +54,12 @@ internal static class GroupAccess
     }
 
     public static void NoGroup(this ByteWriter reply, ReadOnlySpan<byte> key, ReadOnlySpan<byte> group, string context = "") =>
-        reply.Error($"NOGROUP No such key '{Shown(key)}' or consumer group '{Shown(group)}'{context}");
+        reply.Error($"NOGROUP No such key '{DisplayText(key)}' or consumer group '{DisplayText(group)}'{context}");
 
     /// <summary>Writes the NOGROUP error as XGROUP and XINFO word it, for a key that exists.</summary>
     public static void NoGroupOfKey(this ByteWriter reply, ReadOnlySpan<byte> key, ReadOnlySpan<byte> group) =>
-        reply.Error($"NOGROUP No such consumer group '{Shown(group)}' for key name '{Shown(key)}'");
+        reply.Error($"NOGROUP No such consumer group '{DisplayText(group)}' for key name '{DisplayText(key)}'");
 
     /// <summary>Converts a client's argument to text for an error message, truncating it if it is very long.</summary>
-    public static string Shown(ReadOnlySpan<byte> word) => word[..Math.Min(word.Length, ShownBytesMax)].Text();
+    public static string DisplayText(ReadOnlySpan<byte> word) => word[..Math.Min(word.Length, ShownBytesMax)].Text();
 }

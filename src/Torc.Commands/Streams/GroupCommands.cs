@@ -57,7 +57,7 @@ internal static class GroupCommands
     private static CommandSpec Make(
         string name, int arity, string since, string syntax, WriteHandler handler, string uses, string summary,
         bool grows, ArgumentCheck? check = null) =>
-        EntryCommands.Family.Change(
+        EntryCommands.Family.Update(
             "xgroup|" + name, arity, since, syntax, handler, uses, summary, isFast: false, grows: grows,
             check: check) with
         {
@@ -173,10 +173,10 @@ internal static class GroupCommands
     {
         if (!TryStream(ref context, makesStream: false, out StreamView stream))
             return;
-        bool isThere = stream.GroupList.MoveTo(context.Arguments[GroupAt]);
-        if (isThere)
+        bool exists = stream.GroupList.MoveTo(context.Arguments[GroupAt]);
+        if (exists)
             GroupAccess.Store(ref context, stream, context.Arguments[GroupAt], null);
-        context.Reply.Integer(isThere ? 1 : 0);
+        context.Reply.Integer(exists ? 1 : 0);
     }
 
     private static void OnCreateConsumer(ref WriteContext context)

@@ -12,9 +12,9 @@ namespace Torc.Commands.Streams;
 internal static class GroupReading
 {
     /// <summary>The suffix of XREADGROUP's error for a missing group.</summary>
-    public const string Words = " in XREADGROUP with GROUP option";
+    public const string NoGroupSuffix = " in XREADGROUP with GROUP option";
 
-    private const string Meaningless =
+    private const string MeaninglessIdText =
         " ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying "
         + "a proper ID, or use the > ID to get new messages. The ";
 
@@ -29,7 +29,7 @@ internal static class GroupReading
         ReadOnlySpan<byte> name = arguments[options.GroupAt];
         if (GroupAccess.Find(stream, name) is not { } group)
         {
-            context.Reply.NoGroup(arguments[options.KeysAt], name, Words);
+            context.Reply.NoGroup(arguments[options.KeysAt], name, NoGroupSuffix);
             return;
         }
         bool claims = options.ClaimIdleMs is not null;
@@ -38,13 +38,13 @@ internal static class GroupReading
         {
             long nowMs = context.Now.WallMs;
             int consumersBefore = group.Consumers.Length;
-            bool isNoted = GroupAccess.See(ref context, group, arguments[options.GroupAt + 1], nowMs, out int consumer);
-            bool? isGiven = after == StreamId.Max
-                ? GiveNew(context.Request, context.Reply, stream, group, consumer, options, nowMs)
-                : GiveAgain(context.Request, context.Reply, stream, group, consumer, options, after, nowMs);
-            bool deliversNew = after == StreamId.Max && isGiven is true;
+            bool consumerChanged = GroupAccess.TouchConsumer(ref context, group, arguments[options.GroupAt + 1], nowMs, out int consumer);
+            bool? delivered = after == StreamId.Max
+                ? DeliverNew(context.Request, context.Reply, stream, group, consumer, options, nowMs)
+                : Redeliver(context.Request, context.Reply, stream, group, consumer, options, after, nowMs);
+            bool deliversNew = after == StreamId.Max && delivered is true;
             context.IsBookkeeping = !deliversNew && group.Consumers.Length == consumersBefore;
-            if (isGiven is true || (isNoted && isGiven is false))
+            if (delivered is true || (consumerChanged && delivered is false))
                 GroupAccess.Store(ref context, stream, name, group);
         }
         group.Dispose();
@@ -60,7 +60,7 @@ internal static class GroupReading
         if (text.SequenceEqual(">"u8) || StreamIdText.TryParse(text, 0, out after))
             return true;
         if (text.Length == 1 && text[0] is (byte)'$' or (byte)'+')
-            reply.Error($"ERR The {(char)text[0]}{Meaningless}{(char)text[0]} ID would just return an empty result set.");
+            reply.Error($"ERR The {(char)text[0]}{MeaninglessIdText}{(char)text[0]} ID would just return an empty result set.");
         else
             reply.Error(StreamIdText.Invalid);
         return false;
@@ -69,7 +69,7 @@ internal static class GroupReading
     /// <returns>
     /// Whether any entry was delivered, or null if the reply exceeded the size limit and became an error.
     /// </returns>
-    private static bool? GiveNew(Request request, ByteWriter reply, in StreamView stream, StreamGroup group, int consumer, in ReadOptions options, long nowMs)
+    private static bool? DeliverNew(Request request, ByteWriter reply, in StreamView stream, StreamGroup group, int consumer, in ReadOptions options, long nowMs)
     {
         int countMax = StreamReplies.LimitOf(options.Count);
         PendingEntry[] idle = options.ClaimIdleMs is { } idleMs ? FindIdle(stream, group, idleMs, countMax, nowMs) : [];
@@ -94,7 +94,7 @@ internal static class GroupReading
             reply.Entry(entry.Id, entry.Fields, Math.Max(nowMs - pending.DeliveredMs, 0), pending.Deliveries);
             if (ReplyLimit.IsOver(reply, start))
                 return null;
-            group.Give(pending.Id, consumer, nowMs, pending.NextDeliveries);
+            group.Assign(pending.Id, consumer, nowMs, pending.NextDeliveries);
             group.Consumers[consumer].ActiveMs = nowMs;
         }
         while (count-- > 0 && entries.MoveNext())
@@ -108,7 +108,7 @@ internal static class GroupReading
             progress.Advance(group, entries.Id);
             if (options.IsAcknowledged)
                 continue;
-            group.Give(entries.Id, consumer, nowMs, deliveries: 1);
+            group.Assign(entries.Id, consumer, nowMs, deliveries: 1);
             group.Consumers[consumer].ActiveMs = nowMs;
         }
         return true;
@@ -148,14 +148,14 @@ internal static class GroupReading
         StreamId[] ids = new StreamId[count];
         for (int i = 0; i < count && entries.MoveNext(); i++)
             ids[i] = entries.Id;
-        group.MakeRoom(ids);
+        group.ReserveSlots(ids);
     }
 
     /// <summary>
     /// Redelivers the consumer's unacknowledged entries, with only the ID for a deleted entry. Returns whether the
     /// group changed, or null if the reply became too long.
     /// </summary>
-    private static bool? GiveAgain(
+    private static bool? Redeliver(
         Request request, ByteWriter reply, in StreamView stream, StreamGroup group, int consumer,
         in ReadOptions options, StreamId after, long nowMs)
     {
@@ -163,14 +163,14 @@ internal static class GroupReading
         ReadCommands.BeginAnswer(request, reply, options);
         Span<PendingEntry> pending = group.Pending[group.PendingFrom(after.Next)..];
         int countMax = StreamReplies.LimitOf(options.Count), count = 0;
-        for (int place = 0; place < pending.Length && count < countMax; place++)
-            count += pending[place].Consumer == consumer ? 1 : 0;
+        for (int index = 0; index < pending.Length && count < countMax; index++)
+            count += pending[index].Consumer == consumer ? 1 : 0;
         reply.ArrayHeader(count);
         var finder = new StreamFinder(stream);
         bool isChanged = false;
-        for (int place = 0; count > 0; place++)
+        for (int index = 0; count > 0; index++)
         {
-            ref PendingEntry entry = ref pending[place];
+            ref PendingEntry entry = ref pending[index];
             if (entry.Consumer != consumer)
                 continue;
             count--;

@@ -17,12 +17,12 @@ internal static class IdempotencyCommands
 {
     public static IEnumerable<CommandSpec> Specs =>
     [
-        EntryCommands.Family.Change("xcfgset", -2, "8.6.0", "key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]",
+        EntryCommands.Family.Update("xcfgset", -2, "8.6.0", "key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]",
             OnConfigure, "RW update",
             "Sets how long a stream keeps idempotency IDs, and how many for each producer. Changing either setting "
                 + "discards the current IDs.",
             grows: false) with { Level = ClusterLevel.Redis8 },
-        EntryCommands.Family.Change("xidmprecord", 5, "8.6.2", "key producer idempotency-id id", OnRecord, "RW update",
+        EntryCommands.Family.Update("xidmprecord", 5, "8.6.2", "key producer idempotency-id id", OnRecord, "RW update",
             "Records an idempotency ID for an existing entry. Redis writes this command to its append-only file.",
             check: CheckRecord) with { Level = ClusterLevel.Redis8 },
     ];

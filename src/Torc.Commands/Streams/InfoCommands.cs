@@ -34,7 +34,7 @@ internal static class InfoCommands
                 Make("consumers", 4, "key group", OnConsumers,
                     "Describes each consumer in a group. For a consumer that polls without receiving entries, the "
                         + "last-seen time is updated only every ten seconds.",
-                    CommandTips.Changing),
+                    CommandTips.Nondeterministic),
                 HelpCommand.Make("xinfo", "5.0.0", ["stream", "slow"], Help, "stream"),
             ],
         },
@@ -45,10 +45,10 @@ internal static class InfoCommands
 
     private static bool TryStream(in ReadContext context, out StreamView stream)
     {
-        bool isRight = context.TryStream(out stream);
-        if (isRight && !context.IsLive)
+        bool isStream = context.TryStream(out stream);
+        if (isStream && !context.IsLive)
             context.Reply.Error(CommandErrors.NoSuchKey);
-        return isRight && context.IsLive;
+        return isStream && context.IsLive;
     }
 
     private static void OnStream(in ReadContext context)
@@ -75,7 +75,7 @@ internal static class InfoCommands
             FullStreamReply.Write(
                 context.Reply, start, stream, StreamReplies.LimitOf(count < 0 ? CountDefault : count), context.Request);
         else
-            AnswerEnds(context, stream);
+            AnswerFirstAndLast(context, stream);
     }
 
     private static void AnswerStream(in ReadContext context, in StreamView stream, bool isFull)
@@ -102,7 +102,7 @@ internal static class InfoCommands
         Pair(context.Reply, "iids-duplicates"u8, producers.Header.Duplicates);
     }
 
-    private static void AnswerEnds(in ReadContext context, in StreamView stream)
+    private static void AnswerFirstAndLast(in ReadContext context, in StreamView stream)
     {
         Pair(context.Reply, "groups"u8, stream.GroupList.Count);
         StreamEntries first = stream.Entries(StreamId.Zero, StreamId.Max);
@@ -149,12 +149,12 @@ internal static class InfoCommands
             return;
         }
         context.Reply.ArrayHeader(group.Consumers.Length);
-        foreach (int place in group.ConsumersByName())
+        foreach (int index in group.ConsumersByName())
         {
-            StreamConsumer consumer = group.Consumers[place];
+            StreamConsumer consumer = group.Consumers[index];
             context.Reply.MapHeader(4, context.Request.Protocol);
             context.Reply.Bulk("name"u8);
-            context.Reply.Bulk(group.NameOf(place));
+            context.Reply.Bulk(group.NameOf(index));
             Pair(context.Reply, "pending"u8, consumer.Pending);
             Pair(context.Reply, "idle"u8, Math.Max(context.Now.WallMs - consumer.SeenMs, 0));
             Pair(context.Reply, "inactive"u8, consumer.ActiveMs < 0 ? -1 : context.Now.WallMs - consumer.ActiveMs);

@@ -9,12 +9,12 @@ internal static class PendingCommands
 {
     public static IEnumerable<CommandSpec> Specs =>
     [
-        EntryCommands.Family.Change("xack", -4, "5.0.0", "key group id [id ...]", OnAcknowledge, "RW update",
+        EntryCommands.Family.Update("xack", -4, "5.0.0", "key group id [id ...]", OnAcknowledge, "RW update",
             "Marks pending entries of a group as processed, and returns how many were pending.",
             grows: false) with { ChangesOnlyGroups = true },
         EntryCommands.Family.Read("xpending", -3, "5.0.0", "key group [[IDLE min-idle-time] start end count [consumer]]", OnPending,
             "Summarizes or lists the entries that a group has delivered but that are not yet acknowledged.",
-            tips: CommandTips.Changing, check: Check),
+            tips: CommandTips.Nondeterministic, check: Check),
         ReleaseCommand.Spec,
     ];
 
@@ -41,9 +41,9 @@ internal static class PendingCommands
             int before = group.PendingCount;
             for (int i = 3; i < arguments.Count; i++)
             {
-                int place = group.FindPending(StreamIdText.Parse(arguments[i]));
-                if (place >= 0)
-                    group.RemovePending(place);
+                int index = group.FindPending(StreamIdText.Parse(arguments[i]));
+                if (index >= 0)
+                    group.RemovePending(index);
             }
             int acknowledged = before - group.PendingCount;
             if (acknowledged > 0)
@@ -81,8 +81,8 @@ internal static class PendingCommands
             return CommandErrors.NotInteger;
         options.Count = Math.Max(count, 0);
         options.ConsumerAt = at + 3 < arguments.Count ? at + 3 : 0;
-        ReadOnlySpan<byte> error = StreamIdText.TryParseEnd(arguments[at], isStart: true, out options.From);
-        return error.IsEmpty ? StreamIdText.TryParseEnd(arguments[at + 1], isStart: false, out options.To) : error;
+        ReadOnlySpan<byte> error = StreamIdText.TryParseBound(arguments[at], isStart: true, out options.From);
+        return error.IsEmpty ? StreamIdText.TryParseBound(arguments[at + 1], isStart: false, out options.To) : error;
     }
 
     private static void OnPending(in ReadContext context)
@@ -119,37 +119,37 @@ internal static class PendingCommands
         foreach (ref readonly StreamConsumer consumer in group.Consumers)
             busy += consumer.Pending > 0 ? 1 : 0;
         context.Reply.ArrayHeader(busy);
-        foreach (int place in group.ConsumersByName())
+        foreach (int index in group.ConsumersByName())
         {
-            if (group.Consumers[place].Pending == 0)
+            if (group.Consumers[index].Pending == 0)
                 continue;
             context.Reply.ArrayHeader(2);
-            context.Reply.Bulk(group.NameOf(place));
-            context.Reply.BulkInteger(group.Consumers[place].Pending);
+            context.Reply.Bulk(group.NameOf(index));
+            context.Reply.BulkInteger(group.Consumers[index].Pending);
         }
     }
 
     private static void AnswerRange(in ReadContext context, StreamGroup group, in Options options)
     {
         int consumer = options.ConsumerAt == 0 ? -1 : group.FindConsumer(context.Arguments[options.ConsumerAt]);
-        bool isOfOne = options.ConsumerAt > 0;
+        bool filtersByConsumer = options.ConsumerAt > 0;
         var found = new List<int>();
         Span<PendingEntry> pending = group.Pending;
-        for (int place = group.PendingFrom(options.From); place < pending.Length && pending[place].Id <= options.To && found.Count < options.Count; place++)
+        for (int index = group.PendingFrom(options.From); index < pending.Length && pending[index].Id <= options.To && found.Count < options.Count; index++)
         {
-            bool isWanted = (!isOfOne || pending[place].Consumer == consumer)
-                && pending[place].IsIdleFor(options.IdleMs, context.Now.WallMs);
+            bool isWanted = (!filtersByConsumer || pending[index].Consumer == consumer)
+                && pending[index].IsIdleFor(options.IdleMs, context.Now.WallMs);
             if (isWanted)
-                found.Add(place);
+                found.Add(index);
         }
         context.Reply.ArrayHeader(found.Count);
-        foreach (int place in found)
+        foreach (int index in found)
         {
             context.Reply.ArrayHeader(4);
-            context.Reply.Id(pending[place].Id);
-            context.Reply.Bulk(group.OwnerOf(pending[place]));
-            context.Reply.Integer(pending[place].IdleMs(context.Now.WallMs));
-            context.Reply.Integer(pending[place].Deliveries);
+            context.Reply.Id(pending[index].Id);
+            context.Reply.Bulk(group.OwnerOf(pending[index]));
+            context.Reply.Integer(pending[index].IdleMs(context.Now.WallMs));
+            context.Reply.Integer(pending[index].Deliveries);
         }
     }
 }

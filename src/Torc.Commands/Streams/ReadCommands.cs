@@ -20,7 +20,7 @@ internal static class ReadCommands
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        EntryCommands.Family.Plan("xread", -4, "5.0.0", $"{Streams} {Keys}", static () => new ReadPlan(), KeyPositions.Behind("STREAMS", 1), ["RO access"],
+        EntryCommands.Family.Plan("xread", -4, "5.0.0", $"{Streams} {Keys}", static () => new ReadPlan(), KeyPositions.AfterKeyword("STREAMS", 1), ["RO access"],
             "Reads the entries after a given ID from each stream. With BLOCK, it waits for new entries.",
             check: Check) with
         {
@@ -32,7 +32,7 @@ internal static class ReadCommands
         },
         EntryCommands.Family.Plan("xreadgroup", -7, "5.0.0",
             $"GROUP group consumer {Streams} [CLAIM min-idle-time] [NOACK] {Keys}",
-            static () => new ReadPlan(), KeyPositions.Behind("STREAMS", 4), ["RO access"],
+            static () => new ReadPlan(), KeyPositions.AfterKeyword("STREAMS", 4), ["RO access"],
             "Delivers new entries to a consumer in a group, or rereads that consumer's pending entries. Each new entry "
                 + "goes to only one consumer, even if consumers use different nodes. CLAIM first takes over idle "
                 + "pending entries.",
@@ -55,10 +55,10 @@ internal static class ReadCommands
     /// key's position in one byte, and finds the key after the first STREAMS argument. If that does not work, the plan
     /// rewrites the arguments in canonical order.
     /// </summary>
-    private static CommandKind KindOf(CommandBuffer arguments, int wordFrom, CommandKind ofOneKey)
+    private static CommandKind KindOf(CommandBuffer arguments, int keywordFrom, CommandKind singleKeyKind)
     {
-        bool isOne = ReadOptions.TryParse(arguments, out ReadOptions options).IsEmpty && options is { KeyCount: 1, KeysAt: <= byte.MaxValue, BlockMs: null };
-        return isOne && KeyPositions.Behind("STREAMS", wordFrom).FirstIn(arguments) == options.KeysAt ? ofOneKey : CommandKind.Plan;
+        bool isSingleKey = ReadOptions.TryParse(arguments, out ReadOptions options).IsEmpty && options is { KeyCount: 1, KeysAt: <= byte.MaxValue, BlockMs: null };
+        return isSingleKey && KeyPositions.AfterKeyword("STREAMS", keywordFrom).FirstIn(arguments) == options.KeysAt ? singleKeyKind : CommandKind.Plan;
     }
 
     private static bool Check(Request request, ByteWriter reply)
@@ -140,7 +140,7 @@ internal static class ReadCommands
             return;
         StreamGroups groups = stream.GroupList;
         if (!groups.MoveTo(context.Arguments[2]))
-            context.Reply.NoGroup(context.Request.Key, context.Arguments[2], GroupReading.Words);
+            context.Reply.NoGroup(context.Request.Key, context.Arguments[2], GroupReading.NoGroupSuffix);
         else if (context.Arguments.Count == 3 || !RefusesFeedRead(context, stream, groups))
             context.Reply.Ok();
     }

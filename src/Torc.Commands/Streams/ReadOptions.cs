@@ -31,7 +31,7 @@ internal struct ReadOptions
     public static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, out ReadOptions options)
     {
         options = default;
-        bool isOfGroup = arguments[0].Is("XREADGROUP"u8);
+        bool isGroupRead = arguments[0].Is("XREADGROUP"u8);
         for (int at = 1; at < arguments.Count && options.KeysAt == 0; at++)
         {
             ReadOnlySpan<byte> word = arguments[at], error = default;
@@ -43,9 +43,9 @@ internal struct ReadOptions
             else if (more > 0 && word.Is("STREAMS"u8))
                 (options.KeysAt, options.KeyCount) = (at + 1, more / 2);
             else if ((more > 1 && word.Is("GROUP"u8)) || word.Is("NOACK"u8))
-                error = options.TakeOfGroup(isOfGroup, ref at, word.Is("GROUP"u8));
+                error = options.ParseGroupOrNoAck(isGroupRead, ref at, word.Is("GROUP"u8));
             else if (more > 0 && word.Is("CLAIM"u8))
-                error = options.TryParseClaim(arguments[++at], isOfGroup);
+                error = options.TryParseClaim(arguments[++at], isGroupRead);
             else
                 error = CommandErrors.Syntax;
             if (!error.IsEmpty)
@@ -54,10 +54,10 @@ internal struct ReadOptions
         if (options.KeysAt == 0)
             return CommandErrors.Syntax;
         if ((arguments.Count - options.KeysAt) % 2 != 0)
-            return isOfGroup
+            return isGroupRead
                 ? "ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified."u8
                 : "ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified."u8;
-        return isOfGroup && options.GroupAt == 0 ? "ERR Missing GROUP option for XREADGROUP"u8 : default;
+        return isGroupRead && options.GroupAt == 0 ? "ERR Missing GROUP option for XREADGROUP"u8 : default;
     }
 
     private ReadOnlySpan<byte> TryParseBlock(ReadOnlySpan<byte> text)
@@ -68,9 +68,9 @@ internal struct ReadOptions
         return blockMs < 0 ? "ERR timeout is negative"u8 : default;
     }
 
-    private ReadOnlySpan<byte> TryParseClaim(ReadOnlySpan<byte> text, bool isOfGroup)
+    private ReadOnlySpan<byte> TryParseClaim(ReadOnlySpan<byte> text, bool isGroupRead)
     {
-        if (!isOfGroup)
+        if (!isGroupRead)
             return "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead."u8;
         if (!ArgumentText.TryInteger(text, out long idleMs))
             return "ERR min-idle-time is not an integer or out of range"u8;
@@ -86,9 +86,9 @@ internal struct ReadOptions
         return default;
     }
 
-    private ReadOnlySpan<byte> TakeOfGroup(bool isOfGroup, scoped ref int at, bool isGroup)
+    private ReadOnlySpan<byte> ParseGroupOrNoAck(bool isGroupRead, scoped ref int at, bool isGroup)
     {
-        if (!isOfGroup)
+        if (!isGroupRead)
             return isGroup
                 ? "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead."u8
                 : "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead."u8;

@@ -17,9 +17,9 @@ internal sealed class ReadPlan : PartsPlan
     private PartReplies _replies = null!;
     private byte[]? _error;
     private int _errorAt; // the index of the key that caused _error
-    private bool _isLooking;
+    private bool _isCheckingGroups;
 
-    private bool IsOfGroup => _options.GroupAt > 0;
+    private bool IsGroupRead => _options.GroupAt > 0;
 
     /// <summary>
     /// XREAD can overlap with the connection's other commands if it has few enough keys to issue all its requests at
@@ -34,7 +34,7 @@ internal sealed class ReadPlan : PartsPlan
     public override void Start(PlanContext context)
     {
         ReadOptions.TryParse(context.Arguments, out _options);
-        _isLooking = IsOfGroup && _options.KeyCount > 1;
+        _isCheckingGroups = IsGroupRead && _options.KeyCount > 1;
         _replies = new PartReplies(_options.KeyCount);
         Begin(context, _options.KeyCount);
     }
@@ -43,8 +43,8 @@ internal sealed class ReadPlan : PartsPlan
     {
         CommandBuffer arguments = context.Arguments;
         ReadOnlySpan<byte> key = arguments[_options.KeysAt + part];
-        Request request = context.NewRequest(_isLooking ? ReadCommands.HasGroup : context.Call.Spec.Name);
-        if (_isLooking)
+        Request request = context.NewRequest(_isCheckingGroups ? ReadCommands.HasGroup : context.Call.Spec.Name);
+        if (_isCheckingGroups)
         {
             request.Arguments.Add(key);
             request.Arguments.Add(arguments[_options.GroupAt]);
@@ -57,7 +57,7 @@ internal sealed class ReadPlan : PartsPlan
             context.Issue(request);
             return;
         }
-        if (IsOfGroup)
+        if (IsGroupRead)
         {
             request.Arguments.Add("GROUP"u8);
             request.Arguments.Add(arguments[_options.GroupAt]);
@@ -78,18 +78,18 @@ internal sealed class ReadPlan : PartsPlan
         context.Issue(request, request.Arguments.Count - 2);
     }
 
-    protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => IsOfGroup;
+    protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => IsGroupRead;
 
     protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
         bool isError = ReplyReader.IsError(reply);
         if (isError && (_error is null || part < _errorAt))
             (_error, _errorAt) = (reply.ToArray(), part);
-        else if (!isError && !_isLooking)
+        else if (!isError && !_isCheckingGroups)
             _replies.Set(part, reply);
         int bytesMax = context.Session.Node.CommandReplyBytesMax;
         // XREADGROUP has already recorded these entries as delivered, so it must return them.
-        if (_replies.Bytes <= bytesMax || IsOfGroup)
+        if (_replies.Bytes <= bytesMax || IsGroupRead)
             return;
         _replies.Release();
         context.Reply.Error($"ERR the reply is over the limit of {bytesMax} bytes: ask for fewer entries at a time");
@@ -98,11 +98,11 @@ internal sealed class ReadPlan : PartsPlan
 
     protected override void OnAllDone(PlanContext context)
     {
-        if (_isLooking)
+        if (_isCheckingGroups)
             CheckIds(context.Arguments);
-        if (_isLooking && _error is null)
+        if (_isCheckingGroups && _error is null)
         {
-            _isLooking = false;
+            _isCheckingGroups = false;
             Begin(context, _options.KeyCount);
             return;
         }

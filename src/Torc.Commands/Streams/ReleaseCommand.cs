@@ -10,7 +10,7 @@ internal static class ReleaseCommand
 {
     private const int GroupAt = 2, ModeAt = 3;
 
-    public static CommandSpec Spec => EntryCommands.Family.Change("xnack", -7, "8.8.0",
+    public static CommandSpec Spec => EntryCommands.Family.Update("xnack", -7, "8.8.0",
         "key group <SILENT | FAIL | FATAL> IDS numids id [id ...] [RETRYCOUNT count] [FORCE]", OnRelease, "RW update",
         "Releases pending entries, so that any consumer can claim them at once. SILENT lowers their delivery count by "
             + "one, FAIL keeps it, and FATAL sets it to the maximum.",
@@ -63,7 +63,7 @@ internal static class ReleaseCommand
             }
             else
             {
-                return $"ERR Unrecognized XNACK option '{GroupAccess.Shown(word)}'";
+                return $"ERR Unrecognized XNACK option '{GroupAccess.DisplayText(word)}'";
             }
         }
         return options.IdsAt == 0 ? "ERR syntax error, expected IDS keyword" : null;
@@ -95,7 +95,7 @@ internal static class ReleaseCommand
     private static int Release(in StreamView stream, StreamGroup group, StreamId[] ids, in Options options)
     {
         if (options.Forces)
-            group.MakeRoom([.. ids]);
+            group.ReserveSlots([.. ids]);
         var finder = new StreamFinder(stream);
         int released = 0;
         foreach (StreamId id in ids)

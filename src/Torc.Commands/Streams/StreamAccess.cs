@@ -25,17 +25,17 @@ internal static class StreamAccess
         using var patch = new ByteWriter();
         edit.WritePatch(patch);
         if (context.IsLive)
-            context.Patch(RowKind.Stream, context.Row.DeadlineMs, patch.Written);
+            context.Patch(RowKind.Stream, context.Row.ExpiryMs, patch.Written);
         else
             ValuePatch.Apply(RowKind.Stream, default, patch.Written, context.UpdateValue(RowKind.Stream));
     }
 
     private static bool TryStream(scoped in RowView row, bool isLive, ByteWriter reply, out StreamView stream)
     {
-        bool isOther = isLive && row.Kind != RowKind.Stream;
-        if (isOther)
+        bool isWrongType = isLive && row.Kind != RowKind.Stream;
+        if (isWrongType)
             reply.Error(CommandErrors.WrongType);
-        stream = isLive && !isOther ? new StreamView(row) : default;
-        return !isOther;
+        stream = isLive && !isWrongType ? new StreamView(row) : default;
+        return !isWrongType;
     }
 }

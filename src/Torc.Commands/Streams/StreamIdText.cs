@@ -14,12 +14,12 @@ internal static class StreamIdText
 
     /// <summary>Parses one ID.</summary>
     /// <param name="text">The client's argument.</param>
-    /// <param name="missing">The sequence number to use if the text has only the milliseconds.</param>
+    /// <param name="defaultSequence">The sequence number to use if the text has only the milliseconds.</param>
     /// <param name="id">The parsed ID.</param>
-    public static bool TryParse(ReadOnlySpan<byte> text, ulong missing, out StreamId id)
+    public static bool TryParse(ReadOnlySpan<byte> text, ulong defaultSequence, out StreamId id)
     {
         int dash = text.IndexOf((byte)'-');
-        ulong number = missing;
+        ulong number = defaultSequence;
         bool isValid = TryParse(dash < 0 ? text : text[..dash], out ulong ms) && (dash < 0 || TryParse(text[(dash + 1)..], out number));
         id = new StreamId(ms, number);
         return isValid;
@@ -27,15 +27,15 @@ internal static class StreamIdText
 
     /// <summary>Parses a range bound, which may also be <c>-</c>, <c>+</c>, or the exclusive form <c>(id</c>.</summary>
     /// <returns>The error, or an empty span on success.</returns>
-    public static ReadOnlySpan<byte> TryParseEnd(ReadOnlySpan<byte> text, bool isStart, out StreamId id)
+    public static ReadOnlySpan<byte> TryParseBound(ReadOnlySpan<byte> text, bool isStart, out StreamId id)
     {
         id = text.SequenceEqual("+"u8) ? StreamId.Max : StreamId.Zero;
         if (text.Length == 1 && text[0] is (byte)'-' or (byte)'+')
             return default;
-        bool isOpen = text.Length > 1 && text[0] == '(';
-        if (!TryParse(isOpen ? text[1..] : text, isStart ? 0 : ulong.MaxValue, out id))
+        bool isExclusive = text.Length > 1 && text[0] == '(';
+        if (!TryParse(isExclusive ? text[1..] : text, isStart ? 0 : ulong.MaxValue, out id))
             return Invalid;
-        if (!isOpen)
+        if (!isExclusive)
             return default;
         if (id == (isStart ? StreamId.Max : StreamId.Zero))
             return isStart ? "ERR invalid start ID for the interval"u8 : "ERR invalid end ID for the interval"u8;

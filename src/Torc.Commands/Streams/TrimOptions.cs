@@ -10,14 +10,14 @@ internal struct TrimOptions
     /// <summary>Without LIMIT, trimming with <c>~</c> removes at most this many full blocks.</summary>
     private const long RemovedBlocksMax = 100;
 
-    private bool _isRough;
+    private bool _isApproximate;
     private long? _limit;
 
     /// <summary>The MAXLEN or MINID rule, or null if the stream is not trimmed.</summary>
     public StreamTrim? Trim { readonly get; private set; }
 
     /// <summary>NOMKSTREAM: a missing stream is not created.</summary>
-    public bool KeepsAbsent { readonly get; private set; }
+    public bool RequiresStream { readonly get; private set; }
 
     public int IdAt { readonly get; private set; }
 
@@ -60,7 +60,7 @@ internal struct TrimOptions
             else if (hasMore && word.Is("LIMIT"u8))
                 error = options.TryParseLimit(arguments[++at]);
             else if (isAdd && word.Is("NOMKSTREAM"u8))
-                options.KeepsAbsent = true;
+                options.RequiresStream = true;
             else if (isAdd && word is [<= (byte)'9', ..])
                 break;
             else if (!options.TryTakeRedis8Option(arguments, ref at, isAdd, out error))
@@ -74,7 +74,7 @@ internal struct TrimOptions
             return StreamIdText.Invalid;
         if (options is { ProducerAt: > 0, IsReplay: false } && at < arguments.Count && !arguments[at].Is("*"u8))
             return "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs"u8;
-        return options.Complete(isAdd);
+        return options.CheckCombination(isAdd);
     }
 
     /// <summary><see cref="Trim"/> with its limit, whose default depends on the size of blocks.</summary>
@@ -127,20 +127,20 @@ internal struct TrimOptions
             return "ERR syntax error, MAXLEN and MINID options at the same time are not compatible"u8;
         ReadOnlySpan<byte> next = arguments[++at];
         bool hasMark = at + 1 < arguments.Count && next.Length == 1 && next[0] is (byte)'~' or (byte)'=';
-        _isRough = hasMark && next[0] == '~';
+        _isApproximate = hasMark && next[0] == '~';
         if (hasMark)
             next = arguments[++at];
         if (byId)
         {
-            Trim = new StreamTrim(null, default, _isRough, 0);
+            Trim = new StreamTrim(null, default, _isApproximate, 0);
             if (!StreamIdText.TryParse(next, 0, out StreamId from))
                 return StreamIdText.Invalid;
-            Trim = new StreamTrim(null, from, _isRough, 0);
+            Trim = new StreamTrim(null, from, _isApproximate, 0);
             return default;
         }
         if (!ArgumentText.TryInteger(next, out long countMax))
             return CommandErrors.NotInteger;
-        Trim = new StreamTrim(countMax, default, _isRough, 0);
+        Trim = new StreamTrim(countMax, default, _isApproximate, 0);
         return countMax < 0 ? "ERR The MAXLEN argument must be >= 0."u8 : default;
     }
 
@@ -152,13 +152,13 @@ internal struct TrimOptions
         return limit < 0 ? "ERR The LIMIT argument must be >= 0."u8 : default;
     }
 
-    private readonly ReadOnlySpan<byte> Complete(bool isAdd)
+    private readonly ReadOnlySpan<byte> CheckCombination(bool isAdd)
     {
         if (_limit > 0 && Trim is null)
             return "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"u8;
         if (!isAdd && Trim is null)
             return "ERR syntax error, XTRIM must be called with a trimming strategy"u8;
-        if (_limit is not null && !_isRough && !IsReplay)
+        if (_limit is not null && !_isApproximate && !IsReplay)
             return "ERR syntax error, LIMIT cannot be used without the special ~ option"u8;
         return default;
     }

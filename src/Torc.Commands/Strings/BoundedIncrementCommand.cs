@@ -122,21 +122,21 @@ internal static class BoundedIncrementCommand
 
     private static void Store(ref WriteContext context, scoped ReadOnlySpan<byte> value, in IncrementOptions options)
     {
-        long deadlineMs = context.IsLive ? context.Row.DeadlineMs : 0;
-        context.SetsExpiry = options.ExpiryAt > 0 && !(options.KeepsExistingTtl && deadlineMs != 0);
+        long expiryMs = context.IsLive ? context.Row.ExpiryMs : 0;
+        context.SetsExpiry = options.ExpiryAt > 0 && !(options.KeepsExistingTtl && expiryMs != 0);
         if (context.SetsExpiry)
         {
-            deadlineMs = ExpiryOption.DeadlineOf(context.Arguments, options.ExpiryAt, options.Unit, context.Now);
+            expiryMs = ExpiryOption.ExpiryOf(context.Arguments, options.ExpiryAt, options.Unit, context.Now);
         }
-        else if (options.Persists && deadlineMs != 0)
+        else if (options.Persists && expiryMs != 0)
         {
-            deadlineMs = 0;
+            expiryMs = 0;
             context.NextEvent = Persisted;
         }
 
-        if (deadlineMs == 0 || deadlineMs > context.Now.WallMs)
+        if (expiryMs == 0 || expiryMs > context.Now.WallMs)
         {
-            context.UpdateString(value, deadlineMs);
+            context.UpdateString(value, expiryMs);
         }
         else if (context.IsLive)
         {

@@ -84,7 +84,7 @@ internal static class DigestCommands
             else if (condition == ValueCondition.None)
                 context.Reply.Error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"u8);
             if (context.Row.Kind != RowKind.String || condition == ValueCondition.None
-                || !ValueConditions.TryMeet(condition, context.Row.Value, context.Arguments[3], context.Reply, out isMet))
+                || !ValueConditions.TryEvaluate(condition, context.Row.Value, context.Arguments[3], context.Reply, out isMet))
                 return;
         }
         if (isMet)

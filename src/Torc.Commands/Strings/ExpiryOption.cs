@@ -49,7 +49,7 @@ internal static class ExpiryOption
     }
 
     /// <summary>Returns the expiry time in Unix milliseconds. A positive amount always gives a positive time.</summary>
-    public static long Deadline(long ms, ExpiryUnit unit, Instant now) => IsRelative(unit) ? now.WallMs + ms : ms;
+    public static long ToExpiry(long ms, ExpiryUnit unit, Instant now) => IsRelative(unit) ? now.WallMs + ms : ms;
 
     /// <summary>Checks that the expiry argument of SET, SETEX or GETEX is a positive integer within range.</summary>
     public static bool CheckPositive(Request request, int index, ExpiryUnit unit, ByteWriter reply)
@@ -66,10 +66,10 @@ internal static class ExpiryOption
     }
 
     /// <summary>Returns the expiry time for an argument that <see cref="CheckPositive"/> has accepted.</summary>
-    public static long DeadlineOf(CommandBuffer arguments, int index, ExpiryUnit unit, Instant now)
+    public static long ExpiryOf(CommandBuffer arguments, int index, ExpiryUnit unit, Instant now)
     {
         bool valid = TryMilliseconds(ArgumentText.Integer(arguments[index]), unit, out long ms);
         Check.That(valid);
-        return Deadline(ms, unit, now);
+        return ToExpiry(ms, unit, now);
     }
 }

@@ -115,10 +115,10 @@ internal static class GetCommands
         if (!StringRow.ReplyValue(context.Row, context.IsLive, context.Request, context.Reply) || !context.IsLive)
             return;
         var options = StringOptions.Of(context.Arguments, 2, forGetEx: true);
-        long deadline = options.DeadlineMs(context.Arguments, context.Now);
-        if (options.HasExpiry && deadline <= context.Now.WallMs)
+        long expiryMs = options.ExpiryMs(context.Arguments, context.Now);
+        if (options.HasExpiry && expiryMs <= context.Now.WallMs)
             context.DeleteForPastTtl();
-        else if (options.HasExpiry || context.Row.HasDeadline)
-            context.SetDeadline(deadline);
+        else if (options.HasExpiry || context.Row.HasExpiry)
+            context.SetExpiry(expiryMs);
     }
 }

@@ -10,7 +10,7 @@ namespace Torc.Commands.Strings;
 internal static class SetCommands
 {
     public static IEnumerable<CommandSpec> Specs =>
-        [.. PublicSpecs, Internal(InternalCommands.SetLong, happened: "set"), Internal(InternalCommands.Set, happened: "new")];
+        [.. PublicSpecs, Internal(InternalCommands.SetLong, eventName: "set"), Internal(InternalCommands.Set, eventName: "new")];
 
     private static IEnumerable<CommandSpec> PublicSpecs =>
     [
@@ -65,11 +65,11 @@ internal static class SetCommands
     ];
 
     /// <summary>SET under another name, for the requests that plans issue.</summary>
-    private static CommandSpec Internal(string name, string happened) => PublicSpecs.First() with
+    private static CommandSpec Internal(string name, string eventName) => PublicSpecs.First() with
     {
         Name = name,
         Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
-        Event = happened,
+        Event = eventName,
         SetForm = null,
     };
 
@@ -125,7 +125,7 @@ internal static class SetCommands
         context.SetsExpiry = options.HasExpiry;
         if (!options.NeedsOldValue)
         {
-            context.SetString(arguments[2], options.DeadlineMs(arguments, context.Now));
+            context.SetString(arguments[2], options.ExpiryMs(arguments, context.Now));
             context.Reply.Ok();
             return;
         }
@@ -137,8 +137,8 @@ internal static class SetCommands
             return;
         if (!refused)
         {
-            long kept = options.KeepExpiry && context.IsLive ? context.Row.DeadlineMs : 0;
-            context.SetString(arguments[2], options.HasExpiry ? options.DeadlineMs(arguments, context.Now) : kept);
+            long keptExpiryMs = options.KeepExpiry && context.IsLive ? context.Row.ExpiryMs : 0;
+            context.SetString(arguments[2], options.HasExpiry ? options.ExpiryMs(arguments, context.Now) : keptExpiryMs);
         }
         if (options.Get)
             return;
@@ -159,7 +159,7 @@ internal static class SetCommands
             return false;
         if (!context.IsLive)
             return true;
-        bool isValid = ValueConditions.TryMeet(options.Condition, value, context.Arguments[options.ConditionIndex], context.Reply, out bool isMet);
+        bool isValid = ValueConditions.TryEvaluate(options.Condition, value, context.Arguments[options.ConditionIndex], context.Reply, out bool isMet);
         refused = !isMet;
         return isValid;
     }
@@ -178,7 +178,7 @@ internal static class SetCommands
     private static void SetWithExpiry(ref WriteContext context, ExpiryUnit unit)
     {
         context.SetsExpiry = true;
-        context.SetString(context.Arguments[3], ExpiryOption.DeadlineOf(context.Arguments, 2, unit, context.Now));
+        context.SetString(context.Arguments[3], ExpiryOption.ExpiryOf(context.Arguments, 2, unit, context.Now));
         context.Reply.Ok();
     }
 

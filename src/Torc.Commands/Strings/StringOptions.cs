@@ -29,8 +29,8 @@ internal struct StringOptions
     private readonly bool HasCondition => IfMissing || IfPresent || Condition != ValueCondition.None;
 
     /// <summary>Returns the requested expiry time in Unix milliseconds, or 0 for none.</summary>
-    public readonly long DeadlineMs(CommandBuffer arguments, Instant now) =>
-        HasExpiry ? ExpiryOption.DeadlineOf(arguments, ExpiryIndex, Unit, now) : 0;
+    public readonly long ExpiryMs(CommandBuffer arguments, Instant now) =>
+        HasExpiry ? ExpiryOption.ExpiryOf(arguments, ExpiryIndex, Unit, now) : 0;
 
     /// <summary>Returns false for an unknown option, or for options that conflict.</summary>
     public static bool TryParse(CommandBuffer arguments, int from, bool forGetEx, out StringOptions options)
@@ -54,7 +54,7 @@ internal struct StringOptions
                 options.Condition = condition;
                 options.ConditionIndex = ++i;
             }
-            else if (forGetEx ? !options.TakeGetExWord(option) : !options.TakeSetWord(option))
+            else if (forGetEx ? !options.TryParseGetExFlag(option) : !options.TryParseSetFlag(option))
             {
                 return false;
             }
@@ -70,13 +70,13 @@ internal struct StringOptions
         return options;
     }
 
-    private bool TakeGetExWord(ReadOnlySpan<byte> option)
+    private bool TryParseGetExFlag(ReadOnlySpan<byte> option)
     {
         Persist = option.Is("PERSIST"u8);
         return Persist && !HasExpiry;
     }
 
-    private bool TakeSetWord(ReadOnlySpan<byte> option)
+    private bool TryParseSetFlag(ReadOnlySpan<byte> option)
     {
         if (option.Is("NX"u8) && !IfPresent && Condition == ValueCondition.None)
             IfMissing = true;

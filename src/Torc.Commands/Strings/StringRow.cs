@@ -49,13 +49,13 @@ internal static class StringRow
     public static bool ReplyValue(in RowView row, bool isLive, Request request, ByteWriter reply)
     {
         if (!isLive || row.Kind != RowKind.String || row.Large is not null)
-            return ReplyUnusual(row, isLive, request, reply);
+            return ReplySlowPath(row, isLive, request, reply);
         reply.Bulk(row.Value);
         return true;
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static bool ReplyUnusual(in RowView row, bool isLive, Request request, ByteWriter reply)
+    private static bool ReplySlowPath(in RowView row, bool isLive, Request request, ByteWriter reply)
     {
         if (isLive && row.Kind == RowKind.String && row.Large is LargeRow large)
         {

@@ -35,19 +35,19 @@ internal static class ValueConditions
     /// Evaluates a condition on an existing value. Writes an error and returns false if a digest argument has the wrong
     /// length.
     /// </summary>
-    public static bool TryMeet(ValueCondition condition, ReadOnlySpan<byte> value, ReadOnlySpan<byte> argument, ByteWriter reply, out bool isMet)
+    public static bool TryEvaluate(ValueCondition condition, ReadOnlySpan<byte> value, ReadOnlySpan<byte> argument, ByteWriter reply, out bool isMet)
     {
-        bool ofDigest = condition is ValueCondition.EqualDigest or ValueCondition.DifferentDigest;
+        bool comparesDigest = condition is ValueCondition.EqualDigest or ValueCondition.DifferentDigest;
         isMet = false;
-        if (ofDigest && argument.Length != DigestLength)
+        if (comparesDigest && argument.Length != DigestLength)
         {
             reply.Error("ERR must be exactly 16 hexadecimal characters"u8);
             return false;
         }
         Span<byte> digest = stackalloc byte[DigestLength];
-        if (ofDigest)
+        if (comparesDigest)
             WriteDigest(value, digest);
-        bool isEqual = ofDigest ? argument.Is(digest) : argument.SequenceEqual(value);
+        bool isEqual = comparesDigest ? argument.Is(digest) : argument.SequenceEqual(value);
         isMet = isEqual == condition is ValueCondition.Equal or ValueCondition.EqualDigest;
         return true;
     }

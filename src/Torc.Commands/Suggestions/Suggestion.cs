@@ -61,10 +61,10 @@ internal readonly ref struct Suggestion
             int half = count / 2;
             probe.Skip(half);
             probe.MoveNext();
-            bool isInFront = new Suggestion(probe.Name).CompareTo(folded, text) < 0;
-            if (isInFront)
+            bool isBefore = new Suggestion(probe.Name).CompareTo(folded, text) < 0;
+            if (isBefore)
                 entries = probe;
-            count = isInFront ? count - half - 1 : half;
+            count = isBefore ? count - half - 1 : half;
         }
     }
 

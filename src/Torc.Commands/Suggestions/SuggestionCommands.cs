@@ -15,15 +15,15 @@ internal static class SuggestionCommands
 
     private static readonly CollectionFamily Family = new("suggestion", "search",
         "the number of suggestions that share the prefix");
-    private static readonly string NoText =
+    private static readonly string InvalidTextError =
         $"ERR a suggestion must be UTF-8 text of 1 to {Suggestion.TextBytesMax} bytes";
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Family.Change("ft.sugadd", -4, "1.0.0", "key string score [INCR] [PAYLOAD payload]", OnAdd, "RW update",
+        Family.Update("ft.sugadd", -4, "1.0.0", "key string score [INCR] [PAYLOAD payload]", OnAdd, "RW update",
             "Adds a suggestion to an autocomplete dictionary, or changes its score, and returns the dictionary's "
                 + "size."),
-        Family.Change("ft.sugdel", 3, "1.0.0", "key string", OnDelete, "RW delete",
+        Family.Update("ft.sugdel", 3, "1.0.0", "key string", OnDelete, "RW delete",
             "Removes a suggestion from a dictionary. Removing the last suggestion deletes the key.", grows: false),
         Family.Read("ft.suglen", 2, "1.0.0", "key", OnLength,
             "Counts a dictionary's suggestions.", isFast: true, uses: "RO"),
@@ -42,18 +42,18 @@ internal static class SuggestionCommands
     private static void OnAdd(ref WriteContext context)
     {
         CommandBuffer arguments = context.Arguments;
-        if (ReadAddition(arguments, out double given, out bool adds, out ReadOnlySpan<byte> payload) is { } error)
+        if (ParseAddOptions(arguments, out double given, out bool increments, out ReadOnlySpan<byte> payload) is { } error)
         {
             context.Reply.Error(error);
             return;
         }
         if (!context.TryPartialElements(Kind, out ElementTable entries))
             return;
-        bool isThere = Find(context, out int rank);
-        Suggestion old = isThere ? new Suggestion(entries.Name(entries.At(rank))) : default;
-        float score = (float)given + (adds ? old.Score : 0);
+        bool exists = Find(context, out int rank);
+        Suggestion old = exists ? new Suggestion(entries.Name(entries.At(rank))) : default;
+        float score = (float)given + (increments ? old.Score : 0);
         byte[] element = Suggestion.Pack(arguments[2], score, payload.IsEmpty ? old.Payload : payload);
-        if (isThere)
+        if (exists)
             entries.SetName(entries.At(rank), element);
         else
             entries.Insert(rank, element);
@@ -64,22 +64,22 @@ internal static class SuggestionCommands
         context.StoreIf(float.IsFinite(score), Kind, ref entries);
     }
 
-    private static string? ReadAddition(CommandBuffer arguments, out double score, out bool adds, out ReadOnlySpan<byte> payload)
+    private static string? ParseAddOptions(CommandBuffer arguments, out double score, out bool increments, out ReadOnlySpan<byte> payload)
     {
-        adds = false;
+        increments = false;
         payload = default;
         if (!ArgumentText.TryDouble(arguments[3], out score))
             return "ERR invalid score";
-        for (int place = 4; place < arguments.Count; place++)
+        for (int at = 4; at < arguments.Count; at++)
         {
-            if (arguments[place].Is("INCR"u8))
-                adds = true;
-            else if (arguments[place].Is("PAYLOAD"u8) && place + 1 < arguments.Count)
-                payload = arguments[++place];
+            if (arguments[at].Is("INCR"u8))
+                increments = true;
+            else if (arguments[at].Is("PAYLOAD"u8) && at + 1 < arguments.Count)
+                payload = arguments[++at];
             else
                 return CommandErrors.Syntax.Text();
         }
-        return arguments[2].Length > 0 && Suggestion.IsText(arguments[2]) ? null : NoText;
+        return arguments[2].Length > 0 && Suggestion.IsText(arguments[2]) ? null : InvalidTextError;
     }
 
     private static void OnDelete(ref WriteContext context)
@@ -87,11 +87,11 @@ internal static class SuggestionCommands
         if (!context.TryPartialElements(Kind, out ElementTable entries))
             return;
         int rank = 0;
-        bool isThere = Suggestion.IsText(context.Arguments[2]) && Find(context, out rank);
-        if (isThere)
+        bool exists = Suggestion.IsText(context.Arguments[2]) && Find(context, out rank);
+        if (exists)
             entries.Remove(entries.At(rank));
-        context.StoreIf(isThere, Kind, ref entries);
-        context.Reply.Integer(isThere ? 1 : 0);
+        context.StoreIf(exists, Kind, ref entries);
+        context.Reply.Integer(exists ? 1 : 0);
     }
 
     /// <summary>Returns whether the command's suggestion exists, and gets its position or insertion point.</summary>
@@ -107,42 +107,42 @@ internal static class SuggestionCommands
 
     private static void OnGet(in ReadContext context)
     {
-        if (ReadWish(context.Arguments, out Wish wish) is { } error)
+        if (ParseGetOptions(context.Arguments, out GetOptions options) is { } error)
             context.Reply.Error(error);
         else if (!context.TryElements(Kind, out ElementReader entries))
             return;
-        else if (SuggestionSearch.Best(entries, context.Arguments[2], wish.IsFuzzy, wish.Count) is { } best)
-            Answer(context, entries, best, wish);
+        else if (SuggestionSearch.Best(entries, context.Arguments[2], options.IsFuzzy, options.Count) is { } best)
+            Answer(context, entries, best, options);
         else
             context.Reply.Error($"ERR the prefix requires examining more than {SuggestionSearch.StepsMax} suggestions; "
                 + "use a longer prefix");
     }
 
-    private static string? ReadWish(CommandBuffer arguments, out Wish wish)
+    private static string? ParseGetOptions(CommandBuffer arguments, out GetOptions options)
     {
-        wish = new Wish(CountDefault);
-        for (int place = 3; place < arguments.Count; place++)
+        options = new GetOptions(CountDefault);
+        for (int at = 3; at < arguments.Count; at++)
         {
-            if (arguments[place].Is("FUZZY"u8))
-                wish.IsFuzzy = true;
-            else if (arguments[place].Is("WITHSCORES"u8))
-                wish.HasScores = true;
-            else if (arguments[place].Is("WITHPAYLOADS"u8))
-                wish.HasPayloads = true;
-            else if (!arguments[place].Is("MAX"u8) || place + 1 == arguments.Count)
+            if (arguments[at].Is("FUZZY"u8))
+                options.IsFuzzy = true;
+            else if (arguments[at].Is("WITHSCORES"u8))
+                options.HasScores = true;
+            else if (arguments[at].Is("WITHPAYLOADS"u8))
+                options.HasPayloads = true;
+            else if (!arguments[at].Is("MAX"u8) || at + 1 == arguments.Count)
                 return CommandErrors.Syntax.Text();
-            else if (ArgumentText.TryInteger(arguments[++place], out long count) && count is >= 1 and <= CountMax)
-                wish.Count = (int)count;
+            else if (ArgumentText.TryInteger(arguments[++at], out long count) && count is >= 1 and <= CountMax)
+                options.Count = (int)count;
             else
                 return $"ERR MAX must be a number from 1 to {CountMax}";
         }
-        return Suggestion.IsText(arguments[2]) ? null : NoText;
+        return Suggestion.IsText(arguments[2]) ? null : InvalidTextError;
     }
 
-    private static void Answer(in ReadContext context, ElementReader entries, List<(int Rank, float Score)> best, Wish wish)
+    private static void Answer(in ReadContext context, ElementReader entries, List<(int Rank, float Score)> best, GetOptions options)
     {
         (ByteWriter reply, int start) = (context.Reply, context.Reply.Length);
-        reply.ArrayHeader(best.Count * (1 + (wish.HasScores ? 1 : 0) + (wish.HasPayloads ? 1 : 0)));
+        reply.ArrayHeader(best.Count * (1 + (options.HasScores ? 1 : 0) + (options.HasPayloads ? 1 : 0)));
         foreach ((int rank, float score) in best)
         {
             ElementReader found = entries;
@@ -150,16 +150,16 @@ internal static class SuggestionCommands
             found.MoveNext();
             var entry = new Suggestion(found.Name);
             reply.Bulk(entry.Text);
-            if (wish.HasScores)
+            if (options.HasScores)
                 reply.Double(score, context.Request.Protocol);
-            if (wish.HasPayloads && entry.Payload.IsEmpty)
+            if (options.HasPayloads && entry.Payload.IsEmpty)
                 reply.Null(context.Request.Protocol);
-            else if (wish.HasPayloads)
+            else if (options.HasPayloads)
                 reply.Bulk(entry.Payload);
             if (ReplyLimit.IsOver(reply, start))
                 return;
         }
     }
 
-    private record struct Wish(int Count, bool IsFuzzy = false, bool HasScores = false, bool HasPayloads = false);
+    private record struct GetOptions(int Count, bool IsFuzzy = false, bool HasScores = false, bool HasPayloads = false);
 }

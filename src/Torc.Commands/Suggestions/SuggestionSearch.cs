@@ -12,7 +12,7 @@ internal static class SuggestionSearch
     /// <summary>Limits the work of one search. Each entry that is examined counts as a step.</summary>
     public const int StepsMax = 1_000_000;
 
-    private const int StepsOfSeek = 20;
+    private const int StepsPerSeek = 20;
 
     /// <summary>
     /// Returns the positions and scores of the best matches, best first, or null if the search exceeds its step limit.
@@ -31,20 +31,20 @@ internal static class SuggestionSearch
             if (!entry.Folded.StartsWith(shared))
                 break;
             ReadOnlySpan<byte> word = FullFolding.Fold(entry.Folded);
-            int edits = Edits(word, prefix, out int hopeless), rank = count - entries.Left - 1;
-            int decisive = isFuzzy ? hopeless : word.CommonPrefixLength(prefix) + 1;
+            int edits = Edits(word, prefix, out int mismatchLength), rank = count - entries.Left - 1;
+            int skipLength = isFuzzy ? mismatchLength : word.CommonPrefixLength(prefix) + 1;
             if (edits <= (isFuzzy ? 1 : 0))
             {
                 best.Enqueue(rank, (ScoreOf(entry, lower, edits), -rank));
                 if (best.Count > countMax)
                     best.Dequeue();
             }
-            else if (decisive <= word.Length)
+            else if (skipLength <= word.Length)
             {
-                ReadOnlySpan<byte> skipped = entry.Folded[..FullFolding.LengthBeforeFolding(entry.Folded, decisive)];
+                ReadOnlySpan<byte> skipped = entry.Folded[..FullFolding.LengthBeforeFolding(entry.Folded, skipLength)];
                 // Skip all entries with this prefix. The byte 0xFF sorts last, and never occurs in UTF-8.
                 Suggestion.Seek(ref entries, [.. skipped, byte.MaxValue], default);
-                steps += StepsOfSeek;
+                steps += StepsPerSeek;
             }
         }
         return steps > StepsMax ? null : [.. best.UnorderedItems
@@ -68,27 +68,27 @@ internal static class SuggestionSearch
     /// </summary>
     /// <param name="word">The case-folded entry.</param>
     /// <param name="prefix">The case-folded prefix.</param>
-    /// <param name="hopeless">
+    /// <param name="mismatchLength">
     /// If the result is 2, the number of leading bytes of the word that rule out a match, so that all words beginning
     /// with them can be skipped.
     /// </param>
-    private static int Edits(ReadOnlySpan<byte> word, ReadOnlySpan<byte> prefix, out int hopeless)
+    private static int Edits(ReadOnlySpan<byte> word, ReadOnlySpan<byte> prefix, out int mismatchLength)
     {
         int same = word.CommonPrefixLength(prefix);
-        hopeless = 0;
+        mismatchLength = 0;
         if (same == prefix.Length)
             return 0;
         while ((prefix[same] & 0xC0) == 0x80)
             same--;
-        Rune.DecodeFromUtf8(word[same..], out _, out int ofWord);
-        Rune.DecodeFromUtf8(prefix[same..], out _, out int ofPrefix);
-        foreach ((int inWord, int inPrefix) in (ReadOnlySpan<(int, int)>)[(ofWord, ofPrefix), (0, ofPrefix), (ofWord, 0)])
+        Rune.DecodeFromUtf8(word[same..], out _, out int wordCharBytes);
+        Rune.DecodeFromUtf8(prefix[same..], out _, out int prefixCharBytes);
+        foreach ((int inWord, int inPrefix) in (ReadOnlySpan<(int, int)>)[(wordCharBytes, prefixCharBytes), (0, prefixCharBytes), (wordCharBytes, 0)])
         {
             ReadOnlySpan<byte> rest = prefix[(same + inPrefix)..];
             int matched = word[(same + inWord)..].CommonPrefixLength(rest);
             if (matched == rest.Length)
                 return 1;
-            hopeless = Math.Max(hopeless, same + inWord + matched + 1);
+            mismatchLength = Math.Max(mismatchLength, same + inWord + matched + 1);
         }
         return 2;
     }

@@ -54,16 +54,16 @@ internal sealed class AddManyPlan : CommandPlan
             byKey[Argument(context, sample, 0)] = _series.Count;
             _series.Add((sample, sample));
         }
-        GoOn(context);
+        Advance(context);
     }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
         if (!_seriesByPart.Remove(part, out int series))
             _rollUps!.OnReply(part, reply);
-        else if (Take(context, _series[series].First, reply))
+        else if (OnSeriesReply(context, _series[series].First, reply))
             (_rollUps ??= new RollUpDelivery(context)).Begin(Argument(context, _series[series].First, 0));
-        GoOn(context);
+        Advance(context);
     }
 
     private static ReadOnlySpan<byte> Argument(PlanContext context, int sample, int which) => context.Arguments[1 + (3 * sample) + which];
@@ -71,7 +71,7 @@ internal sealed class AddManyPlan : CommandPlan
     /// <summary>Returns the next sample of the same series, or -1 after the last.</summary>
     private int Next(int sample) => _next[sample] == 0 ? -1 : _next[sample];
 
-    private void GoOn(PlanContext context)
+    private void Advance(PlanContext context)
     {
         for (; _issued < _series.Count && context.Outstanding < OutstandingMax; _issued++)
         {
@@ -98,7 +98,7 @@ internal sealed class AddManyPlan : CommandPlan
     }
 
     /// <summary>Records the results for one series. Returns true if it has pending updates for its roll-ups.</summary>
-    private bool Take(PlanContext context, int first, ReadOnlySpan<byte> reply)
+    private bool OnSeriesReply(PlanContext context, int first, ReadOnlySpan<byte> reply)
     {
         var answer = new ReplyReader(reply);
         int count = ReplyReader.IsError(reply) ? 0 : answer.ArrayHeader();
@@ -109,11 +109,11 @@ internal sealed class AddManyPlan : CommandPlan
                 (_errors ??= new byte[_times.Length][])[sample] = error;
             return count == 1;
         }
-        (bool owes, long nowMs) = (answer.Integer() != 0, answer.Integer());
-        for (int sample = first, place = 0; sample >= 0; sample = Next(sample), place++)
+        (bool hasPending, long nowMs) = (answer.Integer() != 0, answer.Integer());
+        for (int sample = first, index = 0; sample >= 0; sample = Next(sample), index++)
         {
             _times[sample] = ArgumentText.TryInteger(Argument(context, sample, 1), out long time) ? time : nowMs;
-            if (answer.Rest.IsEmpty || ReplyReader.IntegerOf(answer.Rest) != place)
+            if (answer.Rest.IsEmpty || ReplyReader.IntegerOf(answer.Rest) != index)
                 continue;
             answer.Integer();
             if (ReplyReader.IsError(answer.Rest))
@@ -121,6 +121,6 @@ internal sealed class AddManyPlan : CommandPlan
             else
                 _times[sample] = answer.Integer();
         }
-        return owes;
+        return hasPending;
     }
 }

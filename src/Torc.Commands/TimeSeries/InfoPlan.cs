@@ -87,7 +87,7 @@ internal sealed class InfoPlan : LinksPlan
         Named(reply, "ignoreMaxValDiff").Double(head.Settings.IgnoredDifference, protocol);
         if (isDebug)
         {
-            Named(reply, "keySelfName").Bulk(Links[0].Own);
+            Named(reply, "keySelfName").Bulk(Links[0].OwnKey);
             Named(reply, "Chunks").ArrayHeader(1); // Report all blocks as one chunk, because there are many small ones.
             reply.MapHeader(5, protocol);
             Numbers(reply, ("startTimestamp", samples == 0 ? -1 : first), ("endTimestamp", samples == 0 ? -1 : last), ("samples", samples), ("size", bytes));

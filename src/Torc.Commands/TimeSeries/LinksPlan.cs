@@ -30,7 +30,7 @@ internal abstract class LinksPlan : PartsPlan
     /// </summary>
     protected SeriesLinks[] Links { get; private set; } = [];
 
-    public override void Start(PlanContext context) => Ask(context, [.. Enumerable.Range(1, Keys).Select(place => context.Arguments[place].ToArray())]);
+    public override void Start(PlanContext context) => ReadHeads(context, [.. Enumerable.Range(1, Keys).Select(position => context.Arguments[position].ToArray())]);
 
     /// <summary>Writes the reply and finishes, or begins a phase of <see cref="IssueStep"/>.</summary>
     protected abstract void OnLinks(PlanContext context);
@@ -50,7 +50,7 @@ internal abstract class LinksPlan : PartsPlan
         context.Finish();
     }
 
-    protected sealed override bool IsExpectedError(ReadOnlySpan<byte> reply) => _phase < 2 && SeriesAccess.FoundNone(reply);
+    protected sealed override bool IsExpectedError(ReadOnlySpan<byte> reply) => _phase < 2 && SeriesAccess.IsNoSeriesError(reply);
 
     protected sealed override void Issue(PlanContext context, int part)
     {
@@ -92,7 +92,7 @@ internal abstract class LinksPlan : PartsPlan
         else if (_phase == 1)
         {
             Links = [.. _asked.Select(key => _links[key]!)];
-            Ask(context, [.. Links
+            ReadHeads(context, [.. Links
                 .SelectMany(static links => links.Rules.Select(static rule => rule.Target).Append(links.Source))
                 .OfType<byte[]>()
                 .Where(key => !_links.ContainsKey(key))]);
@@ -101,12 +101,12 @@ internal abstract class LinksPlan : PartsPlan
         {
             foreach (SeriesLinks links in Links)
             {
-                links.Rules.RemoveAll(rule => _links[rule.Target]?.IsRollUpOf(links.Own) != true);
-                links.Source = links.Source is { } source && _links[source]?.RuleFor(links.Own) is not null ? source : null;
+                links.Rules.RemoveAll(rule => _links[rule.Target]?.IsRollUpOf(links.OwnKey) != true);
+                links.Source = links.Source is { } source && _links[source]?.RuleFor(links.OwnKey) is not null ? source : null;
             }
             OnLinks(context);
         }
     }
 
-    private void Ask(PlanContext context, List<byte[]> keys) => Begin(context, (_asked = keys).Count);
+    private void ReadHeads(PlanContext context, List<byte[]> keys) => Begin(context, (_asked = keys).Count);
 }

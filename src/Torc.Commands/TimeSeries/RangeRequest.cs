@@ -11,7 +11,7 @@ internal sealed class RangeRequest
 {
     private const int FiltersMax = 256;
 
-    private static readonly string[] Words =
+    private static readonly string[] Keywords =
     [
         "FILTER", "GROUPBY", "LATEST", "WITHLABELS", "FILTER_BY_TS", "FILTER_BY_VALUE", "COUNT", "ALIGN", "AGGREGATION",
         "BUCKETTIMESTAMP", "EMPTY"
@@ -27,13 +27,13 @@ internal sealed class RangeRequest
     {
         ReadOnlySpan<byte> name = arguments[at]["ts."u8.Length..];
         bool isIndex = name.Is("queryindex"u8);
-        (_arguments, IsOfMany, IsOne) = (arguments, isIndex || (name[0] | 0x20) == 'm', name[^3..].Is("get"u8));
-        _next = _rangeAt = at + (IsOfMany ? 1 : 2);
-        Query = new SampleQuery(0, long.MaxValue) { IsBackwards = IsOne || name.Is("revrange"u8) || name.Is("mrevrange"u8), Count = IsOne ? 1 : long.MaxValue };
-        string? error = isIndex ? ReadFilters(isAll: true) : IsOne ? null : ReadRange();
+        (_arguments, IsMultiSeries, IsNewestOnly) = (arguments, isIndex || (name[0] | 0x20) == 'm', name[^3..].Is("get"u8));
+        _next = _rangeAt = at + (IsMultiSeries ? 1 : 2);
+        Query = new SampleQuery(0, long.MaxValue) { IsBackwards = IsNewestOnly || name.Is("revrange"u8) || name.Is("mrevrange"u8), Count = IsNewestOnly ? 1 : long.MaxValue };
+        string? error = isIndex ? ReadFilters(readsToEnd: true) : IsNewestOnly ? null : ReadRange();
         while (error is null && _next < arguments.Count)
-            error = ReadOption(Take());
-        Error = (error ?? Complete()) is { } why ? SeriesErrors.Mark + why : null;
+            error = ReadOption(NextArgument());
+        Error = (error ?? Validate()) is { } why ? SeriesErrors.Prefix + why : null;
     }
 
     /// <summary>The full error message, or null if the command is valid.</summary>
@@ -42,10 +42,10 @@ internal sealed class RangeRequest
     public SampleQuery Query { get; private set; }
 
     /// <summary>Whether the command selects several series by their labels.</summary>
-    public bool IsOfMany { get; }
+    public bool IsMultiSeries { get; }
 
     /// <summary>Whether the command returns only the newest sample, as TS.GET and TS.MGET do.</summary>
-    public bool IsOne { get; }
+    public bool IsNewestOnly { get; }
 
     /// <summary>LATEST: a roll-up series also returns its newest bucket, which is still open.</summary>
     public bool IsLatest { get; private set; }
@@ -64,7 +64,7 @@ internal sealed class RangeRequest
     {
         (from, to) = (TimeOf(arguments[at], '-', 0), TimeOf(arguments[at + 1], '+', long.MaxValue));
         return from < 0 || to < 0
-            ? $"{SeriesErrors.Mark}wrong {(from < 0 ? "from" : "to")}Timestamp: "
+            ? $"{SeriesErrors.Prefix}wrong {(from < 0 ? "from" : "to")}Timestamp: "
                 + $"use a non-negative number of milliseconds, or {(from < 0 ? '-' : '+')}"
             : null;
     }
@@ -78,41 +78,41 @@ internal sealed class RangeRequest
             : aggregation.BucketMs <= 0 ? "bucketDuration must be greater than zero" : null;
     }
 
-    public static bool AsksForLatest(CommandBuffer arguments) => Enumerable.Range(2, arguments.Count - 2).Any(place => arguments[place].Is("LATEST"u8));
+    public static bool AsksForLatest(CommandBuffer arguments) => Enumerable.Range(2, arguments.Count - 2).Any(position => arguments[position].Is("LATEST"u8));
 
     /// <summary>
     /// Parses a timestamp, or the symbol that stands for an open bound. Returns a negative number if the text is
     /// invalid.
     /// </summary>
-    private static long TimeOf(ReadOnlySpan<byte> text, char sign, long ofSign) =>
-        text.Length == 1 && text[0] == sign ? ofSign : ArgumentText.TryInteger(text, out long time) ? time : -1;
+    private static long TimeOf(ReadOnlySpan<byte> text, char sign, long signValue) =>
+        text.Length == 1 && text[0] == sign ? signValue : ArgumentText.TryInteger(text, out long time) ? time : -1;
 
     /// <summary>Returns the next argument, or an empty span after the last.</summary>
-    private ReadOnlySpan<byte> Take() => _next < _arguments.Count ? _arguments[_next++] : default;
+    private ReadOnlySpan<byte> NextArgument() => _next < _arguments.Count ? _arguments[_next++] : default;
 
-    private bool HasValue() => _next < _arguments.Count && !Words.Contains(_arguments[_next].Text());
+    private bool HasValue() => _next < _arguments.Count && !Keywords.Contains(_arguments[_next].Text());
 
     private string? ReadRange()
     {
         string? error = ReadRange(_arguments, _next, out long from, out long to);
         (Query, _next) = (Query with { From = from, To = to }, _next + 2);
-        return error?[SeriesErrors.Mark.Length..];
+        return error?[SeriesErrors.Prefix.Length..];
     }
 
     private string? ReadOption(ReadOnlySpan<byte> word)
     {
         if (word.Is("LATEST"u8))
             IsLatest = true;
-        else if (IsOfMany && word.Is("WITHLABELS"u8))
+        else if (IsMultiSeries && word.Is("WITHLABELS"u8))
             HasAllLabels = true;
-        else if (IsOfMany && word.Is("SELECTED_LABELS"u8))
+        else if (IsMultiSeries && word.Is("SELECTED_LABELS"u8))
             return ReadSelectedLabels();
-        else if (IsOfMany && word.Is("FILTER"u8))
-            return ReadFilters(isAll: false);
-        else if (IsOfMany && !IsOne && word.Is("GROUPBY"u8))
+        else if (IsMultiSeries && word.Is("FILTER"u8))
+            return ReadFilters(readsToEnd: false);
+        else if (IsMultiSeries && !IsNewestOnly && word.Is("GROUPBY"u8))
             return ReadGrouping();
         else
-            return IsOne ? "unknown option: see COMMAND DOCS" : ReadQueryOption(word);
+            return IsNewestOnly ? "unknown option: see COMMAND DOCS" : ReadQueryOption(word);
         return null;
     }
 
@@ -121,20 +121,20 @@ internal sealed class RangeRequest
         string? error = null;
         if (word.Is("COUNT"u8))
         {
-            Query = Query with { Count = ArgumentText.TryInteger(Take(), out long count) ? count : 0 };
+            Query = Query with { Count = ArgumentText.TryInteger(NextArgument(), out long count) ? count : 0 };
             error = Query.Count > 0 ? null : "Couldn't parse COUNT: use a positive integer";
         }
         else if (word.Is("AGGREGATION"u8))
         {
-            error = ReadAggregation(Take(), Take(), out Aggregation aggregation);
+            error = ReadAggregation(NextArgument(), NextArgument(), out Aggregation aggregation);
             Query = Query with { Aggregation = aggregation };
         }
         else if (word.Is("FILTER_BY_VALUE"u8))
         {
             Query = Query with
             {
-                Values = ArgumentText.TryDouble(Take(), out double min)
-                    && ArgumentText.TryDouble(Take(), out double max) ? (min, max) : null
+                Values = ArgumentText.TryDouble(NextArgument(), out double min)
+                    && ArgumentText.TryDouble(NextArgument(), out double max) ? (min, max) : null
             };
             error = Query.Values is null ? "FILTER_BY_VALUE requires a minimum and a maximum value" : null;
         }
@@ -144,12 +144,12 @@ internal sealed class RangeRequest
         }
         else if (word.Is("EMPTY"u8))
         {
-            Query = Query with { TellsEmpty = true };
+            Query = Query with { ReportsEmpty = true };
         }
         else
         {
             error = word.Is("FILTER_BY_TS"u8) ? ReadTimes()
-                : word.Is("BUCKETTIMESTAMP"u8) ? ReadBucketTime(Take())
+                : word.Is("BUCKETTIMESTAMP"u8) ? ReadBucketTime(NextArgument())
                 : "unknown option or missing option value: see COMMAND DOCS";
         }
         return error;
@@ -180,16 +180,16 @@ internal sealed class RangeRequest
     private string? ReadSelectedLabels()
     {
         for (SelectedLabels = []; HasValue() && !_arguments[_next].Is("FILTER"u8);)
-            SelectedLabels.Add(Take().ToArray());
+            SelectedLabels.Add(NextArgument().ToArray());
         return SelectedLabels.Count is 0 or > FiltersMax ? $"SELECTED_LABELS requires 1 to {FiltersMax} labels" : null;
     }
 
-    /// <param name="isAll">Whether all remaining arguments are filters, with no option after them.</param>
-    private string? ReadFilters(bool isAll)
+    /// <param name="readsToEnd">Whether all remaining arguments are filters, with no option after them.</param>
+    private string? ReadFilters(bool readsToEnd)
     {
-        while (_next < _arguments.Count && (isAll || _arguments[_next].Contains((byte)'=')))
+        while (_next < _arguments.Count && (readsToEnd || _arguments[_next].Contains((byte)'=')))
         {
-            if (Filters.Count == FiltersMax || LabelFilter.Parse(Take()) is not { } filter)
+            if (Filters.Count == FiltersMax || LabelFilter.Parse(NextArgument()) is not { } filter)
                 return $"failed parsing labels: use up to {FiltersMax} filters of the form label=value, label!=value, "
                     + "label=(one,other), label= or label!=";
             Filters.Add(filter);
@@ -199,23 +199,23 @@ internal sealed class RangeRequest
 
     private string? ReadGrouping()
     {
-        byte[] label = Take().ToArray();
-        Grouping = Take().Is("REDUCE"u8)
-            && Aggregation.Find(Take()) is { } reducer and not (Aggregator.First or Aggregator.Last or Aggregator.Twa)
+        byte[] label = NextArgument().ToArray();
+        Grouping = NextArgument().Is("REDUCE"u8)
+            && Aggregation.Find(NextArgument()) is { } reducer and not (Aggregator.First or Aggregator.Last or Aggregator.Twa)
             ? (label, reducer) : null;
         return Grouping is null
             ? "Invalid reducer type: use GROUPBY label REDUCE with an aggregator other than first, last or twa"
             : null;
     }
 
-    private string? Complete()
+    private string? Validate()
     {
-        if (IsOfMany && !Filters.Exists(static filter => filter.IsMatcher))
+        if (IsMultiSeries && !Filters.Exists(static filter => filter.IsMatcher))
             return "please provide at least one matcher: a filter label=value or label=(one,other)";
         if (HasAllLabels && SelectedLabels is not null)
             return "cannot accept WITHLABELS and SELECTED_LABELS together";
         if (Query.Aggregation is not { } buckets)
-            return _alignAt > 0 || Query.TellsEmpty || Query.BucketTime != BucketTime.Start
+            return _alignAt > 0 || Query.ReportsEmpty || Query.BucketTime != BucketTime.Start
                 ? "ALIGN, EMPTY and BUCKETTIMESTAMP can only be used with AGGREGATION"
                 : null;
         if (_alignAt == 0)

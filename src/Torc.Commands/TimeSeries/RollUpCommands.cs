@@ -28,13 +28,13 @@ internal static class RollUpCommands
     /// <c>roll-up source rule</c>: applies the rule's pending updates that the roll-up does not have yet. Returns 0 if
     /// the key is not a roll-up of that source.
     /// </summary>
-    public const string Take = "torc.ts.take";
+    public const string Deliver = "torc.ts.take";
 
     /// <summary>
     /// <c>source roll-up number was-applied</c>: removes the pending updates up to that sequence number. If the roll-up
     /// rejected them, the rule is deleted too.
     /// </summary>
-    public const string Settle = "torc.ts.settle";
+    public const string Acknowledge = "torc.ts.settle";
 
     /// <summary>
     /// <c>source roll-up</c>: returns the aggregate of the open bucket as a packed sample, or an empty string if there
@@ -66,11 +66,11 @@ internal static class RollUpCommands
         if (!context.HasSeries())
             return;
         using SeriesRow row = SeriesAccess.Open(context.Row);
-        long[] figures = context.Arguments.Count == 2 ? [] : FiguresOf(context, row);
-        context.Reply.ArrayHeader(1 + figures.Length);
+        long[] stats = context.Arguments.Count == 2 ? [] : StatsOf(context, row);
+        context.Reply.ArrayHeader(1 + stats.Length);
         context.Reply.Bulk(row.Head.Encode());
-        foreach (long figure in figures)
-            context.Reply.Integer(figure);
+        foreach (long stat in stats)
+            context.Reply.Integer(stat);
     }
 
     public static void OnLink(ref WriteContext context)
@@ -83,7 +83,7 @@ internal static class RollUpCommands
         context.Reply.Ok();
     }
 
-    public static void OnTake(ref WriteContext context)
+    public static void OnDeliver(ref WriteContext context)
     {
         bool isRollUp = LinksOf(context.IsLive, context.Row, context.Request.Key)?.IsRollUpOf(context.Arguments[2]) == true;
         context.Reply.Integer(isRollUp ? 1 : 0);
@@ -92,21 +92,21 @@ internal static class RollUpCommands
         using SeriesRow row = SeriesAccess.Open(context.Row);
         var change = new SeriesChange(row, context.Request.Key, context.Now);
         var packed = new ByteReader(context.Arguments[3]);
-        foreach (RollUpEntry entry in RollUpRule.Read(ref packed)!.Owed)
-            change.Take(entry);
+        foreach (RollUpEntry entry in RollUpRule.Read(ref packed)!.Pending)
+            change.ApplyUpdate(entry);
         if (!change.HasChanged)
             return;
         change.End();
         SeriesAccess.Store(ref context, row, SeriesAccess.HeadWith(row, change.Links!));
     }
 
-    public static void OnSettle(ref WriteContext context)
+    public static void OnAcknowledge(ref WriteContext context)
     {
         long number = (long)NumberArgument.At(context.Arguments, 3);
         context.Reply.Ok();
         if (LinksOf(context.IsLive, context.Row, context.Request.Key) is not { } links
             || links.RuleFor(context.Arguments[2]) is not { } rule
-            || rule.Owed.RemoveAll(entry => entry.Number <= number) == 0)
+            || rule.Pending.RemoveAll(entry => entry.Number <= number) == 0)
             return;
         if (NumberArgument.At(context.Arguments, 4) == 0)
             links.Rules.Remove(rule);
@@ -125,13 +125,13 @@ internal static class RollUpCommands
             ? [open] : []));
     }
 
-    private static long[] FiguresOf(in ReadContext context, in SeriesRow row)
+    private static long[] StatsOf(in ReadContext context, in SeriesRow row)
     {
-        long floor = row.Floor, from = context.Arguments.Count > 3 ? (long)NumberArgument.At(context.Arguments, 3) : 0;
-        long samples = row.CountFrom(Math.Max(floor, from), out long? rest);
-        long first = row.Nearest(floor, isBackwards: false)?.Time ?? 0;
-        long[] figures = [samples, FullValueLimit.BytesOf(context.Row), first, row.Newest?.Time ?? 0, row.Blocks];
-        return rest is { } time ? [.. figures, time] : figures;
+        long cutoff = row.RetentionCutoff, from = context.Arguments.Count > 3 ? (long)NumberArgument.At(context.Arguments, 3) : 0;
+        long samples = row.CountFrom(Math.Max(cutoff, from), out long? rest);
+        long first = row.Nearest(cutoff, isBackwards: false)?.Time ?? 0;
+        long[] stats = [samples, FullValueLimit.BytesOf(context.Row), first, row.Newest?.Time ?? 0, row.Blocks];
+        return rest is { } time ? [.. stats, time] : stats;
     }
 
     private static SeriesLinks? LinksOf(bool isLive, scoped in RowView row, ReadOnlySpan<byte> key) =>

@@ -14,44 +14,44 @@ internal sealed class RollUpDelivery(PlanContext context)
     /// <summary>
     /// The outstanding requests, by their index in the plan. The rule is null for the initial read of the source.
     /// </summary>
-    private readonly Dictionary<int, (byte[] Source, RollUpRule? Rule)> _underWay = [];
+    private readonly Dictionary<int, (byte[] Source, RollUpRule? Rule)> _outstanding = [];
 
     public void Begin(ReadOnlySpan<byte> source)
     {
         Request request = NewRequest(RollUpCommands.Head, source);
         request.ReadLevel = request.WriteLevel; // deliver only updates that a quorum has stored
-        _underWay[context.Issue(request)] = (source.ToArray(), null);
+        _outstanding[context.Issue(request)] = (source.ToArray(), null);
     }
 
     public void OnReply(int part, ReadOnlySpan<byte> reply)
     {
-        if (!_underWay.Remove(part, out (byte[] Source, RollUpRule? Rule) step) || ReplyReader.IsError(reply))
+        if (!_outstanding.Remove(part, out (byte[] Source, RollUpRule? Rule) step) || ReplyReader.IsError(reply))
             return;
         if (step.Rule is null)
             Write(step.Source, SeriesLinks.Of(step.Source, RollUpCommands.HeadIn(reply).Links));
         else
-            StrikeOut(step.Source, step.Rule, ReplyReader.IntegerOf(reply) != 0);
+            MarkDelivered(step.Source, step.Rule, ReplyReader.IntegerOf(reply) != 0);
     }
 
     private void Write(byte[] source, SeriesLinks links)
     {
-        foreach (RollUpRule rule in links.Rules.Where(static rule => rule.Owed.Count > 0))
+        foreach (RollUpRule rule in links.Rules.Where(static rule => rule.Pending.Count > 0))
         {
             using var packed = new ByteWriter();
             rule.Write(packed);
-            Request request = NewRequest(RollUpCommands.Take, rule.Target);
+            Request request = NewRequest(RollUpCommands.Deliver, rule.Target);
             request.Arguments.Add(source);
             request.Arguments.Add(packed.Written);
-            _underWay[context.Issue(request)] = (source, rule);
+            _outstanding[context.Issue(request)] = (source, rule);
         }
     }
 
-    private void StrikeOut(byte[] source, RollUpRule rule, bool isTaken)
+    private void MarkDelivered(byte[] source, RollUpRule rule, bool wasApplied)
     {
-        Request request = NewRequest(RollUpCommands.Settle, source);
+        Request request = NewRequest(RollUpCommands.Acknowledge, source);
         request.Arguments.Add(rule.Target);
-        NumberArgument.Add(request.Arguments, (ulong)rule.Owed[^1].Number);
-        NumberArgument.Add(request.Arguments, isTaken ? 1UL : 0UL);
+        NumberArgument.Add(request.Arguments, (ulong)rule.Pending[^1].Number);
+        NumberArgument.Add(request.Arguments, wasApplied ? 1UL : 0UL);
         context.Issue(request);
     }
 

@@ -26,7 +26,7 @@ internal sealed class RulePlan(bool creates) : LinksPlan
 
     protected override void OnLinks(PlanContext context)
     {
-        if ((creates ? Tie(Links[0], Links[1], FindSince(context)) : Untie(Links[0], Links[1])) is { } error)
+        if ((creates ? AddRule(Links[0], Links[1], FindRuleStart(context)) : RemoveRule(Links[0], Links[1])) is { } error)
             Refuse(context, error);
         else
             Begin(context, Keys);
@@ -35,7 +35,7 @@ internal sealed class RulePlan(bool creates) : LinksPlan
     protected override void IssueStep(PlanContext context, int part)
     {
         Request request = context.NewRequest(RollUpCommands.Link);
-        request.Arguments.Add(Links[part].Own);
+        request.Arguments.Add(Links[part].OwnKey);
         request.Arguments.Add(Links[part].Encode());
         request.Arguments.Add(Encoding.ASCII.GetBytes($"{context.Call.Spec.Name}:{(part == 0 ? "src" : "dest")}"));
         context.Issue(request);
@@ -43,25 +43,25 @@ internal sealed class RulePlan(bool creates) : LinksPlan
 
     private static void Refuse(PlanContext context, string error)
     {
-        context.Reply.Error(SeriesErrors.Mark + error);
+        context.Reply.Error(SeriesErrors.Prefix + error);
         context.Finish();
     }
 
-    private static string? Untie(SeriesLinks source, SeriesLinks target)
+    private static string? RemoveRule(SeriesLinks source, SeriesLinks target)
     {
-        if (source.RuleFor(target.Own) is not { } rule)
+        if (source.RuleFor(target.OwnKey) is not { } rule)
             return "compaction rule does not exist";
         source.Rules.Remove(rule);
         target.Source = null;
         return null;
     }
 
-    private long FindSince(PlanContext context) =>
+    private long FindRuleStart(PlanContext context) =>
         context.Session.View.Map!.Level >= ClusterLevel.RuleStarts && RollUpCommands.NewestTimeIn(FirstHead) is { } time
             ? Math.Min(time, long.MaxValue - 1) + 1
             : 0;
 
-    private string? Tie(SeriesLinks source, SeriesLinks target, long since)
+    private string? AddRule(SeriesLinks source, SeriesLinks target, long since)
     {
         if (source.Source is not null)
             return "the source key already has a source rule: roll up its source instead";
@@ -69,8 +69,8 @@ internal sealed class RulePlan(bool creates) : LinksPlan
             return $"the destination key already has a {(target.Source is null ? "dst" : "src")} rule";
         if (source.Rules.Count == SeriesLinks.RulesMax)
             return $"a series can have at most {SeriesLinks.RulesMax} rules; remove one with TS.DELETERULE";
-        source.Rules.Add(new RollUpRule(target.Own, _aggregation, lastNumber: 0) { Since = since });
-        (target.Source, target.Taken) = (source.Own, 0);
+        source.Rules.Add(new RollUpRule(target.OwnKey, _aggregation, lastNumber: 0) { Since = since });
+        (target.Source, target.LastApplied) = (source.OwnKey, 0);
         return null;
     }
 

@@ -11,36 +11,36 @@ internal static class SampleReads
     /// <c>key open command…</c>: runs a client's query on one series, and returns the samples in packed form. For
     /// LATEST, <c>open</c> holds the sample of the roll-up's open bucket, which is treated as part of the series.
     /// </summary>
-    public const string Part = "torc.ts.read";
+    public const string ReadPacked = "torc.ts.read";
 
     public const int CommandAt = 3;
 
     /// <summary>TS.GET, TS.RANGE and TS.REVRANGE.</summary>
     public static void OnRead(in ReadContext context)
     {
-        var wish = new RangeRequest(context.Arguments);
-        if (Find(context, wish, open: default) is { } samples)
-            SeriesReplies.WriteSamples(context.Reply, samples, wish.IsOne, context.Request.Protocol);
+        var request = new RangeRequest(context.Arguments);
+        if (Find(context, request, open: default) is { } samples)
+            SeriesReplies.WriteSamples(context.Reply, samples, request.IsNewestOnly, context.Request.Protocol);
     }
 
-    public static void OnPart(in ReadContext context)
+    public static void OnReadPacked(in ReadContext context)
     {
         if (Find(context, new RangeRequest(context.Arguments, CommandAt), context.Arguments[2]) is { } samples)
             context.Reply.Bulk(PackedSamples.Write(samples));
     }
 
     /// <summary>Runs the query. On failure, writes an error and returns null.</summary>
-    private static List<Sample>? Find(scoped in ReadContext context, RangeRequest wish, ReadOnlySpan<byte> open)
+    private static List<Sample>? Find(scoped in ReadContext context, RangeRequest request, ReadOnlySpan<byte> open)
     {
-        if (wish.Error is not null)
-            context.Reply.Error(wish.Error);
-        if (wish.Error is not null || !context.HasSeries())
+        if (request.Error is not null)
+            context.Reply.Error(request.Error);
+        if (request.Error is not null || !context.HasSeries())
             return null;
         using SeriesRow row = SeriesAccess.Open(context.Row);
-        long floor = row.Floor;
+        long cutoff = row.RetentionCutoff;
         if (!open.IsEmpty)
             row.Put(PackedSamples.Read(open)[0]);
-        List<Sample> samples = wish.Query.Run(row, floor);
+        List<Sample> samples = request.Query.Run(row, cutoff);
         if (samples.Count > SampleQuery.SamplesMax)
             context.Reply.Error(SeriesErrors.TooMany);
         return samples.Count > SampleQuery.SamplesMax ? null : samples;

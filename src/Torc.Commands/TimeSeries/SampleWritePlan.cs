@@ -17,10 +17,10 @@ internal sealed class SampleWritePlan(string command) : CommandPlan
     public override void Start(PlanContext context)
     {
         Request request = context.NewRequest(command);
-        for (int place = 1; place < context.Arguments.Count; place++)
+        for (int position = 1; position < context.Arguments.Count; position++)
         {
-            ReadOnlySpan<byte> argument = context.Arguments[place];
-            bool isValue = place == 3 && command == SampleWrites.Add;
+            ReadOnlySpan<byte> argument = context.Arguments[position];
+            bool isValue = position == 3 && command == SampleWrites.Add;
             request.Arguments.Add(isValue ? SampleWrites.ValueFor(context, argument) : argument);
         }
         context.Issue(request);
@@ -28,12 +28,12 @@ internal sealed class SampleWritePlan(string command) : CommandPlan
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        bool owes = part == 0 && reply.StartsWith("*1\r\n"u8);
+        bool hasPending = part == 0 && reply.StartsWith("*1\r\n"u8);
         if (part == 0)
-            context.Reply.Write(owes ? reply["*1\r\n"u8.Length..] : reply);
+            context.Reply.Write(hasPending ? reply["*1\r\n"u8.Length..] : reply);
         else
             _rollUps!.OnReply(part, reply);
-        if (owes)
+        if (hasPending)
             (_rollUps = new RollUpDelivery(context)).Begin(context.Arguments[1]);
         if (context.Outstanding == 0)
             context.Finish();

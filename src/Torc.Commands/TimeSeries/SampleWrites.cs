@@ -23,7 +23,7 @@ internal static class SampleWrites
     /// </summary>
     public const string AddMany = "torc.ts.madd";
 
-    private const string OwesTooMuch = "BUSY the roll-ups of this series cannot be written, and its backlog for them "
+    private const string BacklogFullError = "BUSY the roll-ups of this series cannot be written, and its backlog for them "
         + "is full; check their nodes, or use TS.DELETERULE";
 
     /// <summary>
@@ -40,7 +40,7 @@ internal static class SampleWrites
         if (error is not null)
             context.Reply.Error(error);
         else if (!context.IsLive || context.HasSeries())
-            AddOne(ref context, options, sample, isSum: false);
+            AddOne(ref context, options, sample, isIncrement: false);
     }
 
     public static void OnIncrease(ref WriteContext context)
@@ -54,7 +54,7 @@ internal static class SampleWrites
         if (error is not null)
             context.Reply.Error(error);
         else if (!context.IsLive || context.HasSeries())
-            AddOne(ref context, options, context.Request.Spec.Name == Decrease ? sample with { Value = -sample.Value } : sample, isSum: true);
+            AddOne(ref context, options, context.Request.Spec.Name == Decrease ? sample with { Value = -sample.Value } : sample, isIncrement: true);
     }
 
     public static void OnDelete(ref WriteContext context)
@@ -68,9 +68,9 @@ internal static class SampleWrites
             return;
         using SeriesRow row = SeriesAccess.Open(context.Row);
         var change = new SeriesChange(row, context.Request.Key, context.Now);
-        long removed = change.OwesTooMuch ? -1 : change.Remove(from, to);
+        long removed = change.IsBacklogFull ? -1 : change.Remove(from, to);
         Store(ref context, row, ref change);
-        Answer(context.Reply, change, removed, removed < 0 ? OwesTooMuch : null);
+        Answer(context.Reply, change, removed, removed < 0 ? BacklogFullError : null);
     }
 
     public static void OnAddMany(ref WriteContext context)
@@ -79,51 +79,51 @@ internal static class SampleWrites
             return;
         using SeriesRow row = SeriesAccess.Open(context.Row);
         var change = new SeriesChange(row, context.Request.Key, context.Now);
-        if (change.OwesTooMuch)
+        if (change.IsBacklogFull)
         {
-            Answer(context.Reply, change, 0, OwesTooMuch);
+            Answer(context.Reply, change, 0, BacklogFullError);
             return;
         }
-        List<(int Place, long Time, string? Error)>? others = null;
-        for (int place = 2; place + 1 < context.Arguments.Count; place += 2)
+        List<(int Place, long Time, string? Error)>? specialResults = null;
+        for (int at = 2; at + 1 < context.Arguments.Count; at += 2)
         {
             long time = 0;
             string? error =
-                ReadSample(context.Arguments[place], context.Arguments[place + 1], context.Now, out Sample sample)
+                ReadSample(context.Arguments[at], context.Arguments[at + 1], context.Now, out Sample sample)
                 ?? TryAdd(row, ref change, sample, row.Head.Settings.Policy, out time);
             if (error is not null || time != sample.Time)
-                (others ??= []).Add(((place / 2) - 1, time, error));
+                (specialResults ??= []).Add(((at / 2) - 1, time, error));
         }
         Store(ref context, row, ref change);
-        context.Reply.ArrayHeader(2 + (2 * (others?.Count ?? 0)));
-        context.Reply.Integer(change.IsToBeRolledUp ? 1 : 0);
+        context.Reply.ArrayHeader(2 + (2 * (specialResults?.Count ?? 0)));
+        context.Reply.Integer(change.NeedsDelivery ? 1 : 0);
         context.Reply.Integer(context.Now.WallMs);
-        for (int next = 0; next < others?.Count; next++)
+        for (int next = 0; next < specialResults?.Count; next++)
         {
-            context.Reply.Integer(others[next].Place);
-            Answer(context.Reply, others[next].Time, others[next].Error);
+            context.Reply.Integer(specialResults[next].Place);
+            Answer(context.Reply, specialResults[next].Time, specialResults[next].Error);
         }
     }
 
-    private static void AddOne(ref WriteContext context, in SeriesOptions options, Sample sample, bool isSum)
+    private static void AddOne(ref WriteContext context, in SeriesOptions options, Sample sample, bool isIncrement)
     {
         using SeriesRow row = context.IsLive
             ? SeriesAccess.Open(context.Row)
             : new SeriesRow(new ElementReader(SeriesAccess.Kind, default, 0), options.NewHead);
         var change = new SeriesChange(row, context.Request.Key, context.Now);
-        string? error = change.OwesTooMuch ? OwesTooMuch : null;
-        if (isSum && row.Newest is { } newest)
+        string? error = change.IsBacklogFull ? BacklogFullError : null;
+        if (isIncrement && row.Newest is { } newest)
         {
             // A new coordinator's clock may be behind the previous coordinator's, so an automatic timestamp is raised
             // to that of the newest sample.
-            bool isOfClock = options.TimeAt == 0 || context.Arguments[options.TimeAt] is [(byte)'*'];
-            sample = new Sample(isOfClock ? Math.Max(sample.Time, newest.Time) : sample.Time, newest.Value + sample.Value);
+            bool isAutomaticTime = options.TimeAt == 0 || context.Arguments[options.TimeAt] is [(byte)'*'];
+            sample = new Sample(isAutomaticTime ? Math.Max(sample.Time, newest.Time) : sample.Time, newest.Value + sample.Value);
             error ??= sample.Time < newest.Time
-                ? SeriesErrors.Mark + "timestamp must be equal to or higher than the maximum existing timestamp"
+                ? SeriesErrors.Prefix + "timestamp must be equal to or higher than the maximum existing timestamp"
                 : double.IsFinite(sample.Value) ? null : SeriesErrors.BadValue;
         }
         long time = 0;
-        error ??= TryAdd(row, ref change, sample, isSum ? DuplicatePolicy.Last : options.OnDuplicate ?? row.Head.Settings.Policy, out time);
+        error ??= TryAdd(row, ref change, sample, isIncrement ? DuplicatePolicy.Last : options.OnDuplicate ?? row.Head.Settings.Policy, out time);
         Store(ref context, row, ref change);
         Answer(context.Reply, change, time, error);
     }
@@ -139,13 +139,13 @@ internal static class SampleWrites
     /// <summary>Adds a sample, and gets the timestamp for the reply. Returns the error, or null on success.</summary>
     private static string? TryAdd(scoped in SeriesRow row, ref SeriesChange change, Sample sample, DuplicatePolicy policy, out long time)
     {
-        Addition outcome = change.Add(sample, policy);
-        time = outcome == Addition.Ignored ? row.Newest!.Value.Time : sample.Time;
+        SampleAddOutcome outcome = change.Add(sample, policy);
+        time = outcome == SampleAddOutcome.Ignored ? row.Newest!.Value.Time : sample.Time;
         return outcome switch
         {
-            Addition.TooOld => SeriesErrors.Mark + "Timestamp is older than retention",
-            Addition.Blocked => SeriesErrors.Mark + "Error at upsert, update is not supported when DUPLICATE_POLICY is set to BLOCK mode",
-            Addition.Incomparable => SeriesErrors.Mark
+            SampleAddOutcome.TooOld => SeriesErrors.Prefix + "Timestamp is older than retention",
+            SampleAddOutcome.Blocked => SeriesErrors.Prefix + "Error at upsert, update is not supported when DUPLICATE_POLICY is set to BLOCK mode",
+            SampleAddOutcome.Incomparable => SeriesErrors.Prefix
                 + "Error at upsert, the duplicate policies MIN, MAX and SUM cannot combine NaN with a number",
             _ => null,
         };
@@ -163,7 +163,7 @@ internal static class SampleWrites
 
     private static void Answer(ByteWriter reply, scoped in SeriesChange change, long number, string? error)
     {
-        if (change.IsToBeRolledUp)
+        if (change.NeedsDelivery)
             reply.ArrayHeader(1);
         Answer(reply, number, error);
     }

@@ -25,7 +25,7 @@ internal static class SeriesAccess
     public static bool HasSeries(this scoped in WriteContext context) => IsSeries(context.IsLive, context.Row.Kind, context.Reply);
 
     /// <summary>Returns whether a reply is one of the errors of <see cref="IsSeries"/>.</summary>
-    public static bool FoundNone(ReadOnlySpan<byte> reply) => reply.StartsWith("-WRONGTYPE"u8) || reply.StartsWith("-ERR TSDB: the key does not exist"u8);
+    public static bool IsNoSeriesError(ReadOnlySpan<byte> reply) => reply.StartsWith("-WRONGTYPE"u8) || reply.StartsWith("-ERR TSDB: the key does not exist"u8);
 
     public static SeriesRow Open(scoped in RowView row) => new(new ElementReader(row, 0));
 

@@ -22,9 +22,9 @@ internal static class SeriesCommands
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Family.Change("ts.create", -2, Since, $"key {Settings}", OnCreate, "RW insert",
+        Family.Update("ts.create", -2, Since, $"key {Settings}", OnCreate, "RW insert",
             "Creates an empty time series."),
-        Family.Change("ts.alter", -2, Since, $"key {Settings}", OnAlter, "RW update",
+        Family.Update("ts.alter", -2, Since, $"key {Settings}", OnAlter, "RW update",
             "Changes the given settings of a time series. LABELS replaces all labels."),
         .. Write(SampleWrites.Add, -4, $"key time value [ON_DUPLICATE policy] {Settings}", SampleWrites.OnAdd,
             "Adds a sample to a time series, creating the series if needed. A timestamp of * means the current time."),
@@ -57,21 +57,21 @@ internal static class SeriesCommands
             "Lists the keys of the series whose labels match the filters."),
         Family.Plan("ts.info", -2, Since, "key [DEBUG]", static () => new InfoPlan(), KeyPositions.One, ["RO access"],
             "Returns the size, settings, labels and rules of a series."),
-        Internal(Family.Change(SampleWrites.AddMany, -4, Since, "", SampleWrites.OnAddMany, "RW insert", "Adds samples to one series.")
+        Internal(Family.Update(SampleWrites.AddMany, -4, Since, "", SampleWrites.OnAddMany, "RW insert", "Adds samples to one series.")
             with { Event = "ts.add" }),
-        Internal(Family.Change(RollUpCommands.Link, 4, Since, "", RollUpCommands.OnLink, "RW update",
+        Internal(Family.Update(RollUpCommands.Link, 4, Since, "", RollUpCommands.OnLink, "RW update",
             "Replaces the roll-up links of a series.", grows: false)),
-        Internal(Family.Change(RollUpCommands.Take, 4, Since, "", RollUpCommands.OnTake, "RW update",
+        Internal(Family.Update(RollUpCommands.Deliver, 4, Since, "", RollUpCommands.OnDeliver, "RW update",
             "Delivers pending samples to a roll-up.")
             with { Event = "ts.add:dest" }),
-        Internal(Family.Change(RollUpCommands.Settle, 5, Since, "", RollUpCommands.OnSettle, "RW update",
+        Internal(Family.Update(RollUpCommands.Acknowledge, 5, Since, "", RollUpCommands.OnAcknowledge, "RW update",
             "Marks the pending roll-up samples of a series as delivered.", grows: false)
             with { Traits = CommandTraits.KeepsValue }),
         Internal(Family.Read(RollUpCommands.Head, -2, Since, "", RollUpCommands.OnHead,
             "Returns the header of a series.")),
         Internal(Family.Read(RollUpCommands.Open, 3, Since, "", RollUpCommands.OnOpen,
             "Returns the open bucket of a roll-up rule.")),
-        Internal(Family.Read(SampleReads.Part, -5, Since, "", SampleReads.OnPart,
+        Internal(Family.Read(SampleReads.ReadPacked, -5, Since, "", SampleReads.OnReadPacked,
             "Returns the samples of one series in packed form.")),
     ];
 
@@ -86,7 +86,7 @@ internal static class SeriesCommands
     [
         Family.Plan(inner["torc.".Length..], arity, Since, syntax, () => new SampleWritePlan(inner), KeyPositions.One,
             [grows ? "RW update" : "RW delete"], summary, isWrite: true, isFast: grows, grows),
-        Internal(Family.Change(inner, arity, Since, "", handler, "RW update", summary, grows: grows))
+        Internal(Family.Update(inner, arity, Since, "", handler, "RW update", summary, grows: grows))
             with { Event = inner["torc.".Length..] },
     ];
 
@@ -106,13 +106,13 @@ internal static class SeriesCommands
         Family.Plan(name, arity, Since, syntax, () => new SeriesReadPlan(answer), KeyPositions.None, [], summary) with
     {
         Flags = CommandFlags.ReadOnly | CommandFlags.NoScript,
-        MakeJob = static () => new SeriesListJob(isOfPrefix: false),
+        MakeJob = static () => new SeriesListJob(matchesPrefix: false),
     };
 
     private static void OnCreate(ref WriteContext context)
     {
         var options = new SeriesOptions(SeriesSettings.Default);
-        if ((options.Read(context.Arguments, 2) ?? (context.IsLive ? SeriesErrors.Mark + "key already exists" : null)) is { } error)
+        if ((options.Read(context.Arguments, 2) ?? (context.IsLive ? SeriesErrors.Prefix + "key already exists" : null)) is { } error)
         {
             context.Reply.Error(error);
             return;
@@ -135,7 +135,7 @@ internal static class SeriesCommands
             return;
         }
         if (options.Settings.RetentionMs != row.Head.Settings.RetentionMs)
-            new SeriesChange(row, context.Request.Key, context.Now).Retain(options.Settings.RetentionMs);
+            new SeriesChange(row, context.Request.Key, context.Now).ChangeRetention(options.Settings.RetentionMs);
         SeriesAccess.Store(ref context, row, (row.Head with
         {
             Settings = options.Settings,

@@ -5,9 +5,9 @@ namespace Torc.Commands.TimeSeries;
 /// </summary>
 internal static class SeriesErrors
 {
-    public const string Mark = "ERR TSDB: ";
-    public const string NoKey = Mark + "the key does not exist";
-    public const string BadTime = Mark + "invalid timestamp: use a non-negative number of milliseconds, or *";
-    public const string BadValue = Mark + "invalid value: use a finite number";
-    public const string TooMany = Mark + "the reply has more than 2000000 samples: ask for less with COUNT, AGGREGATION or a shorter range";
+    public const string Prefix = "ERR TSDB: ";
+    public const string NoKey = Prefix + "the key does not exist";
+    public const string BadTime = Prefix + "invalid timestamp: use a non-negative number of milliseconds, or *";
+    public const string BadValue = Prefix + "invalid value: use a finite number";
+    public const string TooMany = Prefix + "the reply has more than 2000000 samples: ask for less with COUNT, AGGREGATION or a shorter range";
 }

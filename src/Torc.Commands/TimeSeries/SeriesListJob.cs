@@ -9,18 +9,18 @@ namespace Torc.Commands.TimeSeries;
 /// Finds series by their labels, or by key prefix for SQL, without reading any rows. Its partial result has the key and
 /// labels of each series, as blobs.
 /// </summary>
-internal sealed class SeriesListJob(bool isOfPrefix) : PrefixIndexJob
+internal sealed class SeriesListJob(bool matchesPrefix) : PrefixIndexJob
 {
     private const int SeriesInStep = 20_000;
 
-    private static readonly AllSeries Subject = new();
+    private static readonly AllSeries Scope = new();
 
     private List<LabelFilter> _filters = [];
 
     public override bool Open()
     {
-        _filters = isOfPrefix ? [] : new RangeRequest(Arguments).Filters;
-        return TryUse(Subject);
+        _filters = matchesPrefix ? [] : new RangeRequest(Arguments).Filters;
+        return TryUse(Scope);
     }
 
     public override IEnumerable<PendingIoWait> Compute(ByteWriter partial)
@@ -28,20 +28,20 @@ internal sealed class SeriesListJob(bool isOfPrefix) : PrefixIndexJob
         int seen = 0;
         foreach (ushort partition in Partitions)
         {
-            PrefixIndexPartition? part;
-            while ((part = TryLookAt(partition)) is null)
-                yield return ForBuild();
-            foreach ((byte[] key, PrefixIndexEntry entry) in part.Present
-                .Where(entry => Accepts(entry.Key, entry.Value.Note))
-                .OrderBy(static entry => entry.Value.Mark))
+            PrefixIndexPartition? index;
+            while ((index = TryGetPartition(partition)) is null)
+                yield return WaitForBuild();
+            foreach ((byte[] key, PrefixIndexEntry entry) in index.Present
+                .Where(entry => Accepts(entry.Key, entry.Value.Payload))
+                .OrderBy(static entry => entry.Value.Fingerprint))
             {
                 partial.WriteBlob(key);
-                partial.WriteBlob(entry.Note);
+                partial.WriteBlob(entry.Payload);
             }
-            if ((seen += part.Count) < SeriesInStep)
+            if ((seen += index.Count) < SeriesInStep)
                 continue;
             seen = 0;
-            yield return PendingIoWait.ForOthers;
+            yield return PendingIoWait.Yield;
         }
     }
 
@@ -52,7 +52,7 @@ internal sealed class SeriesListJob(bool isOfPrefix) : PrefixIndexJob
             if (!filter.Accepts(labels))
                 return false;
         }
-        return !isOfPrefix || key.AsSpan().StartsWith(Arguments[SeriesReadPlan.PrefixAt]);
+        return !matchesPrefix || key.AsSpan().StartsWith(Arguments[SeriesReadPlan.PrefixAt]);
     }
 
     /// <summary>
@@ -63,10 +63,10 @@ internal sealed class SeriesListJob(bool isOfPrefix) : PrefixIndexJob
     {
         public override byte[] Prefix => [];
 
-        public override bool HasNotes => true;
+        public override bool HasPayloads => true;
 
-        public override bool Takes(RowKind kind) => kind == SeriesAccess.Kind;
+        public override bool Includes(RowKind kind) => kind == SeriesAccess.Kind;
 
-        public override ReadOnlySpan<byte> NoteOf(scoped in RowView row) => SeriesRow.HeadOf(new ElementReader(row, 0)).Labels;
+        public override ReadOnlySpan<byte> PayloadOf(scoped in RowView row) => SeriesRow.HeadOf(new ElementReader(row, 0)).Labels;
     }
 }

@@ -21,45 +21,45 @@ internal static class SeriesListReply
         }
     }
 
-    public static void WriteSamples(ByteWriter to, RangeRequest wish, List<FoundSeries> found, RespProtocol protocol)
+    public static void WriteSamples(ByteWriter to, RangeRequest request, List<FoundSeries> found, RespProtocol protocol)
     {
-        if (!wish.IsOfMany)
+        if (!request.IsMultiSeries)
         {
-            SeriesReplies.WriteSamples(to, found[0].Samples!, wish.IsOne, protocol);
+            SeriesReplies.WriteSamples(to, found[0].Samples!, request.IsNewestOnly, protocol);
             return;
         }
-        if (wish.Grouping is var (label, reducer))
+        if (request.Grouping is var (label, reducer))
         {
-            WriteGroups(to, wish, found, (label, reducer), protocol);
+            WriteGroups(to, request, found, (label, reducer), protocol);
             return;
         }
-        bool tellsAggregator = protocol == RespProtocol.Resp3 && !wish.IsOne;
+        bool includesAggregator = protocol == RespProtocol.Resp3 && !request.IsNewestOnly;
         SeriesReplies.ListHeader(to, found.Count, protocol);
         foreach (FoundSeries series in found)
         {
-            SeriesReplies.BeginItem(to, series.Key, tellsAggregator ? 3 : 2, protocol);
-            SeriesReplies.WriteLabels(to, Shown(wish, Labels.ToList(series.Labels)), protocol);
-            if (tellsAggregator)
-                WriteNames(to, "aggregators", wish.Query.Aggregation is { } buckets ? [NameOf(buckets.Kind)] : []);
-            SeriesReplies.WriteSamples(to, series.Samples!, wish.IsOne, protocol);
+            SeriesReplies.BeginItem(to, series.Key, includesAggregator ? 3 : 2, protocol);
+            SeriesReplies.WriteLabels(to, RequestedLabels(request, Labels.ToList(series.Labels)), protocol);
+            if (includesAggregator)
+                WriteNames(to, "aggregators", request.Query.Aggregation is { } buckets ? [NameOf(buckets.Kind)] : []);
+            SeriesReplies.WriteSamples(to, series.Samples!, request.IsNewestOnly, protocol);
         }
     }
 
     private static byte[] NameOf(Aggregator kind) => Encoding.ASCII.GetBytes(Aggregation.NameOf(kind));
 
-    private static List<(byte[] Name, byte[] Value)> Shown(RangeRequest wish, List<(byte[] Name, byte[] Value)> labels) => wish.HasAllLabels ? labels
-        : wish.SelectedLabels?.ConvertAll(name => (name, labels.Find(label => label.Name.AsSpan().SequenceEqual(name)).Value ?? [])) ?? [];
+    private static List<(byte[] Name, byte[] Value)> RequestedLabels(RangeRequest request, List<(byte[] Name, byte[] Value)> labels) => request.HasAllLabels ? labels
+        : request.SelectedLabels?.ConvertAll(name => (name, labels.Find(label => label.Name.AsSpan().SequenceEqual(name)).Value ?? [])) ?? [];
 
-    private static void WriteNames(ByteWriter to, string what, List<byte[]> names)
+    private static void WriteNames(ByteWriter to, string field, List<byte[]> names)
     {
         to.MapHeader(1, RespProtocol.Resp3);
-        to.Bulk(what);
+        to.Bulk(field);
         to.ArrayHeader(names.Count);
         foreach (byte[] name in names)
             to.Bulk(name);
     }
 
-    private static void WriteGroups(ByteWriter to, RangeRequest wish, List<FoundSeries> found, (byte[] Label, Aggregator Reducer) by, RespProtocol protocol)
+    private static void WriteGroups(ByteWriter to, RangeRequest request, List<FoundSeries> found, (byte[] Label, Aggregator Reducer) by, RespProtocol protocol)
     {
         IGrouping<byte[], FoundSeries>[] groups = [.. found.GroupBy(series => Labels.Find(series.Labels, by.Label).ToArray(), BytesComparer.Instance)
             .Where(static group => group.Key.Length > 0).OrderBy(static group => group.Key, BytesComparer.Instance)];
@@ -73,13 +73,13 @@ internal static class SeriesListReply
                     ("__reducer__"u8.ToArray(), NameOf(by.Reducer)),
                     ("__source__"u8.ToArray(), [.. sources.SelectMany(static key => key.Prepend((byte)',')).Skip(1)]));
             SeriesReplies.BeginItem(to, [.. by.Label, (byte)'=', .. group.Key], protocol == RespProtocol.Resp3 ? 4 : 2, protocol);
-            SeriesReplies.WriteLabels(to, Shown(wish, labels), protocol);
+            SeriesReplies.WriteLabels(to, RequestedLabels(request, labels), protocol);
             if (protocol == RespProtocol.Resp3)
             {
                 WriteNames(to, "reducers", [NameOf(by.Reducer)]);
                 WriteNames(to, "sources", sources);
             }
-            SeriesReplies.WriteSamples(to, Reduced(group, by.Reducer, wish.Query), isOne: false, protocol);
+            SeriesReplies.WriteSamples(to, Reduced(group, by.Reducer, request.Query), isSingle: false, protocol);
         }
     }
 
@@ -89,19 +89,19 @@ internal static class SeriesListReply
     /// </summary>
     private static List<Sample> Reduced(IEnumerable<FoundSeries> group, Aggregator reducer, SampleQuery query)
     {
-        Dictionary<long, int> places = [];
+        Dictionary<long, int> indexByTime = [];
         List<Accumulator> values = [];
         foreach (Sample sample in group.SelectMany(static series => series.Samples!))
         {
-            if (places.TryAdd(sample.Time, values.Count))
+            if (indexByTime.TryAdd(sample.Time, values.Count))
                 values.Add(new Accumulator(reducer));
             if (!double.IsNaN(sample.Value))
-                CollectionsMarshal.AsSpan(values)[places[sample.Time]].Add(sample);
+                CollectionsMarshal.AsSpan(values)[indexByTime[sample.Time]].Add(sample);
         }
-        return [.. places
-            .OrderBy(place => query.IsBackwards ? -place.Key : place.Key)
+        return [.. indexByTime
+            .OrderBy(entry => query.IsBackwards ? -entry.Key : entry.Key)
             .Take((int)Math.Min(query.Count, int.MaxValue))
-            .Select(place => new Sample(place.Key, Result(values[place.Value])))];
+            .Select(entry => new Sample(entry.Key, Result(values[entry.Value])))];
 
         double Result(Accumulator reduced) =>
             reduced.IsEmpty && reducer != Aggregator.Count ? double.NaN : reduced.Result();

@@ -12,7 +12,7 @@ internal struct SeriesOptions(SeriesSettings settings, bool takesTime = false)
 {
     private const int ChunkBytesMin = 48, ChunkBytesMax = 1 << 20;
 
-    private static readonly string[] Words =
+    private static readonly string[] OptionNames =
     [
         "RETENTION", "ENCODING", "UNCOMPRESSED", "COMPRESSED", "CHUNK_SIZE", "DUPLICATE_POLICY", "ON_DUPLICATE",
         "IGNORE", "TIMESTAMP"
@@ -35,13 +35,13 @@ internal struct SeriesOptions(SeriesSettings settings, bool takesTime = false)
     /// </summary>
     public string? Read(CommandBuffer arguments, int from)
     {
-        for (int place = from; place < arguments.Count; place++)
+        for (int index = from; index < arguments.Count; index++)
         {
-            ReadOnlySpan<byte> word = arguments[place];
+            ReadOnlySpan<byte> word = arguments[index];
             if (word.Is("UNCOMPRESSED"u8) || word.Is("COMPRESSED"u8))
                 Settings = Settings with { IsUncompressed = word.Is("UNCOMPRESSED"u8) };
-            else if ((word.Is("LABELS"u8) ? ReadLabels(arguments, ref place) : ReadValue(arguments, ref place)) is { } error)
-                return SeriesErrors.Mark + error;
+            else if ((word.Is("LABELS"u8) ? ReadLabels(arguments, ref index) : ReadValue(arguments, ref index)) is { } error)
+                return SeriesErrors.Prefix + error;
         }
         return null;
     }
@@ -56,58 +56,58 @@ internal struct SeriesOptions(SeriesSettings settings, bool takesTime = false)
         return null;
     }
 
-    private string? ReadValue(CommandBuffer arguments, ref int place)
+    private string? ReadValue(CommandBuffer arguments, ref int index)
     {
-        ReadOnlySpan<byte> word = arguments[place], value = ++place < arguments.Count ? arguments[place] : default;
+        ReadOnlySpan<byte> word = arguments[index], value = ++index < arguments.Count ? arguments[index] : default;
         bool isNumber = ArgumentText.TryInteger(value, out long number) && number >= 0;
         if (word.Is("RETENTION"u8))
-            return Take(isNumber, Settings with { RetentionMs = number },
+            return Apply(isNumber, Settings with { RetentionMs = number },
                 "Couldn't parse RETENTION: use a number of milliseconds, or 0 to keep all samples");
         if (word.Is("CHUNK_SIZE"u8))
-            return Take(number is >= ChunkBytesMin and <= ChunkBytesMax && number % 8 == 0,
+            return Apply(number is >= ChunkBytesMin and <= ChunkBytesMax && number % 8 == 0,
                 Settings with { ChunkBytes = (int)number },
                 "CHUNK_SIZE value must be a multiple of 8 in the range [48 .. 1048576]");
         if (word.Is("ENCODING"u8))
-            return Take(value.Is("COMPRESSED"u8) || value.Is("UNCOMPRESSED"u8), Settings with { IsUncompressed = value.Is("UNCOMPRESSED"u8) },
+            return Apply(value.Is("COMPRESSED"u8) || value.Is("UNCOMPRESSED"u8), Settings with { IsUncompressed = value.Is("UNCOMPRESSED"u8) },
                 "unknown ENCODING parameter: use COMPRESSED or UNCOMPRESSED");
         if (word.Is("IGNORE"u8))
         {
-            double difference = ++place < arguments.Count && ArgumentText.TryDouble(arguments[place], out double given) ? given : -1;
-            return Take(isNumber && difference >= 0, Settings with { IgnoredMs = number, IgnoredDifference = difference },
+            double difference = ++index < arguments.Count && ArgumentText.TryDouble(arguments[index], out double given) ? given : -1;
+            return Apply(isNumber && difference >= 0, Settings with { IgnoredMs = number, IgnoredDifference = difference },
                 "Couldn't parse IGNORE: expected a non-negative time difference and value difference");
         }
-        if (word.Is("TIMESTAMP"u8) && place < arguments.Count)
+        if (word.Is("TIMESTAMP"u8) && index < arguments.Count)
         {
-            TimeAt = place;
+            TimeAt = index;
             return takesTime ? null : "only TS.INCRBY and TS.DECRBY accept TIMESTAMP";
         }
         if (!word.Is("DUPLICATE_POLICY"u8) && !word.Is("ON_DUPLICATE"u8))
-            return $"unknown option or missing option value: the options are LABELS, {string.Join(", ", Words)}";
+            return $"unknown option or missing option value: the options are LABELS, {string.Join(", ", OptionNames)}";
         DuplicatePolicy? policy = PolicyOf(value);
         OnDuplicate = word.Is("ON_DUPLICATE"u8) ? policy : OnDuplicate;
-        return Take(policy is not null, word.Is("ON_DUPLICATE"u8) ? Settings : Settings with { Policy = policy ?? default },
+        return Apply(policy is not null, word.Is("ON_DUPLICATE"u8) ? Settings : Settings with { Policy = policy ?? default },
             "Unknown DUPLICATE_POLICY: use LAST, FIRST, MIN, MAX, SUM or BLOCK");
     }
 
-    private string? Take(bool isRight, SeriesSettings given, string error)
+    private string? Apply(bool isValid, SeriesSettings given, string error)
     {
         Settings = given;
-        return isRight ? null : error;
+        return isValid ? null : error;
     }
 
     /// <summary>
     /// Parses label-value pairs up to the next uppercase option name, because some clients send options after LABELS.
     /// </summary>
-    private string? ReadLabels(CommandBuffer arguments, ref int place)
+    private string? ReadLabels(CommandBuffer arguments, ref int index)
     {
         using var packed = new ByteWriter();
-        for (; place + 1 < arguments.Count && !Words.Contains(arguments[place + 1].Text()); place += 2)
+        for (; index + 1 < arguments.Count && !OptionNames.Contains(arguments[index + 1].Text()); index += 2)
         {
-            if (place + 2 == arguments.Count || arguments[place + 1].IsEmpty || arguments[place + 2].IsEmpty
-                || !Samples.Labels.Find(packed.Written, arguments[place + 1]).IsEmpty)
+            if (index + 2 == arguments.Count || arguments[index + 1].IsEmpty || arguments[index + 2].IsEmpty
+                || !Samples.Labels.Find(packed.Written, arguments[index + 1]).IsEmpty)
                 return "Couldn't parse LABELS: expected pairs of a unique name and a value, neither of them empty";
-            ElementWriter.Bytes(packed, arguments[place + 1]);
-            ElementWriter.Bytes(packed, arguments[place + 2]);
+            ElementWriter.Bytes(packed, arguments[index + 1]);
+            ElementWriter.Bytes(packed, arguments[index + 2]);
             if (packed.Length > Samples.Labels.BytesMax)
                 return $"Couldn't parse LABELS: labels are limited to {Samples.Labels.BytesMax} bytes in total";
         }

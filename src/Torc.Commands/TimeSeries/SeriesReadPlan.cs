@@ -14,7 +14,7 @@ internal sealed record FoundSeries(byte[] Key, byte[] Labels)
     public byte[]? Source { get; set; }
 
     /// <summary>The packed state of the roll-up's open bucket, which is still collecting samples.</summary>
-    public byte[] Open { get; set; } = [];
+    public byte[] OpenBucket { get; set; } = [];
 
     /// <summary>The samples that were read. Stays null if the series no longer exists.</summary>
     public List<Sample>? Samples { get; set; }
@@ -42,8 +42,8 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
     private const int FindTimeoutMs = 30_000;
 
     private readonly List<FoundSeries> _found = [];
-    private List<FoundSeries> _asked = [];
-    private RangeRequest? _wish;
+    private List<FoundSeries> _targets = [];
+    private RangeRequest? _range;
     private ScatterGatherQuery? _gather;
     private string _command = "";
     private int _firstPart;
@@ -51,24 +51,24 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
 
     public override void Start(PlanContext context)
     {
-        _wish = answer == SeriesAnswer.Labels ? null : new RangeRequest(context.Arguments);
-        if (_wish?.Error is { } error)
+        _range = answer == SeriesAnswer.Labels ? null : new RangeRequest(context.Arguments);
+        if (_range?.Error is { } error)
         {
             Fail(context, error);
         }
-        else if (_wish is { IsOfMany: false })
+        else if (_range is { IsMultiSeries: false })
         {
             _found.Add(new FoundSeries(context.Arguments[1].ToArray(), []));
             Read(context);
         }
-        else if (_wish is not null || context.Session.Login.TryAdmitPrefix(context.Call, context.Arguments[PrefixAt], KeyRights.Read, context.Reply))
+        else if (_range is not null || context.Session.Login.TryAdmitPrefix(context.Call, context.Arguments[PrefixAt], KeyRights.Read, context.Reply))
         {
             (_gather = new ScatterGatherQuery(context, new GatherOptions(FindTimeoutMs)
             {
                 TimeLimit = "the first query by labels scans all keys, and the scan continues in the background; "
                     + "try again"
-            }, Take)).Start();
-            GoOnIfFound(context);
+            }, AddMatches)).Start();
+            ContinueAfterSearch(context);
         }
         else
         {
@@ -81,7 +81,7 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
         if (_gather is not null)
         {
             _gather.OnReply(part, reply);
-            GoOnIfFound(context);
+            ContinueAfterSearch(context);
         }
         else if (part >= _firstPart)
         {
@@ -91,49 +91,49 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
 
     public override void OnClosed(PlanContext context) => _gather?.Cancel();
 
-    protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => (_wish!.IsOfMany || _command == RollUpCommands.Open) && SeriesAccess.FoundNone(reply);
+    protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => (_range!.IsMultiSeries || _command == RollUpCommands.Open) && SeriesAccess.IsNoSeriesError(reply);
 
     protected override void Issue(PlanContext context, int part)
     {
-        FoundSeries series = _asked[part];
+        FoundSeries series = _targets[part];
         Request request = context.NewRequest(_command);
         if (_command == RollUpCommands.Open)
             request.Arguments.Add(series.Source);
         request.Arguments.Add(series.Key);
-        if (_command == SampleReads.Part)
-            request.Arguments.Add(series.Open);
-        for (int place = 0; _command == SampleReads.Part && place < context.Arguments.Count; place++)
-            request.Arguments.Add(context.Arguments[place]);
+        if (_command == SampleReads.ReadPacked)
+            request.Arguments.Add(series.OpenBucket);
+        for (int index = 0; _command == SampleReads.ReadPacked && index < context.Arguments.Count; index++)
+            request.Arguments.Add(context.Arguments[index]);
         context.Issue(request);
     }
 
     protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        FoundSeries series = _asked[part];
+        FoundSeries series = _targets[part];
         if (ReplyReader.IsError(reply))
             return;
         if (_command == RollUpCommands.Head)
             series.Source = SeriesLinks.Of(series.Key, RollUpCommands.HeadIn(reply).Links).Source;
         else if (_command == RollUpCommands.Open)
-            series.Open = ReplyReader.BulkOf(reply).ToArray();
+            series.OpenBucket = ReplyReader.BulkOf(reply).ToArray();
         else if ((_samples += (series.Samples = PackedSamples.Read(ReplyReader.BulkOf(reply))).Count) > SampleQuery.SamplesMax)
             Fail(context, SeriesErrors.TooMany);
     }
 
     protected override void OnAllDone(PlanContext context)
     {
-        if (_command == SampleReads.Part)
+        if (_command == SampleReads.ReadPacked)
         {
-            SeriesListReply.WriteSamples(context.Reply, _wish!, _found.FindAll(static series => series.Samples is not null), context.Call.Protocol);
+            SeriesListReply.WriteSamples(context.Reply, _range!, _found.FindAll(static series => series.Samples is not null), context.Call.Protocol);
             context.Finish();
         }
         else if (_command == RollUpCommands.Head)
         {
-            Ask(context, RollUpCommands.Open, _found.FindAll(static series => series.Source is not null));
+            RunOnEach(context, RollUpCommands.Open, _found.FindAll(static series => series.Source is not null));
         }
         else
         {
-            Ask(context, SampleReads.Part, _found);
+            RunOnEach(context, SampleReads.ReadPacked, _found);
         }
     }
 
@@ -143,13 +143,13 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
         context.Finish();
     }
 
-    private void Take(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> partial)
+    private void AddMatches(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> partial)
     {
         for (var from = new ByteReader(partial.Span); from.Remaining > 0;)
             _found.Add(new FoundSeries(from.ReadBlob().ToArray(), from.ReadBlob().ToArray()));
     }
 
-    private void GoOnIfFound(PlanContext context)
+    private void ContinueAfterSearch(PlanContext context)
     {
         if (_gather is not { IsOver: true } gather)
             return;
@@ -176,11 +176,11 @@ internal sealed class SeriesReadPlan(SeriesAnswer answer) : PartsPlan
         }
     }
 
-    private void Read(PlanContext context) => Ask(context, _wish!.IsLatest ? RollUpCommands.Head : SampleReads.Part, _found);
+    private void Read(PlanContext context) => RunOnEach(context, _range!.IsLatest ? RollUpCommands.Head : SampleReads.ReadPacked, _found);
 
-    private void Ask(PlanContext context, string command, List<FoundSeries> series)
+    private void RunOnEach(PlanContext context, string command, List<FoundSeries> series)
     {
-        (_command, _asked) = (command, series);
+        (_command, _targets) = (command, series);
         Begin(context, series.Count);
     }
 }

@@ -57,12 +57,12 @@ internal static class SeriesReplies
         }
     }
 
-    /// <param name="isOne">
+    /// <param name="isSingle">
     /// Use the format of TS.GET: a single sample with no enclosing array, or an empty array.
     /// </param>
-    public static void WriteSamples(ByteWriter to, List<Sample> samples, bool isOne, RespProtocol protocol)
+    public static void WriteSamples(ByteWriter to, List<Sample> samples, bool isSingle, RespProtocol protocol)
     {
-        if (!isOne || samples.Count == 0)
+        if (!isSingle || samples.Count == 0)
             to.ArrayHeader(samples.Count);
         Span<byte> text = stackalloc byte[RespDouble.TextBytesMax];
         foreach (Sample sample in samples)

@@ -22,7 +22,7 @@ internal sealed class SeriesType() : ModuleType(RowKind.Series, "TSDB-TYPE")
     public override bool CheckClusterLevelOfDump(Request request, ReadOnlySpan<byte> payload, ByteWriter reply) =>
         IsStoredForm(payload) || Redis8Options.Check(request, "restoring a time series from Redis", reply);
 
-    public override bool IsValid(ReadOnlyMemory<byte> value) => SeriesRow.IsRight(value);
+    public override bool IsValid(ReadOnlyMemory<byte> value) => SeriesRow.IsValid(value);
 
     public override bool CanLoad(ulong dumpId) => dumpId == StoredFormId || base.CanLoad(dumpId);
 
@@ -35,7 +35,7 @@ internal sealed class SeriesType() : ModuleType(RowKind.Series, "TSDB-TYPE")
         using var row = new SeriesRow(new ElementReader(Kind, value, 0));
         using var builder = new SeriesBuilder();
         using var packed = new ByteWriter();
-        long floor = row.Floor;
+        long floor = row.RetentionCutoff;
         for (var samples = new SampleScan(value); samples.MoveNext();)
         {
             if (samples.Current.Time >= floor)
@@ -65,6 +65,6 @@ internal sealed class SeriesType() : ModuleType(RowKind.Series, "TSDB-TYPE")
             return SeriesDumpReader.TryRead(ref dump, VersionOf(dumpId), value);
         byte[] packed = dump.ReadTextItem();
         value.Write(packed);
-        return SeriesRow.IsRight(packed);
+        return SeriesRow.IsValid(packed);
     }
 }

@@ -48,7 +48,7 @@ internal abstract class DataType(RowKind kind, string name)
     public virtual bool CheckClusterLevelOfDump(Request request, ReadOnlySpan<byte> payload, ByteWriter reply) => true;
 
     /// <summary>Checks that untrusted bytes, from a backup for example, are a value in its stored form.</summary>
-    public virtual bool IsValid(ReadOnlyMemory<byte> value) => PackedCheck.IsRight(Kind, value);
+    public virtual bool IsValid(ReadOnlyMemory<byte> value) => PackedCheck.IsValid(Kind, value);
 
     /// <summary>
     /// Normalizes a stored value for comparison, by removing details that may legitimately differ between Redis and

@@ -14,10 +14,10 @@ internal static class AclCommands
     public const string NoFile = "This Redis instance is not configured to use an ACL file. Users survive restarts "
         + "without one; to use a file, set aclfile.";
 
-    private const CommandFlags Plain = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale;
-    private const string Promise = " The change applies to the whole cluster. It needs a majority of the voters, and "
+    private const CommandFlags BaseFlags = CommandFlags.NoScript | CommandFlags.Loading | CommandFlags.Stale;
+    private const string ClusterWideNote = " The change applies to the whole cluster. It needs a majority of the voters, and "
         + "returns after every running node has applied it. After a TIMEOUT, it may still take effect.";
-    private const int PasswordBits = 256, PasswordBitsMax = 4_096, LoggedShown = 10;
+    private const int PasswordBits = 256, PasswordBitsMax = 4_096, DefaultLogCount = 10;
 
     private static readonly string[] Help =
     [
@@ -44,13 +44,13 @@ internal static class AclCommands
             Summary = "Groups the subcommands that manage users and their permissions.",
             Subcommands =
             [
-                Open("cat", -2, OnCategories, "[category]",
+                Unprivileged("cat", -2, OnCategories, "[category]",
                     "Names the command categories that rules can use, or the commands in one category."),
                 Change("deluser", -3, static () => new DeleteUsers(), "username [username ...]",
                     "Removes users and disconnects their clients."),
                 Admin("dryrun", -4, OnDryRun, "username command [arg [arg ...]]",
-                    "Checks whether a user may run a command, without running it.") with { Since = "7.0.0", IsSecret = static (_, place) => place > 3 },
-                Open("genpass", -2, OnMakePassword, "[bits]", "Creates a random password, of 256 bits by default."),
+                    "Checks whether a user may run a command, without running it.") with { Since = "7.0.0", IsSecret = static (_, index) => index > 3 },
+                Unprivileged("genpass", -2, OnMakePassword, "[bits]", "Creates a random password, of 256 bits by default."),
                 Admin("getuser", 3, OnUser, "username", "Shows a user's flags, password hashes and permissions."),
                 Admin("list", 2, static (in context) => WriteAll(context.Reply, [.. UsersOf(context).All.Select(static user => user.Line)]), "",
                     "Shows every user's rules, in aclfile syntax."),
@@ -62,26 +62,26 @@ internal static class AclCommands
                 Change("setuser", -3, static () => new SetUser(), "username [rule [rule ...]]",
                     "Adds a user, or applies rules to an existing user.") with
                 {
-                    IsSecret = static (arguments, place) => place == 2
+                    IsSecret = static (arguments, index) => index == 2
                         ? arguments[2].ContainsAny(" ><"u8)
-                        : place > 2 && !RuleText.IsSafeToLog(Names.Of(arguments[place])),
+                        : index > 2 && !RuleText.IsSafeToLog(Names.Of(arguments[index])),
                 },
                 Admin("users", 2, static (in context) => WriteAll(context.Reply, [.. UsersOf(context).All.Select(static user => user.Name)]), "",
                     "Returns the name of every user."),
-                Open("whoami", 2, static (in context) => Write(context.Reply, context.Session.Login.UserName), "",
+                Unprivileged("whoami", 2, static (in context) => Write(context.Reply, context.Session.Login.UserName), "",
                     "Reports which user this connection is logged in as."),
                 HelpCommand.Make("acl", "6.0.0", CategoryNames.Slow, Help, "server"),
             ],
         },
     ];
 
-    private static CommandSpec Open(string name, int arity, SessionHandler? handler, string syntax, string summary) => new()
+    private static CommandSpec Unprivileged(string name, int arity, SessionHandler? handler, string syntax, string summary) => new()
     {
         Name = "acl|" + name,
         Arity = arity,
         Kind = CommandKind.Session,
         OnSession = handler,
-        Flags = Plain,
+        Flags = BaseFlags,
         Categories = CategoryNames.Slow,
         Group = "server",
         Since = "6.0.0",
@@ -90,20 +90,20 @@ internal static class AclCommands
     };
 
     private static CommandSpec Admin(string name, int arity, SessionHandler? handler, string syntax, string summary) =>
-        Open(name, arity, handler, syntax, summary) with
+        Unprivileged(name, arity, handler, syntax, summary) with
         {
-            Flags = Plain | CommandFlags.Admin,
+            Flags = BaseFlags | CommandFlags.Admin,
             Categories = CategoryNames.Administration,
             Complexity = "O(N) for N rules or entries"
         };
 
     private static CommandSpec Change(string name, int arity, Func<CommandPlan> plan, string syntax, string summary) =>
-        Admin(name, arity, null, syntax, summary + Promise) with { Kind = CommandKind.Plan, MakePlan = plan, Level = ClusterLevel.Users };
+        Admin(name, arity, null, syntax, summary + ClusterWideNote) with { Kind = CommandKind.Plan, MakePlan = plan, Level = ClusterLevel.Users };
 
     private static UserTable UsersOf(in SessionContext context) => context.Session.Node.Access.Users.Table;
 
     /// <summary>Writes an error and returns false if the subcommand has more than one argument.</summary>
-    private static bool HasAtMostOne(in SessionContext context)
+    private static bool CheckAtMostOneArgument(in SessionContext context)
     {
         if (context.Arguments.Count > 3)
             context.Reply.Error(CommandErrors.WrongSubcommand(context.Arguments));
@@ -112,7 +112,7 @@ internal static class AclCommands
 
     private static void OnCategories(in SessionContext context)
     {
-        if (!HasAtMostOne(context))
+        if (!CheckAtMostOneArgument(context))
             return;
         string? category = context.Arguments.Count == 3 ? context.Arguments[2].Text().ToLowerInvariant() : null;
         if (category is null)
@@ -126,7 +126,7 @@ internal static class AclCommands
     private static void OnMakePassword(in SessionContext context)
     {
         long bits = PasswordBits;
-        if (!HasAtMostOne(context))
+        if (!CheckAtMostOneArgument(context))
             return;
         if (context.Arguments.Count == 3 && !ArgumentText.TryInteger(context.Arguments[2], out bits))
             context.Reply.Error(CommandErrors.NotInteger);
@@ -186,8 +186,8 @@ internal static class AclCommands
     private static void OnLog(in SessionContext context)
     {
         DenialLog log = context.Session.Node.Access.Denials;
-        long count = LoggedShown;
-        if (!HasAtMostOne(context))
+        long count = DefaultLogCount;
+        if (!CheckAtMostOneArgument(context))
             return;
         if (context.Arguments.Count == 3 && context.Arguments[2].Is("RESET"u8))
         {
@@ -215,10 +215,10 @@ internal static class AclCommands
         AccessControl access = context.Session.Node.Access;
         UserTable users = access.Users.ByRules;
         byte[] text = RuleText.Write(users);
-        bool isReadBack = RuleText.Read(text, "", context.Table, access.NewHaveAllChannels, out _)?.Users is { } read
+        bool roundTrips = RuleText.Read(text, "", context.Table, access.AllChannelsByDefault, out _)?.Users is { } read
             && read.All.SelectMany(static user => user.StoredRules).SequenceEqual(users.All.SelectMany(static user => user.StoredRules));
         string? problem = access.File is null ? NoFile
-            : !isReadBack ? "some users cannot be written to an ACL file: a name is empty, a pattern in a selector has "
+            : !roundTrips ? "some users cannot be written to an ACL file: a name is empty, a pattern in a selector has "
                 + "quotes or ends with a parenthesis, or a first argument has a space. Find them with ACL LIST"
             : access.File.Write(text);
         if (problem is null)

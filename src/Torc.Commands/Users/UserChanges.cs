@@ -27,14 +27,14 @@ internal abstract class UserChange() : MapPlan("the users")
         (Access, Commands) = (context.Session.Node.Access, context.Session.Node.Commands);
         _caller = context.Session.Login.UserName;
         _error = Prepare(context.Arguments);
-        if (_error is not null || Next(context.Session.View.Map!) is null)
+        if (_error is not null || EncodeNextUsers(context.Session.View.Map!) is null)
         {
             OnRefused(context, "");
             context.Finish();
             return;
         }
         context.Session.Login.IsChangingUsers = true;
-        Ask(context, new OperatorRequest.ChangeUsers(Next));
+        Submit(context, new OperatorRequest.ChangeUsers(EncodeNextUsers));
     }
 
     /// <summary>Parses and saves the arguments. Returns an error message, or null on success.</summary>
@@ -49,12 +49,12 @@ internal abstract class UserChange() : MapPlan("the users")
     /// <param name="error">The error message, without the ERR prefix.</param>
     protected abstract UserTable? Apply(EffectiveUsers users, ulong birth, out string? error);
 
-    protected sealed override void OnRefused(PlanContext context, string why)
+    protected sealed override void OnRefused(PlanContext context, string reason)
     {
         if (_error is { } error)
             context.Reply.Error(Names.Bytes("ERR " + error));
         else
-            base.OnRefused(context, why);
+            base.OnRefused(context, reason);
     }
 
     protected sealed override void Finish(PlanContext context)
@@ -66,9 +66,9 @@ internal abstract class UserChange() : MapPlan("the users")
         context.Finish();
     }
 
-    private byte[]? Next(ClusterMap map)
+    private byte[]? EncodeNextUsers(ClusterMap map)
     {
-        EffectiveUsers before = Access.By(map);
+        EffectiveUsers before = Access.DefinedBy(map);
         UserTable? after = Apply(before, map.Epoch + 1, out string? error);
         _disablesCaller = before.ByRules.Find(_caller) is { IsOn: true } && after?.Find(_caller) is { IsOn: false };
         // An older node would drop a user whose rules it cannot read.
@@ -105,7 +105,7 @@ internal sealed class SetUser : UserChange
         _name = Names.Of(arguments[2]);
         if (Names.HasSpace(_name))
             return "Usernames can't contain spaces or null characters";
-        if (RuleText.Join(Enumerable.Range(3, arguments.Count - 3).Select(place => Names.Of(arguments[place])), out string unclosed) is not { } rules)
+        if (RuleText.Join(Enumerable.Range(3, arguments.Count - 3).Select(index => Names.Of(arguments[index])), out string unclosed) is not { } rules)
             return $"Unmatched parenthesis in acl selector starting at '{unclosed}'.";
         _rules = rules;
         return null;
@@ -118,8 +118,8 @@ internal sealed class SetUser : UserChange
     protected override UserTable? Apply(EffectiveUsers users, ulong birth, out string? error)
     {
         User before = (_rules.Exists(User.IsAboutPasswords) ? users.Table : users.ByRules).Find(_name)
-            ?? new User(_name, birth, Commands, Access.NewHaveAllChannels);
-        User? after = before.With(_rules, Access.NewHaveAllChannels, out RuleProblem? problem);
+            ?? new User(_name, birth, Commands, Access.AllChannelsByDefault);
+        User? after = before.With(_rules, Access.AllChannelsByDefault, out RuleProblem? problem);
         error = problem is null ? null : $"Error in ACL SETUSER modifier '{problem.Rule}': {problem.Why}";
         return after is null ? null : users.ByRules.With(after);
     }
@@ -132,7 +132,7 @@ internal sealed class DeleteUsers : UserChange
 
     protected override string? Prepare(CommandBuffer arguments)
     {
-        _names = [.. Enumerable.Range(2, arguments.Count - 2).Select(place => Names.Of(arguments[place]))];
+        _names = [.. Enumerable.Range(2, arguments.Count - 2).Select(index => Names.Of(arguments[index]))];
         return _names.Contains(User.DefaultName) ? "The 'default' user cannot be removed" : null;
     }
 
@@ -153,25 +153,25 @@ internal sealed class DeleteUsers : UserChange
 /// </summary>
 internal sealed class LoadUsers : UserChange
 {
-    private UserFileContent? _ofFile;
+    private UserFileContent? _fileContent;
 
     protected override string? Prepare(CommandBuffer arguments)
     {
         if (Access.File is null)
             return AclCommands.NoFile;
-        _ofFile = Access.ReadFile(out string problem);
-        return _ofFile is null ? $"{problem} WARNING: ACL errors detected, no change to the previously active ACL rules was performed" : null;
+        _fileContent = Access.ReadFile(out string problem);
+        return _fileContent is null ? $"{problem} WARNING: ACL errors detected, no change to the previously active ACL rules was performed" : null;
     }
 
     protected override UserTable? Apply(EffectiveUsers users, ulong birth, out string? error)
     {
-        if (_ofFile!.DefinesNoUser && !users.ByRules.IsOpen)
+        if (_fileContent!.DefinesNoUser && !users.ByRules.IsOpen)
         {
             error = RuleText.NoUser(Access.File!.Name);
             return null;
         }
         error = null;
         return new UserTable(
-            _ofFile.Users.All.Select(user => user.BornAt(users.ByRules.Find(user.Name)?.Birth ?? birth)));
+            _fileContent.Users.All.Select(user => user.WithCreatedEpoch(users.ByRules.Find(user.Name)?.CreatedEpoch ?? birth)));
     }
 }

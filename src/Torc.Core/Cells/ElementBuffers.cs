@@ -19,13 +19,13 @@ internal struct Element
 
     public double Score;
 
-    public long DeadlineMs;
+    public long ExpiryMs;
 
     /// <summary>
-    /// In a large row, the element's <see cref="FoundElement.Place"/>. For a new element, this is instead the number of
+    /// In a large row, the element's <see cref="FoundElement.Location"/>. For a new element, this is instead the number of
     /// content bytes after the insertion point.
     /// </summary>
-    public long OldPlace;
+    public long OldLocation;
 
     /// <summary>The element's original length in a large row, or 0 if it is new.</summary>
     public int OldLength;
@@ -61,9 +61,9 @@ internal sealed class ElementBuffers
     }
 
     /// <summary>Returns an empty hash table whose size is the given slot count, rounded up to a power of two.</summary>
-    public int[] IndexFor(int places)
+    public int[] IndexFor(int slots)
     {
-        int size = (int)BitOperations.RoundUpToPowerOf2((uint)places);
+        int size = (int)BitOperations.RoundUpToPowerOf2((uint)slots);
         if (_index.Length == size)
             Array.Clear(_index);
         else

@@ -22,14 +22,14 @@ namespace Torc.Core.Cells;
 /// </remarks>
 public ref struct ElementReader
 {
-    private const int Untold = -1;
+    private const int NotComputed = -1;
 
     private readonly LargeElements? _large;
     private readonly TreeElements? _paged; // a leaf is loaded only when one of its elements is read
     private Page? _page;
     private ReadOnlySpan<byte> _packed;
     private readonly RowKind _kind;
-    private readonly bool _hasDeadlines;
+    private readonly bool _hasExpiries;
     private readonly long _wallMs;
     private int _left; // if NotComputed, it is derived on demand from _page and _index
     private int _index; // the index within _page of an element that was found by name
@@ -46,8 +46,8 @@ public ref struct ElementReader
         if (packed.IsEmpty)
             return;
         ulong header = ReadNumber() & ~NameOrder.HeaderFlag;
-        Header = (int)(header >> 1);
-        _hasDeadlines = (header & 1) != 0;
+        DeclaredCount = (int)(header >> 1);
+        _hasExpiries = (header & 1) != 0;
         _left = (int)Math.Min(header >> 1, (ulong)packed.Length);
     }
 
@@ -82,7 +82,7 @@ public ref struct ElementReader
     }
 
     /// <summary>The element count that the header declares.</summary>
-    internal int Header { get; }
+    internal int DeclaredCount { get; }
 
     /// <summary>The elements are those of a large row.</summary>
     public readonly bool IsLarge => _large is not null || _paged is not null;
@@ -90,7 +90,7 @@ public ref struct ElementReader
     public readonly bool IsPaged => _paged is not null;
 
     /// <summary>The number of elements not yet visited, including expired ones.</summary>
-    public readonly int Left => _left != Untold ? _left : _large!.Count - 1 - _index - PageTree.PlaceOf(_page!).Rank;
+    public readonly int Left => _left != NotComputed ? _left : _large!.Count - 1 - _index - PageTree.PositionOf(_page!).Rank;
 
     /// <summary>The offset of the current element in the packed bytes.</summary>
     public int Start { readonly get; private set; }
@@ -108,12 +108,12 @@ public ref struct ElementReader
     public double Score { readonly get; private set; }
 
     /// <summary>The expiry time of the current hash field in Unix milliseconds, or 0 if it has none.</summary>
-    public long DeadlineMs { readonly get; private set; }
+    public long ExpiryMs { readonly get; private set; }
 
-    internal readonly (int NameStart, int NameLength, int ValueStart, int ValueLength) Places => (_nameStart, _nameLength, _valueStart, _valueLength);
+    internal readonly (int NameStart, int NameLength, int ValueStart, int ValueLength) Ranges => (_nameStart, _nameLength, _valueStart, _valueLength);
 
     /// <summary>Whether the packed fields include expiry times, which may already have passed.</summary>
-    public static bool HasDeadlines(ReadOnlySpan<byte> packed) => !packed.IsEmpty && (packed[0] & 1) != 0;
+    public static bool HasExpiries(ReadOnlySpan<byte> packed) => !packed.IsEmpty && (packed[0] & 1) != 0;
 
     /// <summary>Whether elements of this kind have unique names. Other elements are addressed only by rank.</summary>
     internal static bool HasNames(RowKind kind) =>
@@ -125,7 +125,7 @@ public ref struct ElementReader
     /// <summary>Counts the remaining unexpired elements.</summary>
     public readonly int Count()
     {
-        if (!_hasDeadlines)
+        if (!_hasExpiries)
             return Left;
         ElementReader rest = this;
         int count = 0;
@@ -160,9 +160,9 @@ public ref struct ElementReader
     {
         if (_paged is not null)
             return _paged.TryGetScore(member, out score);
-        bool isThere = MoveTo(member);
-        score = isThere ? Score : 0;
-        return isThere;
+        bool exists = MoveTo(member);
+        score = exists ? Score : 0;
+        return exists;
     }
 
     /// <summary>Skips the given number of elements. Returns false if fewer remain.</summary>
@@ -177,9 +177,9 @@ public ref struct ElementReader
         if (_large is not null && count > 0)
         {
             int rank = _large.Count - Left + Math.Min(count, Left);
-            bool isWhole = count <= Left;
+            bool hasAll = count <= Left;
             GoTo(rank < _large.Count ? _large.At(rank) : default, rank);
-            return isWhole;
+            return hasAll;
         }
         while (count > 0 && MoveNext())
             count--;
@@ -188,22 +188,22 @@ public ref struct ElementReader
 
     public bool MoveNext()
     {
-        if (_left == Untold)
+        if (_left == NotComputed)
             _left = Left;
         while (_left > 0)
         {
             _left--;
             if (_next == _packed.Length && (_page is not null || _paged is not null))
-                TurnPage();
+                NextPage();
             Start = _next;
             if (_kind == RowKind.SortedSet)
                 Score = ReadScore();
             (_nameStart, _nameLength) = ReadBytes();
             if (_kind == RowKind.Hash)
                 (_valueStart, _valueLength) = ReadBytes();
-            if (_hasDeadlines)
-                DeadlineMs = (long)ReadNumber();
-            if (DeadlineMs == 0 || _wallMs == 0 || DeadlineMs > _wallMs)
+            if (_hasExpiries)
+                ExpiryMs = (long)ReadNumber();
+            if (ExpiryMs == 0 || _wallMs == 0 || ExpiryMs > _wallMs)
                 return true;
         }
         return false;
@@ -229,9 +229,9 @@ public ref struct ElementReader
 
     private bool MoveToPaged(ReadOnlySpan<byte> name)
     {
-        bool isThere = _paged!.TryFind(name, out FoundElement found) && found.Rank >= _paged.Count - _left;
-        LeaveLeaf(isThere ? _paged.Count - found.Rank : 0);
-        _packed = isThere ? found.Packed : default;
+        bool exists = _paged!.TryFind(name, out FoundElement found) && found.Rank >= _paged.Count - _left;
+        LeaveLeaf(exists ? _paged.Count - found.Rank : 0);
+        _packed = exists ? found.Packed : default;
         return MoveNext();
     }
 
@@ -244,17 +244,17 @@ public ref struct ElementReader
 
     private bool MoveToLarge(ReadOnlySpan<byte> name)
     {
-        bool isThere = _large!.TryLocate(name, out LargePlace place)
-            && (_left == _large.Count || place.Rank >= _large.Count - Left);
-        GoTo(isThere ? place : default, isThere ? _large.Count - 1 : _large.Count);
-        if (!isThere)
+        bool exists = _large!.TryLocate(name, out ElementLocation location)
+            && (_left == _large.Count || location.Rank >= _large.Count - Left);
+        GoTo(exists ? location : default, exists ? _large.Count - 1 : _large.Count);
+        if (!exists)
             return false;
         MoveNext();
-        (_left, _index) = (Untold, place.Index);
+        (_left, _index) = (NotComputed, location.Index);
         return true;
     }
 
-    private void TurnPage()
+    private void NextPage()
     {
         _next = 0;
         if (_paged is not null)
@@ -266,11 +266,11 @@ public ref struct ElementReader
         _packed = _page!.Packed;
     }
 
-    private void GoTo(in LargePlace place, int rank)
+    private void GoTo(in ElementLocation location, int rank)
     {
-        _page = place.Page;
+        _page = location.Page;
         _packed = _page is null ? default : _page.Packed;
-        _next = place.Element.Start;
+        _next = location.Element.Start;
         _left = _large!.Count - rank;
     }
 

@@ -6,7 +6,7 @@ namespace Torc.Core.Cells;
 public static class ElementWriter
 {
     /// <summary>Writes the header that precedes the elements.</summary>
-    public static void Header(ByteWriter to, int count, bool hasDeadlines = false) => Varint.Write(to, (ulong)count << 1 | (hasDeadlines ? 1UL : 0UL));
+    public static void Header(ByteWriter to, int count, bool hasExpiries = false) => Varint.Write(to, (ulong)count << 1 | (hasExpiries ? 1UL : 0UL));
 
     /// <summary>Writes an element of a list or a set, or the name or the value of a hash field.</summary>
     public static void Bytes(ByteWriter to, ReadOnlySpan<byte> bytes)
@@ -23,5 +23,5 @@ public static class ElementWriter
         Bytes(to, member);
     }
 
-    internal static void Deadline(ByteWriter to, long deadlineMs) => Varint.Write(to, (ulong)deadlineMs);
+    internal static void Expiry(ByteWriter to, long expiryMs) => Varint.Write(to, (ulong)expiryMs);
 }

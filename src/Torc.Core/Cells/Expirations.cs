@@ -13,13 +13,13 @@ public readonly record struct ExpiredParts(int Fields, bool EndsKey)
 /// <summary>Finds and removes data that has expired but is still stored: an entire key, or fields of a hash.</summary>
 public static class Expirations
 {
-    public static bool MayCome(in RowView row) => row.HasDeadline || row.HasFieldDeadlines;
+    public static bool CanExpire(in RowView row) => row.HasExpiry || row.HasFieldExpiries;
 
-    public static bool HaveCome(in RowView row, long wallMs) => row.IsExpired(wallMs) || HasEndedFields(row, wallMs);
+    public static bool HasExpiredData(in RowView row, long wallMs) => row.IsExpired(wallMs) || HasExpiredFields(row, wallMs);
 
     public static ExpiredParts Find(scoped in RowView row, long wallMs)
     {
-        if (row.IsExpired(wallMs) || !row.HasFieldDeadlines)
+        if (row.IsExpired(wallMs) || !row.HasFieldExpiries)
             return new ExpiredParts(Fields: 0, row.IsExpired(wallMs));
         var fields = new ElementReader(row.Kind, row.Value, wallMs);
         int live = fields.Count();
@@ -29,18 +29,18 @@ public static class Expirations
     /// <summary>The earliest expiry time of the key and its fields, or <see cref="long.MaxValue"/>.</summary>
     public static long EarliestMs(scoped in RowView row)
     {
-        long earliest = row.HasDeadline ? row.DeadlineMs : long.MaxValue;
-        if (!row.HasFieldDeadlines)
+        long earliest = row.HasExpiry ? row.ExpiryMs : long.MaxValue;
+        if (!row.HasFieldExpiries)
             return earliest;
         for (var fields = new ElementReader(row.Kind, row.Value, wallMs: 0); fields.MoveNext();)
-            earliest = fields.DeadlineMs == 0 ? earliest : Math.Min(earliest, fields.DeadlineMs);
+            earliest = fields.ExpiryMs == 0 ? earliest : Math.Min(earliest, fields.ExpiryMs);
         return earliest;
     }
 
     /// <summary>Returns the value without its expired fields.</summary>
-    public static ReadOnlySpan<byte> ValueLeft(scoped in RowView row, long wallMs)
+    public static ReadOnlySpan<byte> UnexpiredValue(scoped in RowView row, long wallMs)
     {
-        if (!HasEndedFields(row, wallMs))
+        if (!HasExpiredFields(row, wallMs))
             return row.Value;
         using var packed = new ByteWriter(row.ValueLength);
         var fields = new ElementTable(row.Kind, row.Value, wallMs);
@@ -52,14 +52,14 @@ public static class Expirations
     /// <summary>
     /// Rewrites the row without its expired fields, or writes a tombstone if the entire key has expired.
     /// </summary>
-    public static void WriteLeft(ByteWriter to, Version version, in RowView row, long wallMs)
+    public static void WriteUnexpired(ByteWriter to, Version version, in RowView row, long wallMs)
     {
-        if (row.HasEnded(wallMs))
+        if (row.IsFullyExpired(wallMs))
             RowWriter.Tombstone(to, version);
         else
-            RowWriter.Value(to, version, row.Kind, ValueLeft(row, wallMs), row.DeadlineMs);
+            RowWriter.Value(to, version, row.Kind, UnexpiredValue(row, wallMs), row.ExpiryMs);
     }
 
-    private static bool HasEndedFields(scoped in RowView row, long wallMs) =>
-        row.HasFieldDeadlines && new ElementReader(row.Kind, row.Value, wallMs) is var fields && fields.Count() < fields.Left;
+    private static bool HasExpiredFields(scoped in RowView row, long wallMs) =>
+        row.HasFieldExpiries && new ElementReader(row.Kind, row.Value, wallMs) is var fields && fields.Count() < fields.Left;
 }

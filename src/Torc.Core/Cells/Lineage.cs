@@ -5,7 +5,7 @@ namespace Torc.Core.Cells;
 /// built on. It never affects a merge. It only lets a replica tell a successor of its row from a concurrent write.
 /// </summary>
 /// <remarks>
-/// It is stored as a request ID (<see cref="RowChanges"/>) of a node that cannot exist, so edits, manifests and
+/// It is stored as a request ID (<see cref="RowRequestIds"/>) of a node that cannot exist, so edits, manifests and
 /// tombstones carry it. That ID has a very old timestamp, so a new row drops it like any expired ID, and appends its
 /// own lineage. A site is a data center.
 /// <code>
@@ -39,15 +39,15 @@ public sealed class Lineage
     /// <summary>The data center that wrote the row at a local consistency level, or <see cref="AllSites"/>.</summary>
     public uint Writer { get; set; }
 
-    public static bool IsIn(in RowView row) => RowChanges.TryFind(row.Changes, Id, out _);
+    public static bool IsIn(in RowView row) => RowRequestIds.TryFind(row.RequestIds, Id, out _);
 
     /// <summary>Copies a row's request IDs without its lineage.</summary>
-    public static void CopyRequestIds(ReadOnlySpan<byte> changes, ByteWriter to)
+    public static void CopyRequestIds(ReadOnlySpan<byte> requestIds, ByteWriter to)
     {
-        while (RowChanges.TryRead(ref changes, out RowChange change))
+        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry change))
         {
-            if (change.Name != Id)
-                RowChanges.Write(to, change);
+            if (change.Id != Id)
+                RowRequestIds.Write(to, change);
         }
     }
 
@@ -59,7 +59,7 @@ public sealed class Lineage
         _entries.Clear();
         Writer = AllSites;
         Origin = Math.Max(row.BaseVersion.Stamp, row.IsDeleted ? collectedUpTo : 0);
-        if (!RowChanges.TryFind(row.Changes, Id, out ReadOnlySpan<byte> bytes))
+        if (!RowRequestIds.TryFind(row.RequestIds, Id, out ReadOnlySpan<byte> bytes))
             return;
         var from = new ByteReader(bytes);
         Origin = from.ReadUInt64();
@@ -69,19 +69,19 @@ public sealed class Lineage
     }
 
     /// <summary>Appends the lineage to a new row's request IDs.</summary>
-    public void WriteTo(ByteWriter changes)
+    public void WriteTo(ByteWriter requestIds)
     {
-        changes.WriteUInt16(Id.Node);
-        changes.WriteUInt64(Id.Number);
-        Varint.Write(changes, (ulong)(HeaderBytes + (_entries.Count * EntryBytes)));
-        changes.WriteUInt64(Origin);
-        changes.WriteUInt32(Writer);
+        requestIds.WriteUInt16(Id.Node);
+        requestIds.WriteUInt64(Id.Number);
+        Varint.Write(requestIds, (ulong)(HeaderBytes + (_entries.Count * EntryBytes)));
+        requestIds.WriteUInt64(Origin);
+        requestIds.WriteUInt32(Writer);
         foreach (Entry entry in _entries)
         {
-            changes.WriteUInt32(entry.Site);
-            changes.WriteUInt64(entry.Written);
-            changes.WriteUInt64(entry.Touched);
-            changes.WriteUInt32(entry.Count);
+            requestIds.WriteUInt32(entry.Site);
+            requestIds.WriteUInt64(entry.Written);
+            requestIds.WriteUInt64(entry.Touched);
+            requestIds.WriteUInt32(entry.Count);
         }
     }
 
@@ -101,12 +101,12 @@ public sealed class Lineage
     /// <summary>How many of a data center's writes in this lineage are missing from a newer one.</summary>
     public int CountMissingFrom(Lineage newer, uint site)
     {
-        Entry had = EntryOf(site);
+        Entry current = EntryOf(site);
         Entry kept = newer.EntryOf(site);
-        if (had.Written <= Math.Max(kept.Written, newer.Origin))
+        if (current.Written <= Math.Max(kept.Written, newer.Origin))
             return 0;
         uint keptCount = kept.Written > Origin ? kept.Count : 0;
-        return Math.Max(1, unchecked((int)(had.Count - keptCount)));
+        return Math.Max(1, unchecked((int)(current.Count - keptCount)));
     }
 
     /// <summary>Whether another data center has written the row at a local level, at this timestamp or later.</summary>

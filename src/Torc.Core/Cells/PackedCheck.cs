@@ -11,7 +11,7 @@ public static class PackedCheck
 {
     /// <param name="kind">A collection type, or <see cref="RowKind.Stream"/>.</param>
     /// <param name="packed">The untrusted bytes.</param>
-    public static bool IsRight(RowKind kind, ReadOnlyMemory<byte> packed)
+    public static bool IsValid(RowKind kind, ReadOnlyMemory<byte> packed)
     {
         try
         {
@@ -26,24 +26,24 @@ public static class PackedCheck
     private static bool AreElements(RowKind kind, ReadOnlyMemory<byte> packed)
     {
         var header = new ByteReader(packed.Span);
-        bool isByName = NameOrder.IsFlagged(kind, packed.Span) && !ElementReader.HasDeadlines(packed.Span);
-        ulong told = (Varint.Read(ref header) - (isByName ? NameOrder.HeaderFlag : 0)) >> 1;
+        bool isByName = NameOrder.IsFlagged(kind, packed.Span) && !ElementReader.HasExpiries(packed.Span);
+        ulong declaredCount = (Varint.Read(ref header) - (isByName ? NameOrder.HeaderFlag : 0)) >> 1;
         var elements = new ElementReader(kind, packed.Span, 0);
         List<(ulong Hash, int Start, int Length)> names = [];
-        ElementReader before = default;
+        ElementReader previous = default;
         ulong count = 0;
-        for (; elements.MoveNext(); count++, before = elements)
+        for (; elements.MoveNext(); count++, previous = elements)
         {
-            bool isInOrder = kind != RowKind.SortedSet || count == 0 || before.Score < elements.Score
-                || (before.Score == elements.Score && before.Name.SequenceCompareTo(elements.Name) < 0);
-            isInOrder &= !isByName || count == 0 || NameOrder.Compare(before.Name, elements.Name) < 0;
+            bool isInOrder = kind != RowKind.SortedSet || count == 0 || previous.Score < elements.Score
+                || (previous.Score == elements.Score && previous.Name.SequenceCompareTo(elements.Name) < 0);
+            isInOrder &= !isByName || count == 0 || NameOrder.Compare(previous.Name, elements.Name) < 0;
             if (!isInOrder || double.IsNaN(elements.Score))
                 return false;
             if (ElementReader.HasNames(kind))
-                names.Add((StableHash.Hash64(elements.Name), elements.Places.NameStart, elements.Places.NameLength));
+                names.Add((StableHash.Hash64(elements.Name), elements.Ranges.NameStart, elements.Ranges.NameLength));
         }
-        return count > 0 && count == told && elements.End == packed.Length
-            && (kind == RowKind.Hash || !ElementReader.HasDeadlines(packed.Span)) && AreDistinct(names, packed);
+        return count > 0 && count == declaredCount && elements.End == packed.Length
+            && (kind == RowKind.Hash || !ElementReader.HasExpiries(packed.Span)) && AreDistinct(names, packed);
     }
 
     private static bool AreDistinct(List<(ulong Hash, int Start, int Length)> names, ReadOnlyMemory<byte> packed)
@@ -97,9 +97,9 @@ public static class PackedCheck
 
     internal static bool AreGroups(StreamGroups groups)
     {
-        for (ReadOnlySpan<byte> before = default; groups.MoveNext(); before = groups.Name)
+        for (ReadOnlySpan<byte> previous = default; groups.MoveNext(); previous = groups.Name)
         {
-            if (groups.Left < groups.Count - 1 && before.SequenceCompareTo(groups.Name) >= 0)
+            if (groups.Left < groups.Count - 1 && previous.SequenceCompareTo(groups.Name) >= 0)
                 return false;
             using StreamGroup group = groups.Open();
             for (int next = 1; next < group.Pending.Length; next++)

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Torc.Core.Cells;
 
 /// <summary>
-/// The bytes that a row records with a request ID (<see cref="RowChange.Answer"/>). They hold the client's reply, and
+/// The bytes that a row records with a request ID (<see cref="RowRequestEntry.Reply"/>). They hold the client's reply, and
 /// identify the attempt that produced it: two records are of the same attempt if their bytes are equal.
 /// </summary>
 /// <remarks>

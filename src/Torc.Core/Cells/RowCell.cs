@@ -10,7 +10,7 @@ namespace Torc.Core.Cells;
 public readonly ref struct RowCell(RowKind kind, ReadOnlySpan<byte> subKey, Version version, bool isTombstone, ReadOnlySpan<byte> value)
 {
     /// <summary>For each kind, the precomputed key hash of a value cell: a live cell with no sub-key.</summary>
-    private static readonly ulong[] WholePlaces =
+    private static readonly ulong[] ValueKeyHashes =
         [.. Enumerable.Range(0, RowCodec.KindMask + 1).Select(static kind => StableHash.Hash64([], (ulong)kind << 1))];
 
     public RowKind Kind { get; } = kind;
@@ -32,7 +32,7 @@ public readonly ref struct RowCell(RowKind kind, ReadOnlySpan<byte> subKey, Vers
     internal bool IsValueOf(RowKind kind) => Kind == kind && kind != RowKind.None && SubKey.IsEmpty && !IsTombstone;
 
     /// <summary>Order of cells within a row: by kind, then bytewise by sub-key.</summary>
-    internal static int ComparePlaces(in RowCell left, in RowCell right)
+    internal static int CompareKeys(in RowCell left, in RowCell right)
     {
         int order = ((byte)left.Kind).CompareTo((byte)right.Kind); // Enum.CompareTo would box both operands
         return order != 0 ? order : left.SubKey.SequenceCompareTo(right.SubKey);
@@ -52,10 +52,10 @@ public readonly ref struct RowCell(RowKind kind, ReadOnlySpan<byte> subKey, Vers
 
     /// <summary>The <see cref="Digest"/> of a cell in a <see cref="SimpleRow"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    internal static ulong DigestOfWhole(RowKind kind, Version version) =>
-        StableHash.Combine(StableHash.Combine(PlaceOfWhole(kind), version.Stamp), version.ActorValue);
+    internal static ulong DigestOfValueCell(RowKind kind, Version version) =>
+        StableHash.Combine(StableHash.Combine(ValueKeyHash(kind), version.Stamp), version.ActorValue);
 
-    internal static ulong PlaceOfWhole(RowKind kind) => WholePlaces[(int)kind];
+    internal static ulong ValueKeyHash(RowKind kind) => ValueKeyHashes[(int)kind];
 
     /// <summary>
     /// This cell's contribution to the row's digest. It covers the key, version and tombstone flag, but not the value.

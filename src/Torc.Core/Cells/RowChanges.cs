@@ -35,13 +35,13 @@ public readonly record struct RequestId(ushort Node, ulong Number)
 
 /// <summary>A request that has been applied to a row, with the reply for its client.</summary>
 /// <param name="writtenMs">The wall-clock time of the write.</param>
-public readonly ref struct RowChange(RequestId name, long writtenMs, ReadOnlySpan<byte> answer)
+public readonly ref struct RowRequestEntry(RequestId id, long writtenMs, ReadOnlySpan<byte> reply)
 {
-    public RequestId Name { get; } = name;
+    public RequestId Id { get; } = id;
 
     public long WrittenMs { get; } = writtenMs;
 
-    public ReadOnlySpan<byte> Answer { get; } = answer;
+    public ReadOnlySpan<byte> Reply { get; } = reply;
 }
 
 /// <summary>
@@ -53,74 +53,74 @@ public readonly ref struct RowChange(RequestId name, long writtenMs, ReadOnlySpa
 /// Each entry is <c>node u16 | number u64 | written ms u64, unless the number is a timestamp | varint length |
 /// reply</c>.
 /// </remarks>
-public static class RowChanges
+public static class RowRequestIds
 {
     private const int IdBytes = sizeof(ushort) + sizeof(ulong);
 
     /// <summary>
     /// Appends an entry. If an attempt is given, the reply is tagged with it (see <see cref="RecordedReply"/>).
     /// </summary>
-    public static void Write(ByteWriter to, in RowChange change, Version attempt = default)
+    public static void Write(ByteWriter to, in RowRequestEntry entry, Version attempt = default)
     {
-        to.WriteUInt16(change.Name.Node);
-        to.WriteUInt64(change.Name.Number);
-        if (!change.Name.HasTime)
-            to.WriteInt64(change.WrittenMs);
-        Varint.Write(to, (ulong)(change.Answer.Length + (attempt.IsNone ? 0 : RecordedReply.TagBytes)));
+        to.WriteUInt16(entry.Id.Node);
+        to.WriteUInt64(entry.Id.Number);
+        if (!entry.Id.HasTime)
+            to.WriteInt64(entry.WrittenMs);
+        Varint.Write(to, (ulong)(entry.Reply.Length + (attempt.IsNone ? 0 : RecordedReply.TagBytes)));
         if (!attempt.IsNone)
             RecordedReply.WriteTag(to, attempt);
-        to.Write(change.Answer);
+        to.Write(entry.Reply);
     }
 
     /// <summary>Consumes the first entry. Returns false at the end, or if the entry is malformed.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static bool TryRead(scoped ref ReadOnlySpan<byte> changes, out RowChange change)
+    public static bool TryRead(scoped ref ReadOnlySpan<byte> entries, out RowRequestEntry entry)
     {
-        change = default;
-        if (changes.Length < IdBytes)
+        entry = default;
+        if (entries.Length < IdBytes)
             return false;
-        ulong number = BinaryPrimitives.ReadUInt64LittleEndian(changes[sizeof(ushort)..]);
-        var name = new RequestId(BinaryPrimitives.ReadUInt16LittleEndian(changes), number);
-        ReadOnlySpan<byte> rest = changes[IdBytes..];
+        ulong number = BinaryPrimitives.ReadUInt64LittleEndian(entries[sizeof(ushort)..]);
+        var id = new RequestId(BinaryPrimitives.ReadUInt16LittleEndian(entries), number);
+        ReadOnlySpan<byte> rest = entries[IdBytes..];
         long writtenMs = (long)(number >> Version.CounterBits);
-        if (!name.HasTime)
+        if (!id.HasTime)
         {
             if (!BinaryPrimitives.TryReadInt64LittleEndian(rest, out writtenMs))
                 return false;
             rest = rest[sizeof(long)..];
         }
-        if (name.IsNone || !Varint.TryReadBytes(ref rest, out ReadOnlySpan<byte> answer))
+        if (id.IsNone || !Varint.TryReadBytes(ref rest, out ReadOnlySpan<byte> reply))
             return false;
-        change = new RowChange(name, writtenMs, answer);
-        changes = rest;
+        entry = new RowRequestEntry(id, writtenMs, reply);
+        entries = rest;
         return true;
     }
 
     /// <summary>Looks up a request ID, and returns its recorded reply.</summary>
-    public static bool TryFind(ReadOnlySpan<byte> changes, RequestId name, out ReadOnlySpan<byte> answer)
+    public static bool TryFind(ReadOnlySpan<byte> entries, RequestId id, out ReadOnlySpan<byte> reply)
     {
-        while (TryRead(ref changes, out RowChange change))
+        while (TryRead(ref entries, out RowRequestEntry entry))
         {
-            if (change.Name != name)
+            if (entry.Id != id)
                 continue;
-            answer = change.Answer;
+            reply = entry.Reply;
             return true;
         }
-        answer = default;
+        reply = default;
         return false;
     }
 
     /// <summary>
     /// Returns false if the ID is certainly absent. For a long list, this is much faster than <see cref="TryFind"/>.
     /// </summary>
-    public static bool MayName(ReadOnlySpan<byte> changes, RequestId name)
+    public static bool MayContain(ReadOnlySpan<byte> entries, RequestId id)
     {
         Span<byte> bytes = stackalloc byte[IdBytes];
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes, name.Node);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[sizeof(ushort)..], name.Number);
+        BinaryPrimitives.WriteUInt16LittleEndian(bytes, id.Node);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[sizeof(ushort)..], id.Number);
         // Search for the number alone first. IndexOf filters by the first and last byte of its pattern, and the
         // number's first byte varies the most between IDs.
-        return changes.IndexOf(bytes[sizeof(ushort)..]) >= 0 && changes.IndexOf(bytes) >= 0;
+        return entries.IndexOf(bytes[sizeof(ushort)..]) >= 0 && entries.IndexOf(bytes) >= 0;
     }
 
     /// <summary>
@@ -131,14 +131,14 @@ public static class RowChanges
     /// A row that is built on a plain write starts a new list with that write's ID, and later IDs are appended. So only
     /// the first ID counts. The ID of a plain write further on belongs to a retry, which kept the IDs before it.
     /// </remarks>
-    public static bool FollowsPlainWrite(in RowView newer, ReadOnlySpan<byte> olderChanges)
+    public static bool FollowsPlainWrite(in RowView newer, ReadOnlySpan<byte> olderEntries)
     {
-        if (!newer.NamesChanges)
+        if (!newer.HasRequestIds)
             return true;
-        ReadOnlySpan<byte> changes = newer.Changes;
-        return TryRead(ref changes, out RowChange first)
-            && first.Name.Node == RequestId.ByVersion
-            && !TryFind(olderChanges, first.Name, out _);
+        ReadOnlySpan<byte> entries = newer.RequestIds;
+        return TryRead(ref entries, out RowRequestEntry first)
+            && first.Id.Node == RequestId.ByVersion
+            && !TryFind(olderEntries, first.Id, out _);
     }
 
     /// <summary>Whether a newer row proves that an attempt, which an older row recorded, was never committed.</summary>
@@ -150,17 +150,17 @@ public static class RowChanges
     /// <param name="recorded">The attempt's <see cref="RecordedReply"/>.</param>
     public static bool RulesOut(in RowView newer, ReadOnlySpan<byte> recorded)
     {
-        ReadOnlySpan<byte> changes = newer.Changes;
-        return TryRead(ref changes, out RowChange first)
-            && first.Name.Node == RequestId.ByVersion
-            && RecordedReply.StampOf(recorded) > RecordedReply.StampOf(first.Answer);
+        ReadOnlySpan<byte> entries = newer.RequestIds;
+        return TryRead(ref entries, out RowRequestEntry first)
+            && first.Id.Node == RequestId.ByVersion
+            && RecordedReply.StampOf(recorded) > RecordedReply.StampOf(first.Reply);
     }
 
-    internal static bool IsValid(ReadOnlySpan<byte> changes)
+    internal static bool IsValid(ReadOnlySpan<byte> entries)
     {
-        while (TryRead(ref changes, out _))
+        while (TryRead(ref entries, out _))
         {
         }
-        return changes.IsEmpty;
+        return entries.IsEmpty;
     }
 }

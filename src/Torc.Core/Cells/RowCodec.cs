@@ -43,7 +43,7 @@ internal static class RowCodec
     public const int ExpiryTagShift = 5;
     public const byte GeneralForm = 0x80;
 
-    public const int BaseNone = 0, BaseAtMax = 1, BaseExplicit = 2, BaseAtMaxWithChanges = 3;
+    public const int BaseNone = 0, BaseAtMax = 1, BaseExplicit = 2, BaseAtMaxWithRequestIds = 3;
     public const int ExpiryNone = 0, ExpiryAtMax = 1, ExpiryAtBase = 2, ExpiryExplicit = 3;
 
     /// <summary>
@@ -58,16 +58,16 @@ internal static class RowCodec
     /// <summary>In the kind bits of the flags, this value means that the extension holds the actual kind.</summary>
     private const int ExtendedKind = (int)RowKind.Counter;
 
-    private const int LaterKinds = KindMask + 1, LastKind = (int)RowKind.Bloom;
-    private const byte CellOfLaterKind = 0x40;
+    private const int FirstHighKind = KindMask + 1, LastKind = (int)RowKind.Bloom;
+    private const byte CellHighKind = 0x40;
 
     private const int MarkBits = 2;
 
     public static bool IsExtended(byte flags) => (flags & KindMask) == ExtendedKind;
 
     /// <summary>Whether the cells fit the short form: exactly the value at max, and none for a delete.</summary>
-    public static bool IsShort(scoped in RowHead head, int cellCount, bool soleIsValueAtMax) =>
-        head.Kind == RowKind.None ? cellCount == 0 : cellCount == 1 && soleIsValueAtMax;
+    public static bool IsShort(scoped in RowHead head, int cellCount, bool isValueAtMax) =>
+        head.Kind == RowKind.None ? cellCount == 0 : cellCount == 1 && isValueAtMax;
 
     public static void WriteHead(ByteWriter to, scoped in RowHead head, bool isShort)
     {
@@ -77,16 +77,16 @@ internal static class RowCodec
             : head.Expiry == head.Base ? ExpiryAtBase
             : ExpiryExplicit;
         Check.Deep(head.Kind != RowKind.Counter && (head.Item.IsNone || head.Kind == RowKind.String));
-        bool isLater = (int)head.Kind >= LaterKinds;
-        to.WriteByte((byte)((head.Item.IsNone && !isLater ? (int)head.Kind : ExtendedKind)
+        bool isHighKind = (int)head.Kind >= FirstHighKind;
+        to.WriteByte((byte)((head.Item.IsNone && !isHighKind ? (int)head.Kind : ExtendedKind)
             | baseTag << BaseTagShift | expiryTag << ExpiryTagShift | (isShort ? 0 : GeneralForm)));
         if (baseTag == BaseExplicit)
             WriteVersion(to, head.Base);
         if (expiryTag == ExpiryExplicit)
             WriteVersion(to, head.Expiry);
         if (expiryTag != ExpiryNone)
-            Varint.Write(to, (ulong)head.DeadlineMs);
-        if (isLater)
+            Varint.Write(to, (ulong)head.ExpiryMs);
+        if (isHighKind)
             Varint.Write(to, (ulong)head.Kind << 1 | 1);
         if (head.Item.IsNone)
             return;
@@ -97,7 +97,7 @@ internal static class RowCodec
     public static void WriteCell(ByteWriter to, scoped in RowHead head, scoped in RowCell cell)
     {
         int tag = cell.Version == head.Max ? CellAtMax : cell.Version == head.Base ? CellAtBase : CellExplicit;
-        to.WriteByte((byte)(((int)cell.Kind & KindMask) | ((int)cell.Kind >= LaterKinds ? CellOfLaterKind : 0)
+        to.WriteByte((byte)(((int)cell.Kind & KindMask) | ((int)cell.Kind >= FirstHighKind ? CellHighKind : 0)
             | (cell.IsTombstone ? CellTombstone : 0) | tag << CellTagShift));
         if (tag == CellExplicit)
             WriteVersion(to, cell.Version);
@@ -110,16 +110,16 @@ internal static class RowCodec
     }
 
     /// <summary>Reads everything before the cells. Returns false if the encoding is not canonical.</summary>
-    public static bool TryReadHead(scoped ref ByteReader from, Version max, out RowHead head, out bool isGeneral, out ReadOnlySpan<byte> changes)
+    public static bool TryReadHead(scoped ref ByteReader from, Version max, out RowHead head, out bool isGeneral, out ReadOnlySpan<byte> requestIds)
     {
-        changes = default;
+        requestIds = default;
         byte flags = from.ReadByte();
         var kind = (RowKind)(flags & KindMask);
         int baseTag = (flags >> BaseTagShift) & 3, expiryTag = (flags >> ExpiryTagShift) & 3;
         isGeneral = (flags & GeneralForm) != 0;
         head = default;
 
-        Version baseVersion = baseTag switch { BaseAtMax or BaseAtMaxWithChanges => max, BaseExplicit => ReadVersion(ref from), _ => Version.None };
+        Version baseVersion = baseTag switch { BaseAtMax or BaseAtMaxWithRequestIds => max, BaseExplicit => ReadVersion(ref from), _ => Version.None };
         bool valid = baseTag switch
         {
             BaseNone => kind == RowKind.None,
@@ -134,10 +134,10 @@ internal static class RowCodec
             ExpiryExplicit => ReadVersion(ref from),
             _ => Version.None,
         };
-        ulong deadlineMs = expiryTag == ExpiryNone ? 0 : Varint.Read(ref from);
+        ulong expiryMs = expiryTag == ExpiryNone ? 0 : Varint.Read(ref from);
         ItemAttributes item = default;
         valid &= !IsExtended(flags) || TryReadExtension(ref from, out kind, out item);
-        head = new RowHead(max, baseVersion, kind, expiry, (long)deadlineMs, item);
+        head = new RowHead(max, baseVersion, kind, expiry, (long)expiryMs, item);
         valid &= expiryTag switch
         {
             ExpiryAtMax => !head.Covers(max),
@@ -145,12 +145,12 @@ internal static class RowCodec
             ExpiryExplicit => IsExplicit(expiry, max) && expiry != baseVersion && !head.Covers(expiry),
             _ => true,
         };
-        if (baseTag == BaseAtMaxWithChanges)
-            changes = Varint.ReadBytes(ref from);
-        return valid && deadlineMs <= long.MaxValue && !from.Failed;
+        if (baseTag == BaseAtMaxWithRequestIds)
+            requestIds = Varint.ReadBytes(ref from);
+        return valid && expiryMs <= long.MaxValue && !from.Failed;
     }
 
-    public static bool HasChanges(byte flags) => ((flags >> BaseTagShift) & 3) == BaseAtMaxWithChanges;
+    public static bool HasRequestIds(byte flags) => ((flags >> BaseTagShift) & 3) == BaseAtMaxWithRequestIds;
 
     public static bool IsGeneral(byte flags) => (flags & GeneralForm) != 0;
 
@@ -172,8 +172,8 @@ internal static class RowCodec
     public static bool TryReadCell(scoped ref ByteReader from, scoped in RowHead head, out RowCell cell)
     {
         byte flags = from.ReadByte();
-        var kind = (RowKind)((flags & KindMask) + ((flags & CellOfLaterKind) != 0 ? LaterKinds : 0));
-        int tag = (flags & ~CellOfLaterKind) >> CellTagShift;
+        var kind = (RowKind)((flags & KindMask) + ((flags & CellHighKind) != 0 ? FirstHighKind : 0));
+        int tag = (flags & ~CellHighKind) >> CellTagShift;
         bool isTombstone = (flags & CellTombstone) != 0;
         Version version = tag switch
         {
@@ -193,7 +193,7 @@ internal static class RowCodec
         ReadOnlySpan<byte> value = isTombstone ? default : Varint.ReadBytes(ref from);
         cell = new RowCell(kind, subKey, version, isTombstone, value);
         valid &= !head.Covers(version) && (int)kind <= LastKind;
-        valid &= kind != RowKind.None || (subKey.IsEmpty && !isTombstone && RowChanges.IsValid(value));
+        valid &= kind != RowKind.None || (subKey.IsEmpty && !isTombstone && RowRequestIds.IsValid(value));
         valid &= kind != RowKind.String || (subKey.IsEmpty && !isTombstone);
         return valid && !from.Failed;
     }
@@ -207,7 +207,7 @@ internal static class RowCodec
         if ((first & 1) != 0)
         {
             (kind, item) = ((RowKind)rest, default);
-            return rest is >= LaterKinds and <= LastKind and not (int)RowKind.Sibling;
+            return rest is >= FirstHighKind and <= LastKind and not (int)RowKind.Sibling;
         }
         (kind, item) = (RowKind.String, new ItemAttributes(from.ReadUInt64(), (uint)(rest >> MarkBits), (ItemMarks)(rest & ((1 << MarkBits) - 1))));
         return !item.IsNone && rest >> MarkBits <= uint.MaxValue;

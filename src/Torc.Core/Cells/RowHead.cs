@@ -8,9 +8,9 @@ namespace Torc.Core.Cells;
 /// <param name="Base">The base's version; <see cref="Version.None"/> when the row is a delta without a base.</param>
 /// <param name="Kind">The base's data type. A base of kind <see cref="RowKind.None"/> is a delete.</param>
 /// <param name="Expiry">The expiry's version; None when the row has no expiry.</param>
-/// <param name="DeadlineMs">The expiry time in Unix milliseconds. 0 clears an older expiry time (PERSIST).</param>
+/// <param name="ExpiryMs">The expiry time in Unix milliseconds. 0 clears an older expiry time (PERSIST).</param>
 /// <param name="Item">The memcached attributes, which only a string can have.</param>
-public readonly record struct RowHead(Version Max, Version Base, RowKind Kind, Version Expiry, long DeadlineMs, ItemAttributes Item = default)
+public readonly record struct RowHead(Version Max, Version Base, RowKind Kind, Version Expiry, long ExpiryMs, ItemAttributes Item = default)
 {
     /// <summary>
     /// Whether the base supersedes a cell or an expiry with this version. Every base supersedes lower versions, and a
@@ -39,6 +39,6 @@ public readonly record struct RowHead(Version Max, Version Base, RowKind Kind, V
     internal static int CompareExpiries(in RowHead left, in RowHead right)
     {
         int order = left.Expiry.CompareTo(right.Expiry);
-        return order != 0 ? order : left.DeadlineMs.CompareTo(right.DeadlineMs);
+        return order != 0 ? order : left.ExpiryMs.CompareTo(right.ExpiryMs);
     }
 }

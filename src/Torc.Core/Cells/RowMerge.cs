@@ -47,9 +47,9 @@ public static class RowMerge
     {
         if (left.IsChunked || right.IsChunked)
         {
-            bool isRight = left.IsChunked ? Replaces(right, left) : left.Digest != right.Digest && !Replaces(left, right);
-            max = isRight ? right.MaxVersion : left.MaxVersion;
-            return isRight ? MergeOutcome.TookRight : MergeOutcome.KeptLeft;
+            bool rightWins = left.IsChunked ? Replaces(right, left) : left.Digest != right.Digest && !Replaces(left, right);
+            max = rightWins ? right.MaxVersion : left.MaxVersion;
+            return rightWins ? MergeOutcome.TookRight : MergeOutcome.KeptLeft;
         }
 
         RowHead head = MergeHeads(left.Head, right.Head, max);
@@ -57,13 +57,13 @@ public static class RowMerge
         // same versions.
         if (head.Kind == RowKind.None && !head.Covers(Version.Max(left.SiblingsVersion, right.SiblingsVersion)))
             head = head with { Base = head.Base.Next, Kind = RowKind.String };
-        Survey survey = default;
-        survey.Look(left, right, head);
-        if (survey.IsLeft)
+        MergeAnalysis analysis = default;
+        analysis.Analyze(left, right, head);
+        if (analysis.IsLeft)
             return MergeOutcome.KeptLeft;
-        if (survey.IsRight)
+        if (analysis.IsRight)
             return MergeOutcome.TookRight;
-        Write(left, right, head, survey, into);
+        Write(left, right, head, analysis, into);
         return MergeOutcome.Combined;
     }
 
@@ -73,8 +73,8 @@ public static class RowMerge
     /// version is treated as the earlier write. Replicas that receive such rows in different orders may differ until
     /// they exchange their rows.
     /// </summary>
-    private static bool Replaces(in RowView other, in RowView inParts) =>
-        other.BaseVersion == inParts.MaxVersion && (other.IsDeleted || (other.MaxVersion > inParts.MaxVersion && other.HasValue));
+    private static bool Replaces(in RowView other, in RowView chunked) =>
+        other.BaseVersion == chunked.MaxVersion && (other.IsDeleted || (other.MaxVersion > chunked.MaxVersion && other.HasValue));
 
     /// <summary>
     /// Whether a write took effect in <paramref name="merged"/>, which must contain every component that has the
@@ -105,9 +105,9 @@ public static class RowMerge
         {
             if (wanted.Version != version)
                 continue;
-            while (more && RowCell.ComparePlaces(found.Current, wanted) < 0)
+            while (more && RowCell.CompareKeys(found.Current, wanted) < 0)
                 more = found.MoveNext();
-            if (!more || RowCell.ComparePlaces(found.Current, wanted) != 0 || found.Current.Version != version)
+            if (!more || RowCell.CompareKeys(found.Current, wanted) != 0 || found.Current.Version != version)
                 return false;
         }
         return true;
@@ -118,15 +118,15 @@ public static class RowMerge
         RowHead greater = RowHead.CompareBases(left, right) >= 0 ? left : right;
         RowHead expiry = RowHead.CompareExpiries(left, right) >= 0 ? left : right;
         bool isKept = !expiry.Expiry.IsNone && !greater.Covers(expiry.Expiry);
-        return new RowHead(max, greater.Base, greater.Kind, isKept ? expiry.Expiry : Version.None, isKept ? expiry.DeadlineMs : 0, greater.Item);
+        return new RowHead(max, greater.Base, greater.Kind, isKept ? expiry.Expiry : Version.None, isKept ? expiry.ExpiryMs : 0, greater.Item);
     }
 
-    private static void Write(in RowView left, in RowView right, in RowHead head, in Survey survey, ByteWriter into)
+    private static void Write(in RowView left, in RowView right, in RowHead head, in MergeAnalysis analysis, ByteWriter into)
     {
-        bool isShort = RowCodec.IsShort(head, survey.CellCount, survey.ValueVersion == head.Max);
+        bool isShort = RowCodec.IsShort(head, analysis.CellCount, analysis.ValueVersion == head.Max);
         RowCodec.WriteHead(into, head, isShort);
         if (!isShort)
-            Varint.Write(into, (ulong)survey.CellCount);
+            Varint.Write(into, (ulong)analysis.CellCount);
         var pairs = new CellPairs(left, right);
         while (pairs.MoveNext())
         {
@@ -142,13 +142,13 @@ public static class RowMerge
     /// <summary>
     /// The first pass of a merge, which counts the resulting cells and detects whether the result equals an input.
     /// </summary>
-    private ref struct Survey
+    private ref struct MergeAnalysis
     {
         public bool IsLeft, IsRight;
         public int CellCount;
         public Version ValueVersion;
 
-        public void Look(in RowView left, in RowView right, in RowHead head)
+        public void Analyze(in RowView left, in RowView right, in RowHead head)
         {
             IsLeft = left.Head == head;
             IsRight = right.Head == head;
@@ -199,10 +199,10 @@ public static class RowMerge
         {
             if (!_moreLeft && !_moreRight)
                 return false;
-            int place = !_moreLeft ? 1 : !_moreRight ? -1 : RowCell.ComparePlaces(_left.Current, _right.Current);
-            InLeft = place <= 0;
-            InRight = place >= 0;
-            int content = place != 0 ? -place : RowCell.CompareContents(_left.Current, _right.Current);
+            int keyOrder = !_moreLeft ? 1 : !_moreRight ? -1 : RowCell.CompareKeys(_left.Current, _right.Current);
+            InLeft = keyOrder <= 0;
+            InRight = keyOrder >= 0;
+            int content = keyOrder != 0 ? -keyOrder : RowCell.CompareContents(_left.Current, _right.Current);
             IsLeft = InLeft && content >= 0;
             IsRight = InRight && content <= 0;
             Greater = IsLeft ? _left.Current : _right.Current;

@@ -53,7 +53,7 @@ public ref struct RowView
     /// <summary>
     /// Whether the value is stored in chunks, in which case <see cref="Encoded"/> is a <see cref="ChunkManifest"/>.
     /// </summary>
-    public readonly bool IsChunked => Large?.Parts is not null;
+    public readonly bool IsChunked => Large?.Manifest is not null;
 
     /// <summary>
     /// Whether the value can be read. This is false for a chunked row whose content has not been loaded.
@@ -113,21 +113,21 @@ public ref struct RowView
     /// The memcached attributes. They no longer apply after the value has been modified on the same base.
     /// </summary>
     public readonly ItemAttributes Attributes =>
-        !_encoded.IsEmpty && RowCodec.IsExtended(_encoded[0]) && (IsWhole || ContentVersion == BaseVersion)
+        !_encoded.IsEmpty && RowCodec.IsExtended(_encoded[0]) && (IsSingleVersion || ContentVersion == BaseVersion)
         ? Head.Item : default;
 
     /// <summary>Unix milliseconds; 0 when the row does not expire.</summary>
-    public readonly long DeadlineMs => _encoded.IsEmpty || !RowCodec.HasExpiry(_encoded[0]) ? 0
-        : SimpleRow.Is(_encoded) ? SimpleRow.DeadlineOf(_encoded)
-        : Head.DeadlineMs;
+    public readonly long ExpiryMs => _encoded.IsEmpty || !RowCodec.HasExpiry(_encoded[0]) ? 0
+        : SimpleRow.Is(_encoded) ? SimpleRow.ExpiryMsOf(_encoded)
+        : Head.ExpiryMs;
 
-    /// <summary>The recorded request IDs, in the format of <see cref="RowChanges"/>. Usually empty.</summary>
-    public readonly ReadOnlySpan<byte> Changes
+    /// <summary>The recorded request IDs, in the format of <see cref="RowRequestIds"/>. Usually empty.</summary>
+    public readonly ReadOnlySpan<byte> RequestIds
     {
         get
         {
-            TryFindChanges(out ReadOnlySpan<byte> changes);
-            return changes;
+            TryFindRequestIds(out ReadOnlySpan<byte> requestIds);
+            return requestIds;
         }
     }
 
@@ -135,11 +135,11 @@ public ref struct RowView
     /// Whether the row has a (possibly empty) list of request IDs, which means that a read-modify-write built it on a
     /// quorum read. A plain write has no such list, because it does not read the old row.
     /// </summary>
-    public readonly bool NamesChanges =>
-        !IsAbsent && (RowCodec.HasChanges(_encoded[0]) || (!IsShort && TryFindChanges(out _)));
+    public readonly bool HasRequestIds =>
+        !IsAbsent && (RowCodec.HasRequestIds(_encoded[0]) || (!IsShort && TryFindRequestIds(out _)));
 
     /// <summary>Whether a single write produced the entire row, so that all components have the same version.</summary>
-    public readonly bool IsWhole => !_encoded.IsEmpty && BaseVersion == MaxVersion;
+    public readonly bool IsSingleVersion => !_encoded.IsEmpty && BaseVersion == MaxVersion;
 
     /// <summary>Whether there is no row at all. A tombstone is not absent.</summary>
     public readonly bool IsAbsent => _encoded.IsEmpty;
@@ -148,7 +148,7 @@ public ref struct RowView
     public readonly bool IsDeleted => Kind == RowKind.None;
 
     /// <summary>Whether the key has a TTL, so that the expiry sweep must check it.</summary>
-    public readonly bool HasDeadline => DeadlineMs != 0 && Kind != RowKind.None;
+    public readonly bool HasExpiry => ExpiryMs != 0 && Kind != RowKind.None;
 
     public readonly int CellCount
     {
@@ -167,17 +167,17 @@ public ref struct RowView
     /// </summary>
     public readonly bool LacksValue => !IsShort && Kind != RowKind.None && !HasVisibleCell();
 
-    /// <summary>Whether this is a hash with field TTLs (<see cref="ElementReader.HasDeadlines"/>).</summary>
-    public readonly bool HasFieldDeadlines => Large is null && Kind == RowKind.Hash && ElementReader.HasDeadlines(Value);
+    /// <summary>Whether this is a hash with field TTLs (<see cref="ElementReader.HasExpiries"/>).</summary>
+    public readonly bool HasFieldExpiries => Large is null && Kind == RowKind.Hash && ElementReader.HasExpiries(Value);
 
     /// <summary>
     /// Whether the value may already include the write with this version, so that a command such as INCR must not be
     /// repeated. It is false only after a newer plain SET or DEL that nothing has modified since.
     /// A value that is newer than the base may come from a writer that missed the SET or DEL but saw this write. A row
     /// with request IDs was built on the previous row. With an expiry that is newer than the base, the value may be the
-    /// old one, because <see cref="RowWriter.Renewed"/> gives it a new base.
+    /// old one, because <see cref="RowWriter.ChangeExpiry"/> gives it a new base.
     /// </summary>
-    public readonly bool MayBeBuiltOn(Version change) => BaseVersion <= change || NamesChanges || ValueVersion > BaseVersion || ExpiryVersion > BaseVersion;
+    public readonly bool MayBeBuiltOn(Version write) => BaseVersion <= write || HasRequestIds || ValueVersion > BaseVersion || ExpiryVersion > BaseVersion;
 
     public readonly Version ValueVersion
     {
@@ -223,7 +223,7 @@ public ref struct RowView
         }
     }
 
-    public readonly CellEnumerator Cells => Large is null ? new(this) : new(new RowView(MaxVersion, Large.Whole));
+    public readonly CellEnumerator Cells => Large is null ? new(this) : new(new RowView(MaxVersion, Large.Flattened));
 
     /// <summary>Like <see cref="Cells"/>, but omits the content of a large value.</summary>
     private readonly CellEnumerator CellHeads => new(this);
@@ -255,8 +255,8 @@ public ref struct RowView
             && !IsCanonical(max, bytes)))
         {
             row = default;
-            if (ChunkManifest.IsStub(bytes))
-                LargeRow.OfStub(max, bytes)?.View(max, out row);
+            if (ChunkManifest.IsManifest(bytes))
+                LargeRow.FromManifest(max, bytes)?.View(max, out row);
             return !row.IsAbsent;
         }
         Unsafe.SkipInit(out row);
@@ -289,38 +289,38 @@ public ref struct RowView
     {
         if (IsPlainString)
             return true;
-        return Kind != RowKind.None && !HasEnded(wallMs) && (IsShort || HasVisibleCell());
+        return Kind != RowKind.None && !IsFullyExpired(wallMs) && (IsShort || HasVisibleCell());
     }
 
     /// <summary>Whether the key is not deleted and its expiry time has been reached.</summary>
-    public readonly bool IsExpired(long wallMs) => HasDeadline && DeadlineMs <= wallMs;
+    public readonly bool IsExpired(long wallMs) => HasExpiry && ExpiryMs <= wallMs;
 
     /// <summary>Whether the key has expired, or is a hash whose fields have all expired.</summary>
-    public readonly bool HasEnded(long wallMs) => IsExpired(wallMs) || (HasFieldDeadlines && !ElementReader.HasLive(Value, wallMs));
+    public readonly bool IsFullyExpired(long wallMs) => IsExpired(wallMs) || (HasFieldExpiries && !ElementReader.HasLive(Value, wallMs));
 
     /// <summary>Views bytes that <see cref="TryDecode"/> has accepted before, without checking them again.</summary>
     public static RowView OfDecoded(Version max, ReadOnlySpan<byte> bytes) =>
-        ChunkManifest.IsStub(bytes) && TryDecode(max, bytes, out RowView row) ? row : new RowView(max, bytes);
+        ChunkManifest.IsManifest(bytes) && TryDecode(max, bytes, out RowView row) ? row : new RowView(max, bytes);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ulong DigestOf(RowKind kind, Version baseVersion, Version expiry, long deadlineMs, ulong cells)
+    private static ulong DigestOf(RowKind kind, Version baseVersion, Version expiry, long expiryMs, ulong cells)
     {
         ulong hash = StableHash.Combine((ulong)kind + 1, baseVersion.Stamp);
         hash = StableHash.Combine(hash, baseVersion.ActorValue);
         hash = StableHash.Combine(hash, expiry.Stamp);
         hash = StableHash.Combine(hash, expiry.ActorValue);
-        hash = StableHash.Combine(hash, (ulong)deadlineMs);
+        hash = StableHash.Combine(hash, (ulong)expiryMs);
         hash = StableHash.Combine(hash, cells);
         return hash == 0 ? 1 : hash;
     }
 
     private readonly ulong SimpleDigest()
     {
-        ulong cells = RowCell.DigestOfWhole(Kind, MaxVersion);
-        if (RowCodec.HasChanges(_encoded[0]))
-            cells += RowCell.DigestOfWhole(RowKind.None, MaxVersion);
+        ulong cells = RowCell.DigestOfValueCell(Kind, MaxVersion);
+        if (RowCodec.HasRequestIds(_encoded[0]))
+            cells += RowCell.DigestOfValueCell(RowKind.None, MaxVersion);
         Version expiry = RowCodec.HasExpiry(_encoded[0]) ? MaxVersion : Version.None;
-        return DigestOf(Kind, MaxVersion, expiry, SimpleRow.DeadlineOf(_encoded), cells);
+        return DigestOf(Kind, MaxVersion, expiry, SimpleRow.ExpiryMsOf(_encoded), cells);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)] // inlining would zero its large stack frame for simple rows too
@@ -330,16 +330,16 @@ public ref struct RowView
         foreach (RowCell cell in CellHeads)
             sum += cell.Digest();
         RowHead head = Head;
-        return DigestOf(head.Kind, head.Base, head.Expiry, head.DeadlineMs, sum);
+        return DigestOf(head.Kind, head.Base, head.Expiry, head.ExpiryMs, sum);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static bool IsCanonical(Version max, ReadOnlySpan<byte> bytes)
     {
         var from = new ByteReader(bytes);
-        if (!RowCodec.TryReadHead(ref from, max, out RowHead head, out bool isGeneral, out ReadOnlySpan<byte> changes))
+        if (!RowCodec.TryReadHead(ref from, max, out RowHead head, out bool isGeneral, out ReadOnlySpan<byte> requestIds))
             return false;
-        if (RowCodec.HasChanges(bytes[0]) && !RowChanges.IsValid(changes))
+        if (RowCodec.HasRequestIds(bytes[0]) && !RowRequestIds.IsValid(requestIds))
             return false;
         bool reachesMax = head.Base == max || head.Expiry == max;
         if (isGeneral)
@@ -352,22 +352,22 @@ public ref struct RowView
         ulong count = Varint.Read(ref from);
         if (from.Failed || count > (ulong)from.Remaining)
             return false;
-        RowCell previous = default, value = default, changes = default;
+        RowCell previous = default, value = default, requestIds = default;
         for (ulong index = 0; index < count; index++)
         {
             if (!RowCodec.TryReadCell(ref from, head, out RowCell cell))
                 return false;
-            if (index > 0 && RowCell.ComparePlaces(previous, cell) >= 0)
+            if (index > 0 && RowCell.CompareKeys(previous, cell) >= 0)
                 return false;
             reachesMax |= cell.Version == head.Max;
             if (cell.IsValueOf(head.Kind))
                 value = cell;
             else if (cell.Kind == RowKind.None)
-                changes = cell;
+                requestIds = cell;
             previous = cell;
         }
-        bool hasChangesOfAll = !changes.Version.IsNone && changes.Version == head.Max && head.Base == head.Max;
-        bool fitsShort = RowCodec.IsShort(head, (int)count - (hasChangesOfAll ? 1 : 0), value.Version == head.Max);
+        bool hasRequestIdsAtMax = !requestIds.Version.IsNone && requestIds.Version == head.Max && head.Base == head.Max;
+        bool fitsShort = RowCodec.IsShort(head, (int)count - (hasRequestIdsAtMax ? 1 : 0), value.Version == head.Max);
         return from.Complete && reachesMax && !fitsShort;
     }
 
@@ -375,29 +375,29 @@ public ref struct RowView
     /// Decodes the head, and returns a reader for the rest. The bytes were validated when the view was created.
     /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private readonly void Read(out RowHead head, out ByteReader rest, out ReadOnlySpan<byte> changes)
+    private readonly void Read(out RowHead head, out ByteReader rest, out ReadOnlySpan<byte> requestIds)
     {
         rest = new ByteReader(_encoded);
-        RowCodec.TryReadHead(ref rest, MaxVersion, out head, out _, out changes);
+        RowCodec.TryReadHead(ref rest, MaxVersion, out head, out _, out requestIds);
     }
 
-    private readonly bool TryFindChanges(out ReadOnlySpan<byte> changes)
+    private readonly bool TryFindRequestIds(out ReadOnlySpan<byte> requestIds)
     {
-        changes = default;
+        requestIds = default;
         if (IsPlainString || _encoded.IsEmpty)
             return false;
-        return SimpleRow.TrySplit(_encoded, out changes, out _)
-            ? RowCodec.HasChanges(_encoded[0])
-            : TryDecodeChanges(out changes);
+        return SimpleRow.TrySplit(_encoded, out requestIds, out _)
+            ? RowCodec.HasRequestIds(_encoded[0])
+            : TryDecodeRequestIds(out requestIds);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private readonly bool TryDecodeChanges(out ReadOnlySpan<byte> changes)
+    private readonly bool TryDecodeRequestIds(out ReadOnlySpan<byte> requestIds)
     {
-        changes = default;
-        if (RowCodec.HasChanges(_encoded[0]))
+        requestIds = default;
+        if (RowCodec.HasRequestIds(_encoded[0]))
         {
-            Read(out _, out _, out changes);
+            Read(out _, out _, out requestIds);
             return true;
         }
         if (IsShort)
@@ -405,7 +405,7 @@ public ref struct RowView
         CellEnumerator cells = CellHeads;
         if (!cells.MoveNext() || cells.Current.Kind != RowKind.None)
             return false;
-        changes = cells.Current.Value;
+        requestIds = cells.Current.Value;
         return true;
     }
 
@@ -452,7 +452,7 @@ public ref struct RowView
         if (Large is not null)
         {
             Read(out _, out ByteReader header, out _);
-            return Large.Whole[(_encoded.Length - header.Remaining)..];
+            return Large.Flattened[(_encoded.Length - header.Remaining)..];
         }
         if (IsShort && Kind != RowKind.None)
         {
@@ -471,8 +471,8 @@ public ref struct RowView
     {
         private readonly RowHead _head;
         private readonly bool _isShort;
-        private ReadOnlySpan<byte> _changes;
-        private bool _namesChanges;
+        private ReadOnlySpan<byte> _requestIds;
+        private bool _hasRequestIds;
         private ByteReader _from;
         private RowCell _current;
 
@@ -480,10 +480,10 @@ public ref struct RowView
         {
             if (row.IsAbsent)
                 return;
-            row.Read(out _head, out _from, out _changes);
+            row.Read(out _head, out _from, out _requestIds);
             _isShort = row.IsShort;
-            _namesChanges = _head.Kind != RowKind.None && RowCodec.HasChanges(row._encoded[0]);
-            Left = _isShort ? (_head.Kind == RowKind.None ? 0 : 1) + (_namesChanges ? 1 : 0) : (int)Varint.Read(ref _from);
+            _hasRequestIds = _head.Kind != RowKind.None && RowCodec.HasRequestIds(row._encoded[0]);
+            Left = _isShort ? (_head.Kind == RowKind.None ? 0 : 1) + (_hasRequestIds ? 1 : 0) : (int)Varint.Read(ref _from);
         }
 
         /// <summary>Cells not visited yet.</summary>
@@ -498,10 +498,10 @@ public ref struct RowView
             if (Left == 0)
                 return false;
             Left--;
-            if (_namesChanges)
+            if (_hasRequestIds)
             {
-                _current = new RowCell(RowKind.None, default, _head.Max, false, _changes);
-                _namesChanges = false;
+                _current = new RowCell(RowKind.None, default, _head.Max, false, _requestIds);
+                _hasRequestIds = false;
             }
             else if (_isShort)
                 _current = new RowCell(_head.Kind, default, _head.Max, false, _from.TakeRest());

@@ -21,11 +21,11 @@ public static class RowWriter
         return version;
     }
 
-    /// <summary>SET: a new base, its string cell, and an expiry when <paramref name="deadlineMs"/> is not 0.</summary>
-    public static Version String(ByteWriter to, Version version, ReadOnlySpan<byte> value, long deadlineMs)
+    /// <summary>SET: a new base, its string cell, and an expiry when <paramref name="expiryMs"/> is not 0.</summary>
+    public static Version String(ByteWriter to, Version version, ReadOnlySpan<byte> value, long expiryMs)
     {
-        if (deadlineMs != 0)
-            return Value(to, version, RowKind.String, value, deadlineMs);
+        if (expiryMs != 0)
+            return Value(to, version, RowKind.String, value, expiryMs);
         Check.That(version.IsValid);
         to.WriteByte(RowCodec.PlainString);
         to.Write(value);
@@ -33,19 +33,19 @@ public static class RowWriter
     }
 
     /// <summary>Writes a complete row with a value of any kind.</summary>
-    public static Version Value(ByteWriter to, Version version, RowKind kind, ReadOnlySpan<byte> value, long deadlineMs, ItemAttributes item = default)
+    public static Version Value(ByteWriter to, Version version, RowKind kind, ReadOnlySpan<byte> value, long expiryMs, ItemAttributes item = default)
     {
-        BeginValue(to, version, kind, deadlineMs, item);
+        BeginValue(to, version, kind, expiryMs, item);
         to.Write(value);
         return version;
     }
 
     /// <summary>Writes the head of a complete row. The caller must append the value.</summary>
-    public static Version BeginValue(ByteWriter to, Version version, RowKind kind, long deadlineMs, ItemAttributes item = default)
+    public static Version BeginValue(ByteWriter to, Version version, RowKind kind, long expiryMs, ItemAttributes item = default)
     {
-        Check.That(version.IsValid && deadlineMs >= 0 && kind != RowKind.None);
-        Version expiry = deadlineMs == 0 ? Version.None : version;
-        RowCodec.WriteHead(to, new RowHead(version, version, kind, expiry, deadlineMs, item), isShort: true);
+        Check.That(version.IsValid && expiryMs >= 0 && kind != RowKind.None);
+        Version expiry = expiryMs == 0 ? Version.None : version;
+        RowCodec.WriteHead(to, new RowHead(version, version, kind, expiry, expiryMs, item), isShort: true);
         return version;
     }
 
@@ -61,44 +61,44 @@ public static class RowWriter
     }
 
     /// <summary>EXPIRE on a key without a TTL: writes only the expiry, on the existing base.</summary>
-    public static Version Expiry(ByteWriter to, Version version, Version baseVersion, RowKind kind, long deadlineMs)
+    public static Version Expiry(ByteWriter to, Version version, Version baseVersion, RowKind kind, long expiryMs)
     {
-        Check.That(version.IsValid && baseVersion.IsValid && baseVersion < version && deadlineMs >= 0 && kind != RowKind.None);
-        RowCodec.WriteHead(to, new RowHead(version, baseVersion, kind, version, deadlineMs), isShort: false);
+        Check.That(version.IsValid && baseVersion.IsValid && baseVersion < version && expiryMs >= 0 && kind != RowKind.None);
+        RowCodec.WriteHead(to, new RowHead(version, baseVersion, kind, version, expiryMs), isShort: false);
         Varint.Write(to, 0);
         return version;
     }
 
     /// <summary>
     /// EXPIRE on a key with a TTL, or PERSIST if the expiry time is 0. Another node may concurrently delete the key as
-    /// expired (<see cref="Collapsed"/>). The delta therefore includes the value with a version just above that delete,
+    /// expired (<see cref="ExpiredTombstone"/>). The delta therefore includes the value with a version just above that delete,
     /// so the key survives in either order of arrival. Any later write of the value still supersedes it.
     /// </summary>
-    public static Version Renewed(ByteWriter to, Version version, in RowView row, long deadlineMs)
+    public static Version ChangeExpiry(ByteWriter to, Version version, in RowView row, long expiryMs)
     {
         Version content = row.ContentVersion.Next;
-        Check.That(version.IsValid && content < version && deadlineMs >= 0 && row.HasValue);
-        var head = new RowHead(version, content, row.Kind, version, deadlineMs, row.Attributes);
-        bool namesChanges = row.NamesChanges;
+        Check.That(version.IsValid && content < version && expiryMs >= 0 && row.HasValue);
+        var head = new RowHead(version, content, row.Kind, version, expiryMs, row.Attributes);
+        bool hasRequestIds = row.HasRequestIds;
         RowCodec.WriteHead(to, head, isShort: false);
-        Varint.Write(to, namesChanges ? 2UL : 1UL);
-        if (namesChanges)
-            RowCodec.WriteCell(to, head, new RowCell(RowKind.None, default, content, false, row.Changes));
+        Varint.Write(to, hasRequestIds ? 2UL : 1UL);
+        if (hasRequestIds)
+            RowCodec.WriteCell(to, head, new RowCell(RowKind.None, default, content, false, row.RequestIds));
         RowCodec.WriteCell(to, head, new RowCell(row.Kind, default, content, false, row.Value));
         return version;
     }
 
     /// <summary>
     /// Writes the tombstone of an expired row, keeping the expiry if it is newer than the content. The tombstone covers
-    /// only the content's versions, so a concurrent <see cref="Renewed"/> delta survives in either order of arrival.
+    /// only the content's versions, so a concurrent <see cref="ChangeExpiry"/> delta survives in either order of arrival.
     /// </summary>
-    public static Version Collapsed(ByteWriter to, in RowView row)
+    public static Version ExpiredTombstone(ByteWriter to, in RowView row)
     {
         RowHead head = row.Head;
         Version content = row.ContentVersion;
         if (head.Expiry <= content)
             return Tombstone(to, content);
-        RowCodec.WriteHead(to, new RowHead(head.Expiry, content, RowKind.None, head.Expiry, head.DeadlineMs), isShort: true);
+        RowCodec.WriteHead(to, new RowHead(head.Expiry, content, RowKind.None, head.Expiry, head.ExpiryMs), isShort: true);
         return head.Expiry;
     }
 
@@ -107,34 +107,34 @@ public static class RowWriter
     /// Without a TTL, this is a plain SET.
     /// </summary>
     public static Version StringKeepingExpiry(ByteWriter to, Version version, ReadOnlySpan<byte> value, in RowView replaced) =>
-        String(to, version, value, replaced.HasDeadline ? replaced.DeadlineMs : 0);
+        String(to, version, value, replaced.HasExpiry ? replaced.ExpiryMs : 0);
 
     /// <summary>
-    /// Copies a single-version row, adding a possibly empty list of request IDs (<see cref="RowChanges"/>).
+    /// Copies a single-version row, adding a possibly empty list of request IDs (<see cref="RowRequestIds"/>).
     /// </summary>
-    public static void WithChanges(ByteWriter to, in RowView row, ReadOnlySpan<byte> changes)
+    public static void WithRequestIds(ByteWriter to, in RowView row, ReadOnlySpan<byte> requestIds)
     {
         if (row.IsChunked)
         {
-            ManifestWithChanges(to, row, changes);
+            ManifestWithRequestIds(to, row, requestIds);
             return;
         }
         ReadOnlySpan<byte> encoded = row.Encoded;
-        Check.That(row.IsWhole && !RowCodec.HasChanges(encoded[0]) && !RowCodec.IsGeneral(encoded[0]));
+        Check.That(row.IsSingleVersion && !RowCodec.HasRequestIds(encoded[0]) && !RowCodec.IsGeneral(encoded[0]));
         int headLength = SimpleRow.TrySplit(encoded, out _, out ReadOnlySpan<byte> value)
             ? encoded.Length - value.Length
             : HeadLengthOf(row);
-        to.WriteByte((byte)(encoded[0] | RowCodec.BaseAtMaxWithChanges << RowCodec.BaseTagShift));
+        to.WriteByte((byte)(encoded[0] | RowCodec.BaseAtMaxWithRequestIds << RowCodec.BaseTagShift));
         to.Write(encoded[1..headLength]);
-        Varint.Write(to, (ulong)changes.Length);
-        to.Write(changes);
+        Varint.Write(to, (ulong)requestIds.Length);
+        to.Write(requestIds);
         to.Write(encoded[headLength..]);
     }
 
-    private static void ManifestWithChanges(ByteWriter to, in RowView row, ReadOnlySpan<byte> changes)
+    private static void ManifestWithRequestIds(ByteWriter to, in RowView row, ReadOnlySpan<byte> requestIds)
     {
         using var summary = new ByteWriter();
-        WithChanges(summary, row.WithoutElements, changes);
+        WithRequestIds(summary, row.WithoutElements, requestIds);
         ChunkManifest.Rewrite(to, row.Encoded, summary.Written);
     }
 
@@ -149,20 +149,20 @@ public static class RowWriter
     /// Rewrites the row's content with a new version. For a large row, it writes nothing and returns an edit of the
     /// head instead.
     /// </summary>
-    public static LargeEdit? Again(ByteWriter to, Version version, in RowView row)
+    public static LargeEdit? Rewrite(ByteWriter to, Version version, in RowView row)
     {
         if (row.Large is LargeRow large)
-            return large.Renew(version, row.DeadlineMs);
+            return large.Renew(version, row.ExpiryMs);
         if (row.HasValue)
-            WithDeadline(to, version, row, row.DeadlineMs);
+            WithExpiry(to, version, row, row.ExpiryMs);
         else
             Tombstone(to, version);
         return null;
     }
 
     /// <summary>Rewrites a row's value and attributes with a new expiry time.</summary>
-    public static Version WithDeadline(ByteWriter to, Version version, in RowView row, long deadlineMs) =>
-        Value(to, version, row.Kind, row.Value, deadlineMs, row.Attributes);
+    public static Version WithExpiry(ByteWriter to, Version version, in RowView row, long expiryMs) =>
+        Value(to, version, row.Kind, row.Value, expiryMs, row.Attributes);
 
     /// <summary>Copies the row unchanged. Writes nothing for an absent row.</summary>
     public static Version Copy(ByteWriter to, in RowView row)
@@ -181,7 +181,7 @@ public static class RowWriter
         RowHead head = row.Head;
         int count = 0;
         foreach (RowCell cell in row.WithoutElements.Cells)
-            count += IsListed(cell, head) ? 1 : 0;
+            count += IsCopied(cell, head) ? 1 : 0;
         bool isShort = RowCodec.IsShort(head, count, row.ValueVersion == head.Max);
         RowCodec.WriteHead(to, head, isShort);
         if (isShort)
@@ -189,7 +189,7 @@ public static class RowWriter
         Varint.Write(to, (ulong)count);
         foreach (RowCell cell in row.WithoutElements.Cells)
         {
-            if (IsListed(cell, head))
+            if (IsCopied(cell, head))
                 RowCodec.WriteCell(to, head, new RowCell(cell.Kind, cell.SubKey, cell.Version, cell.IsTombstone, default));
         }
         return row.MaxVersion;
@@ -199,5 +199,5 @@ public static class RowWriter
     /// Whether a copy without values keeps this cell. Only the request ID cell of the newest version is dropped. An
     /// older one is kept because a replica that received only the newest delta may lack it.
     /// </summary>
-    private static bool IsListed(in RowCell cell, in RowHead head) => cell.Kind != RowKind.None || cell.Version != head.Max;
+    private static bool IsCopied(in RowCell cell, in RowHead head) => cell.Kind != RowKind.None || cell.Version != head.Max;
 }

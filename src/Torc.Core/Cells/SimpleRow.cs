@@ -16,27 +16,27 @@ internal static class SimpleRow
         !row.IsEmpty && (row[0] & Mask) == RowCodec.BaseAtMax << RowCodec.BaseTagShift
         && (row[0] & RowCodec.KindMask) != 0 && !RowCodec.IsExtended(row[0]);
 
-    public static long DeadlineOf(ReadOnlySpan<byte> row)
+    public static long ExpiryMsOf(ReadOnlySpan<byte> row)
     {
         ReadOnlySpan<byte> rest = row[1..];
-        return RowCodec.HasExpiry(row[0]) && Varint.TryRead(ref rest, out ulong deadlineMs) ? (long)deadlineMs : 0;
+        return RowCodec.HasExpiry(row[0]) && Varint.TryRead(ref rest, out ulong expiryMs) ? (long)expiryMs : 0;
     }
 
     /// <summary>
     /// Whether the bytes are a well-formed simple row. Any other row must be validated by the general decoder.
     /// </summary>
     public static bool IsValid(ReadOnlySpan<byte> row) =>
-        TrySplit(row, out ReadOnlySpan<byte> changes, out _) && (changes.IsEmpty || RowChanges.IsValid(changes));
+        TrySplit(row, out ReadOnlySpan<byte> requestIds, out _) && (requestIds.IsEmpty || RowRequestIds.IsValid(requestIds));
 
     /// <summary>Finds the request IDs and the value. Returns false unless the row has a valid simple head.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static bool TrySplit(ReadOnlySpan<byte> row, out ReadOnlySpan<byte> changes, out ReadOnlySpan<byte> value)
+    public static bool TrySplit(ReadOnlySpan<byte> row, out ReadOnlySpan<byte> requestIds, out ReadOnlySpan<byte> value)
     {
-        changes = value = default;
+        requestIds = value = default;
         if (!Is(row))
             return false;
         value = row[1..];
         return (!RowCodec.HasExpiry(row[0]) || Varint.TryRead(ref value, out _))
-            && (!RowCodec.HasChanges(row[0]) || Varint.TryReadBytes(ref value, out changes));
+            && (!RowCodec.HasRequestIds(row[0]) || Varint.TryReadBytes(ref value, out requestIds));
     }
 }

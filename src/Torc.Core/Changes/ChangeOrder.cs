@@ -23,9 +23,9 @@ internal static class ChangeOrder
         var firsts = new int[draft.Nodes.Length];
         for (int partition = 0; partition < sets.Length; partition++)
         {
-            int[] now = [.. draft.Replicas[partition].Select(id => index[id])];
-            isMoving[partition] = !now.ToHashSet().SetEquals(sets[partition]);
-            ordered[partition] = isMoving[partition] ? InPlace(now, sets[partition]) : now;
+            int[] current = [.. draft.Replicas[partition].Select(id => index[id])];
+            isMoving[partition] = !current.ToHashSet().SetEquals(sets[partition]);
+            ordered[partition] = isMoving[partition] ? KeepPositions(current, sets[partition]) : current;
             foreach (int node in ordered[partition])
                 held[node]++;
             firsts[ordered[partition][0]] += isMoving[partition] ? 0 : 1;
@@ -39,40 +39,40 @@ internal static class ChangeOrder
     /// <summary>Chooses the first replicas greedily, and then balances them with chains of swaps.</summary>
     private static void ChooseFirsts(int[][] moving, int[] held, int[] firsts, SharedPartitions shared)
     {
-        int copies = moving[0].Length;
+        int replicaCount = moving[0].Length;
         foreach (int[] members in moving)
         {
             int best = members
-                .OrderByDescending(node => 2 * Deficit(node) >= copies ? shared.With(node, members) : 0)
+                .OrderByDescending(node => 2 * Deficit(node) >= replicaCount ? shared.With(node, members) : 0)
                 .ThenByDescending(Deficit)
                 .First();
             PreferenceOrder.MakeFirst(members, best);
             firsts[best]++;
         }
-        var shifts = new FirstPlaceShifts(moving, firsts);
+        var shifts = new FirstReplicaShifts(moving, firsts);
         int[] involved = [.. moving.SelectMany(members => members).Distinct()];
         foreach (int node in involved.OrderByDescending(Deficit))
         {
-            Predicate<int> canGive = other => Deficit(other) + copies < Deficit(node);
+            Predicate<int> canGive = other => Deficit(other) + replicaCount < Deficit(node);
             bool hasShifted = true;
             while (hasShifted && Array.Exists(involved, canGive))
                 hasShifted = shifts.TryShift(node, canGive, away: false);
         }
 
         // How many more partitions should have this node as first replica, times the replication factor.
-        int Deficit(int node) => held[node] - firsts[node] * copies;
+        int Deficit(int node) => held[node] - firsts[node] * replicaCount;
     }
 
-    private static int[] InPlace(int[] now, List<int> then)
+    private static int[] KeepPositions(int[] current, List<int> target)
     {
-        var added = new Queue<int>(then.Except(now).Order());
-        var members = new List<int>(then.Count);
-        foreach (int node in now)
+        var added = new Queue<int>(target.Except(current).Order());
+        var members = new List<int>(target.Count);
+        foreach (int node in current)
         {
-            if (then.Contains(node))
+            if (target.Contains(node))
                 members.Add(node);
-            else if (added.TryDequeue(out int instead))
-                members.Add(instead);
+            else if (added.TryDequeue(out int replacement))
+                members.Add(replacement);
         }
         members.AddRange(added);
         return [.. members];

@@ -25,28 +25,28 @@ public static class ChangePlanner
             ChangeRequest.Join join => Join(map, draft, join.Nodes),
             ChangeRequest.Leave leave => Leave(draft, leave.Nodes),
             ChangeRequest.Remove remove => Leave(draft, remove.Nodes, areGone: true),
-            ChangeRequest.Replace replace => Leave(draft, [replace.Old], replace.IsGone) ?? Join(map, draft, [replace.New]) ?? FindUnlike(draft, replace),
+            ChangeRequest.Replace replace => Leave(draft, [replace.Old], replace.IsGone) ?? Join(map, draft, [replace.New]) ?? CheckSameDataCenter(draft, replace),
             ChangeRequest.Weight weight => ChangeWeight(draft, weight),
             ChangeRequest.MoveWeight move => AddWeight(draft, move.From, -move.Amount) ?? AddWeight(draft, move.To, move.Amount),
             ChangeRequest.Rack rack => ChangeRack(draft, rack),
-            ChangeRequest.ReplicationFactor factor => ChangeFactor(draft, factor.Copies),
+            ChangeRequest.ReplicationFactor factor => ChangeFactor(draft, factor.Factor),
             ChangeRequest.Keyspaces keyspaces => ChangeKeyspaces(draft, keyspaces.Settings),
             ChangeRequest.Failback back => (back.Nodes.Count > 0 ? Join(map, draft, back.Nodes) : null)
-                ?? FailbackRules.Restore(map, draft, back.DataCentre),
-            ChangeRequest.ForgetLost forget => FailbackRules.Forget(draft, forget.DataCentre),
+                ?? FailbackRules.Restore(map, draft, back.DataCenter),
+            ChangeRequest.ForgetLost forget => FailbackRules.Forget(draft, forget.DataCenter),
             ChangeRequest.Rebalance when draft.Level >= ClusterLevel.Rebalancing => null,
             ChangeRequest.Rebalance => LevelRefusal(draft, ClusterLevel.Rebalancing, "Rebalancing"),
             _ => throw new InvariantException("Unknown kind of change request"),
         };
-        if (refusal is null && draft.Nodes.All(node => node.IsGoing))
+        if (refusal is null && draft.Nodes.All(node => node.IsDeparting))
             refusal = "At least one node must remain in the cluster.";
-        if (refusal is null && PlacementPart.CopiesOf(PlacementPart.Of(draft.Nodes, draft.Copies)) == 0)
-            refusal = $"No node would remain in a data center that stores replicas ({draft.Copies}). "
+        if (refusal is null && PlacementPart.TotalReplicas(PlacementPart.Of(draft.Nodes, draft.WantedReplicas)) == 0)
+            refusal = $"No node would remain in a data center that stores replicas ({draft.WantedReplicas}). "
                 + "Assign replicas to another data center first.";
         if (refusal is not null)
             return PlacementPlan.Refused(refusal);
         draft.Voters = VoterChoice.Choose(draft.Nodes, map.Voters, map.Level);
-        List<int>[] present = PresentSets(draft);
+        List<int>[] present = CurrentSets(draft);
         return request switch
         {
             ChangeRequest.Rebalance => PlanRebalance(map, draft, present),
@@ -72,7 +72,7 @@ public static class ChangePlanner
                 + $"{ClusterMap.NodeIdMax + 1} node IDs over its lifetime.";
         foreach (NodeInfo node in joining)
         {
-            if (draft.Nodes.FirstOrDefault(member => member.PeerAddress == node.PeerAddress && !member.IsGoing) is { } same)
+            if (draft.Nodes.FirstOrDefault(member => member.PeerAddress == node.PeerAddress && !member.IsDeparting) is { } same)
                 return $"{node.PeerAddress} is already the address of node {same.Id}.";
             if (draft.Nodes.Any(member => member.Birth == node.Birth) || draft.Removed.Any(member => member.Birth == node.Birth))
                 return $"The data directory of {node.PeerAddress} belongs to a current or former member. "
@@ -123,14 +123,14 @@ public static class ChangePlanner
         return null;
     }
 
-    private static string? ChangeFactor(ClusterMapDraft draft, ReplicationFactor copies)
+    private static string? ChangeFactor(ClusterMapDraft draft, ReplicationFactor factor)
     {
-        if (copies.IsByDataCentre && draft.Level < ClusterLevel.CopiesByDataCentre)
-            return LevelRefusal(draft, ClusterLevel.CopiesByDataCentre, "A replication factor per data center");
-        draft.Copies = copies;
-        foreach (DataCentreReplicas listed in copies.ByDataCentre)
-            draft.Failovers = draft.Failovers.Close(listed.DataCentre); // the operator has failed back manually
-        return copies.FindUnknown(draft.Nodes);
+        if (factor.IsByDataCenter && draft.Level < ClusterLevel.ReplicasByDataCenter)
+            return LevelRefusal(draft, ClusterLevel.ReplicasByDataCenter, "A replication factor per data center");
+        draft.WantedReplicas = factor;
+        foreach (DataCenterReplicas listed in factor.ByDataCenter)
+            draft.Failovers = draft.Failovers.Close(listed.DataCenter); // the operator has failed back manually
+        return factor.FindUnknown(draft.Nodes);
     }
 
     private static string? ChangeKeyspaces(ClusterMapDraft draft, IReadOnlyList<KeyspaceSettings> settings)
@@ -151,18 +151,18 @@ public static class ChangePlanner
     private static List<int>[] Balanced(ClusterMapDraft draft, List<int>[] present, MoveScope scope)
     {
         List<int>[] sets = [.. present.Select(_ => new List<int>())];
-        foreach (PlacementPart part in PlacementPart.Of(draft.Nodes, draft.Copies))
+        foreach (PlacementPart part in PlacementPart.Of(draft.Nodes, draft.WantedReplicas))
         {
             int[][] current = part.Within(present);
             IEnumerable<int>[]? balanced = RingJoin.TryPlan(part, current, draft.Level);
-            balanced ??= new IncrementalPlacement(part.Nodes, current, part.Copies).Run(scope);
+            balanced ??= new IncrementalPlacement(part.Nodes, current, part.ReplicaCount).Run(scope);
             for (int partition = 0; partition < sets.Length; partition++)
                 sets[partition].AddRange(balanced[partition].Select(index => part.Members[index]));
         }
         return sets;
     }
 
-    private static List<int>[] PresentSets(ClusterMapDraft draft)
+    private static List<int>[] CurrentSets(ClusterMapDraft draft)
     {
         Dictionary<ushort, int> indices = draft.Nodes.Index().ToDictionary(node => node.Item.Id, node => node.Index);
         return [.. draft.Replicas.Select(replicas => replicas.Select(id => indices[id]).ToList())];
@@ -177,10 +177,10 @@ public static class ChangePlanner
     /// <summary>
     /// Refuses a replacement from another data center if each data center has its own replication factor.
     /// </summary>
-    private static string? FindUnlike(ClusterMapDraft draft, ChangeRequest.Replace replace)
+    private static string? CheckSameDataCenter(ClusterMapDraft draft, ChangeRequest.Replace replace)
     {
-        string from = Array.Find(draft.Nodes, node => node.Id == replace.Old)!.DataCentre, to = replace.New.DataCentre;
-        return !draft.Copies.IsByDataCentre || from == to ? null
+        string from = Array.Find(draft.Nodes, node => node.Id == replace.Old)!.DataCenter, to = replace.New.DataCenter;
+        return !draft.WantedReplicas.IsByDataCenter || from == to ? null
             : $"Node {replace.Old} is in data center {from}, but {replace.New.PeerAddress} is in {to}, and each data "
                 + "center has its own replication factor. "
                 + "Use 'torc join' for the new node, then 'torc leave' for the old node.";
@@ -189,12 +189,12 @@ public static class ChangePlanner
     private static List<string> Warnings(ClusterMapDraft draft, List<int>[] present, List<int>[] sets)
     {
         var warnings = new List<string>();
-        foreach (PlacementPart part in PlacementPart.Of(draft.Nodes, draft.Copies))
+        foreach (PlacementPart part in PlacementPart.Of(draft.Nodes, draft.WantedReplicas))
         {
             var held = new int[part.Nodes.Length];
             foreach (int node in part.Within(present).SelectMany(set => set))
                 held[node]++;
-            int[] shares = NodeShares.Of(part.Nodes, sets.Length, part.Copies, held);
+            int[] shares = NodeShares.Of(part.Nodes, sets.Length, part.ReplicaCount, held);
             warnings.AddRange(part.Warnings(part.Within(sets), shares, WeightTolerance,
                 "minimal data movement, racks and data centers take priority"));
         }
@@ -228,19 +228,19 @@ public static class ChangePlanner
         var changes = new List<PartitionChange>();
         for (int partition = 0; partition < ordered.Length; partition++)
         {
-            ushort[] now = draft.Replicas[partition], then = ordered[partition];
-            if (now.SequenceEqual(then))
+            ushort[] current = draft.Replicas[partition], target = ordered[partition];
+            if (current.SequenceEqual(target))
                 continue;
-            if (now.Union(then).Count() > Replication.ReplicaSet.ReplicasMax)
+            if (current.Union(target).Count() > Replication.ReplicaSet.ReplicasMax)
                 return PlacementPlan.Refused(
                     $"Moving a partition can involve at most {Replication.ReplicaSet.ReplicasMax} nodes. "
                         + "Change fewer nodes at a time.");
-            draft.Moves[partition] = new ReplicaMove(MoveStage.Planned, then);
-            changes.Add(new PartitionChange(partition, [.. then.Except(now)], [.. now.Except(then)]));
+            draft.Moves[partition] = new ReplicaMove(MoveStage.Planned, target);
+            changes.Add(new PartitionChange(partition, [.. target.Except(current)], [.. current.Except(target)]));
         }
         // If a majority of the voters is leaving, they must not decide their own removal in this map, because they
         // might be the only nodes to learn of it and could no longer pass it on.
-        bool leaversDecide = map.Voters.Count(voter => draft.Nodes.Any(node => node.Id == voter && node.IsGoing)) > map.Voters.Count / 2;
+        bool leaversDecide = map.Voters.Count(voter => draft.Nodes.Any(node => node.Id == voter && node.IsDeparting)) > map.Voters.Count / 2;
         ClusterMap first = changes.Count == 0 && !leaversDecide ? ChangeSteps.Finished(draft) : draft.ToMap();
         return new PlacementPlan(null, first, changes, ordered.Sum(set => set.Length), warnings);
     }

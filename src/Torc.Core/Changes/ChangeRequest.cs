@@ -34,12 +34,12 @@ public abstract record ChangeRequest
     public sealed record Rebalance : ChangeRequest;
 
     /// <summary>A lost data center gets its replicas back, on these new nodes and on any that have joined.</summary>
-    public sealed record Failback(string DataCentre, IReadOnlyList<NodeInfo> Nodes) : ChangeRequest;
+    public sealed record Failback(string DataCenter, IReadOnlyList<NodeInfo> Nodes) : ChangeRequest;
 
     /// <summary>A lost data center is no longer expected back.</summary>
-    public sealed record ForgetLost(string DataCentre) : ChangeRequest;
+    public sealed record ForgetLost(string DataCenter) : ChangeRequest;
 
-    public sealed record ReplicationFactor(Maps.ReplicationFactor Copies) : ChangeRequest;
+    public sealed record ReplicationFactor(Maps.ReplicationFactor Factor) : ChangeRequest;
 
     public sealed record Keyspaces(IReadOnlyList<KeyspaceSettings> Settings) : ChangeRequest;
 }

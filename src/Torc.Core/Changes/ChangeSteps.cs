@@ -79,7 +79,7 @@ public static class ChangeSteps
     /// <summary>
     /// Returns pending moves to the planned stage, so that requests need only a quorum of the current set again.
     /// </summary>
-    public static ClusterMap PutOff(ClusterMap map, IReadOnlyList<int> partitions) => Restage(map, partitions, MoveStage.Pending, MoveStage.Planned);
+    public static ClusterMap Postpone(ClusterMap map, IReadOnlyList<int> partitions) => Restage(map, partitions, MoveStage.Pending, MoveStage.Planned);
 
     /// <summary>
     /// Ends a change early. Completed moves are kept, and pending moves revert to the old set, which has taken part in
@@ -140,7 +140,7 @@ public static class ChangeSteps
     public static ClusterMap Move(ClusterMap map, NodeInfo member, IReadOnlyCollection<ushort> lost)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(map);
-        draft.Nodes = [.. map.Nodes.Select(node => node.Id == member.Id ? node.ReachedAs(member) : lost.Contains(node.Id) ? node.Lost() : node)];
+        draft.Nodes = [.. map.Nodes.Select(node => node.Id == member.Id ? node.WithAddressesOf(member) : lost.Contains(node.Id) ? node.WithoutAddresses() : node)];
         if (lost.Count > 0)
             // a cloned cluster must not dial the original's machines
             draft.Failovers = draft.Failovers.WithoutAddresses();
@@ -153,7 +153,7 @@ public static class ChangeSteps
     public static ClusterMap SwapKeyspaces(ClusterMap map, byte one, byte other)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(map);
-        draft.Places = map.Places.Exchanged(one, other);
+        draft.StorageIds = map.StorageIds.Exchanged(one, other);
         return draft.ToMap();
     }
 
@@ -194,7 +194,7 @@ public static class ChangeSteps
     }
 
     /// <summary>Replaces the voters.</summary>
-    public static ClusterMap Vote(ClusterMap map, ushort[] voters)
+    public static ClusterMap SetVoters(ClusterMap map, ushort[] voters)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(map);
         draft.Voters = voters;
@@ -234,12 +234,12 @@ public static class ChangeSteps
     }
 
     private static IEnumerable<NodeInfo> Staying(NodeInfo[] nodes) =>
-        nodes.Where(node => !node.IsGoing).Select(node => node with { State = NodeState.Normal });
+        nodes.Where(node => !node.IsDeparting).Select(node => node with { State = NodeState.Normal });
 
     internal static ClusterMap Finished(ClusterMapDraft draft)
     {
         Check.That(draft.Moves.All(move => move is null));
-        NodeInfo[] leaving = [.. draft.Nodes.Where(node => node.IsGoing)];
+        NodeInfo[] leaving = [.. draft.Nodes.Where(node => node.IsDeparting)];
         draft.Removed = [.. draft.Removed.Concat(leaving.Select(node => new RemovedNode(node.Id, node.Birth))).OrderBy(node => node.Id)];
         draft.Nodes = [.. Staying(draft.Nodes)];
         draft.Voters = VoterChoice.Choose(draft.Nodes, draft.Voters, draft.Level);

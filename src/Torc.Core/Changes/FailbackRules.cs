@@ -11,52 +11,52 @@ namespace Torc.Core.Changes;
 public static class FailbackRules
 {
     /// <summary>Whether the data center is back but replicas are missing, as after a canceled failback.</summary>
-    public static bool IsUnfinished(ClusterMap map, string dataCentre)
+    public static bool IsUnfinished(ClusterMap map, string dataCenter)
     {
-        if (map.IsChanging || map.Nodes.All(node => node.DataCentre != dataCentre)
-            || map.Failovers.All.LastOrDefault(past => past.DataCentre == dataCentre) is not { AwaitsFailback: false })
+        if (map.IsChanging || map.Nodes.All(node => node.DataCenter != dataCenter)
+            || map.Failovers.All.LastOrDefault(past => past.DataCenter == dataCenter) is not { AwaitsFailback: false })
             return false;
-        int wanted = PlacementPart.CopiesOf(PlacementPart.Of([.. map.Nodes], map.Copies));
+        int wanted = PlacementPart.TotalReplicas(PlacementPart.Of([.. map.Nodes], map.WantedReplicas));
         return Enumerable.Range(0, map.PartitionCount).Any(partition => map.ReplicasOf(partition).Length < wanted);
     }
 
     /// <summary>Restores the former replica count. The draft must already list the joining nodes.</summary>
-    internal static string? Restore(ClusterMap map, ClusterMapDraft draft, string dataCentre)
+    internal static string? Restore(ClusterMap map, ClusterMapDraft draft, string dataCenter)
     {
-        if (draft.Failovers.Find(dataCentre) is not { } failover)
-            return IsUnfinished(map, dataCentre) ? null : NotLost(dataCentre);
-        int nodes = draft.Nodes.Count(node => node.DataCentre == dataCentre);
+        if (draft.Failovers.Find(dataCenter) is not { } failover)
+            return IsUnfinished(map, dataCenter) ? null : NotLost(dataCenter);
+        int nodes = draft.Nodes.Count(node => node.DataCenter == dataCenter);
         int needed = Math.Clamp(failover.Replicas, 1, failover.Nodes.Count);
         if (nodes < needed)
         {
-            return $"Too few nodes of data center {dataCentre} are waiting to join: {nodes} of at least {needed}. Stop "
+            return $"Too few nodes of data center {dataCenter} are waiting to join: {nodes} of at least {needed}. Stop "
                 + "its nodes, move their data directories aside, and start them with the same commands. Start new "
-                + $"machines with --dc {dataCentre} and --seeds.";
+                + $"machines with --dc {dataCenter} and --seeds.";
         }
-        if (WithReplicasOf(failover, draft.Copies) is not { } copies)
+        if (WithReplicasOf(failover, draft.WantedReplicas) is not { } factor)
             return $"A key can have at most {ReplicaSet.ReplicasMax} replicas. Lower the count with 'torc copies'.";
-        draft.Copies = copies;
-        return Forget(draft, dataCentre);
+        draft.WantedReplicas = factor;
+        return Forget(draft, dataCenter);
     }
 
-    internal static string? Forget(ClusterMapDraft draft, string dataCentre)
+    internal static string? Forget(ClusterMapDraft draft, string dataCenter)
     {
-        if (draft.Failovers.Find(dataCentre) is null)
-            return NotLost(dataCentre);
-        draft.Failovers = draft.Failovers.Close(dataCentre);
+        if (draft.Failovers.Find(dataCenter) is null)
+            return NotLost(dataCenter);
+        draft.Failovers = draft.Failovers.Close(dataCenter);
         return null;
     }
 
-    private static ReplicationFactor? WithReplicasOf(Failover failover, ReplicationFactor copies)
+    private static ReplicationFactor? WithReplicasOf(Failover failover, ReplicationFactor factor)
     {
         // The operator may have raised a cluster-wide factor since the failover, to make up for the lost replicas.
-        if (!copies.IsByDataCentre)
-            return copies.Total + Math.Clamp(failover.FormerTotal - copies.Total, 0, failover.Replicas);
+        if (!factor.IsByDataCenter)
+            return factor.Total + Math.Clamp(failover.FormerTotal - factor.Total, 0, failover.Replicas);
         return failover.Replicas == 0
-            ? copies
-            : ReplicationFactor.Of([.. copies.ByDataCentre, new(failover.DataCentre, failover.Replicas)], out _);
+            ? factor
+            : ReplicationFactor.Of([.. factor.ByDataCenter, new(failover.DataCenter, failover.Replicas)], out _);
     }
 
-    private static string NotLost(string dataCentre) =>
-        $"Data center {dataCentre} is not declared lost. 'torc status' lists the data centers that are.";
+    private static string NotLost(string dataCenter) =>
+        $"Data center {dataCenter} is not declared lost. 'torc status' lists the data centers that are.";
 }

@@ -20,7 +20,7 @@ namespace Torc.Core.Changes;
 /// <param name="IsInSync">Returns whether the member's replica of a partition is in sync.</param>
 public sealed record LiveMember(ulong Birth, ulong MapEpoch, Func<int, bool> IsInSync);
 
-public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnlyDictionary<ushort, LiveMember> alive)
+public sealed class FailoverPlanner(ClusterMap map, string dataCenter, IReadOnlyDictionary<ushort, LiveMember> alive)
 {
     private IEnumerable<NodeInfo> Lost => map.Nodes.Where(node => !Survives(node.Id));
 
@@ -55,12 +55,12 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
                    partition, [], [.. map.ReplicasOf(partition).ToArray().Except(SurvivorsOf(partition))]),
         ];
         int replicas = Partitions.Sum(partition => SurvivorsOf(partition).Length);
-        if (replicas < map.PartitionCount * first.Copies.Total)
-            risks = [.. risks, $"Some keys will have too few replicas until you run 'torc copies {first.Copies}'."];
+        if (replicas < map.PartitionCount * first.WantedReplicas.Total)
+            risks = [.. risks, $"Some keys will have too few replicas until you run 'torc copies {first.WantedReplicas}'."];
         return new PlacementPlan(null, first, changes, replicas, risks);
     }
 
-    private static string Named(IEnumerable<NodeInfo> nodes) =>
+    private static string ListNodes(IEnumerable<NodeInfo> nodes) =>
         string.Join(", ", nodes.Select(static node => $"node {node.Id}"));
 
     private bool Survives(ushort node) => alive.ContainsKey(node) && !map.IsLost(node);
@@ -76,21 +76,21 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
             return $"A failover requires cluster level {ClusterLevel.Failovers}, but the cluster is at level "
                 + $"{map.Level}. Use 'torc recover-voters' and 'torc remove' instead.";
         }
-        if (map.Nodes.All(node => node.DataCentre != dataCentre))
+        if (map.Nodes.All(node => node.DataCenter != dataCenter))
         {
-            return $"No member is in data center {dataCentre}. The data centers are "
-                + $"{string.Join(", ", map.Nodes.Select(static node => node.DataCentre).Distinct())}.";
+            return $"No member is in data center {dataCenter}. The data centers are "
+                + $"{string.Join(", ", map.Nodes.Select(static node => node.DataCenter).Distinct())}.";
         }
-        if (Named(Survivors.Where(node => node.DataCentre == dataCentre)) is { Length: > 0 } reachable)
+        if (ListNodes(Survivors.Where(node => node.DataCenter == dataCenter)) is { Length: > 0 } reachable)
         {
-            return $"Data center {dataCentre} is still reachable ({reachable}). Stop all of its nodes, and ask a node "
+            return $"Data center {dataCenter} is still reachable ({reachable}). Stop all of its nodes, and ask a node "
                 + "of another data center. To retire a working data center, use 'torc copies' and 'torc leave'.";
         }
         if (Lost.All(node => map.IsLost(node.Id)))
             return "The failover is already in progress. Watch it with 'torc progress'.";
         if (map.Removed.Count + Lost.Count() >= ClusterMap.RemovedMax)
             return $"A cluster can record at most {ClusterMap.RemovedMax} removed nodes.";
-        if (Named(Survivors.Where(HasOtherMap)) is { Length: > 0 } differing)
+        if (ListNodes(Survivors.Where(HasOtherMap)) is { Length: > 0 } differing)
         {
             return $"Not all survivors have confirmed this node's cluster map ({differing}). Try again in a moment. If "
                 + "this persists, check the network between the survivors.";
@@ -110,9 +110,9 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
 
     private IEnumerable<string> Risks()
     {
-        string down = Named(Lost.Where(node => node.DataCentre != dataCentre && node.State != NodeState.Gone));
+        string down = ListNodes(Lost.Where(node => node.DataCenter != dataCenter && node.State != NodeState.Gone));
         if (down.Length > 0)
-            yield return $"Nodes outside {dataCentre} are down too ({down}), and would be removed permanently.";
+            yield return $"Nodes outside {dataCenter} are down too ({down}), and would be removed permanently.";
         if (Partitions.Count(MayLoseWrites) is > 0 and int exposed)
         {
             yield return $"QUORUM writes may be lost and transactions split, because in {exposed} of "
@@ -153,16 +153,16 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
         }
         if (Partitions.Any(MayLoseWrites))
             draft.Feeds = map.Feeds.WithLostWrites();
-        string[] sites = [.. OtherLostDataCentres(), dataCentre];
-        draft.Copies =
-            ReplicationFactor.Of(map.Copies.ByDataCentre.Where(part => !sites.Contains(part.DataCentre)), out _)
+        string[] sites = [.. OtherLostDataCenters(), dataCenter];
+        draft.WantedReplicas =
+            ReplicationFactor.Of(map.WantedReplicas.ByDataCenter.Where(part => !sites.Contains(part.DataCenter)), out _)
             ?? ReplicationFactor.Spread(Partitions.Max(partition => SurvivorsOf(partition).Length));
         ILookup<string, NodeInfo> lost =
-            Lost.ToLookup(node => sites.Contains(node.DataCentre) ? node.DataCentre : dataCentre);
+            Lost.ToLookup(node => sites.Contains(node.DataCenter) ? node.DataCenter : dataCenter);
         foreach ((int index, string site) in sites.Index())
         {
-            int evenShare = (map.Copies.Total - draft.Copies.Total + index) / sites.Length;
-            int dropped = map.Copies.IsByDataCentre ? map.Copies.In(site) : evenShare;
+            int evenShare = (map.WantedReplicas.Total - draft.WantedReplicas.Total + index) / sites.Length;
+            int dropped = map.WantedReplicas.IsByDataCenter ? map.WantedReplicas.In(site) : evenShare;
             draft.Failovers = draft.Failovers.Add(Record(site, dropped, lost[site]));
         }
         return draft.ToMap();
@@ -171,10 +171,10 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
     /// <summary>
     /// The other data centers that a forced failover gives up entirely. Each gets a record, for its own failback.
     /// </summary>
-    private IEnumerable<string> OtherLostDataCentres() => Lost
-        .Where(node => node.DataCentre != dataCentre && node.State != NodeState.Gone)
-        .Select(static node => node.DataCentre)
-        .Except(Survivors.Select(static node => node.DataCentre));
+    private IEnumerable<string> OtherLostDataCenters() => Lost
+        .Where(node => node.DataCenter != dataCenter && node.State != NodeState.Gone)
+        .Select(static node => node.DataCenter)
+        .Except(Survivors.Select(static node => node.DataCenter));
 
     /// <summary>
     /// Builds a data center's failover record, merging in the record of any earlier attempt that a survivor's failure
@@ -190,7 +190,7 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCentre, IReadOnly
         IEnumerable<int> totals = map.Failovers.AwaitingFailback.Select(static failover => failover.FormerTotal);
         return new Failover(Math.Max(id, 1), site, replicas, [.. nodes.Union(earlier?.Nodes ?? [])])
         {
-            FormerTotal = totals.Append(map.Copies.Total).Max(),
+            FormerTotal = totals.Append(map.WantedReplicas.Total).Max(),
         };
     }
 }

@@ -38,7 +38,7 @@ public static class RecoverySources
     {
         if (!map.IsNewcomer(partition, receiver) || !HasGoneReplica(map, partition) || !AppliesTo(map))
             return null;
-        (int Partition, ushort Receiver, ushort[] Sources)[] copies =
+        (int Partition, ushort Receiver, ushort[] Sources)[] transfers =
         [
             .. from pending in Interleave(map, Enumerable.Range(0, map.PartitionCount).Where(map.IsPending))
                from node in map.PendingOf(pending).ToArray()
@@ -48,13 +48,13 @@ public static class RecoverySources
 
         // Until a transfer is assigned, its load is divided equally among its possible sources.
         var load = new Dictionary<ushort, double>();
-        foreach ((_, _, ushort[] sources) in copies)
+        foreach ((_, _, ushort[] sources) in transfers)
             Share(sources, 1);
-        foreach (var copy in copies.Where(copy => copy.Sources.Length > 0))
+        foreach (var transfer in transfers.Where(transfer => transfer.Sources.Length > 0))
         {
-            Share(copy.Sources, -1);
-            ushort source = copy.Sources.MinBy(node => load[node]);
-            if (copy.Partition == partition && copy.Receiver == receiver)
+            Share(transfer.Sources, -1);
+            ushort source = transfer.Sources.MinBy(node => load[node]);
+            if (transfer.Partition == partition && transfer.Receiver == receiver)
                 return source;
             load[source]++;
         }
@@ -71,7 +71,7 @@ public static class RecoverySources
     private static ushort[] NearestSources(ClusterMap map, int partition, ushort receiver)
     {
         ushort[] all = Array.FindAll(map.ReplicasOf(partition).ToArray(), node => !IsGone(map, node));
-        ushort[] local = Array.FindAll(all, node => map.DataCentreOf(node) == map.DataCentreOf(receiver));
+        ushort[] local = Array.FindAll(all, node => map.DataCenterOf(node) == map.DataCenterOf(receiver));
         return local.Length > 0 ? local : all;
     }
 

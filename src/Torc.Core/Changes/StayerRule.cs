@@ -13,30 +13,30 @@ namespace Torc.Core.Changes;
 /// This happens only when a set shrinks, for example from 3 to 2 or from 5 to 3. The rule is applied to the entire set
 /// and to each data center, so that local consistency levels keep their guarantees too.
 /// </remarks>
-public static class StayerRule
+public static class RetainedReplicaRule
 {
     /// <summary>Whether the node stays in the set of a partition with a pending move, and has to catch up before the move ends.</summary>
     public static bool MustCatchUp(ClusterMap map, int partition, ushort node)
     {
-        ReadOnlySpan<ushort> present = map.ReplicasOf(partition), then = map.PendingOf(partition);
-        if (!present.Contains(node) || !then.Contains(node))
+        ReadOnlySpan<ushort> current = map.ReplicasOf(partition), target = map.PendingOf(partition);
+        if (!current.Contains(node) || !target.Contains(node))
             return false;
-        int dataCentre = map.DataCentreOf(node);
-        return MayLack(map, present, then, null) || MayLack(map, present, then, dataCentre);
+        int dataCenter = map.DataCenterOf(node);
+        return MayMissWrites(map, current, target, null) || MayMissWrites(map, current, target, dataCenter);
     }
 
-    private static bool MayLack(ClusterMap map, ReadOnlySpan<ushort> present, ReadOnlySpan<ushort> then, int? dataCentre)
+    private static bool MayMissWrites(ClusterMap map, ReadOnlySpan<ushort> current, ReadOnlySpan<ushort> target, int? dataCenter)
     {
-        int now = 0, later = 0, stay = 0;
-        foreach (ushort node in present)
-            now += IsIn(map, node, dataCentre) ? 1 : 0;
-        foreach (ushort node in then)
+        int currentCount = 0, targetCount = 0, retainedCount = 0;
+        foreach (ushort node in current)
+            currentCount += IsIn(map, node, dataCenter) ? 1 : 0;
+        foreach (ushort node in target)
         {
-            later += IsIn(map, node, dataCentre) ? 1 : 0;
-            stay += IsIn(map, node, dataCentre) && present.Contains(node) ? 1 : 0;
+            targetCount += IsIn(map, node, dataCenter) ? 1 : 0;
+            retainedCount += IsIn(map, node, dataCenter) && current.Contains(node) ? 1 : 0;
         }
-        return Math.Min(stay, Levels.LeftOutByQuorum(now)) > Levels.LeftOutByQuorum(later);
+        return Math.Min(retainedCount, Levels.LeftOutByQuorum(currentCount)) > Levels.LeftOutByQuorum(targetCount);
     }
 
-    private static bool IsIn(ClusterMap map, ushort node, int? dataCentre) => dataCentre is null || map.DataCentreOf(node) == dataCentre;
+    private static bool IsIn(ClusterMap map, ushort node, int? dataCenter) => dataCenter is null || map.DataCenterOf(node) == dataCenter;
 }

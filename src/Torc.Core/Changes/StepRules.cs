@@ -13,10 +13,10 @@ public interface IPlacementReports
     ulong MapEpochOf(ushort node);
 
     /// <summary>Whether the node's replica of a partition is in sync, as of that epoch.</summary>
-    bool IsComplete(ushort node, int partition);
+    bool IsInSync(ushort node, int partition);
 
     /// <summary>
-    /// Whether a replica that remains in a shrinking set still has to catch up (<see cref="StayerRule"/>), as of that
+    /// Whether a replica that remains in a shrinking set still has to catch up (<see cref="RetainedReplicaRule"/>), as of that
     /// epoch.
     /// </summary>
     bool IsBehind(ushort node, int partition);
@@ -32,16 +32,16 @@ public static class StepRules
     /// <summary>
     /// Whether a pending move may end. Enough current replicas must refuse requests from before the move that the rest
     /// cannot form a quorum. Every new replica must be in sync. A majority of the new set must be in sync and have
-    /// finished any catch-up that <see cref="StayerRule"/> requires.
+    /// finished any catch-up that <see cref="RetainedReplicaRule"/> requires.
     /// </summary>
     public static bool MayComplete(ClusterMap map, int partition, IPlacementReports reports)
     {
-        ReadOnlySpan<ushort> present = map.ReplicasOf(partition), then = map.PendingOf(partition);
-        if (then.IsEmpty || !IsFenced(map, partition, present, reports) || !HasMajorities(map, partition, then, reports))
+        ReadOnlySpan<ushort> current = map.ReplicasOf(partition), target = map.PendingOf(partition);
+        if (target.IsEmpty || !IsFenced(map, partition, current, reports) || !HasMajorities(map, partition, target, reports))
             return false;
-        foreach (ushort node in then)
+        foreach (ushort node in target)
         {
-            if (!present.Contains(node) && !IsWhole(map, partition, node, reports))
+            if (!current.Contains(node) && !IsConfirmedInSync(map, partition, node, reports))
                 return false;
         }
         return true;
@@ -53,10 +53,10 @@ public static class StepRules
     /// </summary>
     public static bool CanServe(ClusterMap map, int partition, Func<ushort, bool> isAlive)
     {
-        ReadOnlySpan<ushort> then = map.MoveOf(partition)!.Replicas;
-        foreach (ushort node in then)
+        ReadOnlySpan<ushort> target = map.MoveOf(partition)!.Replicas;
+        foreach (ushort node in target)
         {
-            (int members, int alive) = Count(map, then, node, isAlive);
+            (int members, int alive) = Count(map, target, node, isAlive);
             if (alive < members - Levels.LeftOutByQuorum(members))
                 return false;
         }
@@ -86,7 +86,7 @@ public static class StepRules
     {
         foreach (ushort node in set)
         {
-            (int members, int fenced) = Count(map, set, node, other => AnswersByThis(map, partition, other, reports));
+            (int members, int fenced) = Count(map, set, node, other => HasCurrentEpoch(map, partition, other, reports));
             int gone = Count(map, set, node, other => map.NodeOf(other)!.State == NodeState.Gone).Suit;
             if (fenced < Math.Min(Levels.LeftOutByQuorum(members) + 1, members - gone))
                 return false;
@@ -98,8 +98,8 @@ public static class StepRules
     {
         foreach (ushort node in set)
         {
-            (int members, int whole) = Count(map, set, node, other => IsWhole(map, partition, other, reports) && !reports.IsBehind(other, partition));
-            if (whole < members - Levels.LeftOutByQuorum(members))
+            (int members, int inSync) = Count(map, set, node, other => IsConfirmedInSync(map, partition, other, reports) && !reports.IsBehind(other, partition));
+            if (inSync < members - Levels.LeftOutByQuorum(members))
                 return false;
         }
         return true;
@@ -108,22 +108,22 @@ public static class StepRules
     /// <summary>
     /// Counts the members of a set in the node's data center, and how many of them match a predicate.
     /// </summary>
-    private static (int Members, int Suit) Count(ClusterMap map, ReadOnlySpan<ushort> set, ushort node, Func<ushort, bool> suits)
+    private static (int Members, int Suit) Count(ClusterMap map, ReadOnlySpan<ushort> set, ushort node, Func<ushort, bool> matches)
     {
-        int members = 0, suit = 0;
+        int members = 0, matching = 0;
         foreach (ushort other in set)
         {
-            if (map.DataCentreOf(other) != map.DataCentreOf(node))
+            if (map.DataCenterOf(other) != map.DataCenterOf(node))
                 continue;
             members++;
-            suit += suits(other) ? 1 : 0;
+            matching += matches(other) ? 1 : 0;
         }
-        return (members, suit);
+        return (members, matching);
     }
 
-    private static bool AnswersByThis(ClusterMap map, int partition, ushort node, IPlacementReports reports) =>
+    private static bool HasCurrentEpoch(ClusterMap map, int partition, ushort node, IPlacementReports reports) =>
         reports.MapEpochOf(node) >= map.EpochOf(partition);
 
-    private static bool IsWhole(ClusterMap map, int partition, ushort node, IPlacementReports reports) =>
-        AnswersByThis(map, partition, node, reports) && reports.IsComplete(node, partition);
+    private static bool IsConfirmedInSync(ClusterMap map, int partition, ushort node, IPlacementReports reports) =>
+        HasCurrentEpoch(map, partition, node, reports) && reports.IsInSync(node, partition);
 }

@@ -20,7 +20,7 @@ public sealed class HybridClock(Actor actor)
     public ulong Latest => _last;
 
     /// <summary>Switches to a new actor after the node has joined a cluster and received its ID.</summary>
-    public void Assume(Actor assigned) => Actor = assigned;
+    public void SetActor(Actor assigned) => Actor = assigned;
 
     /// <summary>The next version: above everything issued or observed so far, and above <paramref name="above"/>.</summary>
     public Version Stamp(Instant now, Version above)

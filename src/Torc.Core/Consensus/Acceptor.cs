@@ -60,13 +60,13 @@ public sealed class Acceptor
         if (message.Epoch != _electorate.Epoch)
         {
             // This reply reveals no promise, only the epoch of the map, which is already durable.
-            Wait(from, new ConsensusMessage(ConsensusKind.OtherEpoch, _electorate.Epoch, _self, message.Ballot, Ballot.None, default));
+            QueueReply(from, new ConsensusMessage(ConsensusKind.OtherEpoch, _electorate.Epoch, _self, message.Ballot, Ballot.None, default));
             return;
         }
         if (!IsVoter || message.Ballot == Ballot.None)
             return;
         if (message.Ballot < _state.Promised)
-            Reply(ConsensusKind.Outbid, message.Ballot, _state.Promised, default, from);
+            Reply(ConsensusKind.Preempted, message.Ballot, _state.Promised, default, from);
         else if (message.Kind == ConsensusKind.Prepare)
             Promise(message.Ballot, from);
         else if (!message.Value.IsEmpty)
@@ -110,28 +110,28 @@ public sealed class Acceptor
     private void Promise(Ballot ballot, ushort from)
     {
         if (ballot > _state.Promised)
-            Become(_state with { Promised = ballot });
+            SetState(_state with { Promised = ballot });
         Reply(ConsensusKind.Promised, ballot, _state.Accepted, _state.Value, from);
     }
 
     private void Accept(ConsensusMessage message, ushort from)
     {
         if (_state.Accepted != message.Ballot)
-            Become(_state with { Promised = message.Ballot, Accepted = message.Ballot, Value = message.Value });
+            SetState(_state with { Promised = message.Ballot, Accepted = message.Ballot, Value = message.Value });
         Check.That(_state.Value.Span.SequenceEqual(message.Value.Span));
         Reply(ConsensusKind.Accepted, message.Ballot, message.Ballot, default, from);
     }
 
-    private void Become(AcceptorState state)
+    private void SetState(AcceptorState state)
     {
         _state = state;
         _stateNumber++;
     }
 
     private void Reply(ConsensusKind kind, Ballot ballot, Ballot accepted, ReadOnlyMemory<byte> value, ushort to) =>
-        Wait(to, new ConsensusMessage(kind, _electorate.Epoch, _self, ballot, accepted, value));
+        QueueReply(to, new ConsensusMessage(kind, _electorate.Epoch, _self, ballot, accepted, value));
 
-    private void Wait(ushort to, ConsensusMessage message) => _waiting.Enqueue((_stateNumber, new Answer(to, message)));
+    private void QueueReply(ushort to, ConsensusMessage message) => _waiting.Enqueue((_stateNumber, new Answer(to, message)));
 
     private AcceptorState Blank(Electorate electorate) => new(electorate.Epoch, _self.Birth, Ballot.None, Ballot.None, default);
 

@@ -23,7 +23,7 @@ public enum ConsensusKind : byte
     /// <summary>
     /// Rejects a request. <see cref="ConsensusMessage.Accepted"/> is the higher ballot that was promised.
     /// </summary>
-    Outbid = 5,
+    Preempted = 5,
 
     /// <summary>
     /// The sender has a different cluster map, whose epoch is in <see cref="ConsensusMessage.Epoch"/>.

@@ -69,7 +69,7 @@ public sealed class Proposer
 
     private enum Phase
     {
-        Resting,
+        Idle,
         Preparing,
         Accepting,
         Pausing,
@@ -114,16 +114,16 @@ public sealed class Proposer
             case ConsensusKind.OtherEpoch when message.Epoch < Epoch:
                 VoterBehind = message.Sender.Node;
                 break;
-            case ConsensusKind.Outbid when message.Epoch == Epoch && message.Accepted > CurrentBallot:
+            case ConsensusKind.Preempted when message.Epoch == Epoch && message.Accepted > CurrentBallot:
                 _highestSeen = Math.Max(_highestSeen, message.Accepted.Round);
                 Pause(now);
                 break;
             case ConsensusKind.Promised when message.Epoch == Epoch && _phase == Phase.Preparing:
-                Promised(message, voter, now);
+                OnPromise(message, voter, now);
                 break;
             case ConsensusKind.Accepted when message.Epoch == Epoch && _phase == Phase.Accepting && IsMajorityWith(voter):
                 Decide(_value);
-                Tell(ConsensusKind.Decided, _value);
+                Broadcast(ConsensusKind.Decided, _value);
                 break;
         }
     }
@@ -142,9 +142,9 @@ public sealed class Proposer
     /// <summary>Dequeues the next message to send.</summary>
     public bool TakeMessage(out ushort to, out ConsensusMessage message)
     {
-        bool isThere = _outbox.TryDequeue(out (ushort To, ConsensusMessage Message) next);
+        bool hasMessage = _outbox.TryDequeue(out (ushort To, ConsensusMessage Message) next);
         (to, message) = next;
-        return isThere;
+        return hasMessage;
     }
 
     private Ballot CurrentBallot => new(_round, _actor);
@@ -158,10 +158,10 @@ public sealed class Proposer
         _value = _own;
         _phase = Phase.Preparing;
         _wakeMicros = now.MonotonicMicros + _tunables.AttemptTimeoutMs * Instant.MicrosPerMs;
-        Tell(ConsensusKind.Prepare, default);
+        Broadcast(ConsensusKind.Prepare, default);
     }
 
-    private void Promised(ConsensusMessage message, int voter, Instant now)
+    private void OnPromise(ConsensusMessage message, int voter, Instant now)
     {
         if (message.Accepted > _highestAccepted)
         {
@@ -173,7 +173,7 @@ public sealed class Proposer
         _answered = 0;
         _phase = Phase.Accepting;
         _wakeMicros = now.MonotonicMicros + _tunables.AttemptTimeoutMs * Instant.MicrosPerMs;
-        Tell(ConsensusKind.Accept, _value);
+        Broadcast(ConsensusKind.Accept, _value);
     }
 
     private bool IsMajorityWith(int voter)
@@ -204,11 +204,11 @@ public sealed class Proposer
     private void End(ProposalOutcome outcome)
     {
         Outcome = outcome;
-        _phase = Phase.Resting;
+        _phase = Phase.Idle;
         _outbox.Clear();
     }
 
-    private void Tell(ConsensusKind kind, ReadOnlyMemory<byte> value)
+    private void Broadcast(ConsensusKind kind, ReadOnlyMemory<byte> value)
     {
         var message = new ConsensusMessage(kind, Epoch, _self, CurrentBallot, Ballot.None, value);
         foreach (Voter voter in _electorate.Voters)

@@ -6,7 +6,7 @@ using Torc.Core.Cells.Streams;
 namespace Torc.Core.Feeds;
 
 /// <summary>An element as its row stores it. A stream entry has its ID and its fields (see FeedEntry).</summary>
-public readonly record struct ChangedElement(byte[] Name, byte[] Value, double Score = 0, long DeadlineMs = 0)
+public readonly record struct ChangedElement(byte[] Name, byte[] Value, double Score = 0, long ExpiryMs = 0)
 {
     /// <summary>The index in a list: before the change if it was removed, and afterward if it was added.</summary>
     public int Index { get; init; }
@@ -42,19 +42,19 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
             CompareEntries(new StreamView(before).Blocks, new StreamView(after).Blocks);
             return;
         }
-        ElementReader old = new(kind, before, beforeMs), now = new(kind, after, afterMs);
-        int oldLeft = old.Count(), nowLeft = now.Count();
+        ElementReader old = new(kind, before, beforeMs), updated = new(kind, after, afterMs);
+        int oldLeft = old.Count(), updatedLeft = updated.Count();
         old.MoveNext();
-        now.MoveNext();
-        while (oldLeft + nowLeft > 0 && !IsTooLarge)
+        updated.MoveNext();
+        while (oldLeft + updatedLeft > 0 && !IsTooLarge)
         {
             // After a mismatch, only the side with more elements left advances, so that the two line up again.
-            bool isSame = oldLeft > 0 && nowLeft > 0 && AreSame(old, now);
-            bool advancesOld = isSame || oldLeft >= nowLeft, advancesNow = isSame || nowLeft >= oldLeft;
+            bool isSame = oldLeft > 0 && updatedLeft > 0 && AreSame(old, updated);
+            bool advancesOld = isSame || oldLeft >= updatedLeft, advancesUpdated = isSame || updatedLeft >= oldLeft;
             if (advancesOld)
                 Advance(ref old, ref oldLeft, isSame ? null : Removed);
-            if (advancesNow)
-                Advance(ref now, ref nowLeft, isSame ? null : Added);
+            if (advancesUpdated)
+                Advance(ref updated, ref updatedLeft, isSame ? null : Added);
         }
     }
 
@@ -82,9 +82,9 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
         }
     }
 
-    private static bool AreSame(in ElementReader old, in ElementReader now) =>
-        old.Name.SequenceEqual(now.Name) && old.Value.SequenceEqual(now.Value)
-        && old.Score == now.Score && old.DeadlineMs == now.DeadlineMs;
+    private static bool AreSame(in ElementReader old, in ElementReader updated) =>
+        old.Name.SequenceEqual(updated.Name) && old.Value.SequenceEqual(updated.Value)
+        && old.Score == updated.Score && old.ExpiryMs == updated.ExpiryMs;
 
     /// <summary>
     /// Finds the list index at a byte offset by binary search. Every element takes at least a byte, which narrows the
@@ -119,7 +119,7 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
     {
         left--;
         if (to is not null)
-            Add(to, elements, elements.Header - 1 - elements.Left, isLast: left == 0);
+            Add(to, elements, elements.DeclaredCount - 1 - elements.Left, isLast: left == 0);
         elements.MoveNext();
     }
 
@@ -137,7 +137,7 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
     private void Add(List<ChangedElement> to, in ElementReader element, int index, bool isLast)
     {
         _bytes += element.Name.Length + element.Value.Length + ElementOverheadBytes;
-        to.Add(new ChangedElement(element.Name.ToArray(), element.Value.ToArray(), element.Score, element.DeadlineMs)
+        to.Add(new ChangedElement(element.Name.ToArray(), element.Value.ToArray(), element.Score, element.ExpiryMs)
         {
             Index = index,
             IsLast = isLast,
@@ -179,16 +179,16 @@ public sealed class ElementDifference(RowKind kind, int bytesMax)
     /// <summary>Entries never change, so their IDs are enough to compare.</summary>
     private void CompareEntries(StreamBlocks before, StreamBlocks after)
     {
-        StreamEntries old = new(before, StreamId.Zero, StreamId.Max), now = new(after, StreamId.Zero, StreamId.Max);
-        for (bool hasOld = old.MoveNext(), hasNow = now.MoveNext(); (hasOld || hasNow) && !IsTooLarge;)
+        StreamEntries old = new(before, StreamId.Zero, StreamId.Max), updated = new(after, StreamId.Zero, StreamId.Max);
+        for (bool hasOld = old.MoveNext(), hasUpdated = updated.MoveNext(); (hasOld || hasUpdated) && !IsTooLarge;)
         {
-            int order = !hasNow ? -1 : !hasOld ? 1 : old.Id.CompareTo(now.Id);
+            int order = !hasUpdated ? -1 : !hasOld ? 1 : old.Id.CompareTo(updated.Id);
             if (order < 0)
                 Add(Removed, old);
             else if (order > 0)
-                Add(Added, now);
+                Add(Added, updated);
             hasOld = order > 0 ? hasOld : old.MoveNext();
-            hasNow = order < 0 ? hasNow : now.MoveNext();
+            hasUpdated = order < 0 ? hasUpdated : updated.MoveNext();
         }
     }
 

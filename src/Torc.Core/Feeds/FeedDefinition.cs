@@ -46,12 +46,12 @@ public enum FeedFault : byte
 /// <param name="Id">The epoch of the map that added the feed, so it is never reused.</param>
 /// <param name="Name">Unique in the cluster, across all databases.</param>
 /// <param name="Database">The number by which clients select the database.</param>
-/// <param name="Place">
+/// <param name="StorageId">
 /// The number under which the database's rows are stored. It is fixed, because SWAPDB is refused for a database with a
 /// feed.
 /// </param>
 /// <param name="Prefix">The prefix of the keys that the feed covers. It may be empty.</param>
-public sealed record FeedDefinition(ulong Id, string Name, byte Database, byte Place, byte[] Prefix)
+public sealed record FeedDefinition(ulong Id, string Name, byte Database, byte StorageId, byte[] Prefix)
 {
     public const int NameLengthMax = 64;
     public const int PrefixBytesMax = 1_024;
@@ -115,6 +115,6 @@ public sealed record FeedDefinition(ulong Id, string Name, byte Database, byte P
     public static bool IsValidName(string name) => IsValidName(Encoding.UTF8.GetBytes(name));
 
     /// <summary>Whether a write of the key must be captured for this feed.</summary>
-    public bool Covers(byte place, ReadOnlySpan<byte> key) =>
-        place == Place && IsCapturing && key.StartsWith(Prefix) && !FeedKeys.IsReserved(key);
+    public bool Covers(byte storageId, ReadOnlySpan<byte> key) =>
+        storageId == StorageId && IsCapturing && key.StartsWith(Prefix) && !FeedKeys.IsReserved(key);
 }

@@ -15,7 +15,7 @@ public static class FeedSteps
         feed = feed with
         {
             Id = draft.Epoch,
-            Place = map.Places.PlaceOf(feed.Database),
+            StorageId = map.StorageIds.StorageIdOf(feed.Database),
             StartMs = Math.Max(feed.StartMs, map.Feeds.RetiredMs + 1),
         };
         draft.Feeds = new FeedTable(map.Feeds.All.Add(feed), map.Feeds.RetiredMs);

@@ -13,7 +13,7 @@ public sealed class FeedTable
     /// </summary>
     public const int FeedsMax = 64;
 
-    private readonly FeedDefinition[][] _capturingByPlace = [];
+    private readonly FeedDefinition[][] _capturingByStorageId = [];
 
     internal FeedTable(ImmutableArray<FeedDefinition> all, long retiredMs)
     {
@@ -22,9 +22,9 @@ public sealed class FeedTable
         IsEmpty = all.IsEmpty;
         if (IsEmpty)
             return;
-        _capturingByPlace = new FeedDefinition[KeyspaceSettings.UserKeyspacesMax][];
-        for (int place = 0; place < _capturingByPlace.Length; place++)
-            _capturingByPlace[place] = [.. all.Where(feed => feed.Place == place && feed.IsCapturing)];
+        _capturingByStorageId = new FeedDefinition[KeyspaceSettings.UserKeyspacesMax][];
+        for (int storageId = 0; storageId < _capturingByStorageId.Length; storageId++)
+            _capturingByStorageId[storageId] = [.. all.Where(feed => feed.StorageId == storageId && feed.IsCapturing)];
     }
 
     public static FeedTable None { get; } = new([], 0);
@@ -40,17 +40,17 @@ public sealed class FeedTable
     /// <summary>
     /// The feeds that capture writes in the database with a storage number (see <see cref="DatabaseMapping"/>).
     /// </summary>
-    public ReadOnlySpan<FeedDefinition> At(byte place) =>
-        place < _capturingByPlace.Length ? _capturingByPlace[place] : default;
+    public ReadOnlySpan<FeedDefinition> At(byte storageId) =>
+        storageId < _capturingByStorageId.Length ? _capturingByStorageId[storageId] : default;
 
     /// <summary>Whether a write of the key must be captured for any feed.</summary>
-    public bool Covers(byte place, ReadOnlySpan<byte> key) => !IsEmpty && FirstCovering(place, key) is not null;
+    public bool Covers(byte storageId, ReadOnlySpan<byte> key) => !IsEmpty && FirstCovering(storageId, key) is not null;
 
-    public FeedDefinition? FirstCovering(byte place, ReadOnlySpan<byte> key)
+    public FeedDefinition? FirstCovering(byte storageId, ReadOnlySpan<byte> key)
     {
-        foreach (FeedDefinition feed in At(place))
+        foreach (FeedDefinition feed in At(storageId))
         {
-            if (feed.Covers(place, key))
+            if (feed.Covers(storageId, key))
                 return feed;
         }
         return null;
@@ -100,10 +100,10 @@ public sealed class FeedTable
 
     /// <summary>Finds the feed, in any state, that a stream key belongs to.</summary>
     public bool TryFindStream(
-        byte place, ReadOnlySpan<byte> key, [NotNullWhen(true)] out FeedDefinition? feed, out int index)
+        byte storageId, ReadOnlySpan<byte> key, [NotNullWhen(true)] out FeedDefinition? feed, out int index)
     {
         feed = FeedKeys.TryParseStream(key, out ReadOnlySpan<byte> name, out index)
-            && Find(name) is { } named && named.Place == place && index < named.Streams ? named : null;
+            && Find(name) is { } named && named.StorageId == storageId && index < named.Streams ? named : null;
         return feed is not null;
     }
 }

@@ -24,7 +24,7 @@ internal static class FeedTableCodec
             to.WriteUInt64(feed.Id);
             ClusterMapCodec.WriteText(to, feed.Name);
             to.WriteByte(feed.Database);
-            to.WriteByte(feed.Place);
+            to.WriteByte(feed.StorageId);
             to.WriteBlob(feed.Prefix);
             to.WriteByte((byte)feed.State);
             to.WriteUInt16((ushort)feed.Streams);
@@ -81,7 +81,7 @@ internal static class FeedTableCodec
 
     private static bool IsValid(FeedDefinition feed, ClusterMapDraft map) =>
         feed.Id <= map.Epoch && FeedDefinition.IsValidName(feed.Name) && Enum.IsDefined(feed.State)
-        && feed.SnapshotPartitions < map.Replicas.Length && feed.Place == map.Places.PlaceOf(feed.Database) && feed is
+        && feed.SnapshotPartitions < map.Replicas.Length && feed.StorageId == map.StorageIds.StorageIdOf(feed.Database) && feed is
         {
             Id: > 0,
             Database: < KeyspaceSettings.UserKeyspacesMax,

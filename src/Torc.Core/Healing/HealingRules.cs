@@ -52,7 +52,7 @@ internal sealed class HealingRules
         {
             if (!member.IsAlive || member.Load is null)
                 return $"node {member.Id} is unreachable too, which may be a network partition";
-            if (!member.IsWhole)
+            if (!member.IsInSync)
                 return $"node {member.Id} has replicas that are not in sync";
         }
         bool hasOnlyReplica = Enumerable.Range(0, map.PartitionCount)
@@ -65,7 +65,7 @@ internal sealed class HealingRules
     {
         NodeInfo old = cluster.Map.NodeOf(dead)!;
         IEnumerable<NodeInfo> spares = cluster.Candidates
-            .Where(spare => spare.DataCentre == old.DataCentre)
+            .Where(spare => spare.DataCenter == old.DataCenter)
             .OrderBy(spare => spare.Rack != old.Rack);
         foreach (NodeInfo spare in spares)
         {

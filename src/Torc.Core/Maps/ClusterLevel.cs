@@ -36,7 +36,7 @@ public static class ClusterLevel
     public const byte Newest = 9;
 
     /// <summary>From this level on a map can have a replication factor for each data center.</summary>
-    public const byte CopiesByDataCentre = 3;
+    public const byte ReplicasByDataCenter = 3;
 
     /// <summary>
     /// From this level on a write is sent once to each remote data center, where a replica relays it.
@@ -47,10 +47,10 @@ public static class ClusterLevel
     public const byte GoneNodes = 3;
 
     /// <summary>From this level on tombstones are collected.</summary>
-    public const byte GarbageFloors = 3;
+    public const byte GcWatermarks = 3;
 
     /// <summary>From this level on read-modify-write commands are atomic.</summary>
-    public const byte ExactChanges = 4;
+    public const byte AtomicUpdates = 4;
 
     /// <summary>From this level on keys hold collections.</summary>
     public const byte Collections = 5;
@@ -59,7 +59,7 @@ public static class ClusterLevel
     public const byte Publications = 5;
 
     /// <summary>From this level on a map can record the effect of SWAPDB.</summary>
-    public const byte KeyspacePlaces = 5;
+    public const byte SwappedDatabases = 5;
 
     /// <summary>
     /// From this level on a counter that is incremented at a local consistency level has a total for each coordinator.
@@ -76,7 +76,7 @@ public static class ClusterLevel
     /// From this level on a cache can advance a GC watermark while some nodes are down, and reads carry their
     /// coordinator's watermark.
     /// </summary>
-    public const byte FloorsOfMajorities = 5;
+    public const byte MajorityWatermarks = 5;
 
     /// <summary>From this level on nodes report their load, and a map can hold the autoscaler's state.</summary>
     public const byte Scaling = 5;
@@ -85,7 +85,7 @@ public static class ClusterLevel
     public const byte HotKeys = 5;
 
     /// <summary>From this level on replicas keep prefix indexes for prefix watches.</summary>
-    public const byte Rosters = 5;
+    public const byte PrefixIndexes = 5;
 
     /// <summary>
     /// From this level on a database can be linearizable or keep siblings, and a new replica learns the other replicas'
@@ -100,7 +100,7 @@ public static class ClusterLevel
     /// From this level on GC watermarks advance without gone nodes, because every node keeps rejecting writes below the
     /// watermark after a restart.
     /// </summary>
-    public const byte FloorsWithoutGone = 6;
+    public const byte WatermarksWithoutGone = 6;
 
     /// <summary>From this level on nodes ping silent peers, and hedge the requests that wait for them.</summary>
     public const byte StallDetection = 7;
@@ -133,7 +133,7 @@ public static class ClusterLevel
     public const byte Dialects = 7;
 
     /// <summary>From this level on the record of a hash with field TTLs has a flag, by which INFO counts it.</summary>
-    public const byte FieldDeadlineFlags = 7;
+    public const byte FieldExpiryFlags = 7;
 
     /// <summary>
     /// From this level on an SQL scan can read exact decimals, and refuse values that do not fit their column.

@@ -26,11 +26,11 @@ public sealed class ClusterMap
     private readonly ushort[]?[]? _members;
     private readonly int _partitionShift;
     private readonly ulong[] _partitionEpochs;
-    private readonly ushort[] _places; // by node ID: its index in Nodes plus 1, or 0
-    private readonly ushort[] _dataCentres;
-    private readonly uint _placesWithSiblings;
-    private readonly uint _activeActivePlaces;
-    private readonly uint _fencedPlaces;
+    private readonly ushort[] _indexById; // by node ID: its index in Nodes plus 1, or 0
+    private readonly ushort[] _dataCenters;
+    private readonly uint _siblingsMask;
+    private readonly uint _activeActiveMask;
+    private readonly uint _fencedMask;
     private int[]? _replicaCounts; // in the order of Nodes, computed on first use
     private Tuple<ushort, ushort[]>? _lastPartitionsOf;
 
@@ -40,16 +40,16 @@ public sealed class ClusterMap
         Level = draft.Level;
         ClusterId = draft.ClusterId;
         Epoch = draft.Epoch;
-        Copies = draft.Copies;
+        WantedReplicas = draft.WantedReplicas;
         Nodes = draft.Nodes;
         Removed = draft.Removed;
         Voters = draft.Voters;
         Keyspaces = draft.Keyspaces;
-        Places = draft.Places;
-        LinearizablePlaces = PlacesWith(static keyspace => keyspace.Policy == KeyspacePolicy.Linearizable);
-        _placesWithSiblings = PlacesWith(static keyspace => keyspace.Policy == KeyspacePolicy.Siblings);
-        _activeActivePlaces = PlacesWith(static keyspace => keyspace.Policy == KeyspacePolicy.ActiveActive);
-        _fencedPlaces = PlacesWith(static keyspace => keyspace.FenceEpoch != 0);
+        StorageIds = draft.StorageIds;
+        LinearizableMask = MaskOf(static keyspace => keyspace.Policy == KeyspacePolicy.Linearizable);
+        _siblingsMask = MaskOf(static keyspace => keyspace.Policy == KeyspacePolicy.Siblings);
+        _activeActiveMask = MaskOf(static keyspace => keyspace.Policy == KeyspacePolicy.ActiveActive);
+        _fencedMask = MaskOf(static keyspace => keyspace.FenceEpoch != 0);
         Users = draft.Users;
         Indexes = draft.Indexes;
         Scaling = draft.Scaling;
@@ -59,18 +59,18 @@ public sealed class ClusterMap
         _partitionEpochs = draft.PartitionEpochs;
         _moves = draft.Moves.Any(move => move is not null) ? draft.Moves : null;
         IsChanging = _moves is not null || Nodes.Any(static node => node.State != NodeState.Normal);
-        _places = new ushort[draft.Nodes[^1].Id + 1];
-        _dataCentres = new ushort[_places.Length];
+        _indexById = new ushort[draft.Nodes[^1].Id + 1];
+        _dataCenters = new ushort[_indexById.Length];
         var names = new List<string>();
-        int place = 0;
+        int index = 0;
         foreach (NodeInfo node in draft.Nodes)
         {
-            _places[node.Id] = (ushort)(++place);
-            if (!names.Contains(node.DataCentre))
-                names.Add(node.DataCentre);
-            _dataCentres[node.Id] = (ushort)names.IndexOf(node.DataCentre);
+            _indexById[node.Id] = (ushort)(++index);
+            if (!names.Contains(node.DataCenter))
+                names.Add(node.DataCenter);
+            _dataCenters[node.Id] = (ushort)names.IndexOf(node.DataCenter);
         }
-        DataCentreCount = names.Count;
+        DataCenterCount = names.Count;
         ReplicasPerPartition = draft.Replicas.Max(replicas => replicas.Length);
         _replicas = new ushort[PartitionCount * ReplicasPerPartition];
         _counts = new byte[PartitionCount];
@@ -106,10 +106,10 @@ public sealed class ClusterMap
     public IReadOnlyList<KeyspaceSettings> Keyspaces { get; }
 
     /// <summary>Maps each database to the storage number of its rows, which SWAPDB changes.</summary>
-    public DatabaseMapping Places { get; }
+    public DatabaseMapping StorageIds { get; }
 
     /// <summary>A bit for the storage number of each linearizable database.</summary>
-    public uint LinearizablePlaces { get; }
+    public uint LinearizableMask { get; }
 
     /// <summary>The ACL users, which are opaque to this layer. Empty until users are configured.</summary>
     public ReadOnlyMemory<byte> Users { get; }
@@ -130,10 +130,10 @@ public sealed class ClusterMap
     public bool IsFailingOver { get; }
 
     /// <summary>The configured replication factor, either cluster-wide or per data center.</summary>
-    public ReplicationFactor Copies { get; }
+    public ReplicationFactor WantedReplicas { get; }
 
     /// <summary>The configured number of replicas of each key, summed over all data centers.</summary>
-    public int ReplicationFactor => Copies.Total;
+    public int ReplicationFactor => WantedReplicas.Total;
 
     /// <summary>
     /// The largest actual replica count of any partition. It is below the replication factor if there are too few
@@ -204,9 +204,9 @@ public sealed class ClusterMap
     /// Whether the database with a storage number uses sloppy quorums, in which hints count. Returns false for an
     /// unknown database.
     /// </summary>
-    public bool IsSloppy(byte place)
+    public bool IsSloppy(byte storageId)
     {
-        byte keyspace = Places.NameOf(place);
+        byte keyspace = StorageIds.DatabaseOf(storageId);
         for (int index = 0; index < Keyspaces.Count; index++)
         {
             if (Keyspaces[index].Id == keyspace)
@@ -216,26 +216,26 @@ public sealed class ClusterMap
     }
 
     /// <summary>Returns the conflict policy of the database with a storage number.</summary>
-    public KeyspacePolicy PolicyAt(byte place) =>
-        (LinearizablePlaces | _placesWithSiblings | _activeActivePlaces) == 0
-            || place >= KeyspaceSettings.UserKeyspacesMax ? KeyspacePolicy.Lww
-        : (LinearizablePlaces >> place & 1) != 0 ? KeyspacePolicy.Linearizable
-        : (_placesWithSiblings >> place & 1) != 0 ? KeyspacePolicy.Siblings
-        : (_activeActivePlaces >> place & 1) != 0 ? KeyspacePolicy.ActiveActive
+    public KeyspacePolicy PolicyAt(byte storageId) =>
+        (LinearizableMask | _siblingsMask | _activeActiveMask) == 0
+            || storageId >= KeyspaceSettings.UserKeyspacesMax ? KeyspacePolicy.Lww
+        : (LinearizableMask >> storageId & 1) != 0 ? KeyspacePolicy.Linearizable
+        : (_siblingsMask >> storageId & 1) != 0 ? KeyspacePolicy.Siblings
+        : (_activeActiveMask >> storageId & 1) != 0 ? KeyspacePolicy.ActiveActive
         : KeyspacePolicy.Lww;
 
-    public bool HasActiveActive => _activeActivePlaces != 0;
+    public bool HasActiveActive => _activeActiveMask != 0;
 
-    public bool HasFences => _fencedPlaces != 0;
+    public bool HasFences => _fencedMask != 0;
 
     /// <summary>Whether the conflict policy of the database with a storage number is being changed.</summary>
-    public bool IsFenced(byte place) => place < KeyspaceSettings.UserKeyspacesMax && (_fencedPlaces >> place & 1) != 0;
+    public bool IsFenced(byte storageId) => storageId < KeyspaceSettings.UserKeyspacesMax && (_fencedMask >> storageId & 1) != 0;
 
     public bool IsReplica(int partition, ushort node) => ReplicasOf(partition).Contains(node);
 
     /// <summary>Counts the partitions that have a replica on the node.</summary>
     public int CountReplicasOn(ushort node) =>
-        PlaceOf(node) is >= 0 and int place ? (_replicaCounts ??= CountReplicas())[place] : 0;
+        IndexOf(node) is >= 0 and int index ? (_replicaCounts ??= CountReplicas())[index] : 0;
 
     private int[] CountReplicas()
     {
@@ -243,7 +243,7 @@ public sealed class ClusterMap
         for (int partition = 0; partition < PartitionCount; partition++)
         {
             foreach (ushort node in ReplicasOf(partition))
-                counts[PlaceOf(node)]++;
+                counts[IndexOf(node)]++;
         }
         return counts;
     }
@@ -254,14 +254,14 @@ public sealed class ClusterMap
     /// <summary>
     /// Returns a member's index in <see cref="Nodes"/>, or -1. IDs have gaps, because they are never reused.
     /// </summary>
-    public int PlaceOf(ushort id) => id < _places.Length ? _places[id] - 1 : -1;
+    public int IndexOf(ushort id) => id < _indexById.Length ? _indexById[id] - 1 : -1;
 
-    public NodeInfo? NodeOf(ushort id) => PlaceOf(id) is >= 0 and int place ? Nodes[place] : null;
+    public NodeInfo? NodeOf(ushort id) => IndexOf(id) is >= 0 and int index ? Nodes[index] : null;
 
-    public int DataCentreCount { get; }
+    public int DataCenterCount { get; }
 
     /// <summary>Returns the index of the node's data center, which is valid only within this map.</summary>
-    public int DataCentreOf(ushort node) => _dataCentres[node];
+    public int DataCenterOf(ushort node) => _dataCenters[node];
 
     /// <summary>Whether the node is a former member, which may never return.</summary>
     public bool IsRemoved(ushort id) => Removed.Any(node => node.Id == id);
@@ -274,7 +274,7 @@ public sealed class ClusterMap
     /// may have admitted nodes.
     /// </summary>
     public bool IsFenced(ushort id) =>
-        PlaceOf(id) >= 0 ? IsLost(id) : id <= NodeIdMax && (IsFailingOver || IsRemoved(id));
+        IndexOf(id) >= 0 ? IsLost(id) : id <= NodeIdMax && (IsFailingOver || IsRemoved(id));
 
     /// <summary>
     /// Whether the map lists the node with this birth (data directory ID), and has not declared it lost.
@@ -300,9 +300,9 @@ public sealed class ClusterMap
 
     public void Encode(ByteWriter to) => ClusterMapCodec.Write(to, this);
 
-    private uint PlacesWith(Func<KeyspaceSettings, bool> matches) => Keyspaces
+    private uint MaskOf(Func<KeyspaceSettings, bool> matches) => Keyspaces
         .Where(keyspace => matches(keyspace) && keyspace.Id < KeyspaceSettings.UserKeyspacesMax)
-        .Aggregate(0u, (places, keyspace) => places | 1u << Places.PlaceOf(keyspace.Id));
+        .Aggregate(0u, (mask, keyspace) => mask | 1u << StorageIds.StorageIdOf(keyspace.Id));
 
     private static ushort[]?[]? MembersOfPending(ClusterMapDraft draft)
     {

@@ -34,8 +34,8 @@ internal static class ClusterMapCodec
         to.WriteUInt64(map.Epoch);
         to.WriteUInt32((uint)map.PartitionCount);
         to.WriteByte((byte)map.ReplicationFactor);
-        if (map.Level >= ClusterLevel.CopiesByDataCentre)
-            WriteByDataCentre(to, map.Copies);
+        if (map.Level >= ClusterLevel.ReplicasByDataCenter)
+            WriteByDataCenter(to, map.WantedReplicas);
         to.WriteUInt16((ushort)map.Nodes.Count);
         foreach (NodeInfo node in map.Nodes)
         {
@@ -66,8 +66,8 @@ internal static class ClusterMapCodec
         ReadOnlyMemory<byte>[] blobs =
             [map.Users, map.Indexes, map.Scaling, map.Failovers.Encode(), FeedTableCodec.Encode(map.Feeds)];
         int written = Array.FindLastIndex(blobs, static blob => !blob.IsEmpty) + 1;
-        if (!map.Places.AreOwn || written > 0)
-            to.Write(map.Places.All);
+        if (!map.StorageIds.IsIdentity || written > 0)
+            to.Write(map.StorageIds.All);
         foreach (ReadOnlyMemory<byte> blob in blobs.AsSpan(0, written))
             to.WriteBlob(blob.Span);
     }
@@ -80,7 +80,7 @@ internal static class ClusterMapCodec
         WriteText(to, node.Host);
         to.WriteUInt16((ushort)node.RespPort);
         to.WriteUInt16((ushort)node.HttpPort);
-        WriteText(to, node.DataCentre);
+        WriteText(to, node.DataCenter);
         WriteText(to, node.Rack);
         to.WriteUInt32((uint)node.Weight);
     }
@@ -113,9 +113,9 @@ internal static class ClusterMapCodec
             return false;
         ulong clusterId = from.ReadUInt64(), epoch = from.ReadUInt64();
         uint partitionCount = from.ReadUInt32();
-        ReplicationFactor? copies = ReadCopies(ref from, level);
+        ReplicationFactor? factor = ReadFactor(ref from, level);
         int nodeCount = from.ReadUInt16();
-        if (from.Failed || copies is null || partitionCount is 0 or > ClusterMap.PartitionsMax || nodeCount is 0 or > ClusterMap.NodesMax)
+        if (from.Failed || factor is null || partitionCount is 0 or > ClusterMap.PartitionsMax || nodeCount is 0 or > ClusterMap.NodesMax)
             return false;
 
         var draft = new ClusterMapDraft
@@ -123,7 +123,7 @@ internal static class ClusterMapCodec
             Level = level,
             ClusterId = clusterId,
             Epoch = epoch,
-            Copies = copies,
+            WantedReplicas = factor,
             Nodes = new NodeInfo[nodeCount],
             Removed = [],
             Voters = [],
@@ -155,11 +155,11 @@ internal static class ClusterMapCodec
     {
         if (from.Failed || from.Complete)
             return true;
-        if (!DatabaseMapping.TryOf(from.Take(KeyspaceSettings.UserKeyspacesMax), out DatabaseMapping? places))
+        if (!DatabaseMapping.TryOf(from.Take(KeyspaceSettings.UserKeyspacesMax), out DatabaseMapping? mapping))
             return false;
-        draft.Places = places;
+        draft.StorageIds = mapping;
         if (from.Complete)
-            return !places.AreOwn;
+            return !mapping.IsIdentity;
         draft.Users = from.ReadBlob().ToArray();
         if (from.Complete)
             return !draft.Users.IsEmpty;
@@ -182,31 +182,31 @@ internal static class ClusterMapCodec
         return true;
     }
 
-    private static void WriteByDataCentre(ByteWriter to, ReplicationFactor copies)
+    private static void WriteByDataCenter(ByteWriter to, ReplicationFactor factor)
     {
-        to.WriteByte((byte)copies.ByDataCentre.Count);
-        foreach ((string dataCentre, int number) in copies.ByDataCentre)
+        to.WriteByte((byte)factor.ByDataCenter.Count);
+        foreach ((string dataCenter, int number) in factor.ByDataCenter)
         {
-            WriteText(to, dataCentre);
+            WriteText(to, dataCenter);
             to.WriteByte((byte)number);
         }
     }
 
     /// <summary>Reads the replication factor. Returns null if it is invalid or not in canonical form.</summary>
-    private static ReplicationFactor? ReadCopies(ref ByteReader from, byte level)
+    private static ReplicationFactor? ReadFactor(ref ByteReader from, byte level)
     {
-        int total = from.ReadByte(), dataCentres = level >= ClusterLevel.CopiesByDataCentre ? from.ReadByte() : 0;
-        if (dataCentres == 0)
+        int total = from.ReadByte(), dataCenters = level >= ClusterLevel.ReplicasByDataCenter ? from.ReadByte() : 0;
+        if (dataCenters == 0)
             return total is > 0 and <= ReplicaSet.ReplicasMax ? ReplicationFactor.Spread(total) : null;
-        var listed = new List<DataCentreReplicas>();
-        for (int left = dataCentres; left > 0; left--)
+        var listed = new List<DataCenterReplicas>();
+        for (int left = dataCenters; left > 0; left--)
         {
-            if (!TryReadText(ref from, out string? dataCentre))
+            if (!TryReadText(ref from, out string? dataCenter))
                 return null;
-            listed.Add(new DataCentreReplicas(dataCentre, from.ReadByte()));
+            listed.Add(new DataCenterReplicas(dataCenter, from.ReadByte()));
         }
-        ReplicationFactor? copies = from.Failed ? null : ReplicationFactor.Of(listed, out _);
-        return copies is not null && copies.Total == total && copies.ByDataCentre.SequenceEqual(listed) ? copies : null;
+        ReplicationFactor? factor = from.Failed ? null : ReplicationFactor.Of(listed, out _);
+        return factor is not null && factor.Total == total && factor.ByDataCenter.SequenceEqual(listed) ? factor : null;
     }
 
     private static bool TryReadNodes(ref ByteReader from, ClusterMapDraft draft)
@@ -235,25 +235,25 @@ internal static class ClusterMapCodec
         if (!TryReadText(ref from, out string? peerAddress) || !TryReadText(ref from, out string? host))
             return false;
         int respPort = from.ReadUInt16(), httpPort = from.ReadUInt16();
-        if (!TryReadText(ref from, out string? dataCentre) || !TryReadText(ref from, out string? rack))
+        if (!TryReadText(ref from, out string? dataCenter) || !TryReadText(ref from, out string? rack))
             return false;
         uint weight = from.ReadUInt32();
         if (from.Failed || weight is 0 or > int.MaxValue)
             return false;
-        node = new NodeInfo(id, peerAddress, host, respPort, httpPort, dataCentre, rack, (int)weight, birth);
+        node = new NodeInfo(id, peerAddress, host, respPort, httpPort, dataCenter, rack, (int)weight, birth);
         return true;
     }
 
     private static bool TryReadKeyspace(ref ByteReader from, [NotNullWhen(true)] out KeyspaceSettings? keyspace)
     {
-        byte id = from.ReadByte(), read = from.ReadByte(), write = from.ReadByte(), ways = from.ReadByte();
-        bool isFenced = (ways & FencedBit) != 0;
+        byte id = from.ReadByte(), read = from.ReadByte(), write = from.ReadByte(), flags = from.ReadByte();
+        bool isFenced = (flags & FencedBit) != 0;
         ulong fenceEpoch = isFenced ? from.ReadUInt64() : 0;
-        var policy = (KeyspacePolicy)((ways & ~(FencedBit | OrderBits)) >> 1);
-        keyspace = new KeyspaceSettings(id, (ConsistencyLevel)read, (ConsistencyLevel)write, (ways & 1) != 0, policy)
+        var policy = (KeyspacePolicy)((flags & ~(FencedBit | OrderBits)) >> 1);
+        keyspace = new KeyspaceSettings(id, (ConsistencyLevel)read, (ConsistencyLevel)write, (flags & 1) != 0, policy)
         {
             FenceEpoch = fenceEpoch,
-            PipelineOrder = (PipelineOrder)((ways & OrderBits) >> OrderShift),
+            PipelineOrder = (PipelineOrder)((flags & OrderBits) >> OrderShift),
         };
         return !from.Failed && isFenced == (fenceEpoch != 0);
     }

@@ -12,7 +12,7 @@ internal sealed class ClusterMapDraft
 
     public required ulong Epoch { get; set; }
 
-    public required ReplicationFactor Copies { get; set; }
+    public required ReplicationFactor WantedReplicas { get; set; }
 
     public required NodeInfo[] Nodes { get; set; }
 
@@ -22,7 +22,7 @@ internal sealed class ClusterMapDraft
 
     public required KeyspaceSettings[] Keyspaces { get; set; }
 
-    public DatabaseMapping Places { get; set; } = DatabaseMapping.Own;
+    public DatabaseMapping StorageIds { get; set; } = DatabaseMapping.Identity;
 
     public ReadOnlyMemory<byte> Users { get; set; }
 
@@ -50,12 +50,12 @@ internal sealed class ClusterMapDraft
             Level = map.Level,
             ClusterId = map.ClusterId,
             Epoch = map.Epoch + 1,
-            Copies = map.Copies,
+            WantedReplicas = map.WantedReplicas,
             Nodes = [.. map.Nodes],
             Removed = [.. map.Removed],
             Voters = [.. map.Voters],
             Keyspaces = [.. map.Keyspaces],
-            Places = map.Places,
+            StorageIds = map.StorageIds,
             Users = map.Users,
             Indexes = map.Indexes,
             Scaling = map.Scaling,

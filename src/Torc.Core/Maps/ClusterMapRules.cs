@@ -13,9 +13,9 @@ internal static class ClusterMapRules
     {
         if (!ClusterLevel.IsKnown(map.Level))
             return "level";
-        if (map.Copies.IsByDataCentre && map.Level < ClusterLevel.CopiesByDataCentre)
+        if (map.WantedReplicas.IsByDataCenter && map.Level < ClusterLevel.ReplicasByDataCenter)
             return "the cluster level does not support a replication factor per data center";
-        if (!map.Places.AreOwn && map.Level < ClusterLevel.KeyspacePlaces)
+        if (!map.StorageIds.IsIdentity && map.Level < ClusterLevel.SwappedDatabases)
             return "the cluster level does not support swapped databases";
         if (map.Users.Length > (map.Level < ClusterLevel.Users ? 0 : ClusterMap.UsersBytesMax))
             return "the users exceed the size limit of the cluster level";
@@ -53,7 +53,7 @@ internal static class ClusterMapRules
                 return $"id {node.Id}";
             if (node.Weight < 1 || node.RespPort is < 0 or > ushort.MaxValue || node.HttpPort is < 0 or > ushort.MaxValue)
                 return $"weight or port of node {node.Id}";
-            if (!Fits(node.PeerAddress) || !Fits(node.Host) || !Fits(node.DataCentre) || !Fits(node.Rack))
+            if (!Fits(node.PeerAddress) || !Fits(node.Host) || !Fits(node.DataCenter) || !Fits(node.Rack))
                 return $"a name or address of node {node.Id} is too long";
             if (!Enum.IsDefined(node.State) || (node.State == NodeState.Gone && level < ClusterLevel.GoneNodes))
                 return $"state of node {node.Id}";

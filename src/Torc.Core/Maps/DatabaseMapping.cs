@@ -10,49 +10,49 @@ namespace Torc.Core.Maps;
 public sealed class DatabaseMapping
 {
     /// <summary>The mapping in which each database is stored under its own number.</summary>
-    public static readonly DatabaseMapping Own = new([.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(static id => (byte)id)]);
+    public static readonly DatabaseMapping Identity = new([.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(static id => (byte)id)]);
 
-    private readonly byte[] _places; // indexed by database number
-    private readonly byte[] _names; // indexed by storage number
+    private readonly byte[] _storageIds; // indexed by database number
+    private readonly byte[] _databases; // indexed by storage number
 
-    private DatabaseMapping(byte[] places)
+    private DatabaseMapping(byte[] storageIds)
     {
-        _places = places;
-        _names = new byte[places.Length];
-        for (int name = 0; name < places.Length; name++)
-            _names[places[name]] = (byte)name;
+        _storageIds = storageIds;
+        _databases = new byte[storageIds.Length];
+        for (int database = 0; database < storageIds.Length; database++)
+            _databases[storageIds[database]] = (byte)database;
     }
 
-    public bool AreOwn => AreSame(Own);
+    public bool IsIdentity => AreSame(Identity);
 
     /// <summary>The storage number of each database.</summary>
-    public ReadOnlySpan<byte> All => _places;
+    public ReadOnlySpan<byte> All => _storageIds;
 
     /// <summary>
     /// Returns a database's storage number. Internal keyspaces, which clients cannot select, map to themselves.
     /// </summary>
-    public byte PlaceOf(byte keyspace) => keyspace < _places.Length ? _places[keyspace] : keyspace;
+    public byte StorageIdOf(byte keyspace) => keyspace < _storageIds.Length ? _storageIds[keyspace] : keyspace;
 
     /// <summary>Returns the client-visible database number for a storage number.</summary>
-    public byte NameOf(byte place) => place < _names.Length ? _names[place] : place;
+    public byte DatabaseOf(byte storageId) => storageId < _databases.Length ? _databases[storageId] : storageId;
 
-    public bool AreSame(DatabaseMapping other) => ReferenceEquals(this, other) || _places.AsSpan().SequenceEqual(other._places);
+    public bool AreSame(DatabaseMapping other) => ReferenceEquals(this, other) || _storageIds.AsSpan().SequenceEqual(other._storageIds);
 
     public DatabaseMapping Exchanged(byte one, byte other)
     {
-        byte[] places = [.. _places];
-        (places[one], places[other]) = (places[other], places[one]);
-        return new DatabaseMapping(places);
+        byte[] storageIds = [.. _storageIds];
+        (storageIds[one], storageIds[other]) = (storageIds[other], storageIds[one]);
+        return new DatabaseMapping(storageIds);
     }
 
     /// <summary>Returns false unless the bytes are a permutation of the storage numbers.</summary>
-    public static bool TryOf(ReadOnlySpan<byte> places, [NotNullWhen(true)] out DatabaseMapping? all)
+    public static bool TryOf(ReadOnlySpan<byte> storageIds, [NotNullWhen(true)] out DatabaseMapping? mapping)
     {
         uint seen = 0;
-        foreach (byte place in places)
-            seen |= place < KeyspaceSettings.UserKeyspacesMax ? 1u << place : 0;
-        bool isWhole = places.Length == KeyspaceSettings.UserKeyspacesMax && seen == (1u << KeyspaceSettings.UserKeyspacesMax) - 1;
-        all = isWhole ? new DatabaseMapping(places.ToArray()) : null;
-        return isWhole;
+        foreach (byte storageId in storageIds)
+            seen |= storageId < KeyspaceSettings.UserKeyspacesMax ? 1u << storageId : 0;
+        bool isPermutation = storageIds.Length == KeyspaceSettings.UserKeyspacesMax && seen == (1u << KeyspaceSettings.UserKeyspacesMax) - 1;
+        mapping = isPermutation ? new DatabaseMapping(storageIds.ToArray()) : null;
+        return isPermutation;
     }
 }

@@ -5,10 +5,10 @@ public sealed record LostNode(ushort Id, ulong Birth, string PeerAddress);
 
 /// <summary>The record of one declaration that a data center is lost.</summary>
 /// <param name="Id">A hash of the lost nodes, the survivors and the map that it was planned on. Never 0.</param>
-/// <param name="DataCentre">The data center that was declared lost.</param>
+/// <param name="DataCenter">The data center that was declared lost.</param>
 /// <param name="Replicas">The number of replicas per key that a failback restores.</param>
 /// <param name="Nodes">The fenced nodes. Empty once the data center is no longer expected back.</param>
-public sealed record Failover(ulong Id, string DataCentre, int Replicas, IReadOnlyList<LostNode> Nodes)
+public sealed record Failover(ulong Id, string DataCenter, int Replicas, IReadOnlyList<LostNode> Nodes)
 {
     /// <summary>
     /// The total replication factor before the earliest failover that was still awaiting its failback.

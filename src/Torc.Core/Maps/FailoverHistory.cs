@@ -41,13 +41,13 @@ public sealed class FailoverHistory
     public bool HasLost(ulong birth) => _lostBirths.Contains(birth);
 
     /// <summary>Returns the data center's failover if it is awaiting a failback, and otherwise null.</summary>
-    public Failover? Find(string dataCentre) =>
-        AwaitingFailback.FirstOrDefault(failover => failover.DataCentre == dataCentre);
+    public Failover? Find(string dataCenter) =>
+        AwaitingFailback.FirstOrDefault(failover => failover.DataCenter == dataCenter);
 
-    internal FailoverHistory Add(Failover failover) => new([.. Close(failover.DataCentre)._all, failover]);
+    internal FailoverHistory Add(Failover failover) => new([.. Close(failover.DataCenter)._all, failover]);
 
-    internal FailoverHistory Close(string dataCentre) =>
-        new(Array.ConvertAll(_all, known => known.DataCentre == dataCentre ? known with { Nodes = [] } : known));
+    internal FailoverHistory Close(string dataCenter) =>
+        new(Array.ConvertAll(_all, known => known.DataCenter == dataCenter ? known with { Nodes = [] } : known));
 
     internal FailoverHistory WithLostNode(LostNode node) =>
         new([.. _all[..^1], _all[^1] with { Nodes = [.. _all[^1].Nodes, node] }]);
@@ -61,7 +61,7 @@ public sealed class FailoverHistory
         foreach (Failover failover in _all)
         {
             to.WriteUInt64(failover.Id);
-            ClusterMapCodec.WriteText(to, failover.DataCentre);
+            ClusterMapCodec.WriteText(to, failover.DataCenter);
             to.WriteByte((byte)failover.Replicas);
             to.WriteByte((byte)failover.FormerTotal);
             to.WriteUInt16((ushort)failover.Nodes.Count);
@@ -95,7 +95,7 @@ public sealed class FailoverHistory
     private static Failover? Read(ref ByteReader from)
     {
         ulong id = from.ReadUInt64();
-        if (id == 0 || !ClusterMapCodec.TryReadText(ref from, out string? dataCentre))
+        if (id == 0 || !ClusterMapCodec.TryReadText(ref from, out string? dataCenter))
             return null;
         int replicas = from.ReadByte();
         int formerTotal = from.ReadByte();
@@ -110,6 +110,6 @@ public sealed class FailoverHistory
         }
         return from.Failed || Math.Max(replicas, formerTotal) > ReplicaSet.ReplicasMax
             ? null
-            : new Failover(id, dataCentre, replicas, nodes) { FormerTotal = formerTotal };
+            : new Failover(id, dataCenter, replicas, nodes) { FormerTotal = formerTotal };
     }
 }

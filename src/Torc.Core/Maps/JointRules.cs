@@ -22,7 +22,7 @@ public static class JointRules
     /// <summary>
     /// Whether a replica's reply counts toward a quorum. It must be in sync, or be a new replica in a pending move.
     /// </summary>
-    public static bool Counts(ClusterMap map, int partition, ushort node, bool isComplete) => isComplete || map.IsNewcomer(partition, node);
+    public static bool Counts(ClusterMap map, int partition, ushort node, bool isInSync) => isInSync || map.IsNewcomer(partition, node);
 
     /// <summary>Returns the quorum rule for a consistency level, which covers both sets if a move is pending.</summary>
     public static QuorumRule Of(ClusterMap map, ConsistencyLevel level, int partition, ushort coordinator)
@@ -31,12 +31,12 @@ public static class JointRules
         if (pending.IsEmpty)
             return LevelRules.Of(map, level, partition, coordinator);
         ReadOnlySpan<ushort> all = map.MembersOf(partition);
-        ReplicaSet then = ReplicaSet.Empty;
+        ReplicaSet target = ReplicaSet.Empty;
         foreach (ushort node in pending)
-            then = then.With(all.IndexOf(node));
+            target = target.With(all.IndexOf(node));
         QuorumRule rule = default;
         LevelRules.Require(ref rule, map, level, all, ReplicaSet.FirstOf(map.ReplicasOf(partition).Length), coordinator);
-        LevelRules.Require(ref rule, map, level, all, then, coordinator);
+        LevelRules.Require(ref rule, map, level, all, target, coordinator);
         return rule;
     }
 }

@@ -28,7 +28,7 @@ public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, Consistenc
     public const int DataKeyspacesMax = OutboxId + 1;
 
     /// <summary>Holds the chunks of values that are too large for one log record. It is local to this node.</summary>
-    public const byte PartsId = 252;
+    public const byte ChunksId = 252;
 
     /// <summary>Holds the tree nodes of paged values, in the partition of their key.</summary>
     public const byte NodesId = 251;

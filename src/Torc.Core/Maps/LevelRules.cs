@@ -36,13 +36,13 @@ public static class LevelRules
         switch (level)
         {
             case ConsistencyLevel.LocalOne or ConsistencyLevel.LocalQuorum:
-                ReplicaSet local = In(map, members, set, map.DataCentreOf(coordinator));
+                ReplicaSet local = In(map, members, set, map.DataCenterOf(coordinator));
                 rule.Require(local, Levels.Required(level, Math.Max(1, local.Count)));
                 break;
             case ConsistencyLevel.EachQuorum:
                 for (ReplicaSet left = set; !left.IsEmpty;)
                 {
-                    ReplicaSet together = In(map, members, left, map.DataCentreOf(members[left.First]));
+                    ReplicaSet together = In(map, members, left, map.DataCenterOf(members[left.First]));
                     rule.Require(together, Levels.Required(ConsistencyLevel.Quorum, together.Count));
                     left = left.Except(together);
                 }
@@ -57,13 +57,13 @@ public static class LevelRules
     /// <param name="map">The cluster map.</param>
     /// <param name="members">The node ID for each replica index.</param>
     /// <param name="set">The replicas to filter.</param>
-    /// <param name="dataCentre">An index from <see cref="ClusterMap.DataCentreOf"/>.</param>
-    public static ReplicaSet In(ClusterMap map, ReadOnlySpan<ushort> members, ReplicaSet set, int dataCentre)
+    /// <param name="dataCenter">An index from <see cref="ClusterMap.DataCenterOf"/>.</param>
+    public static ReplicaSet In(ClusterMap map, ReadOnlySpan<ushort> members, ReplicaSet set, int dataCenter)
     {
         ReplicaSet found = ReplicaSet.Empty;
         foreach (int replica in set)
         {
-            if (map.DataCentreOf(members[replica]) == dataCentre)
+            if (map.DataCenterOf(members[replica]) == dataCenter)
                 found = found.With(replica);
         }
         return found;

@@ -8,8 +8,8 @@ namespace Torc.Core.Maps;
 /// <param name="Host">The host name that is advertised to clients.</param>
 /// <param name="RespPort">Port of the Redis protocol.</param>
 /// <param name="HttpPort">Port of metrics, health and dashboard.</param>
-/// <param name="DataCentre">Failure domain; empty when there is only one.</param>
-/// <param name="Rack">Failure domain within the data centre; empty when there is only one.</param>
+/// <param name="DataCenter">Failure domain; empty when there is only one.</param>
+/// <param name="Rack">Failure domain within the data center; empty when there is only one.</param>
 /// <param name="Weight">The relative capacity, which is at least 1.</param>
 /// <param name="Birth">
 /// A random ID that is generated with the node's data directory. A different birth for the same node ID means that the
@@ -17,7 +17,7 @@ namespace Torc.Core.Maps;
 /// </param>
 /// <param name="State">The membership state, which the cluster decides and the node does not report itself.</param>
 public sealed record NodeInfo(
-    ushort Id, string PeerAddress, string Host, int RespPort, int HttpPort, string DataCentre, string Rack, int Weight, ulong Birth,
+    ushort Id, string PeerAddress, string Host, int RespPort, int HttpPort, string DataCenter, string Rack, int Weight, ulong Birth,
     NodeState State = NodeState.Normal)
 {
     /// <summary>
@@ -30,17 +30,17 @@ public sealed record NodeInfo(
     public const int WeightMax = 10_000;
 
     /// <summary>Whether a topology change is removing the node.</summary>
-    public bool IsGoing => State is NodeState.Leaving or NodeState.Gone;
+    public bool IsDeparting => State is NodeState.Leaving or NodeState.Gone;
 
     /// <summary>Whether both entries have the same peer and client addresses.</summary>
-    public bool IsReachedAs(NodeInfo other) => (PeerAddress, Host, RespPort, HttpPort) == (other.PeerAddress, other.Host, other.RespPort, other.HttpPort);
+    public bool HasSameAddresses(NodeInfo other) => (PeerAddress, Host, RespPort, HttpPort) == (other.PeerAddress, other.Host, other.RespPort, other.HttpPort);
 
     /// <summary>Returns a copy with the other entry's addresses.</summary>
-    public NodeInfo ReachedAs(NodeInfo other) =>
+    public NodeInfo WithAddressesOf(NodeInfo other) =>
         this with { PeerAddress = other.PeerAddress, Host = other.Host, RespPort = other.RespPort, HttpPort = other.HttpPort };
 
     /// <summary>Returns a copy without addresses. Peers cannot dial such a node, so it must contact them.</summary>
-    public NodeInfo Lost() => this with { PeerAddress = "", Host = "", RespPort = 0, HttpPort = 0 };
+    public NodeInfo WithoutAddresses() => this with { PeerAddress = "", Host = "", RespPort = 0, HttpPort = 0 };
 
     /// <summary>Writes the node in the cluster map's encoding, without its state.</summary>
     public void Encode(ByteWriter to) => ClusterMapCodec.WriteNode(to, this);

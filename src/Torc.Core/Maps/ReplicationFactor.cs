@@ -5,7 +5,7 @@ using Torc.Core.Replication;
 namespace Torc.Core.Maps;
 
 /// <summary>The number of replicas of each key in one data center.</summary>
-public sealed record DataCentreReplicas(string DataCentre, int Copies);
+public sealed record DataCenterReplicas(string DataCenter, int Replicas);
 
 /// <summary>
 /// The replication factor. It is either a single number such as <c>3</c>, which is spread evenly over the data centers,
@@ -16,56 +16,56 @@ public sealed class ReplicationFactor : IEquatable<ReplicationFactor>
     /// <summary>Describes the valid values, for help text and error messages.</summary>
     public const string Range = "1 to 16, or a count per data center such as dc1:3,dc2:2, at most 16 in total";
 
-    private ReplicationFactor(int total, DataCentreReplicas[] byDataCentre)
+    private ReplicationFactor(int total, DataCenterReplicas[] byDataCenter)
     {
         Total = total;
-        ByDataCentre = byDataCentre;
+        ByDataCenter = byDataCenter;
     }
 
     /// <summary>The number of replicas of each key, summed over all data centers.</summary>
     public int Total { get; }
 
     /// <summary>The count for each data center, in ordinal name order. Empty for a cluster-wide factor.</summary>
-    public IReadOnlyList<DataCentreReplicas> ByDataCentre { get; }
+    public IReadOnlyList<DataCenterReplicas> ByDataCenter { get; }
 
-    public bool IsByDataCentre => ByDataCentre.Count > 0;
+    public bool IsByDataCenter => ByDataCenter.Count > 0;
 
     /// <summary>Creates a cluster-wide factor, from 1 to <see cref="ReplicaSet.ReplicasMax"/>.</summary>
-    public static ReplicationFactor Spread(int copies)
+    public static ReplicationFactor Spread(int replicas)
     {
-        Check.That(copies is > 0 and <= ReplicaSet.ReplicasMax);
-        return new ReplicationFactor(copies, []);
+        Check.That(replicas is > 0 and <= ReplicaSet.ReplicasMax);
+        return new ReplicationFactor(replicas, []);
     }
 
     /// <summary>Converts a number to a cluster-wide factor.</summary>
-    public static implicit operator ReplicationFactor(int copies) => Spread(copies);
+    public static implicit operator ReplicationFactor(int replicas) => Spread(replicas);
 
     /// <summary>
     /// Creates a factor from counts per data center, in any order. If they are invalid, returns null and sets
     /// <paramref name="problem"/>.
     /// </summary>
-    public static ReplicationFactor? Of(IEnumerable<DataCentreReplicas> byDataCentre, out string problem)
+    public static ReplicationFactor? Of(IEnumerable<DataCenterReplicas> byDataCenter, out string problem)
     {
-        DataCentreReplicas[] sorted = [.. byDataCentre.OrderBy(centre => centre.DataCentre, StringComparer.Ordinal)];
+        DataCenterReplicas[] sorted = [.. byDataCenter.OrderBy(center => center.DataCenter, StringComparer.Ordinal)];
         problem = FindFault(sorted) ?? "";
-        return problem.Length == 0 ? new ReplicationFactor(sorted.Sum(centre => centre.Copies), sorted) : null;
+        return problem.Length == 0 ? new ReplicationFactor(sorted.Sum(center => center.Replicas), sorted) : null;
     }
 
     /// <summary>
     /// Parses the format of <see cref="ToString"/>, with the data centers in any order. On failure,
     /// <paramref name="problem"/> is an error message.
     /// </summary>
-    public static bool TryParse(string text, [NotNullWhen(true)] out ReplicationFactor? copies, out string problem)
+    public static bool TryParse(string text, [NotNullWhen(true)] out ReplicationFactor? factor, out string problem)
     {
-        copies = null;
+        factor = null;
         if (!text.Contains(':', StringComparison.Ordinal))
         {
             bool isNumber = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int total) && total is > 0 and <= ReplicaSet.ReplicasMax;
             problem = isNumber ? "" : $"'{text}' is not a valid replication factor. Use {Range}.";
-            copies = isNumber ? Spread(total) : null;
+            factor = isNumber ? Spread(total) : null;
             return isNumber;
         }
-        var byDataCentre = new List<DataCentreReplicas>();
+        var byDataCenter = new List<DataCenterReplicas>();
         foreach (string part in text.Split(','))
         {
             int colon = part.LastIndexOf(':');
@@ -74,19 +74,19 @@ public sealed class ReplicationFactor : IEquatable<ReplicationFactor>
                 problem = $"'{part}' is not a data center with a replica count. Use the form dc1:3,dc2:2.";
                 return false;
             }
-            byDataCentre.Add(new DataCentreReplicas(part[..colon].Trim(), number));
+            byDataCenter.Add(new DataCenterReplicas(part[..colon].Trim(), number));
         }
-        copies = Of(byDataCentre, out problem);
-        return copies is not null;
+        factor = Of(byDataCenter, out problem);
+        return factor is not null;
     }
 
     /// <summary>Returns a data center's replica count, or 0 if it is not listed.</summary>
-    public int In(string dataCentre)
+    public int In(string dataCenter)
     {
-        foreach (DataCentreReplicas centre in ByDataCentre)
+        foreach (DataCenterReplicas center in ByDataCenter)
         {
-            if (centre.DataCentre == dataCentre)
-                return centre.Copies;
+            if (center.DataCenter == dataCenter)
+                return center.Replicas;
         }
         return 0;
     }
@@ -97,41 +97,41 @@ public sealed class ReplicationFactor : IEquatable<ReplicationFactor>
     /// </summary>
     public string? FindUnknown(IReadOnlyList<NodeInfo> nodes)
     {
-        string[] known = [.. nodes.Where(node => !node.IsGoing).Select(node => node.DataCentre).Distinct().Order(StringComparer.Ordinal)];
-        DataCentreReplicas? unknown = ByDataCentre.FirstOrDefault(centre => !known.Contains(centre.DataCentre));
+        string[] known = [.. nodes.Where(node => !node.IsDeparting).Select(node => node.DataCenter).Distinct().Order(StringComparer.Ordinal)];
+        DataCenterReplicas? unknown = ByDataCenter.FirstOrDefault(center => !known.Contains(center.DataCenter));
         return unknown is null
             ? null
-            : $"No node is in data center {unknown.DataCentre}. There are nodes in {string.Join(", ", known)}.";
+            : $"No node is in data center {unknown.DataCenter}. There are nodes in {string.Join(", ", known)}.";
     }
 
-    public bool Equals(ReplicationFactor? other) => other is not null && Total == other.Total && ByDataCentre.SequenceEqual(other.ByDataCentre);
+    public bool Equals(ReplicationFactor? other) => other is not null && Total == other.Total && ByDataCenter.SequenceEqual(other.ByDataCenter);
 
     public override bool Equals(object? obj) => Equals(obj as ReplicationFactor);
 
     /// <summary>Only for in-memory hash tables. It must not be persisted or sent.</summary>
     public override int GetHashCode() => Total;
 
-    public override string ToString() => IsByDataCentre
-        ? string.Join(',', ByDataCentre.Select(centre => $"{centre.DataCentre}:{centre.Copies.ToString(CultureInfo.InvariantCulture)}"))
+    public override string ToString() => IsByDataCenter
+        ? string.Join(',', ByDataCenter.Select(center => $"{center.DataCenter}:{center.Replicas.ToString(CultureInfo.InvariantCulture)}"))
         : Total.ToString(CultureInfo.InvariantCulture);
 
-    private static string? FindFault(DataCentreReplicas[] sorted)
+    private static string? FindFault(DataCenterReplicas[] sorted)
     {
         for (int index = 0; index < sorted.Length; index++)
         {
-            (string name, int copies) = sorted[index];
+            (string name, int replicas) = sorted[index];
             if (name.Length == 0 || System.Text.Encoding.UTF8.GetByteCount(name) > ClusterMapRules.TextBytesMax)
                 return "The name of a data center must be 1 to 255 bytes long.";
-            if (index > 0 && sorted[index - 1].DataCentre == name)
+            if (index > 0 && sorted[index - 1].DataCenter == name)
                 return $"Data center {name} is listed twice.";
-            if (copies < 1)
-                return $"Data center {name} has a replica count of {copies}. "
+            if (replicas < 1)
+                return $"Data center {name} has a replica count of {replicas}. "
                     + "Omit a data center that should store no replicas.";
-            if (copies > ReplicaSet.ReplicasMax)
-                return $"Data center {name} has a replica count of {copies}, but a key can have at most "
+            if (replicas > ReplicaSet.ReplicasMax)
+                return $"Data center {name} has a replica count of {replicas}, but a key can have at most "
                     + $"{ReplicaSet.ReplicasMax} replicas in total.";
         }
-        int total = sorted.Sum(centre => centre.Copies);
+        int total = sorted.Sum(center => center.Replicas);
         return total is > 0 and <= ReplicaSet.ReplicasMax
             ? null
             : $"A key must have 1 to {ReplicaSet.ReplicasMax} replicas in total, not {total}.";

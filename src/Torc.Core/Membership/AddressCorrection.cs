@@ -20,14 +20,14 @@ public static class AddressCorrection
     public static bool HasMoved(ClusterMap map, NodeInfo self) => map.NodeOf(self.Id) is { } listed && listed.PeerAddress != self.PeerAddress;
 
     /// <summary>Whether this node's settings suggest that all other members have moved too.</summary>
-    public static bool HaveAllMoved(ClusterMap map, NodeInfo self, FormationSettings told)
+    public static bool HaveAllMoved(ClusterMap map, NodeInfo self, FormationSettings settings)
     {
         if (!HasMoved(map, self))
             return false;
-        string[] others = [.. Others(self, told)];
+        string[] others = [.. ConfiguredPeers(self, settings)];
         // the original list of first nodes says nothing about their current addresses
-        bool isNews = !others.All(address => told.Founders?.Contains(address) == true);
-        return others.Length > 0 && isNews && !map.Nodes.Any(node => node.Id != self.Id && others.Contains(node.PeerAddress));
+        bool hasNewAddress = !others.All(address => settings.Founders?.Contains(address) == true);
+        return others.Length > 0 && hasNewAddress && !map.Nodes.Any(node => node.Id != self.Id && others.Contains(node.PeerAddress));
     }
 
     /// <summary>
@@ -36,15 +36,15 @@ public static class AddressCorrection
     /// </summary>
     /// <param name="map">The current map.</param>
     /// <param name="self">This node, with its actual addresses.</param>
-    /// <param name="told">The settings that this node was started with.</param>
+    /// <param name="settings">The settings that this node was started with.</param>
     /// <param name="addressOf">Returns the address of a connected member, or null if it is not connected.</param>
-    public static ClusterMap? Correct(ClusterMap map, NodeInfo self, FormationSettings told, Func<ushort, string?> addressOf)
+    public static ClusterMap? Correct(ClusterMap map, NodeInfo self, FormationSettings settings, Func<ushort, string?> addressOf)
     {
-        if (map.NodeOf(self.Id) is not { } listed || listed.Birth != self.Birth || listed.IsReachedAs(self))
+        if (map.NodeOf(self.Id) is not { } listed || listed.Birth != self.Birth || listed.HasSameAddresses(self))
             return null;
         // A member that is connected at its listed address proves that this is not a clone, and that the addresses were
         // changed one by one.
-        bool haveAllMoved = HaveAllMoved(map, self, told) && !map.Nodes.Any(node =>
+        bool haveAllMoved = HaveAllMoved(map, self, settings) && !map.Nodes.Any(node =>
             node.Id != self.Id && node.PeerAddress.Length > 0 && addressOf(node.Id) == node.PeerAddress);
         return ChangeSteps.Move(map, self, haveAllMoved ? [.. map.Nodes.Select(static node => node.Id)] : []);
     }
@@ -66,10 +66,10 @@ public static class AddressCorrection
     /// Whether another data directory has served as this node since the current map, as when a disk is replaced and
     /// later put back. This node then lacks the writes that were acknowledged in between.
     /// </summary>
-    public static bool HadSuccessor(ClusterMap present, ClusterMap newer, NodeInfo self) =>
-        present.NodeOf(self.Id)?.Birth == self.Birth && newer.NodeOf(self.Id) is { } listed && listed.Birth != self.Birth;
+    public static bool HadSuccessor(ClusterMap current, ClusterMap newer, NodeInfo self) =>
+        current.NodeOf(self.Id)?.Birth == self.Birth && newer.NodeOf(self.Id) is { } listed && listed.Birth != self.Birth;
 
     /// <summary>The configured addresses of other nodes.</summary>
-    public static IEnumerable<string> Others(NodeInfo self, FormationSettings told) =>
-        told.Seeds.Concat(told.FirstNodes).Where(address => address != self.PeerAddress).Distinct(StringComparer.Ordinal);
+    public static IEnumerable<string> ConfiguredPeers(NodeInfo self, FormationSettings settings) =>
+        settings.Seeds.Concat(settings.FirstNodes).Where(address => address != self.PeerAddress).Distinct(StringComparer.Ordinal);
 }

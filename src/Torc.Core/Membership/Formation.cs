@@ -69,7 +69,7 @@ public sealed class Formation
     private readonly FormationSettings _settings;
     private readonly ulong _settingsDigest;
     private readonly NodeInfo _self;
-    private readonly Greeting?[] _heard;
+    private readonly Greeting?[] _greetings;
     private readonly ulong[] _identities;
     private readonly MapConfirmation _confirmation;
 
@@ -88,7 +88,7 @@ public sealed class Formation
         _confirmation = new MapConfirmation(self);
         Map = map;
         int nodes = settings.FirstNodes.Count;
-        _heard = new Greeting?[nodes];
+        _greetings = new Greeting?[nodes];
         _identities = new ulong[nodes];
         if (self.Id < nodes)
             _identities[self.Id] = IdentityOf(GreetWithoutMap());
@@ -133,15 +133,15 @@ public sealed class Formation
     /// Handles a peer's greeting. Once a newer connection from the peer has delivered a message, the caller must ignore
     /// older connections, so that a greeting from before a disk loss cannot follow one from after it.
     /// </summary>
-    public FormationOutcome Hear(Greeting greeting)
+    public FormationOutcome Receive(Greeting greeting)
     {
         if (Map is not null)
             return greeting.Map is not null && greeting.Map.ClusterId != Map.ClusterId ? FormationOutcome.ForeignCluster : FormationOutcome.Waiting;
-        if (_confirmation.Hear(greeting) is { } map)
+        if (_confirmation.Receive(greeting) is { } map)
             return Adopt(map);
         bool hasMap = greeting.Map is not null || greeting.OmitsMap;
-        if (hasMap && greeting.Sender.Id < _heard.Length)
-            _heard[greeting.Sender.Id] = null; // it has a map now, so its confirmation no longer counts
+        if (hasMap && greeting.Sender.Id < _greetings.Length)
+            _greetings[greeting.Sender.Id] = null; // it has a map now, so its confirmation no longer counts
         if (_self.Id == NodeInfo.NoId || hasMap)
             return FormationOutcome.Waiting;
         if (greeting.SettingsDigest != _settingsDigest)
@@ -149,7 +149,7 @@ public sealed class Formation
         ushort sender = greeting.Sender.Id;
         if (sender == _self.Id || sender >= _settings.FirstNodes.Count || greeting.Sender.PeerAddress != _settings.FirstNodes[sender])
             return FormationOutcome.UnknownNode;
-        _heard[sender] = greeting;
+        _greetings[sender] = greeting;
         if (IsCoordinated && sender == Coordinator && greeting.Identities.Count == _identities.Length)
         {
             for (int id = 0; id < _identities.Length; id++)
@@ -202,11 +202,11 @@ public sealed class Formation
             return FormationOutcome.Waiting;
         var nodes = new List<NodeInfo>();
         byte level = _settings.LevelMax;
-        for (int id = 0; id < _heard.Length; id++)
+        for (int id = 0; id < _greetings.Length; id++)
         {
             if (id == _self.Id)
                 nodes.Add(_self);
-            else if (_heard[id] is { } greeting && greeting.Identities.SequenceEqual(_identities))
+            else if (_greetings[id] is { } greeting && greeting.Identities.SequenceEqual(_identities))
             {
                 nodes.Add(greeting.Sender);
                 level = Math.Min(level, greeting.Level);
@@ -218,7 +218,7 @@ public sealed class Formation
             return Report(problem);
         Problem = "";
         Map = Planner.Create(
-            nodes, ChoosePartitions(), _settings.Copies, _settings.Keyspaces,
+            nodes, ChoosePartitions(), _settings.WantedReplicas, _settings.Keyspaces,
             out IReadOnlyList<string> warnings, level);
         Warnings = warnings;
         return FormationOutcome.Made;
@@ -226,7 +226,7 @@ public sealed class Formation
 
     /// <summary>All first nodes choose the same count, because the identities that they confirm cover it.</summary>
     private int ChoosePartitions() =>
-        _settings.AllowsDefaultPartitions && _heard.All(static peer => peer is not { AllowsDefaultPartitions: false })
+        _settings.AllowsDefaultPartitions && _greetings.All(static peer => peer is not { AllowsDefaultPartitions: false })
             ? FormationSettings.DefaultPartitions
             : _settings.PartitionCount ?? FormationSettings.LegacyPartitions;
 
@@ -240,12 +240,12 @@ public sealed class Formation
     /// <summary>Returns the reason why the settings do not allow a valid map, or null.</summary>
     private string? FindProblem(List<NodeInfo> nodes, byte level)
     {
-        if (_settings.Copies.IsByDataCentre && level < ClusterLevel.CopiesByDataCentre)
-            return LevelProblem("A replication factor per data center", ClusterLevel.CopiesByDataCentre, level);
+        if (_settings.WantedReplicas.IsByDataCenter && level < ClusterLevel.ReplicasByDataCenter)
+            return LevelProblem("A replication factor per data center", ClusterLevel.ReplicasByDataCenter, level);
         bool hasOrder = _settings.Keyspaces.Any(static keyspace => keyspace.PipelineOrder != PipelineOrder.Bulk);
         return hasOrder && level < ClusterLevel.PipelineOrders
             ? LevelProblem("The setting pipeline-order", ClusterLevel.PipelineOrders, level)
-            : _settings.Copies.FindUnknown(nodes);
+            : _settings.WantedReplicas.FindUnknown(nodes);
     }
 
     private static string LevelProblem(string feature, byte required, byte level) =>

@@ -10,10 +10,10 @@ namespace Torc.Core.Membership;
 /// existing cluster.
 /// </param>
 /// <param name="PartitionCount">A power of two, fixed for the cluster's life. Null selects the default.</param>
-/// <param name="Copies">The replication factor, either cluster-wide or per data center.</param>
+/// <param name="WantedReplicas">The replication factor, either cluster-wide or per data center.</param>
 /// <param name="Keyspaces">The initial database settings, such as the default consistency levels.</param>
 public sealed record FormationSettings(
-    IReadOnlyList<string> FirstNodes, int? PartitionCount, ReplicationFactor Copies,
+    IReadOnlyList<string> FirstNodes, int? PartitionCount, ReplicationFactor WantedReplicas,
     IReadOnlyList<KeyspaceSettings> Keyspaces)
 {
     public const int DefaultPartitions = 1_024;
@@ -82,9 +82,9 @@ public sealed record FormationSettings(
         foreach (string address in founders)
             bytes.WriteBlob(System.Text.Encoding.UTF8.GetBytes(address));
         bytes.WriteUInt32((uint)(PartitionCount ?? LegacyPartitions));
-        bytes.WriteUInt32((uint)Copies.Total);
-        if (Copies.IsByDataCentre)
-            bytes.WriteBlob(System.Text.Encoding.UTF8.GetBytes(Copies.ToString()));
+        bytes.WriteUInt32((uint)WantedReplicas.Total);
+        if (WantedReplicas.IsByDataCenter)
+            bytes.WriteBlob(System.Text.Encoding.UTF8.GetBytes(WantedReplicas.ToString()));
         foreach (KeyspaceSettings keyspace in Keyspaces)
             ClusterMapCodec.WriteKeyspace(bytes, keyspace);
         if (Name.Length > 0)

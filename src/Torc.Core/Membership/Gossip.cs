@@ -28,7 +28,7 @@ public sealed class Gossip
     /// The approximate limit on new incarnations in one message, because all are new when a cluster starts. The
     /// sender's own is always included.
     /// </summary>
-    private const int IncarnationsTold = 32;
+    private const int IncarnationsPerMessage = 32;
 
     private readonly ushort _self;
     private readonly ulong _incarnation;
@@ -45,7 +45,7 @@ public sealed class Gossip
     private long _nextRoundMicros;
     private uint _lastSequence;
     private long _newestIncarnationMicros = long.MinValue / 2;
-    private int _wholeMaps;
+    private int _fullMapsSent;
     private int _answers;
 
     /// <param name="self">This node's id.</param>
@@ -100,7 +100,7 @@ public sealed class Gossip
     public ulong IncarnationOf(ushort node) => node == _self ? _incarnation : Find(node)?.Incarnation ?? 0;
 
     /// <summary>Records that a message has arrived directly from a node.</summary>
-    public void Heard(ushort node, Instant now)
+    public void OnMessage(ushort node, Instant now)
     {
         if (Find(node) is { } peer)
             SignOfLife(peer, now);
@@ -124,17 +124,17 @@ public sealed class Gossip
         {
             _nextRoundMicros = now.MonotonicMicros + _tunables.GossipIntervalMs * Instant.MicrosPerMs;
             _counter++;
-            _wholeMaps = 0;
+            _fullMapsSent = 0;
             _answers = 0;
             ChooseTargets();
-            HeartbeatDigest news = Digest(now);
+            HeartbeatDigest digest = Digest(now);
             foreach (ushort target in _chosen)
-                Send(target, GossipKind.Round, news, outbox);
+                Send(target, GossipKind.Round, digest, outbox);
         }
         foreach (GossipPeer peer in _peers)
         {
             if (peer.Opinion != PeerOpinion.Up || now.MonotonicMicros - peer.HeardMicros >= _silenceMicrosMin)
-                Judge(peer, now, outbox);
+                CheckLiveness(peer, now, outbox);
         }
     }
 
@@ -148,7 +148,7 @@ public sealed class Gossip
         newer = null;
         if (Map is null)
             return true;
-        Heard(from, now);
+        OnMessage(from, now);
         switch (kind)
         {
             case GossipKind.Round or GossipKind.Answer:
@@ -211,22 +211,22 @@ public sealed class Gossip
     {
         var digest = new HeartbeatDigest { ClusterId = Map!.ClusterId, MapEpoch = Map.Epoch, Incarnation = _incarnation, Counter = _counter };
         long freshMicros = _tunables.GossipFreshMs * Instant.MicrosPerMs;
-        int next = 0, news = now.MonotonicMicros - _newestIncarnationMicros < freshMicros
+        int next = 0, newIncarnations = now.MonotonicMicros - _newestIncarnationMicros < freshMicros
             ? _peers.Count(peer => now.MonotonicMicros - peer.IncarnationMicros < freshMicros)
             : 0;
         foreach (GossipPeer peer in _peers)
         {
-            bool isAsker = theirs is not null && peer.Node == to;
-            if (peer.Counter == 0 || (!isAsker && now.MonotonicMicros - peer.RoseMicros > freshMicros))
+            bool isRequester = theirs is not null && peer.Node == to;
+            if (peer.Counter == 0 || (!isRequester && now.MonotonicMicros - peer.IncreasedMicros > freshMicros))
                 continue;
-            if (isAsker && theirs!.Counter >= peer.Counter)
+            if (isRequester && theirs!.Counter >= peer.Counter)
                 continue;
             while (theirs is not null && next < theirs.Entries.Count && theirs.Entries[next].Node < peer.Node)
                 next++;
             if (theirs is not null && next < theirs.Entries.Count && theirs.Entries[next].Node == peer.Node && theirs.Entries[next].Counter >= peer.Counter)
                 continue;
-            bool tells = news > 0 && now.MonotonicMicros - peer.IncarnationMicros < freshMicros && _random.Below(news) < IncarnationsTold;
-            digest.Entries.Add(new HeartbeatDigest.Entry(peer.Node, peer.Counter, tells ? peer.Incarnation : 0));
+            bool includesIncarnation = newIncarnations > 0 && now.MonotonicMicros - peer.IncarnationMicros < freshMicros && _random.Below(newIncarnations) < IncarnationsPerMessage;
+            digest.Entries.Add(new HeartbeatDigest.Entry(peer.Node, peer.Counter, includesIncarnation ? peer.Incarnation : 0));
         }
         return digest;
     }
@@ -238,9 +238,9 @@ public sealed class Gossip
         HeartbeatDigest? answer = null;
         if (kind == GossipKind.Round && _answers++ < _tunables.GossipAnswersMax)
             answer = Digest(now, digest, from);
-        TakeCounter(from, digest.Counter, digest.Incarnation, now);
+        MergeCounter(from, digest.Counter, digest.Incarnation, now);
         foreach (HeartbeatDigest.Entry entry in digest.Entries)
-            TakeCounter(entry.Node, entry.Counter, entry.Incarnation, now);
+            MergeCounter(entry.Node, entry.Counter, entry.Incarnation, now);
         if (answer is not null)
             Send(from, GossipKind.Answer, answer, outbox);
         if (digest.MapEpoch < Map.Epoch && Find(from) is { } peer)
@@ -248,7 +248,7 @@ public sealed class Gossip
         return true;
     }
 
-    private void TakeCounter(ushort node, ulong counter, ulong incarnation, Instant now)
+    private void MergeCounter(ushort node, ulong counter, ulong incarnation, Instant now)
     {
         if (node == _self)
         {
@@ -259,7 +259,7 @@ public sealed class Gossip
         if (Find(node) is not { } peer || counter <= peer.Counter)
             return;
         peer.Counter = counter;
-        peer.RoseMicros = now.MonotonicMicros;
+        peer.IncreasedMicros = now.MonotonicMicros;
         if (incarnation != 0 && incarnation != peer.Incarnation)
         {
             peer.Incarnation = incarnation;
@@ -276,7 +276,7 @@ public sealed class Gossip
         peer.Opinion = PeerOpinion.Up;
     }
 
-    private void Judge(GossipPeer peer, Instant now, IGossipOutbox outbox)
+    private void CheckLiveness(GossipPeer peer, Instant now, IGossipOutbox outbox)
     {
         if (peer.Opinion == PeerOpinion.Up && IsTooSilent(peer, now))
             BeginProbe(peer, now, outbox);
@@ -392,7 +392,7 @@ public sealed class Gossip
         ClusterMap? theirs = _maps.Find(map => map.Epoch == theirEpoch);
         if (now.MonotonicMicros - peer.MapSentMicros < _tunables.MapRepeatMs * Instant.MicrosPerMs)
             return;
-        if (theirs is null && _wholeMaps++ >= _tunables.WholeMapsPerRoundMax)
+        if (theirs is null && _fullMapsSent++ >= _tunables.FullMapsPerRoundMax)
             return;
         peer.MapSentMicros = now.MonotonicMicros;
         MapDelta.Encode(theirs, Map!, outbox.Begin(peer.Node, GossipKind.Map));

@@ -30,7 +30,7 @@ internal sealed class GossipPeer(ushort node, int intervalsMax)
     public long IncarnationMicros { get; set; }
 
     /// <summary>When this node last saw the counter increase.</summary>
-    public long RoseMicros { get; set; }
+    public long IncreasedMicros { get; set; }
 
     /// <summary>The time of the last sign of life of any kind.</summary>
     public long HeardMicros { get; set; }

@@ -64,19 +64,19 @@ internal sealed class HeartbeatDigest
             Counter = from.ReadUInt64(),
         };
         int count = from.ReadUInt16();
-        bool sound = count <= Maps.ClusterMap.NodesMax && digest.Counter <= CounterMax;
+        bool isValid = count <= Maps.ClusterMap.NodesMax && digest.Counter <= CounterMax;
         long node = -1;
-        for (int i = 0; i < count && sound && !from.Failed; i++)
+        for (int i = 0; i < count && isValid && !from.Failed; i++)
         {
             ulong head = ReadVarint(ref from), zigzag = ReadVarint(ref from);
             ulong incarnation = (head & 1) == 0 ? 0 : from.ReadUInt64();
             node += (long)(head >> 1 & ushort.MaxValue);
             ulong counter = digest.Counter - (ulong)((long)(zigzag >> 1) ^ -(long)(zigzag & 1));
-            sound = head >> 1 is > 0 and <= ushort.MaxValue && node <= ushort.MaxValue && counter <= CounterMax;
-            if (sound)
+            isValid = head >> 1 is > 0 and <= ushort.MaxValue && node <= ushort.MaxValue && counter <= CounterMax;
+            if (isValid)
                 digest.Entries.Add(new Entry((ushort)node, counter, incarnation));
         }
-        if (!sound || !from.Complete)
+        if (!isValid || !from.Complete)
             digest = null;
         return digest is not null;
     }

@@ -19,7 +19,7 @@ internal sealed class MapConfirmation(NodeInfo self)
     private long? _heldSinceMicros;
 
     /// <summary>Returns the map to adopt, or null if there is none yet.</summary>
-    public ClusterMap? Hear(Greeting greeting)
+    public ClusterMap? Receive(Greeting greeting)
     {
         if (greeting.Map is not { } map)
         {
@@ -31,8 +31,8 @@ internal sealed class MapConfirmation(NodeInfo self)
             return map;
         if (_held?.Map is { } held && !map.Failovers.Includes(held.Failovers) && held.Failovers.Includes(map.Failovers))
             return Release();
-        string origin = greeting.Sender.DataCentre;
-        bool isConfirmed = origin == self.DataCentre || (_held is not null && _held.Sender.DataCentre != origin);
+        string origin = greeting.Sender.DataCenter;
+        bool isConfirmed = origin == self.DataCenter || (_held is not null && _held.Sender.DataCenter != origin);
         _held = greeting;
         return isConfirmed || !CanBeConfirmed(greeting) ? Release() : null;
     }
@@ -51,12 +51,12 @@ internal sealed class MapConfirmation(NodeInfo self)
     /// does not rule that out, because the cluster automatically records the new birth of a node that has an ID.
     /// </summary>
     private bool MayHaveForgottenFailover(ClusterMap map) =>
-        map is { DataCentreCount: > 1, Level: >= ClusterLevel.Failovers }
+        map is { DataCenterCount: > 1, Level: >= ClusterLevel.Failovers }
         && AddressCorrection.Find(map, self) is { } listed
         && (listed.Birth != self.Birth || (self.Id != NodeInfo.NoId && map.Epoch > Planner.FirstEpoch));
 
     private bool CanBeConfirmed(Greeting greeting) => greeting.Map!.Nodes.Any(node =>
-        node.DataCentre != greeting.Sender.DataCentre && node.PeerAddress != self.PeerAddress
+        node.DataCenter != greeting.Sender.DataCenter && node.PeerAddress != self.PeerAddress
         && node.State != NodeState.Gone && !_withoutMap.Contains(node.Id));
 
     private ClusterMap Release()

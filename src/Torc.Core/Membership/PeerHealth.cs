@@ -39,36 +39,36 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
     }
 
     /// <summary>Records that a message of any kind has arrived from a peer.</summary>
-    public void Heard(ushort node, Instant now) => PeerOf(node).HeardMicros = now.MonotonicMicros;
+    public void OnMessage(ushort node, Instant now) => PeerOf(node).HeardMicros = now.MonotonicMicros;
 
     /// <summary>
     /// No message was expected from the peer until now, so its silence so far does not count. Its clock no longer
     /// counts either, because the measurements would go stale.
     /// </summary>
-    public void Excuse(ushort node, Instant now)
+    public void IgnoreSilence(ushort node, Instant now)
     {
         Peer peer = PeerOf(node);
-        peer.ExcusedMicros = now.MonotonicMicros;
+        peer.IgnoredUntilMicros = now.MonotonicMicros;
         peer.Epochs.Clear();
     }
 
-    /// <summary>Undoes <see cref="Excuse"/>, so that silence is measured from the peer's last message again.</summary>
-    public void RevokeExcuse(ushort node) => Find(node)?.ExcusedMicros = 0;
+    /// <summary>Undoes <see cref="IgnoreSilence"/>, so that silence is measured from the peer's last message again.</summary>
+    public void StopIgnoringSilence(ushort node) => Find(node)?.IgnoredUntilMicros = 0;
 
     /// <summary>
     /// Records a heartbeat. Only the intervals between regularly scheduled heartbeats feed the failure detector.
     /// </summary>
-    public void HeardHeartbeat(ushort node, Instant now, bool isRegular = true)
+    public void OnHeartbeat(ushort node, Instant now, bool isRegular = true)
     {
         Peer peer = PeerOf(node);
         if (isRegular && peer.IsLinked && peer.HeartbeatMicros > 0)
-            peer.Intervals.Add(Math.Min((now.MonotonicMicros - peer.HeartbeatMicros) / Instant.MicrosPerMs, tunables.DownAfterMs * Stretch));
+            peer.Intervals.Add(Math.Min((now.MonotonicMicros - peer.HeartbeatMicros) / Instant.MicrosPerMs, tunables.DownAfterMs * IntervalFactor));
         peer.HeartbeatMicros = isRegular ? now.MonotonicMicros : 0;
         peer.SilenceMsMax = SilenceMsMax(peer);
     }
 
     /// <summary>In a large full mesh, heartbeats are rarer and silences may be longer by this factor.</summary>
-    public int Stretch { get; set; } = 1;
+    public int IntervalFactor { get; set; } = 1;
 
     /// <summary>Whether a peer is reachable for requests. Always true for this node.</summary>
     public bool IsUp(ushort node, Instant now)
@@ -76,7 +76,7 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
         if (node == self)
             return true;
         Peer? peer = Find(node);
-        return peer is { IsLinked: true } && now.MonotonicMicros - Math.Max(peer.HeardMicros, peer.ExcusedMicros)
+        return peer is { IsLinked: true } && now.MonotonicMicros - Math.Max(peer.HeardMicros, peer.IgnoredUntilMicros)
             < peer.SilenceMsMax * Instant.MicrosPerMs;
     }
 
@@ -167,7 +167,7 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
 
     private long SilenceMsMax(Peer peer)
     {
-        long expected = (long)tunables.HeartbeatIntervalMs * Stretch, downAfter = (long)tunables.DownAfterMs * Stretch;
+        long expected = (long)tunables.HeartbeatIntervalMs * IntervalFactor, downAfter = (long)tunables.DownAfterMs * IntervalFactor;
         double deviationMin = Math.Max(0, downAfter - expected) / _deviations;
         return Math.Min(peer.Intervals.SilenceMsMax(_deviations, expected, deviationMin), downAfter * tunables.SilenceFactorMax);
     }
@@ -178,7 +178,7 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
         public readonly Queue<long> Epochs = new();
         public bool IsLinked;
         public long HeardMicros;
-        public long ExcusedMicros;
+        public long IgnoredUntilMicros;
         public long HeartbeatMicros;
         public long SilenceMsMax;
         public long EpochMs;

@@ -55,7 +55,7 @@ public sealed record PeerHealthTunables
     /// <summary>
     /// The maximum number of full cluster maps to send per round. Deltas are small, and do not count.
     /// </summary>
-    public int WholeMapsPerRoundMax { get; init; } = 1;
+    public int FullMapsPerRoundMax { get; init; } = 1;
 
     /// <summary>Clock offsets kept per peer; their median is the peer's offset.</summary>
     public int ClockSamplesMax { get; init; } = 9;

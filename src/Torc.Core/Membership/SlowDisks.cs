@@ -24,20 +24,20 @@ public sealed class SlowDisks
     public const long SlowAfterMicros = 1_500_000;
     public const long FastAfterMicros = 5_000_000;
 
-    private readonly SortedDictionary<ushort, (long SyncMicros, bool IsSlow)> _told = [];
+    private readonly SortedDictionary<ushort, (long SyncMicros, bool IsSlow)> _reports = [];
     private long _steadySinceMicros;
 
     /// <summary>Whether this node considers its own disk slow.</summary>
     public bool IsOwnSlow { get; private set; }
 
     /// <summary>Whether a peer has reported that its disk is slow.</summary>
-    public bool IsSlow(ushort node) => _told.TryGetValue(node, out (long, bool IsSlow) told) && told.IsSlow;
+    public bool IsSlow(ushort node) => _reports.TryGetValue(node, out (long, bool IsSlow) report) && report.IsSlow;
 
     /// <summary>Records a peer's sync latency and its verdict on its own disk.</summary>
-    public void Hear(ushort node, long syncMicros, bool isSlow) => _told[node] = (syncMicros, isSlow);
+    public void OnReport(ushort node, long syncMicros, bool isSlow) => _reports[node] = (syncMicros, isSlow);
 
     /// <summary>Discards a peer's report.</summary>
-    public void Forget(ushort node) => _told.Remove(node);
+    public void Forget(ushort node) => _reports.Remove(node);
 
     /// <summary>
     /// Restarts the observation after the process was paused. A sync that the pause interrupted looks very slow, and
@@ -50,9 +50,9 @@ public sealed class SlowDisks
     /// </summary>
     /// <param name="ownMicros">This node's recent average sync latency.</param>
     /// <param name="now">The current time.</param>
-    public bool Judge(long ownMicros, Instant now)
+    public bool Evaluate(long ownMicros, Instant now)
     {
-        bool looksSlow = _told.Count > 0 && LooksSlow(ownMicros, MedianOfOthers(), IsOwnSlow ? 2 : 1);
+        bool looksSlow = _reports.Count > 0 && LooksSlow(ownMicros, MedianOfOthers(), IsOwnSlow ? 2 : 1);
         if (looksSlow == IsOwnSlow)
         {
             _steadySinceMicros = now.MonotonicMicros;
@@ -71,7 +71,7 @@ public sealed class SlowDisks
     /// <summary>Returns the upper median, so that no disk stands out when half of them are slow.</summary>
     private long MedianOfOthers()
     {
-        long[] micros = [.. _told.Values.Select(static told => told.SyncMicros)];
+        long[] micros = [.. _reports.Values.Select(static report => report.SyncMicros)];
         Array.Sort(micros);
         return micros[micros.Length / 2];
     }

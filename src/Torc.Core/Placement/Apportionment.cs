@@ -11,10 +11,10 @@ internal static class Apportionment
     /// <param name="seats">The total to divide.</param>
     /// <param name="weights">The weight of each party.</param>
     /// <param name="caps">The maximum for each party.</param>
-    /// <param name="present">
+    /// <param name="current">
     /// The current seats of each party, or null. If remainders are equal, the party with more seats wins.
     /// </param>
-    public static int[] Divide(int seats, IReadOnlyList<long> weights, IReadOnlyList<long> caps, IReadOnlyList<long>? present = null)
+    public static int[] Divide(int seats, IReadOnlyList<long> weights, IReadOnlyList<long> caps, IReadOnlyList<long>? current = null)
     {
         Check.That(caps.Sum() >= seats && weights.All(weight => weight > 0));
         var shares = new int[weights.Count];
@@ -33,11 +33,11 @@ internal static class Apportionment
                 open.Remove(party);
             }
         }
-        GiveByRemainder(left, weights, open, shares, present);
+        GiveByRemainder(left, weights, open, shares, current);
         return shares;
     }
 
-    private static void GiveByRemainder(long seats, IReadOnlyList<long> weights, List<int> open, int[] shares, IReadOnlyList<long>? present)
+    private static void GiveByRemainder(long seats, IReadOnlyList<long> weights, List<int> open, int[] shares, IReadOnlyList<long>? current)
     {
         long weight = open.Sum(party => weights[party]);
         long given = 0;
@@ -48,7 +48,7 @@ internal static class Apportionment
         }
         IEnumerable<int> byRemainder = open
             .OrderByDescending(party => (Int128)seats * weights[party] % weight)
-            .ThenByDescending(party => present?[party] ?? 0)
+            .ThenByDescending(party => current?[party] ?? 0)
             .ThenBy(party => party);
         foreach (int party in byRemainder.Take((int)(seats - given)))
             shares[party]++;

@@ -29,32 +29,32 @@ internal sealed class FailureDomain
 
     public List<FailureDomain> Children { get; }
 
-    public int Left { get; set; }
+    public int Remaining { get; set; }
 
-    /// <summary>The number of replicas that the domain currently stores, as set by <see cref="Remember"/>.</summary>
-    public long Present { get; private set; }
+    /// <summary>The number of replicas that the domain currently stores, as set by <see cref="SetCurrent"/>.</summary>
+    public long Current { get; private set; }
 
     public static FailureDomain TreeOf(NodeInfo[] nodes)
     {
         var indices = Enumerable.Range(0, nodes.Length);
-        return Of(indices.GroupBy(index => nodes[index].DataCentre)
-            .Select(centre => Of(centre.GroupBy(index => nodes[index].Rack)
+        return Of(indices.GroupBy(index => nodes[index].DataCenter)
+            .Select(center => Of(center.GroupBy(index => nodes[index].Rack)
                 .Select(rack => Of(rack.Select(index => new FailureDomain(index, index, nodes[index].Weight, [])))))));
     }
 
     /// <summary>Sets the number of replicas to place on each node, and sums them for the enclosing domains.</summary>
-    public void Assume(int[] replicasPerNode)
+    public void SetShares(int[] replicasPerNode)
     {
         foreach (FailureDomain child in Children)
-            child.Assume(replicasPerNode);
-        Left = NodeIndex >= 0 ? replicasPerNode[NodeIndex] : Children.Sum(child => child.Left);
+            child.SetShares(replicasPerNode);
+        Remaining = NodeIndex >= 0 ? replicasPerNode[NodeIndex] : Children.Sum(child => child.Remaining);
     }
 
-    public void Remember(long[] presentPerNode)
+    public void SetCurrent(long[] currentPerNode)
     {
         foreach (FailureDomain child in Children)
-            child.Remember(presentPerNode);
-        Present = NodeIndex >= 0 ? presentPerNode[NodeIndex] : Children.Sum(child => child.Present);
+            child.SetCurrent(currentPerNode);
+        Current = NodeIndex >= 0 ? currentPerNode[NodeIndex] : Children.Sum(child => child.Current);
     }
 
     /// <summary>Copies each node's remaining share into an array.</summary>
@@ -63,7 +63,7 @@ internal sealed class FailureDomain
         foreach (FailureDomain child in Children)
             child.Collect(replicasPerNode);
         if (NodeIndex >= 0)
-            replicasPerNode[NodeIndex] = Left;
+            replicasPerNode[NodeIndex] = Remaining;
     }
 
     /// <summary>
@@ -73,8 +73,8 @@ internal sealed class FailureDomain
     {
         if (NodeIndex >= 0)
             return true;
-        long[] caps = Caps(Left, partitions);
-        return Children.Zip(caps).All(pair => pair.First.Left <= pair.Second && pair.First.KeepsApart(partitions));
+        long[] caps = Caps(Remaining, partitions);
+        return Children.Zip(caps).All(pair => pair.First.Remaining <= pair.Second && pair.First.KeepsApart(partitions));
     }
 
     /// <summary>
@@ -82,11 +82,11 @@ internal sealed class FailureDomain
     /// </summary>
     public void Share(int replicas, int partitions)
     {
-        Left = replicas;
+        Remaining = replicas;
         if (NodeIndex >= 0)
             return;
         int[] shares = Apportionment.Divide(replicas, [.. Children.Select(child => child.Weight)], Caps(replicas, partitions),
-            [.. Children.Select(child => child.Present)]);
+            [.. Children.Select(child => child.Current)]);
         for (int index = 0; index < shares.Length; index++)
             Children[index].Share(shares[index], partitions);
     }
@@ -97,12 +97,12 @@ internal sealed class FailureDomain
     /// </summary>
     private long[] Caps(int replicas, int partitions)
     {
-        for (int copies = 1; ; copies++)
+        for (int perPartition = 1; ; perPartition++)
         {
-            long[] caps = [.. Children.Select(child => (long)Math.Min(copies, child.NodeCount) * partitions)];
+            long[] caps = [.. Children.Select(child => (long)Math.Min(perPartition, child.NodeCount) * partitions)];
             if (caps.Sum() >= replicas)
                 return caps;
-            Check.That(copies <= NodeCount);
+            Check.That(perPartition <= NodeCount);
         }
     }
 

@@ -4,7 +4,7 @@ namespace Torc.Core.Placement;
 /// Balances how often each node is the first (preferred) replica, by reordering the replicas along a chain of
 /// partitions. Nodes are identified by index.
 /// </summary>
-internal sealed class FirstPlaceShifts
+internal sealed class FirstReplicaShifts
 {
     private readonly int[] _firsts;
     private readonly List<int[]>[] _setsOf; // by node
@@ -12,7 +12,7 @@ internal sealed class FirstPlaceShifts
 
     /// <param name="partitions">The replicas of each partition, which are reordered in place.</param>
     /// <param name="firsts">How often each node is first, which is updated in place.</param>
-    public FirstPlaceShifts(int[][] partitions, int[] firsts)
+    public FirstReplicaShifts(int[][] partitions, int[] firsts)
     {
         _firsts = firsts;
         _setsOf = Array.ConvertAll(firsts, _ => new List<int[]>());
@@ -26,11 +26,11 @@ internal sealed class FirstPlaceShifts
 
     /// <summary>
     /// Makes a node first in one partition fewer (if <paramref name="away"/>) or one more. The nearest node that
-    /// satisfies <paramref name="ends"/> gets the opposite change.
+    /// satisfies <paramref name="isChainEnd"/> gets the opposite change.
     /// </summary>
-    public bool TryShift(int node, Predicate<int> ends, bool away)
+    public bool TryShift(int node, Predicate<int> isChainEnd, bool away)
     {
-        if (FindChain(node, ends, away) is not { } end)
+        if (FindChain(node, isChainEnd, away) is not { } end)
             return false;
         _firsts[end] += away ? 1 : -1;
         _firsts[node] += away ? -1 : 1;
@@ -40,7 +40,7 @@ internal sealed class FirstPlaceShifts
     }
 
     /// <summary>Searches breadth first, and returns the last node of the chain.</summary>
-    private int? FindChain(int node, Predicate<int> ends, bool away)
+    private int? FindChain(int node, Predicate<int> isChainEnd, bool away)
     {
         Array.Clear(_reachedBy);
         var frontier = new Queue<int>([node]);
@@ -55,7 +55,7 @@ internal sealed class FirstPlaceShifts
                     if (next == node || _reachedBy[next].Set is not null)
                         continue;
                     _reachedBy[next] = (at, set);
-                    if (ends(next))
+                    if (isChainEnd(next))
                         return next;
                     frontier.Enqueue(next);
                 }

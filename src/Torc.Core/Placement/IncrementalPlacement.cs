@@ -39,14 +39,14 @@ internal sealed class IncrementalPlacement
 
     private readonly NodeInfo[] _nodes;
     private readonly bool[] _eligible;
-    private readonly int _copies;
+    private readonly int _replicaCount;
     private readonly int[][] _original;
     private readonly List<int>[] _sets;
     private readonly int[] _held;
     private readonly int[] _shares; // replicas that each node should hold
     private readonly int[] _firsts;
     private readonly bool[] _isChanged;
-    private readonly ReplicaSpread _apartness;
+    private readonly ReplicaSpread _spread;
     private readonly SharedPartitions _shared;
     private MoveScope _scope;
 
@@ -54,14 +54,14 @@ internal sealed class IncrementalPlacement
     /// The members of the cluster, or of a separately planned data center, with their new states and weights.
     /// </param>
     /// <param name="replicas">The node indices of each partition's current replicas, in order of preference.</param>
-    /// <param name="copies">
+    /// <param name="replicaCount">
     /// The number of replicas per partition, which must not exceed the number of remaining nodes.
     /// </param>
-    public IncrementalPlacement(NodeInfo[] nodes, int[][] replicas, int copies)
+    public IncrementalPlacement(NodeInfo[] nodes, int[][] replicas, int replicaCount)
     {
         _nodes = nodes;
-        _eligible = [.. nodes.Select(node => !node.IsGoing)];
-        _copies = copies;
+        _eligible = [.. nodes.Select(node => !node.IsDeparting)];
+        _replicaCount = replicaCount;
         _original = replicas;
         _sets = [.. replicas.Select(members => members.ToList())];
         _held = new int[nodes.Length];
@@ -71,9 +71,9 @@ internal sealed class IncrementalPlacement
             _firsts[members[0]]++;
         foreach (int node in replicas.SelectMany(members => members))
             _held[node]++;
-        _apartness = new ReplicaSpread(nodes, _eligible, copies);
+        _spread = new ReplicaSpread(nodes, _eligible, replicaCount);
         _shared = new SharedPartitions(replicas, nodes.Length);
-        _shares = NodeShares.Of(nodes, replicas.Length, copies, _held);
+        _shares = NodeShares.Of(nodes, replicas.Length, replicaCount, _held);
     }
 
     /// <summary>Returns the node indices of each partition's new replicas, in no particular order.</summary>
@@ -86,53 +86,53 @@ internal sealed class IncrementalPlacement
             FillGaps(partition);
         }
         for (int partition = 0; partition < _sets.Length; partition++)
-            Part(partition);
+            Separate(partition);
         if (scope == MoveScope.Any)
-            Even(MoveScope.Displaced); // first, because these moves copy no additional data
-        Even(scope);
+            Balance(MoveScope.Displaced); // first, because these moves copy no additional data
+        Balance(scope);
         return _sets;
     }
 
-    private void Even(MoveScope scope)
+    private void Balance(MoveScope scope)
     {
         _scope = scope;
-        while (TryEven())
+        while (TryBalanceOne())
         {
         }
     }
 
-    private int Lack(int node) => _shares[node] - _held[node];
+    private int Deficit(int node) => _shares[node] - _held[node];
 
     private void DropExcess(int partition)
     {
         List<int> set = _sets[partition];
         foreach (int node in set.Where(node => !_eligible[node]).ToArray())
             Change(partition, node, -1);
-        while (set.Count > _copies)
-            Change(partition, set.OrderBy(node => _apartness.Penalty(set, without: node)).ThenBy(Lack).ThenByDescending(node => node).First(), -1);
+        while (set.Count > _replicaCount)
+            Change(partition, set.OrderBy(node => _spread.Penalty(set, without: node)).ThenBy(Deficit).ThenByDescending(node => node).First(), -1);
     }
 
     private void FillGaps(int partition)
     {
         List<int> set = _sets[partition];
-        while (set.Count < _copies)
-            Change(partition, -1, Newcomers(set).OrderBy(node => _apartness.Penalty(set, with: node)).ThenByDescending(Lack).ThenBy(node => node).First());
+        while (set.Count < _replicaCount)
+            Change(partition, -1, Candidates(set).OrderBy(node => _spread.Penalty(set, with: node)).ThenByDescending(Deficit).ThenBy(node => node).First());
     }
 
     /// <summary>
     /// Separates replicas that share a rack or a data center. It ignores the scope, because failure domains take
     /// priority over balance.
     /// </summary>
-    private void Part(int partition)
+    private void Separate(int partition)
     {
         List<int> set = _sets[partition];
-        for (int penalty = _apartness.Penalty(set); penalty > 0;)
+        for (int penalty = _spread.Penalty(set); penalty > 0;)
         {
             (int Penalty, int Node, int Other) best = set
-                .SelectMany(_ => Newcomers(set), (node, other) => (Penalty: _apartness.Penalty(set, node, other), Node: node, Other: other))
+                .SelectMany(_ => Candidates(set), (node, other) => (Penalty: _spread.Penalty(set, node, other), Node: node, Other: other))
                 .OrderBy(swap => swap.Penalty)
                 .ThenBy(swap => _nodes[swap.Other].State == NodeState.Joining ? 0 : 1)
-                .ThenByDescending(swap => Lack(swap.Other) - Lack(swap.Node))
+                .ThenByDescending(swap => Deficit(swap.Other) - Deficit(swap.Node))
                 .ThenBy(swap => swap.Node).ThenBy(swap => swap.Other)
                 .FirstOrDefault((penalty, -1, -1));
             if (best.Penalty >= penalty)
@@ -142,15 +142,15 @@ internal sealed class IncrementalPlacement
         }
     }
 
-    private IEnumerable<int> Newcomers(List<int> set) =>
+    private IEnumerable<int> Candidates(List<int> set) =>
         Enumerable.Range(0, _nodes.Length).Where(node => _eligible[node] && !set.Contains(node));
 
     /// <summary>Brings one node one replica closer to its share. Returns false if no such move exists.</summary>
-    private bool TryEven()
+    private bool TryBalanceOne()
     {
         int[] lacking = [.. Enumerable.Range(0, _nodes.Length)
-            .Where(node => _eligible[node] && Lack(node) > 0 && MayTake(node))
-            .OrderByDescending(Lack).ThenBy(node => node)];
+            .Where(node => _eligible[node] && Deficit(node) > 0 && MayTake(node))
+            .OrderByDescending(Deficit).ThenBy(node => node)];
         foreach (int node in lacking)
         {
             if (TryTakeFromFullest(node) || (_scope != MoveScope.ToJoining && TryTakeByChain(node)))
@@ -170,7 +170,7 @@ internal sealed class IncrementalPlacement
 
     private bool CanTake(int partition, int node, int from) =>
         !_sets[partition].Contains(node) && MayMove(partition, from, node)
-        && _apartness.Penalty(_sets[partition], from, node) <= _apartness.Penalty(_sets[partition]);
+        && _spread.Penalty(_sets[partition], from, node) <= _spread.Penalty(_sets[partition]);
 
     /// <summary>
     /// Moves one replica from the node that is furthest above its share. It prefers partitions that help to balance the
@@ -186,9 +186,9 @@ internal sealed class IncrementalPlacement
                 continue;
             foreach (int from in _sets[partition])
             {
-                if (-Lack(from) < bestRank.Excess)
+                if (-Deficit(from) < bestRank.Excess)
                     continue;
-                var rank = (-Lack(from), FirstPlaceGain(partition, from), AffinityGain(partition, node, from));
+                var rank = (-Deficit(from), FirstReplicaGain(partition, from), AffinityGain(partition, node, from));
                 if (rank.CompareTo(bestRank) <= 0 || !CanTake(partition, node, from))
                     continue;
                 best = (partition, from);
@@ -204,11 +204,11 @@ internal sealed class IncrementalPlacement
     /// Rates a move's effect on the balance of first replicas, which can change only in partitions that move. Returns 1
     /// if the current first replica is first too often, or else -1 if the move would remove that replica.
     /// </summary>
-    private int FirstPlaceGain(int partition, int from)
+    private int FirstReplicaGain(int partition, int from)
     {
         if (_isChanged[partition] || _original[partition] is not [int first, ..])
             return 0;
-        return _firsts[first] * _copies > _shares[first] ? 1 : first == from ? -1 : 0;
+        return _firsts[first] * _replicaCount > _shares[first] ? 1 : first == from ? -1 : 0;
     }
 
     /// <summary>How much better a node fits the partition's other replicas than the node it would replace.</summary>
@@ -246,7 +246,7 @@ internal sealed class IncrementalPlacement
                         continue;
                     reachedBy[from] = (taker, partition, length);
                     frontier.Enqueue(from);
-                    if (Lack(from) >= 0)
+                    if (Deficit(from) >= 0)
                         continue;
                     for (int at = from; at != node; at = reachedBy[at].Taker)
                         Change(reachedBy[at].Partition, at, reachedBy[at].Taker);

@@ -11,29 +11,29 @@ internal static class NodeShares
 {
     /// <param name="nodes">All members. Departing nodes get a share of 0.</param>
     /// <param name="partitions">Number of partitions.</param>
-    /// <param name="copies">The number of replicas per partition.</param>
+    /// <param name="replicaCount">The number of replicas per partition.</param>
     /// <param name="held">The number of replicas that each node currently holds.</param>
-    public static int[] Of(NodeInfo[] nodes, int partitions, int copies, int[] held)
+    public static int[] Of(NodeInfo[] nodes, int partitions, int replicaCount, int[] held)
     {
-        int[] open = [.. Enumerable.Range(0, nodes.Length).Where(node => !nodes[node].IsGoing)];
-        NodeInfo[] staying = [.. open.Select(node => nodes[node])];
-        long[] present = [.. open.Select(node => (long)held[node])];
+        int[] stayingIndices = [.. Enumerable.Range(0, nodes.Length).Where(node => !nodes[node].IsDeparting)];
+        NodeInfo[] staying = [.. stayingIndices.Select(node => nodes[node])];
+        long[] current = [.. stayingIndices.Select(node => (long)held[node])];
         int[] divided = Apportionment.Divide(
-            partitions * copies,
+            partitions * replicaCount,
             [.. staying.Select(node => (long)node.Weight)],
             [.. staying.Select(_ => (long)partitions)],
-            present);
-        FailureDomain? root = copies > 0 ? FailureDomain.TreeOf(staying) : null;
-        root?.Assume(divided);
+            current);
+        FailureDomain? root = replicaCount > 0 ? FailureDomain.TreeOf(staying) : null;
+        root?.SetShares(divided);
         if (root?.KeepsApart(partitions) == false)
         {
-            root.Remember(present);
-            root.Share(partitions * copies, partitions);
+            root.SetCurrent(current);
+            root.Share(partitions * replicaCount, partitions);
             root.Collect(divided);
         }
         var shares = new int[nodes.Length];
-        for (int index = 0; index < open.Length; index++)
-            shares[open[index]] = divided[index];
+        for (int index = 0; index < stayingIndices.Length; index++)
+            shares[stayingIndices[index]] = divided[index];
         return shares;
     }
 }

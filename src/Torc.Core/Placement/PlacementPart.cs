@@ -7,33 +7,33 @@ namespace Torc.Core.Placement;
 /// this is the entire cluster. With a factor per data center, each data center is a separate part, so replicas never
 /// move between data centers.
 /// </summary>
-/// <param name="DataCentre">Null for the whole cluster.</param>
+/// <param name="DataCenter">Null for the whole cluster.</param>
 /// <param name="Members">The indices of the part's nodes in the cluster's node list, in ascending order.</param>
 /// <param name="Nodes">The nodes themselves.</param>
 /// <param name="Wanted">The configured number of replicas per partition.</param>
-/// <param name="Copies">
+/// <param name="ReplicaCount">
 /// The achievable number of replicas per partition, which is limited by the number of nodes.
 /// </param>
-internal sealed record PlacementPart(string? DataCentre, int[] Members, NodeInfo[] Nodes, int Wanted, int Copies)
+internal sealed record PlacementPart(string? DataCenter, int[] Members, NodeInfo[] Nodes, int Wanted, int ReplicaCount)
 {
     /// <summary>Splits the nodes into disjoint parts, in a deterministic order.</summary>
     public static List<PlacementPart> Of(NodeInfo[] nodes, ReplicationFactor wanted)
     {
         int[] all = [.. Enumerable.Range(0, nodes.Length)];
-        if (!wanted.IsByDataCentre)
+        if (!wanted.IsByDataCenter)
             return [Make(null, all, nodes, wanted.Total)];
         List<PlacementPart> parts =
         [
-            .. all.GroupBy(index => nodes[index].DataCentre)
-                .Select(centre => Make(centre.Key, [.. centre], nodes, wanted.In(centre.Key)))
+            .. all.GroupBy(index => nodes[index].DataCenter)
+                .Select(center => Make(center.Key, [.. center], nodes, wanted.In(center.Key)))
         ];
-        IEnumerable<DataCentreReplicas> empty = wanted.ByDataCentre.Where(centre => parts.TrueForAll(part => part.DataCentre != centre.DataCentre));
-        parts.AddRange([.. empty.Select(centre => Make(centre.DataCentre, [], nodes, centre.Copies))]);
+        IEnumerable<DataCenterReplicas> empty = wanted.ByDataCenter.Where(center => parts.TrueForAll(part => part.DataCenter != center.DataCenter));
+        parts.AddRange([.. empty.Select(center => Make(center.DataCenter, [], nodes, center.Replicas))]);
         return parts;
     }
 
     /// <summary>The achievable number of replicas per partition, summed over all parts.</summary>
-    public static int CopiesOf(IEnumerable<PlacementPart> parts) => parts.Sum(part => part.Copies);
+    public static int TotalReplicas(IEnumerable<PlacementPart> parts) => parts.Sum(part => part.ReplicaCount);
 
     /// <summary>
     /// Restricts replica sets to this part's nodes, and converts cluster indices to indices within the part.
@@ -42,26 +42,26 @@ internal sealed record PlacementPart(string? DataCentre, int[] Members, NodeInfo
         [.. sets.Select(set => set.Select(node => Array.BinarySearch(Members, node)).Where(index => index >= 0).ToArray())];
 
     /// <summary>Returns warnings about the requirements that this part's placement does not meet.</summary>
-    public List<string> Warnings(IReadOnlyList<IReadOnlyCollection<int>> sets, int[] byWeight, int tolerance, string firstComes)
+    public List<string> Warnings(IReadOnlyList<IReadOnlyCollection<int>> sets, int[] byWeight, int tolerance, string priorityReason)
     {
-        if (DataCentre is null)
-            return PlacementWarnings.Of(Nodes, sets, Wanted, Copies, byWeight, tolerance, firstComes);
+        if (DataCenter is null)
+            return PlacementWarnings.Of(Nodes, sets, Wanted, ReplicaCount, byWeight, tolerance, priorityReason);
         var warnings = new List<string>();
         if (Wanted == 0)
-            warnings.Add($"Data center {DataCentre} has no replicas: "
+            warnings.Add($"Data center {DataCenter} has no replicas: "
                 + "its nodes store no data and reject local consistency levels.");
-        else if (Copies < Wanted)
-            warnings.Add($"Data center {DataCentre} should have {Wanted} replicas of each key but has only "
-                + $"{Nodes.Count(node => !node.IsGoing)} nodes, so each key has {Copies} there.");
-        if (Copies > 0)
-            warnings.AddRange(PlacementWarnings.Of(Nodes, sets, Copies, Copies, byWeight, tolerance, firstComes)
-                .Select(warning => $"Data center {DataCentre}: {warning}"));
+        else if (ReplicaCount < Wanted)
+            warnings.Add($"Data center {DataCenter} should have {Wanted} replicas of each key but has only "
+                + $"{Nodes.Count(node => !node.IsDeparting)} nodes, so each key has {ReplicaCount} there.");
+        if (ReplicaCount > 0)
+            warnings.AddRange(PlacementWarnings.Of(Nodes, sets, ReplicaCount, ReplicaCount, byWeight, tolerance, priorityReason)
+                .Select(warning => $"Data center {DataCenter}: {warning}"));
         return warnings;
     }
 
-    private static PlacementPart Make(string? dataCentre, int[] members, NodeInfo[] nodes, int wanted)
+    private static PlacementPart Make(string? dataCenter, int[] members, NodeInfo[] nodes, int wanted)
     {
         NodeInfo[] own = [.. members.Select(member => nodes[member])];
-        return new PlacementPart(dataCentre, members, own, wanted, Math.Min(wanted, own.Count(node => !node.IsGoing)));
+        return new PlacementPart(dataCenter, members, own, wanted, Math.Min(wanted, own.Count(node => !node.IsDeparting)));
     }
 }

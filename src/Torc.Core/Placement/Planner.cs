@@ -14,19 +14,19 @@ public static class Planner
     /// <summary>Creates the first map of a cluster, with epoch 1.</summary>
     /// <param name="nodes">At least one node, with distinct IDs, in any order.</param>
     /// <param name="partitionCount">A power of two, at most <see cref="Slots.Count"/>.</param>
-    /// <param name="copies">
+    /// <param name="factor">
     /// The replication factor, which is capped by the available nodes. If it lists data centers, at least one must have
     /// a node (see <see cref="ReplicationFactor.FindUnknown"/>).
     /// </param>
     /// <param name="keyspaces">The database settings, with distinct IDs, in any order.</param>
     /// <param name="warnings">Messages for the operator about requirements that the placement cannot meet.</param>
     /// <param name="level">The cluster level that all the nodes support.</param>
-    public static ClusterMap Create(IReadOnlyList<NodeInfo> nodes, int partitionCount, ReplicationFactor copies,
+    public static ClusterMap Create(IReadOnlyList<NodeInfo> nodes, int partitionCount, ReplicationFactor factor,
         IReadOnlyList<KeyspaceSettings> keyspaces, out IReadOnlyList<string> warnings, byte level = ClusterLevel.Newest)
     {
         NodeInfo[] sorted = [.. nodes.OrderBy(node => node.Id)];
-        List<PlacementPart> parts = PlacementPart.Of(sorted, copies);
-        Check.That(PlacementPart.CopiesOf(parts) > 0);
+        List<PlacementPart> parts = PlacementPart.Of(sorted, factor);
+        Check.That(PlacementPart.TotalReplicas(parts) > 0);
         int[][] chosen = Choose(parts, partitionCount, level, out warnings);
         PreferenceOrder.Arrange(chosen, sorted.Length, level);
         if (level >= ClusterLevel.ManyPartitions && partitionCount > InterleavedPartitionsMax)
@@ -36,7 +36,7 @@ public static class Planner
             Level = level,
             ClusterId = 0,
             Epoch = FirstEpoch,
-            Copies = copies,
+            WantedReplicas = factor,
             Nodes = sorted,
             Removed = [],
             Voters = VoterChoice.Choose(sorted, [], level),
@@ -59,16 +59,16 @@ public static class Planner
         List<PlacementPart> parts, int partitionCount, byte level, out IReadOnlyList<string> warnings)
     {
         List<int>[] chosen = [.. Enumerable.Range(0, partitionCount).Select(_ => new List<int>())];
-        var missing = new List<string>();
+        var allWarnings = new List<string>();
         foreach (PlacementPart part in parts)
         {
             var placement = new ReplicaPlacement(part, partitionCount);
             int[][] sets = placement.Choose(level);
             for (int partition = 0; partition < partitionCount; partition++)
                 chosen[partition].AddRange(sets[partition].Select(index => part.Members[index]));
-            missing.AddRange(placement.Warnings());
+            allWarnings.AddRange(placement.Warnings());
         }
-        warnings = missing;
+        warnings = allWarnings;
         return [.. chosen.Select(members => members.ToArray())];
     }
 }

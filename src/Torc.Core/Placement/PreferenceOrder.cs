@@ -23,7 +23,7 @@ internal static class PreferenceOrder
         foreach (int node in partitions.SelectMany(members => members))
             held[node]++;
         var firsts = new int[nodes];
-        int copies = partitions[0].Length;
+        int replicaCount = partitions[0].Length;
         SharedPartitions? shared = level >= ClusterLevel.RingPlacement ? new SharedPartitions(partitions, nodes) : null;
         foreach (int[] members in partitions)
         {
@@ -37,7 +37,7 @@ internal static class PreferenceOrder
             MakeFirst(members, best);
             firsts[best]++;
         }
-        var shifts = new FirstPlaceShifts(partitions, firsts);
+        var shifts = new FirstReplicaShifts(partitions, firsts);
         for (int node = 0; node < nodes; node++)
         {
             while (firsts[node] > High(node))
@@ -47,10 +47,10 @@ internal static class PreferenceOrder
         }
         ArrangeSeconds(partitions, nodes);
 
-        int Low(int node) => held[node] / copies;
-        int High(int node) => (held[node] + copies - 1) / copies;
+        int Low(int node) => held[node] / replicaCount;
+        int High(int node) => (held[node] + replicaCount - 1) / replicaCount;
         int Closeness(int node, int[] members) =>
-            shared is not null && firsts[node] * copies < held[node] ? shared.With(node, members) : 0;
+            shared is not null && firsts[node] * replicaCount < held[node] ? shared.With(node, members) : 0;
     }
 
     private static void ArrangeSeconds(int[][] partitions, int nodes)

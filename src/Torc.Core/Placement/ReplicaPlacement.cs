@@ -19,7 +19,7 @@ internal sealed class ReplicaPlacement
 {
     private readonly PlacementPart _part;
     private readonly int _partitions;
-    private readonly int _copies;
+    private readonly int _replicaCount;
     private readonly FailureDomain? _root; // null if these nodes store no replicas
     private readonly int[] _byWeight;
     private int[][] _chosen = [];
@@ -28,10 +28,10 @@ internal sealed class ReplicaPlacement
     {
         _part = part;
         _partitions = partitions;
-        _copies = part.Copies;
-        _root = part.Copies > 0 ? FailureDomain.TreeOf(part.Nodes) : null;
+        _replicaCount = part.ReplicaCount;
+        _root = part.ReplicaCount > 0 ? FailureDomain.TreeOf(part.Nodes) : null;
         long[] caps = [.. part.Nodes.Select(_ => (long)partitions)];
-        _byWeight = Apportionment.Divide(partitions * _copies, [.. part.Nodes.Select(node => (long)node.Weight)], caps);
+        _byWeight = Apportionment.Divide(partitions * _replicaCount, [.. part.Nodes.Select(node => (long)node.Weight)], caps);
     }
 
     /// <summary>
@@ -41,16 +41,16 @@ internal sealed class ReplicaPlacement
     {
         if (_root is null)
             return _chosen = [.. Enumerable.Range(0, _partitions).Select(_ => Array.Empty<int>())];
-        _root.Assume(_byWeight);
+        _root.SetShares(_byWeight);
         if (!_root.KeepsApart(_partitions))
-            _root.Share(_partitions * _copies, _partitions);
+            _root.Share(_partitions * _replicaCount, _partitions);
         IFillOrder order =
-            level >= ClusterLevel.RingPlacement ? new RingOrder(_root, _copies) : new ScatteredOrder(_partitions);
+            level >= ClusterLevel.RingPlacement ? new RingOrder(_root, _replicaCount) : new ScatteredOrder(_partitions);
         _chosen = new int[_partitions][];
         for (int partition = 0; partition < _partitions; partition++)
         {
-            var members = new List<int>(_copies);
-            Fill(_root, _copies, partition, order, members);
+            var members = new List<int>(_replicaCount);
+            Fill(_root, _replicaCount, partition, order, members);
             _chosen[partition] = [.. members];
         }
         return _chosen;
@@ -60,22 +60,22 @@ internal sealed class ReplicaPlacement
     public IReadOnlyList<string> Warnings() =>
         _part.Warnings(_chosen, _byWeight, tolerance: 0, "racks and data centers take priority");
 
-    private void Fill(FailureDomain domain, int copies, int partition, IFillOrder order, List<int> members)
+    private void Fill(FailureDomain domain, int replicas, int partition, IFillOrder order, List<int> members)
     {
         int left = _partitions - partition;
-        domain.Left -= copies;
+        domain.Remaining -= replicas;
         if (domain.NodeIndex >= 0)
         {
             members.Add(domain.NodeIndex);
             return;
         }
-        List<FailureDomain> takers = new(copies); // a child appears once for each replica that it takes
+        List<FailureDomain> takers = new(replicas); // a child appears once for each replica that it takes
         foreach (FailureDomain child in CollectionsMarshal.AsSpan(domain.Children))
         {
-            for (int rest = child.Left; rest >= left; rest -= left)
+            for (int rest = child.Remaining; rest >= left; rest -= left)
                 takers.Add(child);
         }
-        takers.AddRange(order.Sort(domain, child => child.Left % left > 0, partition).Take(copies - takers.Count));
+        takers.AddRange(order.Sort(domain, child => child.Remaining % left > 0, partition).Take(replicas - takers.Count));
         takers.Sort(static (one, other) => one.Order - other.Order);
         for (int first = 0, end; first < takers.Count; first = end)
         {

@@ -8,31 +8,31 @@ namespace Torc.Core.Placement;
 /// </summary>
 internal sealed class ReplicaSpread
 {
-    private const int CentreWeight = 100;
+    private const int CenterWeight = 100;
 
-    private readonly int[] _centreOf, _rackOf, _centreOfRack, _nodesPerCentre, _nodesPerRack, _perCentre, _perRack;
-    private readonly int _centreCap;
+    private readonly int[] _centerOf, _rackOf, _centerOfRack, _nodesPerCenter, _nodesPerRack, _perCenter, _perRack;
+    private readonly int _centerCap;
 
     /// <param name="nodes">All nodes that can appear in a set.</param>
     /// <param name="eligible">For each node, whether it may hold replicas.</param>
-    /// <param name="copies">The size of a replica set.</param>
-    public ReplicaSpread(NodeInfo[] nodes, bool[] eligible, int copies)
+    /// <param name="replicas">The size of a replica set.</param>
+    public ReplicaSpread(NodeInfo[] nodes, bool[] eligible, int replicas)
     {
-        string[] centres = [.. nodes.Select(node => node.DataCentre).Distinct()];
-        (string, string)[] racks = [.. nodes.Select(node => (node.DataCentre, node.Rack)).Distinct()];
-        _centreOf = [.. nodes.Select(node => Array.IndexOf(centres, node.DataCentre))];
-        _rackOf = [.. nodes.Select(node => Array.IndexOf(racks, (node.DataCentre, node.Rack)))];
-        _centreOfRack = [.. racks.Select(rack => Array.IndexOf(centres, rack.Item1))];
-        _nodesPerCentre = new int[centres.Length];
+        string[] centers = [.. nodes.Select(node => node.DataCenter).Distinct()];
+        (string, string)[] racks = [.. nodes.Select(node => (node.DataCenter, node.Rack)).Distinct()];
+        _centerOf = [.. nodes.Select(node => Array.IndexOf(centers, node.DataCenter))];
+        _rackOf = [.. nodes.Select(node => Array.IndexOf(racks, (node.DataCenter, node.Rack)))];
+        _centerOfRack = [.. racks.Select(rack => Array.IndexOf(centers, rack.Item1))];
+        _nodesPerCenter = new int[centers.Length];
         _nodesPerRack = new int[racks.Length];
-        _perCentre = new int[centres.Length];
+        _perCenter = new int[centers.Length];
         _perRack = new int[racks.Length];
         for (int node = 0; node < nodes.Length; node++)
         {
-            _nodesPerCentre[_centreOf[node]] += eligible[node] ? 1 : 0;
+            _nodesPerCenter[_centerOf[node]] += eligible[node] ? 1 : 0;
             _nodesPerRack[_rackOf[node]] += eligible[node] ? 1 : 0;
         }
-        _centreCap = Cap(_nodesPerCentre, copies);
+        _centerCap = Cap(_nodesPerCenter, replicas);
     }
 
     /// <summary>
@@ -40,14 +40,14 @@ internal sealed class ReplicaSpread
     /// </summary>
     public int Penalty(List<int> members, int without = -1, int with = -1)
     {
-        Array.Clear(_perCentre);
+        Array.Clear(_perCenter);
         foreach (int node in members)
             Count(node, node == without ? 0 : 1);
         if (with >= 0)
             Count(with, 1);
         int penalty = 0;
-        for (int centre = 0; centre < _perCentre.Length; centre++)
-            penalty += CentreWeight * Math.Max(0, _perCentre[centre] - _centreCap);
+        for (int center = 0; center < _perCenter.Length; center++)
+            penalty += CenterWeight * Math.Max(0, _perCenter[center] - _centerCap);
         foreach (int node in members)
             penalty += TakeExcess(_rackOf[node]);
         return with >= 0 ? penalty + TakeExcess(_rackOf[with]) : penalty;
@@ -58,33 +58,33 @@ internal sealed class ReplicaSpread
     {
         int replicas = _perRack[rack];
         _perRack[rack] = 0;
-        return replicas > 1 ? Math.Max(0, replicas - RackCap(_centreOfRack[rack])) : 0;
+        return replicas > 1 ? Math.Max(0, replicas - RackCap(_centerOfRack[rack])) : 0;
     }
 
     private void Count(int node, int by)
     {
-        _perCentre[_centreOf[node]] += by;
+        _perCenter[_centerOf[node]] += by;
         _perRack[_rackOf[node]] += by;
     }
 
-    private int RackCap(int centre)
+    private int RackCap(int center)
     {
-        int wanted = Math.Min(_perCentre[centre], _nodesPerCentre[centre]), cap = 0, room = 0;
-        while (room < wanted)
+        int wanted = Math.Min(_perCenter[center], _nodesPerCenter[center]), cap = 0, capacity = 0;
+        while (capacity < wanted)
         {
             cap++;
-            room = 0;
+            capacity = 0;
             for (int rack = 0; rack < _nodesPerRack.Length; rack++)
-                room += _centreOfRack[rack] == centre ? Math.Min(cap, _nodesPerRack[rack]) : 0;
+                capacity += _centerOfRack[rack] == center ? Math.Min(cap, _nodesPerRack[rack]) : 0;
         }
         return cap;
     }
 
     /// <summary>Returns the smallest limit per data center that still fits all replicas.</summary>
-    private static int Cap(int[] nodes, int copies)
+    private static int Cap(int[] nodes, int replicas)
     {
         int cap = 1;
-        while (nodes.Sum(count => Math.Min(cap, count)) < Math.Min(copies, nodes.Sum()))
+        while (nodes.Sum(count => Math.Min(cap, count)) < Math.Min(replicas, nodes.Sum()))
             cap++;
         return cap;
     }

@@ -20,15 +20,15 @@ internal sealed class RingOrder : IFillOrder
     private readonly Dictionary<FailureDomain, SortedList<int, FailureDomain>> _unfilled = []; // children by rank
 
     /// <param name="root">The tree of failure domains, before any replica has been placed.</param>
-    /// <param name="copies">The number of replicas of a partition.</param>
-    public RingOrder(FailureDomain root, int copies)
+    /// <param name="replicas">The number of replicas of a partition.</param>
+    public RingOrder(FailureDomain root, int replicas)
     {
         _positions = new int[root.NodeCount];
         _deferred = new int[root.NodeCount];
         foreach ((int position, FailureDomain node) in Interleave(root).Index())
         {
             _positions[node.NodeIndex] = position;
-            _deferred[node.NodeIndex] = node.Left * Math.Max(0, copies - 1 - position) / copies;
+            _deferred[node.NodeIndex] = node.Remaining * Math.Max(0, replicas - 1 - position) / replicas;
         }
     }
 
@@ -38,15 +38,15 @@ internal sealed class RingOrder : IFillOrder
     public void OnFilled(FailureDomain parent, FailureDomain child)
     {
         SortedList<int, FailureDomain> siblings = UnfilledOf(parent);
-        if (child.Left > 0 && siblings.ContainsKey(RankOf(child)))
+        if (child.Remaining > 0 && siblings.ContainsKey(RankOf(child)))
             return; // ranks are unique among siblings, so the child's rank has not changed
         siblings.RemoveAt(siblings.IndexOfValue(child));
-        if (child.Left > 0)
+        if (child.Remaining > 0)
             siblings.Add(RankOf(child), child);
     }
 
     private SortedList<int, FailureDomain> UnfilledOf(FailureDomain parent) => _unfilled.GetValueOrDefault(parent)
-        ?? (_unfilled[parent] = new(parent.Children.Where(child => child.Left > 0).ToDictionary(RankOf)));
+        ?? (_unfilled[parent] = new(parent.Children.Where(child => child.Remaining > 0).ToDictionary(RankOf)));
 
     /// <summary>Spaces the nodes of each child evenly, so that neighbors are in different domains.</summary>
     private static IEnumerable<FailureDomain> Interleave(FailureDomain domain) => domain.NodeIndex >= 0
@@ -62,6 +62,6 @@ internal sealed class RingOrder : IFillOrder
     {
         if (domain.NodeIndex < 0)
             return UnfilledOf(domain).GetKeyAtIndex(0);
-        return _positions[domain.NodeIndex] + (domain.Left > _deferred[domain.NodeIndex] ? 0 : _positions.Length);
+        return _positions[domain.NodeIndex] + (domain.Remaining > _deferred[domain.NodeIndex] ? 0 : _positions.Length);
     }
 }

@@ -31,7 +31,7 @@ internal sealed class RingRebalance
     public RingRebalance(ClusterMapDraft draft, int[][] current)
     {
         _nodes = draft.Nodes;
-        _parts = PlacementPart.Of(_nodes, draft.Copies);
+        _parts = PlacementPart.Of(_nodes, draft.WantedReplicas);
         _current = current;
         _ring = Planner.Choose(_parts, current.Length, draft.Level, out _);
         PreferenceOrder.Arrange(_ring, _nodes.Length, draft.Level);
@@ -53,7 +53,7 @@ internal sealed class RingRebalance
             .Prepend(byIndex)
             .Select(nodeAt => Array.ConvertAll(_ring, set => Array.ConvertAll(set, position => nodeAt[position])))
             .Select(sets => SetAssignment.Solve(_current, sets))
-            .MinBy(sets => sets.Zip(_current, (then, now) => then.Count(node => !now.Contains(node))).Sum())!;
+            .MinBy(sets => sets.Zip(_current, (target, current) => target.Count(node => !current.Contains(node))).Sum())!;
     }
 
     /// <summary>Gives each position in turn to the node that already shares the most with its neighbors.</summary>
@@ -81,7 +81,7 @@ internal sealed class RingRebalance
     }
 
     private bool Fits(int node, int position) => _nodes[node].Weight == _nodes[position].Weight
-        && _nodes[node].Rack == _nodes[position].Rack && _nodes[node].DataCentre == _nodes[position].DataCentre;
+        && _nodes[node].Rack == _nodes[position].Rack && _nodes[node].DataCenter == _nodes[position].DataCenter;
 
     /// <summary>
     /// Whether the current placement is good enough to keep. This is true for every arrangement of the ring, so a
@@ -108,9 +108,9 @@ internal sealed class RingRebalance
     /// </summary>
     private bool IsSpread(PlacementPart part)
     {
-        var spread = new ReplicaSpread(part.Nodes, Array.ConvertAll(part.Nodes, _ => true), part.Copies);
+        var spread = new ReplicaSpread(part.Nodes, Array.ConvertAll(part.Nodes, _ => true), part.ReplicaCount);
         int[][] sets = part.Within(_current);
-        return Array.TrueForAll(sets, set => set.Length == part.Copies)
+        return Array.TrueForAll(sets, set => set.Length == part.ReplicaCount)
             && sets.Sum(set => spread.Penalty([.. set])) <= part.Within(_ring).Sum(set => spread.Penalty([.. set]));
     }
 }

@@ -11,7 +11,7 @@ internal sealed class ScatteredOrder(int partitions) : IFillOrder
 {
     public IEnumerable<FailureDomain> Sort(FailureDomain parent, Func<FailureDomain, bool> isEligible, int partition) =>
         parent.Children.Where(isEligible)
-            .OrderByDescending(domain => domain.Left % (partitions - partition))
+            .OrderByDescending(domain => domain.Remaining % (partitions - partition))
             .ThenBy(domain => Scatter(partition, domain))
             .ThenBy(domain => domain.Order);
 

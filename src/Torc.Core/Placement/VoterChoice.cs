@@ -12,14 +12,14 @@ namespace Torc.Core.Placement;
 public static class VoterChoice
 {
     /// <summary>The smallest number of voters that tolerates a failure. Smaller clusters have one voter.</summary>
-    private const int FewNodes = 3;
+    private const int TolerantVotersMin = 3;
 
     /// <summary>Returns the IDs of the chosen voters in ascending order.</summary>
     /// <param name="nodes">
     /// The members. Leaving nodes are chosen only if they are needed to reach three voters. Joining and permanently
     /// lost nodes are chosen only if there are no other candidates.
     /// </param>
-    /// <param name="present">The current voters.</param>
+    /// <param name="current">The current voters.</param>
     /// <param name="level">
     /// The map's cluster level (feature version). Nodes of all releases must choose the same voters for an initial map.
     /// </param>
@@ -28,30 +28,30 @@ public static class VoterChoice
     /// The map does not record liveness, and a dead voter would only delay decisions.
     /// </param>
     public static ushort[] Choose(
-        IReadOnlyList<NodeInfo> nodes, IReadOnlyList<ushort> present, byte level, bool mayGrow = false)
+        IReadOnlyList<NodeInfo> nodes, IReadOnlyList<ushort> current, byte level, bool mayGrow = false)
     {
-        List<NodeInfo> open = [.. nodes.Where(node => node.State == NodeState.Normal)];
-        NodeInfo[] able = [.. nodes.Where(node => node.State is not (NodeState.Joining or NodeState.Gone))];
-        if (open.Count < FewNodes && able.Length >= FewNodes)
-            open = [.. able];
-        if (open.Count == 0)
-            open = [.. nodes];
-        int wanted = Math.Min(mayGrow || present.Count == 0 ? ClusterMap.VotersMax : present.Count, open.Count - (open.Count + 1) % 2);
+        List<NodeInfo> candidates = [.. nodes.Where(node => node.State == NodeState.Normal)];
+        NodeInfo[] eligible = [.. nodes.Where(node => node.State is not (NodeState.Joining or NodeState.Gone))];
+        if (candidates.Count < TolerantVotersMin && eligible.Length >= TolerantVotersMin)
+            candidates = [.. eligible];
+        if (candidates.Count == 0)
+            candidates = [.. nodes];
+        int wanted = Math.Min(mayGrow || current.Count == 0 ? ClusterMap.VotersMax : current.Count, candidates.Count - (candidates.Count + 1) % 2);
         var chosen = new List<NodeInfo>();
         while (chosen.Count < wanted)
         {
-            NodeInfo next = open
-                .OrderBy(node => chosen.Count(other => other.DataCentre == node.DataCentre))
-                .ThenBy(node => chosen.Count(other => other.DataCentre == node.DataCentre && other.Rack == node.Rack))
-                .ThenBy(node => present.Contains(node.Id) ? 0 : 1)
+            NodeInfo next = candidates
+                .OrderBy(node => chosen.Count(other => other.DataCenter == node.DataCenter))
+                .ThenBy(node => chosen.Count(other => other.DataCenter == node.DataCenter && other.Rack == node.Rack))
+                .ThenBy(node => current.Contains(node.Id) ? 0 : 1)
                 .ThenBy(node => node.Id)
                 .First();
             chosen.Add(next);
-            open.Remove(next);
+            candidates.Remove(next);
         }
         if (level >= ClusterLevel.SiteVoters
-            && !SurviveAnyDataCentre(chosen) && SurviveAnyDataCentre([.. chosen.Take(FewNodes)]))
-            chosen = chosen[..FewNodes];
+            && !SurviveAnyDataCenter(chosen) && SurviveAnyDataCenter([.. chosen.Take(TolerantVotersMin)]))
+            chosen = chosen[..TolerantVotersMin];
         return [.. chosen.Select(node => node.Id).Order()];
     }
 
@@ -59,6 +59,6 @@ public static class VoterChoice
     /// Whether a majority of the voters survives the loss of any one data center. This is true of three voters in three
     /// data centers, but not of five voters if two of the data centers have only one each.
     /// </summary>
-    private static bool SurviveAnyDataCentre(List<NodeInfo> voters) =>
-        voters.CountBy(static node => node.DataCentre).All(site => 2 * site.Value < voters.Count);
+    private static bool SurviveAnyDataCenter(List<NodeInfo> voters) =>
+        voters.CountBy(static node => node.DataCenter).All(site => 2 * site.Value < voters.Count);
 }

@@ -15,27 +15,27 @@ public static class CompletionRule
     /// Whether the replica has pulled from enough in-sync peers in its data center that every local quorum includes at
     /// least one of those peers.
     /// </summary>
-    /// <param name="near">The number of the partition's replicas in the data center.</param>
-    /// <param name="nearComplete">The number of in-sync peers in the data center that the replica pulled from.</param>
-    public static bool MeetsLocalQuorums(int near, int nearComplete) =>
-        near == 0 || nearComplete > Levels.LeftOutByQuorum(near);
+    /// <param name="localReplicas">The number of the partition's replicas in the data center.</param>
+    /// <param name="localInSync">The number of in-sync peers in the data center that the replica pulled from.</param>
+    public static bool MeetsLocalQuorums(int localReplicas, int localInSync) =>
+        localReplicas == 0 || localInSync > Levels.LeftOutByQuorum(localReplicas);
 
     /// <summary>
     /// Whether the replica has every write that a quorum of its data center has acknowledged, and so may count toward
-    /// the local levels. Having pulled from all others there is not enough, unlike in <see cref="IsComplete"/>: a write
+    /// the local levels. Having pulled from all others there is not enough, unlike in <see cref="IsInSync"/>: a write
     /// that they have lost too may still exist in another data center.
     /// </summary>
-    /// <param name="near">The replicas in the data center, including this one.</param>
-    /// <param name="nearInSync">The number of local peers pulled from that were in sync, at least locally.</param>
-    public static bool IsLocallyComplete(int near, int nearInSync) => nearInSync > Levels.LeftOutByQuorum(near);
+    /// <param name="localReplicas">The replicas in the data center, including this one.</param>
+    /// <param name="localInSync">The number of local peers pulled from that were in sync, at least locally.</param>
+    public static bool IsLocallyInSync(int localReplicas, int localInSync) => localInSync > Levels.LeftOutByQuorum(localReplicas);
 
     /// <summary>
     /// Whether an in-sync replica that stays in a shrinking replica set has pulled from enough in-sync peers that every
     /// quorum of the old set includes either the replica or one of those peers.
     /// </summary>
     /// <param name="replicas">The size of the replica set, or the number of its replicas in one data center.</param>
-    /// <param name="complete">The number of in-sync peers that the replica pulled from.</param>
-    public static bool HasCaughtUp(int replicas, int complete) => complete >= Levels.LeftOutByQuorum(replicas);
+    /// <param name="inSync">The number of in-sync peers that the replica pulled from.</param>
+    public static bool HasCaughtUp(int replicas, int inSync) => inSync >= Levels.LeftOutByQuorum(replicas);
 
     /// <param name="replicas">The size of the partition's replica set, which determines the quorum size.</param>
     /// <param name="others">
@@ -43,10 +43,10 @@ public static class CompletionRule
     /// moving to it and it is not in the set yet.
     /// </param>
     /// <param name="finished">The peers with which a repair exchange has finished.</param>
-    /// <param name="completeAtStart">The peers that were in sync when their exchange began.</param>
-    public static bool IsComplete(int replicas, int others, ReplicaSet finished, ReplicaSet completeAtStart)
+    /// <param name="inSyncAtStart">The peers that were in sync when their exchange began.</param>
+    public static bool IsInSync(int replicas, int others, ReplicaSet finished, ReplicaSet inSyncAtStart)
     {
-        int complete = finished.And(completeAtStart).Count;
-        return finished.Count >= others || complete > Levels.LeftOutByQuorum(replicas);
+        int inSync = finished.And(inSyncAtStart).Count;
+        return finished.Count >= others || inSync > Levels.LeftOutByQuorum(replicas);
     }
 }

@@ -22,9 +22,9 @@ public readonly record struct ExchangeWatermarks(ulong Own, ulong PeerProof, ulo
     /// Locally missing rows at or below this timestamp are not accepted from the peer, because the peer may have missed
     /// their deletes. If this is 0, rows of any age are accepted.
     /// </summary>
-    public ulong DoubtedBelow => PeerProof >= Own ? 0 : Own;
+    public ulong UntrustedBelow => PeerProof >= Own ? 0 : Own;
 
     /// <summary>Whether to skip a row that the peer has and the local replica lacks.</summary>
     public bool Skips(in RangeEntry theirs) =>
-        theirs.Max.Stamp <= Own && (DoubtedBelow != 0 || theirs.Digest == Torc.Core.Cells.RowView.Tombstone(theirs.Max).Digest);
+        theirs.Max.Stamp <= Own && (UntrustedBelow != 0 || theirs.Digest == Torc.Core.Cells.RowView.Tombstone(theirs.Max).Digest);
 }

@@ -12,5 +12,5 @@ public static class HashRange
     public static ulong NearerEnd(ulong left, ulong right) => left == 0 ? right : right == 0 ? left : Math.Min(left, right);
 
     /// <summary>Whether the range contains at least one hash, so that a scan of it makes progress.</summary>
-    public static bool IsProper(ulong from, ulong end) => end == 0 || end > from;
+    public static bool IsNonEmpty(ulong from, ulong end) => end == 0 || end > from;
 }

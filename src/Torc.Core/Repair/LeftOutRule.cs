@@ -35,8 +35,8 @@ public static class LeftOutRule
     /// agreement and with every quorum.
     /// </summary>
     public static bool LeavesMajority(ClusterMap map, int partition, ReadOnlySpan<ushort> leftOut) =>
-        map.Level >= ClusterLevel.FloorsOfMajorities
-            && Count(map, partition, leftOut, dataCentre: null)
+        map.Level >= ClusterLevel.MajorityWatermarks
+            && Count(map, partition, leftOut, dataCenter: null)
             <= Levels.LeftOutByQuorum(map.ReplicasOf(partition).Length);
 
     /// <summary>
@@ -50,20 +50,20 @@ public static class LeftOutRule
         if (leftOut.Length != 1 || !map.IsReplica(partition, leftOut[0]))
             return leftOut.Length <= 1;
         ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
-        int near = Count(map, partition, replicas, map.DataCentreOf(leftOut[0]));
+        int localReplicas = Count(map, partition, replicas, map.DataCenterOf(leftOut[0]));
         foreach (KeyspaceSettings keyspace in map.Keyspaces)
         {
-            if (Levels.Required(keyspace.Write, Levels.IsLocal(keyspace.Write) ? near : replicas.Length) < 2)
+            if (Levels.Required(keyspace.Write, Levels.IsLocal(keyspace.Write) ? localReplicas : replicas.Length) < 2)
                 return false;
         }
         return true;
     }
 
-    private static int Count(ClusterMap map, int partition, ReadOnlySpan<ushort> nodes, int? dataCentre)
+    private static int Count(ClusterMap map, int partition, ReadOnlySpan<ushort> nodes, int? dataCenter)
     {
         int count = 0;
         foreach (ushort node in nodes)
-            count += map.IsReplica(partition, node) && (dataCentre is null || map.DataCentreOf(node) == dataCentre) ? 1 : 0;
+            count += map.IsReplica(partition, node) && (dataCenter is null || map.DataCenterOf(node) == dataCenter) ? 1 : 0;
         return count;
     }
 }

@@ -8,7 +8,7 @@ public enum ExchangeStep
     AskRoots,
 
     /// <summary>
-    /// Request the children of the nodes in <see cref="PartitionExchange.Question"/> from the peer, and pass them to
+    /// Request the children of the nodes in <see cref="PartitionExchange.NodesToExpand"/> from the peer, and pass them to
     /// <see cref="PartitionExchange.PeerNodes"/>.
     /// </summary>
     AskNodes,
@@ -104,19 +104,19 @@ public sealed class PartitionExchange : IDisposable
     /// <summary>The exclusive end of the current range, or 0 for the end of the hash space.</summary>
     public ulong To { get; private set; }
 
-    /// <summary>The level of the nodes in <see cref="Question"/>.</summary>
+    /// <summary>The level of the nodes in <see cref="NodesToExpand"/>.</summary>
     public int Level => _descent.Level;
 
     /// <summary>The tree nodes whose children must be requested next.</summary>
-    public ReadOnlySpan<int> Question => _descent.Question;
+    public ReadOnlySpan<int> NodesToExpand => _descent.NodesToExpand;
 
     /// <summary>Whether a keyspace was skipped because a tree was not available.</summary>
-    public bool LeftOut { get; private set; }
+    public bool SkippedKeyspace { get; private set; }
 
     /// <summary>
     /// Whether the peer's first reply reported its replica as in sync. <see cref="CompletionRule"/> needs this.
     /// </summary>
-    public bool PeerWasComplete { get; private set; }
+    public bool PeerWasInSync { get; private set; }
 
     /// <summary>The number of rows to fetch. <see cref="KeyToFetch"/> returns their keys by index.</summary>
     public int ToFetch => _toFetch.Count;
@@ -131,7 +131,7 @@ public sealed class PartitionExchange : IDisposable
     /// <summary>
     /// The tombstone GC watermarks that apply to this exchange. They are zero until the peer's roots arrive.
     /// </summary>
-    public ExchangeWatermarks Floors { get; private set; }
+    public ExchangeWatermarks Watermarks { get; private set; }
 
     /// <summary>Rows compared and rows fetched so far, for progress and metrics.</summary>
     public long RowsCompared { get; private set; }
@@ -148,20 +148,20 @@ public sealed class PartitionExchange : IDisposable
     /// <summary>
     /// Accepts the peer's roots, in the format of <see cref="PeerRoot"/>. Returns false if they are malformed.
     /// </summary>
-    public bool PeerRoots(bool peerIsComplete, ReadOnlySpan<byte> roots, in ExchangeWatermarks floors = default)
+    public bool PeerRoots(bool peerIsInSync, ReadOnlySpan<byte> roots, in ExchangeWatermarks watermarks = default)
     {
         Check.That(Step == ExchangeStep.AskRoots);
         BytesCompared += roots.Length;
         if (!PeerRoot.TryReadAll(roots, _keyspaces, _peerRoots))
             return false;
-        PeerWasComplete = peerIsComplete;
-        Floors = floors;
+        PeerWasInSync = peerIsInSync;
+        Watermarks = watermarks;
         NextKeyspace();
         return true;
     }
 
     /// <summary>
-    /// Accepts the 8-byte hashes of the children of the nodes in <see cref="Question"/>. <paramref name="answered"/> is
+    /// Accepts the 8-byte hashes of the children of the nodes in <see cref="NodesToExpand"/>. <paramref name="answered"/> is
     /// false if the peer currently has no such tree.
     /// </summary>
     public void PeerNodes(bool answered, ReadOnlySpan<byte> hashes)
@@ -180,18 +180,18 @@ public sealed class PartitionExchange : IDisposable
     /// Accepts the peer's listing of [<see cref="From"/>, end). Returns false if the listing is malformed or unusable,
     /// in which case the caller must abandon the exchange.
     /// </summary>
-    public bool PeerListed(ulong end, bool peerIsComplete, ReadOnlySpan<byte> listing)
+    public bool PeerListed(ulong end, bool peerIsInSync, ReadOnlySpan<byte> listing)
     {
         Check.That(Step == ExchangeStep.AskPeer);
         BytesCompared += listing.Length;
-        if (!HashRange.IsProper(From, end) || HashRange.NearerEnd(end, To) != end || !_remote.TryDecode(listing, From, end))
+        if (!HashRange.IsNonEmpty(From, end) || HashRange.NearerEnd(end, To) != end || !_remote.TryDecode(listing, From, end))
             return false;
         // The peer is no longer in sync, for example after corruption, so a row that it omits may be lost rather than
         // deleted.
-        if (Prunes && !peerIsComplete)
+        if (Prunes && !peerIsInSync)
             return false;
         if (_trees is null && _keyspaceIndex == 0 && From == 0)
-            PeerWasComplete = peerIsComplete;
+            PeerWasInSync = peerIsInSync;
         _remoteEnd = end;
         if (_remote.Count > 0 || Prunes)
             Step = ExchangeStep.ScanLocal;
@@ -206,7 +206,7 @@ public sealed class PartitionExchange : IDisposable
     /// </summary>
     public void LocalListed(ulong end, RangeListing local)
     {
-        Check.That(Step == ExchangeStep.ScanLocal && HashRange.IsProper(From, end));
+        Check.That(Step == ExchangeStep.ScanLocal && HashRange.IsNonEmpty(From, end));
         _stepEnd = HashRange.NearerEnd(end, _remoteEnd);
         _toFetch.Clear();
         int own = 0;
@@ -216,11 +216,11 @@ public sealed class PartitionExchange : IDisposable
             if (!HashRange.Contains(From, _stepEnd, theirs.Hash))
                 continue;
             RowsCompared++;
-            while (own < local.Count && local.ComparePlaces(own, _remote, index) < 0)
+            while (own < local.Count && local.CompareKeys(own, _remote, index) < 0)
                 own++;
-            bool isHeld = own < local.Count && local.ComparePlaces(own, _remote, index) == 0;
+            bool isHeld = own < local.Count && local.CompareKeys(own, _remote, index) == 0;
             bool isSame = isHeld && local[own].Max == theirs.Max && local[own].Digest == theirs.Digest;
-            if (!isSame && (isHeld || !IsOfUsers || !Floors.Skips(theirs)))
+            if (!isSame && (isHeld || !IsUserKeyspace || !Watermarks.Skips(theirs)))
                 _toFetch.Add(index);
         }
         FindPruned(local);
@@ -244,9 +244,9 @@ public sealed class PartitionExchange : IDisposable
     public void Dispose() => _remote.Dispose();
 
     /// <summary>Whether the current keyspace holds user data, as all but the first do.</summary>
-    private bool IsOfUsers => _keyspaceIndex > 0;
+    private bool IsUserKeyspace => _keyspaceIndex > 0;
 
-    private bool Prunes => Floors.PruneBelow > 0 && IsOfUsers;
+    private bool Prunes => Watermarks.PruneBelow > 0 && IsUserKeyspace;
 
     private void FindPruned(RangeListing local)
     {
@@ -254,9 +254,9 @@ public sealed class PartitionExchange : IDisposable
         int theirs = 0;
         for (int index = 0; Prunes && index < local.Count; index++)
         {
-            while (theirs < _remote.Count && _remote.ComparePlaces(theirs, local, index) < 0)
+            while (theirs < _remote.Count && _remote.CompareKeys(theirs, local, index) < 0)
                 theirs++;
-            bool isTheirs = theirs < _remote.Count && _remote.ComparePlaces(theirs, local, index) == 0;
+            bool isTheirs = theirs < _remote.Count && _remote.CompareKeys(theirs, local, index) == 0;
             if (!isTheirs && HashRange.Contains(From, _stepEnd, local[index].Hash))
                 _toPrune.Add(index);
         }
@@ -306,7 +306,7 @@ public sealed class PartitionExchange : IDisposable
             bool holdsNothing = isBuilt && own is null;
             if (_onlyTrees && !holdsNothing)
             {
-                LeftOut = true;
+                SkippedKeyspace = true;
                 continue;
             }
             _descent.TakeAll();
@@ -320,7 +320,7 @@ public sealed class PartitionExchange : IDisposable
     {
         if (_onlyTrees)
         {
-            LeftOut = true;
+            SkippedKeyspace = true;
             NextKeyspace();
             return;
         }

@@ -55,7 +55,7 @@ public sealed class PartitionTree
     /// </summary>
     public void RangeCounted(ulong end)
     {
-        Check.That(HashRange.IsProper(_reached, end));
+        Check.That(HashRange.IsNonEmpty(_reached, end));
         _reached = end;
         if (end != 0)
             return;

@@ -31,13 +31,13 @@ public readonly record struct PeerRoot(bool IsEmpty, int Depth, ulong Hash)
         var reader = new ByteReader(bytes);
         while (reader.Remaining > 0)
         {
-            int place = keyspaces.IndexOf(reader.ReadByte());
+            int index = keyspaces.IndexOf(reader.ReadByte());
             byte depth = reader.ReadByte();
             ulong hash = reader.ReadUInt64();
-            if (reader.Failed || place < 0 || depth > MerkleTree.DepthMax)
+            if (reader.Failed || index < 0 || depth > MerkleTree.DepthMax)
                 return false;
             // The root is 0 if a FLUSHDB has deleted all the rows that are still stored.
-            roots[place] = new PeerRoot(IsEmpty: depth > 0 && hash == 0, depth, hash);
+            roots[index] = new PeerRoot(IsEmpty: depth > 0 && hash == 0, depth, hash);
         }
         return true;
     }

@@ -101,7 +101,7 @@ public sealed class RangeListing : IDisposable
 
     public void Dispose() => _keys.Dispose();
 
-    internal int ComparePlaces(int index, RangeListing other, int otherIndex)
+    internal int CompareKeys(int index, RangeListing other, int otherIndex)
     {
         int order = _entries[index].Hash.CompareTo(other._entries[otherIndex].Hash);
         return order != 0 ? order : KeyOf(index).SequenceCompareTo(other.KeyOf(otherIndex));

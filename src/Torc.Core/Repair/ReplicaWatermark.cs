@@ -55,7 +55,7 @@ public readonly record struct ReplicaWatermark(ulong Floor, ulong Held, ulong Cl
     /// Returns the state after the replica may have lost the end of its log. The remaining log is a valid earlier
     /// state, so its watermark is still correct, but rows that the replica pulled later may be lost.
     /// </summary>
-    public ReplicaWatermark BecameIncomplete() => this with { Held = 0 };
+    public ReplicaWatermark FellOutOfSync() => this with { Held = 0 };
 
     /// <summary>
     /// Returns the state of a replica that starts empty, or that has found corruption and may have lost rows of any
@@ -68,9 +68,9 @@ public readonly record struct ReplicaWatermark(ulong Floor, ulong Held, ulong Cl
     /// Returns the state after the replica has caught up from in-sync peers. It has dropped the old rows that they
     /// lacked, and adopts the highest of their watermarks.
     /// </summary>
-    public ReplicaWatermark BecameComplete(ulong floor, ulong proven)
+    public ReplicaWatermark CaughtUp(ulong watermark, ulong proven)
     {
-        ulong taken = Math.Max(Floor, floor);
-        return new ReplicaWatermark(taken, Math.Max(proven, taken), Math.Max(Closed, Math.Max(proven, taken)));
+        ulong adopted = Math.Max(Floor, watermark);
+        return new ReplicaWatermark(adopted, Math.Max(proven, adopted), Math.Max(Closed, Math.Max(proven, adopted)));
     }
 }

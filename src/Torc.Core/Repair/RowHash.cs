@@ -11,10 +11,10 @@ public static class RowHash
 {
     /// <param name="keyHash">The key's 64-bit hash, which keeps equal versions of two keys from canceling out.</param>
     /// <param name="row">The row, with the watermark's implied delete already merged in.</param>
-    /// <param name="floor">The flush watermark. All data of this version or older is deleted.</param>
-    public static ulong Of(ulong keyHash, in RowView row, Version floor)
+    /// <param name="watermark">The flush watermark. All data of this version or older is deleted.</param>
+    public static ulong Of(ulong keyHash, in RowView row, Version watermark)
     {
-        if (row.MaxVersion <= floor)
+        if (row.MaxVersion <= watermark)
             return 0;
         // The greatest version fully identifies a plain string. Hashing it takes a quarter of the time of a digest,
         // which matters because every SET runs this code.

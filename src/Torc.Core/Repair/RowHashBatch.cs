@@ -8,7 +8,7 @@ namespace Torc.Core.Repair;
 public struct RowHashInput
 {
     internal Version Version;
-    internal long DeadlineMs;
+    internal long ExpiryMs;
     internal ulong Hash;
 
     /// <summary>None if <see cref="Hash"/> is already known.</summary>
@@ -19,20 +19,20 @@ public struct RowHashInput
     /// <summary>Captures the input for a row's hash. The parameters are those of <see cref="RowHash.Of"/>.</summary>
     // If inlined, every write would have to zero this method's large stack frame, even when Merkle trees are off.
     [MethodImpl(MethodImplOptions.NoInlining)]
-    public static void Read(ulong keyHash, in RowView row, Version floor, out RowHashInput input)
+    public static void Read(ulong keyHash, in RowView row, Version watermark, out RowHashInput input)
     {
         input = default;
-        if (row.IsPlainString || row.MaxVersion <= floor || row.Large is not null || !SimpleRow.Is(row.Encoded))
+        if (row.IsPlainString || row.MaxVersion <= watermark || row.Large is not null || !SimpleRow.Is(row.Encoded))
         {
-            input.Hash = RowHash.Of(keyHash, row, floor);
+            input.Hash = RowHash.Of(keyHash, row, watermark);
             return;
         }
         byte flags = row.Encoded[0];
         input.Version = row.MaxVersion;
-        input.DeadlineMs = row.DeadlineMs;
+        input.ExpiryMs = row.ExpiryMs;
         input.Kind = row.Kind;
         input.HasExpiry = RowCodec.HasExpiry(flags);
-        input.HasChanges = RowCodec.HasChanges(flags);
+        input.HasChanges = RowCodec.HasRequestIds(flags);
     }
 }
 
@@ -54,9 +54,9 @@ public sealed class RowHashBatch(ulong[] sums)
     private readonly ulong[] _keyHashes = new ulong[RowsMax];
     private readonly ulong[] _stamps = new ulong[RowsMax];
     private readonly ulong[] _actors = new ulong[RowsMax];
-    private readonly ulong[] _deadlines = new ulong[RowsMax];
+    private readonly ulong[] _expiries = new ulong[RowsMax];
     private readonly ulong[] _shapes = new ulong[RowsMax]; // the kind and the flags
-    private readonly ulong[] _places = new ulong[RowsMax];
+    private readonly ulong[] _cellSeeds = new ulong[RowsMax];
     private readonly int[] _targets = new int[RowsMax];
     private int _count;
 
@@ -73,9 +73,9 @@ public sealed class RowHashBatch(ulong[] sums)
         _keyHashes[index] = keyHash;
         _stamps[index] = row.Version.Stamp;
         _actors[index] = row.Version.ActorValue;
-        _deadlines[index] = (ulong)row.DeadlineMs;
+        _expiries[index] = (ulong)row.ExpiryMs;
         _shapes[index] = (ulong)row.Kind | (row.HasExpiry ? ExpiryFlag : 0) | (row.HasChanges ? ChangesFlag : 0);
-        _places[index] = RowCell.PlaceOfWhole(row.Kind);
+        _cellSeeds[index] = RowCell.ValueKeyHash(row.Kind);
         if (_count == RowsMax)
             Flush();
     }
@@ -100,15 +100,15 @@ public sealed class RowHashBatch(ulong[] sums)
         Vector<ulong> lacksExpiry = Vector.IsZero(shapes & Vector.Create(ExpiryFlag));
         Vector<ulong> lacksChanges = Vector.IsZero(shapes & Vector.Create(ChangesFlag));
 
-        Vector<ulong> value = StableHash.Combine(StableHash.Combine(new Vector<ulong>(_places, first), stamps), actors);
-        Vector<ulong> changes = Vector.Create(RowCell.PlaceOfWhole(RowKind.None));
+        Vector<ulong> value = StableHash.Combine(StableHash.Combine(new Vector<ulong>(_cellSeeds, first), stamps), actors);
+        Vector<ulong> changes = Vector.Create(RowCell.ValueKeyHash(RowKind.None));
         changes = StableHash.Combine(StableHash.Combine(changes, stamps), actors);
 
         Vector<ulong> digests = StableHash.Combine((shapes & Vector.Create(KindMask)) + Vector<ulong>.One, stamps);
         digests = StableHash.Combine(digests, actors);
         digests = StableHash.Combine(digests, Vector.AndNot(stamps, lacksExpiry));
         digests = StableHash.Combine(digests, Vector.AndNot(actors, lacksExpiry));
-        digests = StableHash.Combine(digests, new Vector<ulong>(_deadlines, first));
+        digests = StableHash.Combine(digests, new Vector<ulong>(_expiries, first));
         digests = StableHash.Combine(digests, value + Vector.AndNot(changes, lacksChanges));
         digests = Vector.Max(digests, Vector<ulong>.One);
         return StableHash.Combine(StableHash.Combine(~new Vector<ulong>(_keyHashes, first), stamps), digests);

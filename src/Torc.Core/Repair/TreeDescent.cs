@@ -17,7 +17,7 @@ public sealed class TreeDescent
     /// <summary>
     /// The maximum number of nodes in one request. The reply has 16 child hashes of 8 bytes for each node.
     /// </summary>
-    public const int NodesPerQuestionMax = 128;
+    public const int NodesPerRequestMax = 128;
 
     private readonly List<int> _asked = [];
     private readonly List<int> _differing = [];
@@ -64,19 +64,19 @@ public sealed class TreeDescent
     }
 
     /// <summary>The nodes on <see cref="Level"/> whose children must be requested next.</summary>
-    public ReadOnlySpan<int> Question =>
-        System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_asked).Slice(_from, Math.Min(NodesPerQuestionMax, _asked.Count - _from));
+    public ReadOnlySpan<int> NodesToExpand =>
+        System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_asked).Slice(_from, Math.Min(NodesPerRequestMax, _asked.Count - _from));
 
     /// <summary>
-    /// Processes the peer's reply, which has the hashes of all children of <see cref="Question"/> in order. Returns
+    /// Processes the peer's reply, which has the hashes of all children of <see cref="NodesToExpand"/> in order. Returns
     /// false if the reply is malformed, or if the local tree is no longer deep enough.
     /// </summary>
     public bool Answer(ReadOnlySpan<byte> hashes, MerkleTree? own)
     {
-        ReadOnlySpan<int> question = Question;
-        if (IsFinished || hashes.Length != question.Length * MerkleTree.FanOut * sizeof(ulong) || own is null || own.Depth <= Level)
+        ReadOnlySpan<int> requested = NodesToExpand;
+        if (IsFinished || hashes.Length != requested.Length * MerkleTree.FanOut * sizeof(ulong) || own is null || own.Depth <= Level)
             return false;
-        foreach (int node in question)
+        foreach (int node in requested)
         {
             for (int child = node * MerkleTree.FanOut; child < (node + 1) * MerkleTree.FanOut; child++)
             {
@@ -86,7 +86,7 @@ public sealed class TreeDescent
                     _differing.Add(child);
             }
         }
-        _from += question.Length;
+        _from += requested.Length;
         if (_from == _asked.Count)
             Descend();
         return true;

@@ -83,10 +83,10 @@ public sealed class WatermarkAgreement
     public bool HasFailed { get; private set; }
 
     /// <summary>The nodes that must confirm the current step.</summary>
-    public IReadOnlyList<ushort> Asked => Step == WatermarkStep.Close ? _nodes : _replicas;
+    public IReadOnlyList<ushort> Participants => Step == WatermarkStep.Close ? _nodes : _replicas;
 
     /// <summary>Whether the current step is still waiting for the given node.</summary>
-    public bool Awaits(ushort node) => !IsFinished && !HasFailed && Asked.Contains(node) && !_done.Contains(node);
+    public bool Awaits(ushort node) => !IsFinished && !HasFailed && Participants.Contains(node) && !_done.Contains(node);
 
     /// <summary>
     /// Records a node's answer. Returns true if a new step has begun, which the caller should request immediately.
@@ -103,7 +103,7 @@ public sealed class WatermarkAgreement
             return false;
         }
         _done.Add(node);
-        if (_done.Count < Asked.Count)
+        if (_done.Count < Participants.Count)
             return false;
         _done.Clear();
         IsFinished = Step == LastStep;

@@ -14,7 +14,7 @@ public enum ConsistencyLevel : byte
     /// <summary>One replica in the coordinator's data center.</summary>
     LocalOne = 4,
 
-    /// <summary>A majority of the replicas in the coordinator's data centre.</summary>
+    /// <summary>A majority of the replicas in the coordinator's data center.</summary>
     LocalQuorum = 5,
 
     /// <summary>A majority of the replicas in each data center that has replicas.</summary>

@@ -46,7 +46,7 @@ public sealed class QuorumRead
     private QuorumRule _rule;
     private int _local;
     private ulong _mergedDigest;
-    private ReplicaSet _all, _answered, _late, _complete, _withData, _failed, _asked, _holdsMerged, _repairsSent;
+    private ReplicaSet _all, _answered, _late, _inSync, _withData, _failed, _asked, _holdsMerged, _repairsSent;
 
     public ReadDecision Decision { get; private set; }
 
@@ -64,10 +64,10 @@ public sealed class QuorumRead
     /// The number of in-sync replicas that have answered or, after the merge, that have the merged row. It is reported
     /// in TIMEOUT errors.
     /// </summary>
-    public int Answered => IsMerged ? _holdsMerged.And(_complete).Count : _answered.Or(_late).And(_complete).Count;
+    public int Answered => IsMerged ? _holdsMerged.And(_inSync).Count : _answered.Or(_late).And(_inSync).Count;
 
     /// <summary>Replicas that cannot count for this read: they failed, or answered while catching up.</summary>
-    public ReplicaSet Unusable => _failed.Or(_answered.Or(_late).Except(_complete));
+    public ReplicaSet Unusable => _failed.Or(_answered.Or(_late).Except(_inSync));
 
     private bool IsMerged => Decision is ReadDecision.Repair or ReadDecision.Repaired || _holdsMerged.Count > 0;
 
@@ -84,7 +84,7 @@ public sealed class QuorumRead
         _rule = rule;
         _local = localIndex;
         _all = ReplicaSet.FirstOf(replicas);
-        _answered = _late = _complete = _withData = _failed = _asked = _holdsMerged = _repairsSent = ReplicaSet.Empty;
+        _answered = _late = _inSync = _withData = _failed = _asked = _holdsMerged = _repairsSent = ReplicaSet.Empty;
         _mergedDigest = 0;
         MaxVersion = Version.None;
         DataReplica = -1;
@@ -99,9 +99,9 @@ public sealed class QuorumRead
     /// <param name="replica">Index in the preference list.</param>
     /// <param name="digest">The row's digest, 0 when absent.</param>
     /// <param name="max">The row's greatest version.</param>
-    /// <param name="complete">Whether the replica is in sync.</param>
+    /// <param name="inSync">Whether the replica is in sync.</param>
     /// <param name="hasData">Whether the answer includes the row, and not only its digest.</param>
-    public bool Answer(int replica, ulong digest, Version max, bool complete, bool hasData)
+    public bool Answer(int replica, ulong digest, Version max, bool inSync, bool hasData)
     {
         if (IsEnded || !_all.Contains(replica) || _late.Contains(replica))
             return false;
@@ -110,7 +110,7 @@ public sealed class QuorumRead
             return false;
         _failed = _failed.Without(replica);
         _digests[replica] = digest;
-        _complete = complete ? _complete.With(replica) : _complete.Without(replica);
+        _inSync = inSync ? _inSync.With(replica) : _inSync.Without(replica);
         if (hasData)
             _withData = _withData.With(replica);
         MaxVersion = Version.Max(MaxVersion, max);
@@ -174,11 +174,11 @@ public sealed class QuorumRead
     }
 
     /// <summary>Records that a replica has stored the merged row durably.</summary>
-    public void RepairAcknowledged(int replica, bool complete)
+    public void RepairAcknowledged(int replica, bool inSync)
     {
         if (Decision != ReadDecision.Repair || !_repairsSent.Contains(replica))
             return;
-        _complete = complete ? _complete.With(replica) : _complete.Without(replica);
+        _inSync = inSync ? _inSync.With(replica) : _inSync.Without(replica);
         _holdsMerged = _holdsMerged.With(replica);
         Decide();
     }
@@ -193,14 +193,14 @@ public sealed class QuorumRead
 
     private void DecideAnswers()
     {
-        if (!_rule.IsMetBy(_answered.And(_complete)))
+        if (!_rule.IsMetBy(_answered.And(_inSync)))
         {
             _answered = _answered.Or(_late);
             _late = ReplicaSet.Empty;
         }
-        if (!_rule.IsMetBy(_answered.And(_complete)))
+        if (!_rule.IsMetBy(_answered.And(_inSync)))
         {
-            ReplicaSet reachable = _all.Except(_failed).Except(_answered.Except(_complete)).Or(_answered.And(_complete));
+            ReplicaSet reachable = _all.Except(_failed).Except(_answered.Except(_inSync)).Or(_answered.And(_inSync));
             Decision = _rule.IsMetBy(reachable) ? ReadDecision.Waiting : ReadDecision.CannotReach;
             return;
         }
@@ -225,7 +225,7 @@ public sealed class QuorumRead
             if (_digests[replica] == _mergedDigest)
                 _holdsMerged = _holdsMerged.With(replica);
         }
-        ReplicaSet holds = _holdsMerged.And(_complete);
+        ReplicaSet holds = _holdsMerged.And(_inSync);
         if (_rule.IsMetBy(holds))
             Decision = ReadDecision.Repaired;
         else if (!_rule.IsMetBy(_all.Except(Unusable).Or(holds)))
@@ -240,12 +240,12 @@ public sealed class QuorumRead
     {
         if (_rule.Required == 1)
         {
-            ReplicaSet counted = _answered.And(_complete);
+            ReplicaSet counted = _answered.And(_inSync);
             ReplicaSet ready = counted.And(_withData);
             return ReplicaSet.Single(Preferred(ready.IsEmpty ? counted : ready));
         }
         ReplicaSet relevant = _answered;
-        foreach (int replica in _answered.Except(_complete))
+        foreach (int replica in _answered.Except(_inSync))
         {
             if (_digests[replica] == 0)
                 relevant = relevant.Without(replica);

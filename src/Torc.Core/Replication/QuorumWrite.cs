@@ -79,8 +79,8 @@ public sealed class QuorumWrite
     /// Whether the merged row reflects the write. It does not if the replica had a newer version.
     /// </param>
     /// <param name="winner">Greatest version of the merged row.</param>
-    /// <param name="complete">Whether the replica is in sync.</param>
-    public void Acknowledge(int replica, bool reflected, Version winner, bool complete)
+    /// <param name="inSync">Whether the replica is in sync.</param>
+    public void Acknowledge(int replica, bool reflected, Version winner, bool inSync)
     {
         if (!_all.Contains(replica) || _answered.Contains(replica))
             return;
@@ -89,7 +89,7 @@ public sealed class QuorumWrite
         if (reflected)
         {
             Stored = Stored.With(replica);
-            if (complete)
+            if (inSync)
                 _counted = _counted.With(replica);
         }
         else if (Decision == WriteDecision.Waiting)

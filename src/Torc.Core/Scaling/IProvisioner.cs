@@ -15,7 +15,7 @@ public interface IProvisioner
     /// Whether the provisioner could terminate the node at the address if exactly the given nodes remained. Must not
     /// block.
     /// </summary>
-    bool CanGiveBack(string address, IReadOnlyList<NodeInfo> staying) => true;
+    bool CanRelease(string address, IReadOnlyList<NodeInfo> staying) => true;
 
     /// <summary>
     /// Starts the call and returns immediately. The provisioner must complete the call within a bounded time, from any
@@ -33,9 +33,9 @@ public interface IProvisioner
 /// <param name="Wanted">
 /// The number of nodes to start, each with an empty data directory and the members as its seeds. It is 0 for a release.
 /// </param>
-/// <param name="GivenBack">The peer addresses of the nodes to terminate, along with their data.</param>
+/// <param name="Released">The peer addresses of the nodes to terminate, along with their data.</param>
 /// <param name="Members">Peer addresses of all members.</param>
-public sealed record ProvisionerCall(string Order, int Wanted, IReadOnlyList<string> GivenBack, IReadOnlyList<string> Members)
+public sealed record ProvisionerCall(string Order, int Wanted, IReadOnlyList<string> Released, IReadOnlyList<string> Members)
 {
     private volatile ProvisionerOutcome? _outcome;
     private volatile bool _isRevoked;

@@ -3,8 +3,8 @@ namespace Torc.Core.Scaling;
 /// <summary>
 /// The mean load during one time interval of each node that reported throughout it, ordered by node ID.
 /// </summary>
-/// <param name="WasWhole">Whether all members reported their load and were in sync.</param>
-internal sealed record LoadSlice(IReadOnlyList<KeyValuePair<ushort, NodeLoad>> Nodes, bool WasWhole)
+/// <param name="WasHealthy">Whether all members reported their load and were in sync.</param>
+internal sealed record LoadSlice(IReadOnlyList<KeyValuePair<ushort, NodeLoad>> Nodes, bool WasHealthy)
 {
     /// <summary>
     /// The mean of the nodes' p99 latencies, weighted by request rate. The maximum over many nodes would be mostly
@@ -22,7 +22,7 @@ internal sealed record LoadSlice(IReadOnlyList<KeyValuePair<ushort, NodeLoad>> N
             [.. slices.SelectMany(static slice => slice.Nodes)
             .Where(other => other.Key == node.Key)
             .Select(static other => other.Value)])))],
-        slices.All(static slice => slice.WasWhole));
+        slices.All(static slice => slice.WasHealthy));
 }
 
 /// <summary>
@@ -51,7 +51,7 @@ internal sealed class LoadHistory
     private long _coolDownMicros;
     private long? _openedMicros;
     private int _samples;
-    private bool _isWhole = true;
+    private bool _isHealthy = true;
 
     /// <summary>The finished slices, oldest first.</summary>
     public IReadOnlyList<LoadSlice> Slices => _slices;
@@ -64,10 +64,10 @@ internal sealed class LoadHistory
     /// Whether a condition has held long enough to justify adding nodes. It must hold for longer if a node was recently
     /// down or catching up.
     /// </summary>
-    public bool HasLasted(Func<LoadSlice, bool> holds)
+    public bool HasLasted(Func<LoadSlice, bool> condition)
     {
-        int needed = _slices.TakeLast(DisturbedSlices).All(static slice => slice.WasWhole) ? RecentSlices : Math.Min(DisturbedSlices, SlicesMax);
-        return _slices.Count >= needed && _slices.TakeLast(needed).All(holds);
+        int needed = _slices.TakeLast(DisturbedSlices).All(static slice => slice.WasHealthy) ? RecentSlices : Math.Min(DisturbedSlices, SlicesMax);
+        return _slices.Count >= needed && _slices.TakeLast(needed).All(condition);
     }
 
     /// <summary>Whether the history covers a whole cool-down period.</summary>
@@ -78,14 +78,14 @@ internal sealed class LoadHistory
     private int SlicesMax => Math.Clamp((int)(_coolDownMicros / SliceMicros), RecentSlices, SlicesInCoolDown);
 
     /// <summary>Adds a sample. Returns true if the sample finished a slice.</summary>
-    public bool Add(IEnumerable<KeyValuePair<ushort, NodeLoad>> loads, bool isWhole, long coolDownMicros, long nowMicros)
+    public bool Add(IEnumerable<KeyValuePair<ushort, NodeLoad>> loads, bool isHealthy, long coolDownMicros, long nowMicros)
     {
         if (coolDownMicros != _coolDownMicros)
             Clear();
         _coolDownMicros = coolDownMicros;
         _openedMicros ??= nowMicros;
         _samples++;
-        _isWhole &= isWhole;
+        _isHealthy &= isHealthy;
         foreach ((ushort node, NodeLoad load) in loads)
         {
             if (!_open.TryGetValue(node, out List<NodeLoad>? samples))
@@ -97,7 +97,7 @@ internal sealed class LoadHistory
         var slice = new LoadSlice(
             [.. _open.Where(node => node.Value.Count == _samples)
             .Select(static node => KeyValuePair.Create(node.Key, NodeLoad.Mean(node.Value)))],
-            _isWhole);
+            _isHealthy);
         if (slice.Nodes.Count == 0)
             _slices.Clear();
         else
@@ -117,6 +117,6 @@ internal sealed class LoadHistory
     private void Open(long? nowMicros)
     {
         _open.Clear();
-        (_openedMicros, _samples, _isWhole) = (nowMicros, 0, true);
+        (_openedMicros, _samples, _isHealthy) = (nowMicros, 0, true);
     }
 }

@@ -25,7 +25,7 @@ internal sealed class Provisioning(IProvisioner? provisioner)
 
     private (uint Number, long Micros)? _proposed;
     private ProvisionerCall? _call;
-    private long? _failedMicros, _awaitsSinceMicros, _askedSinceMicros, _lacksSinceMicros;
+    private long? _failedMicros, _awaitsSinceMicros, _askedSinceMicros, _noProvisionerSinceMicros;
     private string _failure = "";
 
     /// <summary>
@@ -34,10 +34,10 @@ internal sealed class Provisioning(IProvisioner? provisioner)
     public long? GaveUpMicros { get; private set; }
 
     /// <summary>Resets the local state when there is no task, or when another member is the controller.</summary>
-    public void Forget()
+    public void Reset()
     {
         _call?.Revoke();
-        (_proposed, _call, _failedMicros, _awaitsSinceMicros, _askedSinceMicros, _lacksSinceMicros, _failure) = (null, null, null, null, null, null, "");
+        (_proposed, _call, _failedMicros, _awaitsSinceMicros, _askedSinceMicros, _noProvisionerSinceMicros, _failure) = (null, null, null, null, null, null, "");
     }
 
     /// <summary>
@@ -45,24 +45,24 @@ internal sealed class Provisioning(IProvisioner? provisioner)
     /// as many nodes, because the provisioner may already have started them. If that would exceed the maximum cluster
     /// size, a new order is started instead.
     /// </summary>
-    public ClusterMap Order(ClusterSnapshot sight, ScalingState state, int count)
+    public ClusterMap Order(ClusterSnapshot snapshot, ScalingState state, int count)
     {
-        if (state.Wanted > state.Policy.NodesMax - sight.Map.Nodes.Count)
+        if (state.Wanted > state.Policy.NodesMax - snapshot.Map.Nodes.Count)
             state = Closed(state);
         if (state.Wanted == 0)
-            state = state with { FirstIdOfOrder = (ushort)sight.Map.NextNodeId() };
-        return AllowCall(sight, state with { Task = ScalingTask.Ordering, Wanted = Math.Max(count, state.Wanted) });
+            state = state with { FirstIdOfOrder = (ushort)snapshot.Map.NextNodeId() };
+        return AllowCall(snapshot, state with { Task = ScalingTask.Ordering, Wanted = Math.Max(count, state.Wanted) });
     }
 
-    public (ClusterMap? Next, string Reason) Continue(ClusterSnapshot sight, ScalingState state)
+    public (ClusterMap? Next, string Reason) Continue(ClusterSnapshot snapshot, ScalingState state)
     {
-        ClusterMap map = sight.Map;
+        ClusterMap map = snapshot.Map;
         switch (state.Task)
         {
             case ScalingTask.Ordering or ScalingTask.GivingBack or ScalingTask.Withdrawing:
-                return Call(sight, state);
+                return Call(snapshot, state);
             case ScalingTask.Awaiting:
-                return Await(sight, state);
+                return Await(snapshot, state);
             case var _ when map.IsChanging:
                 return (null, "Waiting for the cluster change to finish; see 'torc progress'.");
         }
@@ -72,64 +72,64 @@ internal sealed class Provisioning(IProvisioner? provisioner)
         return (ScalingSteps.Set(map, next), "The cluster change has finished.");
     }
 
-    private ClusterMap AllowCall(ClusterSnapshot sight, ScalingState state)
+    private ClusterMap AllowCall(ClusterSnapshot snapshot, ScalingState state)
     {
         if (_proposed?.Number != state.Calls + 1)
-            _proposed = (state.Calls + 1, sight.Now.MonotonicMicros);
-        return ScalingSteps.Set(sight.Map, state with { Calls = state.Calls + 1, Attempts = state.Attempts + 1 });
+            _proposed = (state.Calls + 1, snapshot.Now.MonotonicMicros);
+        return ScalingSteps.Set(snapshot.Map, state with { Calls = state.Calls + 1, Attempts = state.Attempts + 1 });
     }
 
-    private (ClusterMap? Next, string Reason) Call(ClusterSnapshot sight, ScalingState state)
+    private (ClusterMap? Next, string Reason) Call(ClusterSnapshot snapshot, ScalingState state)
     {
-        ClusterMap map = sight.Map;
-        long now = sight.Now.MonotonicMicros;
+        ClusterMap map = snapshot.Map;
+        long now = snapshot.Now.MonotonicMicros;
         bool isOrder = state.Task == ScalingTask.Ordering;
-        string[] members = [.. map.Nodes.Select(static node => node.PeerAddress)], givenBack = [.. state.Addresses.Except(members)];
-        string named = string.Join(", ", givenBack);
-        string asks = isOrder ? $"Asking the provisioner for {Count(state.Wanted)}." : $"Releasing {named}.";
+        string[] members = [.. map.Nodes.Select(static node => node.PeerAddress)], released = [.. state.Addresses.Except(members)];
+        string named = string.Join(", ", released);
+        string status = isOrder ? $"Asking the provisioner for {Count(state.Wanted)}." : $"Releasing {named}.";
         string gaveUp = isOrder
             ? $"Gave up asking for {Count(state.Wanted)}."
             : $"Gave up releasing {named}: shut it down manually.";
-        if (!isOrder && givenBack.Length == 0)
+        if (!isOrder && released.Length == 0)
             return (ScalingSteps.Set(map, state.Idle()), "There are no nodes to release.");
-        if (state.Task == ScalingTask.Withdrawing && LetInByOperator(map, state) is [_, ..] strangers)
-            return GiveUp(sight, state,
-                $"Leaving {named} running: it may be {Named(strangers)}, which the operator added under another "
+        if (state.Task == ScalingTask.Withdrawing && AddedByOperator(map, state) is [_, ..] addedByOperator)
+            return GiveUp(snapshot, state,
+                $"Leaving {named} running: it may be {Named(addedByOperator)}, which the operator added under another "
                     + "address. If it is not, shut it down manually.");
         if (provisioner is null)
-            return now - (_lacksSinceMicros ??= now) < AwaitedMicrosMax
-                ? (null, $"{asks} Waiting for a node that has a provisioner.")
-                : GiveUp(sight, state, $"{gaveUp} No node has a provisioner.");
+            return now - (_noProvisionerSinceMicros ??= now) < AwaitedMicrosMax
+                ? (null, $"{status} Waiting for a node that has a provisioner.")
+                : GiveUp(snapshot, state, $"{gaveUp} No node has a provisioner.");
         if (_proposed is var (number, proposedMicros) && number == state.Calls)
         {
             (_proposed, _failedMicros) = (null, null);
             // After a longer delay, another controller may have taken over unnoticed, so a release must be authorized
             // by the voters again.
-            if (isOrder || now - proposedMicros < ScalingController.SucceededAfterMicros)
-                provisioner.Begin(_call = new ProvisionerCall($"{map.ClusterId:x16}-{state.Orders + 1}", isOrder ? state.Wanted : 0, givenBack, members));
+            if (isOrder || now - proposedMicros < ScalingController.TakeoverDelayMicros)
+                provisioner.Begin(_call = new ProvisionerCall($"{map.ClusterId:x16}-{state.Orders + 1}", isOrder ? state.Wanted : 0, released, members));
         }
         if (_call is not null)
         {
-            if (sight.Members.Count(member => member.IsAlive && map.Voters.Contains(member.Id)) <= map.Voters.Count / 2)
+            if (snapshot.Members.Count(member => member.IsAlive && map.Voters.Contains(member.Id)) <= map.Voters.Count / 2)
                 _call.Revoke();
             if (_call.Outcome is not { } outcome)
-                return (null, asks + _failure);
+                return (null, status + _failure);
             if ((outcome.Failure ?? (isOrder ? FindFault(outcome.Started, state.Wanted, members) : null)) is not { } failure)
                 return (ScalingSteps.Set(map, isOrder
                     ? Filled(state, outcome.Started)
-                    : state.Idle().Noting(sight.Now.WallMs, $"Released {named}.")), asks);
+                    : state.Idle().WithNote(snapshot.Now.WallMs, $"Released {named}.")), status);
             _failure = $" The provisioner failed: {failure}";
             // With the same order ID, the provisioner would keep returning these existing members, so close the order.
             if (state.Attempts >= AttemptsMax && outcome.Started.Intersect(members).Any())
-                return GiveUp(sight, Closed(state), gaveUp);
+                return GiveUp(snapshot, Closed(state), gaveUp);
             (_call, _failedMicros) = (null, now);
         }
         if (state.Attempts >= AttemptsMax)
-            return GiveUp(sight, state, gaveUp);
-        return (now - _failedMicros < RetryMicros ? null : AllowCall(sight, state), asks + _failure);
+            return GiveUp(snapshot, state, gaveUp);
+        return (now - _failedMicros < RetryMicros ? null : AllowCall(snapshot, state), status + _failure);
     }
 
-    private static ushort[] LetInByOperator(ClusterMap map, ScalingState state) =>
+    private static ushort[] AddedByOperator(ClusterMap map, ScalingState state) =>
         [.. map.Nodes.Select(static node => node.Id).Where(id => id >= state.FirstIdOfOrder).Except(state.Added)];
 
     private static string? FindFault(IReadOnlyList<string> started, int wanted, string[] members) =>
@@ -144,33 +144,33 @@ internal sealed class Provisioning(IProvisioner? provisioner)
     /// <summary>Closes the current order, so that the next order gets a new ID.</summary>
     private static ScalingState Closed(ScalingState state) => state with { Orders = state.Orders + 1, Wanted = 0 };
 
-    private (ClusterMap? Next, string Reason) GiveUp(ClusterSnapshot sight, ScalingState state, string words)
+    private (ClusterMap? Next, string Reason) GiveUp(ClusterSnapshot snapshot, ScalingState state, string reason)
     {
-        GaveUpMicros = sight.Now.MonotonicMicros;
-        return (ScalingSteps.Set(sight.Map, state.Idle().Noting(sight.Now.WallMs, words + _failure)), words + _failure);
+        GaveUpMicros = snapshot.Now.MonotonicMicros;
+        return (ScalingSteps.Set(snapshot.Map, state.Idle().WithNote(snapshot.Now.WallMs, reason + _failure)), reason + _failure);
     }
 
     /// <summary>
     /// Waits for the started nodes and admits them. They join in the order in which the provisioner listed them, so
     /// that the newest member is also the provisioner's last node.
     /// </summary>
-    private (ClusterMap? Next, string Reason) Await(ClusterSnapshot sight, ScalingState state)
+    private (ClusterMap? Next, string Reason) Await(ClusterSnapshot snapshot, ScalingState state)
     {
-        ClusterMap map = sight.Map;
-        long now = sight.Now.MonotonicMicros;
+        ClusterMap map = snapshot.Map;
+        long now = snapshot.Now.MonotonicMicros;
         (_call, _failure) = (null, "");
         _awaitsSinceMicros ??= now;
-        NodeInfo[] letIn = [.. map.Nodes.Where(node => state.Addresses.Contains(node.PeerAddress))];
-        if (letIn.Length > 0) // The operator has already added them.
+        NodeInfo[] admitted = [.. map.Nodes.Where(node => state.Addresses.Contains(node.PeerAddress))];
+        if (admitted.Length > 0) // The operator has already added them.
         {
-            ScalingState rest = Joined(state, letIn);
+            ScalingState rest = Joined(state, admitted);
             ClusterMap next = ScalingSteps.Set(map, rest.Addresses.IsEmpty ? rest.Idle() : rest);
             return (next, "The operator has added the new nodes.");
         }
         if (map.IsChanging)
             return (null, "Waiting for the operator's change to finish.");
         NodeInfo[] asking = [.. state.Addresses
-            .Select(address => sight.Candidates.FirstOrDefault(node => node.PeerAddress == address))
+            .Select(address => snapshot.Candidates.FirstOrDefault(node => node.PeerAddress == address))
             .TakeWhile(static node => node is not null)!];
         _askedSinceMicros = asking.Length > 0 ? _askedSinceMicros ?? now : null;
         string addresses = string.Join(", ", state.Addresses);
@@ -181,17 +181,17 @@ internal sealed class Provisioning(IProvisioner? provisioner)
                 ? (ScalingSteps.Into(first,
                     Joined(state, [.. first.Nodes.TakeLast(asking.Length)]) with { Task = ScalingTask.Joining }),
                     "Adding the new nodes.")
-                : Withdraw(sight, state, $"{addresses} cannot join: {plan.Refusal}");
+                : Withdraw(snapshot, state, $"{addresses} cannot join: {plan.Refusal}");
         }
         return asking.Length > 0 || now - _awaitsSinceMicros < AwaitedMicrosMax
-            ? (null, $"Waiting for {addresses} to ask to join.{Others(sight, state)}")
-            : Withdraw(sight, state,
+            ? (null, $"Waiting for {addresses} to ask to join.{OtherCandidateHint(snapshot, state)}")
+            : Withdraw(snapshot, state,
                 $"{addresses} did not ask to join within {AwaitedMicrosMax / 60_000_000} minutes: "
                     + "check its log, its seeds and its advertised address.");
     }
 
-    private static string Others(ClusterSnapshot sight, ScalingState state) =>
-        sight.Candidates.Select(static node => node.PeerAddress).Except(state.Addresses).FirstOrDefault() is { } other
+    private static string OtherCandidateHint(ClusterSnapshot snapshot, ScalingState state) =>
+        snapshot.Candidates.Select(static node => node.PeerAddress).Except(state.Addresses).FirstOrDefault() is { } other
             ? $" {other} is asking to join: if that is the new node, make the provisioner return this address."
             : "";
 
@@ -201,9 +201,9 @@ internal sealed class Provisioning(IProvisioner? provisioner)
         Addresses = state.Addresses.RemoveAll(address => Array.Exists(nodes, node => node.PeerAddress == address)),
     };
 
-    private (ClusterMap? Next, string Reason) Withdraw(ClusterSnapshot sight, ScalingState state, string words)
+    private (ClusterMap? Next, string Reason) Withdraw(ClusterSnapshot snapshot, ScalingState state, string reason)
     {
-        GaveUpMicros = sight.Now.MonotonicMicros;
-        return (ScalingSteps.Set(sight.Map, state.Noting(sight.Now.WallMs, words) with { Task = ScalingTask.Withdrawing }), words);
+        GaveUpMicros = snapshot.Now.MonotonicMicros;
+        return (ScalingSteps.Set(snapshot.Map, state.WithNote(snapshot.Now.WallMs, reason) with { Task = ScalingTask.Withdrawing }), reason);
     }
 }

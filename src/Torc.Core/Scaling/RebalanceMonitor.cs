@@ -16,7 +16,7 @@ internal sealed class RebalanceMonitor
     public string? Observe(ClusterSnapshot snapshot, ScalingPolicy policy)
     {
         long now = snapshot.Now.MonotonicMicros;
-        _history.Add(snapshot.Loads(), isWhole: true, policy.CoolDownMicros, now);
+        _history.Add(snapshot.Loads(), isHealthy: true, policy.CoolDownMicros, now);
         _downSinceMicros = snapshot.Members.Where(static member => !member.IsAlive)
             .ToDictionary(static member => member.Id, member => _downSinceMicros.GetValueOrDefault(member.Id, now));
         ushort[] dead = [.. _downSinceMicros.Keys.Where(node => now - _downSinceMicros[node] >= DownMicrosMax).Order()];

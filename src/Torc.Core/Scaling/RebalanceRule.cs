@@ -31,7 +31,7 @@ internal sealed class RebalanceRule
     /// <param name="hold">The decision of the other rules, which stands unless a rebalance is due.</param>
     public ScalingDecision Decide(ClusterMap map, ScalingPolicy policy, LoadHistory history, ScalingDecision.Hold hold)
     {
-        if (!history.IsFull || !history.Slices.All(static slice => slice.WasWhole)
+        if (!history.IsFull || !history.Slices.All(static slice => slice.WasHealthy)
             || !history.Recent.All(slice => HasHeadroom(slice, policy))
             || map.Nodes.Count * map.PartitionCount > NodesTimesPartitionsMax)
             return hold;
@@ -61,8 +61,8 @@ internal sealed class RebalanceRule
     private static bool HasHeadroom(LoadSlice slice, ScalingPolicy policy)
     {
         Resource processor = Resource.Processor(policy);
-        return processor.Mean(slice) <= processor.Limit * ScalingRules.StayingPart
-            && slice.P99Micros <= policy.P99GoalMs * Instant.MicrosPerMs * ScalingRules.NearGoalPart;
+        return processor.Mean(slice) <= processor.Limit * ScalingRules.AfterDrainFraction
+            && slice.P99Micros <= policy.P99GoalMs * Instant.MicrosPerMs * ScalingRules.NearGoalFraction;
     }
 
     private static bool HasRoom(NodeLoad load, double growth) => Array.TrueForAll(

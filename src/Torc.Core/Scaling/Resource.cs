@@ -20,5 +20,5 @@ internal sealed record Resource(string Adjective, double Limit, Func<NodeLoad, d
 
     public KeyValuePair<ushort, NodeLoad> Highest(LoadSlice slice) => slice.Nodes.MaxBy(node => ShareOf(node.Value));
 
-    public string Tell(double share) => $"{ScalingWords.Percent(share)} {Adjective}";
+    public string Describe(double share) => $"{ScalingWords.Percent(share)} {Adjective}";
 }

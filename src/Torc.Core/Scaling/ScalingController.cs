@@ -19,8 +19,8 @@ namespace Torc.Core.Scaling;
 /// <summary>One member as the controller's node sees it.</summary>
 /// <param name="Load">The member's load, or null if the member is down or has not reported it.</param>
 /// <param name="IsAlive">Whether the member is considered alive.</param>
-/// <param name="IsWhole">Whether all of the member's replicas are in sync.</param>
-public sealed record MemberSnapshot(ushort Id, NodeLoad? Load, bool IsAlive, bool IsWhole, bool HasProvisioner)
+/// <param name="IsInSync">Whether all of the member's replicas are in sync.</param>
+public sealed record MemberSnapshot(ushort Id, NodeLoad? Load, bool IsAlive, bool IsInSync, bool HasProvisioner)
 {
     /// <summary>Whether the member is out of memory or disk space.</summary>
     public bool IsFull { get; init; }
@@ -54,18 +54,18 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
     /// How long the active controller must be unavailable before another member takes over, so that a restart or a
     /// brief suspicion does not replace it.
     /// </summary>
-    internal const long SucceededAfterMicros = 5_000_000;
+    internal const long TakeoverDelayMicros = 5_000_000;
 
     private readonly LoadHistory _history = new();
     private readonly Provisioning _provisioning = new(provisioner);
     private readonly RebalanceRule _rebalance = new();
     private RebalanceMonitor? _monitor;
     private ScalingDecision? _decision;
-    private ScalingPolicy? _decidedBy;
+    private ScalingPolicy? _decisionPolicy;
     private bool _mayMoveWeight = true;
     private int _members;
     private long? _vacantSinceMicros;
-    private long? _operatedMicros;
+    private long? _operatorChangeMicros;
 
     /// <summary>
     /// Explains what the controller is doing or waiting for. It is empty while another member is the controller.
@@ -76,124 +76,124 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
     /// Returns the map to propose, or null. The proposal is repeated until a new map is committed. Call this about
     /// twice a second, and whenever the map changes.
     /// </summary>
-    public ClusterMap? Step(ClusterSnapshot sight)
+    public ClusterMap? Step(ClusterSnapshot snapshot)
     {
-        ScalingState state = ScalingState.Of(sight.Map);
-        Watch(sight, state);
-        bool canCancel = sight.Map is { IsChanging: true, IsFailingOver: false };
+        ScalingState state = ScalingState.Of(snapshot.Map);
+        RecordLoad(snapshot, state);
+        bool canCancel = snapshot.Map is { IsChanging: true, IsFailingOver: false };
         _monitor = state.Task == ScalingTask.Rebalancing && canCancel ? _monitor ?? new() : null;
-        string? reasonToCancel = _monitor?.Observe(sight, state.Policy);
+        string? reasonToCancel = _monitor?.Observe(snapshot, state.Policy);
         Reason = "";
         if (state.Controller != self)
-            _provisioning.Forget();
+            _provisioning.Reset();
         if (state is { Policy.Mode: ScalingMode.Off, Task: ScalingTask.None })
             return null;
         if (state.Controller != self)
-            return TakesOver(sight, state) ? ScalingSteps.Set(sight.Map, state with { Controller = self }) : null;
+            return TakesOver(snapshot, state) ? ScalingSteps.Set(snapshot.Map, state with { Controller = self }) : null;
         _vacantSinceMicros = null;
         if (reasonToCancel is not null)
         {
             Reason = $"Canceled the rebalance because {reasonToCancel}.";
-            return ScalingSteps.Into(ChangeSteps.Cancel(sight.Map), state.Idle().Noting(sight.Now.WallMs, Reason));
+            return ScalingSteps.Into(ChangeSteps.Cancel(snapshot.Map), state.Idle().WithNote(snapshot.Now.WallMs, Reason));
         }
-        (ClusterMap? next, Reason) = state.Task == ScalingTask.None ? Decide(sight, state) : _provisioning.Continue(sight, state);
+        (ClusterMap? next, Reason) = state.Task == ScalingTask.None ? Decide(snapshot, state) : _provisioning.Continue(snapshot, state);
         return next;
     }
 
-    private void Watch(ClusterSnapshot sight, ScalingState state)
+    private void RecordLoad(ClusterSnapshot snapshot, ScalingState state)
     {
-        ClusterMap map = sight.Map;
+        ClusterMap map = snapshot.Map;
         if (map.IsChanging && !state.OwnsChange)
-            _operatedMicros = sight.Now.MonotonicMicros;
+            _operatorChangeMicros = snapshot.Now.MonotonicMicros;
         if (map.IsChanging || map.Nodes.Count != _members || state.Task != ScalingTask.None || state.Policy.Mode == ScalingMode.Off)
         {
             _history.Clear();
             (_decision, _mayMoveWeight, _members) = (null, true, map.Nodes.Count);
             return;
         }
-        IEnumerable<KeyValuePair<ushort, NodeLoad>> loads = sight.Loads();
-        if (_history.Add(loads, !sight.Members.Any(IsUnwell), state.Policy.CoolDownMicros, sight.Now.MonotonicMicros) || state.Policy != _decidedBy)
+        IEnumerable<KeyValuePair<ushort, NodeLoad>> loads = snapshot.Loads();
+        if (_history.Add(loads, !snapshot.Members.Any(IsUnhealthy), state.Policy.CoolDownMicros, snapshot.Now.MonotonicMicros) || state.Policy != _decisionPolicy)
             _decision = null;
     }
 
-    private static bool IsUnwell(MemberSnapshot member) => member.Load is null || !member.IsWhole;
+    private static bool IsUnhealthy(MemberSnapshot member) => member.Load is null || !member.IsInSync;
 
     /// <summary>
     /// Whether this member should become the active controller. A vacant role goes to the first live member that is not
     /// joining or leaving, preferring members that have a provisioner.
     /// </summary>
-    private bool TakesOver(ClusterSnapshot sight, ScalingState state)
+    private bool TakesOver(ClusterSnapshot snapshot, ScalingState state)
     {
-        MemberSnapshot[] able = [.. sight.Members.Where(member => member.IsAlive && sight.Map.NodeOf(member.Id)!.State == NodeState.Normal)];
-        MemberSnapshot? present = Array.Find(able, member => member.Id == state.Controller);
-        bool isVacant = present is null || (provisioner is not null && present is { Load: not null, HasProvisioner: false });
-        _vacantSinceMicros = isVacant ? _vacantSinceMicros ?? sight.Now.MonotonicMicros : null;
-        bool isDue = state.Controller == NodeInfo.NoId || sight.Now.MonotonicMicros - _vacantSinceMicros >= SucceededAfterMicros;
-        return isDue && (Array.Find(able, static member => member.HasProvisioner) ?? able.FirstOrDefault())?.Id == self;
+        MemberSnapshot[] eligible = [.. snapshot.Members.Where(member => member.IsAlive && snapshot.Map.NodeOf(member.Id)!.State == NodeState.Normal)];
+        MemberSnapshot? current = Array.Find(eligible, member => member.Id == state.Controller);
+        bool isVacant = current is null || (provisioner is not null && current is { Load: not null, HasProvisioner: false });
+        _vacantSinceMicros = isVacant ? _vacantSinceMicros ?? snapshot.Now.MonotonicMicros : null;
+        bool isDue = state.Controller == NodeInfo.NoId || snapshot.Now.MonotonicMicros - _vacantSinceMicros >= TakeoverDelayMicros;
+        return isDue && (Array.Find(eligible, static member => member.HasProvisioner) ?? eligible.FirstOrDefault())?.Id == self;
     }
 
-    private (ClusterMap? Next, string Reason) Decide(ClusterSnapshot sight, ScalingState state)
+    private (ClusterMap? Next, string Reason) Decide(ClusterSnapshot snapshot, ScalingState state)
     {
-        ClusterMap map = sight.Map;
-        _provisioning.Forget();
+        ClusterMap map = snapshot.Map;
+        _provisioning.Reset();
         if (map.IsChanging)
             return (null, "Waiting for the operator's change to finish.");
         if (!_history.HasRecent)
             return (null, "Measuring the current load of the cluster.");
-        ushort[] unwell = [.. sight.Members.Where(IsUnwell).Select(static member => member.Id)];
-        if (_decision is null || (unwell.Length > 0 && _decision is not (ScalingDecision.Add or ScalingDecision.Hold)))
+        ushort[] unhealthy = [.. snapshot.Members.Where(IsUnhealthy).Select(static member => member.Id)];
+        if (_decision is null || (unhealthy.Length > 0 && _decision is not (ScalingDecision.Add or ScalingDecision.Hold)))
         {
-            _decision = new ScalingRules(map, state, _history) { Unwell = unwell, MayMoveWeight = _mayMoveWeight, Provisioner = provisioner }.Decide();
-            if (_decision is ScalingDecision.Hold hold && unwell.Length == 0)
+            _decision = new ScalingRules(map, state, _history) { Unhealthy = unhealthy, MayMoveWeight = _mayMoveWeight, Provisioner = provisioner }.Decide();
+            if (_decision is ScalingDecision.Hold hold && unhealthy.Length == 0)
                 _decision = _rebalance.Decide(map, state.Policy, _history, hold);
         }
-        _decidedBy = state.Policy;
+        _decisionPolicy = state.Policy;
         ScalingDecision decision = _decision;
         if (decision is ScalingDecision.Hold)
             return (null, decision.Why);
-        if (Hindrance(sight, state.Policy, decision) is { } hindrance)
-            return (null, $"{decision.Why} Would {decision.Deed}{hindrance}.");
-        string words = $"{decision.Why} Decided to {decision.Deed}.";
-        state = state.Noting(sight.Now.WallMs, words);
+        if (ReasonNotToAct(snapshot, state.Policy, decision) is { } obstacle)
+            return (null, $"{decision.Why} Would {decision.ActionText}{obstacle}.");
+        string reason = $"{decision.Why} Decided to {decision.ActionText}.";
+        state = state.WithNote(snapshot.Now.WallMs, reason);
         return decision switch
         {
             ScalingDecision.Add add => (_provisioning.Order(
-                sight,
+                snapshot,
                 add.StrainedPercent == 0
                 ? state
                 : state with { StrainedPercent = add.StrainedPercent, StrainedNodes = map.Nodes.Count },
-                add.Count), words),
-            ScalingDecision.Drain drain => Drain(map, state, drain, words),
-            ScalingDecision.Rebalance => (Rebalance(map, state), words),
-            _ => (MoveWeight(map, state, ((ScalingDecision.MoveWeight)decision).Request), words),
+                add.Count), reason),
+            ScalingDecision.Drain drain => Drain(map, state, drain, reason),
+            ScalingDecision.Rebalance => (Rebalance(map, state), reason),
+            _ => (MoveWeight(map, state, ((ScalingDecision.MoveWeight)decision).Request), reason),
         };
     }
 
     /// <summary>
     /// Returns the end of a sentence that explains why a decision is only reported, or null if it can be carried out.
     /// </summary>
-    private string? Hindrance(ClusterSnapshot sight, ScalingPolicy policy, ScalingDecision decision)
+    private string? ReasonNotToAct(ClusterSnapshot snapshot, ScalingPolicy policy, ScalingDecision decision)
     {
         if (policy.IsPaused)
             return ", but autoscaling is paused";
         if (policy.Mode == ScalingMode.Suggest)
             return "";
-        if (sight.Map.Failovers.AwaitingFailback.FirstOrDefault() is { } failover)
-            return $", but autoscaling only makes suggestions until the failback of data center {failover.DataCentre}";
-        if (sight.Map.DataCentreCount > 1)
+        if (snapshot.Map.Failovers.AwaitingFailback.FirstOrDefault() is { } failover)
+            return $", but autoscaling only makes suggestions until the failback of data center {failover.DataCenter}";
+        if (snapshot.Map.DataCenterCount > 1)
             return ", but autoscaling only makes suggestions in a cluster with several data centers";
-        if (sight.Now.MonotonicMicros - _operatedMicros < policy.CoolDownMicros)
+        if (snapshot.Now.MonotonicMicros - _operatorChangeMicros < policy.CoolDownMicros)
             return ", but is cooling down after the operator's change";
         if (decision is ScalingDecision.MoveWeight or ScalingDecision.Rebalance)
             return null;
         if (provisioner is null)
             return ", but no node has a provisioner";
-        return sight.Now.MonotonicMicros - _provisioning.GaveUpMicros < policy.CoolDownMicros
+        return snapshot.Now.MonotonicMicros - _provisioning.GaveUpMicros < policy.CoolDownMicros
             ? ", but is cooling down after a provisioner failure"
             : null;
     }
 
-    private (ClusterMap? Next, string Reason) Drain(ClusterMap map, ScalingState state, ScalingDecision.Drain drain, string words)
+    private (ClusterMap? Next, string Reason) Drain(ClusterMap map, ScalingState state, ScalingDecision.Drain drain, string reason)
     {
         Placement.PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Leave(drain.Nodes));
         if (plan.First is { } first)
@@ -201,7 +201,7 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
             {
                 Task = ScalingTask.Draining,
                 Addresses = [.. drain.Nodes.Select(node => map.NodeOf(node)!.PeerAddress)]
-            }), words);
+            }), reason);
         _decision = new ScalingDecision.Hold($"{drain.Why} Cannot drain {Named(drain.Nodes)}: {plan.Refusal}");
         return (null, _decision.Why);
     }
@@ -217,7 +217,7 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
             (_decision, _mayMoveWeight) = (null, false);
             return null;
         }
-        IEnumerable<FirstWeight> before = ((ushort[])[move.From, move.To]).Select(node => new FirstWeight(node, map.NodeOf(node)!.Weight));
+        IEnumerable<OriginalWeight> before = ((ushort[])[move.From, move.To]).Select(node => new OriginalWeight(node, map.NodeOf(node)!.Weight));
         return ScalingSteps.Into(first, state with
         {
             Task = ScalingTask.Weighing,

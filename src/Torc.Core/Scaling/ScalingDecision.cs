@@ -9,12 +9,12 @@ internal abstract record ScalingDecision(string Why)
     /// <summary>
     /// The phrase that follows "Would" or "Decided to" in messages. It is empty if there is no action.
     /// </summary>
-    public abstract string Deed { get; }
+    public abstract string ActionText { get; }
 
     /// <summary>Leaves the cluster as it is.</summary>
     public sealed record Hold(string Why) : ScalingDecision(Why)
     {
-        public override string Deed => "";
+        public override string ActionText => "";
     }
 
     /// <param name="StrainedPercent">
@@ -22,21 +22,21 @@ internal abstract record ScalingDecision(string Why)
     /// </param>
     public sealed record Add(string Why, int Count, int StrainedPercent = 0) : ScalingDecision(Why)
     {
-        public override string Deed => $"add {ScalingWords.Count(Count)}";
+        public override string ActionText => $"add {ScalingWords.Count(Count)}";
     }
 
     public sealed record Drain(string Why, IReadOnlyList<ushort> Nodes) : ScalingDecision(Why)
     {
-        public override string Deed => $"drain {ScalingWords.Named(Nodes)}";
+        public override string ActionText => $"drain {ScalingWords.Named(Nodes)}";
     }
 
     public sealed record Rebalance(string Why) : ScalingDecision(Why)
     {
-        public override string Deed => "rebalance the cluster";
+        public override string ActionText => "rebalance the cluster";
     }
 
     public sealed record MoveWeight(string Why, ChangeRequest.MoveWeight Request) : ScalingDecision(Why)
     {
-        public override string Deed => $"move {Request.Amount} of weight from node {Request.From} to node {Request.To}";
+        public override string ActionText => $"move {Request.Amount} of weight from node {Request.From} to node {Request.To}";
     }
 }

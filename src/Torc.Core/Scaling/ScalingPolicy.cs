@@ -47,9 +47,9 @@ public sealed record ScalingPolicy
     /// </summary>
     public int ProcessorPercent { get; init; } = 85;
 
-    public string Word => Mode == ScalingMode.Off ? "off" : IsPaused ? "paused" : Mode == ScalingMode.On ? "on" : "suggest";
+    public string StatusText => Mode == ScalingMode.Off ? "off" : IsPaused ? "paused" : Mode == ScalingMode.On ? "on" : "suggest";
 
-    internal bool IsSound => Enum.IsDefined(Mode) && NodesMin >= 1 && NodesMin <= NodesMax
+    internal bool IsValid => Enum.IsDefined(Mode) && NodesMin >= 1 && NodesMin <= NodesMax
         && NodesMax <= Maps.ClusterMap.NodesMax && P99GoalMs is >= 1 and <= P99GoalMsMax
         && CoolDownSeconds is >= 1 and <= CoolDownSecondsMax && ProcessorPercent is >= ProcessorPercentMin and <= ProcessorPercentMax;
 

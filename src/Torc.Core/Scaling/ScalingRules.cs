@@ -21,24 +21,24 @@ namespace Torc.Core.Scaling;
 internal sealed class ScalingRules
 {
     /// <summary>After a drain, the remaining nodes must stay below this fraction of each limit.</summary>
-    internal const double StayingPart = 0.87;
+    internal const double AfterDrainFraction = 0.87;
 
     /// <summary>
     /// Above this fraction of a limit, load may be the cause of slow replies, and is worth spreading.
     /// </summary>
-    private const double BusyPart = 2.0 / 3;
+    private const double BusyFraction = 2.0 / 3;
 
     /// <summary>
     /// A busy cluster is scaled once its p99 latency exceeds this fraction of the goal. The margin is needed because
     /// scaling takes time, and because a node cannot measure the time that requests wait in its sockets.
     /// </summary>
-    internal const double NearGoalPart = 2.0 / 3;
+    internal const double NearGoalFraction = 2.0 / 3;
 
     /// <summary>
     /// After a drain, the projected latency must stay below this fraction of the latency that triggers scaling. The
     /// margin is small because latency rises more slowly than load.
     /// </summary>
-    private const double StayingLatencyPart = 0.92;
+    private const double AfterDrainLatencyFraction = 0.92;
 
     /// <summary>A node counts as far above the others if its usage is at least this multiple of the mean.</summary>
     private const double UnevenFactor = 1.15;
@@ -50,7 +50,7 @@ internal sealed class ScalingRules
     private const double SaturatedShare = 0.95;
 
     /// <summary>Limits one step to a quarter of a node's weight, or to draining a quarter of the nodes.</summary>
-    private const int StepOneIn = 4;
+    private const int StepDivisor = 4;
 
     /// <summary>
     /// A node's weight stays within this factor of its original weight, because moving partitions cannot fix an
@@ -78,7 +78,7 @@ internal sealed class ScalingRules
     }
 
     /// <summary>The members that are down or catching up.</summary>
-    public IReadOnlyList<ushort> Unwell { get; init; } = [];
+    public IReadOnlyList<ushort> Unhealthy { get; init; } = [];
 
     /// <summary>False if an earlier attempt found that moving weight would not move any partition.</summary>
     public bool MayMoveWeight { get; init; } = true;
@@ -91,12 +91,12 @@ internal sealed class ScalingRules
 
     private long GoalMicros => _policy.P99GoalMs * Instant.MicrosPerMs;
 
-    private bool IsNearGoal => _history.HasLasted(slice => slice.P99Micros > GoalMicros * NearGoalPart) || HasSlowNode;
+    private bool IsNearGoal => _history.HasLasted(slice => slice.P99Micros > GoalMicros * NearGoalFraction) || HasSlowNode;
 
     private bool HasSlowNode =>
         _recent.Slowest.Key is var slowest && _history.HasLasted(slice => slice.Nodes.Any(node => node.Key == slowest && node.Value.P99Micros > GoalMicros));
 
-    private string Latency => _recent.P99Micros > GoalMicros * NearGoalPart
+    private string Latency => _recent.P99Micros > GoalMicros * NearGoalFraction
         ? $"p99 is {Ms((long)Math.Round(_recent.P99Micros))}, and the goal is {_policy.P99GoalMs} ms"
         : $"p99 is {Ms(_recent.Slowest.Value.P99Micros)} at node {_recent.Slowest.Key}, and the goal is "
             + $"{_policy.P99GoalMs} ms";
@@ -124,14 +124,14 @@ internal sealed class ScalingRules
             // Extrapolate the recent growth, because new nodes take time to start.
             double expected = resource.Total(_recent) + Math.Max(0, resource.Total(slices[^1]) - resource.Total(slices[0]));
             int lacking = Math.Max((int)Math.Ceiling(expected / resource.Limit) - up, resource.Mean(_recent) >= SaturatedShare ? (up + 1) / 2 : 1);
-            return Adding($"Nodes are {resource.Tell(resource.Mean(_recent))} on average, and the limit is {Percent(resource.Limit)}.", Math.Min(lacking, up));
+            return Adding($"Nodes are {resource.Describe(resource.Mean(_recent))} on average, and the limit is {Percent(resource.Limit)}.", Math.Min(lacking, up));
         }
         return null;
     }
 
     private ScalingDecision.MoveWeight? ForUneven()
     {
-        if (!MayMoveWeight || Nodes <= _map.ReplicationFactor || Unwell.Count > 0)
+        if (!MayMoveWeight || Nodes <= _map.ReplicationFactor || Unhealthy.Count > 0)
             return null;
         foreach (Resource resource in _resources)
         {
@@ -141,7 +141,7 @@ internal sealed class ScalingRules
             IReadOnlyList<LoadSlice> slices = isUrgent ? _history.Recent : _history.Slices;
             LoadSlice mean = LoadSlice.Mean(slices);
             ushort busy = resource.Highest(mean).Key;
-            if (mean.WasWhole && slices.All(slice => IsFarAbove(resource, slice, busy)) && MoveFrom(resource, mean) is { } move)
+            if (mean.WasHealthy && slices.All(slice => IsFarAbove(resource, slice, busy)) && MoveFrom(resource, mean) is { } move)
                 return move;
         }
         return null;
@@ -149,7 +149,7 @@ internal sealed class ScalingRules
 
     private static bool IsFarAbove(Resource resource, LoadSlice slice, ushort node) =>
         slice.Nodes.Any(other => other.Key == node
-            && resource.ShareOf(other.Value) >= Math.Max(resource.Limit * BusyPart, resource.Mean(slice) * UnevenFactor));
+            && resource.ShareOf(other.Value) >= Math.Max(resource.Limit * BusyFraction, resource.Mean(slice) * UnevenFactor));
 
     /// <summary>
     /// Moves weight from the busiest node to an idle node until either would reach the mean, assuming that load is
@@ -160,18 +160,18 @@ internal sealed class ScalingRules
         (ushort busy, NodeLoad high) = resource.Highest(slice);
         double mean = resource.Mean(slice);
         int weight = WeightOf(busy);
-        int spare = FirstWeightOf(busy) == FirstWeight.Kept ? 0 : weight - (FirstWeightOf(busy) + WeightFactorMax - 1) / WeightFactorMax;
-        int excess = Math.Min(Math.Min(spare, weight / StepOneIn), (int)(weight * (1 - mean / resource.ShareOf(high))));
+        int spare = OriginalWeightOf(busy) == OriginalWeight.Pinned ? 0 : weight - (OriginalWeightOf(busy) + WeightFactorMax - 1) / WeightFactorMax;
+        int excess = Math.Min(Math.Min(spare, weight / StepDivisor), (int)(weight * (1 - mean / resource.ShareOf(high))));
         foreach ((ushort idle, NodeLoad low) in slice.Nodes.OrderBy(node => resource.ShareOf(node.Value)))
         {
             // Limit the receiver's growth in every resource, so that it does not have to give the weight back later.
             double growth = _resources.Min(other =>
-                (other == resource ? mean : Math.Max(other.Limit * BusyPart, other.Mean(slice)))
+                (other == resource ? mean : Math.Max(other.Limit * BusyFraction, other.Mean(slice)))
                 / Math.Max(other.ShareOf(low), double.Epsilon)) - 1;
-            int room = Math.Min(FirstWeightOf(idle) * WeightFactorMax, NodeInfo.WeightMax) - WeightOf(idle);
+            int room = Math.Min(OriginalWeightOf(idle) * WeightFactorMax, NodeInfo.WeightMax) - WeightOf(idle);
             int amount = (int)Math.Min(Math.Min(excess, room), WeightOf(idle) * growth);
             if (amount > 0)
-                return new($"Node {busy} is {resource.Tell(resource.ShareOf(high))}, and node {idle} is at "
+                return new($"Node {busy} is {resource.Describe(resource.ShareOf(high))}, and node {idle} is at "
                     + $"{Percent(resource.ShareOf(low))}.", new ChangeRequest.MoveWeight(busy, idle, amount));
         }
         return null;
@@ -179,16 +179,16 @@ internal sealed class ScalingRules
 
     private int WeightOf(ushort node) => _map.NodeOf(node)!.Weight;
 
-    private int FirstWeightOf(ushort node) => _state.Weights.FirstOrDefault(first => first.Node == node)?.Weight ?? WeightOf(node);
+    private int OriginalWeightOf(ushort node) => _state.Weights.FirstOrDefault(first => first.Node == node)?.Weight ?? WeightOf(node);
 
     private ScalingDecision? ForFullNode()
     {
         foreach (Resource resource in (Resource[])[Resource.Memory, Resource.Disk])
         {
             (ushort node, NodeLoad load) = resource.Highest(_recent);
-            if (_recent.WasWhole && _history.Recent.All(slice => resource.ShareOf(resource.Highest(slice).Value) > resource.Limit))
+            if (_recent.WasHealthy && _history.Recent.All(slice => resource.ShareOf(resource.Highest(slice).Value) > resource.Limit))
                 return Adding(
-                    $"Node {node} is {resource.Tell(resource.ShareOf(load))}, the limit is {Percent(resource.Limit)}, "
+                    $"Node {node} is {resource.Describe(resource.ShareOf(load))}, the limit is {Percent(resource.Limit)}, "
                     + "and no weight can be moved.", 1);
         }
         return null;
@@ -197,8 +197,8 @@ internal sealed class ScalingRules
     private ScalingDecision? ForLatency()
     {
         double busy = _processor.Mean(_recent);
-        return IsNearGoal && busy >= _processor.Limit * BusyPart
-            ? Adding($"{Latency}; nodes are {_processor.Tell(busy)} on average.", 1, _recent.WasWhole ? (int)(busy * 100) : 0)
+        return IsNearGoal && busy >= _processor.Limit * BusyFraction
+            ? Adding($"{Latency}; nodes are {_processor.Describe(busy)} on average.", 1, _recent.WasHealthy ? (int)(busy * 100) : 0)
             : null;
     }
 
@@ -209,11 +209,11 @@ internal sealed class ScalingRules
     private ScalingDecision ForIdle()
     {
         (ushort busiest, NodeLoad high) = _processor.Highest(_recent);
-        string load = IsAsked(_recent)
-            ? $"Nodes are {_processor.Tell(_processor.Mean(_recent))} on average"
+        string load = HasRequests(_recent)
+            ? $"Nodes are {_processor.Describe(_processor.Mean(_recent))} on average"
             : "There are no requests";
         load += high.Processor > _processor.Limit && IsFarAbove(_processor, _recent, busiest)
-            ? $", but node {busiest} is {_processor.Tell(high.Processor)}: "
+            ? $", but node {busiest} is {_processor.Describe(high.Processor)}: "
                 + "check whether it has most of the clients or a hot key."
             : ".";
         if (HasSlowNode)
@@ -226,39 +226,39 @@ internal sealed class ScalingRules
             .Select(first => LoadSlice.Mean([.. _history.Slices.Skip(first).Take(LoadHistory.RecentSlices)]))];
         LoadSlice mean = LoadSlice.Mean(_history.Slices);
         int staying = Nodes;
-        while (staying > Math.Max(NodesMin, Nodes - Math.Max(1, Nodes / StepOneIn)) && WouldDo(staying - 1, mean, windows))
+        while (staying > Math.Max(NodesMin, Nodes - Math.Max(1, Nodes / StepDivisor)) && WouldSuffice(staying - 1, mean, windows))
             staying--;
         if (staying == Nodes)
             return new ScalingDecision.Hold($"{load} All {Nodes} are needed.");
-        if (Unwell.Count == 0 && (!_history.IsFull || !_history.Slices.All(static slice => slice.WasWhole)))
+        if (Unhealthy.Count == 0 && (!_history.IsFull || !_history.Slices.All(static slice => slice.WasHealthy)))
             return new ScalingDecision.Hold(
                 $"{load} Fewer nodes would be enough if this lasts for the cool-down of {_policy.CoolDownSeconds} s "
                     + "with all nodes up.");
-        string past = windows.Any(IsAsked)
-            ? $"Nodes were at most {_processor.Tell(windows.Max(_processor.Mean))} on average"
+        string past = windows.Any(HasRequests)
+            ? $"Nodes were at most {_processor.Describe(windows.Max(_processor.Mean))} on average"
             : "There were no requests";
         return Draining($"{past} for {_policy.CoolDownSeconds} s.", Nodes - staying);
     }
 
-    private static bool IsAsked(LoadSlice slice) => slice.Nodes.Any(static node => node.Value.RequestsPerSecond > 0);
+    private static bool HasRequests(LoadSlice slice) => slice.Nodes.Any(static node => node.Value.RequestsPerSecond > 0);
 
     /// <summary>
     /// Whether the given number of nodes could carry the load. Cluster totals are judged by their peak. A single node's
     /// load is too noisy for that, and is judged by its mean.
     /// </summary>
-    private bool WouldDo(int nodes, LoadSlice mean, LoadSlice[] windows)
+    private bool WouldSuffice(int nodes, LoadSlice mean, LoadSlice[] windows)
     {
         double peak = windows.Max(_processor.Total);
-        if (nodes <= _state.StrainedNodes && peak * 100 >= _state.StrainedNodes * _state.StrainedPercent * StayingPart)
+        if (nodes <= _state.StrainedNodes && peak * 100 >= _state.StrainedNodes * _state.StrainedPercent * AfterDrainFraction)
             return false;
-        double latency = Math.Max(mean.P99Micros / NearGoalPart, mean.Slowest.Value.P99Micros) * mean.Nodes.Count / nodes;
-        if (peak / nodes >= _processor.Limit * BusyPart * StayingPart && latency > GoalMicros * StayingLatencyPart)
+        double latency = Math.Max(mean.P99Micros / NearGoalFraction, mean.Slowest.Value.P99Micros) * mean.Nodes.Count / nodes;
+        if (peak / nodes >= _processor.Limit * BusyFraction * AfterDrainFraction && latency > GoalMicros * AfterDrainLatencyFraction)
             return false;
-        return _resources.All(resource => HasRoom(resource, nodes, mean) && windows.Max(resource.Total) / nodes < resource.Limit * StayingPart);
+        return _resources.All(resource => HasRoom(resource, nodes, mean) && windows.Max(resource.Total) / nodes < resource.Limit * AfterDrainFraction);
     }
 
     private static bool HasRoom(Resource resource, int nodes, LoadSlice slice) =>
-        resource.Total(slice) / nodes < resource.Limit * StayingPart
+        resource.Total(slice) / nodes < resource.Limit * AfterDrainFraction
             && resource.ShareOf(resource.Highest(slice).Value) * slice.Nodes.Count / nodes < resource.Limit;
 
     /// <summary>
@@ -282,22 +282,22 @@ internal sealed class ScalingRules
     /// </summary>
     private ScalingDecision Draining(string why, int count)
     {
-        if (Unwell.Count > 0)
+        if (Unhealthy.Count > 0)
             return new ScalingDecision.Hold(
-                $"{why} No node is drained while one is down or catching up: {Named(Unwell)}.");
+                $"{why} No node is drained while one is down or catching up: {Named(Unhealthy)}.");
         List<NodeInfo> staying = [.. _map.Nodes];
-        var going = new List<ushort>();
+        var leaving = new List<ushort>();
         foreach (NodeInfo node in _map.Nodes.Reverse())
         {
-            if (going.Count == count
+            if (leaving.Count == count
                 || (Provisioner is not null && !(_state.Added.Contains(node.Id)
-                && Provisioner.CanGiveBack(node.PeerAddress, [.. staying.Where(other => other != node)]))))
+                && Provisioner.CanRelease(node.PeerAddress, [.. staying.Where(other => other != node)]))))
                 continue;
-            going.Add(node.Id);
+            leaving.Add(node.Id);
             staying.Remove(node);
         }
-        return going.Count > 0
-            ? new ScalingDecision.Drain(why, going)
+        return leaving.Count > 0
+            ? new ScalingDecision.Drain(why, leaving)
             : new ScalingDecision.Hold(
                 $"{why} Fewer nodes would be enough, but the next node to drain was not added by the autoscaler: "
                     + "remove it with 'torc leave'.");

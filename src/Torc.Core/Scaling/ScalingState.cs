@@ -48,12 +48,12 @@ public enum ScalingTask : byte
 public sealed record ScalingNote(long WallMs, string Text);
 
 /// <summary>
-/// The weight that a node had before the autoscaler first changed it, or <see cref="Kept"/> if the operator set the
+/// The weight that a node had before the autoscaler first changed it, or <see cref="Pinned"/> if the operator set the
 /// weight and the autoscaler must not change it.
 /// </summary>
-public sealed record FirstWeight(ushort Node, int Weight)
+public sealed record OriginalWeight(ushort Node, int Weight)
 {
-    public const int Kept = 0;
+    public const int Pinned = 0;
 }
 
 /// <summary>
@@ -104,7 +104,7 @@ public sealed record ScalingState
     /// <summary>The members that the autoscaler added, oldest first. It drains only these members.</summary>
     public ImmutableArray<ushort> Added { get; init; } = [];
 
-    public ImmutableArray<FirstWeight> Weights { get; init; } = [];
+    public ImmutableArray<OriginalWeight> Weights { get; init; } = [];
 
     /// <summary>
     /// The mean CPU usage when nodes were last added to meet the p99 latency goal, or 0 if that has not happened.
@@ -127,7 +127,7 @@ public sealed record ScalingState
     /// </summary>
     public static ScalingState Of(ClusterMap? map) => map is { Scaling.IsEmpty: false } ? ScalingStateCodec.Read(map.Scaling.Span) ?? Unused : Unused;
 
-    public ScalingState Noting(long wallMs, string text) =>
+    public ScalingState WithNote(long wallMs, string text) =>
         this with { Notes = [.. Notes.TakeLast(NotesMax - 1), new ScalingNote(wallMs, text[..Math.Min(text.Length, NoteLengthMax)])] };
 
     internal ScalingState Idle() => this with { Task = ScalingTask.None, Attempts = 0, Addresses = [] };

@@ -22,7 +22,7 @@ internal static class ScalingStateCodec
     {
         using var to = new ByteWriter();
         ScalingPolicy policy = state.Policy;
-        Check.That(policy.IsSound);
+        Check.That(policy.IsValid);
         to.WriteByte((byte)policy.Mode);
         to.WriteByte(policy.IsPaused ? (byte)1 : (byte)0);
         to.WriteUInt16((ushort)policy.NodesMin);
@@ -81,10 +81,10 @@ internal static class ScalingStateCodec
             StrainedNodes = from.ReadUInt16(),
             Addresses = ReadList(ref from, static (ref ByteReader item) => Encoding.UTF8.GetString(item.ReadBlob())),
             Added = ReadList(ref from, static (ref ByteReader item) => item.ReadUInt16()),
-            Weights = ReadList(ref from, static (ref ByteReader item) => new FirstWeight(item.ReadUInt16(), (int)item.ReadUInt32())),
+            Weights = ReadList(ref from, static (ref ByteReader item) => new OriginalWeight(item.ReadUInt16(), (int)item.ReadUInt32())),
             Notes = ReadList(ref from, static (ref ByteReader item) => new ScalingNote(item.ReadInt64(), Encoding.UTF8.GetString(item.ReadBlob()))),
         };
-        return from.Complete && state.Policy.IsSound && Enum.IsDefined(state.Task) ? state : null;
+        return from.Complete && state.Policy.IsValid && Enum.IsDefined(state.Task) ? state : null;
     }
 
     private static void WriteList<T>(ByteWriter to, ImmutableArray<T> items, Action<T> write)

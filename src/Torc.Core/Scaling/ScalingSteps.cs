@@ -24,9 +24,9 @@ public static class ScalingSteps
     /// </summary>
     public static ClusterMap SetPolicy(ClusterMap map, ScalingPolicy policy, ScalingNote note)
     {
-        ScalingState state = ScalingState.Of(map).Noting(note.WallMs, note.Text) with { Policy = policy, StrainedPercent = 0, StrainedNodes = 0 };
+        ScalingState state = ScalingState.Of(map).WithNote(note.WallMs, note.Text) with { Policy = policy, StrainedPercent = 0, StrainedNodes = 0 };
         return Set(map, policy.Mode == ScalingMode.Off
-            ? state with { Weights = state.Weights.RemoveAll(static first => first.Weight == FirstWeight.Kept) }
+            ? state with { Weights = state.Weights.RemoveAll(static first => first.Weight == OriginalWeight.Pinned) }
             : state);
     }
 
@@ -35,17 +35,17 @@ public static class ScalingSteps
     /// terminating. A weight that is set while autoscaling is enabled is pinned, so that the autoscaler does not change
     /// it.
     /// </summary>
-    public static PlacementPlan PlanOfOperator(ClusterMap map, ChangeRequest request)
+    public static PlacementPlan PlanOperatorChange(ClusterMap map, ChangeRequest request)
     {
         ScalingState state = ScalingState.Of(map);
-        IReadOnlyList<NodeInfo> coming = request switch
+        IReadOnlyList<NodeInfo> joining = request switch
         {
             ChangeRequest.Join join => join.Nodes,
             ChangeRequest.Failback failback => failback.Nodes,
             ChangeRequest.Replace replace => [replace.New],
             _ => [],
         };
-        if (coming.Any(node => state.Task == ScalingTask.Withdrawing || (state.Task == ScalingTask.GivingBack && state.Addresses.Contains(node.PeerAddress))))
+        if (joining.Any(node => state.Task == ScalingTask.Withdrawing || (state.Task == ScalingTask.GivingBack && state.Addresses.Contains(node.PeerAddress))))
             return PlacementPlan.Refused(
                 $"The autoscaler is shutting down {string.Join(", ", state.Addresses)} and deleting the data there. "
                     + "Try again when 'torc autoscale' reports that it has finished.");
@@ -57,7 +57,7 @@ public static class ScalingSteps
         {
             First = Into(first, state.Policy.Mode == ScalingMode.Off
                 ? state
-                : state with { Weights = state.Weights.Add(new FirstWeight(weight.Node, FirstWeight.Kept)) })
+                : state with { Weights = state.Weights.Add(new OriginalWeight(weight.Node, OriginalWeight.Pinned)) })
         };
     }
 
@@ -72,7 +72,7 @@ public static class ScalingSteps
         if (!state.OwnsChange)
             return next;
         ScalingState stopped = state.Task == ScalingTask.Joining && !state.Addresses.IsEmpty ? state with { Task = ScalingTask.Withdrawing } : state.Idle();
-        stopped = stopped.Noting(wallMs, "Paused because the operator canceled the change.");
+        stopped = stopped.WithNote(wallMs, "Paused because the operator canceled the change.");
         return Into(next, stopped with { Policy = state.Policy with { IsPaused = true } });
     }
 

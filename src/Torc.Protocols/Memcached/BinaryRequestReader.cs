@@ -15,7 +15,7 @@ internal sealed class BinaryRequestReader(MemcachedRequest request)
 {
     public const byte Magic = 0x80;
 
-    private const int HeaderBytes = 24, TimeBytes = 4, StoreExtrasBytes = 8, CountExtrasBytes = 20;
+    private const int HeaderBytes = 24, TimeBytes = 4, StoreExtrasBytes = 8, ArithmeticExtrasBytes = 20;
 
     /// <summary>As the expiry time of an increment, this means that a missing item is not created.</summary>
     private const uint DoNotCreate = uint.MaxValue;
@@ -110,7 +110,7 @@ internal sealed class BinaryRequestReader(MemcachedRequest request)
         BinaryOpcode.Set or BinaryOpcode.Add or BinaryOpcode.Replace => (MemcachedVerb.Store, StoreExtrasBytes),
         BinaryOpcode.Append or BinaryOpcode.Prepend => (MemcachedVerb.Store, 0),
         BinaryOpcode.Delete => (MemcachedVerb.Delete, 0),
-        BinaryOpcode.Increment or BinaryOpcode.Decrement => (MemcachedVerb.Count, CountExtrasBytes),
+        BinaryOpcode.Increment or BinaryOpcode.Decrement => (MemcachedVerb.Count, ArithmeticExtrasBytes),
         BinaryOpcode.Flush => (MemcachedVerb.FlushAll, Extras.IsEmpty ? 0 : TimeBytes),
         BinaryOpcode.Quit => (MemcachedVerb.Close, 0),
         BinaryOpcode.NoOperation => (MemcachedVerb.NoOperation, 0),

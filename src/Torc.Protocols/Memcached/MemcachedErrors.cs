@@ -21,7 +21,7 @@ public static class MemcachedErrors
     public const string Opaque = "CLIENT_ERROR opaque token too long";
     public const string ModeLength = "CLIENT_ERROR incorrect length for M token";
     public const string StoreMode = "CLIENT_ERROR invalid mode for ms M token";
-    public const string CountMode = "CLIENT_ERROR invalid mode for ma M token";
+    public const string ArithmeticMode = "CLIENT_ERROR invalid mode for ma M token";
     public const string TooLarge = "SERVER_ERROR object too large for cache";
     public const string OutOfMemory = "SERVER_ERROR out of memory storing object";
     public const string Unauthenticated = "CLIENT_ERROR unauthenticated";

@@ -21,18 +21,18 @@ public sealed class MemcachedReader : IDisposable
     private readonly ByteWriter _line = new();
     private BinaryRequestReader? _binary;
     private bool _hasInput;
-    private Place _place;
+    private Stage _stage;
     private int _valueLeft;
-    private int _endLeft;
+    private int _lineEndLeft;
     private bool _hasKeys;
 
-    private enum Place { Name, Line, Time, Keys, SkippedKeys, Value, Closed }
+    private enum Stage { Name, Line, Time, Keys, SkippedKeys, Value, Closed }
 
     /// <summary>The request that <see cref="TryRead"/> parsed last.</summary>
     public MemcachedRequest Request { get; } = new();
 
     /// <summary>Whether the reader is between two requests.</summary>
-    public bool AtStart => _binary?.AtStart ?? (_place == Place.Name && _line.Length == 0);
+    public bool AtStart => _binary?.AtStart ?? (_stage == Stage.Name && _line.Length == 0);
 
     /// <summary>
     /// Consumes bytes from the front of the input. Returns true if <see cref="Request"/> is the next request, and false
@@ -49,14 +49,14 @@ public sealed class MemcachedReader : IDisposable
             return _binary.TryRead(ref input, valueBytesMax);
         while (!input.IsEmpty)
         {
-            bool isRead = _place switch
+            bool isRead = _stage switch
             {
-                Place.Name => ReadName(ref input),
-                Place.Line => ReadLine(ref input, valueBytesMax),
-                Place.Time => ReadTime(ref input),
-                Place.Keys => ReadKey(ref input),
-                Place.SkippedKeys => SkipKeys(ref input),
-                Place.Value => ReadValue(ref input),
+                Stage.Name => ReadName(ref input),
+                Stage.Line => ReadLine(ref input, valueBytesMax),
+                Stage.Time => ReadTime(ref input),
+                Stage.Keys => ReadKey(ref input),
+                Stage.SkippedKeys => SkipKeys(ref input),
+                Stage.Value => ReadValue(ref input),
                 _ => Drop(ref input),
             };
             if (isRead)
@@ -71,7 +71,7 @@ public sealed class MemcachedReader : IDisposable
     {
         _line.Dispose();
         Request.Value.Dispose();
-        Request.Returned.Dispose();
+        Request.ReplyFlags.Dispose();
     }
 
     private bool ReadName(ref ReadOnlySpan<byte> input)
@@ -81,11 +81,11 @@ public sealed class MemcachedReader : IDisposable
         Request.Clear();
         if (name is not ([(byte)'g', (byte)'e' or (byte)'a', (byte)'t'] or [(byte)'g', (byte)'e' or (byte)'a', (byte)'t', (byte)'s']))
         {
-            _place = Place.Line;
+            _stage = Stage.Line;
             return false;
         }
         (Request.WantsValue, Request.WantsCas, _hasKeys) = (true, name[^1] == 's', false);
-        _place = name[1] == 'a' ? Place.Time : Place.Keys;
+        _stage = name[1] == 'a' ? Stage.Time : Stage.Keys;
         _line.Clear();
         return false;
     }
@@ -95,18 +95,18 @@ public sealed class MemcachedReader : IDisposable
         if (!TryGather(ref input, input.IndexOf((byte)'\n')))
             return false;
         input = input[1..];
-        var words = new MemcachedWords(WithoutReturn(_line.Written));
+        var words = new MemcachedWords(TrimCarriageReturn(_line.Written));
         ReadOnlySpan<byte> name = words.Next();
         _valueLeft = MetaLine.IsName(name) ? MetaLine.Read(name, words, Request) : TextLine.Read(name, words, Request);
         _line.Clear();
         if (_valueLeft == TextLine.NoValue)
         {
-            _place = Request.Verb == MemcachedVerb.Close ? Place.Closed : Place.Name;
+            _stage = Request.Verb == MemcachedVerb.Close ? Stage.Closed : Stage.Name;
             return true;
         }
         if (Request.Verb == MemcachedVerb.Store && _valueLeft > valueBytesMax)
             Request.Verb = MemcachedVerb.StoreTooLarge;
-        (_place, _endLeft) = (Place.Value, 2);
+        (_stage, _lineEndLeft) = (Stage.Value, 2);
         return false;
     }
 
@@ -117,14 +117,14 @@ public sealed class MemcachedReader : IDisposable
             Request.Value.Write(input[..count]);
         _valueLeft -= count;
         input = input[count..];
-        for (; _endLeft > 0 && !input.IsEmpty; _endLeft--, input = input[1..])
+        for (; _lineEndLeft > 0 && !input.IsEmpty; _lineEndLeft--, input = input[1..])
         {
-            if (Request.Verb == MemcachedVerb.Store && input[0] != "\r\n"u8[^_endLeft])
+            if (Request.Verb == MemcachedVerb.Store && input[0] != "\r\n"u8[^_lineEndLeft])
                 Request.Refuse(MemcachedErrors.Chunk);
         }
-        if (_endLeft == 0)
-            _place = Place.Name;
-        return _endLeft == 0;
+        if (_lineEndLeft == 0)
+            _stage = Stage.Name;
+        return _lineEndLeft == 0;
     }
 
     private bool ReadTime(ref ReadOnlySpan<byte> input)
@@ -136,7 +136,7 @@ public sealed class MemcachedReader : IDisposable
             Request.Ttl = ttl;
         else if (!word.IsEmpty)
             Request.Error = MemcachedErrors.Time;
-        _place = Request.Ttl is null ? Place.SkippedKeys : Place.Keys;
+        _stage = Request.Ttl is null ? Stage.SkippedKeys : Stage.Keys;
         _line.Clear();
         return false;
     }
@@ -147,7 +147,7 @@ public sealed class MemcachedReader : IDisposable
             return false;
         bool isKey = !key.IsEmpty && Request.TrySetKey(key);
         if (!isKey)
-            (_place, Request.Error) = (Place.SkippedKeys, key.IsEmpty ? "" : MemcachedErrors.Format);
+            (_stage, Request.Error) = (Stage.SkippedKeys, key.IsEmpty ? "" : MemcachedErrors.Format);
         _hasKeys |= !key.IsEmpty;
         Request.Verb = MemcachedVerb.Get;
         _line.Clear();
@@ -160,7 +160,7 @@ public sealed class MemcachedReader : IDisposable
         if (end < 0)
             return Drop(ref input);
         input = input[(end + 1)..];
-        (_place, Request.Verb) = (Place.Name, MemcachedVerb.EndOfKeys);
+        (_stage, Request.Verb) = (Stage.Name, MemcachedVerb.EndOfKeys);
         if (!_hasKeys)
             Request.Error = MemcachedErrors.Unknown;
         return true;
@@ -173,9 +173,9 @@ public sealed class MemcachedReader : IDisposable
     {
         if (_line.Length == 0)
             input = input.TrimStart((byte)' ');
-        bool isWhole = TryGather(ref input, input.IndexOfAny((byte)' ', (byte)'\n'));
-        word = isWhole && input[0] == '\n' ? WithoutReturn(_line.Written) : _line.Written;
-        return isWhole;
+        bool isComplete = TryGather(ref input, input.IndexOfAny((byte)' ', (byte)'\n'));
+        word = isComplete && input[0] == '\n' ? TrimCarriageReturn(_line.Written) : _line.Written;
+        return isComplete;
     }
 
     /// <summary>
@@ -194,7 +194,7 @@ public sealed class MemcachedReader : IDisposable
     {
         _line.Clear();
         Request.Clear();
-        (_place, Request.Verb, Request.Error) = (Place.Closed, MemcachedVerb.Close, error);
+        (_stage, Request.Verb, Request.Error) = (Stage.Closed, MemcachedVerb.Close, error);
         return true;
     }
 
@@ -204,5 +204,5 @@ public sealed class MemcachedReader : IDisposable
         return false;
     }
 
-    private static ReadOnlySpan<byte> WithoutReturn(ReadOnlySpan<byte> line) => line is [.., (byte)'\r'] ? line[..^1] : line;
+    private static ReadOnlySpan<byte> TrimCarriageReturn(ReadOnlySpan<byte> line) => line is [.., (byte)'\r'] ? line[..^1] : line;
 }

@@ -98,7 +98,7 @@ public sealed class MemcachedRequest
     /// opaque token are ready to send. A single letter other than b and O is a placeholder, to which the reply adds a
     /// property of the item, such as its TTL. For <c>me</c>, this is the key as the client sent it.
     /// </summary>
-    public ByteWriter Returned { get; } = new();
+    public ByteWriter ReplyFlags { get; } = new();
 
     public MemcachedMode Mode { get; internal set; }
 
@@ -141,7 +141,7 @@ public sealed class MemcachedRequest
     public bool WantsCas { get; internal set; }
 
     /// <summary>Meta flag h or l: return whether and when the item was last accessed.</summary>
-    public bool WantsUse { get; internal set; }
+    public bool WantsAccessInfo { get; internal set; }
 
     /// <summary>The error line without its CR LF, or empty if there is no error.</summary>
     public string Error { get; internal set; } = "";
@@ -158,10 +158,10 @@ public sealed class MemcachedRequest
     internal void Clear()
     {
         Value.ClearAndKeep(KeptBytesMax);
-        Returned.Clear();
+        ReplyFlags.Clear();
         (_keyLength, Mode, Flags, Delta, Initial, Error) = (0, MemcachedMode.Set, 0, 1, 0, "");
         Ttl = VivifyTtl = RecacheTtl = null;
         Cas = NewCas = null;
-        IsMeta = IsQuiet = Invalidates = Empties = IsPassive = WantsValue = WantsCas = WantsUse = false;
+        IsMeta = IsQuiet = Invalidates = Empties = IsPassive = WantsValue = WantsCas = WantsAccessInfo = false;
     }
 }

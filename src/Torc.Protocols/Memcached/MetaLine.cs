@@ -46,7 +46,7 @@ internal static class MetaLine
 
     private static string? ReadDescribe(ReadOnlySpan<byte> key, MemcachedWords words, MemcachedRequest request)
     {
-        request.Returned.Write(key);
+        request.ReplyFlags.Write(key);
         return words.Next() is not [(byte)'b'] || TryDecode(key, request) ? null : MemcachedErrors.Format;
     }
 
@@ -62,7 +62,7 @@ internal static class MetaLine
                 : flag[0] == 'b' ? (TryDecode(key, request) ? null : MemcachedErrors.EncodedKey)
                 : ReadFlag((char)flag[0], flag[1..], request);
             if (error is not null)
-                return request.Verb is MemcachedVerb.Get or MemcachedVerb.Store || error == MemcachedErrors.CountMode ? error : MemcachedErrors.AnyFlag;
+                return request.Verb is MemcachedVerb.Get or MemcachedVerb.Store || error == MemcachedErrors.ArithmeticMode ? error : MemcachedErrors.AnyFlag;
             seen |= UInt128.One << flag[0];
             isEncoded |= flag[0] == 'b';
         }
@@ -71,7 +71,7 @@ internal static class MetaLine
             ReadOnlySpan<byte> flag = words.Next();
             if (flag[0] == 'O' && flag.Length > OpaqueBytesMax)
                 return MemcachedErrors.Opaque;
-            Return(flag, key, isEncoded, request);
+            AddReplyFlag(flag, key, isEncoded, request);
         }
         return null;
     }
@@ -82,7 +82,7 @@ internal static class MetaLine
         request.IsQuiet |= letter == 'q';
         request.WantsValue |= letter == 'v';
         request.WantsCas |= letter == 'c';
-        request.WantsUse |= letter is 'h' or 'l';
+        request.WantsAccessInfo |= letter is 'h' or 'l';
         request.IsPassive |= letter == 'u';
         request.Invalidates |= letter == 'I';
         request.Empties |= letter == 'x';
@@ -141,10 +141,10 @@ internal static class MetaLine
             _ => null,
         };
         request.Mode = mode ?? request.Mode;
-        return mode is not null ? null : request.Verb == MemcachedVerb.Store ? MemcachedErrors.StoreMode : MemcachedErrors.CountMode;
+        return mode is not null ? null : request.Verb == MemcachedVerb.Store ? MemcachedErrors.StoreMode : MemcachedErrors.ArithmeticMode;
     }
 
-    private static void Return(ReadOnlySpan<byte> flag, ReadOnlySpan<byte> key, bool isEncoded, MemcachedRequest request)
+    private static void AddReplyFlag(ReadOnlySpan<byte> flag, ReadOnlySpan<byte> key, bool isEncoded, MemcachedRequest request)
     {
         ReadOnlySpan<byte> returned = request.Verb switch
         {
@@ -155,13 +155,13 @@ internal static class MetaLine
         };
         if (!returned.Contains(flag[0]))
             return;
-        request.Returned.WriteByte((byte)' ');
-        request.Returned.Write(flag[0] == 'O' ? flag : flag[..1]);
+        request.ReplyFlags.WriteByte((byte)' ');
+        request.ReplyFlags.Write(flag[0] == 'O' ? flag : flag[..1]);
         if (flag[0] != 'k')
             return;
-        request.Returned.Write(key);
+        request.ReplyFlags.Write(key);
         if (isEncoded)
-            request.Returned.Write(" b"u8);
+            request.ReplyFlags.Write(" b"u8);
     }
 
     private static bool TryDecode(ReadOnlySpan<byte> encoded, MemcachedRequest request)

@@ -22,7 +22,7 @@ internal static class TextLine
         if (name.SequenceEqual("delete"u8))
             ReadDelete(words, request);
         else if (name.SequenceEqual("incr"u8) || name.SequenceEqual("decr"u8))
-            ReadCount(name[0] == 'i' ? MemcachedMode.Increment : MemcachedMode.Decrement, words, request);
+            ReadArithmetic(name[0] == 'i' ? MemcachedMode.Increment : MemcachedMode.Decrement, words, request);
         else if (name.SequenceEqual("touch"u8))
             ReadTouch(words, request);
         else if (name.SequenceEqual("flush_all"u8))
@@ -57,10 +57,10 @@ internal static class TextLine
     /// Checks the number of words, allowing one more for <c>noreply</c>, and sets the verb. If the number is wrong,
     /// refuses the request and returns false.
     /// </summary>
-    private static bool TryBegin(MemcachedVerb verb, in MemcachedWords words, int least, int most, MemcachedRequest request)
+    private static bool TryBegin(MemcachedVerb verb, in MemcachedWords words, int minWords, int maxWords, MemcachedRequest request)
     {
         int count = words.Count;
-        if (count < least || count > most + 1)
+        if (count < minWords || count > maxWords + 1)
         {
             request.Refuse(MemcachedErrors.Unknown);
             return false;
@@ -78,16 +78,16 @@ internal static class TextLine
         int count = isCas ? 5 : 4;
         if (!TryBegin(MemcachedVerb.Store, words, count, count, request))
             return NoValue;
-        bool isRight = request.TrySetKey(words.Next()) & MemcachedWords.TryFlags(words.Next(), out uint flags)
+        bool isValid = request.TrySetKey(words.Next()) & MemcachedWords.TryFlags(words.Next(), out uint flags)
             & MemcachedWords.TryTime(words.Next(), out long ttl);
         int length = MemcachedWords.LengthOf(words.Next());
         (request.Mode, request.Flags, request.Ttl) = (mode, flags, ttl);
         if (isCas)
         {
-            isRight &= MemcachedWords.TryUnsigned(words.Next(), out ulong cas);
+            isValid &= MemcachedWords.TryUnsigned(words.Next(), out ulong cas);
             request.Cas = cas;
         }
-        if (!isRight || length == NoValue)
+        if (!isValid || length == NoValue)
             request.Refuse(MemcachedErrors.Format);
         return length;
     }
@@ -106,7 +106,7 @@ internal static class TextLine
             request.Refuse(MemcachedErrors.Format);
     }
 
-    private static void ReadCount(MemcachedMode mode, MemcachedWords words, MemcachedRequest request)
+    private static void ReadArithmetic(MemcachedMode mode, MemcachedWords words, MemcachedRequest request)
     {
         if (!TryBegin(MemcachedVerb.Count, words, 2, 2, request))
             return;

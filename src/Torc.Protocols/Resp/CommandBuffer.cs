@@ -114,7 +114,7 @@ public sealed class CommandBuffer : IDisposable
         _usesBytes = false;
         _usesEnds = false;
         if (_isLarge)
-            GiveUpLargeArrays();
+            ReleaseLargeArrays();
     }
 
     /// <summary>Returns the arrays to the pool. The buffer is then empty, but still usable.</summary>
@@ -161,13 +161,13 @@ public sealed class CommandBuffer : IDisposable
     }
 
     /// <summary>
-    /// Appends a piece of the current argument. <paramref name="toCome"/> is the number of bytes still expected.
+    /// Appends a piece of the current argument. <paramref name="remaining"/> is the number of bytes still expected.
     /// </summary>
-    internal void AppendPart(ReadOnlySpan<byte> part, long toCome)
+    internal void AppendPart(ReadOnlySpan<byte> part, long remaining)
     {
         int needed = checked(_length + part.Length);
         if (needed > Bytes.Length)
-            GrowBytes(needed, needed + toCome);
+            GrowBytes(needed, needed + remaining);
         part.CopyTo(Bytes[_length..]);
         _length = needed;
     }
@@ -177,19 +177,19 @@ public sealed class CommandBuffer : IDisposable
     /// steps, as further pieces arrive. Copying megabytes into new memory at once would hold up the event loop. The
     /// argument must not be read or ended before its last piece.
     /// </summary>
-    internal void AppendBulkPart(ReadOnlySpan<byte> part, long toCome)
+    internal void AppendBulkPart(ReadOnlySpan<byte> part, long remaining)
     {
         int needed = checked(_length + part.Length);
         if (needed > _bytes.Length && _usesBytes && !PooledArray<byte>.IsPooled(_bytes.Length))
         {
             _move?.Advance(_bytes, part.Length, 0);
-            byte[] larger = PooledArray<byte>.Successor(_bytes, needed, needed + toCome);
-            _bytes.AsSpan(0, UnendedStart).CopyTo(larger);
-            _move = new GradualCopy(_bytes, UnendedStart, _length);
+            byte[] larger = PooledArray<byte>.AllocateLarger(_bytes, needed, needed + remaining);
+            _bytes.AsSpan(0, PendingStart).CopyTo(larger);
+            _move = new GradualCopy(_bytes, PendingStart, _length);
             _bytes = larger;
         }
-        AppendPart(part, toCome);
-        if (_move is not null && _move.Advance(_bytes, part.Length, Math.Min(toCome, _bytes.Length - _length)))
+        AppendPart(part, remaining);
+        if (_move is not null && _move.Advance(_bytes, part.Length, Math.Min(remaining, _bytes.Length - _length)))
             _move = null;
     }
 
@@ -197,19 +197,19 @@ public sealed class CommandBuffer : IDisposable
     internal void EndArgument() => AddEnd(_length);
 
     /// <summary>Returns the bytes that were appended after the last complete argument.</summary>
-    internal Span<byte> Unended() => Bytes[UnendedStart.._length];
+    internal Span<byte> PendingBytes() => Bytes[PendingStart.._length];
 
     /// <summary>
     /// Turns the first <paramref name="length"/> pending bytes into an argument. The rest remain pending.
     /// </summary>
     internal void EndArgumentAt(int length)
     {
-        Check.That(length >= 0 && length <= _length - UnendedStart);
-        AddEnd(UnendedStart + length);
+        Check.That(length >= 0 && length <= _length - PendingStart);
+        AddEnd(PendingStart + length);
     }
 
     /// <summary>Drops the bytes that belong to no argument.</summary>
-    internal void DropUnended() => _length = UnendedStart;
+    internal void DropPending() => _length = PendingStart;
 
     private Span<byte> Bytes => _usesBytes ? _bytes.AsSpan() : _inlineBytes;
 
@@ -242,7 +242,7 @@ public sealed class CommandBuffer : IDisposable
         _isLarge |= _ends.Length > RetainedBytesMax / sizeof(int);
     }
 
-    private void GiveUpLargeArrays()
+    private void ReleaseLargeArrays()
     {
         if (_bytes.Length > RetainedBytesMax)
             PooledArray<byte>.Return(ref _bytes);
@@ -252,7 +252,7 @@ public sealed class CommandBuffer : IDisposable
         _move = null;
     }
 
-    private int UnendedStart => Count == 0 ? 0 : Ends[Count - 1];
+    private int PendingStart => Count == 0 ? 0 : Ends[Count - 1];
 
     [InlineArray(InlineBytesMax)]
     private struct InlineBytes

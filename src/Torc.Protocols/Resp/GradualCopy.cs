@@ -8,10 +8,10 @@ internal sealed class GradualCopy(byte[] source, int start, int end)
     /// </summary>
     /// <param name="target">The larger array.</param>
     /// <param name="arrived">The bytes of input since the previous call.</param>
-    /// <param name="toCome">The bytes of input after which the copy has to be complete.</param>
-    public bool Advance(byte[] target, int arrived, long toCome)
+    /// <param name="remaining">The bytes of input after which the copy has to be complete.</param>
+    public bool Advance(byte[] target, int arrived, long remaining)
     {
-        int count = toCome == 0 ? end - start : (int)((long)(end - start) * arrived / (arrived + toCome));
+        int count = remaining == 0 ? end - start : (int)((long)(end - start) * arrived / (arrived + remaining));
         source.AsSpan(start, count).CopyTo(target.AsSpan(start));
         start += count;
         return start == end;

@@ -20,7 +20,7 @@ internal ref struct InlineArguments
     /// </summary>
     internal static bool TrySplit(CommandBuffer command, bool joinsQuotedText = false)
     {
-        var splitter = new InlineArguments(command.Unended());
+        var splitter = new InlineArguments(command.PendingBytes());
         while (splitter.SkipSpace())
         {
             int start = splitter._written;
@@ -28,7 +28,7 @@ internal ref struct InlineArguments
                 return false;
             command.EndArgumentAt(splitter._written - start);
         }
-        command.DropUnended();
+        command.DropPending();
         return true;
     }
 

@@ -32,7 +32,7 @@ public sealed class RespCommandReader
 
     private enum Progress
     {
-        GoOn,
+        Continue,
         NeedMore,
         Command,
         Refused,
@@ -126,7 +126,7 @@ public sealed class RespCommandReader
         {
             switch (Step(ref input, into, limits))
             {
-                case Progress.GoOn:
+                case Progress.Continue:
                     break;
                 case Progress.NeedMore:
                     error = null;
@@ -190,7 +190,7 @@ public sealed class RespCommandReader
             return Fail(RespErrors.TooBigInline);
         into.AppendPart(part, 0);
         input = input[(lineFeed < 0 ? part.Length : part.Length + 1)..];
-        Span<byte> line = into.Unended();
+        Span<byte> line = into.PendingBytes();
         bool endsInCarriageReturn = line.Length > 0 && line[^1] == '\r';
         if (line.Length - (endsInCarriageReturn ? 1 : 0) > limits.InlineBytesMax)
             return Fail(RespErrors.TooBigInline);
@@ -342,7 +342,7 @@ public sealed class RespCommandReader
     private Progress GoTo(Stage stage)
     {
         _stage = stage;
-        return Progress.GoOn;
+        return Progress.Continue;
     }
 
     /// <summary>

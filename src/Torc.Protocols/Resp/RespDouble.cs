@@ -70,7 +70,7 @@ public static class RespDouble
         int written = 0;
         if (value < 0)
             to[written++] = (byte)'-';
-        return written + Place(digits[..digitCount], exponent, to[written..]);
+        return written + WriteDigits(digits[..digitCount], exponent, to[written..]);
     }
 
     /// <summary>Splits <c>12.5E-07</c> into its significant digits and the power of ten of the last one.</summary>
@@ -109,7 +109,7 @@ public static class RespDouble
     /// Chooses the notation as fpconv does: plain if that needs at most seven trailing zeros or a few leading zeros,
     /// and otherwise scientific.
     /// </summary>
-    private static int Place(ReadOnlySpan<byte> digits, int exponent, Span<byte> to)
+    private static int WriteDigits(ReadOnlySpan<byte> digits, int exponent, Span<byte> to)
     {
         int scientific = exponent + digits.Length - 1;
         if (exponent >= 0 && scientific < digits.Length + 7)
@@ -119,11 +119,11 @@ public static class RespDouble
             return digits.Length + exponent;
         }
         if (exponent < 0 && (exponent > -7 || Math.Abs(scientific) < 4))
-            return PlacePoint(digits, digits.Length + exponent, to);
-        return PlaceScientific(digits, scientific, to);
+            return WriteDecimal(digits, digits.Length + exponent, to);
+        return WriteScientific(digits, scientific, to);
     }
 
-    private static int PlacePoint(ReadOnlySpan<byte> digits, int integerDigits, Span<byte> to)
+    private static int WriteDecimal(ReadOnlySpan<byte> digits, int integerDigits, Span<byte> to)
     {
         if (integerDigits > 0)
         {
@@ -139,7 +139,7 @@ public static class RespDouble
         return 2 + zeros + digits.Length;
     }
 
-    private static int PlaceScientific(ReadOnlySpan<byte> digits, int scientific, Span<byte> to)
+    private static int WriteScientific(ReadOnlySpan<byte> digits, int scientific, Span<byte> to)
     {
         int written = 0;
         to[written++] = digits[0];

@@ -15,7 +15,7 @@ public sealed class RespReplyReader(RespReplyLimits limits)
 {
     private enum Stage
     {
-        Mark,
+        TypeByte,
         Line,
         Number,
         BulkBytes,
@@ -25,16 +25,16 @@ public sealed class RespReplyReader(RespReplyLimits limits)
 
     private enum Progress
     {
-        GoOn,
+        Continue,
         NeedMore,
         Reply,
         Failed,
     }
 
     /// <summary>An unfinished aggregate: its elements so far, and the number of values still expected.</summary>
-    private sealed class Aggregate(byte mark, long left)
+    private sealed class Aggregate(byte typeByte, long left)
     {
-        internal readonly byte Mark = mark;
+        internal readonly byte TypeByte = typeByte;
         internal readonly List<RespValue> Items = [];
         internal long Left = left;
         internal RespValue[] Attributes = [];
@@ -42,7 +42,7 @@ public sealed class RespReplyReader(RespReplyLimits limits)
 
     private readonly List<Aggregate> _stack = [];
     private Stage _stage;
-    private byte _mark;
+    private byte _typeByte;
     private NumberLine _number;
     private byte[] _text = [];
     private int _textLength;
@@ -71,7 +71,7 @@ public sealed class RespReplyReader(RespReplyLimits limits)
         {
             switch (Step(ref input))
             {
-                case Progress.GoOn or Progress.Failed:
+                case Progress.Continue or Progress.Failed:
                     break;
                 case Progress.NeedMore:
                     error = null;
@@ -114,14 +114,14 @@ public sealed class RespReplyReader(RespReplyLimits limits)
     public void Reset()
     {
         ForgetReply();
-        _stage = Stage.Mark;
+        _stage = Stage.TypeByte;
         _failure = null;
     }
 
     private Progress Step(ref ReadOnlySpan<byte> input) => _stage switch
     {
         _ when input.IsEmpty => Progress.NeedMore,
-        Stage.Mark => ReadMark(ref input),
+        Stage.TypeByte => ReadTypeByte(ref input),
         Stage.Line => ReadLine(ref input),
         Stage.Number => ReadNumber(ref input),
         Stage.BulkBytes => ReadBulkBytes(ref input),
@@ -130,13 +130,13 @@ public sealed class RespReplyReader(RespReplyLimits limits)
         _ => throw new UnreachableException(),
     };
 
-    private Progress ReadMark(ref ReadOnlySpan<byte> input)
+    private Progress ReadTypeByte(ref ReadOnlySpan<byte> input)
     {
-        _mark = input[0];
+        _typeByte = input[0];
         input = input[1..];
         if (++_values > limits.ValuesMax)
             return Fail(RespErrorKind.TooLarge, $"over the limit of {limits.ValuesMax} values in a reply");
-        switch (_mark)
+        switch (_typeByte)
         {
             case (byte)'+' or (byte)'-' or (byte)'_' or (byte)'#' or (byte)',' or (byte)'(':
                 _textLength = 0;
@@ -146,7 +146,7 @@ public sealed class RespReplyReader(RespReplyLimits limits)
                 _number = default;
                 return GoTo(Stage.Number);
             default:
-                return Fail(RespErrorKind.Malformed, $"unknown type byte 0x{_mark:x2}");
+                return Fail(RespErrorKind.Malformed, $"unknown type byte 0x{_typeByte:x2}");
         }
     }
 
@@ -167,13 +167,13 @@ public sealed class RespReplyReader(RespReplyLimits limits)
             return FailReplyBytes();
         _carriageReturn = length >= 0;
         input = input[(length < 0 ? part.Length : part.Length + 1)..];
-        return Progress.GoOn;
+        return Progress.Continue;
     }
 
     private Progress FinishLine()
     {
         ReadOnlySpan<byte> text = _text.AsSpan(0, _textLength);
-        switch (_mark)
+        switch (_typeByte)
         {
             case (byte)'+':
                 return Finish(new RespValue(RespKind.SimpleString, text.ToArray()));
@@ -190,7 +190,7 @@ public sealed class RespReplyReader(RespReplyLimits limits)
             case (byte)'(' when IsBigNumber(text):
                 return Finish(new RespValue(RespKind.BigNumber, text.ToArray()));
             default:
-                return Fail(RespErrorKind.Malformed, $"no value after '{(char)_mark}'");
+                return Fail(RespErrorKind.Malformed, $"no value after '{(char)_typeByte}'");
         }
     }
 
@@ -206,8 +206,8 @@ public sealed class RespReplyReader(RespReplyLimits limits)
                 return Fail(RespErrorKind.Malformed, "CR without LF in a line");
         }
         if (!_number.TryGet(out long value))
-            return Fail(RespErrorKind.Malformed, $"no number after '{(char)_mark}'");
-        switch (_mark)
+            return Fail(RespErrorKind.Malformed, $"no number after '{(char)_typeByte}'");
+        switch (_typeByte)
         {
             case (byte)':':
                 return Finish(new RespValue(RespKind.Integer, integer: value));
@@ -220,7 +220,7 @@ public sealed class RespReplyReader(RespReplyLimits limits)
 
     private Progress BeginBulk(long length)
     {
-        if (length == -1 && _mark == '$')
+        if (length == -1 && _typeByte == '$')
             return Finish(new RespValue(RespKind.Null));
         if (length < 0)
             return Fail(RespErrorKind.Malformed, "negative length of a string");
@@ -254,7 +254,7 @@ public sealed class RespReplyReader(RespReplyLimits limits)
     private Progress FinishBulk()
     {
         byte[] payload = _text.AsSpan(0, _textLength).ToArray();
-        switch (_mark)
+        switch (_typeByte)
         {
             case (byte)'$':
                 return Finish(new RespValue(RespKind.Bulk, payload));
@@ -269,20 +269,20 @@ public sealed class RespReplyReader(RespReplyLimits limits)
 
     private Progress BeginAggregate(long count)
     {
-        if (count == -1 && _mark == '*')
+        if (count == -1 && _typeByte == '*')
             return Finish(new RespValue(RespKind.Null));
         if (count < 0)
             return Fail(RespErrorKind.Malformed, "negative length of an aggregate");
-        long announced = count <= limits.ValuesMax && _mark is (byte)'%' or (byte)'|' ? count * 2 : count;
+        long announced = count <= limits.ValuesMax && _typeByte is (byte)'%' or (byte)'|' ? count * 2 : count;
         if (announced > limits.ValuesMax - _values)
             return Fail(RespErrorKind.TooLarge, $"over the limit of {limits.ValuesMax} values in a reply");
-        if (_mark == '|' && _attributes.Length > 0)
+        if (_typeByte == '|' && _attributes.Length > 0)
             return Fail(RespErrorKind.Malformed, "an attribute follows another attribute");
         if (_stack.Count == limits.DepthMax)
             return Fail(RespErrorKind.TooLarge, $"nested deeper than the limit of {limits.DepthMax}");
-        _stack.Add(new Aggregate(_mark, announced) { Attributes = _attributes });
+        _stack.Add(new Aggregate(_typeByte, announced) { Attributes = _attributes });
         _attributes = [];
-        return announced == 0 ? CloseAggregate() : GoTo(Stage.Mark);
+        return announced == 0 ? CloseAggregate() : GoTo(Stage.TypeByte);
     }
 
     /// <summary>Adds a finished value to its aggregate, and closes every aggregate that this completes.</summary>
@@ -291,7 +291,7 @@ public sealed class RespReplyReader(RespReplyLimits limits)
         if (_attributes.Length > 0)
             value.Attributes = _attributes;
         _attributes = [];
-        _stage = Stage.Mark;
+        _stage = Stage.TypeByte;
         if (_stack.Count == 0)
         {
             _reply = value;
@@ -300,7 +300,7 @@ public sealed class RespReplyReader(RespReplyLimits limits)
         Aggregate owner = _stack[^1];
         owner.Items.Add(value);
         owner.Left--;
-        return owner.Left > 0 ? Progress.GoOn : CloseAggregate();
+        return owner.Left > 0 ? Progress.Continue : CloseAggregate();
     }
 
     private Progress CloseAggregate()
@@ -308,15 +308,15 @@ public sealed class RespReplyReader(RespReplyLimits limits)
         Aggregate closed = _stack[^1];
         _stack.RemoveAt(_stack.Count - 1);
         RespValue[] items = [.. closed.Items];
-        if (closed.Mark == '|')
+        if (closed.TypeByte == '|')
         {
             // Attributes describe the value that follows them, and do not count as a value themselves.
             _attributes = items;
-            return GoTo(Stage.Mark);
+            return GoTo(Stage.TypeByte);
         }
         _attributes = closed.Attributes;
         return Finish(new RespValue(
-            closed.Mark switch
+            closed.TypeByte switch
             {
                 (byte)'%' => RespKind.Map,
                 (byte)'~' => RespKind.Set,
@@ -326,14 +326,14 @@ public sealed class RespReplyReader(RespReplyLimits limits)
             items: items));
     }
 
-    private bool TryAppend(ReadOnlySpan<byte> part, long toCome)
+    private bool TryAppend(ReadOnlySpan<byte> part, long remaining)
     {
         _replyBytes += part.Length;
         if (_replyBytes > limits.ReplyBytesMax)
             return false;
         int needed = _textLength + part.Length;
         if (needed > _text.Length)
-            PooledArray<byte>.Grow(ref _text, _textLength, needed, needed + toCome);
+            PooledArray<byte>.Grow(ref _text, _textLength, needed, needed + remaining);
         part.CopyTo(_text.AsSpan(_textLength));
         _textLength = needed;
         return true;
@@ -360,7 +360,7 @@ public sealed class RespReplyReader(RespReplyLimits limits)
     private Progress GoTo(Stage stage)
     {
         _stage = stage;
-        return Progress.GoOn;
+        return Progress.Continue;
     }
 
     private Progress FailReplyBytes() =>

@@ -190,44 +190,44 @@ public static class RespWriter
             Bulk(to, argument);
     }
 
-    private static void Line(ByteWriter to, byte mark, ReadOnlySpan<byte> text)
+    private static void Line(ByteWriter to, byte typeByte, ReadOnlySpan<byte> text)
     {
-        to.WriteByte(mark);
+        to.WriteByte(typeByte);
         int start = to.Length;
         to.Write(text);
-        Flatten(to.Patch(start, text.Length));
+        ReplaceLineBreaks(to.Patch(start, text.Length));
         EndLine(to);
     }
 
-    private static void Line(ByteWriter to, byte mark, string text)
+    private static void Line(ByteWriter to, byte typeByte, string text)
     {
-        to.WriteByte(mark);
+        to.WriteByte(typeByte);
         int start = to.Length;
         int length = Encoding.UTF8.GetByteCount(text);
         to.Advance(Encoding.UTF8.GetBytes(text, to.GetSpan(length)));
-        Flatten(to.Patch(start, length));
+        ReplaceLineBreaks(to.Patch(start, length));
         EndLine(to);
     }
 
-    private static void Flatten(Span<byte> text)
+    private static void ReplaceLineBreaks(Span<byte> text)
     {
         text.Replace((byte)'\r', (byte)' ');
         text.Replace((byte)'\n', (byte)' ');
     }
 
-    private static void CountHeader(ByteWriter to, byte mark, int count)
+    private static void CountHeader(ByteWriter to, byte typeByte, int count)
     {
         Check.That(count >= 0);
-        Header(to, mark, count);
+        Header(to, typeByte, count);
     }
 
-    private static void Header(ByteWriter to, byte mark, long value) =>
-        to.Advance(FormatHeader(to.GetSpan(HeaderBytesMax), mark, value));
+    private static void Header(ByteWriter to, byte typeByte, long value) =>
+        to.Advance(FormatHeader(to.GetSpan(HeaderBytesMax), typeByte, value));
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static int FormatHeader(Span<byte> line, byte mark, long value)
+    private static int FormatHeader(Span<byte> line, byte typeByte, long value)
     {
-        line[0] = mark;
+        line[0] = typeByte;
         int length = 1 + ((ulong)value < 1_000 ? FormatSmall((uint)value, line[1..]) : FormatInteger(value, line[1..]));
         LineEnd.CopyTo(line[length..]);
         return length + LineEnd.Length;

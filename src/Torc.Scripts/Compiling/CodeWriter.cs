@@ -49,33 +49,33 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
     }
 
     /// <summary>Sets a jump's target to the next instruction.</summary>
-    public void Land(int jump) => Land(jump, Here);
+    public void PatchJump(int jump) => PatchJump(jump, Here);
 
-    public void Land(int jump, int target) => _code[jump] = _code[jump] with { D = target };
+    public void PatchJump(int jump, int target) => _code[jump] = _code[jump] with { D = target };
 
-    public void Land(List<int> jumps)
+    public void PatchJump(List<int> jumps)
     {
         foreach (int jump in jumps)
-            Land(jump);
+            PatchJump(jump);
     }
 
     /// <summary>Records the source name of an operand of the last instruction, for runtime error messages.</summary>
-    public void Name(int operand, Expression expression)
+    public void NameOperand(int operand, Expression expression)
     {
         (string Kind, LuaString Name)? name = expression switch
         {
             LocalExpression local => ("local", local.Variable.Name),
-            SharedExpression shared => ("upvalue", shared.Name),
+            UpvalueExpression shared => ("upvalue", shared.Name),
             GlobalExpression global => ("global", global.Name),
             IndexExpression { Key: ConstantExpression { Value.Text: { } key } } => ("field", key),
             IndexExpression => ("field", LuaString.Constant("?")),
             _ => null,
         };
         if (name is { } known)
-            Name(operand, known.Kind, known.Name);
+            NameOperand(operand, known.Kind, known.Name);
     }
 
-    public void Name(int operand, string kind, LuaString name) => _names.Add(new OperandName(Here - 1, operand, kind, name.ToString()));
+    public void NameOperand(int operand, string kind, LuaString name) => _names.Add(new OperandName(Here - 1, operand, kind, name.ToString()));
 
     public int Constant(in LuaValue value)
     {
@@ -97,14 +97,14 @@ internal sealed class CodeWriter(FunctionExpression function, string chunk)
     public Prototype Finish() => new()
     {
         Bytes = _code.Count * 24L + _names.Count * 80L
-            + _constants.Sum(one => 16 + (one.Text is { } text ? text.Length + LuaString.OverheadBytes : 0))
-            + _functions.Sum(one => one.Bytes),
+            + _constants.Sum(item => 16 + (item.Text is { } text ? text.Length + LuaString.OverheadBytes : 0))
+            + _functions.Sum(item => item.Bytes),
         Code = [.. _code],
         Lines = [.. _lines],
         Constants = [.. _constants],
         Functions = [.. _functions],
         Names = [.. _names],
-        Captures = [.. function.Scope.Captures.Select(one => new CaptureSource(one.Local is not null, one.Local?.Register ?? one.OuterIndex))],
+        Captures = [.. function.Scope.Captures.Select(capture => new CaptureSource(capture.Local is not null, capture.Local?.Register ?? capture.OuterIndex))],
         ParameterCount = function.Scope.Parameters.Count,
         IsVararg = function.Scope.IsVararg,
         RegisterCount = _registers + 3,

@@ -10,7 +10,7 @@ internal sealed class ExpressionCompiler(CodeWriter code)
     private const int ListBatch = 50;
 
     /// <summary>Puts the expression's first value into <paramref name="target"/>.</summary>
-    public void To(Expression expression, int target)
+    public void ToRegister(Expression expression, int target)
     {
         if (!RuntimeHelpers.TryEnsureSufficientExecutionStack())
             throw new CompileError($"{code.Chunk}:{code.Line}: chunk has too many syntax levels");
@@ -25,15 +25,15 @@ internal sealed class ExpressionCompiler(CodeWriter code)
             case ConstantExpression constant:
                 code.Emit(Op.LoadConstant, target, d: code.Constant(constant.Value));
                 break;
-            case LocalExpression { Variable.IsShared: true } local:
+            case LocalExpression { Variable.IsCaptured: true } local:
                 code.Emit(Op.GetCell, target, local.Variable.Register);
                 break;
             case LocalExpression local:
                 if (local.Variable.Register != target)
                     code.Emit(Op.Move, target, local.Variable.Register);
                 break;
-            case SharedExpression shared:
-                code.Emit(Op.GetShared, target, shared.Index);
+            case UpvalueExpression shared:
+                code.Emit(Op.GetUpvalue, target, shared.Index);
                 break;
             case GlobalExpression global:
                 code.Emit(Op.GetGlobal, target, d: code.Constant(global.Name));
@@ -42,7 +42,7 @@ internal sealed class ExpressionCompiler(CodeWriter code)
                 int indexed = Operand(index.Target), key = Operand(index.Key);
                 code.Line = expression.Line;
                 code.Emit(Op.Index, target, indexed, key);
-                code.Name(0, index.Target);
+                code.NameOperand(0, index.Target);
                 break;
             case FunctionExpression function:
                 code.Emit(Op.Closure, target, d: code.Function(StatementCompiler.Compile(function, code.Chunk)));
@@ -51,21 +51,21 @@ internal sealed class ExpressionCompiler(CodeWriter code)
                 code.Emit(Op.VarargCount, target);
                 break;
             case CallExpression or VarargExpression:
-                bool isLast = IsLast(target);
+                bool isLast = IsTopTemporary(target);
                 if (isLast)
                     code.Release(target);
-                Many(expression, 1);
+                CompileMultiValue(expression, 1);
                 if (!isLast)
                     code.Emit(Op.Move, target, mark);
                 break;
             case UnaryExpression { Operation: TokenKind.OpenParen } parentheses:
-                To(parentheses.Operand, target);
+                ToRegister(parentheses.Operand, target);
                 break;
             case UnaryExpression unary:
                 int operand = Operand(unary.Operand);
                 code.Line = expression.Line;
                 code.Emit(unary.Operation switch { TokenKind.Not => Op.Not, TokenKind.Minus => Op.Negate, _ => Op.Length }, target, operand);
-                code.Name(0, unary.Operand);
+                code.NameOperand(0, unary.Operand);
                 break;
             case BinaryExpression binary:
                 Binary(binary, target);
@@ -84,10 +84,10 @@ internal sealed class ExpressionCompiler(CodeWriter code)
     {
         if (expression is ConstantExpression constant && code.Constant(constant.Value) is < Instruction.ConstantBit and int index)
             return index | Instruction.ConstantBit;
-        if (expression is LocalExpression { Variable.IsShared: false } local)
+        if (expression is LocalExpression { Variable.IsCaptured: false } local)
             return local.Variable.Register;
         int register = code.Reserve();
-        To(expression, register);
+        ToRegister(expression, register);
         return register;
     }
 
@@ -95,19 +95,19 @@ internal sealed class ExpressionCompiler(CodeWriter code)
     /// Puts exactly <paramref name="count"/> values into new registers. Extra values are evaluated and discarded, and
     /// missing values are nil.
     /// </summary>
-    public void Exactly(List<Expression> values, int count)
+    public void CompileExactly(List<Expression> values, int count)
     {
         int first = code.Free;
         for (int at = 0; at < values.Count; at++)
         {
-            if (at == values.Count - 1 && IsMany(values[at]) && at < count)
+            if (at == values.Count - 1 && IsMultiValue(values[at]) && at < count)
             {
-                Many(values[at], count - at);
+                CompileMultiValue(values[at], count - at);
                 code.Release(first);
                 code.Reserve(count);
                 return;
             }
-            To(values[at], code.Reserve());
+            ToRegister(values[at], code.Reserve());
             code.Release(first + Math.Min(at + 1, count));
         }
         if (values.Count < count)
@@ -117,27 +117,27 @@ internal sealed class ExpressionCompiler(CodeWriter code)
     /// <summary>
     /// Puts all values into new registers. Returns their number plus one, or 0 if it is known only at run time.
     /// </summary>
-    public int All(List<Expression> values)
+    public int CompileAll(List<Expression> values)
     {
         for (int at = 0; at < values.Count; at++)
         {
-            if (at == values.Count - 1 && IsMany(values[at]))
+            if (at == values.Count - 1 && IsMultiValue(values[at]))
             {
-                Many(values[at], -1);
+                CompileMultiValue(values[at], -1);
                 return 0;
             }
-            To(values[at], code.Reserve());
+            ToRegister(values[at], code.Reserve());
         }
         return values.Count + 1;
     }
 
-    public static bool IsMany(Expression expression) => expression is CallExpression or VarargExpression;
+    public static bool IsMultiValue(Expression expression) => expression is CallExpression or VarargExpression;
 
     /// <summary>
     /// Compiles a call or <c>...</c>, with its results starting at the next free register. If <paramref name="wanted"/>
     /// is -1, all results are kept.
     /// </summary>
-    public void Many(Expression expression, int wanted)
+    public void CompileMultiValue(Expression expression, int wanted)
     {
         if (expression is CallExpression call)
             Call(call, wanted, Op.Call);
@@ -150,25 +150,25 @@ internal sealed class ExpressionCompiler(CodeWriter code)
         int callee = code.Reserve(call.Method is null ? 1 : 2), mark = callee + 1;
         if (call.Method is null)
         {
-            To(call.Target, callee);
+            ToRegister(call.Target, callee);
         }
         else
         {
             int self = Operand(call.Target), method = Operand(new ConstantExpression(call.Method));
             code.Line = call.Line;
             code.Emit(Op.Self, callee, self, method);
-            code.Name(0, call.Target);
+            code.NameOperand(0, call.Target);
             code.Release(++mark);
         }
-        int arguments = All(call.Arguments);
+        int arguments = CompileAll(call.Arguments);
         if (call.Method is not null && arguments > 0)
             arguments++;
         code.Line = call.Line;
         code.Emit(op, callee, arguments, wanted + 1);
         if (call.Method is null)
-            code.Name(0, call.Target);
+            code.NameOperand(0, call.Target);
         else
-            code.Name(0, "method", call.Method);
+            code.NameOperand(0, "method", call.Method);
         code.Release(callee);
         if (wanted > 0)
             code.Reserve(wanted);
@@ -187,12 +187,12 @@ internal sealed class ExpressionCompiler(CodeWriter code)
                 JumpIf(not.Operand, !when, jumps);
                 break;
             case BinaryExpression { Operation: TokenKind.And or TokenKind.Or } logical:
-                bool decides = logical.Operation == TokenKind.Or; // the left value that short-circuits
-                List<int> decided = decides == when ? jumps : [];
-                JumpIf(logical.Left, decides, decided);
+                bool shortCircuitsOn = logical.Operation == TokenKind.Or; // the left value that short-circuits
+                List<int> decided = shortCircuitsOn == when ? jumps : [];
+                JumpIf(logical.Left, shortCircuitsOn, decided);
                 JumpIf(logical.Right, when, jumps);
-                if (decides != when)
-                    code.Land(decided);
+                if (shortCircuitsOn != when)
+                    code.PatchJump(decided);
                 break;
             case BinaryExpression { Operation: >= TokenKind.Equal and <= TokenKind.Greater } comparison:
                 Compare(comparison, when, jumps);
@@ -227,10 +227,10 @@ internal sealed class ExpressionCompiler(CodeWriter code)
             case TokenKind.And or TokenKind.Or:
                 // Use a temporary if the target is a variable, because the right side may still read it.
                 int result = target < code.Locals ? code.Reserve() : target;
-                To(binary.Left, result);
+                ToRegister(binary.Left, result);
                 int decided = code.Emit(Op.Test, b: result, flag: binary.Operation == TokenKind.Or);
-                To(binary.Right, result);
-                code.Land(decided);
+                ToRegister(binary.Right, result);
+                code.PatchJump(decided);
                 if (result != target)
                     code.Emit(Op.Move, target, result);
                 break;
@@ -239,9 +239,9 @@ internal sealed class ExpressionCompiler(CodeWriter code)
                 JumpIf(binary, true, isTrue);
                 code.Emit(Op.LoadConstant, target, d: code.Constant(false));
                 int end = code.Emit(Op.Jump);
-                code.Land(isTrue);
+                code.PatchJump(isTrue);
                 code.Emit(Op.LoadConstant, target, d: code.Constant(true));
-                code.Land(end);
+                code.PatchJump(end);
                 break;
             case TokenKind.Concat:
                 Concat(binary, target);
@@ -250,8 +250,8 @@ internal sealed class ExpressionCompiler(CodeWriter code)
                 int left = Operand(binary.Left), right = Operand(binary.Right);
                 code.Line = binary.Line;
                 code.Emit(Op.Add + (binary.Operation - TokenKind.Plus), target, left, right);
-                code.Name(0, binary.Left);
-                code.Name(1, binary.Right);
+                code.NameOperand(0, binary.Left);
+                code.NameOperand(1, binary.Right);
                 break;
         }
     }
@@ -265,19 +265,19 @@ internal sealed class ExpressionCompiler(CodeWriter code)
         operands.Add(rest);
         int first = code.Free;
         foreach (Expression operand in operands)
-            To(operand, code.Reserve());
+            ToRegister(operand, code.Reserve());
         code.Line = binary.Line;
         code.Emit(Op.Concat, target, first, first + operands.Count - 1);
         for (int at = 0; at < operands.Count; at++)
-            code.Name(at, operands[at]);
+            code.NameOperand(at, operands[at]);
     }
 
     private void Table(TableExpression table, int target)
     {
-        int result = IsLast(target) ? target : code.Reserve(), start = 1, pending = 0;
+        int result = IsTopTemporary(target) ? target : code.Reserve(), start = 1, pending = 0;
         int pairs = table.Items.Count(item => item.Key is not null), items = table.Items.Count - pairs;
-        bool endsOpen = table.Items.Count > 0 && table.Items[^1] is (null, var last) && IsMany(last);
-        code.Emit(Op.NewTable, result, RoundedSize(endsOpen ? items - 1 : items), RoundedSize(pairs));
+        bool endsInMultiValue = table.Items.Count > 0 && table.Items[^1] is (null, var last) && IsMultiValue(last);
+        code.Emit(Op.NewTable, result, RoundedSize(endsInMultiValue ? items - 1 : items), RoundedSize(pairs));
         for (int at = 0; at < table.Items.Count; at++)
         {
             (Expression? key, Expression value) = table.Items[at];
@@ -289,14 +289,14 @@ internal sealed class ExpressionCompiler(CodeWriter code)
                 code.Release(mark);
                 continue;
             }
-            bool isOpen = endsOpen && at == table.Items.Count - 1;
-            if (isOpen)
-                Many(value, -1);
+            bool isMultiValue = endsInMultiValue && at == table.Items.Count - 1;
+            if (isMultiValue)
+                CompileMultiValue(value, -1);
             else
-                To(value, code.Reserve());
-            if (++pending < ListBatch && !isOpen)
+                ToRegister(value, code.Reserve());
+            if (++pending < ListBatch && !isMultiValue)
                 continue;
-            code.Emit(Op.SetList, result, isOpen ? 0 : pending, d: start);
+            code.Emit(Op.SetList, result, isMultiValue ? 0 : pending, d: start);
             start += pending;
             pending = 0;
             code.Release(result + 1);
@@ -310,7 +310,7 @@ internal sealed class ExpressionCompiler(CodeWriter code)
     /// <summary>
     /// Whether a value can be built in place, because the register is the topmost one and holds no variable.
     /// </summary>
-    private bool IsLast(int register) => register == code.Free - 1 && register >= code.Locals;
+    private bool IsTopTemporary(int register) => register == code.Free - 1 && register >= code.Locals;
 
     /// <summary>
     /// Rounds a table size up as Lua 5.1's 8-bit floating-point encoding does. The size affects the iteration order of

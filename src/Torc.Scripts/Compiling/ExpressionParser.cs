@@ -193,10 +193,10 @@ internal sealed class ExpressionParser(Lexer lexer, Func<bool, int, FunctionExpr
     private static Expression? FoldBinary(TokenKind operation, Expression left, Expression right)
     {
         if (operation is < TokenKind.Plus or > TokenKind.Caret
-            || left is not ConstantExpression { Value.IsNumber: true } one
-            || right is not ConstantExpression { Value.IsNumber: true } other)
+            || left is not ConstantExpression { Value.IsNumber: true } leftConstant
+            || right is not ConstantExpression { Value.IsNumber: true } rightConstant)
             return null;
-        double value = LuaArithmetic.Compute(operation - TokenKind.Plus, one.Value.Number, other.Value.Number);
+        double value = LuaArithmetic.Compute(operation - TokenKind.Plus, leftConstant.Value.Number, rightConstant.Value.Number);
         return double.IsNaN(value) ? null : new ConstantExpression(value) { Line = left.Line };
     }
 

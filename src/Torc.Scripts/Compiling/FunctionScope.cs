@@ -10,7 +10,7 @@ internal sealed class LocalVariable(LuaString name)
 {
     public LuaString Name => name;
 
-    public bool IsShared { get; set; }
+    public bool IsCaptured { get; set; }
 
     public int Register { get; set; } = -1;
 }
@@ -57,24 +57,24 @@ internal sealed class FunctionScope(FunctionScope? outer, int line)
         if (FindLocal(name) is { } local)
             return new LocalExpression(local) { Line = lineOfUse };
         int index = FindCapture(name, lexer);
-        return index >= 0 ? new SharedExpression(index, name) { Line = lineOfUse } : new GlobalExpression(name) { Line = lineOfUse };
+        return index >= 0 ? new UpvalueExpression(index, name) { Line = lineOfUse } : new GlobalExpression(name) { Line = lineOfUse };
     }
 
-    private LocalVariable? FindLocal(LuaString name) => _visible.FindLast(one => ReferenceEquals(one.Name, name));
+    private LocalVariable? FindLocal(LuaString name) => _visible.FindLast(variable => ReferenceEquals(variable.Name, name));
 
     private int FindCapture(LuaString name, Lexer lexer)
     {
-        int known = Captures.FindIndex(one => ReferenceEquals(one.Name, name));
+        int known = Captures.FindIndex(capture => ReferenceEquals(capture.Name, name));
         if (known >= 0 || outer is null)
             return known;
         LocalVariable? local = outer.FindLocal(name);
-        int further = local is null ? outer.FindCapture(name, lexer) : -1;
-        if (local is null && further < 0)
+        int outerIndex = local is null ? outer.FindCapture(name, lexer) : -1;
+        if (local is null && outerIndex < 0)
             return -1;
         if (Captures.Count >= CapturesMax)
             throw LimitError("upvalues", CapturesMax, lexer);
-        local?.IsShared = true;
-        Captures.Add(new Capture(name, local, further));
+        local?.IsCaptured = true;
+        Captures.Add(new Capture(name, local, outerIndex));
         return Captures.Count - 1;
     }
 

@@ -28,10 +28,10 @@ internal enum Op : byte
     SetCell,
 
     /// <summary>A = captured variable B</summary>
-    GetShared,
+    GetUpvalue,
 
     /// <summary>Captured variable A = b</summary>
-    SetShared,
+    SetUpvalue,
 
     /// <summary>A = globals[constant D]</summary>
     GetGlobal,

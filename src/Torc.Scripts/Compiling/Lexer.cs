@@ -226,7 +226,7 @@ internal sealed class Lexer
         {
             int next = Byte();
             if (next is '\n' or < 0)
-                throw Error("unfinished string", _line, next < 0 ? Token.WordOf(TokenKind.End) : Read(quote, text));
+                throw Error("unfinished string", _line, next < 0 ? Token.WordOf(TokenKind.End) : PartialLiteral(quote, text));
             _at++;
             if (next == '\\')
                 ReadEscape(text, quote);
@@ -238,7 +238,7 @@ internal sealed class Lexer
     }
 
     /// <summary>Returns the part of a string literal that has been read so far, for error messages.</summary>
-    private static string Read(int quote, List<byte> text) => (char)quote + Encoding.Latin1.GetString([.. text]);
+    private static string PartialLiteral(int quote, List<byte> text) => (char)quote + Encoding.Latin1.GetString([.. text]);
 
     private void ReadEscape(List<byte> text, int quote)
     {
@@ -250,7 +250,7 @@ internal sealed class Lexer
             int value = 0;
             for (int digits = 0; digits < 3 && Byte() is >= '0' and <= '9'; digits++)
                 value = value * 10 + _source[_at++] - '0';
-            text.Add(value <= 255 ? (byte)value : throw Error("escape sequence too large", _line, Read(quote, text)));
+            text.Add(value <= 255 ? (byte)value : throw Error("escape sequence too large", _line, PartialLiteral(quote, text)));
             return;
         }
         _at++;

@@ -40,14 +40,14 @@ internal sealed class Prototype
     /// The memory accounting pass that last counted this code, as for a <see cref="LuaObject"/>. Only code that a
     /// script compiled at run time is counted, and such code is never shared between interpreters.
     /// </summary>
-    public int Census { get; set; } = Heap.Uncounted;
+    public int MarkEpoch { get; set; } = Heap.Uncounted;
 
     /// <summary>Makes this code and its nested functions count toward the script's memory limit.</summary>
-    public void Count()
+    public void EnableAccounting()
     {
-        Census = 0;
+        MarkEpoch = 0;
         foreach (Prototype inner in Functions)
-            inner.Count();
+            inner.EnableAccounting();
     }
 
     /// <summary>The name of an instruction's operand, for example <c>local 'x'</c>; null when it has none.</summary>

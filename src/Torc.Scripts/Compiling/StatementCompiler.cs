@@ -36,7 +36,7 @@ internal sealed class StatementCompiler
         for (int at = 0; at < variables.Count; at++)
         {
             variables[at].Register = first + at;
-            if (variables[at].IsShared)
+            if (variables[at].IsCaptured)
                 _code.Emit(Op.NewCell, first + at);
         }
         _code.Locals = _code.Free;
@@ -62,7 +62,7 @@ internal sealed class StatementCompiler
         switch (statement)
         {
             case LocalStatement local:
-                _expressions.Exactly(local.Values, local.Variables.Count);
+                _expressions.CompileExactly(local.Values, local.Variables.Count);
                 Declare(local.Variables);
                 return; // the variables' registers stay allocated
             case LocalFunctionStatement local:
@@ -105,12 +105,12 @@ internal sealed class StatementCompiler
     private void WriteLocalFunction(LocalFunctionStatement statement)
     {
         int register = _code.Reserve();
-        if (statement.Variable.IsShared)
+        if (statement.Variable.IsCaptured)
             _code.Emit(Op.LoadNil, register, 1);
         Declare([statement.Variable]);
-        if (!statement.Variable.IsShared)
+        if (!statement.Variable.IsCaptured)
         {
-            _expressions.To(statement.Function, register);
+            _expressions.ToRegister(statement.Function, register);
             return;
         }
         _code.Emit(Op.SetCell, register, _expressions.Operand(statement.Function));
@@ -126,34 +126,34 @@ internal sealed class StatementCompiler
         }
         // Evaluate the tables and keys first, so that in "i, t[i] = ..." assigning to i does not change the other
         // target.
-        var places = new List<(int Table, int Key)>();
+        var targets = new List<(int Table, int Key)>();
         foreach (Expression target in assignment.Targets)
-            places.Add(target is IndexExpression index ? (Aside(index.Target), Aside(index.Key)) : default);
+            targets.Add(target is IndexExpression index ? (ToTemporary(index.Target), ToTemporary(index.Key)) : default);
         int first = _code.Free;
-        _expressions.Exactly(assignment.Values, assignment.Targets.Count);
+        _expressions.CompileExactly(assignment.Values, assignment.Targets.Count);
         for (int at = assignment.Targets.Count - 1; at >= 0; at--)
-            Store(assignment.Targets[at], places[at].Table, places[at].Key, first + at);
+            Store(assignment.Targets[at], targets[at].Table, targets[at].Key, first + at);
     }
 
-    private int Aside(Expression expression)
+    private int ToTemporary(Expression expression)
     {
         int register = _code.Reserve();
-        _expressions.To(expression, register);
+        _expressions.ToRegister(expression, register);
         return register;
     }
 
     private void AssignOne(Expression target, Expression value)
     {
-        if (target is LocalExpression { Variable.IsShared: false } local)
+        if (target is LocalExpression { Variable.IsCaptured: false } local)
         {
-            _expressions.To(value, local.Variable.Register);
+            _expressions.ToRegister(value, local.Variable.Register);
             return;
         }
         (int table, int key) = (0, 0);
         if (target is IndexExpression index)
             (table, key) = (_expressions.Operand(index.Target), _expressions.Operand(index.Key));
         if ((table & Instruction.ConstantBit) != 0)
-            table = Aside(((IndexExpression)target).Target);
+            table = ToTemporary(((IndexExpression)target).Target);
         int operand = _expressions.Operand(value);
         _code.Line = target.Line;
         Store(target, table, key, operand);
@@ -163,21 +163,21 @@ internal sealed class StatementCompiler
     {
         switch (target)
         {
-            case LocalExpression { Variable.IsShared: true } local:
+            case LocalExpression { Variable.IsCaptured: true } local:
                 _code.Emit(Op.SetCell, local.Variable.Register, operand);
                 break;
             case LocalExpression local:
                 _code.Emit(Op.Move, local.Variable.Register, operand);
                 break;
-            case SharedExpression shared:
-                _code.Emit(Op.SetShared, shared.Index, operand);
+            case UpvalueExpression shared:
+                _code.Emit(Op.SetUpvalue, shared.Index, operand);
                 break;
             case GlobalExpression global:
                 _code.Emit(Op.SetGlobal, 0, operand, d: _code.Constant(global.Name));
                 break;
             case IndexExpression index:
                 _code.Emit(Op.SetIndex, table, key, operand);
-                _code.Name(0, index.Target);
+                _code.NameOperand(0, index.Target);
                 break;
         }
     }
@@ -190,7 +190,7 @@ internal sealed class StatementCompiler
         List<int> outer = OpenLoop();
         Block(loop.Body);
         _code.Emit(Op.Jump, d: start);
-        _code.Land(exits);
+        _code.PatchJump(exits);
         CloseLoop(outer);
     }
 
@@ -203,7 +203,7 @@ internal sealed class StatementCompiler
         var again = new List<int>();
         _expressions.JumpIf(loop.Condition, false, again);
         foreach (int jump in again)
-            _code.Land(jump, start);
+            _code.PatchJump(jump, start);
         EndScope(locals);
         CloseLoop(outer);
     }
@@ -218,24 +218,24 @@ internal sealed class StatementCompiler
             Block(choice.Branches[at].Body);
             if (at < choice.Branches.Count - 1 || choice.Otherwise is not null)
                 ends.Add(_code.Emit(Op.Jump));
-            _code.Land(next);
+            _code.PatchJump(next);
         }
         if (choice.Otherwise is not null)
             Block(choice.Otherwise);
-        _code.Land(ends);
+        _code.PatchJump(ends);
     }
 
     private void WriteFor(NumericForStatement loop)
     {
         int locals = _code.Locals, state = _code.Free;
         foreach (Expression part in loop.Range)
-            _expressions.To(part, _code.Reserve());
+            _expressions.ToRegister(part, _code.Reserve());
         int prepare = _code.Emit(Op.ForPrepare, state), start = _code.Here;
         _code.Reserve();
         Declare([loop.Variable]);
         List<int> outer = OpenLoop();
         Block(loop.Body);
-        _code.Land(prepare);
+        _code.PatchJump(prepare);
         _code.Line = loop.Line;
         _code.Emit(Op.ForLoop, state, d: start);
         EndScope(locals);
@@ -245,7 +245,7 @@ internal sealed class StatementCompiler
     private void WriteFor(GenericForStatement loop)
     {
         int locals = _code.Locals, state = _code.Free;
-        _expressions.Exactly(loop.Iterator, 3);
+        _expressions.CompileExactly(loop.Iterator, 3);
         int enter = _code.Emit(Op.Jump), start = _code.Here;
         _code.Reserve(3); // make sure that the frame has room for calling the iterator
         _code.Release(state + 3);
@@ -253,7 +253,7 @@ internal sealed class StatementCompiler
         Declare(loop.Variables);
         List<int> outer = OpenLoop();
         Block(loop.Body);
-        _code.Land(enter);
+        _code.PatchJump(enter);
         _code.Line = loop.Line;
         _code.Emit(Op.ForIn, state, 0, loop.Variables.Count);
         _code.Emit(Op.ForInTest, state, d: start);
@@ -270,7 +270,7 @@ internal sealed class StatementCompiler
             _code.Emit(Op.Return, first, 0);
             return;
         }
-        int count = _expressions.All(result.Values);
+        int count = _expressions.CompileAll(result.Values);
         _code.Line = result.Line;
         _code.Emit(Op.Return, first, count);
     }
@@ -284,7 +284,7 @@ internal sealed class StatementCompiler
 
     private void CloseLoop(List<int> outer)
     {
-        _code.Land(_breaks);
+        _code.PatchJump(_breaks);
         _breaks = outer;
     }
 }

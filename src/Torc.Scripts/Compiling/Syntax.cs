@@ -23,7 +23,7 @@ internal sealed class LocalExpression(LocalVariable variable) : Expression
     public LocalVariable Variable => variable;
 }
 
-internal sealed class SharedExpression(int index, LuaString name) : Expression
+internal sealed class UpvalueExpression(int index, LuaString name) : Expression
 {
     public int Index => index;
 

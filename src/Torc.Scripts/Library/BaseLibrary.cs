@@ -8,7 +8,7 @@ namespace Torc.Scripts.Library;
 internal static class BaseLibrary
 {
     private const int UnpackMax = 8000;
-    private const int SourceBytesInStep = 8;
+    private const int SourceBytesPerStep = 8;
     private const int CompiledBytesPerByte = 24;
 
     public static void Add(LibraryTable globals, Prelude prelude) => globals
@@ -18,7 +18,7 @@ internal static class BaseLibrary
         .Add("gcinfo", call => call.Return(call.Heap.Bytes / 1024))
         .Add("getmetatable", GetMetatable)
         .Add("ipairs", call => Pairs(call, prelude.NextItem, 0))
-        .Add("load", call => call.Function(1) is null ? 0 : NativeFunction.Forward, held: prelude.Load)
+        .Add("load", call => call.Function(1) is null ? 0 : NativeFunction.Forward, upvalue: prelude.Load)
         .Add("loadstring", LoadString)
         .Add("next", (LuaValue)prelude.Next)
         .Add("pairs", call => Pairs(call, prelude.Next, default))
@@ -57,11 +57,11 @@ internal static class BaseLibrary
         LuaString source = call.Text(1);
         string chunk = ChunkName(call[2].IsNil ? source.ToString() : call.Text(2).ToString());
         call.Heap.Charge(source.Length * (long)CompiledBytesPerByte);
-        call.Work(source.Length / SourceBytesInStep);
+        call.ChargeSteps(source.Length / SourceBytesPerStep);
         try
         {
             Prototype code = StatementCompiler.Compile(source.Array, chunk);
-            code.Count();
+            code.EnableAccounting();
             return call.Return(new LuaClosure(call.Heap, code));
         }
         catch (CompileError error)
@@ -126,7 +126,7 @@ internal static class BaseLibrary
 
     private static int GetMetatable(NativeCall call)
     {
-        LuaTable? metatable = call.Any(1).Object is LuaString ? call.State.TextMetatable : call[1].Table?.Metatable;
+        LuaTable? metatable = call.Any(1).Object is LuaString ? call.State.StringMetatable : call[1].Table?.Metatable;
         if (metatable is null)
             return call.Return(LuaValue.Nil);
         LuaValue shown = metatable[MetaNames.Metatable];
@@ -216,7 +216,7 @@ internal static class BaseLibrary
             throw new LuaError("too many results to unpack");
         for (int at = first; at <= last && at >= first; at++)
             call.Push(table[at]);
-        call.Work((last - first) / 4);
+        call.ChargeSteps((last - first) / 4);
         return call.Return();
     }
 }

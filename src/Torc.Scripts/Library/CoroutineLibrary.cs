@@ -14,7 +14,7 @@ internal static class CoroutineLibrary
         .Add("resume", _ => 0, Special.Resume)
         .Add("running", call => call.Return(call.State.Thread.Resumer is null ? default : call.State.Thread))
         .Add("status", Status)
-        .Add("wrap", call => call.Return(new NativeFunction(call.Heap, _ => 0, Special.WrappedResume) { Held = Create(call) }))
+        .Add("wrap", call => call.Return(new NativeFunction(call.Heap, _ => 0, Special.WrappedResume) { Upvalue = Create(call) }))
         .Add("yield", _ => 0, Special.Yield);
 
     private static LuaThread Create(NativeCall call)

@@ -42,31 +42,31 @@ internal sealed class GlobalTables
     {
         var globals = new LibraryTable(state);
         BaseLibrary.Add(globals, prelude);
-        LibraryTable text = Room("string");
+        LibraryTable text = AddLibrary("string");
         StringLibrary.Add(text);
         PatternLibrary.Add(text, prelude);
-        TableLibrary.Add(Room("table"), prelude);
-        MathLibrary.Add(Room("math"), _random);
-        CoroutineLibrary.Add(Room("coroutine"));
-        BitLibrary.Add(Room("bit"));
-        StructLibrary.Add(Room("struct"));
-        JsonLibrary.Add(Room("cjson"), _json);
-        MessagePackLibrary.Add(Room("cmsgpack"));
-        LibraryTable redis = Room("redis");
+        TableLibrary.Add(AddLibrary("table"), prelude);
+        MathLibrary.Add(AddLibrary("math"), _random);
+        CoroutineLibrary.Add(AddLibrary("coroutine"));
+        BitLibrary.Add(AddLibrary("bit"));
+        StructLibrary.Add(AddLibrary("struct"));
+        JsonLibrary.Add(AddLibrary("cjson"), _json);
+        MessagePackLibrary.Add(AddLibrary("cmsgpack"));
+        LibraryTable redis = AddLibrary("redis");
         RedisLibrary.Add(redis);
         globals.Add("server", redis.Table); // Valkey's alias for the redis table
-        LibraryTable clock = Room("os");
+        LibraryTable clock = AddLibrary("os");
         clock.Add("clock", call => call.Return(state.StepsTaken / 1e8));
-        state.TextMetatable = new LibraryTable(state).Add("__index", text.Table).Table;
-        LibraryTable.Protect(state.TextMetatable);
+        state.StringMetatable = new LibraryTable(state).Add("__index", text.Table).Table;
+        LibraryTable.Protect(state.StringMetatable);
         Guard(state, globals.Table);
         return globals.Table;
 
-        LibraryTable Room(string name)
+        LibraryTable AddLibrary(string name)
         {
-            var room = new LibraryTable(state);
-            globals.Add(name, room.Table);
-            return room;
+            var library = new LibraryTable(state);
+            globals.Add(name, library.Table);
+            return library;
         }
     }
 

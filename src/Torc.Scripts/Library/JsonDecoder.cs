@@ -98,11 +98,11 @@ internal ref struct JsonDecoder(ReadOnlySpan<byte> text, JsonOptions options, He
         while (Peek() is ' ' or '\t' or '\n' or '\r')
             _at++;
         int start = _at, next = Peek();
-        int sign = "{}[]:,"u8.IndexOf((byte)next);
-        if (next > 0 && sign >= 0)
+        int punctuation = "{}[]:,"u8.IndexOf((byte)next);
+        if (next > 0 && punctuation >= 0)
         {
             _at++;
-            _token = new JsonToken((JsonKind)sign, start);
+            _token = new JsonToken((JsonKind)punctuation, start);
         }
         else if (next <= 0)
         {

@@ -53,10 +53,10 @@ internal sealed class JsonEncoder(NativeCall call, JsonOptions options) : IDispo
             _to.Repeat(bytes);
             return;
         }
-        if (_tables.IsSpent)
+        if (_tables.IsOverBudget)
             throw new LuaError($"Cannot serialise, excessive nesting ({options.EncodeDepthMax + 1L})");
         var opened = _tables.Open(table, depth - 1, _to.Length);
-        call.Work(1 + table.ArrayPart.Length / 4 + table.HashPart.Length / 2);
+        call.ChargeSteps(1 + table.ArrayPart.Length / 4 + table.HashPart.Length / 2);
         bool isMarked = JsonArrayMark.IsOn(table);
         int length = isMarked ? table.Length() : ArrayLength(table);
         if (isMarked || length > 0)

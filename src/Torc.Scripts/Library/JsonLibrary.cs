@@ -13,20 +13,20 @@ internal static class JsonLibrary
         {
             CheckCount(call, 3);
             (int convert, int ratio, int safe) = (options.ConvertSparse, options.SparseRatio, options.SparseSafe);
-            Switch(call, 1, ref convert, ["off", "on"]);
-            Integer(call, 2, ref ratio, 0, int.MaxValue);
-            Integer(call, 3, ref safe, 0, int.MaxValue);
+            EnumSetting(call, 1, ref convert, ["off", "on"]);
+            IntegerSetting(call, 2, ref ratio, 0, int.MaxValue);
+            IntegerSetting(call, 3, ref safe, 0, int.MaxValue);
             (options.ConvertSparse, options.SparseRatio, options.SparseSafe) = (convert, ratio, safe);
             return call.Return();
         })
-        .AddSetting("encode_max_depth", call => options.EncodeDepthMax = Integer(call, options.EncodeDepthMax, int.MaxValue))
-        .AddSetting("decode_max_depth", call => options.DecodeDepthMax = Integer(call, options.DecodeDepthMax, int.MaxValue))
-        .AddSetting("encode_number_precision", call => options.Precision = Integer(call, options.Precision, 14))
-        .AddSetting("encode_keep_buffer", call => options.KeepBuffer = Switch(call, options.KeepBuffer, ["off", "on"]))
-        .AddSetting("encode_invalid_numbers", call => options.EncodeInvalidNumbers = Switch(call, options.EncodeInvalidNumbers, JsonOptions.InvalidNumberModes))
-        .AddSetting("decode_invalid_numbers", call => options.DecodeInvalidNumbers = Switch(call, options.DecodeInvalidNumbers, ["off", "on"]))
+        .AddSetting("encode_max_depth", call => options.EncodeDepthMax = IntegerSetting(call, options.EncodeDepthMax, int.MaxValue))
+        .AddSetting("decode_max_depth", call => options.DecodeDepthMax = IntegerSetting(call, options.DecodeDepthMax, int.MaxValue))
+        .AddSetting("encode_number_precision", call => options.Precision = IntegerSetting(call, options.Precision, 14))
+        .AddSetting("encode_keep_buffer", call => options.KeepBuffer = EnumSetting(call, options.KeepBuffer, ["off", "on"]))
+        .AddSetting("encode_invalid_numbers", call => options.EncodeInvalidNumbers = EnumSetting(call, options.EncodeInvalidNumbers, JsonOptions.InvalidNumberModes))
+        .AddSetting("decode_invalid_numbers", call => options.DecodeInvalidNumbers = EnumSetting(call, options.DecodeInvalidNumbers, ["off", "on"]))
         .AddSetting("decode_array_with_array_mt",
-            call => options.MarkArrays = Switch(call, options.MarkArrays, ["off", "on"]))
+            call => options.MarkArrays = EnumSetting(call, options.MarkArrays, ["off", "on"]))
         .Add("new", call =>
         {
             var another = new LibraryTable(call.State);
@@ -64,7 +64,7 @@ internal static class JsonLibrary
             throw new LuaError("JSON parser does not support UTF-16 or UTF-32");
         var decoder = new JsonDecoder(text.Bytes, options, call.Heap);
         LuaValue value = decoder.ReadDocument();
-        call.Work(text.Length / 8);
+        call.ChargeSteps(text.Length / 8);
         return call.Return(value);
     }
 
@@ -74,22 +74,22 @@ internal static class JsonLibrary
             throw call.ArgumentError(max + 1, "found too many arguments");
     }
 
-    private static int Integer(NativeCall call, int setting, int max)
+    private static int IntegerSetting(NativeCall call, int setting, int max)
     {
         CheckCount(call, 1);
-        Integer(call, 1, ref setting, 1, max);
+        IntegerSetting(call, 1, ref setting, 1, max);
         return setting;
     }
 
-    private static int Switch(NativeCall call, int setting, ReadOnlySpan<string> words)
+    private static int EnumSetting(NativeCall call, int setting, ReadOnlySpan<string> words)
     {
         CheckCount(call, 1);
-        Switch(call, 1, ref setting, words);
+        EnumSetting(call, 1, ref setting, words);
         return setting;
     }
 
     /// <summary>Updates the setting if the argument is given, and pushes the value that is now in effect.</summary>
-    private static void Integer(NativeCall call, int argument, ref int setting, int min, int max)
+    private static void IntegerSetting(NativeCall call, int argument, ref int setting, int min, int max)
     {
         if (!call[argument].IsNil)
         {
@@ -99,8 +99,8 @@ internal static class JsonLibrary
         call.Push(setting);
     }
 
-    /// <inheritdoc cref="Integer(NativeCall, int, ref int, int, int)"/>
-    private static void Switch(NativeCall call, int argument, ref int setting, ReadOnlySpan<string> words)
+    /// <inheritdoc cref="IntegerSetting(NativeCall, int, ref int, int, int)"/>
+    private static void EnumSetting(NativeCall call, int argument, ref int setting, ReadOnlySpan<string> words)
     {
         if (call[argument].IsBoolean)
         {

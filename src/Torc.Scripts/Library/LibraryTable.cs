@@ -13,9 +13,9 @@ internal sealed class LibraryTable(LuaState state, LuaTable table)
 
     public LuaTable Table => table;
 
-    public LibraryTable Add(string name, NativeBody body, Special special = Special.None, LuaValue held = default)
+    public LibraryTable Add(string name, NativeBody body, Special special = Special.None, LuaValue upvalue = default)
     {
-        table[LuaString.Constant(name)] = new NativeFunction(state.Heap, body, special) { Held = held };
+        table[LuaString.Constant(name)] = new NativeFunction(state.Heap, body, special) { Upvalue = upvalue };
         return this;
     }
 
@@ -33,13 +33,13 @@ internal sealed class LibraryTable(LuaState state, LuaTable table)
     public static void Protect(LuaTable table)
     {
         table.IsReadOnly = true;
-        table.Census = Heap.Uncounted;
+        table.MarkEpoch = Heap.Uncounted;
         foreach (ref readonly TableNode node in table.HashPart)
         {
             if (node.Value.Object is LuaTable { IsReadOnly: false } inner)
                 Protect(inner);
             else if (node.Value.Object is LuaObject other)
-                other.Census = Heap.Uncounted;
+                other.MarkEpoch = Heap.Uncounted;
         }
         if (table.Metatable is { IsReadOnly: false } metatable)
             Protect(metatable);

@@ -8,21 +8,21 @@ internal static class MathLibrary
 {
     public static void Add(LibraryTable table, RedisRandom random)
     {
-        table.Add("abs", Of(Math.Abs)).Add("acos", Of(Math.Acos)).Add("asin", Of(Math.Asin)).Add("atan", Of(Math.Atan))
-            .Add("ceil", Of(Math.Ceiling)).Add("cos", Of(Math.Cos)).Add("cosh", Of(Math.Cosh)).Add("deg", Of(value => value / (Math.PI / 180)))
-            .Add("exp", Of(Math.Exp)).Add("floor", Of(Math.Floor)).Add("log", Of(Math.Log)).Add("log10", Of(Math.Log10))
-            .Add("rad", Of(value => value * (Math.PI / 180))).Add("sin", Of(Math.Sin)).Add("sinh", Of(Math.Sinh)).Add("sqrt", Of(Math.Sqrt))
-            .Add("tan", Of(Math.Tan)).Add("tanh", Of(Math.Tanh))
-            .Add("atan2", OfTwo(Math.Atan2)).Add("fmod", OfTwo(static (left, right) => left % right))
-            .Add("mod", OfTwo(static (left, right) => left % right)).Add("pow", OfTwo(Math.Pow))
+        table.Add("abs", Unary(Math.Abs)).Add("acos", Unary(Math.Acos)).Add("asin", Unary(Math.Asin)).Add("atan", Unary(Math.Atan))
+            .Add("ceil", Unary(Math.Ceiling)).Add("cos", Unary(Math.Cos)).Add("cosh", Unary(Math.Cosh)).Add("deg", Unary(value => value / (Math.PI / 180)))
+            .Add("exp", Unary(Math.Exp)).Add("floor", Unary(Math.Floor)).Add("log", Unary(Math.Log)).Add("log10", Unary(Math.Log10))
+            .Add("rad", Unary(value => value * (Math.PI / 180))).Add("sin", Unary(Math.Sin)).Add("sinh", Unary(Math.Sinh)).Add("sqrt", Unary(Math.Sqrt))
+            .Add("tan", Unary(Math.Tan)).Add("tanh", Unary(Math.Tanh))
+            .Add("atan2", Binary(Math.Atan2)).Add("fmod", Binary(static (left, right) => left % right))
+            .Add("mod", Binary(static (left, right) => left % right)).Add("pow", Binary(Math.Pow))
             .Add("ldexp", call => call.Return(Math.ScaleB(call.Number(1), call.Integer(2))))
-            .Add("frexp", Split)
+            .Add("frexp", Frexp)
             .Add("modf", call => call.Return(
                 Math.Truncate(call.Number(1)),
                 double.IsInfinity(call.Number(1)) ? 0 : call.Number(1) - Math.Truncate(call.Number(1))))
             .Add("max", call => Choose(call, static (best, next) => next > best))
             .Add("min", call => Choose(call, static (best, next) => next < best))
-            .Add("random", call => Draw(call, random))
+            .Add("random", call => NextRandom(call, random))
             .Add("randomseed", call =>
             {
                 random.Seed(call.Integer(1));
@@ -32,9 +32,9 @@ internal static class MathLibrary
             .Add("pi", Math.PI);
     }
 
-    private static NativeBody Of(Func<double, double> function) => call => call.Return(function(call.Number(1)));
+    private static NativeBody Unary(Func<double, double> function) => call => call.Return(function(call.Number(1)));
 
-    private static NativeBody OfTwo(Func<double, double, double> function) => call => call.Return(function(call.Number(1), call.Number(2)));
+    private static NativeBody Binary(Func<double, double, double> function) => call => call.Return(function(call.Number(1), call.Number(2)));
 
     private static int Choose(NativeCall call, Func<double, double, bool> isBetter)
     {
@@ -51,7 +51,7 @@ internal static class MathLibrary
     /// <summary>
     /// Implements <c>math.frexp</c>: returns m and e such that the value is m * 2^e, with |m| in [0.5, 1).
     /// </summary>
-    private static int Split(NativeCall call)
+    private static int Frexp(NativeCall call)
     {
         double value = call.Number(1);
         if (value == 0 || !double.IsFinite(value))
@@ -60,19 +60,19 @@ internal static class MathLibrary
         return call.Return(Math.ScaleB(value, -exponent), exponent);
     }
 
-    private static int Draw(NativeCall call, RedisRandom random)
+    private static int NextRandom(NativeCall call, RedisRandom random)
     {
-        double unit = random.Next();
+        double fraction = random.Next();
         switch (call.Count)
         {
             case 0:
-                return call.Return(unit);
+                return call.Return(fraction);
             case 1:
-                int only = call.Integer(1);
-                return call.Return(only >= 1 ? Math.Floor(unit * only) + 1 : throw call.ArgumentError(1, "interval is empty"));
+                int upper = call.Integer(1);
+                return call.Return(upper >= 1 ? Math.Floor(fraction * upper) + 1 : throw call.ArgumentError(1, "interval is empty"));
             case 2:
                 int low = call.Integer(1), high = call.Integer(2);
-                return call.Return(low <= high ? Math.Floor(unit * ((double)high - low + 1)) + low : throw call.ArgumentError(2, "interval is empty"));
+                return call.Return(low <= high ? Math.Floor(fraction * ((double)high - low + 1)) + low : throw call.ArgumentError(2, "interval is empty"));
             default:
                 throw new LuaError("wrong number of arguments");
         }

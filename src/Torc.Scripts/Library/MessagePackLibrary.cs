@@ -42,7 +42,7 @@ internal static class MessagePackLibrary
         var values = new List<LuaValue>();
         while (!reader.IsAtEnd && (limit == 0 || values.Count < limit))
             values.Add(reader.Read());
-        call.Work(text.Length / 8);
+        call.ChargeSteps(text.Length / 8);
         if (limit > 0 || offset > 0)
             call.Push(reader.IsAtEnd ? -1 : reader.Offset);
         foreach (LuaValue value in values)

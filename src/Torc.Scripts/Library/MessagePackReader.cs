@@ -14,38 +14,38 @@ internal ref struct MessagePackReader(ReadOnlySpan<byte> text, int offset, Heap 
 
     public LuaValue Read()
     {
-        byte mark = Take(1)[0];
-        switch (mark)
+        byte typeByte = Take(1)[0];
+        switch (typeByte)
         {
             case < 0x80:
-                return mark;
+                return typeByte;
             case < 0x90:
-                return ReadMap(mark & 15);
+                return ReadMap(typeByte & 15);
             case < 0xA0:
-                return ReadArray(mark & 15);
+                return ReadArray(typeByte & 15);
             case < 0xC0:
-                return heap.NewString(Take(mark & 31));
+                return heap.NewString(Take(typeByte & 31));
             case 0xC0:
                 return default;
             case 0xC2 or 0xC3:
-                return mark == 0xC3;
+                return typeByte == 0xC3;
             case 0xCA:
                 return BitConverter.UInt32BitsToSingle((uint)ReadInteger(4));
             case 0xCB:
                 return BitConverter.UInt64BitsToDouble((ulong)ReadInteger(8));
             case >= 0xCC and <= 0xCF:
-                return ReadInteger(1 << (mark - 0xCC)); // as in Redis, uint64 is read as signed
+                return ReadInteger(1 << (typeByte - 0xCC)); // as in Redis, uint64 is read as signed
             case >= 0xD0 and <= 0xD3:
-                int length = 1 << (mark - 0xD0), unused = 64 - length * 8;
+                int length = 1 << (typeByte - 0xD0), unused = 64 - length * 8;
                 return ReadInteger(length) << unused >> unused;
             case >= 0xD9 and <= 0xDB:
-                return heap.NewString(Take(ReadInteger(1 << (mark - 0xD9))));
+                return heap.NewString(Take(ReadInteger(1 << (typeByte - 0xD9))));
             case 0xDC or 0xDD:
-                return ReadArray(ReadInteger(mark == 0xDC ? 2 : 4));
+                return ReadArray(ReadInteger(typeByte == 0xDC ? 2 : 4));
             case 0xDE or 0xDF:
-                return ReadMap(ReadInteger(mark == 0xDE ? 2 : 4));
+                return ReadMap(ReadInteger(typeByte == 0xDE ? 2 : 4));
             case >= 0xE0:
-                return (sbyte)mark;
+                return (sbyte)typeByte;
             default:
                 throw new LuaError("Bad data format in input.");
         }
@@ -81,8 +81,8 @@ internal ref struct MessagePackReader(ReadOnlySpan<byte> text, int offset, Heap 
     private long ReadInteger(int length)
     {
         ulong value = 0;
-        foreach (byte one in Take(length))
-            value = value << 8 | one;
+        foreach (byte next in Take(length))
+            value = value << 8 | next;
         return (long)value;
     }
 

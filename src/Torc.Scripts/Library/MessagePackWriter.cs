@@ -53,7 +53,7 @@ internal ref struct MessagePackWriter(NativeCall call, TextBuilder to)
     private void WriteTable(LuaTable table, int depth)
     {
         (int count, bool isArray) = Measure(table);
-        call.Work(1 + count);
+        call.ChargeSteps(1 + count);
         if (isArray)
         {
             WriteHeader(count, 0x90, 16, 0xDB);
@@ -86,16 +86,16 @@ internal ref struct MessagePackWriter(NativeCall call, TextBuilder to)
     /// Writes the header of a string, array or map. A small count is part of the type byte. A larger count follows it
     /// in 1, 2 or 4 bytes, where only strings have the 1-byte form.
     /// </summary>
-    private void WriteHeader(int count, int small, int smallMax, int large)
+    private void WriteHeader(int count, int fixType, int fixCountLimit, int sizedTypeBase)
     {
-        if (count < smallMax)
-            to.WriteByte((byte)(small | count));
-        else if (count <= byte.MaxValue && large == 0xD9)
-            to.Write([(byte)large, (byte)count]);
+        if (count < fixCountLimit)
+            to.WriteByte((byte)(fixType | count));
+        else if (count <= byte.MaxValue && sizedTypeBase == 0xD9)
+            to.Write([(byte)sizedTypeBase, (byte)count]);
         else if (count <= ushort.MaxValue)
-            WriteInteger((byte)(large + 1), (ulong)count, 2);
+            WriteInteger((byte)(sizedTypeBase + 1), (ulong)count, 2);
         else
-            WriteInteger((byte)(large + 2), (ulong)count, 4);
+            WriteInteger((byte)(sizedTypeBase + 2), (ulong)count, 4);
     }
 
     private void WriteNumber(double value)
@@ -128,11 +128,11 @@ internal ref struct MessagePackWriter(NativeCall call, TextBuilder to)
             WriteInteger(value < 0 ? (byte)0xD3 : (byte)0xCF, (ulong)value, 8);
     }
 
-    private void WriteInteger(byte mark, ulong value, int length)
+    private void WriteInteger(byte typeByte, ulong value, int length)
     {
         Span<byte> bytes = stackalloc byte[8];
         BinaryPrimitives.WriteUInt64BigEndian(bytes, value);
-        to.WriteByte(mark);
+        to.WriteByte(typeByte);
         to.Write(bytes[(8 - length)..]);
     }
 }

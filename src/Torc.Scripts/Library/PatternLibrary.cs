@@ -7,7 +7,7 @@ namespace Torc.Scripts.Library;
 /// <summary>The pattern-matching functions of Lua's <c>string</c> library.</summary>
 internal static class PatternLibrary
 {
-    private const int StepsOfMatcherInStep = 2;
+    private const int MatcherStepsPerStep = 2;
 
     private static readonly SearchValues<byte> Specials = SearchValues.Create("^$*+?.([%-"u8);
 
@@ -16,7 +16,7 @@ internal static class PatternLibrary
         .Add("match", call => Find(call, isFind: false))
         .Add("gmatch", FindAll)
         .Add("gfind", _ => throw new LuaError("'string.gfind' was renamed to 'string.gmatch'"))
-        .Add("gsub", Replace, held: prelude.Replace);
+        .Add("gsub", Replace, upvalue: prelude.Replace);
 
     public static bool IsAnchored(ReadOnlySpan<byte> pattern) => pattern.Length > 0 && pattern[0] == '^';
 
@@ -33,7 +33,7 @@ internal static class PatternLibrary
             return 0;
         call.Push(start + 1);
         call.Push(end + 1);
-        return PushCaptures(call, ref matcher, start, end, isWhole: true);
+        return PushCaptures(call, ref matcher, start, end, defaultsToMatch: true);
     }
 
     /// <summary>
@@ -48,13 +48,13 @@ internal static class PatternLibrary
             if (end >= 0 || isAnchored)
                 break;
         }
-        call.Work(matcher.Steps / StepsOfMatcherInStep);
+        call.ChargeSteps(matcher.Steps / MatcherStepsPerStep);
         return end;
     }
 
-    private static int PushCaptures(NativeCall call, ref PatternMatcher matcher, int start, int end, bool isWhole)
+    private static int PushCaptures(NativeCall call, ref PatternMatcher matcher, int start, int end, bool defaultsToMatch)
     {
-        int count = matcher.CaptureCount == 0 && isWhole ? 1 : matcher.CaptureCount;
+        int count = matcher.CaptureCount == 0 && defaultsToMatch ? 1 : matcher.CaptureCount;
         for (int index = 0; index < count; index++)
             call.Push(matcher.Capture(index, start, end, call.Heap));
         return call.Return();
@@ -68,7 +68,7 @@ internal static class PatternLibrary
         if (isFind && (call[4].IsTrue || !pattern.ContainsAny(Specials)))
         {
             int found = text[start..].IndexOf(pattern);
-            call.Work((found < 0 ? text.Length - start : found + pattern.Length) / 64);
+            call.ChargeSteps((found < 0 ? text.Length - start : found + pattern.Length) / 64);
             return found < 0 ? call.Return(LuaValue.Nil) : call.Return(start + found + 1, start + found + pattern.Length);
         }
         var matcher = new PatternMatcher(text, pattern);
@@ -77,23 +77,23 @@ internal static class PatternLibrary
             return call.Return(LuaValue.Nil);
         if (isFind)
             call.Return(start + 1, end);
-        return PushCaptures(call, ref matcher, start, end, isWhole: !isFind);
+        return PushCaptures(call, ref matcher, start, end, defaultsToMatch: !isFind);
     }
 
     private static int FindAll(NativeCall call)
     {
         LuaString text = call.Text(1), pattern = call.Text(2);
         int from = 0;
-        return call.Return(new NativeFunction(call.Heap, each =>
+        return call.Return(new NativeFunction(call.Heap, iteration =>
         {
             var matcher = new PatternMatcher(text.Bytes, pattern.Bytes);
-            int start = from, end = Search(each, ref matcher, ref start, text.Length, isAnchored: false);
+            int start = from, end = Search(iteration, ref matcher, ref start, text.Length, isAnchored: false);
             if (end < 0)
                 return 0;
             from = end == start ? end + 1 : end;
-            return PushCaptures(each, ref matcher, start, end, isWhole: true);
+            return PushCaptures(iteration, ref matcher, start, end, defaultsToMatch: true);
         })
-        { Held = text });
+        { Upvalue = text });
     }
 
     /// <summary>

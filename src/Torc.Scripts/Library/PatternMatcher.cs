@@ -11,7 +11,7 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
 {
     public const int CapturesMax = 32;
 
-    private const int Position = -2;
+    private const int PositionCapture = -2;
     private const int Unfinished = -1;
     private const long StepsMin = 1_000_000;
     private const int StepsPerByte = 32;
@@ -19,8 +19,8 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
     private readonly ReadOnlySpan<byte> _text = text;
     private readonly ReadOnlySpan<byte> _pattern = pattern;
     private readonly long _stepsMax = StepsMin + text.Length * (long)StepsPerByte;
-    private Places _starts;
-    private Places _lengths;
+    private CaptureArray _starts;
+    private CaptureArray _lengths;
 
     /// <summary>Work done so far, over all matches.</summary>
     public long Steps { get; private set; }
@@ -31,7 +31,7 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
     public int Match(int start, int patternStart)
     {
         CaptureCount = 0;
-        return Do(start, patternStart);
+        return MatchFrom(start, patternStart);
     }
 
     /// <summary>Returns a capture, or the entire match if the pattern has no captures.</summary>
@@ -39,55 +39,55 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
     {
         if (index >= CaptureCount)
             return index == 0 ? heap.NewString(_text[start..end]) : throw new LuaError("invalid capture index");
-        if (_lengths[index] == Position)
+        if (_lengths[index] == PositionCapture)
             return _starts[index] + 1;
         return _lengths[index] >= 0 ? heap.NewString(_text.Slice(_starts[index], _lengths[index])) : throw new LuaError("unfinished capture");
     }
 
     public readonly ReadOnlySpan<byte> TextOf(int start, int end) => _text[start..end];
 
-    private int Do(int at, int rule)
+    private int MatchFrom(int at, int patternAt)
     {
         if (!RuntimeHelpers.TryEnsureSufficientExecutionStack())
             throw new LuaError("pattern too complex");
-        while (rule < _pattern.Length)
+        while (patternAt < _pattern.Length)
         {
             CountStep();
-            switch (_pattern[rule])
+            switch (_pattern[patternAt])
             {
                 case (byte)'(':
-                    return Next(rule) == ')' ? Open(at, rule + 2, Position) : Open(at, rule + 1, Unfinished);
+                    return Next(patternAt) == ')' ? Open(at, patternAt + 2, PositionCapture) : Open(at, patternAt + 1, Unfinished);
                 case (byte)')':
-                    return Close(at, rule + 1);
-                case (byte)'$' when rule + 1 == _pattern.Length:
+                    return Close(at, patternAt + 1);
+                case (byte)'$' when patternAt + 1 == _pattern.Length:
                     return at == _text.Length ? at : -1;
-                case (byte)'%' when Next(rule) == 'b':
-                    at = MatchBalance(at, rule + 2);
-                    rule += 4;
+                case (byte)'%' when Next(patternAt) == 'b':
+                    at = MatchBalance(at, patternAt + 2);
+                    patternAt += 4;
                     break;
-                case (byte)'%' when Next(rule) == 'f':
-                    rule += 2;
-                    if (rule >= _pattern.Length || _pattern[rule] != '[')
+                case (byte)'%' when Next(patternAt) == 'f':
+                    patternAt += 2;
+                    if (patternAt >= _pattern.Length || _pattern[patternAt] != '[')
                         throw new LuaError("missing '[' after '%f' in pattern");
-                    int end = ClassEnd(rule);
+                    int end = ClassEnd(patternAt);
                     byte before = at == 0 ? (byte)0 : _text[at - 1], here = at < _text.Length ? _text[at] : (byte)0;
-                    if (MatchesSet(before, rule, end - 1) || !MatchesSet(here, rule, end - 1))
+                    if (MatchesSet(before, patternAt, end - 1) || !MatchesSet(here, patternAt, end - 1))
                         return -1;
-                    rule = end;
+                    patternAt = end;
                     break;
-                case (byte)'%' when char.IsAsciiDigit((char)Next(rule)):
-                    at = MatchBack(at, Next(rule));
-                    rule += 2;
+                case (byte)'%' when char.IsAsciiDigit((char)Next(patternAt)):
+                    at = MatchBackReference(at, Next(patternAt));
+                    patternAt += 2;
                     break;
                 default:
-                    int next = ClassEnd(rule);
+                    int next = ClassEnd(patternAt);
                     int suffix = next < _pattern.Length ? _pattern[next] : 0;
                     if (suffix is '*' or '+' or '-' or '?')
-                        return Repeat(at, rule, next, suffix);
-                    if (!MatchesOne(at, rule, next))
+                        return Repeat(at, patternAt, next, suffix);
+                    if (!MatchesOne(at, patternAt, next))
                         return -1;
                     at++;
-                    rule = next;
+                    patternAt = next;
                     break;
             }
             if (at < 0)
@@ -96,26 +96,26 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
         return at;
     }
 
-    private int Repeat(int at, int rule, int next, int suffix)
+    private int Repeat(int at, int patternAt, int next, int suffix)
     {
         switch (suffix)
         {
             case '?':
-                if (MatchesOne(at, rule, next) && Do(at + 1, next + 1) is >= 0 and int end)
+                if (MatchesOne(at, patternAt, next) && MatchFrom(at + 1, next + 1) is >= 0 and int end)
                     return end;
-                return Do(at, next + 1);
+                return MatchFrom(at, next + 1);
             case '-':
                 for (; ; at++)
                 {
                     CountStep();
-                    if (Do(at, next + 1) is >= 0 and int shortest)
+                    if (MatchFrom(at, next + 1) is >= 0 and int shortest)
                         return shortest;
-                    if (!MatchesOne(at, rule, next))
+                    if (!MatchesOne(at, patternAt, next))
                         return -1;
                 }
             default:
                 int least = suffix == '+' ? 1 : 0, count = 0;
-                while (MatchesOne(at + count, rule, next))
+                while (MatchesOne(at + count, patternAt, next))
                 {
                     CountStep();
                     count++;
@@ -123,26 +123,26 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
                 for (; count >= least; count--)
                 {
                     CountStep();
-                    if (Do(at + count, next + 1) is >= 0 and int longest)
+                    if (MatchFrom(at + count, next + 1) is >= 0 and int longest)
                         return longest;
                 }
                 return -1;
         }
     }
 
-    private int Open(int at, int rule, int kind)
+    private int Open(int at, int patternAt, int kind)
     {
         if (CaptureCount >= CapturesMax)
             throw new LuaError("too many captures");
         _starts[CaptureCount] = at;
         _lengths[CaptureCount++] = kind;
-        int end = Do(at, rule);
+        int end = MatchFrom(at, patternAt);
         if (end < 0)
             CaptureCount--;
         return end;
     }
 
-    private int Close(int at, int rule)
+    private int Close(int at, int patternAt)
     {
         int open = CaptureCount - 1;
         while (open >= 0 && _lengths[open] != Unfinished)
@@ -150,28 +150,28 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
         if (open < 0)
             throw new LuaError("invalid pattern capture");
         _lengths[open] = at - _starts[open];
-        int end = Do(at, rule);
+        int end = MatchFrom(at, patternAt);
         if (end < 0)
             _lengths[open] = Unfinished;
         return end;
     }
 
-    private int MatchBalance(int at, int rule)
+    private int MatchBalance(int at, int patternAt)
     {
-        if (rule + 1 >= _pattern.Length)
+        if (patternAt + 1 >= _pattern.Length)
             throw new LuaError("unbalanced pattern");
-        if (at >= _text.Length || _text[at] != _pattern[rule])
+        if (at >= _text.Length || _text[at] != _pattern[patternAt])
             return -1;
         int depth = 1;
         for (int end = at + 1; end < _text.Length; end++)
         {
             CountStep();
-            if (_text[end] == _pattern[rule + 1])
+            if (_text[end] == _pattern[patternAt + 1])
             {
                 if (--depth == 0)
                     return end + 1;
             }
-            else if (_text[end] == _pattern[rule])
+            else if (_text[end] == _pattern[patternAt])
             {
                 depth++;
             }
@@ -179,7 +179,7 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
         return -1;
     }
 
-    private readonly int MatchBack(int at, int digit)
+    private readonly int MatchBackReference(int at, int digit)
     {
         int index = digit - '1';
         if (index < 0 || index >= CaptureCount || _lengths[index] == Unfinished)
@@ -189,62 +189,62 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
         return isSame ? at + length : -1;
     }
 
-    private readonly int Next(int rule) => rule + 1 < _pattern.Length ? _pattern[rule + 1] : 0;
+    private readonly int Next(int patternAt) => patternAt + 1 < _pattern.Length ? _pattern[patternAt + 1] : 0;
 
-    private readonly int ClassEnd(int rule)
+    private readonly int ClassEnd(int patternAt)
     {
-        byte first = _pattern[rule++];
+        byte first = _pattern[patternAt++];
         if (first == '%')
-            return rule < _pattern.Length ? rule + 1 : throw new LuaError("malformed pattern (ends with '%')");
+            return patternAt < _pattern.Length ? patternAt + 1 : throw new LuaError("malformed pattern (ends with '%')");
         if (first != '[')
-            return rule;
-        if (rule < _pattern.Length && _pattern[rule] == '^')
-            rule++;
+            return patternAt;
+        if (patternAt < _pattern.Length && _pattern[patternAt] == '^')
+            patternAt++;
         do // a leading ] is a literal member of the set
         {
-            if (rule >= _pattern.Length)
+            if (patternAt >= _pattern.Length)
                 throw new LuaError("malformed pattern (missing ']')");
-            if (_pattern[rule++] == '%' && rule < _pattern.Length)
-                rule++;
-        } while (rule >= _pattern.Length || _pattern[rule] != ']');
-        return rule + 1;
+            if (_pattern[patternAt++] == '%' && patternAt < _pattern.Length)
+                patternAt++;
+        } while (patternAt >= _pattern.Length || _pattern[patternAt] != ']');
+        return patternAt + 1;
     }
 
-    private readonly bool MatchesOne(int at, int rule, int next)
+    private readonly bool MatchesOne(int at, int patternAt, int next)
     {
         if (at >= _text.Length)
             return false;
-        return _pattern[rule] switch
+        return _pattern[patternAt] switch
         {
             (byte)'.' => true,
-            (byte)'%' => MatchesClass(_text[at], _pattern[rule + 1]),
-            (byte)'[' => MatchesSet(_text[at], rule, next - 1),
-            byte same => same == _text[at],
+            (byte)'%' => MatchesClass(_text[at], _pattern[patternAt + 1]),
+            (byte)'[' => MatchesSet(_text[at], patternAt, next - 1),
+            byte literal => literal == _text[at],
         };
     }
 
-    private readonly bool MatchesSet(byte letter, int rule, int end)
+    private readonly bool MatchesSet(byte letter, int patternAt, int end)
     {
         bool isMember = true;
-        if (_pattern[rule + 1] == '^')
+        if (_pattern[patternAt + 1] == '^')
         {
             isMember = false;
-            rule++;
+            patternAt++;
         }
-        while (++rule < end)
+        while (++patternAt < end)
         {
-            if (_pattern[rule] == '%')
+            if (_pattern[patternAt] == '%')
             {
-                if (MatchesClass(letter, _pattern[++rule]))
+                if (MatchesClass(letter, _pattern[++patternAt]))
                     return isMember;
             }
-            else if (rule + 2 < end && _pattern[rule + 1] == '-')
+            else if (patternAt + 2 < end && _pattern[patternAt + 1] == '-')
             {
-                rule += 2;
-                if (_pattern[rule - 2] <= letter && letter <= _pattern[rule])
+                patternAt += 2;
+                if (_pattern[patternAt - 2] <= letter && letter <= _pattern[patternAt])
                     return isMember;
             }
-            else if (_pattern[rule] == letter)
+            else if (_pattern[patternAt] == letter)
             {
                 return isMember;
             }
@@ -254,18 +254,18 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
 
     private static bool MatchesClass(byte letter, byte kind)
     {
-        char one = (char)letter;
+        char character = (char)letter;
         bool? isMember = (kind | 0x20) switch
         {
-            'a' => char.IsAsciiLetter(one),
+            'a' => char.IsAsciiLetter(character),
             'c' => letter < 32 || letter == 127,
-            'd' => char.IsAsciiDigit(one),
-            'l' => char.IsAsciiLetterLower(one),
-            'p' => one is > ' ' and < (char)127 && !char.IsAsciiLetterOrDigit(one),
-            's' => one is ' ' or (>= '\t' and <= '\r'),
-            'u' => char.IsAsciiLetterUpper(one),
-            'w' => char.IsAsciiLetterOrDigit(one),
-            'x' => char.IsAsciiHexDigit(one),
+            'd' => char.IsAsciiDigit(character),
+            'l' => char.IsAsciiLetterLower(character),
+            'p' => character is > ' ' and < (char)127 && !char.IsAsciiLetterOrDigit(character),
+            's' => character is ' ' or (>= '\t' and <= '\r'),
+            'u' => char.IsAsciiLetterUpper(character),
+            'w' => char.IsAsciiLetterOrDigit(character),
+            'x' => char.IsAsciiHexDigit(character),
             'z' => letter == 0,
             _ => null,
         };
@@ -279,7 +279,7 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
     }
 
     [InlineArray(CapturesMax)]
-    private struct Places
+    private struct CaptureArray
     {
         private int _first;
     }

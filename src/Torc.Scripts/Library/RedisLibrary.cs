@@ -17,12 +17,12 @@ internal static class RedisLibrary
     {
         AddLog(table);
         table
-            .Add("call", call => WriteCommand(call, isErrorAValue: false), Special.Call)
-            .Add("pcall", call => WriteCommand(call, isErrorAValue: true), Special.ProtectedCall)
-            .Add("acl_check_cmd", call => WriteCommand(call, isErrorAValue: false), Special.Permission)
+            .Add("call", call => WriteCommand(call, returnsErrors: false), Special.Call)
+            .Add("pcall", call => WriteCommand(call, returnsErrors: true), Special.ProtectedCall)
+            .Add("acl_check_cmd", call => WriteCommand(call, returnsErrors: false), Special.Permission)
             .Add("sha1hex", HashText)
-            .Add("error_reply", call => call.Return(IsOneText(call) ? ReplyReader.Message(WithoutDash(call.Text(1).Bytes), call.Heap) : WrongArguments(call)))
-            .Add("status_reply", call => call.Return(IsOneText(call) ? ReplyReader.Wrap(call.Heap, ReplyNames.Ok, call[1]) : WrongArguments(call)))
+            .Add("error_reply", call => call.Return(HasSingleString(call) ? ReplyReader.Message(WithoutDash(call.Text(1).Bytes), call.Heap) : WrongArguments(call)))
+            .Add("status_reply", call => call.Return(HasSingleString(call) ? ReplyReader.Wrap(call.Heap, ReplyNames.Ok, call[1]) : WrongArguments(call)))
             .Add("setresp", SetProtocol)
             .Add("set_repl", SetReplication)
             .Add("replicate_commands", call => call.Return(true))
@@ -48,7 +48,7 @@ internal static class RedisLibrary
     /// Copies the arguments into the command buffer for the host. It pushes a result only if they are invalid, in which
     /// case there is no command to run.
     /// </summary>
-    private static int WriteCommand(NativeCall call, bool isErrorAValue)
+    private static int WriteCommand(NativeCall call, bool returnsErrors)
     {
         string? problem = call.Count == 0 ? call.State.Dialect.EmptyScriptCallMessage : null;
         CommandBuffer command = call.State.Command;
@@ -74,7 +74,7 @@ internal static class RedisLibrary
         if (problem is null)
             return 0;
         command.Clear();
-        return isErrorAValue ? call.Return(ErrorTable(problem, call.Heap)) : throw Error(problem, call.Heap);
+        return returnsErrors ? call.Return(ErrorTable(problem, call.Heap)) : throw Error(problem, call.Heap);
     }
 
     private static int HashText(NativeCall call)
@@ -82,11 +82,11 @@ internal static class RedisLibrary
         if (call.Count != 1)
             throw Error("wrong number of arguments", call.Heap);
         ReadOnlySpan<byte> text = call.TextOrNull(1) is { } hashed ? hashed.Bytes : default;
-        call.Work(text.Length / 16);
+        call.ChargeSteps(text.Length / 16);
         return call.Return(call.Heap.NewString(ScriptHash.Compute(text)));
     }
 
-    private static bool IsOneText(NativeCall call) => call.Count == 1 && call[1].Text is not null;
+    private static bool HasSingleString(NativeCall call) => call.Count == 1 && call[1].Text is not null;
 
     private static LuaTable WrongArguments(NativeCall call) => ErrorTable("wrong number or type of arguments", call.Heap);
 

@@ -6,18 +6,18 @@ namespace Torc.Scripts.Library;
 /// <summary>Lua's <c>string</c> library, except for pattern matching.</summary>
 internal static class StringLibrary
 {
-    private const int BytesInStep = 64;
+    private const int BytesPerStep = 64;
 
     /// <summary>
     /// The signature of Lua bytecode. <c>string.dump</c> returns only this, because scripts cannot load bytecode
     /// anyway, as in Redis.
     /// </summary>
-    private static readonly LuaString CompiledMark = LuaString.Constant("\x1BLua");
+    private static readonly LuaString BytecodeSignature = LuaString.Constant("\x1BLua");
 
     public static void Add(LibraryTable table) => table
         .Add("byte", Bytes)
         .Add("char", FromBytes)
-        .Add("dump", call => call.Function(1) is LuaClosure ? call.Return(CompiledMark) : throw new LuaError("unable to dump given function"))
+        .Add("dump", call => call.Function(1) is LuaClosure ? call.Return(BytecodeSignature) : throw new LuaError("unable to dump given function"))
         .Add("format", TextFormat.Run)
         .Add("len", call => call.Return(call.Text(1).Length))
         .Add("lower", call => SwitchCase(call, 'A', 'Z'))
@@ -29,20 +29,20 @@ internal static class StringLibrary
     public static int Slice(NativeCall call)
     {
         LuaString text = call.Text(1);
-        int start = Math.Max(Place(call.Integer(2), text.Length), 1), end = Math.Min(Place(call.Integer(3, -1), text.Length), text.Length);
+        int start = Math.Max(ToPosition(call.Integer(2), text.Length), 1), end = Math.Min(ToPosition(call.Integer(3, -1), text.Length), text.Length);
         if (start > end)
             return call.Return(LuaString.Empty);
         return call.Return(start == 1 && end == text.Length ? text : call.Heap.NewString(text.Bytes[(start - 1)..end]));
     }
 
     /// <summary>Converts a negative index, which counts from the end, to a 1-based position.</summary>
-    private static int Place(int index, int length) => index >= 0 ? index : Math.Max(length + index + 1, 0);
+    private static int ToPosition(int index, int length) => index >= 0 ? index : Math.Max(length + index + 1, 0);
 
     private static byte[] Copy(NativeCall call)
     {
         LuaString text = call.Text(1);
         call.Heap.Charge(text.Length + LuaString.OverheadBytes);
-        call.Work(text.Length / BytesInStep);
+        call.ChargeSteps(text.Length / BytesPerStep);
         return text.Bytes.ToArray();
     }
 
@@ -70,8 +70,8 @@ internal static class StringLibrary
     private static int Bytes(NativeCall call)
     {
         LuaString text = call.Text(1);
-        int first = call.Integer(2, 1), start = Math.Max(Place(first, text.Length), 1);
-        int end = Math.Min(Place(call.Integer(3, start), text.Length), text.Length);
+        int first = call.Integer(2, 1), start = Math.Max(ToPosition(first, text.Length), 1);
+        int end = Math.Min(ToPosition(call.Integer(3, start), text.Length), text.Length);
         call.CheckRoom(end - start, "string slice too long");
         for (int at = start; at <= end; at++)
             call.Push(text.Bytes[at - 1]);
@@ -98,7 +98,7 @@ internal static class StringLibrary
         call.Heap.Charge(length + LuaString.OverheadBytes);
         if (length > Array.MaxLength)
             throw new LuaError(LuaError.OutOfMemoryText);
-        call.Work(length / BytesInStep);
+        call.ChargeSteps(length / BytesPerStep);
         byte[] repeated = GC.AllocateUninitializedArray<byte>((int)length);
         text.Bytes.CopyTo(repeated);
         for (int done = text.Length; done < repeated.Length; done *= 2)

@@ -66,10 +66,10 @@ internal ref struct StructFormat(NativeCall call, ReadOnlySpan<byte> format)
             throw call.ArgumentError(1, $"invalid format option '{Option}'");
     }
 
-    private int ReadNumber(int ifNone)
+    private int ReadNumber(int defaultValue)
     {
         if (_at >= _format.Length || !char.IsAsciiDigit((char)_format[_at]))
-            return ifNone;
+            return defaultValue;
         long value = 0;
         while (_at < _format.Length && char.IsAsciiDigit((char)_format[_at]))
         {

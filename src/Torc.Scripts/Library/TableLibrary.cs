@@ -6,18 +6,18 @@ namespace Torc.Scripts.Library;
 /// <summary>Lua's <c>table</c> library.</summary>
 internal static class TableLibrary
 {
-    private const int ItemsInStep = 4;
+    private const int ItemsPerStep = 4;
 
     public static void Add(LibraryTable table, Prelude prelude) => table
         .Add("concat", Concat)
-        .Add("foreach", call => call.Table(1) is not null && call.Function(2) is not null ? NativeFunction.Forward : 0, held: prelude.ForEach)
-        .Add("foreachi", call => call.Table(1) is not null && call.Function(2) is not null ? NativeFunction.Forward : 0, held: prelude.ForEachItem)
+        .Add("foreach", call => call.Table(1) is not null && call.Function(2) is not null ? NativeFunction.Forward : 0, upvalue: prelude.ForEach)
+        .Add("foreachi", call => call.Table(1) is not null && call.Function(2) is not null ? NativeFunction.Forward : 0, upvalue: prelude.ForEachItem)
         .Add("getn", call => call.Return(call.Table(1).Length()))
         .Add("insert", Insert)
         .Add("maxn", FindLargestKey)
         .Add("remove", Remove)
         .Add("setn", call => call.Table(1) is null ? 0 : throw new LuaError("'setn' is obsolete"))
-        .Add("sort", Sort, held: prelude.Sort);
+        .Add("sort", Sort, upvalue: prelude.Sort);
 
     public static int Concat(NativeCall call)
     {
@@ -38,37 +38,37 @@ internal static class TableLibrary
                 break; // also avoids an overflow if last is int.MaxValue
             to.Write(separator.Bytes);
         }
-        call.Work(((long)last - first) / ItemsInStep + to.Length / 64);
+        call.ChargeSteps(((long)last - first) / ItemsPerStep + to.Length / 64);
         return call.Return(call.Heap.NewString(to.Written));
     }
 
     private static int Insert(NativeCall call)
     {
         LuaTable table = call.Table(1);
-        int end = table.Length() + 1, place = end;
+        int end = table.Length() + 1, position = end;
         if (call.Count is not (2 or 3))
             throw new LuaError("wrong number of arguments to 'insert'");
         if (call.Count == 3)
-            place = call.Integer(2);
-        end = Math.Max(end, place);
+            position = call.Integer(2);
+        end = Math.Max(end, position);
         call.WritableTable(1);
-        call.Work(Math.Min((long)end - place, 1 << 26) / ItemsInStep);
-        for (int at = end; at > place; at--)
+        call.ChargeSteps(Math.Min((long)end - position, 1 << 26) / ItemsPerStep);
+        for (int at = end; at > position; at--)
             table[at] = table[at - 1];
-        table[place] = call[call.Count];
+        table[position] = call[call.Count];
         return 0;
     }
 
     private static int Remove(NativeCall call)
     {
         LuaTable table = call.Table(1);
-        int end = table.Length(), place = call.Integer(2, end);
-        if (place < 1 || place > end)
+        int end = table.Length(), position = call.Integer(2, end);
+        if (position < 1 || position > end)
             return 0;
         call.WritableTable(1);
-        LuaValue removed = table[place];
-        call.Work((end - place) / ItemsInStep);
-        for (int at = place; at < end; at++)
+        LuaValue removed = table[position];
+        call.ChargeSteps((end - position) / ItemsPerStep);
+        for (int at = position; at < end; at++)
             table[at] = table[at + 1];
         table[end] = default;
         return call.Return(removed);
@@ -85,7 +85,7 @@ internal static class TableLibrary
             if (node.Key.IsNumber && !node.Value.IsNil)
                 largest = Math.Max(largest, node.Key.Number);
         }
-        call.Work((table.ArrayPart.Length + table.HashPart.Length) / ItemsInStep);
+        call.ChargeSteps((table.ArrayPart.Length + table.HashPart.Length) / ItemsPerStep);
         return call.Return(largest);
     }
 
@@ -109,12 +109,12 @@ internal static class TableLibrary
             if (areNumbers ? !item.IsNumber || double.IsNaN(item.Number) : item.Text is null)
                 return NativeFunction.Forward;
         }
-        call.Work((long)count * (1 + System.Numerics.BitOperations.Log2((uint)count)) / ItemsInStep);
+        call.ChargeSteps((long)count * (1 + System.Numerics.BitOperations.Log2((uint)count)) / ItemsPerStep);
         LuaValue[] sorted = items.ToArray();
         if (areNumbers)
-            sorted.AsSpan().Sort(static (one, other) => one.Number.CompareTo(other.Number));
+            sorted.AsSpan().Sort(static (left, right) => left.Number.CompareTo(right.Number));
         else
-            sorted.AsSpan().Sort(static (one, other) => one.Text!.Bytes.SequenceCompareTo(other.Text!.Bytes));
+            sorted.AsSpan().Sort(static (left, right) => left.Text!.Bytes.SequenceCompareTo(right.Text!.Bytes));
         for (int at = 0; at < count; at++)
             table[at + 1] = sorted[at];
         return 0;

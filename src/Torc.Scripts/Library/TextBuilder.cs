@@ -9,7 +9,7 @@ namespace Torc.Scripts.Library;
 /// </summary>
 internal sealed class TextBuilder(Heap heap, int capacity = 256) : IDisposable
 {
-    private const int ChargedAtOnce = 1024;
+    private const int ChargeAheadBytes = 1024;
 
     private readonly ByteWriter _bytes = new(capacity);
     private int _charged;
@@ -59,7 +59,7 @@ internal sealed class TextBuilder(Heap heap, int capacity = 256) : IDisposable
     {
         if (_bytes.Length + (long)length <= _charged)
             return;
-        int more = length + ChargedAtOnce;
+        int more = length + ChargeAheadBytes;
         heap.Charge(more);
         _charged = checked(_bytes.Length + more);
     }

@@ -10,7 +10,7 @@ internal static class TextFormat
 {
     private const int FlagsMax = 5;
     // As in Lua 5.1, %s without a precision copies a string of at least this length unchanged, including NUL bytes.
-    private const int WholeTextMin = 100;
+    private const int VerbatimLengthMin = 100;
 
     public static int Run(NativeCall call)
     {
@@ -94,7 +94,7 @@ internal static class TextFormat
                 break;
             case 's':
                 LuaString text = call.Text(argument);
-                if (conversion.Precision < 0 && text.Length >= WholeTextMin)
+                if (conversion.Precision < 0 && text.Length >= VerbatimLengthMin)
                 {
                     to.Write(text.Bytes);
                     break;
@@ -125,8 +125,8 @@ internal static class TextFormat
             'o' => Convert.ToString((long)value, 8),
             _ => value.ToString(CultureInfo.InvariantCulture),
         };
-        bool isMarked = conversion.Has(Flags.Alternate) && value != 0 && conversion.Kind != 'u';
-        WriteDigits(conversion, isMarked ? conversion.Kind switch { 'x' => "0x", 'X' => "0X", _ => "0" } : "", digits, to);
+        bool hasPrefix = conversion.Has(Flags.Alternate) && value != 0 && conversion.Kind != 'u';
+        WriteDigits(conversion, hasPrefix ? conversion.Kind switch { 'x' => "0x", 'X' => "0X", _ => "0" } : "", digits, to);
     }
 
     private static void WriteDigits(in Conversion conversion, string sign, string digits, TextBuilder to)

@@ -64,10 +64,10 @@ public static class MappedRows
         if (kind == MappedKind.Json)
         {
             ReadOnlySpan<byte> text = from.ReadBlob();
-            heap.Work(text.Length / 2);
+            heap.ChargeSteps(text.Length / 2);
             return new JsonDecoder(text, JsonOptions.Default, heap).ReadDocument();
         }
-        heap.Work(count * 8L);
+        heap.ChargeSteps(count * 8L);
         bool hasPairs = kind is MappedKind.Hash or MappedKind.SortedSet;
         LuaTable table = hasPairs ? new LuaTable(heap, 0, count / 2) : new LuaTable(heap, count);
         for (int at = 1; at <= count; at += hasPairs ? 2 : 1)

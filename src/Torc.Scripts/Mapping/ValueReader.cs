@@ -13,12 +13,12 @@ internal sealed class ValueReader
     private readonly Stack<OpenTable> _open = [];
 
     /// <summary>Whether a table has only been read in part.</summary>
-    public bool IsUnderWay => _open.Count > 0;
+    public bool IsInProgress => _open.Count > 0;
 
-    /// <summary>Reads a value. A table is empty until <see cref="GoOn"/> has filled it.</summary>
+    /// <summary>Reads a value. A table is empty until <see cref="Continue"/> has filled it.</summary>
     public LuaValue Begin(ref ByteReader from, Heap heap)
     {
-        heap.Work(ValueWriter.StepsOfValue);
+        heap.ChargeSteps(ValueWriter.StepsPerValue);
         byte kind = from.ReadByte();
         if (kind < ValueWriter.Table)
         {
@@ -40,7 +40,7 @@ internal sealed class ValueReader
     /// <summary>
     /// Continues reading the unfinished tables until they are complete or the script's time slice ends.
     /// </summary>
-    public void GoOn(ref ByteReader from, Heap heap)
+    public void Continue(ref ByteReader from, Heap heap)
     {
         while (!from.Failed && _open.TryPeek(out OpenTable? innermost))
         {

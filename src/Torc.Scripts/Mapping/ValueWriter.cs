@@ -17,23 +17,23 @@ namespace Torc.Scripts.Mapping;
 internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, long bytesMax)
 {
     public const byte False = 0, True = 1, Null = 2, Number = 3, Text = 4, Table = 5;
-    public const int DepthMax = 140, StepsOfValue = 8;
+    public const int DepthMax = 140, StepsPerValue = 8;
 
-    private const int BytesInStep = 16;
-    private const double WholeLimit = 9223372036854775808.0;
+    private const int BytesPerStep = 16;
+    private const double Int64Limit = 9223372036854775808.0;
 
     private readonly Stack<IEnumerator<LuaValue>> _open = [];
 
     /// <summary>Whether a table has only been written in part.</summary>
-    public bool IsUnderWay => _open.Count > 0;
+    public bool IsInProgress => _open.Count > 0;
 
     /// <summary>
-    /// Writes a value. For a table, it writes only the header, and <see cref="GoOn"/> writes the rest.
+    /// Writes a value. For a table, it writes only the header, and <see cref="Continue"/> writes the rest.
     /// </summary>
     public void Begin(in LuaValue value, Heap heap)
     {
-        Admit(value, _open.Count);
-        heap.Work(StepsOfValue + ((value.Text?.Length ?? 0) / BytesInStep));
+        Validate(value, _open.Count);
+        heap.ChargeSteps(StepsPerValue + ((value.Text?.Length ?? 0) / BytesPerStep));
         if (value.Table is { } table)
             Open(table, heap);
         else if (replyProtocol is { } protocol)
@@ -46,7 +46,7 @@ internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, lo
     /// Continues writing the unfinished tables until they are complete or the script's time slice ends. The tables must
     /// not change between calls.
     /// </summary>
-    public void GoOn(Heap heap)
+    public void Continue(Heap heap)
     {
         while (_open.TryPeek(out IEnumerator<LuaValue>? innermost))
         {
@@ -76,7 +76,7 @@ internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, lo
 
     private void Open(LuaTable table, Heap heap)
     {
-        heap.Work(table.ArrayPart.Length + table.HashPart.Length);
+        heap.ChargeSteps(table.ArrayPart.Length + table.HashPart.Length);
         int count = CountPairs(table, out bool isArray);
         if (replyProtocol is not { } protocol)
         {
@@ -111,7 +111,7 @@ internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, lo
             to.Boolean(value.IsTrue, protocol);
         else if (!value.IsNumber)
             to.Null(protocol);
-        else if (Math.Abs(value.Number) < WholeLimit && Math.Truncate(value.Number) == value.Number)
+        else if (Math.Abs(value.Number) < Int64Limit && Math.Truncate(value.Number) == value.Number)
             to.Integer((long)value.Number);
         else
             to.Double(value.Number, protocol);
@@ -121,7 +121,7 @@ internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, lo
     /// Checks the value's type and depth, and the output's size. The output needs its own limit, because shared
     /// subtables can make it far larger than the script's memory.
     /// </summary>
-    private void Admit(in LuaValue value, int depth)
+    private void Validate(in LuaValue value, int depth)
     {
         if (to.Length + (long)(value.Text?.Length ?? 0) > bytesMax)
             throw new LuaError(LuaError.OutOfMemoryText);

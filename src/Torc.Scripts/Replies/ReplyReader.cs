@@ -16,9 +16,9 @@ internal ref struct ReplyReader(ReadOnlySpan<byte> reply, Heap heap)
 
     public LuaValue Read()
     {
-        byte mark = _reply[_at++];
+        byte typeByte = _reply[_at++];
         ReadOnlySpan<byte> line = TakeLine();
-        switch (mark)
+        switch (typeByte)
         {
             case (byte)'$':
                 return Integer(line) is >= 0 and long length ? heap.NewString(Take((int)length)) : false;

@@ -12,7 +12,7 @@ namespace Torc.Scripts.Replies;
 internal sealed class ReplyWriter(ByteWriter to, Heap heap)
 {
     private const int DepthMax = 7995;
-    private const int ChargedBytes = 1 << 16;
+    private const int ChargeIntervalBytes = 1 << 16;
 
     private long _charged;
     private WrittenTables _tables;
@@ -46,7 +46,7 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
 
     private void Write(in LuaValue value, int depth)
     {
-        if (to.Length - _charged > ChargedBytes)
+        if (to.Length - _charged > ChargeIntervalBytes)
         {
             heap.Charge(to.Length - _charged);
             _charged = to.Length;
@@ -80,7 +80,7 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
             Repeat(bytes);
             return;
         }
-        if (_tables.IsSpent)
+        if (_tables.IsOverBudget)
             throw new LuaError("reached lua stack limit");
         var opened = _tables.Open(table, depth, to.Length);
         WriteTable(table, depth);

@@ -11,7 +11,7 @@ namespace Torc.Scripts.Running;
 internal sealed class Calls(LuaState state, Operators operators)
 {
     /// <summary>The steps charged for an error, because a .NET exception costs as much as many instructions.</summary>
-    private const int StepsOfError = 1000;
+    private const int StepsPerError = 1000;
 
     private readonly NativeCall _native = new(state);
 
@@ -28,7 +28,7 @@ internal sealed class Calls(LuaState state, Operators operators)
                 int results = _native.Run(native.Body, function + 1, count);
                 if (results < 0)
                 {
-                    thread.Stack[function] = native.Held;
+                    thread.Stack[function] = native.Upvalue;
                     Call(function, count, destination);
                     break;
                 }
@@ -97,11 +97,11 @@ internal sealed class Calls(LuaState state, Operators operators)
     /// <summary>Unwinds to the nearest pcall. If there is none, the script fails.</summary>
     public void Raise(LuaError error)
     {
-        state.Steps -= StepsOfError;
+        state.Steps -= StepsPerError;
         LuaValue value = error.Value;
-        if (value.Text is { Census: Heap.Uncounted } text && text != LuaError.OutOfMemoryText)
-            value = state.Heap.NewString((state.IsPositioned(error) ? state.Where() : "") + text);
-        string? place = null;
+        if (value.Text is { MarkEpoch: Heap.Uncounted } text && text != LuaError.OutOfMemoryText)
+            value = state.Heap.NewString((state.NeedsLinePrefix(error) ? state.Where() : "") + text);
+        string? location = null;
         while (true)
         {
             LuaThread thread = state.Thread;
@@ -114,12 +114,12 @@ internal sealed class Calls(LuaState state, Operators operators)
                 Catch(value);
                 return;
             }
-            place ??= state.FindErrorPlace();
+            location ??= state.FindErrorLocation();
             thread.Status = ThreadStatus.Dead;
             if (thread.Resumer is null)
             {
                 state.Result = value;
-                state.ErrorPlace = place;
+                state.ErrorLocation = location;
                 state.Signal = Signal.Failure;
                 return;
             }
@@ -177,13 +177,13 @@ internal sealed class Calls(LuaState state, Operators operators)
         switch (native.Special)
         {
             case Special.Call or Special.ProtectedCall or Special.Permission:
-                if (_native.Run(native.Body, function + 1, count) is > 0 and int refused)
+                if (_native.Run(native.Body, function + 1, count) is > 0 and int errorResults)
                 {
-                    Deliver(thread.Stack.AsSpan(_native.ResultsAt, refused), destination);
+                    Deliver(thread.Stack.AsSpan(_native.ResultsAt, errorResults), destination);
                     break;
                 }
                 state.Awaited = destination;
-                state.IsErrorAValue = native.Special == Special.ProtectedCall;
+                state.ReturnsErrors = native.Special == Special.ProtectedCall;
                 state.Signal = native.Special == Special.Permission ? Signal.Permission : Signal.Call;
                 break;
             case Special.Pcall or Special.Xpcall:
@@ -213,8 +213,8 @@ internal sealed class Calls(LuaState state, Operators operators)
     {
         _native.Run(native.Body, function + 1, count); // checks the arguments
         LuaThread thread = state.Thread;
-        bool isHandled = native.Special == Special.Xpcall;
-        if (isHandled)
+        bool hasHandler = native.Special == Special.Xpcall;
+        if (hasHandler)
         {
             LuaValue handler = thread.Stack[function + 2];
             thread.Stack[function + 2] = thread.Stack[function + 1];
@@ -223,7 +223,7 @@ internal sealed class Calls(LuaState state, Operators operators)
             count = 1;
         }
         ref Frame frame = ref thread.PushBoundary();
-        frame.Kind = isHandled ? FrameKind.Handled : FrameKind.Protected;
+        frame.Kind = hasHandler ? FrameKind.Handled : FrameKind.Protected;
         frame.Destination = destination;
         frame.Base = function;
         frame.Next = frame.VarargCount = 0;
@@ -268,7 +268,7 @@ internal sealed class Calls(LuaState state, Operators operators)
         bool isWrapped = native.Special == Special.WrappedResume;
         int arguments = isWrapped ? function + 1 : function + 2;
         count = isWrapped ? count : count - 1;
-        LuaThread thread = isWrapped ? (LuaThread)native.Held.Object! : _native.Thread(function + 1, count + 1);
+        LuaThread thread = isWrapped ? (LuaThread)native.Upvalue.Object! : _native.Thread(function + 1, count + 1);
         if (thread.Status != ThreadStatus.Suspended)
         {
             string message = $"cannot resume {(thread.Status == ThreadStatus.Dead ? "dead" : "non-suspended")} coroutine";

@@ -8,7 +8,7 @@ namespace Torc.Scripts.Running;
 /// </summary>
 internal sealed class Concatenation(LuaState state, Operators operators)
 {
-    private const int BytesInStep = 64;
+    private const int BytesPerStep = 64;
 
     public void Run(int first, int last, int result)
     {
@@ -59,7 +59,7 @@ internal sealed class Concatenation(LuaState state, Operators operators)
         state.Heap.Charge(length + LuaString.OverheadBytes);
         if (length > Array.MaxLength)
             throw new LuaError("string length overflow");
-        state.Steps -= (int)(length / BytesInStep);
+        state.Steps -= (int)(length / BytesPerStep);
         byte[] joined = GC.AllocateUninitializedArray<byte>((int)length);
         int at = 0;
         foreach (ref readonly LuaValue part in parts)

@@ -19,9 +19,9 @@ internal static class Fast
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static bool Put(out LuaValue place, in LuaValue value)
+    public static bool Put(out LuaValue slot, in LuaValue value)
     {
-        place = value;
+        slot = value;
         return true;
     }
 

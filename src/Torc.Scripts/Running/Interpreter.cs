@@ -67,19 +67,19 @@ internal sealed class Interpreter(LuaState state, Calls calls, SlowPath slow)
         LuaValue[] k = prototype.Constants;
         Cell[] cells = frame.Closure!.Cells;
         int next = frame.Next, steps = state.Steps;
-        bool isDone = true;
-        while (isDone && --steps >= 0)
+        bool isHandled = true;
+        while (isHandled && --steps >= 0)
         {
             ref readonly Instruction i = ref code[next++];
-            isDone = i.Op switch
+            isHandled = i.Op switch
             {
                 Op.Move => Fast.Put(out r[i.A], Fast.Operand(r, k, i.B)),
                 Op.LoadConstant => Fast.Put(out r[i.A], k[i.D]),
                 Op.LoadNil => Fast.Clear(r.Slice(i.A, i.B)),
                 Op.GetCell => Fast.Put(out r[i.A], Fast.CellOf(r[i.B]).Value),
                 Op.SetCell => Fast.Put(out Fast.CellOf(r[i.A]).Value, Fast.Operand(r, k, i.B)),
-                Op.GetShared => Fast.Put(out r[i.A], cells[i.B].Value),
-                Op.SetShared => Fast.Put(out cells[i.A].Value, Fast.Operand(r, k, i.B)),
+                Op.GetUpvalue => Fast.Put(out r[i.A], cells[i.B].Value),
+                Op.SetUpvalue => Fast.Put(out cells[i.A].Value, Fast.Operand(r, k, i.B)),
                 Op.GetGlobal => Fast.Index(state.Globals, k[i.D], ref r[i.A]),
                 Op.Index => Fast.Index(Fast.Operand(r, k, i.B).Object, Fast.Operand(r, k, i.C), ref r[i.A]),
                 Op.SetIndex => Fast.SetIndex(r[i.A].Object, Fast.Operand(r, k, i.B), Fast.Operand(r, k, i.C)),
@@ -95,7 +95,7 @@ internal sealed class Interpreter(LuaState state, Calls calls, SlowPath slow)
             };
         }
         frame.Next = next;
-        state.Steps = isDone ? steps + 1 : steps; // undo the last decrement if it ran no instruction
-        return !isDone;
+        state.Steps = isHandled ? steps + 1 : steps; // undo the last decrement if it ran no instruction
+        return !isHandled;
     }
 }

@@ -8,25 +8,25 @@ namespace Torc.Scripts.Running;
 /// </summary>
 internal sealed class LiveBytes
 {
-    private const int ValuesInStep = 8;
+    private const int ValuesPerStep = 8;
 
     private readonly Stack<LuaObject> _toVisit = new();
-    private readonly int _census;
+    private readonly int _markEpoch;
     private long _bytes;
     private int _values;
 
-    private LiveBytes(int census) => _census = census;
+    private LiveBytes(int markEpoch) => _markEpoch = markEpoch;
 
     public static long Count(LuaState state)
     {
-        var live = new LiveBytes(++state.CensusNumber);
+        var live = new LiveBytes(++state.MarkEpoch);
         for (LuaThread? thread = state.Thread; thread is not null; thread = thread.Resumer)
             live.Add(thread);
         foreach (ref readonly TableNode node in state.Globals.HashPart)
             live.Add(node.Value); // KEYS and ARGV
         while (live._toVisit.TryPop(out LuaObject? next))
             live.Visit(next);
-        state.Steps -= live._values / ValuesInStep;
+        state.Steps -= live._values / ValuesPerStep;
         return live._bytes;
     }
 
@@ -38,9 +38,9 @@ internal sealed class LiveBytes
 
     private void Add(LuaObject found)
     {
-        if (found.Census == Heap.Uncounted || found.Census == _census)
+        if (found.MarkEpoch == Heap.Uncounted || found.MarkEpoch == _markEpoch)
             return;
-        found.Census = _census;
+        found.MarkEpoch = _markEpoch;
         _values++;
         if (found is LuaString text)
             _bytes += text.Length + LuaString.OverheadBytes;
@@ -75,9 +75,9 @@ internal sealed class LiveBytes
                 break;
             case LuaClosure closure:
                 _bytes += 64 + closure.Cells.Length * 8;
-                if (closure.Prototype.Census != Heap.Uncounted && closure.Prototype.Census != _census)
+                if (closure.Prototype.MarkEpoch != Heap.Uncounted && closure.Prototype.MarkEpoch != _markEpoch)
                 {
-                    closure.Prototype.Census = _census;
+                    closure.Prototype.MarkEpoch = _markEpoch;
                     _bytes += closure.Prototype.Bytes;
                 }
                 foreach (Cell cell in closure.Cells)
@@ -85,7 +85,7 @@ internal sealed class LiveBytes
                 break;
             case NativeFunction native:
                 _bytes += 128;
-                Add(native.Held);
+                Add(native.Upvalue);
                 break;
         }
     }
@@ -100,9 +100,9 @@ internal sealed class LiveBytes
 
     private void AddCell(Cell? cell)
     {
-        if (cell is null || cell.Census == _census)
+        if (cell is null || cell.MarkEpoch == _markEpoch)
             return;
-        cell.Census = _census;
+        cell.MarkEpoch = _markEpoch;
         _bytes += Cell.Bytes;
         Add(cell.Value);
     }

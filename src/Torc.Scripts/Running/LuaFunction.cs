@@ -34,7 +34,7 @@ internal sealed class Cell(LuaValue value)
     public LuaValue Value = value;
 
     /// <summary>The memory accounting pass that last counted this cell.</summary>
-    public int Census { get; set; }
+    public int MarkEpoch { get; set; }
 }
 
 /// <summary>
@@ -65,7 +65,7 @@ internal sealed class NativeFunction : LuaFunction
     /// A value that is bound to the function and kept alive by it, such as a wrapped coroutine or the Lua
     /// implementation to forward to.
     /// </summary>
-    public LuaValue Held { get; init; }
+    public LuaValue Upvalue { get; init; }
 }
 
 /// <summary>

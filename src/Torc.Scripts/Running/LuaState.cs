@@ -45,7 +45,7 @@ internal sealed class LuaState
     public LuaTable Globals { get; set; }
 
     /// <summary>The metatable of all strings, which provides methods such as <c>s:upper()</c>.</summary>
-    public LuaTable? TextMetatable { get; set; }
+    public LuaTable? StringMetatable { get; set; }
 
     /// <inheritdoc cref="Heap.Steps"/>
     public int Steps
@@ -69,7 +69,7 @@ internal sealed class LuaState
     /// <summary>
     /// Whether the pending command's error is returned to the script (redis.pcall) instead of raised (redis.call).
     /// </summary>
-    public bool IsErrorAValue { get; set; }
+    public bool ReturnsErrors { get; set; }
 
     /// <summary>Where to store the reply to the pending command.</summary>
     public Destination Awaited { get; set; }
@@ -80,7 +80,7 @@ internal sealed class LuaState
     /// <summary>
     /// Where the error was raised, such as <c>@user_script:3</c>, or null if it was outside script code.
     /// </summary>
-    public string? ErrorPlace { get; set; }
+    public string? ErrorLocation { get; set; }
 
     /// <summary>The library that is being loaded.</summary>
     public LoadedLibrary? Loading { get; set; }
@@ -89,7 +89,7 @@ internal sealed class LuaState
     public long StepsTaken { get; set; }
 
     /// <summary>The sequence number of the latest memory accounting pass.</summary>
-    public int CensusNumber { get; set; }
+    public int MarkEpoch { get; set; }
 
     /// <summary>Clears the state of the previous script.</summary>
     public void Reset(long memoryBytesMax)
@@ -101,7 +101,7 @@ internal sealed class LuaState
         Protocol = RespProtocol.Resp2;
         StepsTaken = 0;
         Result = default;
-        ErrorPlace = null;
+        ErrorLocation = null;
     }
 
     /// <summary>
@@ -116,7 +116,7 @@ internal sealed class LuaState
         return $"{prototype.Chunk}:{LineOf(Thread.Frames[at], prototype)}: ";
     }
 
-    public bool IsPositioned(LuaError error)
+    public bool NeedsLinePrefix(LuaError error)
     {
         if (error.Position != ErrorPosition.LineOfScript || Thread.Depth == 0 || Thread.Current.Closure?.Prototype is not { } prototype)
             return error.Position != ErrorPosition.None;
@@ -126,7 +126,7 @@ internal sealed class LuaState
     /// <summary>
     /// Returns the source location to report for a failure, which is in the script's innermost function.
     /// </summary>
-    public string? FindErrorPlace()
+    public string? FindErrorLocation()
     {
         for (int at = Thread.Depth - 1; at >= 0; at--)
         {

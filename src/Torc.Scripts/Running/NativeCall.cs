@@ -15,7 +15,7 @@ internal sealed class NativeCall(LuaState state)
     private static readonly LuaString FalseText = LuaString.Constant("false");
 
     private const int ValuesMax = 8000;
-    private const int BytesInStep = 256;
+    private const int BytesPerStep = 256;
 
     private int _first;
     private int _results;
@@ -75,7 +75,7 @@ internal sealed class NativeCall(LuaState state)
     }
 
     /// <summary>Charges the script extra steps for expensive work.</summary>
-    public void Work(long steps) => state.Heap.Work(steps);
+    public void ChargeSteps(long steps) => state.Heap.ChargeSteps(steps);
 
     public LuaTable Table(int argument) => this[argument].Table ?? throw TypeError(argument, "table");
 
@@ -94,18 +94,18 @@ internal sealed class NativeCall(LuaState state)
         LuaValue value = this[argument];
         if (value.Object is not LuaString text)
             return value.IsNumber ? NumberText.ToText(value.Number, Heap) : null;
-        if (text.Length >= BytesInStep)
-            Work(text.Length / BytesInStep); // charge for reading the string
+        if (text.Length >= BytesPerStep)
+            ChargeSteps(text.Length / BytesPerStep); // charge for reading the string
         return text;
     }
 
     public double Number(int argument) => NumberText.TryConvert(this[argument], out double number) ? number : throw TypeError(argument, "number");
 
-    public double Number(int argument, double ifNone) => this[argument].IsNil ? ifNone : Number(argument);
+    public double Number(int argument, double defaultValue) => this[argument].IsNil ? defaultValue : Number(argument);
 
     public int Integer(int argument) => (int)Math.Clamp(LuaArithmetic.ToInt64(Number(argument)), int.MinValue, int.MaxValue);
 
-    public int Integer(int argument, int ifNone) => this[argument].IsNil ? ifNone : Integer(argument);
+    public int Integer(int argument, int defaultValue) => this[argument].IsNil ? defaultValue : Integer(argument);
 
     public LuaFunction Function(int argument) => this[argument].Object as LuaFunction ?? throw TypeError(argument, "function");
 

@@ -7,7 +7,7 @@ namespace Torc.Scripts.Running;
 internal sealed class Operators
 {
     private const int IndexChainMax = 100;
-    private const int BytesInStep = 256;
+    private const int BytesPerStep = 256;
 
     private readonly LuaState _state;
     private readonly Concatenation _concatenation;
@@ -33,7 +33,7 @@ internal sealed class Operators
 
     public LuaValue Metamethod(in LuaValue value, LuaString name)
     {
-        LuaTable? metatable = value.Object is LuaTable table ? table.Metatable : value.Object is LuaString ? _state.TextMetatable : null;
+        LuaTable? metatable = value.Object is LuaTable table ? table.Metatable : value.Object is LuaString ? _state.StringMetatable : null;
         return metatable is null ? default : metatable[name];
     }
 
@@ -104,9 +104,9 @@ internal sealed class Operators
 
     public void Arithmetic(int operation, in LuaValue left, in LuaValue right, int result)
     {
-        if (NumberText.TryConvert(left, out double one) && NumberText.TryConvert(right, out double other))
+        if (NumberText.TryConvert(left, out double leftNumber) && NumberText.TryConvert(right, out double rightNumber))
         {
-            _state.Thread.Stack[result] = LuaArithmetic.Compute(operation, one, other);
+            _state.Thread.Stack[result] = LuaArithmetic.Compute(operation, leftNumber, rightNumber);
             return;
         }
         LuaValue handler = Metamethod(left, MetaNames.Arithmetic[operation]);
@@ -141,17 +141,17 @@ internal sealed class Operators
     {
         if (instruction.Op == Op.Equal)
         {
-            LuaValue handler = left.Object is LuaTable one && right.Object is LuaTable other
-                ? SharedHandler(one.Metatable, other.Metatable, MetaNames.Equal)
+            LuaValue handler = left.Object is LuaTable leftTable && right.Object is LuaTable rightTable
+                ? SharedHandler(leftTable.Metatable, rightTable.Metatable, MetaNames.Equal)
                 : default;
             if (handler.IsNil || ReferenceEquals(left.Object, right.Object))
-                Decide(instruction, LuaValue.RawEquals(left, right));
+                Branch(instruction, LuaValue.RawEquals(left, right));
             else
                 CallHandler(handler, left, right, Condition(Delivery.Condition));
             return;
         }
         if (left.IsNumber && right.IsNumber)
-            Decide(instruction, instruction.Op == Op.Less ? left.Number < right.Number : left.Number <= right.Number);
+            Branch(instruction, instruction.Op == Op.Less ? left.Number < right.Number : left.Number <= right.Number);
         else if (left.Object is LuaString text && right.Object is LuaString otherText)
             CompareTexts(instruction, text, otherText);
         else
@@ -172,7 +172,7 @@ internal sealed class Operators
         if (destination.Delivery == Delivery.Concatenation)
             _concatenation.Run(frame.Base + instruction.B, destination.At, frame.Base + instruction.A);
         else
-            Decide(instruction, _state.Thread.Stack[destination.At].IsTrue == (destination.Delivery == Delivery.Condition));
+            Branch(instruction, _state.Thread.Stack[destination.At].IsTrue == (destination.Delivery == Delivery.Condition));
     }
 
     public void CallHandler(in LuaValue handler, in LuaValue first, in LuaValue second, in Destination destination) =>
@@ -180,12 +180,12 @@ internal sealed class Operators
 
     private void CompareTexts(in Instruction instruction, LuaString left, LuaString right)
     {
-        _state.Heap.Work(Math.Min(left.Length, right.Length) / BytesInStep);
+        _state.Heap.ChargeSteps(Math.Min(left.Length, right.Length) / BytesPerStep);
         int order = left.Bytes.SequenceCompareTo(right.Bytes);
-        Decide(instruction, order < 0 || (order == 0 && instruction.Op == Op.LessEqual));
+        Branch(instruction, order < 0 || (order == 0 && instruction.Op == Op.LessEqual));
     }
 
-    private void Decide(in Instruction instruction, bool answer)
+    private void Branch(in Instruction instruction, bool answer)
     {
         if (answer == instruction.Flag)
             _state.Thread.Current.Next = instruction.D;
@@ -234,11 +234,11 @@ internal sealed class Operators
         LuaThread thread = _state.Thread;
         int at = thread.End;
         // Copy the values, because the stack may be reallocated.
-        (LuaValue function, LuaValue one, LuaValue other) = (handler, first, second);
+        (LuaValue function, LuaValue firstCopy, LuaValue secondCopy) = (handler, first, second);
         thread.Ensure(at + 5);
         thread.Stack[at] = function;
-        thread.Stack[at + 1] = one;
-        thread.Stack[at + 2] = other;
+        thread.Stack[at + 1] = firstCopy;
+        thread.Stack[at + 2] = secondCopy;
         return at;
     }
 }

@@ -87,7 +87,7 @@ internal sealed class SlowPath(LuaState state, Calls calls, Operators operators)
                 SetList(i, (LuaTable)r[i.A].Object!);
                 break;
             case Op.Closure:
-                r[i.A] = Close(prototype.Functions[i.D], r);
+                r[i.A] = NewClosure(prototype.Functions[i.D], r);
                 break;
             case Op.Vararg:
                 CopyVarargs(i);
@@ -114,7 +114,7 @@ internal sealed class SlowPath(LuaState state, Calls calls, Operators operators)
         state.Steps -= count;
     }
 
-    private LuaClosure Close(Prototype prototype, Span<LuaValue> r)
+    private LuaClosure NewClosure(Prototype prototype, Span<LuaValue> r)
     {
         var closure = new LuaClosure(state.Heap, prototype);
         Cell[] outer = state.Thread.Current.Closure!.Cells;

@@ -9,14 +9,14 @@ namespace Torc.Scripts.Values;
 /// </summary>
 internal sealed class Heap
 {
-    /// <summary>The <see cref="LuaObject.Census"/> of shared objects, which count toward no script's memory.</summary>
+    /// <summary>The <see cref="LuaObject.MarkEpoch"/> of shared objects, which count toward no script's memory.</summary>
     public const int Uncounted = -1;
 
-    private const long CensusBytesMin = 1 << 20;
-    private const int BytesInStep = 64;
+    private const long RecountBytesMin = 1 << 20;
+    private const int BytesPerStep = 64;
 
     private long _limit = long.MaxValue;
-    private long _nextCensus = CensusBytesMin;
+    private long _nextRecountBytes = RecountBytesMin;
     private uint _identities;
 
     /// <summary>Traverses the reachable objects, and returns their total size.</summary>
@@ -42,22 +42,22 @@ internal sealed class Heap
     {
         _limit = limit;
         Bytes = BytesAtCall = 0;
-        _nextCensus = Math.Min(CensusBytesMin, limit);
+        _nextRecountBytes = Math.Min(RecountBytesMin, limit);
     }
 
     /// <summary>
     /// Charges steps for expensive work. Steps beyond the current slice still count toward the run's limit.
     /// </summary>
-    public void Work(long steps) => Steps = (int)Math.Max(Steps - steps, int.MinValue / 2);
+    public void ChargeSteps(long steps) => Steps = (int)Math.Max(Steps - steps, int.MinValue / 2);
 
     /// <summary>Accounts for memory that is about to be allocated, and throws if it would exceed the limit.</summary>
     public void Charge(long bytes)
     {
-        if (bytes >= BytesInStep)
-            Work(bytes / BytesInStep);
+        if (bytes >= BytesPerStep)
+            ChargeSteps(bytes / BytesPerStep);
         Bytes += bytes;
-        if (Bytes > _nextCensus)
-            TakeCensus(bytes);
+        if (Bytes > _nextRecountBytes)
+            Recount(bytes);
     }
 
     public LuaString NewString(ReadOnlySpan<byte> text)
@@ -78,13 +78,13 @@ internal sealed class Heap
     /// </summary>
     public static LuaString Adopt(byte[] bytes) => new(bytes);
 
-    private void TakeCensus(long wanted)
+    private void Recount(long wanted)
     {
-        long underWay = Math.Max(Bytes - BytesAtCall, wanted);
+        long pending = Math.Max(Bytes - BytesAtCall, wanted);
         long reachable = CountLive?.Invoke() ?? 0;
-        Bytes = reachable + underWay;
+        Bytes = reachable + pending;
         BytesAtCall = reachable;
-        _nextCensus = Math.Min(Math.Max(Bytes * 2, CensusBytesMin), _limit);
+        _nextRecountBytes = Math.Min(Math.Max(Bytes * 2, RecountBytesMin), _limit);
         if (Bytes <= _limit)
             return;
         Bytes = BytesAtCall = reachable; // the failed call's objects become garbage

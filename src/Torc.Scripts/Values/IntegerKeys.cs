@@ -10,7 +10,7 @@ internal struct IntegerKeys
 {
     private const int BitsMax = 26;
 
-    private Slices _slices;
+    private Buckets _buckets;
 
     /// <summary>The number of keys that are positive integers small enough for the array part.</summary>
     public int Count { get; private set; }
@@ -23,7 +23,7 @@ internal struct IntegerKeys
 
     public void Add(int key)
     {
-        _slices[key == 1 ? 0 : BitOperations.Log2((uint)key - 1) + 1]++;
+        _buckets[key == 1 ? 0 : BitOperations.Log2((uint)key - 1) + 1]++;
         Count++;
     }
 
@@ -36,9 +36,9 @@ internal struct IntegerKeys
         int size = 0, held = 0, sum = 0;
         for (int bits = 0; bits <= BitsMax && (1 << bits) / 2 < Count; bits++)
         {
-            if (_slices[bits] == 0)
+            if (_buckets[bits] == 0)
                 continue;
-            sum += _slices[bits];
+            sum += _buckets[bits];
             if (sum > (1 << bits) / 2)
                 (size, held) = (1 << bits, sum);
         }
@@ -46,7 +46,7 @@ internal struct IntegerKeys
     }
 
     [InlineArray(BitsMax + 1)]
-    private struct Slices
+    private struct Buckets
     {
         private int _first;
     }

@@ -12,13 +12,13 @@ internal abstract class LuaObject
     public abstract string TypeName { get; }
 
     /// <summary>The memory accounting pass that last counted this object, or <see cref="Heap.Uncounted"/>.</summary>
-    public int Census { get; set; }
+    public int MarkEpoch { get; set; }
 }
 
 /// <summary>An opaque userdata value. The only instance is <c>cjson.null</c>.</summary>
 internal sealed class LuaOpaque : LuaObject
 {
-    public static readonly LuaOpaque Null = new() { Census = Heap.Uncounted };
+    public static readonly LuaOpaque Null = new() { MarkEpoch = Heap.Uncounted };
 
     public override string TypeName => "userdata";
 }

@@ -76,19 +76,19 @@ internal sealed class LuaTable : LuaObject
     /// </summary>
     public bool TryPut(in LuaValue key, in LuaValue value)
     {
-        ref LuaValue place = ref Place(key);
-        if (Unsafe.IsNullRef(ref place) || (place.IsNil && Metatable is not null))
+        ref LuaValue slot = ref FindSlot(key);
+        if (Unsafe.IsNullRef(ref slot) || (slot.IsNil && Metatable is not null))
             return false;
-        place = value;
+        slot = value;
         return true;
     }
 
     public void Set(in LuaValue key, in LuaValue value)
     {
-        ref LuaValue place = ref Place(key);
-        if (!Unsafe.IsNullRef(ref place))
+        ref LuaValue slot = ref FindSlot(key);
+        if (!Unsafe.IsNullRef(ref slot))
         {
-            place = value;
+            slot = value;
             return;
         }
         if (key.IsNil)
@@ -148,11 +148,11 @@ internal sealed class LuaTable : LuaObject
             Resize(size, _nodes.Size);
     }
 
-    private ref LuaValue Place(in LuaValue key)
+    private ref LuaValue FindSlot(in LuaValue key)
     {
         if (TryArrayIndex(key, out int index))
             return ref _array[index];
-        return ref _nodes.Place(key);
+        return ref _nodes.FindSlot(key);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -191,23 +191,23 @@ internal sealed class LuaTable : LuaObject
     /// </summary>
     private void Rehash(in LuaValue extra)
     {
-        var census = new IntegerKeys();
+        var integerKeys = new IntegerKeys();
         for (int at = 0; at < _array.Length; at++)
         {
             if (!_array[at].IsNil)
-                census.Add(at + 1);
+                integerKeys.Add(at + 1);
         }
-        int total = census.Count;
+        int total = integerKeys.Count;
         foreach (ref readonly TableNode node in _nodes.All)
         {
             if (node.Value.IsNil)
                 continue;
-            census.Add(node.Key);
+            integerKeys.Add(node.Key);
             total++;
         }
-        census.Add(extra);
-        (int size, int held) = census.BestArray();
-        Resize(size, total + 1 - held);
+        integerKeys.Add(extra);
+        (int size, int keysInArray) = integerKeys.BestArray();
+        Resize(size, total + 1 - keysInArray);
     }
 
     private void Resize(int arraySize, int hashSize)
@@ -215,7 +215,7 @@ internal sealed class LuaTable : LuaObject
         LuaValue[] oldArray = _array;
         TableNodes oldNodes = _nodes;
         _heap.Charge(Math.Max(0, arraySize - oldArray.Length) * 16L);
-        var nodes = new TableNodes(_heap, hashSize, oldNodes.IsCrowded || oldNodes.UsesFullHash);
+        var nodes = new TableNodes(_heap, hashSize, oldNodes.HasLongChain || oldNodes.UsesFullHash);
         if (arraySize != oldArray.Length)
         {
             _array = new LuaValue[arraySize];

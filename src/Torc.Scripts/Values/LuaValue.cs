@@ -8,9 +8,9 @@ namespace Torc.Scripts.Values;
 /// </summary>
 internal struct LuaValue
 {
-    private static readonly Mark NumberMark = new();
-    private static readonly Mark TrueMark = new();
-    private static readonly Mark FalseMark = new();
+    private static readonly TypeTag NumberTag = new();
+    private static readonly TypeTag TrueTag = new();
+    private static readonly TypeTag FalseTag = new();
 
     /// <summary>The heap object or the type tag, or null for nil.</summary>
     public readonly object? Object;
@@ -19,11 +19,11 @@ internal struct LuaValue
 
     public LuaValue(double number)
     {
-        Object = NumberMark;
+        Object = NumberTag;
         _number = number;
     }
 
-    public LuaValue(bool value) => Object = value ? TrueMark : FalseMark;
+    public LuaValue(bool value) => Object = value ? TrueTag : FalseTag;
 
     /// <summary>A string, table, function, coroutine or opaque value; null is nil.</summary>
     public LuaValue(object? value) => Object = value;
@@ -35,12 +35,12 @@ internal struct LuaValue
 
     public readonly bool IsNil => Object is null;
 
-    public readonly bool IsNumber => ReferenceEquals(Object, NumberMark);
+    public readonly bool IsNumber => ReferenceEquals(Object, NumberTag);
 
-    public readonly bool IsBoolean => ReferenceEquals(Object, TrueMark) || ReferenceEquals(Object, FalseMark);
+    public readonly bool IsBoolean => ReferenceEquals(Object, TrueTag) || ReferenceEquals(Object, FalseTag);
 
     /// <summary>Whether the value is truthy, as all values except nil and false are.</summary>
-    public readonly bool IsTrue => Object is not null && !ReferenceEquals(Object, FalseMark);
+    public readonly bool IsTrue => Object is not null && !ReferenceEquals(Object, FalseTag);
 
     public readonly LuaString? Text => Object as LuaString;
 
@@ -59,12 +59,12 @@ internal struct LuaValue
     /// the cost.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static void SetNumber(ref LuaValue place, double number)
+    public static void SetNumber(ref LuaValue slot, double number)
     {
-        if (place.IsNumber)
-            place._number = number;
+        if (slot.IsNumber)
+            slot._number = number;
         else
-            place = new LuaValue(number);
+            slot = new LuaValue(number);
     }
 
     /// <summary>Equality without metamethods.</summary>
@@ -73,8 +73,8 @@ internal struct LuaValue
     {
         if (ReferenceEquals(left.Object, right.Object))
             return !left.IsNumber || left.Number == right.Number;
-        return left.Object is LuaString one && right.Object is LuaString other && one.ContentEquals(other);
+        return left.Object is LuaString leftText && right.Object is LuaString rightText && leftText.ContentEquals(rightText);
     }
 
-    private sealed class Mark;
+    private sealed class TypeTag;
 }

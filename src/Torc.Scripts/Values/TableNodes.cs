@@ -51,7 +51,7 @@ internal struct TableNodes
     /// Whether a chain is so long that it suggests hash flooding. The table should then be rebuilt with hashes of the
     /// strings' full contents.
     /// </summary>
-    public bool IsCrowded { get; private set; }
+    public bool HasLongChain { get; private set; }
 
     public readonly long Bytes => Size * (long)NodeBytes;
 
@@ -76,14 +76,14 @@ internal struct TableNodes
 
     public readonly LuaValue Find(in LuaValue key)
     {
-        ref LuaValue place = ref Place(key);
-        return Unsafe.IsNullRef(ref place) ? default : place;
+        ref LuaValue slot = ref FindSlot(key);
+        return Unsafe.IsNullRef(ref slot) ? default : slot;
     }
 
     /// <summary>Returns a reference to the key's value, or a null reference if the key has no node.</summary>
-    public readonly ref LuaValue Place(in LuaValue key)
+    public readonly ref LuaValue FindSlot(in LuaValue key)
     {
-        int at = _nodes is null ? -1 : PlaceOf(key);
+        int at = _nodes is null ? -1 : FindIndex(key);
         if (at < 0)
             return ref Unsafe.NullRef<LuaValue>();
         return ref _nodes![at].Value;
@@ -91,7 +91,7 @@ internal struct TableNodes
 
     public readonly int IndexOf(in LuaValue key)
     {
-        int at = _nodes is null ? -1 : PlaceOf(key);
+        int at = _nodes is null ? -1 : FindIndex(key);
         return at >= 0 ? at : throw new LuaError("invalid key to 'next'", ErrorPosition.LineOfScript);
     }
 
@@ -118,41 +118,41 @@ internal struct TableNodes
     {
         if (_nodes is null)
             return false;
-        int home = Home(key);
-        if (!_nodes[home].Value.IsNil)
+        int position = MainPosition(key);
+        if (!_nodes[position].Value.IsNil)
         {
-            if (!_usesFullHash && key.Object is LuaString && ChainLength(home) > ChainMax)
+            if (!_usesFullHash && key.Object is LuaString && ChainLength(position) > ChainMax)
             {
-                IsCrowded = true;
+                HasLongChain = true;
                 return false;
             }
             int free = TakeFree();
             if (free < 0)
                 return false;
-            int ownersHome = Home(_nodes[home].Key);
-            if (ownersHome != home)
+            int colliderPosition = MainPosition(_nodes[position].Key);
+            if (colliderPosition != position)
             {
-                while (_nodes[ownersHome].Next != home + 1)
-                    ownersHome = _nodes[ownersHome].Next - 1;
-                _nodes[ownersHome].Next = free + 1;
-                _nodes[free] = _nodes[home];
-                _nodes[home].Next = 0;
+                while (_nodes[colliderPosition].Next != position + 1)
+                    colliderPosition = _nodes[colliderPosition].Next - 1;
+                _nodes[colliderPosition].Next = free + 1;
+                _nodes[free] = _nodes[position];
+                _nodes[position].Next = 0;
             }
             else
             {
-                _nodes[free].Next = _nodes[home].Next;
-                _nodes[home].Next = free + 1;
-                home = free;
+                _nodes[free].Next = _nodes[position].Next;
+                _nodes[position].Next = free + 1;
+                position = free;
             }
         }
-        _nodes[home].Key = key;
-        _nodes[home].Value = value;
+        _nodes[position].Key = key;
+        _nodes[position].Value = value;
         return true;
     }
 
-    private readonly int PlaceOf(in LuaValue key)
+    private readonly int FindIndex(in LuaValue key)
     {
-        int at = Home(key);
+        int at = MainPosition(key);
         while (!LuaValue.RawEquals(_nodes![at].Key, key))
         {
             if (_nodes[at].Next == 0)
@@ -182,7 +182,7 @@ internal struct TableNodes
         return -1;
     }
 
-    private readonly int Home(in LuaValue key)
+    private readonly int MainPosition(in LuaValue key)
     {
         uint size = (uint)_nodes!.Length, odd = (size - 1) | 1;
         if (key.Object is LuaString text)

@@ -12,11 +12,11 @@ namespace Torc.Scripts.Values;
 /// </param>
 internal struct WrittenTables(int depthMax)
 {
-    private const int FreeSlots = 4096, SlotsAgainMax = 1 << 17;
+    private const int UntrackedSlots = 4096, RevisitedSlotsMax = 1 << 17;
     private const int AnyDepth = -1, NotKept = -1;
 
     private Dictionary<(LuaTable Table, int Depth), (Range Bytes, int Height)?>? _known;
-    private long _slotsAgain;
+    private long _revisitedSlots;
     private int _deepest;
 
     /// <summary>The work so far: the number of tables and table slots that were traversed.</summary>
@@ -26,7 +26,7 @@ internal struct WrittenTables(int depthMax)
     /// Whether too much work has gone into repeated tables that cannot be copied, because they are cyclic or reach the
     /// maximum depth.
     /// </summary>
-    public readonly bool IsSpent => _slotsAgain > SlotsAgainMax;
+    public readonly bool IsOverBudget => _revisitedSlots > RevisitedSlotsMax;
 
     public bool TryFind(LuaTable table, int depth, out Range bytes)
     {
@@ -49,9 +49,9 @@ internal struct WrittenTables(int depthMax)
     public (int Start, int OuterDeepest) Open(LuaTable table, int depth, int start)
     {
         int slots = 1 + table.ArrayPart.Length + table.HashPart.Length, outerDeepest = _deepest;
-        bool isKept = table.WasWritten && Slots > FreeSlots;
+        bool isKept = table.WasWritten && Slots > UntrackedSlots;
         if (isKept && !(_known ??= []).TryAdd((table, AnyDepth), null))
-            _slotsAgain += slots;
+            _revisitedSlots += slots;
         table.WasWritten = true;
         Slots += slots;
         _deepest = depth;

@@ -26,14 +26,14 @@ internal sealed class AggregateCollector : Collector
     private RowStore? _store;
     private ColumnGroups? _columns;
     private ulong _seed;
-    private long _workTold;
+    private long _workReported;
 
-    public AggregateCollector(AggregateQuery question)
+    public AggregateCollector(AggregateQuery query)
     {
-        _pipeline = question.Pipeline;
-        _budget = new Budget(question.Limits);
-        _loader = new RowLoader(_pipeline.Width, question.Dialect, _budget);
-        _partial = new AggregatePartial(question);
+        _pipeline = query.Pipeline;
+        _budget = new Budget(query.Limits);
+        _loader = new RowLoader(_pipeline.Width, query.Dialect, _budget);
+        _partial = new AggregatePartial(query);
         _row = new Value[_pipeline.Width];
     }
 
@@ -44,23 +44,23 @@ internal sealed class AggregateCollector : Collector
         if (_store is null)
         {
             _seed = StableHash.Hash64(matches.Key(ids[0]), (ulong)matches.NowMs);
-            _store = _pipeline.Stretches[0].NewStore!(_budget, new SeededRandom(_seed));
+            _store = _pipeline.Stages[0].NewStore!(_budget, new SeededRandom(_seed));
             _columns = ColumnGroups.Of(_pipeline, _store);
         }
-        if (_loader.ForgetsCodes(matches))
+        if (_loader.ResetIfCodesChanged(matches))
             _columns?.ForgetCodes();
         if (_columns is not null)
         {
             _columns.Add(ids, matches, _loader, _row);
             _budget.Count(ids.Length * _columns.QuarterWork / 4);
-            Tell(matches);
+            ReportWork(matches);
             return ids.Length;
         }
         int taken = 0;
         while (taken < ids.Length && (taken == 0 || !matches.IsSpent) && TryTake(ids[taken], matches, _store))
         {
             taken++;
-            Tell(matches);
+            ReportWork(matches);
         }
         return taken;
     }
@@ -73,7 +73,7 @@ internal sealed class AggregateCollector : Collector
         {
             _budget.Count(2);
             _budget.CountBytes(_encoded.Length - before);
-            Tell(matches);
+            ReportWork(matches);
             if (matches.IsSpent)
                 return false;
         }
@@ -89,19 +89,19 @@ internal sealed class AggregateCollector : Collector
         _budget.BeginRow();
         _budget.Count(_pipeline.Early.Length);
         DocumentRead read = _loader.Load(_pipeline.Early, id, matches, _row);
-        if (read != DocumentRead.Found || !_pipeline.Stretches[0].Passes(_row, _budget) || (store is TopRows top && top.TryPassOver(_row, _pipeline.EarlyKeys)))
-            return read != DocumentRead.NotNow;
+        if (read != DocumentRead.Found || !_pipeline.Stages[0].Passes(_row, _budget) || (store is TopRows top && top.TrySkip(_row, _pipeline.EarlyKeys)))
+            return read != DocumentRead.Pending;
         read = _loader.Load(_pipeline.Late, id, matches, _row);
         if (read == DocumentRead.Found)
             store.Add(_row);
-        return read != DocumentRead.NotNow;
+        return read != DocumentRead.Pending;
     }
 
-    private void Tell(Matches matches)
+    private void ReportWork(Matches matches)
     {
         if (_budget.Error is { } error)
             throw new SearchException(error);
-        matches.Spend((int)Math.Min(_budget.WorkDone - _workTold, 1 << 28));
-        _workTold = _budget.WorkDone;
+        matches.Spend((int)Math.Min(_budget.WorkDone - _workReported, 1 << 28));
+        _workReported = _budget.WorkDone;
     }
 }

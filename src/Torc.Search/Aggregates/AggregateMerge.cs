@@ -14,7 +14,7 @@ public sealed class AggregateMerge
     private const int RowBytes = 32;
 
     private readonly Pipeline _pipeline;
-    private readonly Queue<ReadOnlyMemory<byte>> _pieces;
+    private readonly Queue<ReadOnlyMemory<byte>> _partials;
     private readonly Budget _budget;
     private readonly SeededRandom _random;
     private readonly Value[] _row;
@@ -25,16 +25,16 @@ public sealed class AggregateMerge
     private long _filtered, _resultBytes;
 
     /// <summary>The index of the current stage, or 0 while the partial results are being merged.</summary>
-    private int _stretch;
+    private int _stage;
 
-    internal AggregateMerge(Pipeline pipeline, IEnumerable<ReadOnlyMemory<byte>> pieces, AggregateLimits limits, ulong seed)
+    internal AggregateMerge(Pipeline pipeline, IEnumerable<ReadOnlyMemory<byte>> partials, AggregateLimits limits, ulong seed)
     {
         _pipeline = pipeline;
-        _pieces = new Queue<ReadOnlyMemory<byte>>(pieces);
+        _partials = new Queue<ReadOnlyMemory<byte>>(partials);
         _budget = new Budget(limits);
         _random = new SeededRandom(seed);
         _row = new Value[pipeline.Width];
-        _from = pipeline.Stretches[0].NewStore!(_budget, _random);
+        _from = pipeline.Stages[0].NewStore!(_budget, _random);
     }
 
     /// <summary>The reply for the client after <see cref="StepOutcome.Failed"/>.</summary>
@@ -43,16 +43,16 @@ public sealed class AggregateMerge
     /// <summary>The result, or null until the merge is done.</summary>
     public AggregateResult? Result { get; private set; }
 
-    public StepOutcome Step(int work = PartRun.StepWork)
+    public StepOutcome Step(int work = QueryRun.StepWork)
     {
         _budget.BeginStep(work);
-        while (Result is null && _budget.Lasts)
+        while (Result is null && _budget.CanContinue)
         {
             _budget.BeginRow();
-            if (_stretch == 0)
+            if (_stage == 0)
                 MergeRecord();
-            else if (_from.Settle())
-                PourRow();
+            else if (_from.PrepareOutput())
+                ProcessRow();
         }
         return Error is not null ? StepOutcome.Failed : Result is null ? StepOutcome.More : StepOutcome.Done;
     }
@@ -60,8 +60,8 @@ public sealed class AggregateMerge
     private void MergeRecord()
     {
         bool isFirst = _unread.IsEmpty;
-        if (isFirst && !_pieces.TryDequeue(out _unread))
-            BeginStretch();
+        if (isFirst && !_partials.TryDequeue(out _unread))
+            BeginStage();
         if (_unread.IsEmpty)
             return;
         var reader = new ByteReader(_unread.Span);
@@ -72,11 +72,11 @@ public sealed class AggregateMerge
         _unread = _unread[^reader.Remaining..];
     }
 
-    private void BeginStretch() => _to = _pipeline.Stretches[++_stretch].NewStore?.Invoke(_budget, _random);
+    private void BeginStage() => _to = _pipeline.Stages[++_stage].NewStore?.Invoke(_budget, _random);
 
-    private void PourRow()
+    private void ProcessRow()
     {
-        if (!_from.TryGive(_row))
+        if (!_from.TryGetNext(_row))
         {
             if (_to is null)
             {
@@ -84,9 +84,9 @@ public sealed class AggregateMerge
                 return;
             }
             _from = _to;
-            BeginStretch();
+            BeginStage();
         }
-        else if (!_pipeline.Stretches[_stretch].Passes(_row, _budget))
+        else if (!_pipeline.Stages[_stage].Passes(_row, _budget))
         {
             _filtered += _to is null ? 1 : 0;
         }
@@ -96,11 +96,11 @@ public sealed class AggregateMerge
         }
         else
         {
-            KeepResult();
+            AddResultRow();
         }
     }
 
-    private void KeepResult()
+    private void AddResultRow()
     {
         var result = new Value[_pipeline.Outputs.Length];
         for (int at = 0; at < result.Length; at++)
@@ -108,7 +108,7 @@ public sealed class AggregateMerge
         long bytes = RowBytes + Values.BytesOf(result);
         _results.Enqueue(result);
         _resultBytes += bytes;
-        _budget.Keep(bytes);
+        _budget.AddMemory(bytes);
         _budget.Count(8 + result.Length);
     }
 }

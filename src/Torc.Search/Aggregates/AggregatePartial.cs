@@ -11,27 +11,27 @@ namespace Torc.Search.Aggregates;
 /// </summary>
 public sealed class AggregatePartial : Partial
 {
-    private readonly AggregateQuery _question;
-    private readonly List<ReadOnlyMemory<byte>> _pieces = [];
+    private readonly AggregateQuery _query;
+    private readonly List<ReadOnlyMemory<byte>> _shardResults = [];
 
     /// <summary>The seed for RANDOM_SAMPLE in the stages after the merge.</summary>
     private ulong _seed;
 
-    internal AggregatePartial(AggregateQuery question) => _question = question;
+    internal AggregatePartial(AggregateQuery query) => _query = query;
 
-    public AggregateMerge Finish() => new(_question.Pipeline, _pieces, _question.Limits, _seed);
+    public AggregateMerge Finish() => new(_query.Pipeline, _shardResults, _query.Limits, _seed);
 
     public override void Encode(ByteWriter to)
     {
         to.WriteUInt64(_seed);
-        foreach (ReadOnlyMemory<byte> piece in _pieces)
-            to.WriteBlob(piece.Span);
+        foreach (ReadOnlyMemory<byte> shardResult in _shardResults)
+            to.WriteBlob(shardResult.Span);
     }
 
     public override void Merge(Partial other)
     {
         var more = (AggregatePartial)other;
-        _pieces.AddRange(more._pieces);
+        _shardResults.AddRange(more._shardResults);
         _seed += more._seed;
     }
 
@@ -45,18 +45,18 @@ public sealed class AggregatePartial : Partial
             to.Error(merge.Error ?? "ERR the aggregate takes too long to finish in one step: narrow the query");
     }
 
-    internal static AggregatePartial? Decode(AggregateQuery question, ReadOnlySpan<byte> bytes)
+    internal static AggregatePartial? Decode(AggregateQuery query, ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
-        var partial = new AggregatePartial(question) { _seed = reader.ReadUInt64() };
+        var partial = new AggregatePartial(query) { _seed = reader.ReadUInt64() };
         while (!reader.Failed && reader.Remaining > 0)
-            partial._pieces.Add(reader.ReadBlob().ToArray());
+            partial._shardResults.Add(reader.ReadBlob().ToArray());
         return reader.Complete ? partial : null;
     }
 
-    internal void Add(ReadOnlyMemory<byte> piece, ulong seed)
+    internal void Add(ReadOnlyMemory<byte> shardResult, ulong seed)
     {
-        _pieces.Add(piece);
+        _shardResults.Add(shardResult);
         _seed += seed;
     }
 }

@@ -37,8 +37,8 @@ public sealed class AggregateQuery : IndexQuery
     /// <param name="command">The entire FT.AGGREGATE or FT.PROFILE command.</param>
     public static bool TryParse(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
-        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
-        SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out question, out error);
+        [NotNullWhen(true)] out IndexQuery? request, [NotNullWhen(false)] out string? error) =>
+        SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out request, out error);
 
     public override Partial NewPartial() => new AggregatePartial(this);
 

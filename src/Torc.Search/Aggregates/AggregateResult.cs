@@ -19,7 +19,7 @@ public sealed class AggregateResult
     private readonly Queue<Value[]> _rows;
 
     /// <summary>The number of rows still to be written in the current reply, or -1 between replies.</summary>
-    private int _owed = -1;
+    private int _rowsLeftInReply = -1;
 
     internal AggregateResult(byte[][] names, Queue<Value[]> rows, long total, long bytes)
     {
@@ -51,15 +51,15 @@ public sealed class AggregateResult
     /// </summary>
     public bool WriteStep(ByteWriter to, RespProtocol protocol, int rowsMax = int.MaxValue)
     {
-        if (_owed < 0)
-            WriteHead(to, protocol, _owed = Math.Min(rowsMax, _rows.Count));
-        for (int start = to.Length; _owed > 0; _owed--)
+        if (_rowsLeftInReply < 0)
+            WriteHead(to, protocol, _rowsLeftInReply = Math.Min(rowsMax, _rows.Count));
+        for (int start = to.Length; _rowsLeftInReply > 0; _rowsLeftInReply--)
         {
             if (to.Length - start >= StepBytes)
                 return false;
             WriteRow(to, protocol, _rows.Dequeue());
         }
-        _owed = -1;
+        _rowsLeftInReply = -1;
         if (protocol == RespProtocol.Resp2)
             return true;
         to.SimpleString("total_results"u8);

@@ -10,7 +10,7 @@ internal sealed class Budget(AggregateLimits limits)
     /// <summary>The work limit for one row, which is needed because processing a row cannot be interrupted.</summary>
     public const long RowWorkMax = 4_000_000;
 
-    private const int BytesInUnit = 8;
+    private const int BytesPerUnit = 8;
 
     private long _stepEnd, _rowEnd = RowWorkMax;
 
@@ -21,7 +21,7 @@ internal sealed class Budget(AggregateLimits limits)
     public long Bytes { get; private set; }
 
     /// <summary>Whether the current time slice may process another row.</summary>
-    public bool Lasts => WorkDone < _stepEnd && Error is null;
+    public bool CanContinue => WorkDone < _stepEnd && Error is null;
 
     public void BeginStep(long work) => _stepEnd = WorkDone + work;
 
@@ -34,7 +34,7 @@ internal sealed class Budget(AggregateLimits limits)
         _rowEnd += work;
     }
 
-    public void CountBytes(long bytes) => Count(bytes / BytesInUnit);
+    public void CountBytes(long bytes) => Count(bytes / BytesPerUnit);
 
     /// <summary>
     /// Charges work that depends on a row's contents. Call it first, and skip the work if it returns false.
@@ -43,15 +43,15 @@ internal sealed class Budget(AggregateLimits limits)
     {
         WorkDone += work;
         if (WorkDone > _rowEnd)
-            Fail($"one row takes too much work: the limit is {RowWorkMax * BytesInUnit / 1_000_000} MB of text read "
+            Fail($"one row takes too much work: the limit is {RowWorkMax * BytesPerUnit / 1_000_000} MB of text read "
                 + "and written, or the equivalent in group operations");
         return Error is null;
     }
 
-    public bool SpendBytes(long bytes) => Spend(1 + bytes / BytesInUnit);
+    public bool SpendBytes(long bytes) => Spend(1 + bytes / BytesPerUnit);
 
     /// <summary>Accounts for retained memory. Pass a negative number when memory is released.</summary>
-    public void Keep(long bytes)
+    public void AddMemory(long bytes)
     {
         Bytes += bytes;
         if (Bytes > limits.MemoryBytesMax)

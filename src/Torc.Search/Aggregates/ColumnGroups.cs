@@ -22,7 +22,7 @@ internal sealed class ColumnGroups
     /// <summary>Maps a tag's code to its group number plus one, or to 0 if that is not known yet.</summary>
     private int[] _byCode = [];
 
-    private int[] _ofDocuments = [];
+    private int[] _groupOfDocument = [];
     private double[] _numbers = [];
 
     private ColumnGroups(Groups groups, Source[] properties, (ColumnReducer, Field?)[] columns) =>
@@ -36,7 +36,7 @@ internal sealed class ColumnGroups
     /// <summary>Creates the fast path, or returns null if the pipeline must be run row by row.</summary>
     public static ColumnGroups? Of(Pipeline pipeline, RowStore store)
     {
-        if (store is not Groups groups || pipeline.Stretches[0].Steps.Length > 0 || Array.Exists(pipeline.Early, source => source.NeedsRow))
+        if (store is not Groups groups || pipeline.Stages[0].Steps.Length > 0 || Array.Exists(pipeline.Early, source => source.NeedsDocument))
             return null;
         var columns = new List<(ColumnReducer, Field?)>();
         foreach (Reducer reducer in groups.Reducers)
@@ -54,9 +54,9 @@ internal sealed class ColumnGroups
 
     public void Add(ReadOnlySpan<int> ids, Matches matches, RowLoader loader, Value[] row)
     {
-        if (_ofDocuments.Length < ids.Length)
-            (_ofDocuments, _numbers) = (new int[ids.Length], new double[ids.Length]);
-        Span<int> groups = _ofDocuments.AsSpan(0, ids.Length);
+        if (_groupOfDocument.Length < ids.Length)
+            (_groupOfDocument, _numbers) = (new int[ids.Length], new double[ids.Length]);
+        Span<int> groups = _groupOfDocument.AsSpan(0, ids.Length);
         if (_properties.Length == 0)
             groups.Fill(_groups.GroupOf(row));
         else

@@ -29,7 +29,7 @@ internal sealed class Groups : RowStore
     /// </summary>
     private readonly List<int> _merged = [];
 
-    private int _encoded, _encodedReducers, _encodedItems, _given;
+    private int _encoded, _encodedReducers, _encodedItems, _emitted;
 
     /// <param name="firstOutput">
     /// The row slot that receives a group's first property. The other properties follow, and then the reducers'
@@ -49,7 +49,7 @@ internal sealed class Groups : RowStore
 
     public ReadOnlySpan<Reducer> Reducers => _reducers;
 
-    public override void Add(ReadOnlySpan<Value> row) => Spread(row, 0);
+    public override void Add(ReadOnlySpan<Value> row) => AddToGroups(row, 0);
 
     /// <summary>
     /// Finds or creates the group of a row, and returns its number. None of the row's grouping properties may be a
@@ -59,7 +59,7 @@ internal sealed class Groups : RowStore
     {
         for (int at = 0; at < _inputs.Length; at++)
             _key[at] = row[_inputs[at]];
-        return Find();
+        return FindOrAdd();
     }
 
     public override bool EncodeNext(ByteWriter to)
@@ -97,7 +97,7 @@ internal sealed class Groups : RowStore
         {
             for (int at = 0; at < _key.Length; at++)
                 _key[at] = from.ReadValue();
-            _merged.Add(Find());
+            _merged.Add(FindOrAdd());
             foreach (Reducer reducer in _reducers)
                 reducer.Merge(_merged[^1], ref from);
             return;
@@ -110,21 +110,21 @@ internal sealed class Groups : RowStore
             from.Fail();
     }
 
-    public override bool TryGive(Span<Value> row)
+    public override bool TryGetNext(Span<Value> row)
     {
-        if (_given == _table.Count)
+        if (_emitted == _table.Count)
             return false;
         Span<Value> outputs = row[_firstOutput..];
         for (int at = 0; at < _inputs.Length; at++)
-            outputs[at] = _table[_given][at] is { IsMissing: false } value ? value : Value.Null;
+            outputs[at] = _table[_emitted][at] is { IsMissing: false } value ? value : Value.Null;
         for (int at = 0; at < _reducers.Length; at++)
-            outputs[_inputs.Length + at] = _reducers[at].Result(_given);
+            outputs[_inputs.Length + at] = _reducers[at].Result(_emitted);
         _budget.Count(outputs.Length);
-        _given++;
+        _emitted++;
         return true;
     }
 
-    private void Spread(ReadOnlySpan<Value> row, int from)
+    private void AddToGroups(ReadOnlySpan<Value> row, int from)
     {
         for (int at = from; at < _inputs.Length; at++)
         {
@@ -135,18 +135,18 @@ internal sealed class Groups : RowStore
             for (int item = 0; item < items.Length && _budget.Error is null; item++)
             {
                 _key[at] = items[item];
-                Spread(row, at + 1);
+                AddToGroups(row, at + 1);
             }
             return;
         }
         if (!_budget.Spend(2 + _reducers.Length + Values.BytesOf(_key) / 16))
             return;
-        int group = Find();
+        int group = FindOrAdd();
         foreach (Reducer reducer in _reducers)
             reducer.Add(group, row);
     }
 
-    private int Find()
+    private int FindOrAdd()
     {
         if (_key.Length == 0 && _table.Count > 0)
             return 0;
@@ -154,7 +154,7 @@ internal sealed class Groups : RowStore
         if (!isNew)
             return group;
         foreach (Reducer reducer in _reducers)
-            reducer.Open();
+            reducer.AddGroup();
         _budget.CheckGroups(_table.Count);
         return group;
     }

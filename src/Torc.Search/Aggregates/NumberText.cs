@@ -12,14 +12,14 @@ internal static class NumberText
 {
     public const int BytesMax = RespDouble.TextBytesMax;
 
-    private const double WholeLimit = 9223372036854775808.0;
+    private const double Int64Limit = 9223372036854775808.0;
 
     public static int Format(double number, Span<byte> to)
     {
         if (!double.IsFinite(number))
             return RespDouble.Format(number, to);
         int length;
-        if (Math.Abs(number) < WholeLimit && Math.Truncate(number) == number)
+        if (Math.Abs(number) < Int64Limit && Math.Truncate(number) == number)
             Check.That(((long)number).TryFormat(to, out length, default, CultureInfo.InvariantCulture));
         else
             Check.That(number.TryFormat(to, out length, "g12", CultureInfo.InvariantCulture));

@@ -20,7 +20,7 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
     /// <summary>For each slot, the cached text of tags, indexed by the tags' dictionary codes.</summary>
     private readonly byte[]?[]?[] _tags = new byte[]?[]?[width];
 
-    private readonly PathWork _pathWork = new();
+    private readonly PathBudget _pathWork = new();
     private readonly Dictionary<Source[], byte[][]?> _fieldsBySources = [];
 
     private long _codesEpoch;
@@ -28,7 +28,7 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
     /// <summary>
     /// Call this before each batch. If the index has reassigned its tag codes, clears the cache and returns true.
     /// </summary>
-    public bool ForgetsCodes(Matches matches)
+    public bool ResetIfCodesChanged(Matches matches)
     {
         if (_codesEpoch == matches.CodesEpoch)
             return false;
@@ -43,21 +43,21 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
         bool isRead = false;
         foreach (Source source in sources)
         {
-            if (source.NeedsRow && !isRead)
+            if (source.NeedsDocument && !isRead)
             {
                 if (matches.Read(id, FieldsOf(sources), out document) is not DocumentRead.Found and var outcome)
                     return outcome;
                 isRead = true;
                 _pathWork.Begin(document);
             }
-            row[source.Slot] = source.NeedsRow ? FromDocument(source, document) : FromPart(source, id, matches);
+            row[source.Slot] = source.NeedsDocument ? FromDocument(source, document) : FromIndex(source, id, matches);
         }
         if (isRead)
             budget.Count(_pathWork.Spent);
         return DocumentRead.Found;
     }
 
-    public Value FromPart(Source source, int id, Matches matches) => source.Kind switch
+    public Value FromIndex(Source source, int id, Matches matches) => source.Kind switch
     {
         SourceKind.Number => matches.Number(id, source.Field!) is var number && double.IsNaN(number) ? Value.Missing : Value.Of(number),
         SourceKind.Text or SourceKind.LowerText => TextOf(source, id, matches),
@@ -73,9 +73,9 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
     {
         if (_fieldsBySources.TryGetValue(sources, out byte[][]? fields))
             return fields;
-        return _fieldsBySources[sources] = sources.Any(static source => source.Kind == SourceKind.Everything)
+        return _fieldsBySources[sources] = sources.Any(static source => source.Kind == SourceKind.AllFields)
             ? null
-            : [.. sources.Where(static source => source.NeedsRow).Select(static source => source.Path!.Name)];
+            : [.. sources.Where(static source => source.NeedsDocument).Select(static source => source.Path!.Name)];
     }
 
     private Value TextOf(Source source, int id, Matches matches)
@@ -99,7 +99,7 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
     private Value FromDocument(Source source, Document document)
     {
         budget.CountBytes(document.Bytes.Length + 64);
-        if (source.Kind == SourceKind.Everything)
+        if (source.Kind == SourceKind.AllFields)
         {
             var pairs = new List<Value>();
             foreach (Document.Pair pair in document)
@@ -117,7 +117,7 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
             return first.IsEmpty ? Value.Missing : first[0] == 'n' ? Value.Null
                 : RespDouble.TryParse(first, out double number) ? Value.Of(number) : Value.Of(first.ToArray());
         text.Clear();
-        return document.TryWrite(source.Path!, source.Kind == SourceKind.Shown ? dialect : 2, _pathWork, text)
+        return document.TryWrite(source.Path!, source.Kind == SourceKind.Formatted ? dialect : 2, _pathWork, text)
             ? Value.Of(text.Written.ToArray())
             : Value.Missing;
     }

@@ -6,7 +6,7 @@ internal readonly record struct SortKey(int Slot, bool IsDescending = false)
     public int Compare(in Value left, in Value right)
     {
         int order = left.IsNumber && right.IsNumber ? left.Number.CompareTo(right.Number) : Values.Compare(left, right);
-        return IsDescending && !left.IsNothing && !right.IsNothing ? -order : order;
+        return IsDescending && !left.IsNullOrMissing && !right.IsNullOrMissing ? -order : order;
     }
 }
 
@@ -21,17 +21,17 @@ internal sealed class RowOrder(SortKey[] keys)
     public int[] Slots { get; } = [.. keys.Select(key => key.Slot)];
 
     /// <summary>Compares an incoming row with a stored row by the first <paramref name="count"/> keys.</summary>
-    public int ComparePassing(ReadOnlySpan<Value> row, ReadOnlySpan<Value> kept, int count)
+    public int CompareIncoming(ReadOnlySpan<Value> row, ReadOnlySpan<Value> stored, int count)
     {
         for (int at = 0; at < count; at++)
         {
-            if (keys[at].Compare(row[keys[at].Slot], kept[at]) is not 0 and var order)
+            if (keys[at].Compare(row[keys[at].Slot], stored[at]) is not 0 and var order)
                 return order;
         }
         return 0;
     }
 
-    public int CompareKept(ReadOnlySpan<Value> left, ReadOnlySpan<Value> right)
+    public int CompareStored(ReadOnlySpan<Value> left, ReadOnlySpan<Value> right)
     {
         for (int at = 0; at < keys.Length; at++)
         {

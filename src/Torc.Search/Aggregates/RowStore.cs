@@ -21,11 +21,11 @@ internal abstract class RowStore
     public abstract void MergeNext(ref ByteReader from, bool isFirst);
 
     /// <summary>
-    /// Does one step of the preparation for <see cref="TryGive"/>, such as sorting. Returns false if it must be called
+    /// Does one step of the preparation for <see cref="TryGetNext"/>, such as sorting. Returns false if it must be called
     /// again.
     /// </summary>
-    public virtual bool Settle() => true;
+    public virtual bool PrepareOutput() => true;
 
     /// <summary>Writes the next output row into its slots. Returns false if there are no more rows.</summary>
-    public abstract bool TryGive(Span<Value> row);
+    public abstract bool TryGetNext(Span<Value> row);
 }

@@ -17,7 +17,7 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
     private readonly long _capacity = count > long.MaxValue - offset ? long.MaxValue : offset + count;
     private readonly List<Value[]> _rows = [];
     private int _sorted, _encoded = -1;
-    private long _given = offset;
+    private long _nextOutput = offset;
 
     /// <summary>The number of input rows, including discarded ones.</summary>
     public long Seen { get; private set; }
@@ -26,9 +26,9 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
     /// If the row's first <paramref name="keys"/> sort keys show that it is beyond the limit, counts it as seen and
     /// returns true.
     /// </summary>
-    public bool TryPassOver(ReadOnlySpan<Value> row, int keys)
+    public bool TrySkip(ReadOnlySpan<Value> row, int keys)
     {
-        if (_rows.Count < _capacity || (_capacity > 0 && order.ComparePassing(row, _rows[0], keys) <= 0))
+        if (_rows.Count < _capacity || (_capacity > 0 && order.CompareIncoming(row, _rows[0], keys) <= 0))
             return false;
         Seen++;
         return true;
@@ -36,7 +36,7 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
 
     public override void Add(ReadOnlySpan<Value> row)
     {
-        if (TryPassOver(row, order.Keys.Length))
+        if (TrySkip(row, order.Keys.Length))
             return;
         Seen++;
         var kept = new Value[slots.Length];
@@ -72,7 +72,7 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
         Offer(kept);
     }
 
-    public override bool Settle()
+    public override bool PrepareOutput()
     {
         int last = _rows.Count - 1 - _sorted;
         if (last <= 0)
@@ -80,19 +80,19 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
         Value[] moved = _rows[last];
         _rows[last] = _rows[0];
         _sorted++;
-        Sink(moved, last);
+        SiftDown(moved, last);
         return false;
     }
 
-    public override bool TryGive(Span<Value> row)
+    public override bool TryGetNext(Span<Value> row)
     {
-        if (_given >= _rows.Count)
+        if (_nextOutput >= _rows.Count)
             return false;
-        Value[] kept = _rows[(int)_given];
-        _rows[(int)_given++] = [];
+        Value[] kept = _rows[(int)_nextOutput];
+        _rows[(int)_nextOutput++] = [];
         for (int at = 0; at < slots.Length; at++)
             row[slots[at]] = kept[at];
-        budget.Keep(-RowBytes - Values.BytesOf(kept));
+        budget.AddMemory(-RowBytes - Values.BytesOf(kept));
         return true;
     }
 
@@ -100,22 +100,22 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
     {
         if (_rows.Count < _capacity)
         {
-            Rise(kept);
+            SiftUp(kept);
             budget.CheckRows(_rows.Count);
         }
         else if (_capacity > 0 && IsBefore(kept, _rows[0]))
         {
-            budget.Keep(-RowBytes - Values.BytesOf(_rows[0]));
-            Sink(kept, _rows.Count);
+            budget.AddMemory(-RowBytes - Values.BytesOf(_rows[0]));
+            SiftDown(kept, _rows.Count);
         }
         else
         {
             return;
         }
-        budget.Keep(RowBytes + Values.BytesOf(kept));
+        budget.AddMemory(RowBytes + Values.BytesOf(kept));
     }
 
-    private void Rise(Value[] kept)
+    private void SiftUp(Value[] kept)
     {
         int at = _rows.Count;
         _rows.Add(kept);
@@ -125,7 +125,7 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
     }
 
     /// <summary>Replaces the root of a heap of <paramref name="size"/> rows, and restores the heap order.</summary>
-    private void Sink(Value[] kept, int size)
+    private void SiftDown(Value[] kept, int size)
     {
         int at = 0;
         for (int child; (child = at * 2 + 1) < size; at = child)
@@ -142,6 +142,6 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
     private bool IsBefore(Value[] left, Value[] right)
     {
         budget.Count(4 + (left.Length > 0 ? left[0].Text.Length / 256 : 0));
-        return order.CompareKept(left, right) < 0;
+        return order.CompareStored(left, right) < 0;
     }
 }

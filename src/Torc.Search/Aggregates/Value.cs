@@ -23,7 +23,7 @@ public readonly struct Value
 {
     private const int OwnBytes = 16, ArrayBytes = 24;
 
-    private static readonly object NullMark = new(), NumberMark = new();
+    private static readonly object NullTag = new(), NumberTag = new();
 
     private readonly object? _content;
 
@@ -38,16 +38,16 @@ public readonly struct Value
 
     public static Value Missing => default;
 
-    public static Value Null => new(NullMark, 0);
+    public static Value Null => new(NullTag, 0);
 
     public ValueKind Kind => IsNumber ? ValueKind.Number : IsText ? ValueKind.Text : IsMissing ? ValueKind.Missing : IsList ? ValueKind.List : ValueKind.Null;
 
     public bool IsMissing => _content is null;
 
     /// <summary>Whether the value is null or missing.</summary>
-    public bool IsNothing => _content is null || _content == NullMark;
+    public bool IsNullOrMissing => _content is null || _content == NullTag;
 
-    public bool IsNumber => _content == NumberMark;
+    public bool IsNumber => _content == NumberTag;
 
     public bool IsText => _content is not null && _content.GetType() == typeof(byte[]);
 
@@ -68,7 +68,7 @@ public readonly struct Value
     /// <summary>The value's memory size, assuming that its arrays are not shared.</summary>
     public long Bytes => OwnBytes + (IsText ? ArrayBytes + Text.Length : IsList ? (long)_number : 0);
 
-    public static Value Of(double number) => new(NumberMark, number);
+    public static Value Of(double number) => new(NumberTag, number);
 
     public static Value Of(bool truth) => Of(truth ? 1.0 : 0.0);
 

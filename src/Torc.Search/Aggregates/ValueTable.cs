@@ -14,7 +14,7 @@ internal sealed class ValueTable(int width, Budget budget)
     /// <summary>
     /// Open addressing, at most half full. A bucket has a tuple's number plus one, or 0 if it is empty.
     /// </summary>
-    private int[] _places = new int[8];
+    private int[] _buckets = new int[8];
 
     public int Count { get; private set; }
 
@@ -22,37 +22,37 @@ internal sealed class ValueTable(int width, Budget budget)
 
     public int NumberOf(ReadOnlySpan<Value> tuple, out bool isNew)
     {
-        ulong full = 0;
+        ulong fullHash = 0;
         foreach (ref readonly Value value in tuple)
-            full = Values.Hash(value, full);
-        uint hash = (uint)full;
-        int mask = _places.Length - 1, place = (int)hash & mask;
-        for (int number; (number = _places[place] - 1) >= 0; place = (place + 1) & mask)
+            fullHash = Values.Hash(value, fullHash);
+        uint hash = (uint)fullHash;
+        int mask = _buckets.Length - 1, bucket = (int)hash & mask;
+        for (int number; (number = _buckets[bucket] - 1) >= 0; bucket = (bucket + 1) & mask)
         {
             isNew = false;
             if (_hashes[number] == hash && AreSame(this[number], tuple))
                 return number;
         }
         isNew = true;
-        return Append(tuple, hash, place);
+        return Append(tuple, hash, bucket);
     }
 
-    private static bool AreSame(ReadOnlySpan<Value> one, ReadOnlySpan<Value> other)
+    private static bool AreSame(ReadOnlySpan<Value> left, ReadOnlySpan<Value> right)
     {
-        for (int at = 0; at < one.Length; at++)
+        for (int at = 0; at < left.Length; at++)
         {
-            if (!Values.AreSame(one[at], other[at]))
+            if (!Values.AreSame(left[at], right[at]))
                 return false;
         }
         return true;
     }
 
-    private int Append(ReadOnlySpan<Value> tuple, uint hash, int place)
+    private int Append(ReadOnlySpan<Value> tuple, uint hash, int bucket)
     {
         tuple.CopyTo(_values.AsSpan(Count * width));
         _hashes[Count] = hash;
-        _places[place] = ++Count;
-        budget.Keep(EntryBytes + Values.BytesOf(tuple));
+        _buckets[bucket] = ++Count;
+        budget.AddMemory(EntryBytes + Values.BytesOf(tuple));
         budget.Count(10);
         if (Count == _hashes.Length)
             Grow();
@@ -63,14 +63,14 @@ internal sealed class ValueTable(int width, Budget budget)
     {
         Array.Resize(ref _values, _values.Length * 2);
         Array.Resize(ref _hashes, _hashes.Length * 2);
-        _places = new int[_places.Length * 2];
-        int mask = _places.Length - 1;
+        _buckets = new int[_buckets.Length * 2];
+        int mask = _buckets.Length - 1;
         for (int number = 0; number < Count; number++)
         {
-            int place = (int)_hashes[number] & mask;
-            while (_places[place] != 0)
-                place = (place + 1) & mask;
-            _places[place] = number + 1;
+            int bucket = (int)_hashes[number] & mask;
+            while (_buckets[bucket] != 0)
+                bucket = (bucket + 1) & mask;
+            _buckets[bucket] = number + 1;
         }
         budget.Count(Count);
     }

@@ -25,13 +25,13 @@ internal static class Values
             return left.Text.SequenceCompareTo(right.Text);
         if (!left.IsList || !right.IsList)
             return RankOf(left) - RankOf(right);
-        ReadOnlySpan<Value> one = left.Items, other = right.Items;
-        for (int at = 0; at < Math.Min(one.Length, other.Length); at++)
+        ReadOnlySpan<Value> leftItems = left.Items, rightItems = right.Items;
+        for (int at = 0; at < Math.Min(leftItems.Length, rightItems.Length); at++)
         {
-            if (Compare(one[at], other[at]) is not 0 and var order)
+            if (Compare(leftItems[at], rightItems[at]) is not 0 and var order)
                 return order;
         }
-        return one.Length - other.Length;
+        return leftItems.Length - rightItems.Length;
     }
 
     public static bool AreSame(in Value left, in Value right) => left.IsText && right.IsText ? left.Text.SequenceEqual(right.Text) : Compare(left, right) == 0;

@@ -34,36 +34,36 @@ internal sealed class ArgumentReader(CommandBuffer command, int first)
             throw Expected(word);
     }
 
-    public ReadOnlySpan<byte> Bytes(string what) => AtEnd ? throw Expected(what) : command[At++];
+    public ReadOnlySpan<byte> Bytes(string description) => AtEnd ? throw Expected(description) : command[At++];
 
     /// <summary>Reads a name or another short string.</summary>
-    public string Text(string what) =>
-        Peek.Length > TextBytesMax ? throw Expected($"{what} of at most {TextBytesMax} bytes") : Encoding.UTF8.GetString(Bytes(what));
+    public string Text(string description) =>
+        Peek.Length > TextBytesMax ? throw Expected($"{description} of at most {TextBytesMax} bytes") : Encoding.UTF8.GetString(Bytes(description));
 
-    public long Integer(string what, long min, long max)
+    public long Integer(string description, long min, long max)
     {
         if (!long.TryParse(Peek, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long value) || value < min || value > max)
-            throw Expected($"{what}, an integer from {min} to {max}");
+            throw Expected($"{description}, an integer from {min} to {max}");
         At++;
         return value;
     }
 
-    public double Number(string what)
+    public double Number(string description)
     {
         if (!RespDouble.TryParse(Peek, out double value) || double.IsNaN(value))
-            throw Expected($"{what}, a number");
+            throw Expected($"{description}, a number");
         At++;
         return value;
     }
 
-    public double Number(string what, double min, double max) =>
-        RespDouble.TryParse(Peek, out double value) && value >= min && value <= max ? Number(what) : throw Expected($"{what}, a number from {min} to {max}");
+    public double Number(string description, double min, double max) =>
+        RespDouble.TryParse(Peek, out double value) && value >= min && value <= max ? Number(description) : throw Expected($"{description}, a number from {min} to {max}");
 
     /// <summary>Reads a count, and checks that at least that many arguments follow.</summary>
-    public int Count(string what) => (int)Integer($"the count of {what}", 0, Math.Max(0, command.Count - At - 1));
+    public int Count(string description) => (int)Integer($"the count of {description}", 0, Math.Max(0, command.Count - At - 1));
 
     /// <summary>Reads an enum member by its name, ignoring case.</summary>
-    public T Choice<T>(string what)
+    public T Choice<T>(string description)
         where T : struct, Enum
     {
         foreach (T value in Enum.GetValues<T>())
@@ -71,11 +71,11 @@ internal sealed class ArgumentReader(CommandBuffer command, int first)
             if (Take(value.ToString()))
                 return value;
         }
-        throw Expected($"{what}: {string.Join(", ", Enum.GetNames<T>()).ToUpperInvariant()}");
+        throw Expected($"{description}: {string.Join(", ", Enum.GetNames<T>()).ToUpperInvariant()}");
     }
 
     public SearchException Unknown() => new($"ERR Unknown argument `{SearchException.Quote(Peek)}` at position {At}");
 
-    public SearchException Expected(string what) =>
-        new($"ERR Bad arguments at position {At}: expected {what}, found {(AtEnd ? "the end" : $"`{SearchException.Quote(Peek)}`")}");
+    public SearchException Expected(string description) =>
+        new($"ERR Bad arguments at position {At}: expected {description}, found {(AtEnd ? "the end" : $"`{SearchException.Quote(Peek)}`")}");
 }

@@ -55,10 +55,10 @@ public sealed record Field(int Number, string Name, FieldPath Path, FieldType Ty
     /// Whether this is a SQL column that is neither indexed nor stored in the index, so that the index accepts any
     /// value for it.
     /// </summary>
-    public bool IsOnlyDeclared => Declaration is not null && !IsIndexed && !IsKept;
+    public bool IsOnlyDeclared => Declaration is not null && !IsIndexed && !IsStored;
 
     /// <summary>
     /// Whether the index stores the field's values, so that sorts and aggregations need not read the document.
     /// </summary>
-    public bool IsKept => Type is FieldType.Tag or FieldType.Numeric or FieldType.Geo || (Type == FieldType.Text && IsSortable);
+    public bool IsStored => Type is FieldType.Tag or FieldType.Numeric or FieldType.Geo || (Type == FieldType.Text && IsSortable);
 }

@@ -82,7 +82,7 @@ public sealed class IndexDefinition
     /// <summary>
     /// Whether the index may omit valid documents that match its prefix and type, because of SKIPINITIALSCAN or FILTER.
     /// </summary>
-    public bool IsChoosy => SkipsInitialScan || FilterText is not null;
+    public bool MayOmitDocuments => SkipsInitialScan || FilterText is not null;
 
     /// <summary>
     /// An option that older nodes (below cluster feature level 7) cannot parse, or null if the definition has none.
@@ -214,8 +214,8 @@ public sealed class IndexDefinition
 
     /// <summary>Refuses a new field whose path cannot be evaluated. A stored definition must load regardless.</summary>
     private IndexDefinition CheckPaths(int firstNew) =>
-        _fields.Skip(firstNew).FirstOrDefault(static added => added.Path.Refusal is not null) is { } refused
-            ? throw new SearchException(refused.Path.Refusal!)
+        _fields.Skip(firstNew).FirstOrDefault(static added => added.Path.FilterError is not null) is { } refused
+            ? throw new SearchException(refused.Path.FilterError!)
             : this;
 
     private IndexDefinition WithSynonyms(CommandBuffer command)

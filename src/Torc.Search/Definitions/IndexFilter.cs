@@ -29,7 +29,7 @@ internal sealed class IndexFilter
     /// <summary>The path of each field that the expression uses. The entry for <c>__key</c> is null.</summary>
     public FieldPath?[] Paths { get; }
 
-    public bool Accepts(ReadOnlySpan<byte> key, Document document, PathWork work, ByteWriter scratch)
+    public bool Accepts(ReadOnlySpan<byte> key, Document document, PathBudget work, ByteWriter scratch)
     {
         var values = new Value[Paths.Length];
         for (int index = 0; index < values.Length; index++)

@@ -24,9 +24,9 @@ public sealed class SearchException(string message) : Exception(message)
             (parsed, error) = (parse(), null);
             return true;
         }
-        catch (SearchException refusal)
+        catch (SearchException exception)
         {
-            (parsed, error) = (null, refusal.Message);
+            (parsed, error) = (null, exception.Message);
             return false;
         }
     }

@@ -11,7 +11,7 @@ public enum DocumentRead
     /// <summary>
     /// The row is on disk. The source has started to fetch it, so the query must retry in a later step.
     /// </summary>
-    NotNow,
+    Pending,
 }
 
 /// <summary>
@@ -70,7 +70,7 @@ public readonly ref struct Document
     /// JSON, dialects 1 and 2 return the first match, with strings unquoted and Booleans as 1 or 0. Dialect 3 and later
     /// return an array of all matches.
     /// </summary>
-    public bool TryWrite(FieldPath path, int dialect, PathWork work, ByteWriter to)
+    public bool TryWrite(FieldPath path, int dialect, PathBudget work, ByteWriter to)
     {
         if (!IsJson)
         {
@@ -92,9 +92,9 @@ public readonly ref struct Document
                 to.Write(first[0] == 't' ? "1"u8 : first[0] == 'f' ? "0"u8 : first);
             return true;
         }
-        for (byte before = (byte)'['; values.Remaining > 0; before = (byte)',')
+        for (byte delimiter = (byte)'['; values.Remaining > 0; delimiter = (byte)',')
         {
-            to.WriteByte(before);
+            to.WriteByte(delimiter);
             to.Write(values.ReadBlob());
         }
         to.WriteByte((byte)']');

@@ -19,7 +19,7 @@ public sealed class FieldPath
     /// The number of streamed bytes that cost one step of the work budget. Building a tree is more expensive, and costs
     /// one step per byte.
     /// </summary>
-    private const int ReadBytesOfStep = 8;
+    private const int ReadBytesPerStep = 8;
 
     private readonly Step[]? _steps;
     private readonly DocumentPath? _path;
@@ -36,8 +36,8 @@ public sealed class FieldPath
     /// <summary><see cref="Text"/> encoded as UTF-8.</summary>
     public byte[] Name { get; }
 
-    /// <inheritdoc cref="DocumentPath.Refusal"/>
-    public string? Refusal => _path?.Refusal;
+    /// <inheritdoc cref="DocumentPath.FilterError"/>
+    public string? FilterError => _path?.FilterError;
 
     /// <inheritdoc cref="DocumentPath.NeedsLevel7"/>
     public bool NeedsLevel7 => _path is { NeedsLevel7: true };
@@ -67,14 +67,14 @@ public sealed class FieldPath
     /// malformed.
     /// </summary>
     /// <exception cref="SearchException">The work budget is exhausted, or the document exceeds a limit.</exception>
-    public bool TrySelect(ReadOnlySpan<byte> json, PathWork work, ByteWriter to)
+    public bool TrySelect(ReadOnlySpan<byte> json, PathBudget work, ByteWriter to)
     {
         int before = to.Length;
         return TrySelectExactly(json, work, to)
             && (to.Length > before || Fallback is null || Fallback.TrySelectExactly(json, work, to));
     }
 
-    private bool TrySelectExactly(ReadOnlySpan<byte> json, PathWork work, ByteWriter to)
+    private bool TrySelectExactly(ReadOnlySpan<byte> json, PathBudget work, ByteWriter to)
     {
         try
         {
@@ -86,7 +86,7 @@ public sealed class FieldPath
             var reader = new Utf8JsonReader(json, LooseJson.Options);
             if (reader.Read())
                 Follow(ref reader, json, _steps, false, to);
-            work.Spend(reader.BytesConsumed / ReadBytesOfStep);
+            work.Spend(reader.BytesConsumed / ReadBytesPerStep);
             return true;
         }
         catch (Exception failure) when (failure is JsonException or InvalidOperationException)
@@ -115,10 +115,10 @@ public sealed class FieldPath
     }
 
     /// <summary>
-    /// Applies the steps to the value that starts at the reader's current token. If <paramref name="readsOn"/> is set,
+    /// Applies the steps to the value that starts at the reader's current token. If <paramref name="readToEnd"/> is set,
     /// the reader is left on the value's last token. Otherwise it stops as soon as no more matches are possible.
     /// </summary>
-    private static void Follow(ref Utf8JsonReader reader, ReadOnlySpan<byte> json, ReadOnlySpan<Step> steps, bool readsOn, ByteWriter to)
+    private static void Follow(ref Utf8JsonReader reader, ReadOnlySpan<byte> json, ReadOnlySpan<Step> steps, bool readToEnd, ByteWriter to)
     {
         if (steps.IsEmpty)
         {
@@ -131,10 +131,10 @@ public sealed class FieldPath
         if (!isObject && reader.TokenType != JsonTokenType.StartArray)
             return;
         Step step = steps[0];
-        bool isAny = step is { Name: null, Index: < 0 };
+        bool isWildcard = step is { Name: null, Index: < 0 };
         for (int index = 0; reader.Read() && reader.TokenType is not (JsonTokenType.EndObject or JsonTokenType.EndArray); index++)
         {
-            bool isChosen = isAny || (isObject ? step.Name is not null && reader.ValueTextEquals(step.Name) : index == step.Index);
+            bool isChosen = isWildcard || (isObject ? step.Name is not null && reader.ValueTextEquals(step.Name) : index == step.Index);
             if (isObject)
                 reader.Read();
             if (!isChosen)
@@ -142,8 +142,8 @@ public sealed class FieldPath
                 reader.Skip();
                 continue;
             }
-            Follow(ref reader, json, steps[1..], readsOn || isAny, to);
-            if (!readsOn && !isAny)
+            Follow(ref reader, json, steps[1..], readToEnd || isWildcard, to);
+            if (!readToEnd && !isWildcard)
                 return;
         }
     }
@@ -152,7 +152,7 @@ public sealed class FieldPath
     /// Evaluates the path on a parsed tree. The bytes of the selected values are also charged to the budget, because
     /// the caller reads them again.
     /// </summary>
-    private void SelectInTree(ReadOnlySpan<byte> json, PathWork work, ByteWriter to)
+    private void SelectInTree(ReadOnlySpan<byte> json, PathBudget work, ByteWriter to)
     {
         work.Spend(json.Length);
         using var compact = new ByteWriter(json.Length);

@@ -8,9 +8,9 @@ namespace Torc.Search.Documents;
 /// The limit grows with the document's length, so a batch that is bounded in bytes is also bounded in time. The limit
 /// depends on nothing else, so all replicas reject the same documents.
 /// </summary>
-public sealed class PathWork
+public sealed class PathBudget
 {
-    private const long StepsMin = 16_384, StepsOfByte = 128, StepsMax = 32_000_000;
+    private const long StepsMin = 16_384, StepsPerByte = 128, StepsMax = 32_000_000;
 
     private long _limit;
 
@@ -19,9 +19,9 @@ public sealed class PathWork
     internal long Left => _limit - Spent;
 
     /// <summary>Resets the budget for a new document.</summary>
-    public PathWork Begin(Document document)
+    public PathBudget Begin(Document document)
     {
-        (_limit, Spent) = (Math.Min(StepsMin + (document.Bytes.Length * StepsOfByte), StepsMax), 0);
+        (_limit, Spent) = (Math.Min(StepsMin + (document.Bytes.Length * StepsPerByte), StepsMax), 0);
         return this;
     }
 

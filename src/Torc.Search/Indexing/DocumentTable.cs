@@ -22,12 +22,12 @@ internal sealed class DocumentTable(ulong seed)
 {
     private const int BytesPerDocument = 47;
 
-    private readonly Column<Stamp> _stamps = new();
+    private readonly Column<Entry> _entries = new();
     private readonly Column<ushort> _partitions = new();
     private readonly Column<long> _expiries = new();
 
     /// <summary>For each page of IDs, the sequence number of its latest insert.</summary>
-    private readonly Column<long> _pageBirths = new();
+    private readonly Column<long> _pageLastInsert = new();
 
     /// <summary>
     /// For each partition, its document count and the insert sequence number at which it was last dropped
@@ -40,49 +40,49 @@ internal sealed class DocumentTable(ulong seed)
     /// <summary>The IDs in use, including those of dropped partitions that have not been freed yet.</summary>
     public Bits Used { get; } = new();
 
-    public PartitionSet Held { get; } = new();
+    public PartitionSet Partitions { get; } = new();
 
     /// <summary>An exclusive upper bound on all partition numbers that the table has ever contained.</summary>
     public int PartitionsEnd => _byPartition.Length;
 
     public int Count { get; private set; }
 
-    public long Births { get; private set; }
+    public long LastInsert { get; private set; }
 
     /// <summary>Whether documents of dropped partitions are still waiting to be freed.</summary>
-    public bool HasDoomed => Count < Used.Count;
+    public bool HasDropped => Count < Used.Count;
 
     public long Bytes => (long)Used.Count * BytesPerDocument + Keys.Bytes;
 
-    public DocumentVersion Version(int id) => _stamps[id].Version;
+    public DocumentVersion Version(int id) => _entries[id].Version;
 
     /// <summary>A hash of key and version, the same on every node.</summary>
-    public ulong Mark(int id) => _stamps[id].Mark;
+    public ulong Digest(int id) => _entries[id].Digest;
 
     public int Partition(int id) => _partitions[id];
 
     /// <summary>The low 32 bits of the index's update counter at the document's last update.</summary>
-    public ref uint Change(int id) => ref _stamps.At(id).Change;
+    public ref uint LastUpdate(int id) => ref _entries.At(id).LastUpdate;
 
-    public bool IsDoomed(int id) => HasDoomed && _stamps[id].Born <= _byPartition[_partitions[id]].Floor;
+    public bool IsDropped(int id) => HasDropped && _entries[id].InsertSequence <= _byPartition[_partitions[id]].Floor;
 
-    public void Approach(int id)
+    public void Prefetch(int id)
     {
-        _stamps.Approach(id);
-        _expiries.Approach(id);
+        _entries.Prefetch(id);
+        _expiries.Prefetch(id);
     }
 
     public int FindOrAdd(ReadOnlySpan<byte> key, int partition)
     {
         int id = Keys.FindOrAdd(key, out bool isNew);
-        if (!isNew && !IsDoomed(id))
+        if (!isNew && !IsDropped(id))
             return id;
         if (partition >= _byPartition.Length)
             Array.Resize(ref _byPartition, (partition | 63) + 1);
-        Held.Add(partition);
+        Partitions.Add(partition);
         _byPartition[partition].Count++;
         _partitions.At(id) = (ushort)partition;
-        _stamps.At(id).Born = _pageBirths.At(id >> Paging.Shift) = ++Births;
+        _entries.At(id).InsertSequence = _pageLastInsert.At(id >> Paging.Shift) = ++LastInsert;
         Used.Add(id);
         Count++;
         return id;
@@ -90,20 +90,20 @@ internal sealed class DocumentTable(ulong seed)
 
     public void SetVersion(int id, ReadOnlySpan<byte> key, DocumentVersion version, long expiresAtMs)
     {
-        ref Stamp stamp = ref _stamps.At(id);
-        stamp.Version = version;
-        stamp.Mark = StableHash.Combine(StableHash.Hash64(key, version.High), version.Low);
+        ref Entry entry = ref _entries.At(id);
+        entry.Version = version;
+        entry.Digest = StableHash.Combine(StableHash.Hash64(key, version.High), version.Low);
         if (expiresAtMs != 0 || _expiries.Page(id) is not null)
             _expiries.At(id) = expiresAtMs;
     }
 
     public void Remove(int id)
     {
-        if (!IsDoomed(id))
+        if (!IsDropped(id))
         {
             Count--;
             if (--_byPartition[_partitions[id]].Count == 0)
-                Held.Remove(_partitions[id]);
+                Partitions.Remove(_partitions[id]);
         }
         Used.Remove(id);
         Keys.Remove(id);
@@ -112,26 +112,26 @@ internal sealed class DocumentTable(ulong seed)
     /// <summary>
     /// Hides all documents of a partition, which are freed later. Returns false if the partition has no documents.
     /// </summary>
-    public bool Doom(int partition)
+    public bool DropPartition(int partition)
     {
-        if (!Held.Contains(partition))
+        if (!Partitions.Contains(partition))
             return false;
         Count -= _byPartition[partition].Count;
-        _byPartition[partition] = (0, Births);
-        Held.Remove(partition);
+        _byPartition[partition] = (0, LastInsert);
+        Partitions.Remove(partition);
         return true;
     }
 
     /// <summary>
     /// Removes from the window the documents that are expired, dropped, in other partitions, or inserted after sequence
-    /// number <paramref name="births"/>. Returns the cost in work units.
+    /// number <paramref name="lastInsert"/>. Returns the cost in work units.
     /// </summary>
     /// <param name="partitions">The partitions that the query covers, or null for all.</param>
-    public int KeepVisible(Window window, PartitionSet? partitions, long nowMs, long births)
+    public int KeepVisible(Window window, PartitionSet? partitions, long nowMs, long lastInsert)
     {
         long[]? expiries = _expiries.Page(window.Start);
-        bool looksAtBirths = HasDoomed || _pageBirths[window.Start >> Paging.Shift] > births;
-        if (partitions is null && expiries is null && !looksAtBirths)
+        bool checksSequence = HasDropped || _pageLastInsert[window.Start >> Paging.Shift] > lastInsert;
+        if (partitions is null && expiries is null && !checksSequence)
             return 0;
         int seen = 0;
         foreach (int id in window)
@@ -139,7 +139,7 @@ internal sealed class DocumentTable(ulong seed)
             seen++;
             bool isHidden = (partitions is not null && !partitions.Contains(_partitions[id]))
                 || (expiries?[id & Paging.Mask] is long expiry and not 0 && expiry <= nowMs)
-                || (looksAtBirths && (_stamps[id].Born > births || IsDoomed(id)));
+                || (checksSequence && (_entries[id].InsertSequence > lastInsert || IsDropped(id)));
             if (isHidden)
                 window.Remove(id);
         }
@@ -147,11 +147,11 @@ internal sealed class DocumentTable(ulong seed)
     }
 
     [StructLayout(LayoutKind.Sequential, Pack = 4)]
-    private struct Stamp
+    private struct Entry
     {
         public DocumentVersion Version;
-        public ulong Mark;
-        public long Born;
-        public uint Change;
+        public ulong Digest;
+        public long InsertSequence;
+        public uint LastUpdate;
     }
 }

@@ -21,7 +21,7 @@ internal abstract class FieldIndex(Field field)
     public virtual OrderedIndex? Order => null;
 
     /// <summary>The original text of values that cannot be recovered from the other index structures.</summary>
-    public KeptTexts? Texts { get; protected init; }
+    public StoredTexts? Texts { get; protected init; }
 
     public abstract long Bytes { get; }
 
@@ -29,15 +29,15 @@ internal abstract class FieldIndex(Field field)
     public abstract string Expected { get; }
 
     /// <summary>Prefetches the document's entries into the CPU cache before they are updated.</summary>
-    public virtual void Approach(int id) => Texts?.Lists.Approach(id);
+    public virtual void Prefetch(int id) => Texts?.Lists.Prefetch(id);
 
     /// <summary>
     /// Replaces a document's values with the given length-prefixed values, or removes them if the span is empty.
     /// Returns false if a value is invalid, and the caller must then remove the values.
     /// </summary>
-    public abstract bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake);
+    public abstract bool TrySet(int id, ReadOnlySpan<byte> values, IndexingContext context);
 
     /// <summary>Returns the ordered-index entry for a document that has no indexed value in this field.</summary>
     protected Extremes WithoutValue(int id) =>
-        Extremes.Of(Unindexed.Contains(id) ? Oddities.Unindexed : Oddities.Missing);
+        Extremes.Of(Unindexed.Contains(id) ? ValueFlags.Unindexed : ValueFlags.Missing);
 }

@@ -9,7 +9,7 @@ namespace Torc.Search.Indexing;
 internal sealed class GeoField : FieldIndex
 {
     public GeoField(Field field, ulong seed)
-        : base(field) => Texts = new KeptTexts(seed);
+        : base(field) => Texts = new StoredTexts(seed);
 
     public DoubleColumn Longitudes { get; } = new();
 
@@ -19,23 +19,23 @@ internal sealed class GeoField : FieldIndex
 
     public override string Expected => "a longitude and a latitude, separated by a comma";
 
-    public override bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake)
+    public override bool TrySet(int id, ReadOnlySpan<byte> values, IndexingContext context)
     {
-        intake.Numbers.Clear();
-        intake.MoreNumbers.Clear();
+        context.Numbers.Clear();
+        context.MoreNumbers.Clear();
         for (var reader = new ByteReader(values); reader.Remaining > 0;)
         {
             ReadOnlySpan<byte> point = reader.ReadBlob().Trim(" \""u8);
-            int between = point.IndexOfAny(", "u8);
-            if (between < 0 || !NumericField.TryParse(point[..between], out double longitude) || Math.Abs(longitude) > 180
-                || !NumericField.TryParse(point[between..].TrimStart(", "u8), out double latitude) || Math.Abs(latitude) > 90)
+            int separator = point.IndexOfAny(", "u8);
+            if (separator < 0 || !NumericField.TryParse(point[..separator], out double longitude) || Math.Abs(longitude) > 180
+                || !NumericField.TryParse(point[separator..].TrimStart(", "u8), out double latitude) || Math.Abs(latitude) > 90)
                 return false;
-            intake.Numbers.Add(longitude);
-            intake.MoreNumbers.Add(latitude);
+            context.Numbers.Add(longitude);
+            context.MoreNumbers.Add(latitude);
         }
-        Longitudes.Set(id, CollectionsMarshal.AsSpan(intake.Numbers));
-        Latitudes.Set(id, CollectionsMarshal.AsSpan(intake.MoreNumbers));
-        Texts!.Set(id, values, intake.Terms);
+        Longitudes.Set(id, CollectionsMarshal.AsSpan(context.Numbers));
+        Latitudes.Set(id, CollectionsMarshal.AsSpan(context.MoreNumbers));
+        Texts!.Set(id, values, context.Terms);
         return true;
     }
 }

@@ -16,10 +16,10 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
     /// <summary>A longer document is not indexed.</summary>
     public const int DocumentBytesMax = 16 * 1024 * 1024;
 
-    private const int WorkOfRemoval = 50;
+    private const int WorkPerRemoval = 50;
 
-    private readonly Intake _intake = new();
-    private int _swept;
+    private readonly IndexingContext _context = new();
+    private int _sweepCursor;
 
     public IndexDefinition Definition => Contents.Definition;
 
@@ -32,7 +32,7 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
     public long Bytes => Contents.Bytes;
 
     /// <summary>Whether <see cref="Upkeep"/> has work.</summary>
-    public bool NeedsUpkeep => Contents.Documents.HasDoomed || GraphWithWork() is not null;
+    public bool NeedsUpkeep => Contents.Documents.HasDropped || GraphWithWork() is not null;
 
     /// <summary>The total JSONPath work, in steps, of all calls to <see cref="Put"/>.</summary>
     public long PathSteps { get; private set; }
@@ -57,8 +57,8 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
             return Fail(key, "the string is not a JSON object or array");
         try
         {
-            _intake.Work.Begin(document);
-            return Take(partition, key, version, expiresAtMs, document);
+            _context.Work.Begin(document);
+            return IndexDocument(partition, key, version, expiresAtMs, document);
         }
         catch (SearchException overLimit)
         {
@@ -66,7 +66,7 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
         }
         finally
         {
-            PathSteps += _intake.Work.Spent;
+            PathSteps += _context.Work.Spent;
         }
     }
 
@@ -74,7 +74,7 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
     /// Updates the version and expiry time of a row whose values are unchanged. Returns false if the key is not
     /// indexed.
     /// </summary>
-    public bool TryRestamp(ReadOnlySpan<byte> key, DocumentVersion version, long expiresAtMs)
+    public bool TryUpdateVersion(ReadOnlySpan<byte> key, DocumentVersion version, long expiresAtMs)
     {
         int id = Find(key);
         if (id >= 0)
@@ -94,7 +94,7 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
         int id = Find(key);
         if (id < 0)
             return false;
-        Contents.Remove(id, _intake);
+        Contents.Remove(id, _context);
         ClearIfEmptied();
         return true;
     }
@@ -104,7 +104,7 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
     /// </summary>
     public void RemovePartition(int partition)
     {
-        if (Contents.Documents.Doom(partition))
+        if (Contents.Documents.DropPartition(partition))
             ClearIfEmptied();
     }
 
@@ -139,37 +139,37 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
     {
         Check.That(work > 0);
         DocumentTable documents = Contents.Documents;
-        for (; work > 0 && documents.HasDoomed; work--)
+        for (; work > 0 && documents.HasDropped; work--)
         {
-            int id = documents.Used.Next(_swept);
-            _swept = id == Paging.End ? 0 : id + 1;
-            if (id == Paging.End || !documents.IsDoomed(id))
+            int id = documents.Used.Next(_sweepCursor);
+            _sweepCursor = id == Paging.End ? 0 : id + 1;
+            if (id == Paging.End || !documents.IsDropped(id))
                 continue;
-            work -= WorkOfRemoval * Contents.Fields.Count + 10 * Math.Min(Contents.Length(id), TermField.TermsMax);
-            Contents.Remove(id, _intake);
+            work -= WorkPerRemoval * Contents.Fields.Count + 10 * Math.Min(Contents.Length(id), TermField.TermsMax);
+            Contents.Remove(id, _context);
         }
         while (work > 0 && GraphWithWork() is { } graph)
-            work -= graph.Mend();
+            work -= graph.RelinkNext();
     }
 
-    private bool Take(int partition, ReadOnlySpan<byte> key, DocumentVersion version, long expiresAtMs, Document document)
+    private bool IndexDocument(int partition, ReadOnlySpan<byte> key, DocumentVersion version, long expiresAtMs, Document document)
     {
-        if (Definition.Filter?.Accepts(key, document, _intake.Work, _intake.Scratch) == false)
+        if (Definition.Filter?.Accepts(key, document, _context.Work, _context.Scratch) == false)
         {
             Remove(key);
             return false;
         }
-        long births = Contents.Documents.Births;
+        long lastInsert = Contents.Documents.LastInsert;
         int id = Contents.Documents.FindOrAdd(key, partition);
-        if (Contents.Documents.Births != births)
+        if (Contents.Documents.LastInsert != lastInsert)
             Contents.KeyOrders?.Add(id);
-        Contents.Approach(id);
+        Contents.Prefetch(id);
         Contents.Documents.SetVersion(id, key, version, expiresAtMs);
-        return Contents.Set(id, document, _intake) is not { } refusing
-            || Fail(key, $"the field `{refusing.Field.Name}` must be {refusing.Expected}");
+        return Contents.Set(id, document, _context) is not { } failedField
+            || Fail(key, $"the field `{failedField.Field.Name}` must be {failedField.Expected}");
     }
 
-    private NeighbourGraph? GraphWithWork()
+    private NeighborGraph? GraphWithWork()
     {
         for (int number = 0; number < Contents.Fields.Count; number++)
         {
@@ -179,7 +179,7 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
         return null;
     }
 
-    private int Find(ReadOnlySpan<byte> key) => Contents.Documents.Keys.Find(key) is int id and >= 0 && !Contents.Documents.IsDoomed(id) ? id : -1;
+    private int Find(ReadOnlySpan<byte> key) => Contents.Documents.Keys.Find(key) is int id and >= 0 && !Contents.Documents.IsDropped(id) ? id : -1;
 
     /// <summary>
     /// Releases the memory of an empty index. A small index keeps its pages, because repeatedly adding and removing one

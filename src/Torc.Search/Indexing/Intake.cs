@@ -12,23 +12,23 @@ namespace Torc.Search.Indexing;
 /// Extracts field values from the document that is being indexed, and provides reusable scratch buffers to the field
 /// indexes so that a write does not allocate.
 /// </summary>
-internal sealed class Intake
+internal sealed class IndexingContext
 {
-    private const int KeptBytesMax = 64 * 1024;
+    private const int RetainedBytesMax = 64 * 1024;
 
     private readonly ByteWriter _selected = new();
     private readonly ByteWriter _values = new();
 
     public ByteWriter Scratch { get; } = new();
 
-    /// <summary>The JSONPath budget. Call <see cref="PathWork.Begin"/> for each document.</summary>
-    public PathWork Work { get; } = new();
+    /// <summary>The JSONPath budget. Call <see cref="PathBudget.Begin"/> for each document.</summary>
+    public PathBudget Work { get; } = new();
 
     public List<int> Terms { get; } = [];
 
-    public List<int> Sorted { get; } = [];
+    public List<int> SortedTerms { get; } = [];
 
-    public List<int> SortedBefore { get; } = [];
+    public List<int> SortedOldTerms { get; } = [];
 
     public List<double> Numbers { get; } = [];
 
@@ -46,7 +46,7 @@ internal sealed class Intake
     /// </summary>
     public bool TryRead(Document document, Field field, out ReadOnlySpan<byte> values)
     {
-        _values.ClearAndKeep(KeptBytesMax);
+        _values.ClearAndKeep(RetainedBytesMax);
         bool isRead = true;
         values = default;
         if (field.IsOnlyDeclared)
@@ -61,7 +61,7 @@ internal sealed class Intake
 
     private bool TryReadJson(ReadOnlySpan<byte> json, Field field)
     {
-        _selected.ClearAndKeep(KeptBytesMax);
+        _selected.ClearAndKeep(RetainedBytesMax);
         if (!field.Path.TrySelect(json, Work, _selected))
             return false;
         for (var selected = new ByteReader(_selected.Written); selected.Remaining > 0;)
@@ -69,9 +69,9 @@ internal sealed class Intake
             var reader = new Utf8JsonReader(selected.ReadBlob(), LooseJson.Options);
             while (reader.Read())
             {
-                bool isFrame = reader.TokenType is JsonTokenType.Null or JsonTokenType.EndArray
+                bool isSkipped = reader.TokenType is JsonTokenType.Null or JsonTokenType.EndArray
                     || (reader.TokenType == JsonTokenType.StartArray && reader.CurrentDepth == 0);
-                if (!isFrame && !TryWriteValue(ref reader, field))
+                if (!isSkipped && !TryWriteValue(ref reader, field))
                     return false;
             }
         }

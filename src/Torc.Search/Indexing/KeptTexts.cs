@@ -7,9 +7,9 @@ namespace Torc.Search.Indexing;
 /// <summary>
 /// The original text values of a field, by document ID. Equal values are stored once and reference-counted.
 /// </summary>
-internal sealed class KeptTexts(ulong seed)
+internal sealed class StoredTexts(ulong seed)
 {
-    private readonly Column<int> _uses = new();
+    private readonly Column<int> _refCounts = new();
 
     public NameTable Names { get; } = new(seed);
 
@@ -17,19 +17,19 @@ internal sealed class KeptTexts(ulong seed)
 
     public long Bytes => Names.Bytes + Lists.Bytes + Names.Count * 4L;
 
-    public void Set(int id, ReadOnlySpan<byte> values, List<int> room)
+    public void Set(int id, ReadOnlySpan<byte> values, List<int> scratch)
     {
-        room.Clear();
+        scratch.Clear();
         for (var reader = new ByteReader(values); reader.Remaining > 0;)
         {
-            room.Add(Names.FindOrAdd(reader.ReadBlob(), out _));
-            _uses.At(room[^1])++;
+            scratch.Add(Names.FindOrAdd(reader.ReadBlob(), out _));
+            _refCounts.At(scratch[^1])++;
         }
         foreach (int old in Lists[id])
         {
-            if (--_uses.At(old) == 0)
+            if (--_refCounts.At(old) == 0)
                 Names.Remove(old);
         }
-        Lists.Set(id, CollectionsMarshal.AsSpan(room));
+        Lists.Set(id, CollectionsMarshal.AsSpan(scratch));
     }
 }

@@ -22,8 +22,8 @@ internal sealed class KeyOrders
     /// <summary>
     /// Parses an integer key. Only the canonical form is accepted, so that each integer maps to exactly one key.
     /// </summary>
-    public static bool TryParse(ReadOnlySpan<byte> text, out long whole) =>
-        Utf8Parser.TryParse(text, out whole, out int used) && used == text.Length
+    public static bool TryParse(ReadOnlySpan<byte> text, out long integer) =>
+        Utf8Parser.TryParse(text, out integer, out int used) && used == text.Length
         && text is [(byte)'0'] or [> (byte)'0', ..] or [(byte)'-', > (byte)'0', ..];
 
     public void Add(int id)
@@ -33,7 +33,7 @@ internal sealed class KeyOrders
     }
 
     private static Extremes IntegerOf(ReadOnlySpan<byte> text) =>
-        TryParse(text, out long whole) ? Extremes.Of(whole) : Extremes.Of(Oddities.Missing);
+        TryParse(text, out long integer) ? Extremes.Of(integer) : Extremes.Of(ValueFlags.Missing);
 
     private ReadOnlySpan<byte> Suffix(ReadOnlySpan<byte> key) => key[Math.Min(PrefixLength, key.Length)..];
 }

@@ -27,27 +27,27 @@ public sealed class KeyPrefetcher
             return;
         Span<(PartContents Contents, uint Hash, int Id)> keys = _keys.AsSpan(0, _count);
         foreach ((PartContents contents, uint hash, _) in keys)
-            contents.Documents.Keys.ApproachSlot(hash);
+            contents.Documents.Keys.PrefetchSlot(hash);
         int known = 0;
         foreach ((PartContents contents, uint hash, _) in keys)
         {
-            int id = contents.Documents.Keys.ApproachEntry(hash);
+            int id = contents.Documents.Keys.PrefetchEntry(hash);
             if (id < 0)
                 continue;
-            contents.Documents.Approach(id);
-            contents.Approach(id);
+            contents.Documents.Prefetch(id);
+            contents.Prefetch(id);
             keys[known++] = (contents, hash, id);
         }
         foreach ((PartContents contents, _, int id) in keys[..known])
         {
-            contents.Documents.Keys.ApproachText(id);
+            contents.Documents.Keys.PrefetchText(id);
             for (int field = 0; field < contents.Fields.Count; field++)
-                (contents.Fields[field] as TagField)?.ApproachSet(id);
+                (contents.Fields[field] as TagField)?.PrefetchSet(id);
         }
         foreach ((PartContents contents, _, int id) in keys[..known])
         {
             for (int field = 0; field < contents.Fields.Count; field++)
-                (contents.Fields[field] as TagField)?.ApproachMembers(id);
+                (contents.Fields[field] as TagField)?.PrefetchMembers(id);
         }
         keys.Clear();
         _count = 0;

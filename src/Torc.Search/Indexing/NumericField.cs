@@ -32,10 +32,10 @@ internal sealed class NumericField(Field field) : FieldIndex(field)
     {
         if (text.Length is 0 or > ExactDigitsMax || text.ContainsAnyExceptInRange((byte)'0', (byte)'9'))
             return RespDouble.TryParse(text, out value) && !double.IsNaN(value);
-        long whole = 0;
+        long integer = 0;
         foreach (byte digit in text)
-            whole = whole * 10 + digit - '0';
-        value = whole;
+            integer = integer * 10 + digit - '0';
+        value = integer;
         return true;
     }
 
@@ -44,18 +44,18 @@ internal sealed class NumericField(Field field) : FieldIndex(field)
     /// </summary>
     public byte ScaleOf(int id) => _scales[id];
 
-    public override void Approach(int id) => Numbers.Approach(id);
+    public override void Prefetch(int id) => Numbers.Prefetch(id);
 
-    public override bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake)
+    public override bool TrySet(int id, ReadOnlySpan<byte> values, IndexingContext context)
     {
-        intake.Numbers.Clear();
+        context.Numbers.Clear();
         for (var reader = new ByteReader(values); reader.Remaining > 0;)
         {
             if (!TryParse(reader.ReadBlob(), out double value))
                 return false;
-            intake.Numbers.Add(value);
+            context.Numbers.Add(value);
         }
-        Numbers.Set(id, CollectionsMarshal.AsSpan(intake.Numbers));
+        Numbers.Set(id, CollectionsMarshal.AsSpan(context.Numbers));
         byte scale = values.IsEmpty ? (byte)0 : ScaleOf(new ByteReader(values).ReadBlob());
         if (scale != _scales[id])
             _scales.At(id) = scale;

@@ -17,8 +17,8 @@ internal sealed class OrderedIndex(Func<int, Extremes> valueOf)
     public static double CodeOf(ReadOnlySpan<byte> text)
     {
         long code = 0;
-        for (int place = 0; place < CodeBytes; place++)
-            code = (code << 8) + (place < text.Length ? text[place] : 0);
+        for (int index = 0; index < CodeBytes; index++)
+            code = (code << 8) + (index < text.Length ? text[index] : 0);
         return code;
     }
 

@@ -65,7 +65,7 @@ internal sealed class PartContents
     /// Whether the document was updated after <see cref="Changes"/> had the value <paramref name="since"/>. Documents
     /// store only 32 bits of the counter, so a false positive is possible once in four billion updates.
     /// </summary>
-    public bool HasChanged(int id, long since) => Changes != since && Documents.Change(id) - (uint)since - 1 < Changes - since;
+    public bool HasChanged(int id, long since) => Changes != since && Documents.LastUpdate(id) - (uint)since - 1 < Changes - since;
 
     public void Extend(IndexDefinition definition)
     {
@@ -80,13 +80,13 @@ internal sealed class PartContents
         }).ToArray());
     }
 
-    public void Approach(int id)
+    public void Prefetch(int id)
     {
         foreach (FieldIndex index in _fields)
         {
-            index.Present.Approach(id);
-            index.Approach(id);
-            index.Order?.Tree.Approach(id);
+            index.Present.Prefetch(id);
+            index.Prefetch(id);
+            index.Order?.Tree.Prefetch(id);
         }
     }
 
@@ -94,19 +94,19 @@ internal sealed class PartContents
     /// Indexes all fields of a document. Returns null on success, or the field that rejected its value, in which case
     /// the caller must remove the document.
     /// </summary>
-    public FieldIndex? Set(int id, Document document, Intake intake)
+    public FieldIndex? Set(int id, Document document, IndexingContext context)
     {
-        Documents.Change(id) = (uint)++Changes;
-        ReadTraits(id, document, intake);
+        Documents.LastUpdate(id) = (uint)++Changes;
+        ReadLanguageAndScore(id, document, context);
         double length = 0;
         foreach (FieldIndex index in _fields)
         {
-            if (!TrySet(id, index, document, intake))
+            if (!TrySet(id, index, document, context))
             {
                 if (index.Field.Declaration is null)
                     return index;
                 index.Unindexed.Add(id);
-                Unset(id, index, intake);
+                Unset(id, index, context);
             }
             index.Order?.Update(id);
             if (index is TextField text)
@@ -116,36 +116,36 @@ internal sealed class PartContents
         return null;
     }
 
-    public void Remove(int id, Intake intake)
+    public void Remove(int id, IndexingContext context)
     {
         Changes++;
         foreach (FieldIndex index in _fields)
         {
             index.Unindexed.Remove(id);
-            Unset(id, index, intake);
+            Unset(id, index, context);
         }
         SetLength(id, 0);
         Documents.Remove(id);
     }
 
-    private static bool TrySet(int id, FieldIndex index, Document document, Intake intake)
+    private static bool TrySet(int id, FieldIndex index, Document document, IndexingContext context)
     {
-        if (!intake.TryRead(document, index.Field, out ReadOnlySpan<byte> values))
+        if (!context.TryRead(document, index.Field, out ReadOnlySpan<byte> values))
             return false;
         index.Unindexed.Remove(id);
         if (values.IsEmpty)
         {
-            Unset(id, index, intake);
+            Unset(id, index, context);
             return true;
         }
         index.Present.Add(id);
-        return index.TrySet(id, values, intake);
+        return index.TrySet(id, values, context);
     }
 
-    private static void Unset(int id, FieldIndex index, Intake intake)
+    private static void Unset(int id, FieldIndex index, IndexingContext context)
     {
         if (index.Present.Remove(id))
-            index.TrySet(id, default, intake);
+            index.TrySet(id, default, context);
     }
 
     private void SetLength(int id, int length)
@@ -157,24 +157,24 @@ internal sealed class PartContents
         _lengths.At(id) = length;
     }
 
-    private void ReadTraits(int id, Document document, Intake intake)
+    private void ReadLanguageAndScore(int id, Document document, IndexingContext context)
     {
-        intake.Language = Definition.Language;
+        context.Language = Definition.Language;
         if (Definition.LanguagePath is not null)
         {
-            intake.Scratch.Clear();
-            document.TryWrite(Definition.LanguagePath, 2, intake.Work, intake.Scratch);
-            ReadOnlySpan<byte> name = intake.Scratch.Written;
+            context.Scratch.Clear();
+            document.TryWrite(Definition.LanguagePath, 2, context.Work, context.Scratch);
+            ReadOnlySpan<byte> name = context.Scratch.Written;
             if (name.Length < 16 && !name.ContainsAnyExceptInRange((byte)'A', (byte)'z')
                 && Enum.TryParse(Encoding.UTF8.GetString(name), true, out Language named))
-                intake.Language = named;
-            _languages.At(id) = intake.Language;
+                context.Language = named;
+            _languages.At(id) = context.Language;
         }
         if (Definition.ScorePath is not null)
         {
-            intake.Scratch.Clear();
-            document.TryWrite(Definition.ScorePath, 2, intake.Work, intake.Scratch);
-            _scores.At(id) = (float)(NumericField.TryParse(intake.Scratch.Written, out double score) ? Math.Clamp(score, 0, 1e30) : Definition.Score);
+            context.Scratch.Clear();
+            document.TryWrite(Definition.ScorePath, 2, context.Work, context.Scratch);
+            _scores.At(id) = (float)(NumericField.TryParse(context.Scratch.Written, out double score) ? Math.Clamp(score, 0, 1e30) : Definition.Score);
         }
     }
 }

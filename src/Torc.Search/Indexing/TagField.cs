@@ -14,7 +14,7 @@ internal sealed class TagField : TermField
     public TagField(Field field, ulong seed)
         : base(field, seed)
     {
-        Texts = new KeptTexts(seed);
+        Texts = new StoredTexts(seed);
         Order = field.Declaration is null ? null : new OrderedIndex(ExtremesOf);
     }
 
@@ -24,27 +24,27 @@ internal sealed class TagField : TermField
 
     private static ReadOnlySpan<byte> Spaces => " \t\r\n"u8;
 
-    public override bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake)
+    public override bool TrySet(int id, ReadOnlySpan<byte> values, IndexingContext context)
     {
-        intake.Terms.Clear();
+        context.Terms.Clear();
         bool isPlain = true;
         if (Lists.Only(id) is int old and >= 0)
-            Postings.Approach(old);
+            Postings.Prefetch(old);
         for (var reader = new ByteReader(values); reader.Remaining > 0;)
         {
             ReadOnlySpan<byte> value = reader.ReadBlob();
             if (Field.Separator is not byte separator || !value.Contains(separator))
             {
-                isPlain &= Add(value, intake);
+                isPlain &= Add(value, context);
                 continue;
             }
             isPlain = false;
             foreach (Range tag in value.Split(separator))
-                Add(value[tag], intake);
+                Add(value[tag], context);
         }
-        bool fits = intake.Terms.Count <= TermsMax;
-        Replace(id, intake);
-        Texts!.Set(id, isPlain || !fits ? default : values, intake.Terms);
+        bool fits = context.Terms.Count <= TermsMax;
+        Replace(id, context);
+        Texts!.Set(id, isPlain || !fits ? default : values, context.Terms);
         return fits;
     }
 
@@ -57,20 +57,20 @@ internal sealed class TagField : TermField
         [int text] => Extremes.Of(OrderedIndex.CodeOf(Texts.Names[text])),
         [] when Lists[id] is [int term] => Extremes.Of(OrderedIndex.CodeOf(Terms[term])),
         [] when Lists[id].IsEmpty => WithoutValue(id),
-        _ => Extremes.Of(Oddities.Unindexed),
+        _ => Extremes.Of(ValueFlags.Unindexed),
     };
 
     /// <summary>
     /// Normalizes and adds one tag. Returns true if the tag was added and is identical to the original text.
     /// </summary>
-    private bool Add(ReadOnlySpan<byte> text, Intake intake)
+    private bool Add(ReadOnlySpan<byte> text, IndexingContext context)
     {
         ReadOnlySpan<byte> tag = text.Trim(Spaces);
-        if ((tag.IsEmpty && !Field.IndexesEmpty) || intake.Terms.Count > TermsMax)
+        if ((tag.IsEmpty && !Field.IndexesEmpty) || context.Terms.Count > TermsMax)
             return false;
         if (!Field.IsCaseSensitive)
-            tag = Letters.Lower(tag, intake.Scratch);
-        intake.Terms.Add(Terms.FindOrAdd(tag, out _));
+            tag = Letters.Lower(tag, context.Scratch);
+        context.Terms.Add(Terms.FindOrAdd(tag, out _));
         return tag.SequenceEqual(text);
     }
 }

@@ -25,63 +25,63 @@ internal abstract class TermField(Field field, ulong seed) : FieldIndex(field)
 
     public override long Bytes => Terms.Bytes + Postings.Bytes + Lists.Bytes + (Texts?.Bytes ?? 0);
 
-    public override void Approach(int id)
+    public override void Prefetch(int id)
     {
-        base.Approach(id);
-        Lists.Approach(id);
+        base.Prefetch(id);
+        Lists.Prefetch(id);
     }
 
     /// <summary>
-    /// The prefetch stage after <see cref="Approach"/>. If the document has a single term, prefetches the header of
+    /// The prefetch stage after <see cref="Prefetch"/>. If the document has a single term, prefetches the header of
     /// that term's posting list, from which an update would remove the document.
     /// </summary>
-    public void ApproachSet(int id)
+    public void PrefetchSet(int id)
     {
         if (Lists.Only(id) is int term and >= 0)
-            Postings.Approach(term);
+            Postings.Prefetch(term);
     }
 
     /// <summary>
-    /// The prefetch stage after <see cref="ApproachSet"/>, which loads the entries of the posting list.
+    /// The prefetch stage after <see cref="PrefetchSet"/>, which loads the entries of the posting list.
     /// </summary>
-    public void ApproachMembers(int id)
+    public void PrefetchMembers(int id)
     {
         if (Lists.Only(id) is int term and >= 0)
-            Postings.ApproachMembers(term, id);
+            Postings.PrefetchMembers(term, id);
     }
 
-    /// <summary>Replaces the document's terms with those collected in <paramref name="intake"/>.</summary>
-    protected void Replace(int id, Intake intake)
+    /// <summary>Replaces the document's terms with those collected in <paramref name="context"/>.</summary>
+    protected void Replace(int id, IndexingContext context)
     {
-        ReadOnlySpan<int> terms = CollectionsMarshal.AsSpan(intake.Terms), old = Lists[id];
+        ReadOnlySpan<int> terms = CollectionsMarshal.AsSpan(context.Terms), old = Lists[id];
         if (terms.SequenceEqual(old))
             return;
-        ReadOnlySpan<int> come = Distinct(terms, intake.Sorted), go = Distinct(old, intake.SortedBefore);
-        while (!come.IsEmpty || !go.IsEmpty)
+        ReadOnlySpan<int> newTerms = Distinct(terms, context.SortedTerms), oldTerms = Distinct(old, context.SortedOldTerms);
+        while (!newTerms.IsEmpty || !oldTerms.IsEmpty)
         {
-            int coming = come.IsEmpty ? int.MaxValue : come[0], going = go.IsEmpty ? int.MaxValue : go[0];
-            if (coming < going)
-                Postings.Add(coming, id);
-            else if (going < coming)
-                Withdraw(going, id);
-            come = coming <= going ? come[1..] : come;
-            go = going <= coming ? go[1..] : go;
+            int newTerm = newTerms.IsEmpty ? int.MaxValue : newTerms[0], oldTerm = oldTerms.IsEmpty ? int.MaxValue : oldTerms[0];
+            if (newTerm < oldTerm)
+                Postings.Add(newTerm, id);
+            else if (oldTerm < newTerm)
+                RemovePosting(oldTerm, id);
+            newTerms = newTerm <= oldTerm ? newTerms[1..] : newTerms;
+            oldTerms = oldTerm <= newTerm ? oldTerms[1..] : oldTerms;
         }
         Lists.Set(id, terms);
     }
 
     /// <summary>Called just before a term is removed because no document contains it anymore.</summary>
-    protected virtual void Forget(int term)
+    protected virtual void OnRemoveTerm(int term)
     {
     }
 
-    private static ReadOnlySpan<int> Distinct(ReadOnlySpan<int> terms, List<int> room)
+    private static ReadOnlySpan<int> Distinct(ReadOnlySpan<int> terms, List<int> scratch)
     {
         if (terms is [] or [not Gap])
             return terms;
-        room.Clear();
-        room.AddRange(terms);
-        Span<int> sorted = CollectionsMarshal.AsSpan(room);
+        scratch.Clear();
+        scratch.AddRange(terms);
+        Span<int> sorted = CollectionsMarshal.AsSpan(scratch);
         sorted.Sort();
         int count = 0, last = Gap;
         foreach (int term in sorted)
@@ -92,12 +92,12 @@ internal abstract class TermField(Field field, ulong seed) : FieldIndex(field)
         return sorted[..count];
     }
 
-    private void Withdraw(int term, int id)
+    private void RemovePosting(int term, int id)
     {
         Postings.Remove(term, id);
         if (Postings.Count(term) > 0)
             return;
-        Forget(term);
+        OnRemoveTerm(term);
         Terms.Remove(term);
     }
 }

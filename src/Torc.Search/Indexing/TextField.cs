@@ -13,7 +13,7 @@ namespace Torc.Search.Indexing;
 internal sealed class TextField : TermField
 {
     /// <summary>The root kind of a phonetic code. Every other kind is the language of a stem.</summary>
-    public const byte SoundKind = 31;
+    public const byte PhoneticKind = 31;
 
     private readonly WordSet _stopWords;
     private readonly bool _splitsIdeographs;
@@ -31,7 +31,7 @@ internal sealed class TextField : TermField
         _stopWords = definition.StopWords;
         _splitsIdeographs = definition.SplitsIdeographs;
         _roots = new NameTable(seed);
-        Texts = field.IsSortable ? new KeptTexts(seed) : null;
+        Texts = field.IsSortable ? new StoredTexts(seed) : null;
     }
 
     public override long Bytes => base.Bytes + _roots.Bytes + _termsOfRoot.Bytes + _rootsOfTerm.Bytes + Terms.Count * 4L;
@@ -51,30 +51,30 @@ internal sealed class TextField : TermField
             to.AddRange(terms);
     }
 
-    public override bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake)
+    public override bool TrySet(int id, ReadOnlySpan<byte> values, IndexingContext context)
     {
-        intake.Terms.Clear();
-        for (var reader = new ByteReader(Field.IsIndexed ? values : default); reader.Remaining > 0 && intake.Terms.Count <= TermsMax;)
+        context.Terms.Clear();
+        for (var reader = new ByteReader(Field.IsIndexed ? values : default); reader.Remaining > 0 && context.Terms.Count <= TermsMax;)
         {
             ReadOnlySpan<byte> value = reader.ReadBlob();
-            if (intake.Terms.Count > 0)
-                intake.Terms.Add(Gap);
+            if (context.Terms.Count > 0)
+                context.Terms.Add(Gap);
             if (value.IsEmpty && Field.IndexesEmpty)
-                Add(value, intake);
-            var words = new WordReader(value, intake.Scratch, _splitsIdeographs);
-            while (intake.Terms.Count <= TermsMax && words.MoveNext())
+                Add(value, context);
+            var words = new WordReader(value, context.Scratch, _splitsIdeographs);
+            while (context.Terms.Count <= TermsMax && words.MoveNext())
             {
                 if (!_stopWords.Contains(words.Word))
-                    Add(words.Word, intake);
+                    Add(words.Word, context);
             }
         }
-        bool fits = intake.Terms.Count <= TermsMax;
-        Replace(id, intake);
-        Texts?.Set(id, fits ? values : default, intake.Terms);
+        bool fits = context.Terms.Count <= TermsMax;
+        Replace(id, context);
+        Texts?.Set(id, fits ? values : default, context.Terms);
         return fits;
     }
 
-    protected override void Forget(int term)
+    protected override void OnRemoveTerm(int term)
     {
         foreach (int root in _rootsOfTerm[term])
         {
@@ -86,14 +86,14 @@ internal sealed class TextField : TermField
         _kinds.At(term) = 0;
     }
 
-    private void Add(ReadOnlySpan<byte> word, Intake intake)
+    private void Add(ReadOnlySpan<byte> word, IndexingContext context)
     {
         int term = Terms.FindOrAdd(word, out _);
-        intake.Terms.Add(term);
-        if (Field.IsStemmed && IsNew(term, (byte)intake.Language) && intake.Stemmer.Stem(word, intake.Language) is var stem && !word.SequenceEqual(stem))
-            AddRoot(term, (byte)intake.Language, stem);
-        if (Field.IsPhonetic && IsNew(term, SoundKind) && Sound.Of(word) is { } sound)
-            AddRoot(term, SoundKind, sound);
+        context.Terms.Add(term);
+        if (Field.IsStemmed && IsNew(term, (byte)context.Language) && context.Stemmer.Stem(word, context.Language) is var stem && !word.SequenceEqual(stem))
+            AddRoot(term, (byte)context.Language, stem);
+        if (Field.IsPhonetic && IsNew(term, PhoneticKind) && Metaphone.Of(word) is { } code)
+            AddRoot(term, PhoneticKind, code);
     }
 
     private bool IsNew(int term, byte kind)

@@ -10,26 +10,26 @@ internal sealed class VectorField : FieldIndex
         : base(field)
     {
         Vectors = new VectorStore(field.Vector!);
-        Graph = field.Vector!.Algorithm != VectorAlgorithm.Flat ? new NeighbourGraph(Vectors, seed) : null;
+        Graph = field.Vector!.Algorithm != VectorAlgorithm.Flat ? new NeighborGraph(Vectors, seed) : null;
     }
 
     public VectorStore Vectors { get; }
 
-    public NeighbourGraph? Graph { get; }
+    public NeighborGraph? Graph { get; }
 
     public override long Bytes => Present.Count * 8L + Vectors.Bytes + (Graph?.Bytes ?? 0);
 
     public override string Expected => $"{Vectors.Options.Dimensions} finite numbers of type {Vectors.Options.Element.ToString().ToUpperInvariant()}";
 
-    public override bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake)
+    public override bool TrySet(int id, ReadOnlySpan<byte> values, IndexingContext context)
     {
-        intake.Scratch.Clear();
+        context.Scratch.Clear();
         for (var reader = new ByteReader(values); reader.Remaining > 0;)
         {
-            if (!VectorCodec.TryPrepare(reader.ReadBlob(), Vectors.Options, intake.Scratch))
+            if (!VectorCodec.TryPrepare(reader.ReadBlob(), Vectors.Options, context.Scratch))
                 return false;
         }
-        if (Vectors.Set(id, intake.Scratch.Written))
+        if (Vectors.Set(id, context.Scratch.Written))
             Graph?.Changed(id);
         return true;
     }

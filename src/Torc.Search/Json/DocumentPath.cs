@@ -12,14 +12,14 @@ public sealed class DocumentPath
 {
     private const int BytesMax = 4096;
 
-    private DocumentPath(string written)
+    private DocumentPath(string original)
     {
-        Written = written;
-        IsLegacy = written is not "$"
-            && !(written.StartsWith('$') && written.AsSpan(1).TrimStart(PathScanner.WhiteSpace) is ['.' or '[', ..]);
-        Text = !IsLegacy ? written : written == "." ? "$" : written.StartsWith('.') ? "$" + written : "$." + written;
-        Steps = PathParser.Parse(Text, Text.Length - written.Length, out string? refusal, out bool needsLevel7);
-        Refusal = refusal;
+        Original = original;
+        IsLegacy = original is not "$"
+            && !(original.StartsWith('$') && original.AsSpan(1).TrimStart(PathScanner.WhiteSpace) is ['.' or '[', ..]);
+        Text = !IsLegacy ? original : original == "." ? "$" : original.StartsWith('.') ? "$" + original : "$." + original;
+        Steps = PathParser.Parse(Text, Text.Length - original.Length, out string? filterError, out bool needsLevel7);
+        FilterError = filterError;
         NeedsLevel7 = needsLevel7;
     }
 
@@ -28,7 +28,7 @@ public sealed class DocumentPath
 
     private static DocumentPath Root { get; } = new("$");
 
-    public string Written { get; }
+    public string Original { get; }
 
     /// <summary>The path normalized to JSONPath syntax.</summary>
     public string Text { get; }
@@ -40,7 +40,7 @@ public sealed class DocumentPath
     public bool IsRoot => Steps.Length == 0;
 
     /// <summary>The error for a filter that cannot be evaluated, such as an invalid pattern, or null.</summary>
-    public string? Refusal { get; }
+    public string? FilterError { get; }
 
     /// <summary>
     /// Nodes below cluster level 7 cannot parse the path, because it has a function, a filter in a list of selectors,
@@ -52,11 +52,11 @@ public sealed class DocumentPath
     public static DocumentPath Parse(ReadOnlySpan<byte> text)
     {
         DocumentPath path = ParseSyntax(text);
-        return path.Refusal is null ? path : throw new JsonRefusalException(path.Refusal);
+        return path.FilterError is null ? path : throw new JsonRefusalException(path.FilterError);
     }
 
     /// <summary>
-    /// Also accepts a path with a <see cref="Refusal"/>, which then fails when its filter is evaluated. Earlier
+    /// Also accepts a path with a <see cref="FilterError"/>, which then fails when its filter is evaluated. Earlier
     /// releases stored such paths in index definitions, and those must still load.
     /// </summary>
     /// <exception cref="JsonRefusalException">The text is malformed.</exception>
@@ -73,5 +73,5 @@ public sealed class DocumentPath
     /// <summary>Returns the first match, which is the result of a legacy path. Throws if there is no match.</summary>
     public int FindFirst(JsonTree tree) => Find(tree) is [int first, ..] ? first : throw Missing(Text);
 
-    public static JsonRefusalException Missing(string path, string? or = null) => new($"ERR Path '{path}' does not exist{(or is null ? "" : " or " + or)}");
+    public static JsonRefusalException Missing(string path, string? otherReason = null) => new($"ERR Path '{path}' does not exist{(otherReason is null ? "" : " or " + otherReason)}");
 }

@@ -20,13 +20,13 @@ internal sealed class FilterParser(PathScanner scanner, Func<PathStep[]> readSte
     private bool _readsChildren;
 
     /// <summary>The error of the first condition that is well-formed but cannot be evaluated.</summary>
-    public string? Refusal { get; private set; }
+    public string? FilterError { get; private set; }
 
     public Selector ReadSelector()
     {
         bool outer = _readsChildren;
         _readsChildren = false;
-        var selector = new Selector.Children(ReadJoined(byOr: true), TestsScalar: !_readsChildren);
+        var selector = new Selector.Children(ReadJoined(isOr: true), TestsScalar: !_readsChildren);
         _readsChildren = outer;
         return selector;
     }
@@ -46,13 +46,13 @@ internal sealed class FilterParser(PathScanner scanner, Func<PathStep[]> readSte
         && !Array.TrueForAll(step.Selectors, static selector => selector is Selector.Member)
         && !Array.TrueForAll(step.Selectors, static selector => selector is Selector.Element));
 
-    private PathFilter ReadJoined(bool byOr)
+    private PathFilter ReadJoined(bool isOr)
     {
         List<PathFilter> parts = [];
         do
-            parts.Add(byOr ? ReadJoined(byOr: false) : Nested(ReadCondition));
-        while (scanner.Take(byOr ? "||" : "&&"));
-        return parts is [{ } only] ? only : new PathFilter.Joined(parts, byOr);
+            parts.Add(isOr ? ReadJoined(isOr: false) : Nested(ReadCondition));
+        while (scanner.Take(isOr ? "||" : "&&"));
+        return parts is [{ } only] ? only : new PathFilter.Joined(parts, isOr);
     }
 
     private T Nested<T>(Func<T> read)
@@ -73,7 +73,7 @@ internal sealed class FilterParser(PathScanner scanner, Func<PathStep[]> readSte
             return new PathFilter.Not(Nested(ReadCondition));
         if (scanner.Take("("))
         {
-            PathFilter inner = ReadJoined(byOr: true);
+            PathFilter inner = ReadJoined(isOr: true);
             return scanner.Take(")") ? inner : throw scanner.Expected("a comparison, '&&', '||' or ')'");
         }
         if (scanner.TakeFunction("match"))
@@ -132,7 +132,7 @@ internal sealed class FilterParser(PathScanner scanner, Func<PathStep[]> readSte
 
     private PathFilter.Refused Refuse(JsonRefusalException refusal)
     {
-        Refusal ??= refusal.Message;
+        FilterError ??= refusal.Message;
         return new PathFilter.Refused(refusal.Message);
     }
 

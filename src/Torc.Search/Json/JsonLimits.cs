@@ -20,14 +20,14 @@ public sealed class JsonLimits(int stepsMax = JsonLimits.StepsMax)
     /// </summary>
     public const int ReadDepthMax = DepthMax + 2;
 
-    public const int StepsMax = 4_000_000, StepsOfValue = 4;
+    public const int StepsMax = 4_000_000, StepsPerValue = 4;
 
-    private const int BytesOfStep = 32;
+    private const int BytesPerStep = 32;
 
     private long _steps = stepsMax;
     private int _values;
 
-    public long Spent => stepsMax + ((long)_values * StepsOfValue) - _steps;
+    public long Spent => stepsMax + ((long)_values * StepsPerValue) - _steps;
 
     public static JsonRefusalException TooDeep => new($"ERR recursion limit exceeded: arrays and objects may be nested {DepthMax} deep");
 
@@ -45,7 +45,7 @@ public sealed class JsonLimits(int stepsMax = JsonLimits.StepsMax)
     /// </summary>
     public void AllowFor(int values)
     {
-        _steps += (long)Math.Max(values - _values, 0) * StepsOfValue;
+        _steps += (long)Math.Max(values - _values, 0) * StepsPerValue;
         _values = Math.Max(values, _values);
     }
 
@@ -54,9 +54,9 @@ public sealed class JsonLimits(int stepsMax = JsonLimits.StepsMax)
         _steps -= steps;
         if (_steps < 0)
             throw new JsonRefusalException(
-                $"ERR the command is over the limit of {stepsMax} steps and {StepsOfValue} "
+                $"ERR the command is over the limit of {stepsMax} steps and {StepsPerValue} "
                 + "for each value of the document: use a narrower path");
     }
 
-    public void SpendOn(ReadOnlySpan<byte> text) => Spend(1 + (text.Length / BytesOfStep));
+    public void SpendOn(ReadOnlySpan<byte> text) => Spend(1 + (text.Length / BytesPerStep));
 }

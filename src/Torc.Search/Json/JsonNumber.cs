@@ -15,7 +15,7 @@ public readonly record struct JsonNumber(long? Integer, double Real)
     /// <summary>Between these powers of ten a double is written without an exponent.</summary>
     private const int PlainExponentMin = -5, PlainExponentMax = 15;
 
-    private const int TextBytesMax = 32, SureDigits = 18;
+    private const int TextBytesMax = 32, SafeInt64Digits = 18;
 
     public static JsonNumber Of(ReadOnlySpan<byte> compact) =>
         long.TryParse(compact, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long integer)
@@ -23,17 +23,17 @@ public readonly record struct JsonNumber(long? Integer, double Real)
             : new(null, double.Parse(compact, CultureInfo.InvariantCulture));
 
     /// <summary>Appends the canonical form of a valid JSON number.</summary>
-    public static void Compact(ReadOnlySpan<byte> sent, ByteWriter to)
+    public static void Compact(ReadOnlySpan<byte> input, ByteWriter to)
     {
-        bool isInteger = !sent.ContainsAny(".eE"u8) && !sent.SequenceEqual("-0"u8);
-        if (isInteger && (sent.Length <= SureDigits
-            || long.TryParse(sent, CultureInfo.InvariantCulture, out _)
-            || ulong.TryParse(sent, CultureInfo.InvariantCulture, out _)))
+        bool isInteger = !input.ContainsAny(".eE"u8) && !input.SequenceEqual("-0"u8);
+        if (isInteger && (input.Length <= SafeInt64Digits
+            || long.TryParse(input, CultureInfo.InvariantCulture, out _)
+            || ulong.TryParse(input, CultureInfo.InvariantCulture, out _)))
         {
-            to.Write(sent);
+            to.Write(input);
             return;
         }
-        double real = double.Parse(sent, CultureInfo.InvariantCulture);
+        double real = double.Parse(input, CultureInfo.InvariantCulture);
         WriteReal(double.IsFinite(real) ? real : throw new JsonRefusalException("ERR invalid JSON: number out of range"), to);
     }
 
@@ -95,15 +95,15 @@ public readonly record struct JsonNumber(long? Integer, double Real)
         text = text[..length];
         if (double.IsNegative(real))
             to.WriteByte((byte)'-');
-        int mark = text.IndexOf((byte)'E');
-        if (mark < 0 && Math.Abs(real) < 1e16)
+        int exponentAt = text.IndexOf((byte)'E');
+        if (exponentAt < 0 && Math.Abs(real) < 1e16)
         {
             to.Write(text);
             to.Write(text.Contains((byte)'.') ? default : ".0"u8);
             return;
         }
-        int exponent = mark < 0 ? text.Length - 1 : int.Parse(text[(mark + 1)..], CultureInfo.InvariantCulture);
-        ReadOnlySpan<byte> rest = (mark < 0 ? text : text[..mark])[1..].TrimStart((byte)'.').TrimEnd((byte)'0'), zeros = "000000000000000"u8;
+        int exponent = exponentAt < 0 ? text.Length - 1 : int.Parse(text[(exponentAt + 1)..], CultureInfo.InvariantCulture);
+        ReadOnlySpan<byte> rest = (exponentAt < 0 ? text : text[..exponentAt])[1..].TrimStart((byte)'.').TrimEnd((byte)'0'), zeros = "000000000000000"u8;
         if (exponent is < PlainExponentMin or > PlainExponentMax)
         {
             to.Write([text[0], .. rest.IsEmpty ? default : "."u8, .. rest, (byte)'e']);

@@ -50,20 +50,20 @@ public static class JsonText
 
     /// <summary>Appends the compact form of a client's JSON text, and returns its nesting depth.</summary>
     /// <exception cref="JsonRefusalException">The input is not valid JSON, or exceeds a limit.</exception>
-    public static int Compact(ReadOnlySpan<byte> sent, ByteWriter to)
+    public static int Compact(ReadOnlySpan<byte> input, ByteWriter to)
     {
-        if (!Utf8.IsValid(sent))
+        if (!Utf8.IsValid(input))
             throw new JsonRefusalException("ERR invalid JSON: the text is not UTF-8");
         int start = to.Length, depth;
         bool mayRepeatNames;
         try
         {
-            (depth, mayRepeatNames) = CopyTokens(sent, to);
+            (depth, mayRepeatNames) = CopyTokens(input, to);
         }
-        catch (JsonException mistake)
+        catch (JsonException error)
         {
             throw new JsonRefusalException(
-                $"ERR invalid JSON at line {mistake.LineNumber + 1} column {mistake.BytePositionInLine + 1}: "
+                $"ERR invalid JSON at line {error.LineNumber + 1} column {error.BytePositionInLine + 1}: "
                 + $"expected a value like 1, \"text\", [1,2] or {{\"name\":true}}");
         }
         if (mayRepeatNames)
@@ -117,9 +117,9 @@ public static class JsonText
             to.WriteByte((byte)',');
     }
 
-    private static (int Depth, bool MayRepeatNames) CopyTokens(ReadOnlySpan<byte> sent, ByteWriter to)
+    private static (int Depth, bool MayRepeatNames) CopyTokens(ReadOnlySpan<byte> input, ByteWriter to)
     {
-        var reader = new Utf8JsonReader(sent, new JsonReaderOptions { MaxDepth = JsonLimits.DepthMax + 1 });
+        var reader = new Utf8JsonReader(input, new JsonReaderOptions { MaxDepth = JsonLimits.DepthMax + 1 });
         Span<int> firstNames = stackalloc int[JsonLimits.DepthMax];
         List<ulong> names = []; // Hashes of the member names in all objects that are still open.
         (int start, int depth, bool mayRepeat, bool isAfterName) = (to.Length, 0, false, false);
@@ -201,7 +201,7 @@ public static class JsonText
     private static void WriteWithoutRepeats(JsonTree tree, int value, ByteWriter to)
     {
         ReadOnlySpan<byte> text = tree.Text(value);
-        if (tree.Behind(value) == value + 1)
+        if (tree.SubtreeEnd(value) == value + 1)
         {
             to.Write(text);
             return;

@@ -6,14 +6,14 @@ namespace Torc.Search.Json;
 /// <summary>
 /// An index of the values in compact JSON text (see <see cref="JsonText"/>), built in one pass for one command. Values
 /// are identified by their preorder number instead of by objects, so a value's descendants have the numbers that follow
-/// it, up to but excluding <see cref="Behind"/>.
+/// it, up to but excluding <see cref="SubtreeEnd"/>.
 /// </summary>
 public sealed class JsonTree : IDisposable
 {
     public const int Root = 0, None = -1;
 
     private readonly byte[] _text;
-    private Place[] _places = ArrayPool<Place>.Shared.Rent(64);
+    private Entry[] _entries = ArrayPool<Entry>.Shared.Rent(64);
 
     public JsonTree(ReadOnlySpan<byte> compact, JsonLimits limits)
     {
@@ -34,7 +34,7 @@ public sealed class JsonTree : IDisposable
     /// <summary>The maximum nesting depth of arrays and objects.</summary>
     public int Depth { get; private set; }
 
-    public ReadOnlySpan<byte> Text(int value) => _text.AsSpan(_places[value].Start.._places[value].End);
+    public ReadOnlySpan<byte> Text(int value) => _text.AsSpan(_entries[value].Start.._entries[value].End);
 
     public JsonType TypeOf(int value) => JsonText.TypeOf(Text(value));
 
@@ -46,13 +46,13 @@ public sealed class JsonTree : IDisposable
     }
 
     /// <summary>The quoted name and the colon in front of a member; empty for other values.</summary>
-    public ReadOnlySpan<byte> Label(int value) => _text.AsSpan(_places[value].Label.._places[value].Start);
+    public ReadOnlySpan<byte> Label(int value) => _text.AsSpan(_entries[value].Label.._entries[value].Start);
 
     /// <summary>Returns the name of an object member, including its quotes.</summary>
     public ReadOnlySpan<byte> Name(int member) => Label(member)[..^1];
 
     /// <summary>Returns the number of the first value after this value and all its descendants.</summary>
-    public int Behind(int value) => _places[value].Behind;
+    public int SubtreeEnd(int value) => _entries[value].SubtreeEnd;
 
     /// <summary>Enumerates the members of an object or the elements of an array. A scalar has no children.</summary>
     public ChildEnumerator Children(int value) => new(this, value);
@@ -104,21 +104,21 @@ public sealed class JsonTree : IDisposable
     }
 
     /// <summary>Tests deep equality. Member order is ignored, and 1 differs from 1.0.</summary>
-    public bool IsEqual(int value, JsonTree others, int other)
+    public bool IsEqual(int value, JsonTree otherTree, int other)
     {
         JsonType type = TypeOf(value);
-        if (AreSame(Text(value), others.Text(other)))
+        if (AreSame(Text(value), otherTree.Text(other)))
             return true;
-        if (type < JsonType.Array || type != others.TypeOf(other) || Text(value).Length != others.Text(other).Length
-            || CountChildren(value) != others.CountChildren(other))
+        if (type < JsonType.Array || type != otherTree.TypeOf(other) || Text(value).Length != otherTree.Text(other).Length
+            || CountChildren(value) != otherTree.CountChildren(other))
             return false;
         int next = other + 1;
         foreach (int child in Children(value))
         {
-            int twin = type == JsonType.Array ? next : others.Member(other, Name(child));
-            if (twin == None || !IsEqual(child, others, twin))
+            int otherChild = type == JsonType.Array ? next : otherTree.Member(other, Name(child));
+            if (otherChild == None || !IsEqual(child, otherTree, otherChild))
                 return false;
-            next = others.Behind(next);
+            next = otherTree.SubtreeEnd(next);
         }
         return true;
     }
@@ -126,7 +126,7 @@ public sealed class JsonTree : IDisposable
     public void Dispose()
     {
         ArrayPool<byte>.Shared.Return(_text);
-        ArrayPool<Place>.Shared.Return(_places);
+        ArrayPool<Entry>.Shared.Return(_entries);
     }
 
     private bool AreSame(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right)
@@ -141,7 +141,7 @@ public sealed class JsonTree : IDisposable
     private int Read(int label, int start, int depth)
     {
         int value = Count++, at = start + 1;
-        if (value == _places.Length)
+        if (value == _entries.Length)
             Grow();
         byte first = _text[start];
         if (first is (byte)'[' or (byte)'{')
@@ -163,7 +163,7 @@ public sealed class JsonTree : IDisposable
             while (_text[at] is not ((byte)',' or (byte)']' or (byte)'}'))
                 at++;
         }
-        _places[value] = new Place(label, start, at, Count);
+        _entries[value] = new Entry(label, start, at, Count);
         return at;
     }
 
@@ -179,13 +179,13 @@ public sealed class JsonTree : IDisposable
 
     private void Grow()
     {
-        Place[] larger = ArrayPool<Place>.Shared.Rent(_places.Length * 2);
-        _places.CopyTo(larger, 0);
-        ArrayPool<Place>.Shared.Return(_places);
-        _places = larger;
+        Entry[] larger = ArrayPool<Entry>.Shared.Rent(_entries.Length * 2);
+        _entries.CopyTo(larger, 0);
+        ArrayPool<Entry>.Shared.Return(_entries);
+        _entries = larger;
     }
 
-    private readonly record struct Place(int Label, int Start, int End, int Behind);
+    private readonly record struct Entry(int Label, int Start, int End, int SubtreeEnd);
 
     /// <summary>Enumerates children, and charges one step of the command's work budget for each.</summary>
     public struct ChildEnumerator(JsonTree tree, int parent)
@@ -198,10 +198,10 @@ public sealed class JsonTree : IDisposable
 
         public bool MoveNext()
         {
-            if (_next == tree.Behind(parent))
+            if (_next == tree.SubtreeEnd(parent))
                 return false;
             tree.Limits.Spend();
-            (Current, _next) = (_next, tree.Behind(_next));
+            (Current, _next) = (_next, tree.SubtreeEnd(_next));
             return true;
         }
     }

@@ -10,16 +10,16 @@ public abstract class PathFilter
     public abstract bool Accepts(JsonTree tree, int value);
 
     /// <summary>Conditions joined by <c>||</c>, or else by <c>&amp;&amp;</c>.</summary>
-    internal sealed class Joined(List<PathFilter> parts, bool byOr) : PathFilter
+    internal sealed class Joined(List<PathFilter> parts, bool isOr) : PathFilter
     {
         public override bool Accepts(JsonTree tree, int value)
         {
             foreach (PathFilter part in parts)
             {
-                if (part.Accepts(tree, value) == byOr)
-                    return byOr;
+                if (part.Accepts(tree, value) == isOr)
+                    return isOr;
             }
-            return !byOr;
+            return !isOr;
         }
     }
 
@@ -123,7 +123,7 @@ public abstract class PathFilter
                     continue;
                 }
                 tree.Limits.SpendOn(quoted);
-                if (tree.FilterCache.PatternOf(this, source, use).IsIn(JsonText.Unquote(quoted), tree.Limits))
+                if (tree.FilterCache.PatternOf(this, source, use).IsMatch(JsonText.Unquote(quoted), tree.Limits))
                     return true;
             }
             return false;
@@ -146,7 +146,7 @@ public abstract class PathFilter
     }
 
     /// <summary>
-    /// Replaces a condition that cannot be evaluated, and throws its error (see <see cref="DocumentPath.Refusal"/>).
+    /// Replaces a condition that cannot be evaluated, and throws its error (see <see cref="DocumentPath.FilterError"/>).
     /// </summary>
     internal sealed class Refused(string error) : PathFilter
     {

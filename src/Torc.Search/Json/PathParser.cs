@@ -22,13 +22,13 @@ internal sealed class PathParser
 
     /// <param name="text">Begins with <c>$</c>.</param>
     /// <param name="added">The length of the prefix that was added to turn a legacy path into a JSONPath.</param>
-    /// <param name="refusal">See <see cref="DocumentPath.Refusal"/>.</param>
+    /// <param name="filterError">See <see cref="DocumentPath.FilterError"/>.</param>
     /// <param name="needsLevel7">See <see cref="DocumentPath.NeedsLevel7"/>.</param>
-    public static PathStep[] Parse(string text, int added, out string? refusal, out bool needsLevel7)
+    public static PathStep[] Parse(string text, int added, out string? filterError, out bool needsLevel7)
     {
         var parser = new PathParser(new PathScanner(text, added));
         PathStep[] steps = parser.ReadSteps();
-        refusal = parser._filters.Refusal;
+        filterError = parser._filters.FilterError;
         needsLevel7 = parser._scanner.NeedsLevel7;
         return parser._scanner.IsAtEnd ? steps : throw parser._scanner.Expected("'.' or '['");
     }

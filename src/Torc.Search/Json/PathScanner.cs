@@ -44,16 +44,16 @@ internal sealed class PathScanner(string text, int added)
     /// <summary>Takes the name of a function and its opening parenthesis.</summary>
     public bool TakeFunction(string name)
     {
-        bool isThere = Take(name + "(");
-        NeedsLevel7 |= isThere;
-        return isThere;
+        bool found = Take(name + "(");
+        NeedsLevel7 |= found;
+        return found;
     }
 
     public bool TakeAdjacent(string token)
     {
-        bool isThere = text.AsSpan(Position).StartsWith(token, StringComparison.Ordinal);
-        Position += isThere ? token.Length : 0;
-        return isThere;
+        bool found = text.AsSpan(Position).StartsWith(token, StringComparison.Ordinal);
+        Position += found ? token.Length : 0;
+        return found;
     }
 
     public string TakeWhile(Predicate<char> accepts)

@@ -25,7 +25,7 @@ public sealed record PathStep(Selector[] Selectors, bool Descends = false)
 
     private void Select(JsonTree tree, int value, List<int> found)
     {
-        for (int end = Descends ? tree.Behind(value) : value + 1; value < end; value++)
+        for (int end = Descends ? tree.SubtreeEnd(value) : value + 1; value < end; value++)
         {
             tree.Limits.Spend(Selectors.Length);
             if (Descends && tree.TypeOf(value) < JsonType.Array)
@@ -58,12 +58,12 @@ public abstract record Selector
         {
             if (tree.TypeOf(value) != JsonType.Array)
                 return;
-            long before = Index < 0 ? (long)Index + tree.CountChildren(value) : Index;
+            long toSkip = Index < 0 ? (long)Index + tree.CountChildren(value) : Index;
             foreach (int element in tree.Children(value))
             {
-                if (before-- > 0)
+                if (toSkip-- > 0)
                     continue;
-                if (before == -1)
+                if (toSkip == -1)
                     found.Add(element);
                 return;
             }
@@ -79,11 +79,11 @@ public abstract record Selector
                 return;
             List<int> elements = tree.ListChildren(value);
             int low = Stride > 0 ? 0 : -1, high = elements.Count + low;
-            long end = Place(End, Stride > 0 ? high : low);
-            for (long at = Place(Start, Stride > 0 ? low : high); Stride > 0 ? at < end : at > end; at += Stride)
+            long end = ResolveIndex(End, Stride > 0 ? high : low);
+            for (long at = ResolveIndex(Start, Stride > 0 ? low : high); Stride > 0 ? at < end : at > end; at += Stride)
                 found.Add(elements[(int)at]);
 
-            long Place(int? index, int otherwise) => index is { } given ? Math.Clamp(given < 0 ? (long)given + elements.Count : given, low, high) : otherwise;
+            long ResolveIndex(int? index, int otherwise) => index is { } given ? Math.Clamp(given < 0 ? (long)given + elements.Count : given, low, high) : otherwise;
         }
     }
 

@@ -7,12 +7,12 @@ namespace Torc.Search.Matching;
 /// Tracks the work and memory of a query on one shard. The query runs in short steps, each with its own work budget,
 /// and tests one window (a range of document IDs) at a time. The memory limit applies to the whole query.
 /// </summary>
-internal sealed class Allowance(long bytesMax)
+internal sealed class QueryBudget(long bytesMax)
 {
     /// <summary>
     /// Work that has already started may exceed the step's budget by this multiple before it is cut off.
     /// </summary>
-    private const int OverdraftSteps = 8;
+    private const int OverdraftFactor = 8;
 
     private long _bytes;
     private long _overdraft;
@@ -26,28 +26,28 @@ internal sealed class Allowance(long bytesMax)
     public bool IsOverdrawn => Work < -_overdraft;
 
     /// <summary>The first deferred document ID. The window's bits from this ID on are meaningless.</summary>
-    public int Undecided { get; private set; }
+    public int FirstDeferred { get; private set; }
 
-    public void BeginStep(int work) => (Work, _overdraft) = (work, (long)work * OverdraftSteps);
+    public void BeginStep(int work) => (Work, _overdraft) = (work, (long)work * OverdraftFactor);
 
     /// <param name="first">
     /// The window's first document, which is never deferred, so that the query always makes progress.
     /// </param>
-    public void BeginWindow(int first) => (_first, Undecided) = (first, Paging.End);
+    public void BeginWindow(int first) => (_first, FirstDeferred) = (first, Paging.End);
 
     /// <summary>
     /// Call this before expensive work on a document. Returns true if the caller should skip this document and all
     /// later ones, which a later step tests again.
     /// </summary>
-    public bool Defers(int id)
+    public bool ShouldDefer(int id)
     {
         if (id > _first && IsOverdrawn)
-            Undecided = Math.Min(Undecided, id);
-        return id >= Undecided;
+            FirstDeferred = Math.Min(FirstDeferred, id);
+        return id >= FirstDeferred;
     }
 
     /// <exception cref="SearchException">The query exceeds its memory limit.</exception>
-    public void Hold(long bytes)
+    public void ChargeMemory(long bytes)
     {
         if ((_bytes += bytes) > bytesMax)
             throw new SearchException(

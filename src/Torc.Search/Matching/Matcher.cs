@@ -26,12 +26,12 @@ internal abstract class Matcher
     public virtual int Next(int from) => from;
 
     /// <summary>Removes the documents that do not match.</summary>
-    public abstract void Keep(Window window);
+    public abstract void Filter(Window window);
 }
 
 internal sealed class AllMatcher : Matcher
 {
-    public override void Keep(Window window)
+    public override void Filter(Window window)
     {
     }
 }
@@ -42,7 +42,7 @@ internal sealed class NothingMatcher : Matcher
 
     public override int Next(int from) => Paging.End;
 
-    public override void Keep(Window window) => window.Words.Clear();
+    public override void Filter(Window window) => window.Words.Clear();
 }
 
 internal abstract class ParentMatcher(Matcher[] children) : Matcher
@@ -76,16 +76,16 @@ internal sealed class AndMatcher(Matcher[] children, Proximity? proximity) : Par
         return from;
     }
 
-    public override void Keep(Window window)
+    public override void Filter(Window window)
     {
         for (int index = 0; index < Ordered.Length && !window.IsEmpty; index++)
-            Ordered[index].Keep(window);
-        proximity?.Keep(window);
+            Ordered[index].Filter(window);
+        proximity?.Filter(window);
     }
 }
 
 /// <param name="tracksBranches">Evaluates every branch and remembers its matches, for <see cref="Proximity"/>.</param>
-internal sealed class OrMatcher(Matcher[] children, Allowance allowance, bool tracksBranches) : ParentMatcher(children)
+internal sealed class OrMatcher(Matcher[] children, QueryBudget budget, bool tracksBranches) : ParentMatcher(children)
 {
     /// <summary>
     /// Each branch's matches in the last window. 64 bits suffice, because a heavy matcher limits windows to that size.
@@ -108,17 +108,17 @@ internal sealed class OrMatcher(Matcher[] children, Allowance allowance, bool tr
         return least;
     }
 
-    public override void Keep(Window window)
+    public override void Filter(Window window)
     {
-        Window unmatched = window.CopyIn(stackalloc ulong[Paging.Words]);
-        Span<ulong> room = stackalloc ulong[Paging.Words];
+        Window unmatched = window.CopyTo(stackalloc ulong[Paging.Words]);
+        Span<ulong> buffer = stackalloc ulong[Paging.Words];
         for (int index = 0; index < Children.Length && (TracksBranches || !unmatched.IsEmpty); index++)
         {
-            Window matched = (TracksBranches ? window : unmatched).CopyIn(room);
-            Children[index].Keep(matched);
+            Window matched = (TracksBranches ? window : unmatched).CopyTo(buffer);
+            Children[index].Filter(matched);
             _matched?[index] = matched.Words[0];
             unmatched.Remove(matched);
-            allowance.Work -= 2;
+            budget.Work -= 2;
         }
         window.Remove(unmatched);
     }
@@ -131,10 +131,10 @@ internal sealed class OrMatcher(Matcher[] children, Allowance allowance, bool tr
 
 internal sealed class NotMatcher(Matcher child) : ParentMatcher([child])
 {
-    public override void Keep(Window window)
+    public override void Filter(Window window)
     {
-        Window matched = window.CopyIn(stackalloc ulong[Paging.Words]);
-        Children[0].Keep(matched);
+        Window matched = window.CopyTo(stackalloc ulong[Paging.Words]);
+        Children[0].Filter(matched);
         window.Remove(matched);
     }
 }
@@ -142,7 +142,7 @@ internal sealed class NotMatcher(Matcher child) : ParentMatcher([child])
 /// <summary>Matches every document. The child clause is prepared only because it contributes to the score.</summary>
 internal sealed class OptionalMatcher(Matcher child) : ParentMatcher([child])
 {
-    public override void Keep(Window window)
+    public override void Filter(Window window)
     {
     }
 }

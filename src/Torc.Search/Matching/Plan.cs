@@ -7,19 +7,19 @@ namespace Torc.Search.Matching;
 /// <summary>The tree of matchers for one execution of a query on a shard's local index.</summary>
 internal sealed class Plan
 {
-    private const int LightMatchersMax = 64;
+    private const int LightScanCostMax = 64;
 
     private readonly Query _query;
     private readonly PartContents _contents;
-    private readonly Allowance _allowance;
+    private readonly QueryBudget _budget;
     private readonly List<TermsMatcher> _scored = [];
     private bool _isHeavy;
-    private int _scanners;
+    private int _scanCost;
 
-    public Plan(Query query, PartContents contents, Allowance allowance)
+    public Plan(Query query, PartContents contents, QueryBudget budget)
     {
-        (_query, _contents, _allowance) = (query, contents, allowance);
-        Root = Build(query.Root, isScored: true, isPlaced: false);
+        (_query, _contents, _budget) = (query, contents, budget);
+        Root = Build(query.Root, isScored: true, isPositional: false);
     }
 
     public Matcher Root { get; }
@@ -31,52 +31,52 @@ internal sealed class Plan
     /// The maximum size, in 64-bit words, of the bitmap of documents that are tested together. Expensive plans get a
     /// small window, which bounds the work between two pauses.
     /// </summary>
-    public int WindowWords => _isHeavy || _scanners > LightMatchersMax ? 1 : Paging.Words;
+    public int WindowWords => _isHeavy || _scanCost > LightScanCostMax ? 1 : Paging.Words;
 
-    /// <param name="isPlaced">An enclosing intersection checks the positions of the clause's words.</param>
-    private Matcher Build(Clause clause, bool isScored, bool isPlaced)
+    /// <param name="isPositional">An enclosing intersection checks the positions of the clause's words.</param>
+    private Matcher Build(Clause clause, bool isScored, bool isPositional)
     {
         Matcher matcher = clause switch
         {
             AllClause => new AllMatcher(),
-            AndClause and => BuildAnd(and, isScored, isPlaced),
-            OrClause or => BuildOr(or, isScored, isPlaced),
-            NotClause not => new NotMatcher(Build(not.Child, isScored: false, isPlaced: false)),
-            OptionalClause optional => new OptionalMatcher(Build(optional.Child, isScored, isPlaced: false)),
-            TermClause term => new TermMatcher(FieldsOf(term), term, _query.Language, _contents, _allowance),
-            PatternClause pattern => new PatternMatcher(FieldsOf(pattern), pattern.Pattern, _contents, _allowance),
-            RangeClause range => RangeMatcher.Of(range, ((NumericField)_contents.Fields[range.Field.Number]).Numbers, _allowance),
-            CircleClause circle => new CircleMatcher((GeoField)_contents.Fields[circle.Field.Number], circle, _allowance),
-            VectorRangeClause range => new VectorRangeMatcher(((VectorField)_contents.Fields[range.Target.Field.Number]).Vectors, range, _allowance),
+            AndClause and => BuildAnd(and, isScored, isPositional),
+            OrClause or => BuildOr(or, isScored, isPositional),
+            NotClause not => new NotMatcher(Build(not.Child, isScored: false, isPositional: false)),
+            OptionalClause optional => new OptionalMatcher(Build(optional.Child, isScored, isPositional: false)),
+            TermClause term => new TermMatcher(FieldsOf(term), term, _query.Language, _contents, _budget),
+            PatternClause pattern => new PatternMatcher(FieldsOf(pattern), pattern.Pattern, _contents, _budget),
+            RangeClause range => RangeMatcher.Of(range, ((NumericField)_contents.Fields[range.Field.Number]).Numbers, _budget),
+            CircleClause circle => new CircleMatcher((GeoField)_contents.Fields[circle.Field.Number], circle, _budget),
+            VectorRangeClause range => new VectorRangeMatcher(((VectorField)_contents.Fields[range.Target.Field.Number]).Vectors, range, _budget),
             MissingClause missing => new NotMatcher(new MemberMatcher(_contents.Fields[missing.Field.Number].Present)),
             UnindexedClause unindexed => new MemberMatcher(_contents.Fields[unindexed.Field.Number].Unindexed),
-            KeysClause keys => new KeysMatcher(_contents.Documents.Keys, keys.Keys, _allowance),
+            KeysClause keys => new KeysMatcher(_contents.Documents.Keys, keys.Keys, _budget),
             _ => new NothingMatcher(),
         };
         if (isScored && matcher is TermsMatcher { Fields: [TextField, ..] } words)
             _scored.Add(words);
         _isHeavy |= matcher.IsHeavy;
-        _scanners += matcher is RangeMatcher ? 1 : matcher is CircleMatcher ? 16 : 0;
+        _scanCost += matcher is RangeMatcher ? 1 : matcher is CircleMatcher ? 16 : 0;
         return matcher;
     }
 
-    private AndMatcher BuildAnd(AndClause and, bool isScored, bool isPlaced)
+    private AndMatcher BuildAnd(AndClause and, bool isScored, bool isPositional)
     {
-        Matcher[] children = [.. and.Children.Select(child => Build(child, isScored, isPlaced || and.IsPlaced))];
-        return new AndMatcher(children, and.IsPlaced ? Proximity.Of(children, and, _contents, _allowance) : null);
+        Matcher[] children = [.. and.Children.Select(child => Build(child, isScored, isPositional || and.IsPositional))];
+        return new AndMatcher(children, and.IsPositional ? Proximity.Of(children, and, _contents, _budget) : null);
     }
 
-    private OrMatcher BuildOr(OrClause or, bool isScored, bool isPlaced)
+    private OrMatcher BuildOr(OrClause or, bool isScored, bool isPositional)
     {
-        Matcher[] children = [.. or.Children.Select(child => Build(child, isScored, isPlaced))];
-        return new OrMatcher(children, _allowance, isPlaced && Proximity.NeedsBranches(children));
+        Matcher[] children = [.. or.Children.Select(child => Build(child, isScored, isPositional))];
+        return new OrMatcher(children, _budget, isPositional && Proximity.NeedsBranches(children));
     }
 
     private TermField[] FieldsOf(TermsClause clause)
     {
         var fields = new TermField[clause.Fields.Length];
-        for (int place = 0; place < fields.Length; place++)
-            fields[place] = (TermField)_contents.Fields[clause.Fields[place].Number];
+        for (int index = 0; index < fields.Length; index++)
+            fields[index] = (TermField)_contents.Fields[clause.Fields[index].Number];
         return fields;
     }
 }

@@ -20,10 +20,10 @@ internal sealed class Proximity
     private readonly Matcher[] _children;
     private readonly AndClause _clause;
     private readonly PartContents _contents;
-    private readonly Allowance _allowance;
+    private readonly QueryBudget _budget;
 
     /// <summary>The query words to look for in each field, by field number.</summary>
-    private readonly SortedList<int, List<Sought>> _sought = [];
+    private readonly SortedList<int, List<QueryWord>> _wordsByField = [];
 
     private readonly List<TermsMatcher> _words = [];
 
@@ -35,20 +35,20 @@ internal sealed class Proximity
 
     private int _count;
 
-    private Proximity(Matcher[] children, AndClause clause, PartContents contents, Allowance allowance)
+    private Proximity(Matcher[] children, AndClause clause, PartContents contents, QueryBudget budget)
     {
         _children = children;
         _clause = clause;
-        _allowance = allowance;
+        _budget = budget;
         _contents = contents;
         _positions = new long[children.Length];
         _dependsOnDocument = children.Any(TracksBranches);
     }
 
     /// <summary>Null if fewer than two children have words.</summary>
-    public static Proximity? Of(Matcher[] children, AndClause clause, PartContents contents, Allowance allowance) =>
-        children.Where(HasWords).ToArray() is { Length: > 1 } placed
-            ? new Proximity(placed, clause, contents, allowance)
+    public static Proximity? Of(Matcher[] children, AndClause clause, PartContents contents, QueryBudget budget) =>
+        children.Where(HasWords).ToArray() is { Length: > 1 } withWords
+            ? new Proximity(withWords, clause, contents, budget)
             : null;
 
     /// <summary>Whether a union mixes words with other clauses, so that it matters which branches match.</summary>
@@ -58,15 +58,15 @@ internal sealed class Proximity
     /// Removes the documents whose words are too far apart or out of order. The child matchers must have just been
     /// evaluated on the same window.
     /// </summary>
-    public void Keep(Window window)
+    public void Filter(Window window)
     {
         foreach (int id in window)
         {
-            if (_allowance.Defers(id))
+            if (_budget.ShouldDefer(id))
                 return;
             if (_dependsOnDocument || _count == 0)
                 ChooseWords(id);
-            if (_count > 1 && !Holds(id))
+            if (_count > 1 && !IsSatisfied(id))
                 window.Remove(id);
         }
     }
@@ -82,8 +82,8 @@ internal sealed class Proximity
 
     private void ChooseWords(int id)
     {
-        for (int index = 0; index < _sought.Count; index++)
-            _sought.GetValueAtIndex(index).Clear();
+        for (int index = 0; index < _wordsByField.Count; index++)
+            _wordsByField.GetValueAtIndex(index).Clear();
         _count = 0;
         foreach (Matcher child in _children)
         {
@@ -91,19 +91,19 @@ internal sealed class Proximity
             if (!CollectWords(child, id))
                 continue;
             foreach (TermsMatcher word in _words)
-                Seek(word, 1UL << _count);
+                AddWord(word, 1UL << _count);
             _count++;
         }
     }
 
-    private void Seek(TermsMatcher word, ulong child)
+    private void AddWord(TermsMatcher word, ulong child)
     {
-        _allowance.Work -= 2 * word.Fields.Length;
-        for (int place = 0; place < word.Fields.Length; place++)
+        _budget.Work -= 2 * word.Fields.Length;
+        for (int fieldIndex = 0; fieldIndex < word.Fields.Length; fieldIndex++)
         {
-            if (!_sought.TryGetValue(word.Fields[place].Field.Number, out List<Sought>? words))
-                _sought.Add(word.Fields[place].Field.Number, words = []);
-            words.Add(new Sought(word, place, child));
+            if (!_wordsByField.TryGetValue(word.Fields[fieldIndex].Field.Number, out List<QueryWord>? words))
+                _wordsByField.Add(word.Fields[fieldIndex].Field.Number, words = []);
+            words.Add(new QueryWord(word, fieldIndex, child));
         }
     }
 
@@ -111,7 +111,7 @@ internal sealed class Proximity
     private bool CollectWords(Matcher matcher, int id)
     {
         int before = _words.Count;
-        _allowance.Work--;
+        _budget.Work--;
         if (IsWord(matcher))
             _words.Add((TermsMatcher)matcher);
         foreach (Matcher child in matcher is AndMatcher group ? group.Children : [])
@@ -127,18 +127,18 @@ internal sealed class Proximity
         return _words.Count > before;
     }
 
-    private bool Holds(int id)
+    private bool IsSatisfied(int id)
     {
         Array.Fill(_positions, -1);
         long position = 0, previous = -1, slop = _clause.Slop ?? long.MaxValue;
-        for (int index = 0; index < _sought.Count; index++)
+        for (int index = 0; index < _wordsByField.Count; index++)
         {
-            (int number, List<Sought> words) = (_sought.GetKeyAtIndex(index), _sought.GetValueAtIndex(index));
+            (int number, List<QueryWord> words) = (_wordsByField.GetKeyAtIndex(index), _wordsByField.GetValueAtIndex(index));
             ReadOnlySpan<int> terms = ((TextField)_contents.Fields[number]).Lists[id];
-            _allowance.Work -= (1 + terms.Length / 2) * (long)Math.Max(words.Count, 1);
+            _budget.Work -= (1 + terms.Length / 2) * (long)Math.Max(words.Count, 1);
             if (index > 0)
-                position += PositionsBetween(_sought.GetKeyAtIndex(index - 1), number, id);
-            foreach (Sought word in words)
+                position += PositionsBetween(_wordsByField.GetKeyAtIndex(index - 1), number, id);
+            foreach (QueryWord word in words)
                 word.Matcher.Refresh();
             foreach (int term in terms)
             {
@@ -163,17 +163,17 @@ internal sealed class Proximity
         for (int number = firstField + 1; number < secondField; number++)
         {
             ReadOnlySpan<int> terms = _contents.Fields[number] is TextField text ? text.Lists[id] : default;
-            _allowance.Work -= 1 + terms.Length / 32;
+            _budget.Work -= 1 + terms.Length / 32;
             positions += terms.Length + terms.Count(TermField.Gap) * (PositionsBetweenValues - 1L);
         }
         return positions;
     }
 
-    private static ulong ChildrenWith(int term, List<Sought> words, int id)
+    private static ulong ChildrenWith(int term, List<QueryWord> words, int id)
     {
         ulong children = 0;
-        foreach (Sought word in words)
-            children |= word.Matcher.Likeness(word.Place, term, id) > 0 ? word.Child : 0;
+        foreach (QueryWord word in words)
+            children |= word.Matcher.Similarity(word.FieldOrdinal, term, id) > 0 ? word.Child : 0;
         return children;
     }
 
@@ -199,7 +199,7 @@ internal sealed class Proximity
         return start;
     }
 
-    /// <param name="Place">The index of the field in the matcher's fields.</param>
+    /// <param name="FieldOrdinal">The index of the field in the matcher's fields.</param>
     /// <param name="Child">The bit of the child that the word belongs to.</param>
-    private readonly record struct Sought(TermsMatcher Matcher, int Place, ulong Child);
+    private readonly record struct QueryWord(TermsMatcher Matcher, int FieldOrdinal, ulong Child);
 }

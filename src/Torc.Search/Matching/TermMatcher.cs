@@ -9,20 +9,20 @@ namespace Torc.Search.Matching;
 /// Matches a tag, or a word and its expansions: synonyms, and words with the same stem or phonetic code. It reads only
 /// the posting lists of those terms.
 /// </summary>
-internal sealed class TermMatcher(TermField[] fields, TermClause clause, Language language, PartContents contents, Allowance allowance)
-    : TermsMatcher(fields, allowance)
+internal sealed class TermMatcher(TermField[] fields, TermClause clause, Language language, PartContents contents, QueryBudget budget)
+    : TermsMatcher(fields, budget)
 {
-    private const float LikenessOfOthers = 0.5f;
+    private const float ExpansionSimilarity = 0.5f;
 
-    private readonly Found[] _found = new Found[fields.Length];
+    private readonly ResolvedTerms[] _resolved = new ResolvedTerms[fields.Length];
     private long _changes = -1;
 
     /// <summary>
-    /// The cached result of <see cref="Next"/>. It is valid for arguments from <see cref="_quietFrom"/> up to this ID,
+    /// The cached result of <see cref="Next"/>. It is valid for arguments from <see cref="_cachedFrom"/> up to this ID,
     /// until the index changes.
     /// </summary>
     private int _next = -1;
-    private int _quietFrom;
+    private int _cachedFrom;
 
     public override long Estimate
     {
@@ -30,10 +30,10 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
         {
             Refresh();
             long count = 0;
-            for (int place = 0; place < _found.Length; place++)
+            for (int fieldIndex = 0; fieldIndex < _resolved.Length; fieldIndex++)
             {
-                foreach (int term in _found[place].Terms)
-                    count += Fields[place].Postings.Count(term);
+                foreach (int term in _resolved[fieldIndex].Terms)
+                    count += Fields[fieldIndex].Postings.Count(term);
             }
             return count;
         }
@@ -48,7 +48,7 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
 
     public override bool Prepare()
     {
-        if (Allowance.IsSpent)
+        if (Budget.IsSpent)
             return false;
         Refresh();
         return true;
@@ -59,96 +59,96 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
         if (_changes == contents.Changes)
             return;
         (_changes, _next) = (contents.Changes, -1);
-        for (int place = 0; place < _found.Length; place++)
+        for (int fieldIndex = 0; fieldIndex < _resolved.Length; fieldIndex++)
         {
-            long epoch = Fields[place] is TextField text ? text.Epoch : Fields[place].Terms.Epoch;
-            if (_found[place].Terms is null || _found[place].Epoch != epoch)
-                _found[place] = LookUp(Fields[place], epoch);
+            long epoch = Fields[fieldIndex] is TextField text ? text.Epoch : Fields[fieldIndex].Terms.Epoch;
+            if (_resolved[fieldIndex].Terms is null || _resolved[fieldIndex].Epoch != epoch)
+                _resolved[fieldIndex] = LookUp(Fields[fieldIndex], epoch);
         }
     }
 
     public override int Next(int from)
     {
         Refresh();
-        Allowance.Work--;
-        if (from >= _quietFrom && from <= _next)
+        Budget.Work--;
+        if (from >= _cachedFrom && from <= _next)
             return _next;
-        (_quietFrom, _next) = (from, Paging.End);
-        for (int place = 0; place < _found.Length; place++)
+        (_cachedFrom, _next) = (from, Paging.End);
+        for (int fieldIndex = 0; fieldIndex < _resolved.Length; fieldIndex++)
         {
-            foreach (int term in _found[place].Terms)
-                _next = Math.Min(_next, Fields[place].Postings.Next(term, from));
-            Allowance.Work -= 3 * _found[place].Terms.Length;
+            foreach (int term in _resolved[fieldIndex].Terms)
+                _next = Math.Min(_next, Fields[fieldIndex].Postings.Next(term, from));
+            Budget.Work -= 3 * _resolved[fieldIndex].Terms.Length;
         }
         return _next;
     }
 
-    public override void Keep(Window window)
+    public override void Filter(Window window)
     {
         if (Next(window.Start) >= window.End)
         {
             window.Words.Clear();
             return;
         }
-        var having = new Window(window.Start, stackalloc ulong[window.Words.Length]);
-        for (int place = 0; place < _found.Length; place++)
+        var matching = new Window(window.Start, stackalloc ulong[window.Words.Length]);
+        for (int fieldIndex = 0; fieldIndex < _resolved.Length; fieldIndex++)
         {
-            foreach (int term in _found[place].Terms)
-                Allowance.Work -= Fields[place].Postings.AddTo(term, having);
+            foreach (int term in _resolved[fieldIndex].Terms)
+                Budget.Work -= Fields[fieldIndex].Postings.AddTo(term, matching);
         }
-        window.Keep(having);
+        window.IntersectWith(matching);
         if (!HasLanguages)
             return;
         foreach (int id in window)
         {
-            if (!Allowance.Defers(id) && !Has(id))
+            if (!Budget.ShouldDefer(id) && !HasMatchingTerm(id))
                 window.Remove(id);
         }
     }
 
-    public override float Likeness(int place, int term, int id)
+    public override float Similarity(int fieldIndex, int term, int id)
     {
-        ref Found found = ref _found[place];
-        if (term == found.Own)
+        ref ResolvedTerms resolved = ref _resolved[fieldIndex];
+        if (term == resolved.ExactTerm)
             return 1;
-        int index = found.Terms.AsSpan().IndexOf(term);
-        return index >= 0 && (index < found.OfAnyLanguage || contents.LanguageOf(id) == language) ? LikenessOfOthers : 0;
+        int index = resolved.Terms.AsSpan().IndexOf(term);
+        return index >= 0 && (index < resolved.AnyLanguageCount || contents.LanguageOf(id) == language) ? ExpansionSimilarity : 0;
     }
 
-    protected override float Occurrences(int place, int id)
+    protected override float Occurrences(int fieldIndex, int id)
     {
-        ReadOnlySpan<int> terms = Fields[place].Lists[id];
+        ReadOnlySpan<int> terms = Fields[fieldIndex].Lists[id];
         float sum = 0;
-        foreach (int term in _found[place].Terms)
+        foreach (int term in _resolved[fieldIndex].Terms)
         {
-            Allowance.Work -= 2 + terms.Length / 32;
+            Budget.Work -= 2 + terms.Length / 32;
             if (terms.Count(term) is int count and > 0)
-                sum += count * Likeness(place, term, id);
+                sum += count * Similarity(fieldIndex, term, id);
         }
         return sum;
     }
 
-    private Found LookUp(TermField field, long epoch)
+    private ResolvedTerms LookUp(TermField field, long epoch)
     {
-        int own = field.Terms.Find(clause.Term);
-        Allowance.Work -= 10 * (1 + clause.Synonyms.Length);
-        if (field is not TextField text || clause is { Stem: null, Sound: null, Synonyms: [] })
-            return new Found(epoch, own, own < 0 ? [] : [own], 1);
-        List<int> terms = [own, .. clause.Synonyms.Select(synonym => field.Terms.Find(synonym))], ofStem = [];
-        if (clause.Sound is not null && field.Field.IsPhonetic)
-            text.AddTermsOf(TextField.SoundKind, clause.Sound, terms);
+        int exactTerm = field.Terms.Find(clause.Term);
+        Budget.Work -= 10 * (1 + clause.Synonyms.Length);
+        if (field is not TextField text || clause is { Stem: null, PhoneticCode: null, Synonyms: [] })
+            return new ResolvedTerms(epoch, exactTerm, exactTerm < 0 ? [] : [exactTerm], 1);
+        List<int> terms = [exactTerm, .. clause.Synonyms.Select(synonym => field.Terms.Find(synonym))], stemTerms = [];
+        if (clause.PhoneticCode is not null && field.Field.IsPhonetic)
+            text.AddTermsOf(TextField.PhoneticKind, clause.PhoneticCode, terms);
         if (clause.Stem is not null && field.Field.IsStemmed)
         {
             terms.Add(field.Terms.Find(clause.Stem));
-            text.AddTermsOf((byte)(HasLanguages ? language : contents.Definition.Language), clause.Stem, HasLanguages ? ofStem : terms);
+            text.AddTermsOf((byte)(HasLanguages ? language : contents.Definition.Language), clause.Stem, HasLanguages ? stemTerms : terms);
         }
-        int[] ofAnyLanguage = [.. terms.Where(term => term >= 0).Distinct()];
-        Allowance.Work -= 40 + 4 * terms.Count;
-        return new Found(epoch, own, [.. ofAnyLanguage.Union(ofStem)], ofAnyLanguage.Length);
+        int[] anyLanguageTerms = [.. terms.Where(term => term >= 0).Distinct()];
+        Budget.Work -= 40 + 4 * terms.Count;
+        return new ResolvedTerms(epoch, exactTerm, [.. anyLanguageTerms.Union(stemTerms)], anyLanguageTerms.Length);
     }
 
-    /// <param name="OfAnyLanguage">
+    /// <param name="AnyLanguageCount">
     /// The number of leading terms that match regardless of the document's language.
     /// </param>
-    private readonly record struct Found(long Epoch, int Own, int[] Terms, int OfAnyLanguage);
+    private readonly record struct ResolvedTerms(long Epoch, int ExactTerm, int[] Terms, int AnyLanguageCount);
 }

@@ -5,26 +5,26 @@ using Torc.Search.Vectors;
 
 namespace Torc.Search.Matching;
 
-internal sealed class RangeMatcher(DoubleColumn numbers, double min, double max, Allowance allowance) : Matcher
+internal sealed class RangeMatcher(DoubleColumn numbers, double min, double max, QueryBudget budget) : Matcher
 {
     public override long Estimate => int.MaxValue / 4;
 
-    public static Matcher Of(RangeClause range, DoubleColumn numbers, Allowance allowance)
+    public static Matcher Of(RangeClause range, DoubleColumn numbers, QueryBudget budget)
     {
         double min = range.IncludesMin ? range.Min : Math.BitIncrement(range.Min), max = range.IncludesMax ? range.Max : Math.BitDecrement(range.Max);
         bool isEmpty = min > max || (!range.IncludesMin && min == range.Min) || (!range.IncludesMax && max == range.Max);
-        return isEmpty ? new NothingMatcher() : new RangeMatcher(numbers, min, max, allowance);
+        return isEmpty ? new NothingMatcher() : new RangeMatcher(numbers, min, max, budget);
     }
 
     public override int Next(int from) => numbers.Next(from, min, max);
 
-    public override void Keep(Window window) => allowance.Work -= numbers.Keep(window, min, max);
+    public override void Filter(Window window) => budget.Work -= numbers.Filter(window, min, max);
 }
 
 /// <summary>
 /// Matches points within a radius. It filters by latitude range first, and then checks the haversine distance.
 /// </summary>
-internal sealed class CircleMatcher(GeoField points, CircleClause circle, Allowance allowance) : Matcher
+internal sealed class CircleMatcher(GeoField points, CircleClause circle, QueryBudget budget) : Matcher
 {
     private readonly double _degrees = double.RadiansToDegrees(circle.RadiusMeters / Earth.RadiusMeters) + 1e-9;
 
@@ -32,15 +32,15 @@ internal sealed class CircleMatcher(GeoField points, CircleClause circle, Allowa
 
     public override int Next(int from) => points.Latitudes.Next(from, circle.Latitude - _degrees, circle.Latitude + _degrees);
 
-    public override void Keep(Window window)
+    public override void Filter(Window window)
     {
-        allowance.Work -= points.Latitudes.Keep(window, circle.Latitude - _degrees, circle.Latitude + _degrees);
+        budget.Work -= points.Latitudes.Filter(window, circle.Latitude - _degrees, circle.Latitude + _degrees);
         foreach (int id in window)
         {
-            if (allowance.Defers(id))
+            if (budget.ShouldDefer(id))
                 return;
             bool isInside = false;
-            for (int index = points.Latitudes.Count(id) - 1; index >= 0 && !isInside; index--, allowance.Work -= 8)
+            for (int index = points.Latitudes.Count(id) - 1; index >= 0 && !isInside; index--, budget.Work -= 8)
                 isInside = Earth.Meters(
                     circle.Longitude, circle.Latitude, points.Longitudes.At(id, index), points.Latitudes.At(id, index))
                     <= circle.RadiusMeters;
@@ -50,19 +50,19 @@ internal sealed class CircleMatcher(GeoField points, CircleClause circle, Allowa
     }
 }
 
-internal sealed class VectorRangeMatcher(VectorStore vectors, VectorRangeClause range, Allowance allowance) : Matcher
+internal sealed class VectorRangeMatcher(VectorStore vectors, VectorRangeClause range, QueryBudget budget) : Matcher
 {
     public override long Estimate => int.MaxValue + 1L;
 
     public override bool IsHeavy => true;
 
-    public override void Keep(Window window)
+    public override void Filter(Window window)
     {
         foreach (int id in window)
         {
-            if (allowance.Defers(id))
+            if (budget.ShouldDefer(id))
                 return;
-            allowance.Work -= vectors.Work * (long)(vectors[id].Length / vectors.VectorBytes);
+            budget.Work -= vectors.Work * (long)(vectors[id].Length / vectors.VectorBytes);
             if (!(vectors.Distance(range.Target.Vector, id) <= range.Radius))
                 window.Remove(id);
         }
@@ -75,14 +75,14 @@ internal sealed class MemberMatcher(Bits members) : Matcher
 
     public override int Next(int from) => members.Next(from);
 
-    public override void Keep(Window window) => members.Keep(window);
+    public override void Filter(Window window) => members.Filter(window);
 }
 
 /// <summary>
 /// Implements the INKEYS option. It is harmless if a resolved document ID is reused for another key, because a query
 /// skips documents that were inserted after it started.
 /// </summary>
-internal sealed class KeysMatcher(NameTable names, byte[][] keys, Allowance allowance) : Matcher
+internal sealed class KeysMatcher(NameTable names, byte[][] keys, QueryBudget budget) : Matcher
 {
     private readonly Bits _found = new();
     private int _prepared;
@@ -91,7 +91,7 @@ internal sealed class KeysMatcher(NameTable names, byte[][] keys, Allowance allo
 
     public override bool Prepare()
     {
-        for (; _prepared < keys.Length && !allowance.IsSpent; _prepared++, allowance.Work -= 20)
+        for (; _prepared < keys.Length && !budget.IsSpent; _prepared++, budget.Work -= 20)
         {
             if (names.Find(keys[_prepared]) is int id and >= 0)
                 _found.Add(id);
@@ -101,5 +101,5 @@ internal sealed class KeysMatcher(NameTable names, byte[][] keys, Allowance allo
 
     public override int Next(int from) => _found.Next(from);
 
-    public override void Keep(Window window) => _found.Keep(window);
+    public override void Filter(Window window) => _found.Filter(window);
 }

@@ -17,10 +17,10 @@ internal sealed class AttributeReader(QueryScanner scanner)
 
     public bool MoveNext()
     {
-        int before = scanner.At;
+        int before = scanner.Position;
         if (_count == 0 && !(scanner.Take("=>") && scanner.Take("{")))
         {
-            scanner.At = before;
+            scanner.Position = before;
             return false;
         }
         bool isSeparated = _count == 0 || scanner.Take(";");
@@ -28,7 +28,7 @@ internal sealed class AttributeReader(QueryScanner scanner)
             return false;
         if (!isSeparated || ++_count > AttributesMax)
             throw scanner.Expected(isSeparated ? "`}`" : "`;` or `}`");
-        _start = scanner.At;
+        _start = scanner.Position;
         scanner.Expect("$");
         _name = scanner.Name("the name of an attribute");
         scanner.Expect(":");
@@ -42,9 +42,9 @@ internal sealed class AttributeReader(QueryScanner scanner)
 
     public int Integer(int min, int max) => scanner.Integer("a number", min, max);
 
-    public bool Truth()
+    public bool Boolean()
     {
-        int start = scanner.At;
+        int start = scanner.Position;
         return Encoding.UTF8.GetString(scanner.WordOrParameter("true or false")).ToLowerInvariant() switch
         {
             "true" or "1" => true,

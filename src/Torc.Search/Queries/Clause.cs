@@ -17,17 +17,17 @@ internal sealed record NothingClause : Clause;
 /// <param name="Slop">The maximum number of other words between the children's words, or null for no limit.</param>
 internal sealed record AndClause(Clause[] Children, int? Slop = null, bool IsInOrder = false) : Clause
 {
-    public const int PlacedChildrenMax = 64;
+    public const int PositionalChildrenMax = 64;
 
     public bool IsPhrase { get; init; }
 
     /// <summary>
     /// Whether this is the operand of <c>@field:</c>, which is never merged into the enclosing intersection.
     /// </summary>
-    public bool IsOfField { get; init; }
+    public bool IsFieldScoped { get; init; }
 
     /// <summary>Whether the positions of the words matter.</summary>
-    public bool IsPlaced => Slop is not null || IsInOrder;
+    public bool IsPositional => Slop is not null || IsInOrder;
 }
 
 internal sealed record OrClause(Clause[] Children) : Clause;
@@ -45,7 +45,7 @@ internal sealed record TermClause(Field[] Fields, byte[] Term) : TermsClause(Fie
 {
     public byte[]? Stem { get; init; }
 
-    public byte[]? Sound { get; init; }
+    public byte[]? PhoneticCode { get; init; }
 
     public byte[][] Synonyms { get; init; } = [];
 }

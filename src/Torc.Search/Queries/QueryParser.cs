@@ -30,7 +30,7 @@ internal sealed class QueryParser
     private int _depth;
 
     /// <summary>The fields of the enclosing <c>@field:</c> modifier, or null outside of one.</summary>
-    private Field[]? _named;
+    private Field[]? _scopeFields;
 
     public QueryParser(IndexDefinition definition, ReadOnlySpan<byte> text, QueryOptions options)
     {
@@ -134,7 +134,7 @@ internal sealed class QueryParser
     {
         var words = new List<Clause>();
         for (; _terms.IsAtPlainWord(); _scanner.SkipSeparators())
-            words.Add(_terms.ReadWords(_named)!);
+            words.Add(_terms.ReadWords(_scopeFields)!);
         return words.Count > 1 ? new AndClause([.. words]) : words[0];
     }
 
@@ -146,11 +146,11 @@ internal sealed class QueryParser
             return _scanner.Take(")") ? inner : throw _scanner.Expected("`)`");
         }
         if (_scanner.Peek == '@')
-            return OfField();
+            return ReadFieldClause();
         if (!_scanner.TakeHere("ismissing("))
-            return _terms.ReadWords(_named);
+            return _terms.ReadWords(_scopeFields);
         _scanner.SkipSpaces();
-        int start = _scanner.At;
+        int start = _scanner.Position;
         Field field = ReadField(null);
         _scanner.Expect(")");
         return field.IndexesMissing ? new MissingClause(field) : throw _scanner.Expected("a field that was defined with INDEXMISSING", start);
@@ -164,7 +164,7 @@ internal sealed class QueryParser
 
     private Field FieldNamed(FieldType? type)
     {
-        int start = _scanner.At;
+        int start = _scanner.Position;
         Field field = _definition.Find(_scanner.Name("the name of a field"))
             ?? throw new SearchException(
                 $"ERR Unknown field at offset {start - 1} near `{SearchException.Quote(_scanner.Since(start))}`: "
@@ -172,12 +172,12 @@ internal sealed class QueryParser
         return type is null || field.Type == type ? field : throw _scanner.Expected($"a {type.ToString()!.ToUpperInvariant()} field", start - 1);
     }
 
-    private Clause? OfField()
+    private Clause? ReadFieldClause()
     {
-        int start = _scanner.At;
+        int start = _scanner.Position;
         Field field = ReadField(null);
         if (field.Type == FieldType.Text)
-            return OfText(field, start);
+            return ReadTextClause(field, start);
         if (field.Type == FieldType.Numeric && Comparison(field) is { } comparison)
             return comparison;
         _scanner.Expect(":");
@@ -194,7 +194,7 @@ internal sealed class QueryParser
         return field.IsIndexed ? clause : new NothingClause();
     }
 
-    private Clause? OfText(Field first, int start)
+    private Clause? ReadTextClause(Field first, int start)
     {
         List<Field> fields = [first];
         while (_scanner.TakeHere("|"))
@@ -206,13 +206,13 @@ internal sealed class QueryParser
         _scanner.SkipSpaces();
         if (_scanner.Peek is '{' or '[')
             throw _scanner.Expected($"words, since `{first.Name}` is a TEXT field");
-        if (_named is not null && !IsDialect1)
+        if (_scopeFields is not null && !IsDialect1)
             throw _scanner.Expected("words, since a field is already specified", start);
-        Field[]? outer = _named;
-        _named = [.. outer is null ? fields.Distinct() : fields.Intersect(outer)];
+        Field[]? outer = _scopeFields;
+        _scopeFields = [.. outer is null ? fields.Distinct() : fields.Intersect(outer)];
         Clause? clause = IsDialect1 ? Union() : Unary();
-        _named = outer;
-        return clause is AndClause all ? all with { IsOfField = true } : clause;
+        _scopeFields = outer;
+        return clause is AndClause all ? all with { IsFieldScoped = true } : clause;
     }
 
     private Clause? Comparison(Field field)
@@ -248,7 +248,7 @@ internal sealed class QueryParser
         double longitude = _scanner.Number("a longitude", -180, 180), latitude = _scanner.Number("a latitude", -90, 90);
         double radius = _scanner.Number("a radius", 0, double.PositiveInfinity);
         _scanner.SkipSeparators();
-        int start = _scanner.At;
+        int start = _scanner.Position;
         const string Units = "a unit: m, km, mi or ft";
         double meters = MetersOf(_scanner.WordOrParameter(Units)) ?? throw _scanner.Expected(Units, start);
         _scanner.Expect("]");
@@ -266,11 +266,11 @@ internal sealed class QueryParser
                     ? all with { Slop = slop < 0 ? null : slop }
                     : clause;
             else if (attributes.Is("inorder"))
-                clause = attributes.Truth() is bool isInOrder && clause is AndClause all
+                clause = attributes.Boolean() is bool isInOrder && clause is AndClause all
                     ? all with { IsInOrder = isInOrder }
                     : clause;
             else if (attributes.Is("phonetic"))
-                clause = attributes.Truth() || clause is null ? clause : WithoutSounds(clause);
+                clause = attributes.Boolean() || clause is null ? clause : WithoutPhonetics(clause);
             else if (clause is VectorRangeClause range)
                 clause = _vectors.WithAttribute(range, attributes);
             else
@@ -279,13 +279,13 @@ internal sealed class QueryParser
         return clause;
     }
 
-    private static Clause WithoutSounds(Clause clause) => clause switch
+    private static Clause WithoutPhonetics(Clause clause) => clause switch
     {
-        TermClause term => term with { Sound = null },
-        AndClause and => and with { Children = [.. and.Children.Select(WithoutSounds)] },
-        OrClause or => or with { Children = [.. or.Children.Select(WithoutSounds)] },
-        NotClause not => not with { Child = WithoutSounds(not.Child) },
-        OptionalClause optional => optional with { Child = WithoutSounds(optional.Child) },
+        TermClause term => term with { PhoneticCode = null },
+        AndClause and => and with { Children = [.. and.Children.Select(WithoutPhonetics)] },
+        OrClause or => or with { Children = [.. or.Children.Select(WithoutPhonetics)] },
+        NotClause not => not with { Child = WithoutPhonetics(not.Child) },
+        OptionalClause optional => optional with { Child = WithoutPhonetics(optional.Child) },
         _ => clause,
     };
 }

@@ -9,7 +9,7 @@ namespace Torc.Search.Queries;
 internal static class QueryPrinter
 {
     /// <summary>A node of the printed tree. A leaf is printed as a single line.</summary>
-    public sealed record Branch(string Label, Branch[] Children, string After = "");
+    public sealed record Branch(string Label, Branch[] Children, string Suffix = "");
 
     public static string Print(Query query)
     {
@@ -23,8 +23,8 @@ internal static class QueryPrinter
         Branch root = Of(query.Root, query.Definition);
         if (query.Nearest is not { } nearest)
             return root;
-        string what = $"{{K={nearest.Count} nearest vectors in the field @{nearest.Target.Field.Name}, yields distance as `{nearest.Target.Name}`}}";
-        return query.Root is AllClause ? new Branch("VECTOR " + what, []) : new Branch("VECTOR ", [root], " => " + what);
+        string description = $"{{K={nearest.Count} nearest vectors in the field @{nearest.Target.Field.Name}, yields distance as `{nearest.Target.Name}`}}";
+        return query.Root is AllClause ? new Branch("VECTOR " + description, []) : new Branch("VECTOR ", [root], " => " + description);
     }
 
     private static void Print(Branch branch, int depth, StringBuilder to)
@@ -37,7 +37,7 @@ internal static class QueryPrinter
                 Print(child, depth + 1, to);
             to.Append(' ', depth * 2).Append('}');
         }
-        to.Append(branch.After).Append('\n');
+        to.Append(branch.Suffix).Append('\n');
     }
 
     private static Branch Of(Clause clause, IndexDefinition definition)
@@ -56,25 +56,25 @@ internal static class QueryPrinter
         string attributes = (clause.Weight != 1 ? $" $weight: {Number(clause.Weight, "G")};" : "")
             + (clause is AndClause { IsPhrase: false, Slop: int slop } ? $" $slop: {slop};" : "")
             + (clause is AndClause { IsPhrase: false, IsInOrder: true } ? " $inorder: true;" : "");
-        return attributes.Length == 0 ? branch : branch with { After = $" => {{{attributes} }}" };
+        return attributes.Length == 0 ? branch : branch with { Suffix = $" => {{{attributes} }}" };
     }
 
     private static Branch OfWords(TermsClause words, IndexDefinition definition)
     {
-        bool isEverywhere = words.Fields.Length == definition.Fields.Count(field => field is { Type: FieldType.Text, IsIndexed: true });
-        string where = isEverywhere ? "" : $"@{string.Join('|', words.Fields.Take(8).Select(field => field.Name))}{(words.Fields.Length > 8 ? "|..." : "")}:";
-        var own = new Branch(where + TermOf(words), []);
+        bool coversAllFields = words.Fields.Length == definition.Fields.Count(field => field is { Type: FieldType.Text, IsIndexed: true });
+        string fieldPrefix = coversAllFields ? "" : $"@{string.Join('|', words.Fields.Take(8).Select(field => field.Name))}{(words.Fields.Length > 8 ? "|..." : "")}:";
+        var exact = new Branch(fieldPrefix + TermOf(words), []);
         if (words is not TermClause term)
-            return own;
-        var others = new List<string>();
+            return exact;
+        var expansions = new List<string>();
         if (term.Stem is not null)
-            others.Add("+" + SearchException.Quote(term.Stem));
+            expansions.Add("+" + SearchException.Quote(term.Stem));
         if (term.Stem is not null && !term.Stem.AsSpan().SequenceEqual(term.Term))
-            others.Add(SearchException.Quote(term.Stem));
-        if (term.Sound is not null)
-            others.Add("<" + SearchException.Quote(term.Sound));
-        others.AddRange(term.Synonyms.Select(synonym => SearchException.Quote(synonym)));
-        return others.Count == 0 ? own : new Branch(where + "UNION ", [own, .. others.Select(other => new Branch($"{where}{other}(expanded)", []))]);
+            expansions.Add(SearchException.Quote(term.Stem));
+        if (term.PhoneticCode is not null)
+            expansions.Add("<" + SearchException.Quote(term.PhoneticCode));
+        expansions.AddRange(term.Synonyms.Select(synonym => SearchException.Quote(synonym)));
+        return expansions.Count == 0 ? exact : new Branch(fieldPrefix + "UNION ", [exact, .. expansions.Select(other => new Branch($"{fieldPrefix}{other}(expanded)", []))]);
     }
 
     private static string TermOf(TermsClause clause) => clause switch

@@ -15,11 +15,11 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
     /// <summary>The size limit for the query string plus its parameter values, each counted once per use.</summary>
     public const int BytesMax = 1024 * 1024;
 
-    private const int NearBytesMax = 24;
+    private const int ExcerptBytesMax = 24;
 
     private long _bytes = text.Length;
 
-    public int At { get; set; }
+    public int Position { get; set; }
 
     /// <summary>The next byte; -1 at the end.</summary>
     public int Peek => PeekAt(0);
@@ -28,14 +28,14 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
 
     public bool IsAtParameter => Peek == '$' && PeekAt(1) >= 0 && Letters.IsLetter((byte)PeekAt(1));
 
-    public int PeekAt(int ahead) => At + ahead < text.Length ? text[At + ahead] : -1;
+    public int PeekAt(int ahead) => Position + ahead < text.Length ? text[Position + ahead] : -1;
 
-    public ReadOnlySpan<byte> Since(int start) => text.AsSpan(start, At - start);
+    public ReadOnlySpan<byte> Since(int start) => text.AsSpan(start, Position - start);
 
     public void SkipSpaces()
     {
         while (Peek is >= 0 and <= ' ')
-            At++;
+            Position++;
     }
 
     /// <summary>Skips white space, and punctuation that only separates words.</summary>
@@ -45,15 +45,15 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
             || Peek is '<' or '>'
             || (Peek == '=' && PeekAt(1) != '>')
             || (Peek == '\'' && !IsAtSingleQuoted()))
-            At++;
+            Position++;
     }
 
     /// <summary>Consumes the given text if it comes next, ignoring case and without skipping white space.</summary>
     public bool TakeHere(string expected)
     {
-        if (At + expected.Length > text.Length || !Ascii.EqualsIgnoreCase(text.AsSpan(At, expected.Length), expected))
+        if (Position + expected.Length > text.Length || !Ascii.EqualsIgnoreCase(text.AsSpan(Position, expected.Length), expected))
             return false;
-        At += expected.Length;
+        Position += expected.Length;
         return true;
     }
 
@@ -66,10 +66,10 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
     /// <summary>Consumes the given word, unless it is only the prefix of a longer word.</summary>
     public bool TakeWord(string word)
     {
-        int start = At;
+        int start = Position;
         if (Take(word) && !IsAtWord)
             return true;
-        At = start;
+        Position = start;
         return false;
     }
 
@@ -80,22 +80,22 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
     }
 
     /// <summary>Reads a word of letters and escaped characters, and unescapes it.</summary>
-    public byte[] Word(string what)
+    public byte[] Word(string description)
     {
         if (!IsAtWord)
-            throw Expected(what);
-        int start = At;
+            throw Expected(description);
+        int start = Position;
         while (IsAtWord)
-            At += Peek == '\\' ? 2 : 1;
+            Position += Peek == '\\' ? 2 : 1;
         return Unescape(Since(start));
     }
 
-    public string Name(string what) => Encoding.UTF8.GetString(Word(what));
+    public string Name(string description) => Encoding.UTF8.GetString(Word(description));
 
     public byte[] Parameter()
     {
         SkipSpaces();
-        int start = At;
+        int start = Position;
         if (!TakeHere("$"))
             throw Expected("a parameter, such as $name");
         if (!parameters.TryGetValue(Name("the name of a parameter"), out byte[]? value))
@@ -109,76 +109,76 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
     {
         if (!IsAtParameter)
             return false;
-        int start = At++;
+        int start = Position++;
         bool isDefined = parameters.ContainsKey(Name("the name of a parameter"));
-        At = start;
+        Position = start;
         return isDefined;
     }
 
-    public byte[] WordOrParameter(string what) => IsAtParameter ? Parameter() : Word(what);
+    public byte[] WordOrParameter(string description) => IsAtParameter ? Parameter() : Word(description);
 
     /// <summary>
     /// Reads the quoted string at the current position. Returns its contents without unescaping them.
     /// </summary>
     public byte[] Quoted()
     {
-        int quote = text[At++], start = At;
+        int quote = text[Position++], start = Position;
         while (Peek != quote)
         {
             if (Peek < 0)
                 throw Expected($"the closing {(char)quote}");
-            At += Peek == '\\' && PeekAt(1) >= 0 ? 2 : 1;
+            Position += Peek == '\\' && PeekAt(1) >= 0 ? 2 : 1;
         }
-        return text[start..At++];
+        return text[start..Position++];
     }
 
     /// <summary>
     /// Reads a range bound: an optionally signed number or numeric parameter. A leading <c>(</c> sets
     /// <paramref name="isExclusive"/>.
     /// </summary>
-    public double Bound(string what, out bool isExclusive)
+    public double Bound(string description, out bool isExclusive)
     {
         while (Peek is (>= 0 and <= ' ') or ',')
-            At++;
-        int start = At;
+            Position++;
+        int start = Position;
         isExclusive = TakeHere("(");
         bool isNegated = PeekAt(1) == '$' && !TakeHere("+") && TakeHere("-");
-        int digits = At;
+        int digits = Position;
         while (Peek is '+' or '-' or '.' || (Peek >= 0 && char.IsAsciiLetterOrDigit((char)Peek)))
-            At++;
-        if (NumericField.TryParse(At == digits && IsAtParameter ? Parameter() : Since(digits), out double value))
+            Position++;
+        if (NumericField.TryParse(Position == digits && IsAtParameter ? Parameter() : Since(digits), out double value))
             return isNegated ? -value : value;
-        At = start;
-        throw Expected(what);
+        Position = start;
+        throw Expected(description);
     }
 
-    public double Number(string what, double min, double max)
+    public double Number(string description, double min, double max)
     {
         SkipSpaces();
-        int start = At;
-        double value = Bound(what, out bool isExclusive);
+        int start = Position;
+        double value = Bound(description, out bool isExclusive);
         if (!isExclusive && value >= min && value <= max)
             return value;
-        At = start;
-        throw Expected($"{what} from {min} to {max}");
+        Position = start;
+        throw Expected($"{description} from {min} to {max}");
     }
 
-    public int Integer(string what, int min, int max)
+    public int Integer(string description, int min, int max)
     {
         SkipSpaces();
-        int start = At;
-        double value = Number(what, min, max);
+        int start = Position;
+        double value = Number(description, min, max);
         if (double.IsInteger(value))
             return (int)value;
-        At = start;
-        throw Expected($"{what}, an integer");
+        Position = start;
+        throw Expected($"{description}, an integer");
     }
 
-    public SearchException Expected(string what, int? at = null)
+    public SearchException Expected(string description, int? at = null)
     {
-        int offset = Math.Min(at ?? At, text.Length);
-        string near = offset == text.Length ? "the end" : $"`{Encoding.UTF8.GetString(text.AsSpan(offset, Math.Min(NearBytesMax, text.Length - offset)))}`";
-        return new SearchException($"ERR Syntax error at offset {offset} near {near}: expected {what}");
+        int offset = Math.Min(at ?? Position, text.Length);
+        string near = offset == text.Length ? "the end" : $"`{Encoding.UTF8.GetString(text.AsSpan(offset, Math.Min(ExcerptBytesMax, text.Length - offset)))}`";
+        return new SearchException($"ERR Syntax error at offset {offset} near {near}: expected {description}");
     }
 
     public static SearchException TooLong() =>
@@ -210,5 +210,5 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
     /// <summary>
     /// Whether the single quote at the current position opens a quoted string, as opposed to being an apostrophe.
     /// </summary>
-    private bool IsAtSingleQuoted() => (At == 0 || !Letters.IsLetter(text[At - 1])) && text.AsSpan(At + 1).Contains((byte)'\'');
+    private bool IsAtSingleQuoted() => (Position == 0 || !Letters.IsLetter(text[Position - 1])) && text.AsSpan(Position + 1).Contains((byte)'\'');
 }

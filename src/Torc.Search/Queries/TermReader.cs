@@ -35,19 +35,19 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
                 field is { Type: FieldType.Text, IsIndexed: true } && options.Fields?.Contains(field) != false)];
             _last = (named, fields);
         }
-        int start = scanner.At;
+        int start = scanner.Position;
         if (scanner.Peek == '%')
             return Fuzzy(fields);
         if (scanner.Peek is '"' or '\'')
             return Phrase(fields, start);
         if (TryWildcard(fields, true) is { } wildcard)
             return wildcard;
-        bool isOpenBefore = scanner.TakeHere("*");
-        if (isOpenBefore && !scanner.IsAtWord && !scanner.IsAtParameter)
+        bool leadingStar = scanner.TakeHere("*");
+        if (leadingStar && !scanner.IsAtWord && !scanner.IsAtParameter)
             return new AllClause();
         bool isParameter = scanner.IsAtParameter;
         byte[] text = scanner.WordOrParameter("a word, a \"phrase\", @field, `(`, `-` or `*`"), lower = Letters.Lower(text);
-        if (TryAffix(fields, isOpenBefore, scanner.TakeHere("*"), lower) is { } affix)
+        if (TryAffix(fields, leadingStar, scanner.TakeHere("*"), lower) is { } affix)
             return affix;
         if (!isParameter)
             return IsStopWord(lower) ? null : Word(fields, lower, !options.IsVerbatim);
@@ -63,12 +63,12 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
     {
         if (!scanner.IsAtWord)
             return false;
-        int start = scanner.At;
+        int start = scanner.Position;
         byte[] word = Letters.Lower(scanner.Word("a word"));
         bool isOperator = scanner.Peek == '*'
             || (scanner.Peek == '\'' && word is [(byte)'w'])
             || (scanner.Peek == '(' && word.AsSpan().SequenceEqual("ismissing"u8));
-        scanner.At = start;
+        scanner.Position = start;
         return !isOperator && !IsStopWord(word);
     }
 
@@ -92,15 +92,15 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
 
     private Clause Tag(Field[] fields)
     {
-        int start = scanner.At;
-        bool isOpenBefore = scanner.TakeHere("*");
-        byte[] text = scanner.Peek is '"' or '\'' ? QueryScanner.UnescapeTag(scanner.Quoted()) : BareTag(isOpenBefore);
+        int start = scanner.Position;
+        bool leadingStar = scanner.TakeHere("*");
+        byte[] text = scanner.Peek is '"' or '\'' ? QueryScanner.UnescapeTag(scanner.Quoted()) : BareTag(leadingStar);
         text = text.AsSpan().Trim(" \t\r\n"u8).ToArray();
         if (!fields[0].IsCaseSensitive)
             text = Letters.Lower(text);
-        if (TryAffix(fields, isOpenBefore, scanner.TakeHere("*"), text) is { } affix)
+        if (TryAffix(fields, leadingStar, scanner.TakeHere("*"), text) is { } affix)
             return affix;
-        if (scanner.At - start == 2 && text.Length == 0 && scanner.Since(start)[0] != '$' && !fields[0].IndexesEmpty)
+        if (scanner.Position - start == 2 && text.Length == 0 && scanner.Since(start)[0] != '$' && !fields[0].IndexesEmpty)
             throw scanner.Expected($"a tag that is not empty. {EmptyValueHint}", start);
         Count(1);
         return new TermClause(fields, text);
@@ -114,17 +114,17 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         using var tag = new ByteWriter();
         for (bool isFirst = true; !IsAtEndOfTag(); isFirst = false)
         {
-            int start = scanner.At;
+            int start = scanner.Position;
             if (isFirst ? scanner.IsAtParameter : scanner.IsAtDefinedParameter())
             {
                 byte[] value = scanner.Parameter();
                 tag.Write(options.UnescapesTagParameters ? QueryScanner.UnescapeTag(value) : value);
                 if (scanner.Peek > ' ')
                     break;
-                start = scanner.At;
+                start = scanner.Position;
             }
             while (!IsAtEndOfTag() && scanner.Peek != ' ')
-                scanner.At += scanner.Peek == '\\' && scanner.PeekAt(1) >= 0 ? 2 : 1;
+                scanner.Position += scanner.Peek == '\\' && scanner.PeekAt(1) >= 0 ? 2 : 1;
             scanner.TakeHere(" ");
             tag.Write(QueryScanner.UnescapeTag(scanner.Since(start)));
         }
@@ -135,13 +135,13 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         scanner.Peek is < 0 or '{' or '|' or '}'
         || (scanner.Peek == '*' && scanner.PeekAt(1) is < 0 or ' ' or '|' or '}');
 
-    private Clause? TryAffix(Field[] fields, bool isOpenBefore, bool isOpenAfter, byte[] text)
+    private Clause? TryAffix(Field[] fields, bool leadingStar, bool trailingStar, byte[] text)
     {
-        if (!isOpenBefore && !isOpenAfter)
+        if (!leadingStar && !trailingStar)
             return null;
         if (NeedsSplitting(fields, text))
-            return Characters(fields, text, isOpenBefore, isOpenAfter);
-        PatternKind kind = !isOpenBefore ? PatternKind.Prefix : isOpenAfter ? PatternKind.Infix : PatternKind.Suffix;
+            return Characters(fields, text, leadingStar, trailingStar);
+        PatternKind kind = !leadingStar ? PatternKind.Prefix : trailingStar ? PatternKind.Infix : PatternKind.Suffix;
         return Pattern(fields, new TermPattern(kind, text));
     }
 
@@ -149,17 +149,17 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         definition.SplitsIdeographs && fields is [{ Type: FieldType.Text }, ..] && WordReader.WouldSplit(text);
 
     /// <summary>A Chinese index stores each character as a word, so a Chinese word is a phrase.</summary>
-    private Clause Characters(Field[] fields, byte[] text, bool isOpenBefore = false, bool isOpenAfter = false)
+    private Clause Characters(Field[] fields, byte[] text, bool leadingStar = false, bool trailingStar = false)
     {
         using var scratch = new ByteWriter();
         var pieces = new List<Clause>();
         for (var reader = new WordReader(text, scratch, splitsIdeographs: true); reader.MoveNext();)
         {
             byte[] piece = reader.Word.ToArray();
-            bool opensBefore = isOpenBefore && reader.Start == 0, opensAfter = isOpenAfter && reader.End == text.Length;
-            if (pieces.Count == AndClause.PlacedChildrenMax)
-                throw scanner.Expected($"at most {AndClause.PlacedChildrenMax} characters without a space");
-            if (TryAffix(fields, opensBefore, opensAfter, piece) is { } affix)
+            bool starBefore = leadingStar && reader.Start == 0, starAfter = trailingStar && reader.End == text.Length;
+            if (pieces.Count == AndClause.PositionalChildrenMax)
+                throw scanner.Expected($"at most {AndClause.PositionalChildrenMax} characters without a space");
+            if (TryAffix(fields, starBefore, starAfter, piece) is { } affix)
                 pieces.Add(affix);
             else if (!IsStopWord(piece))
                 pieces.Add(Word(fields, piece, false));
@@ -170,11 +170,11 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
     private static Clause? AsPhrase(Clause[] words) =>
         words.Length > 1 ? new AndClause(words, 0, true) { IsPhrase = true } : words.FirstOrDefault();
 
-    private Clause? TryWildcard(Field[] fields, bool lowers)
+    private Clause? TryWildcard(Field[] fields, bool toLowerCase)
     {
         if (scanner.Peek != 'w' || scanner.PeekAt(1) != '\'')
             return null;
-        scanner.At += 2;
+        scanner.Position += 2;
         byte[] text;
         if (scanner.IsAtParameter)
         {
@@ -183,10 +183,10 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         }
         else
         {
-            scanner.At--;
+            scanner.Position--;
             text = scanner.Quoted();
         }
-        return Pattern(fields, new TermPattern(PatternKind.Wildcard, lowers ? Letters.Lower(text) : text));
+        return Pattern(fields, new TermPattern(PatternKind.Wildcard, toLowerCase ? Letters.Lower(text) : text));
     }
 
     private Clause Fuzzy(Field[] fields)
@@ -223,8 +223,8 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         if (!isExact)
             return AllWords(fields, text);
         Clause[] words = [.. Words(fields, text, false).SelectMany(word => (word as AndClause)?.Children ?? [word])];
-        if (words.Length > AndClause.PlacedChildrenMax)
-            throw scanner.Expected($"a phrase of at most {AndClause.PlacedChildrenMax} words", start);
+        if (words.Length > AndClause.PositionalChildrenMax)
+            throw scanner.Expected($"a phrase of at most {AndClause.PositionalChildrenMax} words", start);
         return AsPhrase(words);
     }
 
@@ -272,7 +272,7 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         return new TermClause(fields, word)
         {
             Stem = expands && fields.Any(field => field.IsStemmed) ? (_stemmer ??= new Stemmer()).Stem(word, options.Language ?? definition.Language) : null,
-            Sound = expands && fields.Any(field => field.IsPhonetic) ? Sound.Of(word) : null,
+            PhoneticCode = expands && fields.Any(field => field.IsPhonetic) ? Metaphone.Of(word) : null,
             Synonyms = synonyms,
         };
     }

@@ -91,12 +91,12 @@ internal sealed class VectorReader(QueryScanner scanner)
     private VectorTarget ReadTarget(Field field, string? name)
     {
         scanner.SkipSpaces();
-        int start = scanner.At;
-        byte[] sent = scanner.Parameter();
+        int start = scanner.Position;
+        byte[] bytes = scanner.Parameter();
         using var prepared = new ByteWriter();
         VectorOptions options = field.Vector!;
-        return VectorCodec.TryPrepare(sent, options, prepared)
+        return VectorCodec.TryPrepare(bytes, options, prepared)
             ? new VectorTarget(field, prepared.Written.ToArray(), name)
-            : throw scanner.Expected($"a vector of {options.Dimensions} finite numbers, {options.Bytes} bytes; the parameter has {sent.Length}", start);
+            : throw scanner.Expected($"a vector of {options.Dimensions} finite numbers, {options.Bytes} bytes; the parameter has {bytes.Length}", start);
     }
 }

@@ -9,9 +9,9 @@ namespace Torc.Search.Queries;
 internal sealed class WordDistances(QueryOptions options)
 {
     /// <summary>Each intersection looks for all the words below it, so nesting multiplies the work.</summary>
-    private const int SoughtWordsMax = 2 * TermReader.ClausesMax;
+    private const int WordChecksMax = 2 * TermReader.ClausesMax;
 
-    private int _soughtWords;
+    private int _wordChecks;
 
     /// <param name="depth">The number of enclosing intersections that check positions.</param>
     /// <exception cref="SearchException">The query has too many words.</exception>
@@ -21,7 +21,7 @@ internal sealed class WordDistances(QueryOptions options)
         OrClause or => or with { Children = [.. or.Children.Select(child => Apply(child, depth))] },
         NotClause not => not with { Child = Apply(not.Child) },
         OptionalClause optional => optional with { Child = Apply(optional.Child) },
-        TermsClause terms when (_soughtWords += depth * terms.Fields.Length) > SoughtWordsMax =>
+        TermsClause terms when (_wordChecks += depth * terms.Fields.Length) > WordChecksMax =>
             throw new SearchException("ERR The query has too many nested words for SLOP or INORDER: use fewer groups"),
         _ => clause,
     };
@@ -30,10 +30,10 @@ internal sealed class WordDistances(QueryOptions options)
     {
         if (!and.IsPhrase)
             and = and with { Slop = and.Slop ?? options.Slop, IsInOrder = and.IsInOrder || options.IsInOrder };
-        Clause[] children = and.IsPlaced ? Merged(and.Children) : and.Children;
-        if (and.IsPlaced && children.Length > AndClause.PlacedChildrenMax)
-            throw new SearchException($"ERR SLOP and INORDER take at most {AndClause.PlacedChildrenMax} words");
-        return and with { Children = [.. children.Select(child => Apply(child, and.IsPlaced ? depth + 1 : depth))] };
+        Clause[] children = and.IsPositional ? Merged(and.Children) : and.Children;
+        if (and.IsPositional && children.Length > AndClause.PositionalChildrenMax)
+            throw new SearchException($"ERR SLOP and INORDER take at most {AndClause.PositionalChildrenMax} words");
+        return and with { Children = [.. children.Select(child => Apply(child, and.IsPositional ? depth + 1 : depth))] };
     }
 
     /// <summary>
@@ -46,5 +46,5 @@ internal sealed class WordDistances(QueryOptions options)
         _ => children,
     };
 
-    private static bool IsPlain(AndClause group) => group is { IsPlaced: false, IsOfField: false, Weight: 1 };
+    private static bool IsPlain(AndClause group) => group is { IsPositional: false, IsFieldScoped: false, Weight: 1 };
 }

@@ -13,11 +13,11 @@ public static class Explanation
     /// </summary>
     public static void Write(IndexDefinition definition, CommandBuffer command, ByteWriter to, RespProtocol protocol, bool asLines)
     {
-        if (!SearchQuery.TryParse(definition, command, SearchLimits.Default with { ResultsMax = int.MaxValue }, out IndexQuery? question, out string? error))
+        if (!SearchQuery.TryParse(definition, command, SearchLimits.Default with { ResultsMax = int.MaxValue }, out IndexQuery? request, out string? error))
             to.Error(error);
         else if (asLines)
-            Reply.Write(question.Query.Explain().Split('\n'), to, protocol);
+            ReplyMap.Write(request.Query.Explain().Split('\n'), to, protocol);
         else
-            to.Bulk(question.Query.Explain());
+            to.Bulk(request.Query.Explain());
     }
 }

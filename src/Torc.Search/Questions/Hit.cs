@@ -7,7 +7,7 @@ namespace Torc.Search.Questions;
 /// <summary>A matching document that is a candidate for the requested page of FT.SEARCH results.</summary>
 internal sealed class Hit
 {
-    private const int OwnBytes = 200;
+    private const int OverheadBytes = 200;
 
     /// <summary>The document's ID in the shard's local index. It is not serialized.</summary>
     public int Id { get; set; }
@@ -28,14 +28,14 @@ internal sealed class Hit
     public double Distance { get; set; }
 
     /// <summary>The document score, length and term frequencies from which the final score is computed.</summary>
-    public float[] Figures { get; set; } = [];
+    public float[] ScoreInputs { get; set; } = [];
 
     public byte[]? Payload { get; set; }
 
     /// <summary>The fields to return, as alternating length-prefixed names and values.</summary>
     public byte[] Pairs { get; set; } = [];
 
-    public long Bytes => OwnBytes + Key.Length + (Text?.Length ?? 0) + Figures.Length * 4 + (Payload?.Length ?? 0) + Pairs.Length;
+    public long Bytes => OverheadBytes + Key.Length + (Text?.Length ?? 0) + ScoreInputs.Length * 4 + (Payload?.Length ?? 0) + Pairs.Length;
 
     public static Hit Decode(ref ByteReader reader) => new()
     {
@@ -45,7 +45,7 @@ internal sealed class Hit
         Distance = BitConverter.UInt64BitsToDouble(reader.ReadUInt64()),
         Text = reader.ReadByte() == 0 ? null : reader.ReadBlob().ToArray(),
         Payload = reader.ReadByte() == 0 ? null : reader.ReadBlob().ToArray(),
-        Figures = MemoryMarshal.Cast<byte, float>(reader.ReadBlob()).ToArray(),
+        ScoreInputs = MemoryMarshal.Cast<byte, float>(reader.ReadBlob()).ToArray(),
         Pairs = reader.ReadBlob().ToArray(),
     };
 
@@ -58,7 +58,7 @@ internal sealed class Hit
         to.WriteUInt64(BitConverter.DoubleToUInt64Bits(Distance));
         WriteIfAny(Text, to);
         WriteIfAny(Payload, to);
-        to.WriteBlob(MemoryMarshal.AsBytes(Figures.AsSpan()));
+        to.WriteBlob(MemoryMarshal.AsBytes(ScoreInputs.AsSpan()));
         to.WriteBlob(Pairs);
     }
 

@@ -11,7 +11,7 @@ namespace Torc.Search.Questions;
 /// The FT.INFO counters that are summed over all shards, in serialization order. <c>Parts</c> counts the shards' local
 /// indexes.
 /// </summary>
-internal enum Figure
+internal enum IndexCounter
 {
     Parts,
     Documents,
@@ -23,8 +23,8 @@ internal enum Figure
     KeyBytes,
     DocumentBytes,
     InvertedBytes,
-    OrderBytes,
-    KeptBytes,
+    PositionBytes,
+    StoredBytes,
     VectorBytes,
 }
 
@@ -36,49 +36,49 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
 {
     private const double BytesPerMegabyte = 1024 * 1024;
 
-    private readonly long[] _figures = new long[(int)Figure.VectorBytes + 1];
+    private readonly long[] _counters = new long[(int)IndexCounter.VectorBytes + 1];
 
-    public long Documents { get => this[Figure.Documents]; set => this[Figure.Documents] = value; }
+    public long Documents { get => this[IndexCounter.Documents]; set => this[IndexCounter.Documents] = value; }
 
-    public long Bytes { get => this[Figure.Bytes]; set => this[Figure.Bytes] = value; }
+    public long Bytes { get => this[IndexCounter.Bytes]; set => this[IndexCounter.Bytes] = value; }
 
     /// <summary>Whether any of the merged shards is still building the index.</summary>
     public bool IsBuilding { get; set; }
 
     /// <summary>The build progress from 0 to 1, averaged over the merged shards.</summary>
-    public double BuiltShare { get; set; } = 1;
+    public double BuildProgress { get; set; } = 1;
 
     internal (string Reason, byte[] Key)? LastFailure { get; set; }
 
-    internal long this[Figure figure] { get => _figures[(int)figure]; set => _figures[(int)figure] = value; }
+    internal long this[IndexCounter counter] { get => _counters[(int)counter]; set => _counters[(int)counter] = value; }
 
     public override void Encode(ByteWriter to)
     {
-        foreach (long figure in _figures)
-            to.WriteInt64(figure);
+        foreach (long counter in _counters)
+            to.WriteInt64(counter);
         to.WriteByte(IsBuilding ? (byte)1 : (byte)0);
-        to.WriteUInt64(BitConverter.DoubleToUInt64Bits(BuiltShare));
+        to.WriteUInt64(BitConverter.DoubleToUInt64Bits(BuildProgress));
         to.WriteBlob(Encoding.UTF8.GetBytes(LastFailure?.Reason ?? ""));
         to.WriteBlob(LastFailure?.Key);
     }
 
     public override void Merge(Partial other)
     {
-        var more = (InfoPartial)other;
-        long own = this[Figure.Parts], added = Math.Max(more[Figure.Parts], more.IsBuilding ? 1 : 0);
+        var incoming = (InfoPartial)other;
+        long own = this[IndexCounter.Parts], added = Math.Max(incoming[IndexCounter.Parts], incoming.IsBuilding ? 1 : 0);
         if (own + added > 0)
-            BuiltShare = (BuiltShare * own + more.BuiltShare * added) / (own + added);
-        for (int index = 0; index < _figures.Length; index++)
-            _figures[index] += more._figures[index];
-        this[Figure.Parts] = own + added;
-        IsBuilding |= more.IsBuilding;
-        LastFailure ??= more.LastFailure;
+            BuildProgress = (BuildProgress * own + incoming.BuildProgress * added) / (own + added);
+        for (int index = 0; index < _counters.Length; index++)
+            _counters[index] += incoming._counters[index];
+        this[IndexCounter.Parts] = own + added;
+        IsBuilding |= incoming.IsBuilding;
+        LastFailure ??= incoming.LastFailure;
     }
 
     public override void WriteReply(ByteWriter to, RespProtocol protocol)
     {
-        double PerRecord(Figure figure) => (double)this[figure] / Math.Max(this[Figure.Records], 1);
-        var reply = new Reply
+        double PerRecord(IndexCounter counter) => (double)this[counter] / Math.Max(this[IndexCounter.Records], 1);
+        var reply = new ReplyMap
         {
             { "index_name", Text(definition.Name) },
             { "index_options", definition.Options },
@@ -86,28 +86,28 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
             { "attributes", definition.Fields.Select(Attribute).ToArray() },
             { "num_docs", Documents },
             { "max_doc_id", Documents },
-            { "num_terms", this[Figure.Terms] },
-            { "num_records", this[Figure.Records] },
-            { "inverted_sz_mb", this[Figure.InvertedBytes] / BytesPerMegabyte },
-            { "vector_index_sz_mb", this[Figure.VectorBytes] / BytesPerMegabyte },
-            { "offset_vectors_sz_mb", this[Figure.OrderBytes] / BytesPerMegabyte },
-            { "doc_table_size_mb", this[Figure.DocumentBytes] / BytesPerMegabyte },
-            { "sortable_values_size_mb", this[Figure.KeptBytes] / BytesPerMegabyte },
-            { "key_table_size_mb", this[Figure.KeyBytes] / BytesPerMegabyte },
+            { "num_terms", this[IndexCounter.Terms] },
+            { "num_records", this[IndexCounter.Records] },
+            { "inverted_sz_mb", this[IndexCounter.InvertedBytes] / BytesPerMegabyte },
+            { "vector_index_sz_mb", this[IndexCounter.VectorBytes] / BytesPerMegabyte },
+            { "offset_vectors_sz_mb", this[IndexCounter.PositionBytes] / BytesPerMegabyte },
+            { "doc_table_size_mb", this[IndexCounter.DocumentBytes] / BytesPerMegabyte },
+            { "sortable_values_size_mb", this[IndexCounter.StoredBytes] / BytesPerMegabyte },
+            { "key_table_size_mb", this[IndexCounter.KeyBytes] / BytesPerMegabyte },
             { "total_index_memory_sz_mb", Bytes / BytesPerMegabyte },
-            { "records_per_doc_avg", (double)this[Figure.Records] / Math.Max(this[Figure.Entries], 1) },
-            { "bytes_per_record_avg", PerRecord(Figure.InvertedBytes) },
-            { "offsets_per_term_avg", PerRecord(Figure.OrderBytes) / sizeof(int) },
-            { "offset_bits_per_record_avg", PerRecord(Figure.OrderBytes) * 8 },
-            { "hash_indexing_failures", this[Figure.Failures] },
+            { "records_per_doc_avg", (double)this[IndexCounter.Records] / Math.Max(this[IndexCounter.Entries], 1) },
+            { "bytes_per_record_avg", PerRecord(IndexCounter.InvertedBytes) },
+            { "offsets_per_term_avg", PerRecord(IndexCounter.PositionBytes) / sizeof(int) },
+            { "offset_bits_per_record_avg", PerRecord(IndexCounter.PositionBytes) * 8 },
+            { "hash_indexing_failures", this[IndexCounter.Failures] },
             { "indexing", IsBuilding ? 1 : 0 },
-            { "percent_indexed", IsBuilding ? Math.Min(BuiltShare, 0.999) : 1 },
+            { "percent_indexed", IsBuilding ? Math.Min(BuildProgress, 0.999) : 1 },
         };
         if (definition.StopWords != WordSet.EnglishStopWords)
             reply.Add("stopwords_list", definition.StopWords.Words);
-        reply.Add("Index Errors", new Reply
+        reply.Add("Index Errors", new ReplyMap
         {
-            { "indexing failures", this[Figure.Failures] },
+            { "indexing failures", this[IndexCounter.Failures] },
             { "last indexing error", LastFailure?.Reason ?? "N/A" },
             { "last indexing error key", LastFailure?.Key ?? Text("N/A") },
         });
@@ -116,9 +116,9 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
 
     internal void Decode(ref ByteReader reader)
     {
-        for (int index = 0; index < _figures.Length; index++)
-            _figures[index] = reader.ReadInt64();
-        (IsBuilding, BuiltShare) = (reader.ReadByte() != 0, BitConverter.UInt64BitsToDouble(reader.ReadUInt64()));
+        for (int index = 0; index < _counters.Length; index++)
+            _counters[index] = reader.ReadInt64();
+        (IsBuilding, BuildProgress) = (reader.ReadByte() != 0, BitConverter.UInt64BitsToDouble(reader.ReadUInt64()));
         (string reason, byte[] key) = (Encoding.UTF8.GetString(reader.ReadBlob()), reader.ReadBlob().ToArray());
         LastFailure = reason.Length == 0 ? null : (reason, key);
     }
@@ -127,7 +127,7 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
 
     private static string Upper(Enum value) => value.ToString().ToUpperInvariant();
 
-    private static Reply Attribute(Field field)
+    private static ReplyMap Attribute(Field field)
     {
         (bool Holds, string Name)[] flags =
         [
@@ -136,7 +136,7 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
             (!field.IsStemmed, "NOSTEM"), (!field.IsIndexed, "NOINDEX"), (field.HasSuffixTrie, "WITHSUFFIXTRIE"),
             (field.IndexesEmpty, "INDEXEMPTY"), (field.IndexesMissing, "INDEXMISSING"),
         ];
-        var attribute = new Reply { Flags = [.. flags.Where(flag => flag.Holds).Select(flag => flag.Name)] };
+        var attribute = new ReplyMap { Flags = [.. flags.Where(flag => flag.Holds).Select(flag => flag.Name)] };
         attribute.AddRange([("identifier", field.Path.Name), ("attribute", Text(field.Name)), ("type", Upper(field.Type))]);
         if (field.Type == FieldType.Text)
             attribute.Add("WEIGHT", field.Weight);
@@ -158,9 +158,9 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
         return attribute;
     }
 
-    private Reply Definition()
+    private ReplyMap Definition()
     {
-        var reply = new Reply
+        var reply = new ReplyMap
         {
             { "key_type", Upper(definition.On) },
             { "prefixes", definition.Prefixes },

@@ -12,7 +12,7 @@ namespace Torc.Search.Questions;
 /// </summary>
 public sealed class InfoQuery(IndexDefinition definition) : IndexQuery(Query.All(definition))
 {
-    internal override bool CountsDocuments => false;
+    internal override bool HasDocumentLimit => false;
 
     public override Partial NewPartial() => new InfoPartial(Definition);
 
@@ -41,11 +41,11 @@ public sealed class InfoQuery(IndexDefinition definition) : IndexQuery(Query.All
             IndexPart part = matches.Part;
             DocumentTable documents = part.Contents.Documents;
             info.Bytes = part.Bytes;
-            info[Figure.Parts] = 1;
-            info[Figure.Failures] = part.Failures;
-            info[Figure.Entries] = documents.Used.Count;
-            info[Figure.KeyBytes] = documents.Keys.Bytes;
-            info[Figure.DocumentBytes] = documents.Bytes - documents.Keys.Bytes;
+            info[IndexCounter.Parts] = 1;
+            info[IndexCounter.Failures] = part.Failures;
+            info[IndexCounter.Entries] = documents.Used.Count;
+            info[IndexCounter.KeyBytes] = documents.Keys.Bytes;
+            info[IndexCounter.DocumentBytes] = documents.Bytes - documents.Keys.Bytes;
             info.LastFailure = part.LastFailure;
             foreach (FieldIndex index in part.Contents.Fields)
                 Add(index);
@@ -54,12 +54,12 @@ public sealed class InfoQuery(IndexDefinition definition) : IndexQuery(Query.All
 
         private void Add(FieldIndex index)
         {
-            long kept = index.Texts?.Bytes ?? 0, order = index is TextField text ? text.Lists.Bytes : 0;
-            info[Figure.Terms] += index is TextField words ? words.Terms.Count : 0;
-            info[Figure.Records] += index is TermField terms ? terms.Postings.Members : index.Present.Count;
-            info[Figure.KeptBytes] += kept;
-            info[Figure.OrderBytes] += order;
-            info[index is VectorField ? Figure.VectorBytes : Figure.InvertedBytes] += index.Bytes - kept - order;
+            long storedBytes = index.Texts?.Bytes ?? 0, positionBytes = index is TextField text ? text.Lists.Bytes : 0;
+            info[IndexCounter.Terms] += index is TextField words ? words.Terms.Count : 0;
+            info[IndexCounter.Records] += index is TermField terms ? terms.Postings.Members : index.Present.Count;
+            info[IndexCounter.StoredBytes] += storedBytes;
+            info[IndexCounter.PositionBytes] += positionBytes;
+            info[index is VectorField ? IndexCounter.VectorBytes : IndexCounter.InvertedBytes] += index.Bytes - storedBytes - positionBytes;
         }
     }
 }

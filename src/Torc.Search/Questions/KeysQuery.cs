@@ -14,7 +14,7 @@ public sealed class KeysQuery(Query query) : IndexQuery(query)
 {
     private const int BytesPerKey = 56;
 
-    internal override bool TakesNearest => false;
+    internal override bool AppliesKnn => false;
 
     public override Partial NewPartial() => new KeysPartial();
 
@@ -39,7 +39,7 @@ public sealed class KeysQuery(Query query) : IndexQuery(query)
         {
             foreach (int id in ids)
             {
-                matches.Hold(BytesPerKey + matches.Key(id).Length);
+                matches.ChargeMemory(BytesPerKey + matches.Key(id).Length);
                 _partial.Keys.Add((matches.Key(id).ToArray(), matches.Version(id)));
             }
             matches.Spend(ids.Length * 8);

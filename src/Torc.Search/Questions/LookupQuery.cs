@@ -25,21 +25,21 @@ public sealed class LookupQuery : IndexQuery
 
     public static bool TryParse(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
-        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
-        SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out question, out error);
+        [NotNullWhen(true)] out IndexQuery? request, [NotNullWhen(false)] out string? error) =>
+        SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out request, out error);
 
-    public override Partial NewPartial() => new Found(this);
+    public override Partial NewPartial() => new LookupPartial(this);
 
     public override Partial? Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
-        var decoded = new Found(this);
+        var decoded = new LookupPartial(this);
         while (reader.Remaining > 0 && !reader.Failed)
             decoded.PairsByKey[reader.ReadBlob().ToArray()] = reader.ReadBlob().ToArray();
         return reader.Complete ? decoded : null;
     }
 
-    protected internal override Collector NewCollector() => new Reader(new Found(this));
+    protected internal override Collector NewCollector() => new Reader(new LookupPartial(this));
 
     private static LookupQuery Parse(IndexDefinition definition, CommandBuffer command, SearchLimits limits)
     {
@@ -52,7 +52,7 @@ public sealed class LookupQuery : IndexQuery
     /// <summary>
     /// A partial result. Each document is encoded as two length-prefixed blobs: its key and its field-value pairs.
     /// </summary>
-    private sealed class Found(LookupQuery question) : Partial
+    private sealed class LookupPartial(LookupQuery request) : Partial
     {
         public Dictionary<byte[], byte[]> PairsByKey { get; } = new(BytesComparer.Instance);
 
@@ -67,22 +67,22 @@ public sealed class LookupQuery : IndexQuery
 
         public override void Merge(Partial other)
         {
-            foreach ((byte[] key, byte[] pairs) in ((Found)other).PairsByKey)
+            foreach ((byte[] key, byte[] pairs) in ((LookupPartial)other).PairsByKey)
                 PairsByKey[key] = pairs;
         }
 
         public override void WriteReply(ByteWriter to, RespProtocol protocol)
         {
-            byte[]?[] documents = [.. question._keys.Select(key => PairsByKey.GetValueOrDefault(key))];
-            if (documents.Sum(pairs => pairs?.LongLength ?? 0) > question._limits.MemoryBytesMax)
+            byte[]?[] documents = [.. request._keys.Select(key => PairsByKey.GetValueOrDefault(key))];
+            if (documents.Sum(pairs => pairs?.LongLength ?? 0) > request._limits.MemoryBytesMax)
             {
-                to.Error($"ERR The reply needs more than {question._limits.MemoryBytesMax} bytes of memory "
+                to.Error($"ERR The reply needs more than {request._limits.MemoryBytesMax} bytes of memory "
                     + "(search-memory-max): request fewer keys");
                 return;
             }
             to.ArrayHeader(documents.Length);
             foreach (byte[]? pairs in documents)
-                Reply.Write(pairs is null ? null : Items(pairs), to, protocol);
+                ReplyMap.Write(pairs is null ? null : Items(pairs), to, protocol);
         }
 
         private static List<byte[]> Items(byte[] pairs)
@@ -94,7 +94,7 @@ public sealed class LookupQuery : IndexQuery
         }
     }
 
-    private sealed class Reader(Found found) : Collector
+    private sealed class Reader(LookupPartial found) : Collector
     {
         public override Partial Result => found;
 
@@ -104,7 +104,7 @@ public sealed class LookupQuery : IndexQuery
             for (; taken < ids.Length && (taken == 0 || !matches.IsSpent); taken++)
             {
                 DocumentRead read = matches.Read(ids[taken], fields: null, out Document document);
-                if (read == DocumentRead.NotNow)
+                if (read == DocumentRead.Pending)
                     break;
                 if (read == DocumentRead.Found)
                     Add(matches.Key(ids[taken]), document, matches);
@@ -114,7 +114,7 @@ public sealed class LookupQuery : IndexQuery
 
         private void Add(ReadOnlySpan<byte> key, Document document, Matches matches)
         {
-            matches.Hold(BytesPerDocument + key.Length + (long)document.Bytes.Length);
+            matches.ChargeMemory(BytesPerDocument + key.Length + (long)document.Bytes.Length);
             using var pairs = new ByteWriter();
             foreach (Document.Pair pair in document)
             {

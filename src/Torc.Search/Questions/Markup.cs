@@ -49,7 +49,7 @@ internal sealed class Markup
         }
     }
 
-    public bool Changes(Field field) => Applies(_highlighted, field) || Applies(_summarized, field);
+    public bool Affects(Field field) => Applies(_highlighted, field) || Applies(_summarized, field);
 
     /// <summary>
     /// Returns the TEXT field of the schema for a hash field name. Returns null if there is none or neither option is
@@ -82,8 +82,8 @@ internal sealed class Markup
         }
         if (to.Length > 0)
             return to.Written.ToArray();
-        long shown = Math.Max(_passages, 1) * (long)_passageWords;
-        return (words.Count <= shown ? text : text[..words[(int)shown - 1].End]).ToArray();
+        long wordsMax = Math.Max(_passages, 1) * (long)_passageWords;
+        return (words.Count <= wordsMax ? text : text[..words[(int)wordsMax - 1].End]).ToArray();
     }
 
     private static bool Applies(Field[]? fields, Field field) =>
@@ -95,10 +95,10 @@ internal sealed class Markup
     private static List<Word> WordsOf(ReadOnlySpan<byte> text, TermField field, int id, Matches matches)
     {
         // Place is the index of the field in the matcher's Fields array.
-        (TermsMatcher Matcher, int Place)[] lookers = [.. matches.Plan.Scored
+        (TermsMatcher Matcher, int Place)[] matchers = [.. matches.Plan.Scored
             .Select(matcher => (matcher, Place: Array.IndexOf(matcher.Fields, field)))
             .Where(found => found.Place >= 0)];
-        foreach ((TermsMatcher matcher, _) in lookers)
+        foreach ((TermsMatcher matcher, _) in matchers)
             matcher.Refresh();
         var words = new List<Word>();
         using var scratch = new ByteWriter();
@@ -106,8 +106,8 @@ internal sealed class Markup
         while (words.Count < TermField.TermsMax && reader.MoveNext())
         {
             int term = field.Terms.Find(reader.Word);
-            words.Add(new Word(reader.Start, reader.End, term >= 0 && Array.Exists(lookers, looker => looker.Matcher.Likeness(looker.Place, term, id) > 0)));
-            matches.Spend(10 + lookers.Length);
+            words.Add(new Word(reader.Start, reader.End, term >= 0 && Array.Exists(matchers, entry => entry.Matcher.Similarity(entry.Place, term, id) > 0)));
+            matches.Spend(10 + matchers.Length);
         }
         return words;
     }
@@ -120,10 +120,10 @@ internal sealed class Markup
     {
         // Asked is the number of matching words in the passage.
         var passages = new List<(int First, int Count, int Asked)>();
-        for (int end = 0; words.FindIndex(end, word => word.IsAsked) is int asked and >= 0;)
+        for (int end = 0; words.FindIndex(end, word => word.IsMatch) is int matchAt and >= 0;)
         {
-            int first = Math.Max(end, asked - _passageWords / 2), count = Math.Min(_passageWords, words.Count - first);
-            passages.Add((first, count, words.GetRange(first, count).Count(word => word.IsAsked)));
+            int first = Math.Max(end, matchAt - _passageWords / 2), count = Math.Min(_passageWords, words.Count - first);
+            passages.Add((first, count, words.GetRange(first, count).Count(word => word.IsMatch)));
             end = first + count;
         }
         return passages.OrderByDescending(passage => passage.Asked).Take(_passages).Select(passage => (passage.First, passage.Count)).Order();
@@ -133,7 +133,7 @@ internal sealed class Markup
     {
         foreach (Word word in words)
         {
-            if (!highlights || !word.IsAsked)
+            if (!highlights || !word.IsMatch)
                 continue;
             to.Write(text[start..word.Start]);
             to.Write(_open);
@@ -144,5 +144,5 @@ internal sealed class Markup
         to.Write(text[start..end]);
     }
 
-    private readonly record struct Word(int Start, int End, bool IsAsked);
+    private readonly record struct Word(int Start, int End, bool IsMatch);
 }

@@ -31,29 +31,29 @@ public static class Profile
         return arguments.At;
     }
 
-    public static void Write(ByteWriter to, RespProtocol protocol, IndexQuery question, Partial merged, double totalMs) =>
-        Write(to, protocol, question.Query, () => merged.WriteReply(to, protocol), (merged as SearchPartial)?.Shown, totalMs);
+    public static void Write(ByteWriter to, RespProtocol protocol, IndexQuery request, Partial merged, double totalMs) =>
+        Write(to, protocol, request.Query, () => merged.WriteReply(to, protocol), (merged as SearchPartial)?.ReportedTotal, totalMs);
 
     /// <param name="writeResults">Writes the reply of the profiled command.</param>
     /// <param name="matched">The number of matching documents, or null if it is unknown.</param>
     public static void Write(ByteWriter to, RespProtocol protocol, Query query, Action writeResults, long? matched, double totalMs)
     {
-        bool isOld = protocol == RespProtocol.Resp2;
-        to.Write(isOld ? "*2\r\n"u8 : "%2\r\n+Results\r\n"u8);
+        bool isResp2 = protocol == RespProtocol.Resp2;
+        to.Write(isResp2 ? "*2\r\n"u8 : "%2\r\n+Results\r\n"u8);
         writeResults();
-        to.Write(isOld ? default : "+Profile\r\n"u8);
-        Reply iterators = Iterators(QueryPrinter.TreeOf(query));
+        to.Write(isResp2 ? default : "+Profile\r\n"u8);
+        ReplyMap iterators = Iterators(QueryPrinter.TreeOf(query));
         if (matched is not null)
             iterators.Insert(1, ("Counter", matched));
-        var whole = new Reply { { "Total profile time", totalMs }, { "Warning", "None" }, { "Iterators profile", iterators } };
-        new Reply { { "Shards", new[] { whole } }, { "Coordinator", new Reply() } }.Write(to, protocol);
+        var shardProfile = new ReplyMap { { "Total profile time", totalMs }, { "Warning", "None" }, { "Iterators profile", iterators } };
+        new ReplyMap { { "Shards", new[] { shardProfile } }, { "Coordinator", new ReplyMap() } }.Write(to, protocol);
     }
 
     private static bool IsProfile(CommandBuffer command) => Ascii.EqualsIgnoreCase(command[0], "FT.PROFILE"u8);
 
-    private static Reply Iterators(QueryPrinter.Branch branch)
+    private static ReplyMap Iterators(QueryPrinter.Branch branch)
     {
-        var reply = new Reply { { "Type", branch.Label.TrimEnd() + branch.After } };
+        var reply = new ReplyMap { { "Type", branch.Label.TrimEnd() + branch.Suffix } };
         if (branch.Children.Length > 0)
             reply.Add("Child iterators", branch.Children.Select(Iterators).ToArray());
         return reply;

@@ -7,7 +7,7 @@ namespace Torc.Search.Questions;
 /// A RESP map that is built in memory before it is written. It is meant for infrequent, complex replies such as
 /// FT.INFO.
 /// </summary>
-internal sealed class Reply : List<(string Name, object? Value)>
+internal sealed class ReplyMap : List<(string Name, object? Value)>
 {
     /// <summary>Words that follow the pairs in RESP2, and are the value of <c>flags</c> in RESP3.</summary>
     public string[]? Flags { get; init; }
@@ -34,7 +34,7 @@ internal sealed class Reply : List<(string Name, object? Value)>
             case double number:
                 to.Double(number, protocol);
                 break;
-            case Reply map:
+            case ReplyMap map:
                 map.Write(to, protocol);
                 break;
             case IReadOnlyCollection<object> items:
@@ -50,17 +50,17 @@ internal sealed class Reply : List<(string Name, object? Value)>
 
     public void Write(ByteWriter to, RespProtocol protocol)
     {
-        bool isOld = protocol == RespProtocol.Resp2;
-        if (isOld)
+        bool isResp2 = protocol == RespProtocol.Resp2;
+        if (isResp2)
             to.ArrayHeader(2 * Count + (Flags?.Length ?? 0));
         else
             to.MapHeader(Count + (Flags is null ? 0 : 1), protocol);
-        foreach ((string name, object? value) in Flags is null || isOld ? this : this.Append(("flags", Flags)))
+        foreach ((string name, object? value) in Flags is null || isResp2 ? this : this.Append(("flags", Flags)))
         {
             to.SimpleString(name);
             Write(value, to, protocol);
         }
-        foreach (string flag in isOld ? Flags ?? [] : [])
+        foreach (string flag in isResp2 ? Flags ?? [] : [])
             to.SimpleString(flag);
     }
 }

@@ -22,26 +22,26 @@ internal sealed class SearchCollector : Collector
     /// <summary>A heap of the best hits so far, with the worst of them on top.</summary>
     private readonly PriorityQueue<Hit, Hit> _best;
     private readonly ByteWriter _value = new(16);
-    private readonly PathWork _pathWork = new();
+    private readonly PathBudget _pathWork = new();
     private readonly ByteWriter _scratch = new(16);
     private readonly ByteWriter _pairs = new(16);
-    private readonly byte[][]? _shownFields;
+    private readonly byte[][]? _fieldsToRead;
     private byte[][]? _sortFields;
     private long? _changes;
-    private Intake? _intake;
+    private IndexingContext? _context;
 
     /// <summary>
     /// The progress of a hit that takes several query steps to render: its ID, its version, and the number of requested
     /// values processed so far.
     /// </summary>
-    private (int Id, DocumentVersion Version, int Values) _showing = (-1, default, 0);
+    private (int Id, DocumentVersion Version, int Values) _rendering = (-1, default, 0);
 
-    public SearchCollector(SearchQuery question)
+    public SearchCollector(SearchQuery request)
     {
-        (_options, _partial) = (question.Options, new SearchPartial(question));
+        (_options, _partial) = (request.Options, new SearchPartial(request));
         HitOrder order = _order = _partial.Order;
         _best = new PriorityQueue<Hit, Hit>(Comparer<Hit>.Create((x, y) => order.Compare(y, x)));
-        _shownFields = _options.FieldsShown();
+        _fieldsToRead = _options.FieldsToRead();
     }
 
     public override Partial Result => _partial;
@@ -52,7 +52,7 @@ internal sealed class SearchCollector : Collector
     {
         _changes ??= matches.Contents.Changes;
         int taken = 0;
-        if (_options.Kept == 0)
+        if (_options.TopK == 0)
         {
             taken = ids.Length;
         }
@@ -85,7 +85,7 @@ internal sealed class SearchCollector : Collector
             if (matches.IsSpent && !isFirst)
                 return false;
             DocumentRead read = Complete(hit, matches);
-            if (read == DocumentRead.NotNow)
+            if (read == DocumentRead.Pending)
                 return false;
             _best.Dequeue();
             if (read == DocumentRead.Found)
@@ -95,7 +95,7 @@ internal sealed class SearchCollector : Collector
         }
         _partial.Hits.Reverse();
         if (matches.Query.Scored.Count > 0)
-            _partial.Rarity.Add(matches.Scoring.Rarity);
+            _partial.Stats.Add(matches.Scoring.Stats);
         _value.Dispose();
         _scratch.Dispose();
         _pairs.Dispose();
@@ -113,18 +113,18 @@ internal sealed class SearchCollector : Collector
             return true;
         }
         number = field.Type == FieldType.Numeric ? matches.Number(id, field) : matches.Count(id, field) > 0 ? 0 : double.NaN;
-        if (field.IsKept)
+        if (field.IsStored)
         {
             text = matches.Text(id, field);
         }
         else
         {
             DocumentRead read = matches.Read(id, _sortFields ??= [field.Path.Name], out Document document);
-            if (read == DocumentRead.NotNow)
+            if (read == DocumentRead.Pending)
                 return false;
             ReadOnlySpan<byte> values = default;
-            PathWork work = (_intake ??= new Intake()).Work.Begin(document);
-            number = read == DocumentRead.Found && _intake.TryRead(document, field, out values) && !values.IsEmpty ? 0 : double.NaN;
+            PathBudget work = (_context ??= new IndexingContext()).Work.Begin(document);
+            number = read == DocumentRead.Found && _context.TryRead(document, field, out values) && !values.IsEmpty ? 0 : double.NaN;
             matches.Spend((int)work.Spent);
             text = new ByteReader(values).ReadBlob();
         }
@@ -151,7 +151,7 @@ internal sealed class SearchCollector : Collector
                 continue;
             Offer(ids[at], numbers[at], default, matches);
             matches.Spend(1);
-            worst = _best.Count == _options.Kept ? _best.Peek().Number : double.NaN;
+            worst = _best.Count == _options.TopK ? _best.Peek().Number : double.NaN;
         }
         matches.Spend(ids.Length / 2);
     }
@@ -166,7 +166,7 @@ internal sealed class SearchCollector : Collector
             if (documents.Version(id).High > worst)
                 continue;
             Offer(id, (float)matches.Query.Definition.Score, default, matches);
-            worst = _best.Count == _options.Kept ? _best.Peek().Version.High : ulong.MaxValue;
+            worst = _best.Count == _options.TopK ? _best.Peek().Version.High : ulong.MaxValue;
         }
         matches.Spend(ids.Length / 2);
     }
@@ -174,7 +174,7 @@ internal sealed class SearchCollector : Collector
     private void Offer(int id, double number, ReadOnlySpan<byte> text, Matches matches)
     {
         Hit? hit = null;
-        if (_best.Count == _options.Kept)
+        if (_best.Count == _options.TopK)
         {
             Hit worst = _best.Peek();
             int order = _order.CompareValues(number, text, worst);
@@ -182,12 +182,12 @@ internal sealed class SearchCollector : Collector
             if (order > 0 || (order == 0 && matches.Key(id).SequenceCompareTo(worst.Key) > 0))
                 return;
             hit = _best.Dequeue();
-            matches.Hold(-hit.Bytes);
+            matches.ChargeMemory(-hit.Bytes);
         }
         hit ??= new Hit();
         (hit.Id, hit.Key, hit.Version, hit.Number, hit.Text) =
             (id, matches.Key(id).ToArray(), matches.Version(id), number, SortsByText ? text.ToArray() : null);
-        matches.Hold(hit.Bytes);
+        matches.ChargeMemory(hit.Bytes);
         matches.Spend(20);
         _best.Enqueue(hit, hit);
     }
@@ -199,29 +199,29 @@ internal sealed class SearchCollector : Collector
     {
         matches.Spend(20);
         long bytes = hit.Bytes;
-        bool hasChanged = matches.Contents.Changes != _changes || matches.Contents.IsClosed || matches.Contents.Documents.HasDoomed;
+        bool hasChanged = matches.Contents.Changes != _changes || matches.Contents.IsClosed || matches.Contents.Documents.HasDropped;
         if (hasChanged && !matches.IsMatch(hit.Id))
             return DocumentRead.Missing;
         (double number, byte[]? text) = (hit.Number, hit.Text);
         if (hasChanged && matches.Version(hit.Id) != hit.Version)
         {
             if (!TryRank(hit.Id, matches, out number, out ReadOnlySpan<byte> ranked))
-                return DocumentRead.NotNow;
+                return DocumentRead.Pending;
             text = SortsByText ? ranked.ToArray() : null;
         }
         if (_options.Count > 0 && (_options.WithContent || _options.WithPayloads))
         {
-            DocumentRead read = matches.Read(hit.Id, _shownFields, out Document document);
+            DocumentRead read = matches.Read(hit.Id, _fieldsToRead, out Document document);
             if (read != DocumentRead.Found)
                 return read;
-            if (!TryShow(hit, document, matches))
-                return DocumentRead.NotNow;
+            if (!TryRender(hit, document, matches))
+                return DocumentRead.Pending;
         }
         (hit.Number, hit.Text, hit.Version) = (number, text, matches.Version(hit.Id));
         hit.Distance = matches.Query.Nearest is null ? 0 : matches.Distance(hit.Id, 0);
-        if (_partial.NeedsFigures)
-            hit.Figures = matches.Scoring.Measure(hit.Id).ToArray();
-        matches.Hold(hit.Bytes - bytes);
+        if (_partial.NeedsScoreInputs)
+            hit.ScoreInputs = matches.Scoring.Measure(hit.Id).ToArray();
+        matches.ChargeMemory(hit.Bytes - bytes);
         return double.IsNaN(hit.Distance) ? DocumentRead.Missing : DocumentRead.Found;
     }
 
@@ -229,7 +229,7 @@ internal sealed class SearchCollector : Collector
     /// Renders the payload and fields of a hit. Returns false if the work budget ran out and the next step must
     /// continue.
     /// </summary>
-    private bool TryShow(Hit hit, Document document, Matches matches)
+    private bool TryRender(Hit hit, Document document, Matches matches)
     {
         IndexDefinition definition = matches.Query.Definition;
         int dialect = matches.Query.Options.Dialect;
@@ -238,29 +238,29 @@ internal sealed class SearchCollector : Collector
             hit.Payload = _value.Written.ToArray();
         if (!_options.WithContent)
             return true;
-        if (_showing.Id != hit.Id || _showing.Version != matches.Version(hit.Id))
+        if (_rendering.Id != hit.Id || _rendering.Version != matches.Version(hit.Id))
         {
-            _showing = (hit.Id, matches.Version(hit.Id), 0);
+            _rendering = (hit.Id, matches.Version(hit.Id), 0);
             _pairs.Clear();
         }
-        for (int first = _showing.Values; _showing.Values < _options.Shown.Length; _showing.Values++)
+        for (int first = _rendering.Values; _rendering.Values < _options.ResultFields.Length; _rendering.Values++)
         {
-            if (_showing.Values > first && matches.IsOverdrawn)
+            if (_rendering.Values > first && matches.IsOverdrawn)
                 return false;
-            Shown shown = _options.Shown[_showing.Values];
+            ResultField output = _options.ResultFields[_rendering.Values];
             _value.Clear();
-            if (shown.Path is not null
-                ? TryWrite(document, shown.Path, dialect, matches)
-                : shown.Distance >= 0 && TryWrite(matches.Distance(hit.Id, shown.Distance), _value))
-                AddPair(shown.Name, _value.Written, dialect < 3 || !document.IsJson ? shown.Field : null, hit.Id, matches);
+            if (output.Path is not null
+                ? TryWrite(document, output.Path, dialect, matches)
+                : output.Distance >= 0 && TryWrite(matches.Distance(hit.Id, output.Distance), _value))
+                AddPair(output.Name, _value.Written, dialect < 3 || !document.IsJson ? output.Field : null, hit.Id, matches);
             matches.Spend(4 + document.Bytes.Length / 64);
         }
-        int shownBytes = _pairs.Length;
-        foreach (Document.Pair pair in _options.ShowsAll ? document : default)
+        int explicitBytes = _pairs.Length;
+        foreach (Document.Pair pair in _options.ReturnsAll ? document : default)
         {
             if (document.IsJson && dialect >= 3)
                 AddPair(pair.Name, [(byte)'[', .. pair.Value, (byte)']'], null, hit.Id, matches);
-            else if (!IsShownOtherwise(pair.Name, _pairs.Written[..shownBytes], definition))
+            else if (!IsExcludedField(pair.Name, _pairs.Written[..explicitBytes], definition))
                 AddPair(pair.Name, pair.Value, _options.Markup.FieldAt(pair.Name, definition), hit.Id, matches);
         }
         hit.Pairs = _pairs.Written.ToArray();
@@ -272,16 +272,16 @@ internal sealed class SearchCollector : Collector
     /// </summary>
     private bool TryWrite(Document document, FieldPath path, int dialect, Matches matches)
     {
-        bool isThere = document.TryWrite(path, dialect, _pathWork.Begin(document), _value);
+        bool found = document.TryWrite(path, dialect, _pathWork.Begin(document), _value);
         matches.Spend((int)_pathWork.Spent);
-        return isThere;
+        return found;
     }
 
-    private static bool IsShownOtherwise(ReadOnlySpan<byte> name, ReadOnlySpan<byte> pairs, IndexDefinition definition)
+    private static bool IsExcludedField(ReadOnlySpan<byte> name, ReadOnlySpan<byte> pairs, IndexDefinition definition)
     {
-        foreach (Document.Pair shown in Document.OfPairs(pairs))
+        foreach (Document.Pair output in Document.OfPairs(pairs))
         {
-            if (name.SequenceEqual(shown.Name))
+            if (name.SequenceEqual(output.Name))
                 return true;
         }
         return !definition.IsJson && definition.PayloadPath is { } payload && name.SequenceEqual(payload.Name);
@@ -289,12 +289,12 @@ internal sealed class SearchCollector : Collector
 
     private void AddPair(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, Field? field, int id, Matches matches)
     {
-        if (field is not null && _options.Markup.Changes(field))
+        if (field is not null && _options.Markup.Affects(field))
             value = _options.Markup.Apply(value, field, id, matches);
 
         // Charge and immediately release the memory, so that an oversized hit fails before it is allocated.
-        matches.Hold(_pairs.Length + (long)value.Length);
-        matches.Hold(-_pairs.Length - (long)value.Length);
+        matches.ChargeMemory(_pairs.Length + (long)value.Length);
+        matches.ChargeMemory(-_pairs.Length - (long)value.Length);
         _pairs.WriteBlob(name);
         _pairs.WriteBlob(value);
     }
@@ -304,11 +304,11 @@ internal sealed class SearchCollector : Collector
     {
         if (double.IsNaN(distance))
             return false;
-        Span<byte> room = to.GetSpan(RespDouble.TextBytesMax);
+        Span<byte> buffer = to.GetSpan(RespDouble.TextBytesMax);
         to.Advance(
-            double.IsFinite(distance) && distance.TryFormat(room, out int length, "g12", CultureInfo.InvariantCulture)
+            double.IsFinite(distance) && distance.TryFormat(buffer, out int length, "g12", CultureInfo.InvariantCulture)
             ? length
-            : RespDouble.Format(distance, room));
+            : RespDouble.Format(distance, buffer));
         return true;
     }
 }

@@ -9,7 +9,7 @@ namespace Torc.Search.Questions;
 
 /// <summary>A value that FT.SEARCH returns or sorts by: either a document field or a vector distance.</summary>
 /// <param name="Distance">The index in <see cref="Query.DistanceNames"/>, or -1 for a document field.</param>
-internal sealed record Shown(byte[] Name, FieldPath? Path, Field? Field, int Distance = -1);
+internal sealed record ResultField(byte[] Name, FieldPath? Path, Field? Field, int Distance = -1);
 
 /// <summary>The arguments of FT.SEARCH after its query.</summary>
 internal sealed class SearchOptions
@@ -25,14 +25,14 @@ internal sealed class SearchOptions
         _definition = definition;
         while (!arguments.AtEnd)
         {
-            if (!TryReadShape(arguments) && !OfQuery.TryRead(arguments) && !TryReadCondition(arguments) && !Markup.TryRead(arguments, definition))
+            if (!TryReadOutputOption(arguments) && !ParseOptions.TryRead(arguments) && !TryReadCondition(arguments) && !Markup.TryRead(arguments, definition))
                 throw arguments.Unknown();
         }
         if (ExplainsScores && !WithScores)
             throw new SearchException("ERR EXPLAINSCORE must be accompanied with WITHSCORES");
     }
 
-    public QueryOptions OfQuery { get; } = new();
+    public QueryOptions ParseOptions { get; } = new();
 
     public Markup Markup { get; } = new();
 
@@ -43,7 +43,7 @@ internal sealed class SearchOptions
     /// <summary>
     /// The number of top hits that each shard must return so that the merged hits include the requested page.
     /// </summary>
-    public int Kept { get; private set; }
+    public int TopK { get; private set; }
 
     public bool WithContent { get; private set; } = true;
 
@@ -56,17 +56,17 @@ internal sealed class SearchOptions
     public bool WithSortKeys { get; private set; }
 
     /// <summary>The value to sort by, or null to sort by score.</summary>
-    public Shown? Sort { get; private set; }
+    public ResultField? Sort { get; private set; }
 
     public bool IsDescending { get; private set; }
 
     /// <summary>
     /// The values that each hit starts with: the RETURN list or, without one, the distances and the SORTBY field.
     /// </summary>
-    public Shown[] Shown { get; private set; } = [];
+    public ResultField[] ResultFields { get; private set; } = [];
 
-    /// <summary>Whether the entire document follows <see cref="Shown"/> in each hit.</summary>
-    public bool ShowsAll => _returned is null;
+    /// <summary>Whether the entire document follows <see cref="ResultFields"/> in each hit.</summary>
+    public bool ReturnsAll => _returned is null;
 
     /// <summary>The names in the reply that RETURN requests only as <c>@field</c>, which Redis ignores.</summary>
     public WordSet NamesWithAtSign() => new((_returned ?? [])
@@ -75,11 +75,11 @@ internal sealed class SearchOptions
         .Select(items => Encoding.UTF8.GetBytes(items.Key)));
 
     /// <summary>Returns the hash fields to read for a hit, or null for all. Call <see cref="Resolve"/> first.</summary>
-    public byte[][]? FieldsShown()
+    public byte[][]? FieldsToRead()
     {
-        if (WithContent && ShowsAll)
+        if (WithContent && ReturnsAll)
             return null;
-        IEnumerable<FieldPath?> paths = WithContent ? Shown.Select(static shown => shown.Path) : [];
+        IEnumerable<FieldPath?> paths = WithContent ? ResultFields.Select(static shown => shown.Path) : [];
         if (WithPayloads)
             paths = paths.Append(_definition.PayloadPath);
         return [.. paths.OfType<FieldPath>().Select(static path => path.Name)];
@@ -88,28 +88,28 @@ internal sealed class SearchOptions
     /// <summary>Resolves the names in SORTBY and RETURN against the schema and the query's named distances.</summary>
     public void Resolve(Query query)
     {
-        Kept = Count == 0 && query.Nearest is null ? 0 : query.NearestCount ?? (int)Math.Min((long)Offset + Count, int.MaxValue);
+        TopK = Count == 0 && query.Nearest is null ? 0 : query.NearestCount ?? (int)Math.Min((long)Offset + Count, int.MaxValue);
         if (_sortName is not null && !query.DistanceNames.Contains(_sortName) && _definition.Find(_sortName) is null or { Type: FieldType.Vector })
             throw new SearchException($"ERR Property `{_sortName}` not loaded nor in schema: SORTBY takes a field or a distance");
         if ((_sortName ?? query.Nearest?.Target.Name) is { } sortName)
             Sort = Find(query, sortName, sortName);
-        Shown = _returned is not null
+        ResultFields = _returned is not null
             ? [.. _returned.DistinctBy(item => item.Name).Select(item => Find(query, item.What, item.Name))]
             : [.. query.DistanceNames.Append(_sortName).OfType<string>().Distinct().Select(name => Find(query, name, name))];
     }
 
-    private Shown Find(Query query, string what, string name)
+    private ResultField Find(Query query, string source, string name)
     {
-        byte[] shownAs = Encoding.UTF8.GetBytes(name);
-        int distance = Array.FindIndex(query.Targets, target => target.Name == what);
+        byte[] outputName = Encoding.UTF8.GetBytes(name);
+        int distance = Array.FindIndex(query.Targets, target => target.Name == source);
         if (distance >= 0)
-            return new Shown(shownAs, null, null, distance);
-        if (_definition.Find(what) is { } field)
-            return new Shown(shownAs, field.Path, field);
-        return new Shown(shownAs, !_definition.IsJson || what.StartsWith('$') ? FieldPath.Parse(what, _definition.IsJson) : null, null);
+            return new ResultField(outputName, null, null, distance);
+        if (_definition.Find(source) is { } field)
+            return new ResultField(outputName, field.Path, field);
+        return new ResultField(outputName, !_definition.IsJson || source.StartsWith('$') ? FieldPath.Parse(source, _definition.IsJson) : null, null);
     }
 
-    private bool TryReadShape(ArgumentReader arguments)
+    private bool TryReadOutputOption(ArgumentReader arguments)
     {
         if (arguments.Take("LIMIT"))
             (Offset, Count) = ((int)arguments.Integer("the offset of LIMIT", 0, int.MaxValue), (int)arguments.Integer("the count of LIMIT", 0, int.MaxValue));
@@ -145,24 +145,24 @@ internal sealed class SearchOptions
             if (_returned.Count == ReturnedMax)
                 throw arguments.Expected($"at most {ReturnedMax} fields to return");
             string given = arguments.Text("a field");
-            string what = WithoutAt(given);
-            string name = arguments.At + 1 < end && arguments.Take("AS") ? arguments.Text("a name") : what;
-            _returned.Add((what, name, what != given));
+            string source = WithoutAt(given);
+            string name = arguments.At + 1 < end && arguments.Take("AS") ? arguments.Text("a name") : source;
+            _returned.Add((source, name, source != given));
         }
     }
 
     private bool TryReadCondition(ArgumentReader arguments)
     {
-        if (OfQuery.Conditions.Count > ReturnedMax)
+        if (ParseOptions.Conditions.Count > ReturnedMax)
             throw arguments.Expected($"at most {ReturnedMax} filters");
         if (arguments.Take("INKEYS"))
-            OfQuery.Conditions.Add(new KeysClause([.. Enumerable.Range(0, arguments.Count("keys")).Select(_ => arguments.Bytes("a key").ToArray())]));
+            ParseOptions.Conditions.Add(new KeysClause([.. Enumerable.Range(0, arguments.Count("keys")).Select(_ => arguments.Bytes("a key").ToArray())]));
         else if (arguments.Take("INFIELDS"))
-            OfQuery.Fields = ReadFields(arguments, _definition) is { Length: > 0 } fields ? fields : null;
+            ParseOptions.Fields = ReadFields(arguments, _definition) is { Length: > 0 } fields ? fields : null;
         else if (arguments.Take("FILTER"))
-            OfQuery.Conditions.Add(ReadRange(arguments));
+            ParseOptions.Conditions.Add(ReadRange(arguments));
         else if (arguments.Take("GEOFILTER"))
-            OfQuery.Conditions.Add(ReadCircle(arguments));
+            ParseOptions.Conditions.Add(ReadCircle(arguments));
         else
             return false;
         return true;

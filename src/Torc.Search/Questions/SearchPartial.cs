@@ -13,47 +13,47 @@ namespace Torc.Search.Questions;
 /// i64 total | corpus statistics for scoring | u32 n | n hits
 /// </code>
 /// </summary>
-internal sealed class SearchPartial(SearchQuery question) : Partial
+internal sealed class SearchPartial(SearchQuery request) : Partial
 {
     /// <summary>
     /// Merges do not trim up to this many hits, because scores can still change as other shards' statistics arrive.
     /// </summary>
     private const int UntrimmedHits = 1024;
 
-    private readonly SearchOptions _options = question.Options;
+    private readonly SearchOptions _options = request.Options;
 
     public long Total { get; set; }
 
     public List<Hit> Hits { get; } = [];
 
-    public Rarity Rarity { get; } = new(question.Query);
+    public CorpusStats Stats { get; } = new(request.Query);
 
-    public HitOrder Order { get; } = new(question.Options.Sort is null || question.Options.IsDescending);
+    public HitOrder Order { get; } = new(request.Options.Sort is null || request.Options.IsDescending);
 
-    public bool NeedsFigures => _options.WithScores || (_options.Sort is null && question.Query.Scored.Count > 0);
+    public bool NeedsScoreInputs => _options.WithScores || (_options.Sort is null && request.Query.Scored.Count > 0);
 
     /// <summary>The total reported to the client, which is at most K for a KNN query.</summary>
-    public long Shown => Math.Min(Total, question.Query.NearestCount ?? long.MaxValue);
+    public long ReportedTotal => Math.Min(Total, request.Query.NearestCount ?? long.MaxValue);
 
     /// <summary>A LIMIT above the limit on results is an error only if that many documents match.</summary>
-    public bool IsOverLimit => Math.Min(Total, _options.Kept) > question.Limits.ResultsMax;
+    public bool IsOverLimit => Math.Min(Total, _options.TopK) > request.Limits.ResultsMax;
 
-    public static SearchPartial? Decode(SearchQuery question, ReadOnlySpan<byte> bytes)
+    public static SearchPartial? Decode(SearchQuery request, ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
-        var decoded = new SearchPartial(question) { Total = reader.ReadInt64() };
-        decoded.Rarity.Decode(ref reader);
+        var decoded = new SearchPartial(request) { Total = reader.ReadInt64() };
+        decoded.Stats.Decode(ref reader);
         for (uint left = reader.ReadUInt32(); left > 0 && !reader.Failed; left--)
             decoded.Hits.Add(Hit.Decode(ref reader));
-        int figures = decoded.NeedsFigures ? 2 + question.Query.Scored.Count : 0;
-        bool hasTexts = question.Options.Sort?.Field is { Type: not FieldType.Numeric };
-        return reader.Complete && decoded.Hits.TrueForAll(hit => hit.Figures.Length == figures && hit.Text is not null == hasTexts) ? decoded : null;
+        int inputCount = decoded.NeedsScoreInputs ? 2 + request.Query.Scored.Count : 0;
+        bool hasTexts = request.Options.Sort?.Field is { Type: not FieldType.Numeric };
+        return reader.Complete && decoded.Hits.TrueForAll(hit => hit.ScoreInputs.Length == inputCount && hit.Text is not null == hasTexts) ? decoded : null;
     }
 
     public override void Encode(ByteWriter to)
     {
         to.WriteInt64(Total);
-        Rarity.Encode(to);
+        Stats.Encode(to);
         to.WriteUInt32((uint)Hits.Count);
         foreach (Hit hit in Hits)
             hit.Encode(to);
@@ -61,13 +61,13 @@ internal sealed class SearchPartial(SearchQuery question) : Partial
 
     public override void Merge(Partial other)
     {
-        var more = (SearchPartial)other;
-        Total += more.Total;
-        Rarity.Add(more.Rarity);
-        Hits.AddRange(more.Hits);
+        var incoming = (SearchPartial)other;
+        Total += incoming.Total;
+        Stats.Add(incoming.Stats);
+        Hits.AddRange(incoming.Hits);
         if (IsOverLimit)
             Hits.Clear();
-        else if (Hits.Count > Math.Max(2L * _options.Kept, UntrimmedHits))
+        else if (Hits.Count > Math.Max(2L * _options.TopK, UntrimmedHits))
             Trim();
     }
 
@@ -75,7 +75,7 @@ internal sealed class SearchPartial(SearchQuery question) : Partial
     {
         if (IsOverLimit)
         {
-            to.Error(question.Limits.TooManyResults().Message);
+            to.Error(request.Limits.TooManyResults().Message);
             return;
         }
         Trim();
@@ -84,7 +84,7 @@ internal sealed class SearchPartial(SearchQuery question) : Partial
         if (protocol == RespProtocol.Resp2)
         {
             to.ArrayHeader(1 + count * items);
-            to.Integer(Shown);
+            to.Integer(ReportedTotal);
             for (int index = first; index < first + count; index++)
                 Write(Hits[index], to, protocol);
             return;
@@ -99,7 +99,7 @@ internal sealed class SearchPartial(SearchQuery question) : Partial
             to.Write("+values\r\n*0\r\n"u8);
         }
         to.SimpleString("total_results"u8);
-        to.Integer(Shown);
+        to.Integer(ReportedTotal);
         to.Write("+warning\r\n*0\r\n"u8);
     }
 
@@ -128,18 +128,18 @@ internal sealed class SearchPartial(SearchQuery question) : Partial
     /// <summary>Sorts the hits, and drops those that cannot be on the requested page.</summary>
     private void Trim()
     {
-        if (question.Query.Nearest is not null)
+        if (request.Query.Nearest is not null)
         {
             Hits.Sort((x, y) => x.Distance != y.Distance ? x.Distance.CompareTo(y.Distance) : HitOrder.CompareTies(x, y));
-            Cut();
+            Truncate();
         }
-        if (_options.Sort is null && NeedsFigures)
-            Hits.ForEach(hit => hit.Number = Rarity.Score(hit.Figures));
+        if (_options.Sort is null && NeedsScoreInputs)
+            Hits.ForEach(hit => hit.Number = Stats.Score(hit.ScoreInputs));
         Hits.Sort(Order);
-        Cut();
+        Truncate();
     }
 
-    private void Cut() => Hits.RemoveRange(Math.Min(_options.Kept, Hits.Count), Math.Max(Hits.Count - _options.Kept, 0));
+    private void Truncate() => Hits.RemoveRange(Math.Min(_options.TopK, Hits.Count), Math.Max(Hits.Count - _options.TopK, 0));
 
     private void Write(Hit hit, ByteWriter to, RespProtocol protocol)
     {
@@ -173,24 +173,24 @@ internal sealed class SearchPartial(SearchQuery question) : Partial
         }
     }
 
-    private bool IsOmitted(ReadOnlySpan<byte> name) => question.Omitted?.Contains(name) == true;
+    private bool IsOmitted(ReadOnlySpan<byte> name) => request.Omitted?.Contains(name) == true;
 
     private void WriteScore(Hit hit, ByteWriter to, RespProtocol protocol)
     {
         Label("score"u8, to, protocol);
         if (_options.ExplainsScores)
             to.ArrayHeader(2);
-        to.Double(Rarity.Score(hit.Figures), protocol);
+        to.Double(Stats.Score(hit.ScoreInputs), protocol);
         if (!_options.ExplainsScores)
             return;
         to.ArrayHeader(2);
         to.SimpleString(string.Create(
             CultureInfo.InvariantCulture,
-            $"{question.Query.Options.Scorer}: document score {hit.Figures[0]}, length {hit.Figures[1]}"));
-        to.ArrayHeader(hit.Figures.Length - 2);
-        for (int index = 2; index < hit.Figures.Length; index++)
+            $"{request.Query.Options.Scorer}: document score {hit.ScoreInputs[0]}, length {hit.ScoreInputs[1]}"));
+        to.ArrayHeader(hit.ScoreInputs.Length - 2);
+        for (int index = 2; index < hit.ScoreInputs.Length; index++)
             to.SimpleString(string.Create(
                 CultureInfo.InvariantCulture,
-                $"word {index - 1}: frequency {hit.Figures[index]}, weight {question.Query.Scored[index - 2].Weight}"));
+                $"word {index - 1}: frequency {hit.ScoreInputs[index]}, weight {request.Query.Scored[index - 2].Weight}"));
     }
 }

@@ -27,8 +27,8 @@ public sealed class SearchQuery : IndexQuery
     /// <summary>Parses an FT.SEARCH or FT.PROFILE SEARCH command.</summary>
     public static bool TryParse(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
-        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
-        SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out question, out error);
+        [NotNullWhen(true)] out IndexQuery? request, [NotNullWhen(false)] out string? error) =>
+        SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out request, out error);
 
     public override Partial NewPartial() => new SearchPartial(this);
 
@@ -39,8 +39,8 @@ public sealed class SearchQuery : IndexQuery
         var arguments = new ArgumentReader(command, Profile.QueryAt(command));
         ReadOnlySpan<byte> text = arguments.Bytes("a query");
         var options = new SearchOptions(definition, arguments);
-        options.OfQuery.HasLevel7Syntax = limits.HasLevel7Syntax;
-        var query = Query.Parse(definition, text, options.OfQuery);
+        options.ParseOptions.HasLevel7Syntax = limits.HasLevel7Syntax;
+        var query = Query.Parse(definition, text, options.ParseOptions);
         options.Resolve(query);
         return new SearchQuery(query, options, limits);
     }

@@ -27,8 +27,8 @@ public sealed class SpellingQuery : IndexQuery
 
     public static bool TryParse(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
-        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
-        SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out question, out error);
+        [NotNullWhen(true)] out IndexQuery? request, [NotNullWhen(false)] out string? error) =>
+        SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out request, out error);
 
     public override Partial NewPartial() => new Suggestions(_words);
 
@@ -36,10 +36,10 @@ public sealed class SpellingQuery : IndexQuery
     {
         var reader = new ByteReader(bytes);
         var decoded = new Suggestions(_words) { Documents = reader.ReadInt64() };
-        foreach (Dictionary<byte[], long> near in decoded.Near)
+        foreach (Dictionary<byte[], long> similar in decoded.Similar)
         {
             for (uint left = reader.ReadUInt32(); left > 0 && !reader.Failed; left--)
-                near[reader.ReadBlob().ToArray()] = reader.ReadInt64();
+                similar[reader.ReadBlob().ToArray()] = reader.ReadInt64();
         }
         return reader.Complete ? decoded : null;
     }
@@ -66,8 +66,8 @@ public sealed class SpellingQuery : IndexQuery
             .Where(word => word.Term.Length is > 0 and <= TermPattern.TextBytesMax).DistinctBy(word => word.Term, BytesComparer.Instance)];
         if (words.Length > WordsMax)
             throw new SearchException($"ERR FT.SPELLCHECK takes at most {WordsMax} words");
-        Clause[] near = [.. words.Select(word => new OptionalClause(new PatternClause(word.Fields, new TermPattern(PatternKind.Fuzzy, word.Term, distance))))];
-        return new SpellingQuery(new Query(definition, options, new AndClause([new AllClause(), .. near])), [.. words.Select(word => word.Term)]);
+        Clause[] similar = [.. words.Select(word => new OptionalClause(new PatternClause(word.Fields, new TermPattern(PatternKind.Fuzzy, word.Term, distance))))];
+        return new SpellingQuery(new Query(definition, options, new AndClause([new AllClause(), .. similar])), [.. words.Select(word => word.Term)]);
     }
 
     private sealed class Suggestions(byte[][] words) : Partial
@@ -77,15 +77,15 @@ public sealed class SpellingQuery : IndexQuery
         /// <summary>
         /// For each query word, the document count of every similar word, including the query word itself.
         /// </summary>
-        public Dictionary<byte[], long>[] Near { get; } = [.. words.Select(_ => new Dictionary<byte[], long>(BytesComparer.Instance))];
+        public Dictionary<byte[], long>[] Similar { get; } = [.. words.Select(_ => new Dictionary<byte[], long>(BytesComparer.Instance))];
 
         public override void Encode(ByteWriter to)
         {
             to.WriteInt64(Documents);
-            foreach (Dictionary<byte[], long> near in Near)
+            foreach (Dictionary<byte[], long> similar in Similar)
             {
-                to.WriteUInt32((uint)near.Count);
-                foreach ((byte[] word, long count) in near)
+                to.WriteUInt32((uint)similar.Count);
+                foreach ((byte[] word, long count) in similar)
                 {
                     to.WriteBlob(word);
                     to.WriteInt64(count);
@@ -95,36 +95,36 @@ public sealed class SpellingQuery : IndexQuery
 
         public override void Merge(Partial other)
         {
-            var more = (Suggestions)other;
-            Documents += more.Documents;
-            for (int index = 0; index < Near.Length; index++)
+            var incoming = (Suggestions)other;
+            Documents += incoming.Documents;
+            for (int index = 0; index < Similar.Length; index++)
             {
-                foreach ((byte[] word, long count) in more.Near[index])
-                    Near[index][word] = Near[index].GetValueOrDefault(word) + count;
+                foreach ((byte[] word, long count) in incoming.Similar[index])
+                    Similar[index][word] = Similar[index].GetValueOrDefault(word) + count;
             }
         }
 
         public override void WriteReply(ByteWriter to, RespProtocol protocol)
         {
-            int[] unknown = [.. Enumerable.Range(0, words.Length).Where(index => !Near[index].ContainsKey(words[index]))];
-            bool isOld = protocol == RespProtocol.Resp2;
-            to.Write(isOld ? default : "%1\r\n+results\r\n"u8);
-            if (isOld)
+            int[] unknown = [.. Enumerable.Range(0, words.Length).Where(index => !Similar[index].ContainsKey(words[index]))];
+            bool isResp2 = protocol == RespProtocol.Resp2;
+            to.Write(isResp2 ? default : "%1\r\n+results\r\n"u8);
+            if (isResp2)
                 to.ArrayHeader(unknown.Length);
             else
                 to.MapHeader(unknown.Length, protocol);
             foreach (int index in unknown)
             {
-                to.Write(isOld ? "*3\r\n+TERM\r\n"u8 : default);
+                to.Write(isResp2 ? "*3\r\n+TERM\r\n"u8 : default);
                 to.Bulk(words[index]);
-                to.ArrayHeader(Near[index].Count);
-                foreach ((byte[] word, long count) in Near[index].OrderByDescending(near => near.Value).ThenBy(near => near.Key, BytesComparer.Instance))
+                to.ArrayHeader(Similar[index].Count);
+                foreach ((byte[] word, long count) in Similar[index].OrderByDescending(similar => similar.Value).ThenBy(similar => similar.Key, BytesComparer.Instance))
                 {
                     to.MapHeader(1, protocol);
-                    if (!isOld)
+                    if (!isResp2)
                         to.Bulk(word);
                     to.Double((double)count / Math.Max(Documents, 1), protocol);
-                    if (isOld)
+                    if (isResp2)
                         to.Bulk(word);
                 }
             }
@@ -133,7 +133,7 @@ public sealed class SpellingQuery : IndexQuery
 
     private sealed class Counter(Suggestions suggestions) : Collector
     {
-        private readonly HashSet<byte[]> _ofDocument = new(BytesComparer.Instance);
+        private readonly HashSet<byte[]> _documentWords = new(BytesComparer.Instance);
 
         public override Partial Result => suggestions;
 
@@ -142,35 +142,35 @@ public sealed class SpellingQuery : IndexQuery
             int taken = 0;
             do
             {
-                for (int index = 0; index < suggestions.Near.Length; index++)
+                for (int index = 0; index < suggestions.Similar.Length; index++)
                 {
-                    if (matches.Plan.Scored[index] is PatternMatcher near && near.MayMatch(ids[taken]))
-                        Count(ids[taken], near, suggestions.Near[index], matches);
+                    if (matches.Plan.Scored[index] is PatternMatcher similar && similar.MayMatch(ids[taken]))
+                        Count(ids[taken], similar, suggestions.Similar[index], matches);
                 }
-                matches.Spend(suggestions.Near.Length / 2);
+                matches.Spend(suggestions.Similar.Length / 2);
             }
             while (++taken < ids.Length && !matches.IsSpent);
             suggestions.Documents += taken;
             return taken;
         }
 
-        private void Count(int id, PatternMatcher near, Dictionary<byte[], long> counts, Matches matches)
+        private void Count(int id, PatternMatcher similar, Dictionary<byte[], long> counts, Matches matches)
         {
-            _ofDocument.Clear();
-            for (int place = 0; place < near.Fields.Length; place++)
+            _documentWords.Clear();
+            for (int fieldIndex = 0; fieldIndex < similar.Fields.Length; fieldIndex++)
             {
-                foreach (int term in near.Fields[place].Lists[id])
+                foreach (int term in similar.Fields[fieldIndex].Lists[id])
                 {
                     matches.Spend(1);
-                    if (term != TermField.Gap && near.Likeness(place, term, id) > 0)
-                        _ofDocument.Add(near.Fields[place].Terms[term].ToArray());
+                    if (term != TermField.Gap && similar.Similarity(fieldIndex, term, id) > 0)
+                        _documentWords.Add(similar.Fields[fieldIndex].Terms[term].ToArray());
                 }
             }
-            foreach (byte[] word in _ofDocument)
+            foreach (byte[] word in _documentWords)
             {
                 matches.Spend(20);
                 if ((counts[word] = counts.GetValueOrDefault(word) + 1) == 1)
-                    matches.Hold(BytesPerSuggestion + word.Length);
+                    matches.ChargeMemory(BytesPerSuggestion + word.Length);
             }
         }
     }

@@ -23,7 +23,7 @@ public sealed class TagValuesQuery : IndexQuery
 
     public static bool TryParse(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
-        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
+        [NotNullWhen(true)] out IndexQuery? request, [NotNullWhen(false)] out string? error) =>
         SearchException.Try<IndexQuery>(
             () =>
             {
@@ -31,7 +31,7 @@ public sealed class TagValuesQuery : IndexQuery
                 Field field = SearchOptions.ReadField(arguments, definition, FieldType.Tag);
                 return arguments.AtEnd ? new TagValuesQuery(definition, field) : throw arguments.Unknown();
             },
-            out question,
+            out request,
             out error);
 
     public override Partial NewPartial() => new Tags();
@@ -84,7 +84,7 @@ public sealed class TagValuesQuery : IndexQuery
                 {
                     matches.Spend(4);
                     if (known.Add(index.Terms[term]))
-                        matches.Hold(BytesPerTag + index.Terms[term].Length);
+                        matches.ChargeMemory(BytesPerTag + index.Terms[term].Length);
                 }
             }
             while (++taken < ids.Length && !matches.IsSpent);

@@ -44,20 +44,20 @@ public readonly record struct BigDecimal(BigInteger Units, int Scale = 0)
         if (DecimalText.TrySplit(text, out long small, out int smallScale))
             return new BigDecimal(small, smallScale);
         short exponent = 0;
-        int mark = text.IndexOfAny("eE"u8);
-        if (mark >= 0 && !short.TryParse(text[(mark + 1)..], NumberStyles.AllowLeadingSign, null, out exponent))
+        int exponentAt = text.IndexOfAny("eE"u8);
+        if (exponentAt >= 0 && !short.TryParse(text[(exponentAt + 1)..], NumberStyles.AllowLeadingSign, null, out exponent))
             return null;
-        ReadOnlySpan<byte> digits = text[(text is [(byte)'-' or (byte)'+', ..] ? 1 : 0)..(mark < 0 ? ^0 : mark)];
+        ReadOnlySpan<byte> digits = text[(text is [(byte)'-' or (byte)'+', ..] ? 1 : 0)..(exponentAt < 0 ? ^0 : exponentAt)];
         int point = digits.IndexOf((byte)'.');
-        ReadOnlySpan<byte> whole = point < 0 ? digits : digits[..point];
+        ReadOnlySpan<byte> integerPart = point < 0 ? digits : digits[..point];
         ReadOnlySpan<byte> fraction = point < 0 ? [] : digits[(point + 1)..];
         int scale = fraction.Length - exponent;
-        if (whole.Length + fraction.Length == 0 || !AreDigits(whole) || !AreDigits(fraction)
-            || scale > DigitsMax || whole.Length + exponent > DigitsMax)
+        if (integerPart.Length + fraction.Length == 0 || !AreDigits(integerPart) || !AreDigits(fraction)
+            || scale > DigitsMax || integerPart.Length + exponent > DigitsMax)
         {
             return null;
         }
-        var units = BigInteger.Parse(Encoding.ASCII.GetString([.. whole, .. fraction]), CultureInfo.InvariantCulture);
+        var units = BigInteger.Parse(Encoding.ASCII.GetString([.. integerPart, .. fraction]), CultureInfo.InvariantCulture);
         units *= text[0] == '-' ? -1 : 1;
         return scale >= 0 ? new BigDecimal(units, scale) : new BigDecimal(units * PowerOfTen(-scale));
     }
@@ -90,13 +90,13 @@ public readonly record struct BigDecimal(BigInteger Units, int Scale = 0)
     {
         (BigInteger quotient, BigInteger rest) = BigInteger.DivRem(dividend, divisor);
         int sign = rest.Sign * divisor.Sign;
-        bool isAway = mode switch
+        bool roundsAway = mode switch
         {
             MidpointRounding.ToZero => false,
             MidpointRounding.ToPositiveInfinity => sign > 0,
             MidpointRounding.ToNegativeInfinity => sign < 0,
             _ => BigInteger.Abs(rest) * 2 >= BigInteger.Abs(divisor),
         };
-        return isAway ? quotient + sign : quotient;
+        return roundsAway ? quotient + sign : quotient;
     }
 }

@@ -71,10 +71,10 @@ public readonly ref struct Cell
     };
 
     /// <summary>Returns the cell at a column index of an encoded row.</summary>
-    public static Cell At(ReadOnlySpan<byte> row, int place = 0)
+    public static Cell At(ReadOnlySpan<byte> row, int index = 0)
     {
         var cells = new ByteReader(row);
-        for (; place > 0; place--)
+        for (; index > 0; index--)
             Read(ref cells);
         return Read(ref cells);
     }

@@ -17,21 +17,21 @@ internal sealed class ColumnRanking : IRanking
     /// <summary>Up to this many seconds, a double has microsecond precision.</summary>
     private const double PreciseSecondsMax = 4e9;
 
-    private readonly FirstRows _first;
-    private readonly RowOrder _by;
+    private readonly FirstRows _topRows;
+    private readonly RowOrder _orderBy;
     private readonly RowColumn _column;
-    private readonly bool _isOnlyOrder;
+    private readonly bool _isOnlySortKey;
     private readonly bool _acceptsNull;
     private readonly double _low = double.NegativeInfinity;
     private readonly double _high = double.PositiveInfinity;
 
-    public ColumnRanking(RowScan scan, FirstRows first)
+    public ColumnRanking(RowScan scan, FirstRows topRows)
     {
-        _first = first;
-        _by = scan.Order[0];
-        _column = scan.Columns[_by.Column];
-        _isOnlyOrder = scan.Order.Count == 1;
-        RowFilter[] filters = [.. scan.Filters.Where(filter => filter.Column == _by.Column)];
+        _topRows = topRows;
+        _orderBy = scan.Order[0];
+        _column = scan.Columns[_orderBy.Column];
+        _isOnlySortKey = scan.Order.Count == 1;
+        RowFilter[] filters = [.. scan.Filters.Where(filter => filter.Column == _orderBy.Column)];
         _acceptsNull = Array.TrueForAll(filters, static filter => filter.Accepts(default));
         foreach (RowFilter filter in filters)
         {
@@ -47,63 +47,63 @@ internal sealed class ColumnRanking : IRanking
         if (!IsOrdered(range) || StartsWithNull(range))
             return double.NegativeInfinity;
         if (range.HasNumbers && !IsClearlyAbove(range.Min, _high) && !IsClearlyAbove(_low, range.Max))
-            return _by.IsDescending ? -range.Max : range.Min;
+            return _orderBy.IsDescending ? -range.Max : range.Min;
         return HasNull(range) ? double.PositiveInfinity : null;
     }
 
     public bool Excludes(in Extremes range)
     {
-        if (!IsOrdered(range) || !_first.TryGetLast(out Cell last))
+        if (!IsOrdered(range) || !_topRows.TryGetLast(out Cell last))
             return false;
         bool isBestNull = StartsWithNull(range) || !range.HasNumbers;
         if (isBestNull || last.IsNull)
-            return isBestNull == last.IsNull ? _isOnlyOrder : last.IsNull == _by.AreNullsFirst;
+            return isBestNull == last.IsNull ? _isOnlySortKey : last.IsNull == _orderBy.AreNullsFirst;
         double code = CodeOf(last);
-        double best = _by.IsDescending ? range.Max : range.Min;
-        return best == code ? _isOnlyOrder && IsExact(last, code)
-            : _by.IsDescending ? IsClearlyAbove(code, best)
+        double best = _orderBy.IsDescending ? range.Max : range.Min;
+        return best == code ? _isOnlySortKey && IsExact(last, code)
+            : _orderBy.IsDescending ? IsClearlyAbove(code, best)
             : IsClearlyAbove(best, code);
     }
 
     /// <summary>The number that the ordered index would hold for a value, or NaN if it is of another kind.</summary>
-    private double CodeOf(in Cell cell) => (_column.Reading, cell.Kind) switch
+    private double CodeOf(in Cell cell) => (_column.ReadType, cell.Kind) switch
     {
-        (Reading.Text, CellKind.Text) => OrderedIndex.CodeOf(cell.Bytes),
-        (Reading.Time, CellKind.Integer) => cell.Real / StoredValues.MicrosPerSecond,
-        (Reading.Decimal, CellKind.Decimal) =>
+        (ReadType.Text, CellKind.Text) => OrderedIndex.CodeOf(cell.Bytes),
+        (ReadType.Time, CellKind.Integer) => cell.Real / StoredValues.MicrosPerSecond,
+        (ReadType.Decimal, CellKind.Decimal) =>
             double.TryParse(cell.Bytes, CultureInfo.InvariantCulture, out double nearest) ? nearest : double.NaN,
-        (not (Reading.Text or Reading.Time), CellKind.Integer or CellKind.Real) => cell.Real,
+        (not (ReadType.Text or ReadType.Time), CellKind.Integer or CellKind.Real) => cell.Real,
         _ => double.NaN,
     };
 
     private bool IsClearlyAbove(double one, double other)
     {
-        double rounding = _column.Reading == Reading.Time ? 1 / StoredValues.MicrosPerSecond
+        double rounding = _column.ReadType == ReadType.Time ? 1 / StoredValues.MicrosPerSecond
             : _column.Scale is int scale ? Math.Pow(10, -scale)
             : 0;
         return one - other > rounding + (Math.Abs(one) * RelativeSlack);
     }
 
     /// <summary>Whether all values with this code are equal to the cell.</summary>
-    private bool IsExact(in Cell cell, double code) => _column.Reading switch
+    private bool IsExact(in Cell cell, double code) => _column.ReadType switch
     {
-        Reading.Integer or Reading.Real => Math.Abs(code) < Cell.ExactMax,
-        Reading.Time => Math.Abs(code) < PreciseSecondsMax && cell.Integer % (long)StoredValues.MicrosPerSecond == 0,
+        ReadType.Integer or ReadType.Real => Math.Abs(code) < Cell.ExactMax,
+        ReadType.Time => Math.Abs(code) < PreciseSecondsMax && cell.Integer % (long)StoredValues.MicrosPerSecond == 0,
         _ => false,
     };
 
-    private bool HasNull(in Extremes range) => _acceptsNull && range.Has(Oddities.Missing);
+    private bool HasNull(in Extremes range) => _acceptsNull && range.Has(ValueFlags.Missing);
 
-    private bool StartsWithNull(in Extremes range) => _by.AreNullsFirst && HasNull(range);
+    private bool StartsWithNull(in Extremes range) => _orderBy.AreNullsFirst && HasNull(range);
 
     /// <summary>
     /// Whether the bounds are reliable. They are not if SQL may read a value differently from the index, for example
     /// 2.5 as null in an integer column.
     /// </summary>
     private bool IsOrdered(in Extremes range) =>
-        !range.Has(_column.Reading == Reading.Integer ? Oddities.Unindexed | Oddities.Fraction : Oddities.Unindexed)
+        !range.Has(_column.ReadType == ReadType.Integer ? ValueFlags.Unindexed | ValueFlags.Fraction : ValueFlags.Unindexed)
         && (!range.HasNumbers || (IsReadable(range.Min) && IsReadable(range.Max)));
 
-    private bool IsReadable(double code) => _column.Origin == Origin.Key || _column.Reading == Reading.Text
-        || (Math.Abs(code) < Cell.ExactMax && !StoredValues.Read(code, _column.Reading).IsNull);
+    private bool IsReadable(double code) => _column.Origin == Origin.Key || _column.ReadType == ReadType.Text
+        || (Math.Abs(code) < Cell.ExactMax && !StoredValues.Read(code, _column.ReadType).IsNull);
 }

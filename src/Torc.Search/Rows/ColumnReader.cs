@@ -16,7 +16,7 @@ internal sealed class ColumnReader
     private readonly RowScan _scan;
     private readonly FieldPath?[] _paths;
     private readonly ByteWriter _selected = new(), _text = new();
-    private readonly PathWork _work = new();
+    private readonly PathBudget _work = new();
 
     /// <exception cref="SearchException">A column has an invalid JSONPath.</exception>
     public ColumnReader(RowScan scan)
@@ -33,26 +33,26 @@ internal sealed class ColumnReader
     /// <summary>
     /// Whether the last value read does not fit its column type, according to the scan's type checks.
     /// </summary>
-    public bool IsMisfit { get; private set; }
+    public bool IsMismatch { get; private set; }
 
     /// <summary>
     /// Reads one column. Column 0 of a document must be read first, because that resets the JSONPath budget.
     /// </summary>
     /// <exception cref="SearchException">The JSONPaths exceed their work budget on this document.</exception>
-    public Cell Read(int place, ReadOnlySpan<byte> key, DocumentKind kind, Document document)
+    public Cell Read(int index, ReadOnlySpan<byte> key, DocumentKind kind, Document document)
     {
-        RowColumn column = _scan.Columns[place];
-        IsMisfit = false;
-        if (place == 0)
+        RowColumn column = _scan.Columns[index];
+        IsMismatch = false;
+        if (index == 0)
             _work.Begin(document);
         return column.Origin switch
         {
-            Origin.Key => StoredValues.ReadKey(key[Math.Min(_scan.PrefixLength, key.Length)..], column.Reading),
+            Origin.Key => StoredValues.ReadKey(key[Math.Min(_scan.PrefixLength, key.Length)..], column.ReadType),
             Origin.WholeKey => Cell.OfBytes(key),
             Origin.Kind => Cell.Of((long)kind),
             Origin.Document => StoredValues.Read(document.IsJson ? document.Bytes : AsObject(document), column),
-            _ when document.IsJson => FromJson(_paths[place]!, column, document.Bytes),
-            _ => document.TryFind(_paths[place]!.Name, out ReadOnlySpan<byte> value)
+            _ when document.IsJson => FromJson(_paths[index]!, column, document.Bytes),
+            _ => document.TryFind(_paths[index]!.Name, out ReadOnlySpan<byte> value)
                 ? FromHash(value, column)
                 : default,
         };
@@ -61,8 +61,8 @@ internal sealed class ColumnReader
     private Cell FromHash(ReadOnlySpan<byte> value, RowColumn column)
     {
         Cell cell = StoredValues.Read(value, column);
-        IsMisfit = _scan.Checks != TypeChecks.None
-            && (cell.IsNull || (Misfits.IsGuess(_scan, column.Reading) && !Misfits.IsPlainNumber(value)));
+        IsMismatch = _scan.Checks != TypeChecks.None
+            && (cell.IsNull || (TypeMismatches.IsGuess(_scan, column.ReadType) && !TypeMismatches.IsPlainNumber(value)));
         return cell;
     }
 
@@ -81,10 +81,10 @@ internal sealed class ColumnReader
 
     private Cell FromJson(FieldPath path, RowColumn column, ReadOnlySpan<byte> json)
     {
-        Reading reading = column.Reading;
+        ReadType readType = column.ReadType;
         _selected.Clear();
         bool isJson = path.TrySelect(json, _work, _selected);
-        IsMisfit = !isJson && (_scan.Checks & TypeChecks.ForChange) != 0;
+        IsMismatch = !isJson && (_scan.Checks & TypeChecks.ForChange) != 0;
         if (!isJson || _selected.Length == 0)
             return default;
         var values = new ByteReader(_selected.Written);
@@ -94,8 +94,8 @@ internal sealed class ColumnReader
             value = AsArray(_selected.Written);
         byte first = value[0];
         Cell cell = FromValue(value, column, unescaped: areSeveral ? _selected : _text);
-        if (_scan.Checks != TypeChecks.None && first != 'n' && reading is not (Reading.Text or Reading.Json))
-            IsMisfit = cell.IsNull || first == '[' || (first == '"' && Misfits.IsGuess(_scan, reading));
+        if (_scan.Checks != TypeChecks.None && first != 'n' && readType is not (ReadType.Text or ReadType.Json))
+            IsMismatch = cell.IsNull || first == '[' || (first == '"' && TypeMismatches.IsGuess(_scan, readType));
         return cell;
     }
 
@@ -105,15 +105,15 @@ internal sealed class ColumnReader
     /// </summary>
     private static Cell FromValue(ReadOnlySpan<byte> value, RowColumn column, ByteWriter unescaped)
     {
-        Reading reading = column.Reading;
-        if (reading == Reading.Json)
+        ReadType readType = column.ReadType;
+        if (readType == ReadType.Json)
             return value[0] == 'n' ? default : Cell.OfText(value);
         var reader = new Utf8JsonReader(value, LooseJson.Options with { MaxDepth = LooseJson.DepthMax + 1 });
         if (!TryReadValue(ref reader))
             return default;
         Utf8JsonReader rest = reader;
-        if (reader.TokenType == JsonTokenType.StartObject || (reading == Reading.Text && TryReadValue(ref rest)))
-            return reading == Reading.Text ? Cell.OfText(value) : default;
+        if (reader.TokenType == JsonTokenType.StartObject || (readType == ReadType.Text && TryReadValue(ref rest)))
+            return readType == ReadType.Text ? Cell.OfText(value) : default;
         if (reader.TokenType != JsonTokenType.String || !reader.ValueIsEscaped)
             return StoredValues.Read(reader.ValueSpan, column);
         unescaped.Clear();

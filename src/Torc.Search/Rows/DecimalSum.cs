@@ -6,11 +6,11 @@ namespace Torc.Search.Rows;
 /// </summary>
 public sealed class DecimalSum
 {
-    private BigDecimal _earlier;
+    private BigDecimal _subtotal;
     private long _units;
     private int _scale;
 
-    public BigDecimal Total => _earlier + new BigDecimal(_units, _scale);
+    public BigDecimal Total => _subtotal + new BigDecimal(_units, _scale);
 
     /// <summary>Returns false, and adds nothing, if the text is not a finite number.</summary>
     public bool TryAdd(ReadOnlySpan<byte> text)
@@ -24,14 +24,14 @@ public sealed class DecimalSum
         return true;
     }
 
-    public void Add(BigDecimal term) => _earlier += term;
+    public void Add(BigDecimal term) => _subtotal += term;
 
     public void Add(long units, int scale)
     {
         long sum = _units + units;
         if (scale != _scale || ((_units ^ sum) & (units ^ sum)) < 0)
         {
-            _earlier = Total;
+            _subtotal = Total;
             sum = units;
         }
         _units = sum;

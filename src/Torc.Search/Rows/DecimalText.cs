@@ -19,7 +19,7 @@ public static class DecimalText
     /// <param name="scale">The decimal places to round or pad to. Null keeps those of the text.</param>
     public static ReadOnlySpan<byte> Normalize(ReadOnlySpan<byte> text, int? scale)
     {
-        if (TrySplit(text, out long units, out int own) && own == (scale ?? own)
+        if (TrySplit(text, out long units, out int textScale) && textScale == (scale ?? textScale)
             && text[text[0] == '-' ? 1.. : ..] is not [(byte)'0', not (byte)'.', ..] && (units != 0 || text[0] != '-'))
         {
             return text;
@@ -77,13 +77,13 @@ public static class DecimalText
         bool isNegative = left is [(byte)'-', ..];
         if (isNegative != right is [(byte)'-', ..])
             return isNegative ? -1 : 1;
-        int order = WholeLength(left).CompareTo(WholeLength(right));
+        int order = IntegerLength(left).CompareTo(IntegerLength(right));
         order = order != 0 ? order : Math.Sign(Trim(left).SequenceCompareTo(Trim(right)));
         return isNegative ? -order : order;
     }
 
     public static bool IsInfinite(ReadOnlySpan<byte> text) => text is [.., (byte)'y'];
 
-    private static int WholeLength(ReadOnlySpan<byte> text) =>
+    private static int IntegerLength(ReadOnlySpan<byte> text) =>
         IsInfinite(text) ? int.MaxValue : text.IndexOf((byte)'.') is >= 0 and int point ? point : text.Length;
 }

@@ -5,7 +5,7 @@ namespace Torc.Search.Rows;
 /// <summary>Keeps the top rows for ORDER BY with LIMIT, in a heap whose root is the row that sorts last.</summary>
 internal sealed class FirstRows : IComparer<byte[]>
 {
-    private const int BytesOfEntry = 48;
+    private const int BytesPerEntry = 48;
 
     private readonly RowOrder[] _order;
     private readonly long _limit;
@@ -21,11 +21,11 @@ internal sealed class FirstRows : IComparer<byte[]>
         {
             if (_rows.Count == 0 || Compare(row, _rows.Peek()) >= 0)
                 return;
-            Bytes -= _rows.Dequeue().Length + BytesOfEntry;
+            Bytes -= _rows.Dequeue().Length + BytesPerEntry;
         }
         byte[] kept = row.ToArray();
         _rows.Enqueue(kept, kept);
-        Bytes += kept.Length + BytesOfEntry;
+        Bytes += kept.Length + BytesPerEntry;
     }
 
     /// <summary>Whether every row with this value in the first sort column falls outside the limit.</summary>

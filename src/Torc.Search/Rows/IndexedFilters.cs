@@ -17,14 +17,14 @@ public static class IndexedFilters
     /// <summary>Covers the rounding errors of converting a bound to a double.</summary>
     private const double RelativeSlack = 1e-15;
 
-    public static bool Serves(IndexDefinition index, RowColumn column, RowFilter filter) => ClauseOf(index, column, filter) is not null;
+    public static bool CanUseIndex(IndexDefinition index, RowColumn column, RowFilter filter) => ClauseOf(index, column, filter) is not null;
 
     /// <summary>
     /// Returns the index field that stores a column's values in memory, or null if the document must be read.
     /// </summary>
-    public static Field? KeptField(IndexDefinition index, RowColumn column) => column.Origin != Origin.Field || column.Reading == Reading.Json ? null
-        : index.Fields.FirstOrDefault(field => field.Path.Text == column.Path && field.IsKept
-            && (field.Type != FieldType.Numeric || StoredValues.IsOfNumbers(column.Reading)));
+    public static Field? StoredField(IndexDefinition index, RowColumn column) => column.Origin != Origin.Field || column.ReadType == ReadType.Json ? null
+        : index.Fields.FirstOrDefault(field => field.Path.Text == column.Path && field.IsStored
+            && (field.Type != FieldType.Numeric || StoredValues.IsNumeric(column.ReadType)));
 
     internal static Query QueryOf(IndexDefinition index, RowScan scan)
     {
@@ -37,28 +37,28 @@ public static class IndexedFilters
     private static Clause? CandidatesOf(IndexDefinition index, RowColumn column, RowFilter filter)
     {
         Clause? clause = ClauseOf(index, column, filter);
-        return clause is not null && KeptField(index, column) is { Declaration: not null } field
+        return clause is not null && StoredField(index, column) is { Declaration: not null } field
             ? new OrClause([clause, new UnindexedClause(field)])
             : clause;
     }
 
-    private static Clause? ClauseOf(IndexDefinition index, RowColumn column, RowFilter filter) => KeptField(index, column) switch
+    private static Clause? ClauseOf(IndexDefinition index, RowColumn column, RowFilter filter) => StoredField(index, column) switch
     {
         { IsIndexed: true, Type: FieldType.Numeric } field when Array.TrueForAll(filter.Values, IsNumber) =>
-            OfNumbers(field, column, filter),
-        { IsIndexed: true, Type: FieldType.Tag } field when column.Reading == Reading.Text
-            && filter is { Comparison: Comparison.In, Values.Length: <= TagsMax } => OfTags(field, filter),
+            NumericClause(field, column, filter),
+        { IsIndexed: true, Type: FieldType.Tag } field when column.ReadType == ReadType.Text
+            && filter is { Comparison: Comparison.In, Values.Length: <= TagsMax } => TagClause(field, filter),
         _ => null,
     };
 
     private static bool IsNumber(byte[] value) => Cell.At(value) is var cell && (cell.IsNumber
         || (cell.Kind == CellKind.Decimal && double.TryParse(cell.Bytes, CultureInfo.InvariantCulture, out _)));
 
-    private static Clause? OfNumbers(Field field, RowColumn column, RowFilter filter)
+    private static Clause? NumericClause(Field field, RowColumn column, RowFilter filter)
     {
         // A time is rounded to microseconds when it is read, and a decimal to the scale of its column.
-        double unit = column.Reading == Reading.Time ? StoredValues.MicrosPerSecond : 1;
-        double slack = column.Reading == Reading.Time ? 1 : column.Scale is int scale ? Math.Pow(10, -scale) : 0;
+        double unit = column.ReadType == ReadType.Time ? StoredValues.MicrosPerSecond : 1;
+        double slack = column.ReadType == ReadType.Time ? 1 : column.Scale is int scale ? Math.Pow(10, -scale) : 0;
         double Widened(byte[] value, int sign)
         {
             Cell cell = Cell.At(value);
@@ -81,7 +81,7 @@ public static class IndexedFilters
     /// Builds the tag clause for an IN list. Returns null if a value is not a single tag, because it is empty, contains
     /// the separator, or may be a JSON array.
     /// </summary>
-    private static Clause? OfTags(Field field, RowFilter filter)
+    private static Clause? TagClause(Field field, RowFilter filter)
     {
         List<Clause> terms = [];
         foreach (byte[] value in filter.Values)

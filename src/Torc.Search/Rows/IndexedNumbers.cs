@@ -25,7 +25,7 @@ internal sealed class IndexedNumbers
         double number = matches.Number(id, field);
         if (double.IsNaN(number))
             return true;
-        if (column.Reading == Reading.Decimal)
+        if (column.ReadType == ReadType.Decimal)
         {
             byte scale = matches.Scale(id, field);
             if (scale == NumericField.UnknownScale)
@@ -34,8 +34,8 @@ internal sealed class IndexedNumbers
             cell = StoredValues.Read(DecimalText.Write(units, scale, _digits), column);
             return true;
         }
-        cell = StoredValues.Read(number, column.Reading);
-        return column.Reading == Reading.Time
+        cell = StoredValues.Read(number, column.ReadType);
+        return column.ReadType == ReadType.Time
             ? Math.Abs(number) < StoredValues.ExactSecondsMax || matches.Scale(id, field) == 0
             : Math.Abs(number) < Cell.ExactMax;
     }

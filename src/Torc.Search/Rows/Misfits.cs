@@ -30,15 +30,15 @@ public enum TypeChecks : byte
 /// <summary>
 /// Detects and reports stored values that do not fit their column type, such as "n/a" in an integer column.
 /// </summary>
-public static class Misfits
+public static class TypeMismatches
 {
     /// <summary>The start of the error, by which SQL recognizes it in a shard's reply.</summary>
     public const string ErrorStart = "ERR invalid stored value: ";
 
     private const int ShownKeyBytesMax = 200;
 
-    internal static bool IsGuess(RowScan scan, Reading reading) =>
-        (scan.Checks & TypeChecks.Guessed) != 0 && reading is not (Reading.Text or Reading.Json);
+    internal static bool IsGuess(RowScan scan, ReadType readType) =>
+        (scan.Checks & TypeChecks.Guessed) != 0 && readType is not (ReadType.Text or ReadType.Json);
 
     /// <summary>False for a text such as 01234 or 1e5, which would change if it were read as a number.</summary>
     internal static bool IsPlainNumber(ReadOnlySpan<byte> text)
@@ -48,14 +48,14 @@ public static class Misfits
 
         text = text is [(byte)'-', ..] ? text[1..] : text;
         int point = text.IndexOf((byte)'.');
-        ReadOnlySpan<byte> whole = point < 0 ? text : text[..point];
-        return AreDigits(whole) && whole is not [(byte)'0', _, ..] && (point < 0 || AreDigits(text[(point + 1)..]));
+        ReadOnlySpan<byte> integerPart = point < 0 ? text : text[..point];
+        return AreDigits(integerPart) && integerPart is not [(byte)'0', _, ..] && (point < 0 || AreDigits(text[(point + 1)..]));
     }
 
     internal static SearchException Error(RowScan scan, ReadOnlySpan<byte> key, RowColumn column)
     {
         string shown = Encoding.UTF8.GetString(key[..Math.Min(key.Length, ShownKeyBytesMax)]);
-        string type = IsGuess(scan, column.Reading) ? "the type guessed for" : "the type of";
+        string type = IsGuess(scan, column.ReadType) ? "the type guessed for" : "the type of";
         return new SearchException(
             $"{ErrorStart}field \"{column.Path}\" of key \"{shown}\" does not fit {type} its column");
     }

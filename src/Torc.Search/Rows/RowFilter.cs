@@ -25,7 +25,7 @@ public sealed record RowFilter(int Column, Comparison Comparison, byte[][] Value
     /// <summary>The maximum number of values in one filter.</summary>
     public const int ValuesMax = 100_000;
 
-    internal bool IsSound =>
+    internal bool IsValid =>
         Comparison is Comparison.In or Comparison.NotIn or Comparison.IsNull or Comparison.IsNotNull
         || (Enum.IsDefined(Comparison) && Values.Length == 1);
 
@@ -62,7 +62,7 @@ public sealed record RowFilter(int Column, Comparison Comparison, byte[][] Value
             to.WriteBlob(value);
     }
 
-    private int CompareTo(in Cell cell, int place) => Cell.Compare(cell, Cell.At(Values[place]));
+    private int CompareTo(in Cell cell, int index) => Cell.Compare(cell, Cell.At(Values[index]));
 
     private bool Has(in Cell cell)
     {

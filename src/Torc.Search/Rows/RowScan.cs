@@ -24,7 +24,7 @@ public enum Origin : byte
 }
 
 /// <summary>The type to which a stored value is converted. A value that cannot be converted reads as null.</summary>
-public enum Reading : byte
+public enum ReadType : byte
 {
     Text = 0,
     Integer = 1,
@@ -34,7 +34,7 @@ public enum Reading : byte
     /// An integer if the value is integral, and otherwise a double. Only earlier releases request this type.
     /// </summary>
     Number = 3,
-    Truth = 4,
+    Boolean = 4,
 
     /// <summary>Unix seconds or an ISO 8601 time, converted to microseconds since 1970.</summary>
     Time = 5,
@@ -45,7 +45,7 @@ public enum Reading : byte
     Decimal = 8,
 }
 
-public enum Summing : byte
+public enum AggregateKind : byte
 {
     /// <summary><c>COUNT(*)</c>, which takes no column.</summary>
     Rows = 0,
@@ -55,29 +55,29 @@ public enum Summing : byte
     Max = 4,
 }
 
-public sealed record RowColumn(Origin Origin, Reading Reading, string Path = "")
+public sealed record RowColumn(Origin Origin, ReadType ReadType, string Path = "")
 {
-    /// <summary>The decimal places that <see cref="Reading.Decimal"/> rounds to. Null keeps the stored ones.</summary>
+    /// <summary>The decimal places that <see cref="ReadType.Decimal"/> rounds to. Null keeps the stored ones.</summary>
     public int? Scale { get; init; }
 
     internal static RowColumn Read(ref ByteReader from)
     {
         var origin = (Origin)from.ReadByte();
-        var column = new RowColumn(origin, (Reading)from.ReadByte(), Encoding.UTF8.GetString(from.ReadBlob()));
-        bool hasScale = column.Reading == Reading.Decimal && from.ReadByte() != 0;
+        var column = new RowColumn(origin, (ReadType)from.ReadByte(), Encoding.UTF8.GetString(from.ReadBlob()));
+        bool hasScale = column.ReadType == ReadType.Decimal && from.ReadByte() != 0;
         return hasScale ? column with { Scale = from.ReadByte() } : column;
     }
 
     internal void Write(ByteWriter to)
     {
-        to.Write([(byte)Origin, (byte)Reading]);
+        to.Write([(byte)Origin, (byte)ReadType]);
         to.WriteBlob(Encoding.UTF8.GetBytes(Path));
-        if (Reading == Reading.Decimal)
+        if (ReadType == ReadType.Decimal)
             to.Write(Scale is int scale ? [1, (byte)scale] : [0]);
     }
 }
 
-public sealed record RowSum(Summing Summing, int Column);
+public sealed record RowAggregate(AggregateKind AggregateKind, int Column);
 
 public sealed record RowOrder(int Column, bool IsDescending, bool AreNullsFirst);
 
@@ -86,8 +86,8 @@ public sealed record RowOrder(int Column, bool IsDescending, bool AreNullsFirst)
 /// are aggregates, each row represents a group, and its aggregates follow the output columns. A group may be returned
 /// more than once, and the caller must combine those rows.
 /// </summary>
-/// <param name="Columns">The columns to read, starting with the <paramref name="Shown"/> output columns.</param>
-public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
+/// <param name="Columns">The columns to read, starting with the <paramref name="OutputCount"/> output columns.</param>
+public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int OutputCount)
 {
     public const int ColumnsMax = 2 * IndexDefinition.FieldsMax;
 
@@ -95,7 +95,7 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
     /// The error for rows that exceed <see cref="BytesMax"/>, after which SQL asks for less at a time. Nodes of
     /// released versions send and match this exact text, so it must not change.
     /// </summary>
-    public const string TooMuch = "ERR the rows are too many for one reply";
+    public const string TooLargeError = "ERR the rows are too many for one reply";
 
     /// <summary>The type of the keys that belong to the table, or null for any type.</summary>
     public DocumentKind? Kind { get; init; }
@@ -104,7 +104,7 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
 
     public IReadOnlyList<RowFilter> Filters { get; init; } = [];
 
-    public IReadOnlyList<RowSum> Sums { get; init; } = [];
+    public IReadOnlyList<RowAggregate> Aggregates { get; init; } = [];
 
     /// <summary>
     /// The sort keys, which must be output columns. They select the rows within the limit, but the rows are returned
@@ -122,7 +122,7 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
     /// </summary>
     public TypeChecks Checks { get; init; }
 
-    public int Width => Shown + Sums.Count;
+    public int Width => OutputCount + Aggregates.Count;
 
     /// <summary>Returns null if the bytes are not a valid scan.</summary>
     public static RowScan? Decode(ReadOnlySpan<byte> bytes)
@@ -130,14 +130,14 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
         var from = new ByteReader(bytes);
         List<RowColumn> columns = [];
         List<RowFilter> filters = [];
-        List<RowSum> sums = [];
+        List<RowAggregate> aggregates = [];
         List<RowOrder> order = [];
         for (int left = from.ReadUInt16(); left > 0; left--)
             columns.Add(RowColumn.Read(ref from));
         for (int left = from.ReadUInt16(); left > 0; left--)
             filters.Add(RowFilter.Read(ref from));
         for (int left = from.ReadUInt16(); left > 0; left--)
-            sums.Add(new RowSum((Summing)from.ReadByte(), from.ReadUInt16()));
+            aggregates.Add(new RowAggregate((AggregateKind)from.ReadByte(), from.ReadUInt16()));
         for (int left = from.ReadUInt16(); left > 0; left--)
             order.Add(new RowOrder(from.ReadUInt16(), from.ReadByte() != 0, from.ReadByte() != 0));
         var scan = new RowScan(columns, from.ReadUInt16())
@@ -148,10 +148,10 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
             BytesMax = (int)from.ReadUInt32(),
             Checks = from.Remaining > 0 ? (TypeChecks)from.ReadByte() : TypeChecks.None,
             Filters = filters,
-            Sums = sums,
+            Aggregates = aggregates,
             Order = order,
         };
-        return from.Complete && scan.IsSound ? scan : null;
+        return from.Complete && scan.IsValid ? scan : null;
     }
 
     public byte[] Encode()
@@ -163,11 +163,11 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
         to.WriteUInt16((ushort)Filters.Count);
         foreach (RowFilter filter in Filters)
             filter.Write(to);
-        to.WriteUInt16((ushort)Sums.Count);
-        foreach (RowSum sum in Sums)
+        to.WriteUInt16((ushort)Aggregates.Count);
+        foreach (RowAggregate aggregate in Aggregates)
         {
-            to.WriteByte((byte)sum.Summing);
-            to.WriteUInt16((ushort)sum.Column);
+            to.WriteByte((byte)aggregate.AggregateKind);
+            to.WriteUInt16((ushort)aggregate.Column);
         }
         to.WriteUInt16((ushort)Order.Count);
         foreach (RowOrder by in Order)
@@ -175,7 +175,7 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
             to.WriteUInt16((ushort)by.Column);
             to.Write([by.IsDescending ? (byte)1 : (byte)0, by.AreNullsFirst ? (byte)1 : (byte)0]);
         }
-        to.WriteUInt16((ushort)Shown);
+        to.WriteUInt16((ushort)OutputCount);
         to.WriteByte((byte?)Kind ?? byte.MaxValue);
         to.WriteUInt32((uint)PrefixLength);
         to.WriteInt64(Limit);
@@ -185,10 +185,10 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
         return to.Written.ToArray();
     }
 
-    private bool IsSound => new[] { Columns.Count, Filters.Count, Sums.Count, Order.Count }.Max() <= ColumnsMax && Shown <= Columns.Count && PrefixLength >= 0
-        && Columns.All(static column => Enum.IsDefined(column.Origin) && Enum.IsDefined(column.Reading))
-        && Filters.All(filter => filter.Column < Columns.Count && filter.IsSound)
-        && Sums.All(sum => sum.Summing == Summing.Rows || (Enum.IsDefined(sum.Summing) && sum.Column < Columns.Count))
+    private bool IsValid => new[] { Columns.Count, Filters.Count, Aggregates.Count, Order.Count }.Max() <= ColumnsMax && OutputCount <= Columns.Count && PrefixLength >= 0
+        && Columns.All(static column => Enum.IsDefined(column.Origin) && Enum.IsDefined(column.ReadType))
+        && Filters.All(filter => filter.Column < Columns.Count && filter.IsValid)
+        && Aggregates.All(aggregate => aggregate.AggregateKind == AggregateKind.Rows || (Enum.IsDefined(aggregate.AggregateKind) && aggregate.Column < Columns.Count))
         && Checks <= (TypeChecks.ForChange | TypeChecks.Guessed | TypeChecks.Deciding)
-        && Order.All(by => by.Column < Shown);
+        && Order.All(by => by.Column < OutputCount);
 }

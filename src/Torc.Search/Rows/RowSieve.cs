@@ -8,24 +8,24 @@ namespace Torc.Search.Rows;
 /// Applies the filters, aggregates and limit of a SQL scan to a stream of rows. Each shard uses an instance for its
 /// stored rows, and the SQL session uses one for rows that it has read by key or has not written yet.
 /// </summary>
-public sealed class RowSieve
+public sealed class RowProcessor
 {
     private readonly RowScan _scan;
     private readonly RowFilter[] _filters;
     private readonly RowGroups? _groups;
-    private readonly FirstRows? _first;
+    private readonly FirstRows? _topRows;
     private readonly ByteWriter _row = new(), _rows = new();
     private readonly int[] _starts;
-    private readonly List<int> _misfits = [];
+    private readonly List<int> _mismatches = [];
     private int _cells;
     private long _taken;
 
     /// <exception cref="SearchException">A column has an invalid JSONPath.</exception>
-    public RowSieve(RowScan scan)
+    public RowProcessor(RowScan scan)
     {
         (_scan, _filters, Columns) = (scan, [.. scan.Filters], new ColumnReader(scan));
-        _groups = scan.Sums.Count > 0 ? new RowGroups(scan.Sums) : null;
-        _first = scan.Order.Count > 0 && _groups is null ? new FirstRows(scan.Order, scan.Limit) : null;
+        _groups = scan.Aggregates.Count > 0 ? new RowGroups(scan.Aggregates) : null;
+        _topRows = scan.Order.Count > 0 && _groups is null ? new FirstRows(scan.Order, scan.Limit) : null;
         _starts = new int[scan.Columns.Count + 1];
     }
 
@@ -35,7 +35,7 @@ public sealed class RowSieve
     /// <summary>Whether the limit is reached, so that further rows cannot change the result.</summary>
     public bool IsFull => _taken >= _scan.Limit;
 
-    public bool HasTooMuch => _rows.Length + (_groups?.Bytes ?? _first?.Bytes ?? 0) > _scan.BytesMax;
+    public bool IsTooLarge => _rows.Length + (_groups?.Bytes ?? _topRows?.Bytes ?? 0) > _scan.BytesMax;
 
     internal ColumnReader Columns { get; }
 
@@ -43,17 +43,17 @@ public sealed class RowSieve
     public void Add(ReadOnlySpan<byte> key, DocumentKind kind, Document document)
     {
         BeginRow();
-        _misfits.Clear();
-        for (int place = 0; place < _starts.Length - 1; place++)
+        _mismatches.Clear();
+        for (int index = 0; index < _starts.Length - 1; index++)
         {
-            Add(Columns.Read(place, key, kind, document));
-            if (Columns.IsMisfit)
-                _misfits.Add(place);
+            Add(Columns.Read(index, key, kind, document));
+            if (Columns.IsMismatch)
+                _mismatches.Add(index);
         }
-        if (_misfits.Count == 0)
+        if (_mismatches.Count == 0)
             EndRow();
         else if (Array.TrueForAll(_filters, MayAccept))
-            throw Misfits.Error(_scan, key, _scan.Columns[_misfits[0]]);
+            throw TypeMismatches.Error(_scan, key, _scan.Columns[_mismatches[0]]);
         else
             RowsRead++;
     }
@@ -62,16 +62,16 @@ public sealed class RowSieve
     {
         to.Write(_rows.Written);
         _groups?.Write(to);
-        _first?.Write(to);
+        _topRows?.Write(to);
     }
 
     /// <summary>
     /// Returns true, and counts the row as read, if its value in the first sort column already puts it outside the
     /// limit.
     /// </summary>
-    internal bool TryPassOver(in Cell first)
+    internal bool TrySkip(in Cell first)
     {
-        bool isBeyond = _first?.Excludes(first) == true;
+        bool isBeyond = _topRows?.Excludes(first) == true;
         RowsRead += isBeyond ? 1 : 0;
         return isBeyond;
     }
@@ -79,7 +79,7 @@ public sealed class RowSieve
     /// <summary>
     /// Creates the ranking for an ordered index scan. The scan must have sort keys and no aggregates.
     /// </summary>
-    internal ColumnRanking NewRanking() => new(_scan, _first!);
+    internal ColumnRanking NewRanking() => new(_scan, _topRows!);
 
     /// <summary>Starts a row whose values are added one by one, and discards any unfinished row.</summary>
     public void BeginRow()
@@ -103,18 +103,18 @@ public sealed class RowSieve
             if (!filter.Accepts(Cell.At(row[_starts[filter.Column]..])))
                 return;
         }
-        ReadOnlySpan<byte> shown = row[.._starts[_scan.Shown]];
+        ReadOnlySpan<byte> output = row[.._starts[_scan.OutputCount]];
         if (_groups is not null)
         {
-            _groups.Add(shown, row, _starts, _rows);
+            _groups.Add(output, row, _starts, _rows);
         }
-        else if (_first is not null)
+        else if (_topRows is not null)
         {
-            _first.Add(shown);
+            _topRows.Add(output);
         }
         else if (!IsFull)
         {
-            _rows.Write(shown);
+            _rows.Write(output);
             _taken++;
         }
     }
@@ -122,10 +122,10 @@ public sealed class RowSieve
     /// <summary>
     /// Whether a filter on this column may treat a value of the wrong type as null, and so exclude its row.
     /// </summary>
-    private bool FiltersMisfits(int column) =>
-        (_scan.Checks & TypeChecks.Deciding) == 0 && !Misfits.IsGuess(_scan, _scan.Columns[column].Reading);
+    private bool FiltersMismatches(int column) =>
+        (_scan.Checks & TypeChecks.Deciding) == 0 && !TypeMismatches.IsGuess(_scan, _scan.Columns[column].ReadType);
 
     private bool MayAccept(RowFilter filter) =>
-        (_misfits.Contains(filter.Column) && !FiltersMisfits(filter.Column))
+        (_mismatches.Contains(filter.Column) && !FiltersMismatches(filter.Column))
         || filter.Accepts(Cell.At(_row.Written[_starts[filter.Column]..]));
 }

@@ -17,52 +17,52 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
     /// <summary>The index of the command argument that contains the encoded scan.</summary>
     public const int ScanAt = 3;
 
-    public const string NoScan = "ERR invalid row scan: this command is internal to SQL, use TORC.SQL instead";
+    public const string InvalidScanError = "ERR invalid row scan: this command is internal to SQL, use TORC.SQL instead";
 
     public static bool TryParse(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits,
-        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
+        [NotNullWhen(true)] out IndexQuery? request, [NotNullWhen(false)] out string? error) =>
         SearchException.Try<IndexQuery>(
-            () => new RowsQuery(definition, Checked(command[ScanAt], limits) with { Kind = definition.On }),
-            out question, out error);
+            () => new RowsQuery(definition, DecodeScan(command[ScanAt], limits) with { Kind = definition.On }),
+            out request, out error);
 
     /// <exception cref="SearchException">The bytes are not a valid scan.</exception>
-    public static RowScan Checked(ReadOnlySpan<byte> bytes, SearchLimits limits)
+    public static RowScan DecodeScan(ReadOnlySpan<byte> bytes, SearchLimits limits)
     {
-        RowScan scan = RowScan.Decode(bytes) ?? throw new SearchException(NoScan);
+        RowScan scan = RowScan.Decode(bytes) ?? throw new SearchException(InvalidScanError);
         _ = new ColumnReader(scan);
         return scan with { BytesMax = (int)Math.Min(scan.BytesMax, limits.MemoryBytesMax) };
     }
 
-    public static void WritePartial(RowSieve sieve, ByteWriter to)
+    public static void WritePartial(RowProcessor processor, ByteWriter to)
     {
-        to.WriteInt64(sieve.RowsRead);
-        sieve.WriteRows(to);
+        to.WriteInt64(processor.RowsRead);
+        processor.WriteRows(to);
     }
 
-    public override Partial NewPartial() => new Sifted(new RowSieve(scan));
+    public override Partial NewPartial() => new RowsPartial(new RowProcessor(scan));
 
     public override Partial? Decode(ReadOnlySpan<byte> bytes) =>
         throw new InvariantException("partial results of a row scan cannot be decoded");
 
     internal override OrderedIndex? OrderIn(PartContents contents)
     {
-        if (scan is not { Order: [var first, ..], Sums: [], Limit: < long.MaxValue })
+        if (scan is not { Order: [var first, ..], Aggregates: [], Limit: < long.MaxValue })
             return null;
         RowColumn column = scan.Columns[first.Column];
         if (column.Origin == Origin.Key && contents.KeyOrders is { } keys && keys.PrefixLength == scan.PrefixLength)
-            return column.Reading switch { Reading.Integer => keys.AsInteger, Reading.Text => keys.AsText, _ => null };
-        return IndexedFilters.KeptField(Definition, column) is { } field
-            && (field.Type == FieldType.Numeric || column.Reading == Reading.Text)
+            return column.ReadType switch { ReadType.Integer => keys.AsInteger, ReadType.Text => keys.AsText, _ => null };
+        return IndexedFilters.StoredField(Definition, column) is { } field
+            && (field.Type == FieldType.Numeric || column.ReadType == ReadType.Text)
                 ? contents.Fields[field.Number].Order
                 : null;
     }
 
-    protected internal override Collector NewCollector() => new Sifting(Definition, scan);
+    protected internal override Collector NewCollector() => new RowsCollector(Definition, scan);
 
-    private sealed class Sifted(RowSieve sieve) : Partial
+    private sealed class RowsPartial(RowProcessor processor) : Partial
     {
-        public override void Encode(ByteWriter to) => WritePartial(sieve, to);
+        public override void Encode(ByteWriter to) => WritePartial(processor, to);
 
         public override void Merge(Partial other) =>
             throw new InvariantException("partial results of a row scan cannot be merged");
@@ -74,22 +74,22 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
     /// <summary>
     /// Builds rows from the values stored in the index, and reads a document only if those are not enough.
     /// </summary>
-    private sealed class Sifting(IndexDefinition definition, RowScan scan) : Collector
+    private sealed class RowsCollector(IndexDefinition definition, RowScan scan) : Collector
     {
-        private const int WorkOfCell = 3;
+        private const int WorkPerCell = 3;
 
-        private readonly RowSieve _sieve = new(scan);
+        private readonly RowProcessor _processor = new(scan);
         private readonly IndexedNumbers _numbers = new();
         private readonly RowColumn[] _columns = [.. scan.Columns];
-        private readonly Field?[] _kept = [.. scan.Columns.Select(column => IndexedFilters.KeptField(definition, column))];
-        private readonly int _work = WorkOfCell * (1 + scan.Columns.Count + scan.Filters.Count + scan.Sums.Count);
-        private readonly int _firstOfOrder = scan.Order.Count > 0 ? scan.Order[0].Column : -1;
+        private readonly Field?[] _storedFields = [.. scan.Columns.Select(column => IndexedFilters.StoredField(definition, column))];
+        private readonly int _work = WorkPerCell * (1 + scan.Columns.Count + scan.Filters.Count + scan.Aggregates.Count);
+        private readonly int _firstSortColumn = scan.Order.Count > 0 ? scan.Order[0].Column : -1;
 
-        public override Partial Result => new Sifted(_sieve);
+        public override Partial Result => new RowsPartial(_processor);
 
-        public override bool IsFull => _sieve.IsFull;
+        public override bool IsFull => _processor.IsFull;
 
-        internal override IRanking NewRanking() => _sieve.NewRanking();
+        internal override IRanking NewRanking() => _processor.NewRanking();
 
         public override int Take(ReadOnlySpan<int> ids, Matches matches)
         {
@@ -100,53 +100,53 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
                 if (IsBeyondLimit(ids[taken], matches))
                     continue;
                 matches.Spend(_work);
-                if (TryAddKept(ids[taken], matches))
+                if (TryAddFromIndex(ids[taken], matches))
                     continue;
-                DocumentRead read = matches.Read(ids[taken], _sieve.Columns.FieldsRead, out Document document);
-                if (read == DocumentRead.NotNow)
+                DocumentRead read = matches.Read(ids[taken], _processor.Columns.FieldsRead, out Document document);
+                if (read == DocumentRead.Pending)
                     break;
                 if (read == DocumentRead.Found)
-                    _sieve.Add(matches.Key(ids[taken]), definition.On, document);
+                    _processor.Add(matches.Key(ids[taken]), definition.On, document);
             }
-            return _sieve.HasTooMuch ? throw new SearchException(RowScan.TooMuch) : taken;
+            return _processor.IsTooLarge ? throw new SearchException(RowScan.TooLargeError) : taken;
         }
 
         private bool IsBeyondLimit(int id, Matches matches) =>
-            _firstOfOrder >= 0 && _kept[_firstOfOrder] is { Type: FieldType.Numeric } field
-            && _numbers.TryRead(matches, id, field, _columns[_firstOfOrder], out Cell first)
-            && _sieve.TryPassOver(first);
+            _firstSortColumn >= 0 && _storedFields[_firstSortColumn] is { Type: FieldType.Numeric } field
+            && _numbers.TryRead(matches, id, field, _columns[_firstSortColumn], out Cell first)
+            && _processor.TrySkip(first);
 
         /// <summary>
         /// Whether the document must be read, either because its value is not indexed or to apply the scan's type
         /// checks.
         /// </summary>
-        private bool NeedsRow(int id, Field field, Reading reading, Matches matches) =>
+        private bool NeedsRow(int id, Field field, ReadType readType, Matches matches) =>
             matches.Contents.Fields[field.Number].Unindexed.Contains(id)
-            || (scan.Checks != TypeChecks.None && reading != Reading.Text && !IsSound(id, field, reading, matches));
+            || (scan.Checks != TypeChecks.None && readType != ReadType.Text && !IsValidNumber(id, field, readType, matches));
 
-        private bool IsSound(int id, Field field, Reading reading, Matches matches) => !definition.IsJson
-            && field.Type == FieldType.Numeric && !StoredValues.Read(matches.Number(id, field), reading).IsNull;
+        private bool IsValidNumber(int id, Field field, ReadType readType, Matches matches) => !definition.IsJson
+            && field.Type == FieldType.Numeric && !StoredValues.Read(matches.Number(id, field), readType).IsNull;
 
-        private bool TryAddKept(int id, Matches matches)
+        private bool TryAddFromIndex(int id, Matches matches)
         {
-            _sieve.BeginRow();
-            for (int place = 0; place < _columns.Length; place++)
+            _processor.BeginRow();
+            for (int index = 0; index < _columns.Length; index++)
             {
-                if (_kept[place] is not { } field)
+                if (_storedFields[index] is not { } field)
                 {
-                    if (_columns[place].Origin is Origin.Field or Origin.Document)
+                    if (_columns[index].Origin is Origin.Field or Origin.Document)
                         return false;
-                    _sieve.Add(_sieve.Columns.Read(place, matches.Key(id), definition.On, default));
+                    _processor.Add(_processor.Columns.Read(index, matches.Key(id), definition.On, default));
                 }
-                else if (NeedsRow(id, field, _columns[place].Reading, matches))
+                else if (NeedsRow(id, field, _columns[index].ReadType, matches))
                 {
                     return false;
                 }
                 else if (field.Type == FieldType.Numeric)
                 {
-                    if (!_numbers.TryRead(matches, id, field, _columns[place], out Cell number))
+                    if (!_numbers.TryRead(matches, id, field, _columns[index], out Cell number))
                         return false;
-                    _sieve.Add(number);
+                    _processor.Add(number);
                 }
                 else
                 {
@@ -155,10 +155,10 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
                     if (count > 1)
                         return false;
                     matches.Spend(text.Length / 16);
-                    _sieve.Add(count == 0 ? default : StoredValues.Read(text, _columns[place]));
+                    _processor.Add(count == 0 ? default : StoredValues.Read(text, _columns[index]));
                 }
             }
-            _sieve.EndRow();
+            _processor.EndRow();
             return true;
         }
     }

@@ -57,12 +57,12 @@ public abstract class IndexQuery(Query query)
     public long? TimeoutMs => Query.Options.TimeoutMs;
 
     /// <summary>Whether <see cref="SearchLimits.DocumentsReadMax"/> applies to this command.</summary>
-    internal virtual bool CountsDocuments => true;
+    internal virtual bool HasDocumentLimit => true;
 
     /// <summary>
     /// False if the command needs all documents that pass a KNN query's filter, instead of only the nearest.
     /// </summary>
-    internal virtual bool TakesNearest => true;
+    internal virtual bool AppliesKnn => true;
 
     /// <summary>
     /// Applies Redis's rules for naming fields (<c>search-strict-fields</c>). The partials stay the same, so only the
@@ -71,12 +71,12 @@ public abstract class IndexQuery(Query query)
     public bool TryMakeStrict([NotNullWhen(true)] out IndexQuery? strict, [NotNullWhen(false)] out string? error) =>
         SearchException.Try(WithStrictFields, out strict, out error);
 
-    public PartRun Start(IndexPart part, RunScope scope) => new(this, part, scope, true);
+    public QueryRun Start(IndexPart part, RunScope scope) => new(this, part, scope, true);
 
     /// <summary>
     /// Starts a run that only computes the digests by which replicas compare their matches. Its result is empty.
     /// </summary>
-    public PartRun StartDigests(IndexPart part, RunScope scope) => new(this, part, scope with { WantsDigests = true }, false);
+    public QueryRun StartDigests(IndexPart part, RunScope scope) => new(this, part, scope with { WantsDigests = true }, false);
 
     /// <summary>Creates an empty partial result.</summary>
     public abstract Partial NewPartial();

@@ -14,21 +14,21 @@ namespace Torc.Search.Running;
 /// </summary>
 public sealed class Matches
 {
-    private const int WorkOfRead = 60;
+    private const int WorkPerRead = 60;
 
-    private readonly Allowance _allowance;
+    private readonly QueryBudget _budget;
     private readonly PartitionSet? _partitions;
-    private readonly long _births;
+    private readonly long _lastInsert;
     private IDocumentSource? _source;
     private Scoring? _scoring;
 
     internal Matches(Query query, IndexPart part, RunScope scope)
     {
         (Query, Part, Contents, Limits, NowMs) = (query, part, part.Contents, scope.Limits, scope.NowMs);
-        _allowance = new Allowance(scope.Limits.MemoryBytesMax);
-        _partitions = scope.Partitions.Includes(Contents.Documents.Held) ? null : scope.Partitions;
-        _births = Contents.Documents.Births;
-        Plan = new Plan(query, Contents, _allowance);
+        _budget = new QueryBudget(scope.Limits.MemoryBytesMax);
+        _partitions = scope.Partitions.Includes(Contents.Documents.Partitions) ? null : scope.Partitions;
+        _lastInsert = Contents.Documents.LastInsert;
+        Plan = new Plan(query, Contents, _budget);
     }
 
     public SearchLimits Limits { get; }
@@ -37,7 +37,7 @@ public sealed class Matches
     internal long NowMs { get; }
 
     /// <summary>Whether the current step has used up its work budget.</summary>
-    public bool IsSpent => _allowance.IsSpent;
+    public bool IsSpent => _budget.IsSpent;
 
     /// <summary>As long as this value is unchanged, each <see cref="Code"/> identifies the same text.</summary>
     public long CodesEpoch
@@ -61,7 +61,7 @@ public sealed class Matches
 
     internal bool IsWaiting { get; private set; }
 
-    internal bool IsOverdrawn => _allowance.IsOverdrawn;
+    internal bool IsOverdrawn => _budget.IsOverdrawn;
 
     internal Scoring Scoring => _scoring ??= new Scoring(this);
 
@@ -95,7 +95,7 @@ public sealed class Matches
     /// </summary>
     public ReadOnlySpan<byte> Text(int id, Field field) => Contents.Fields[field.Number] switch
     {
-        { Texts: { } texts } when texts.Lists[id] is { IsEmpty: false } kept => texts.Names[kept[0]],
+        { Texts: { } texts } when texts.Lists[id] is { IsEmpty: false } stored => texts.Names[stored[0]],
         TagField tags when tags.Lists[id] is { IsEmpty: false } terms => tags.Terms[terms[0]],
         _ => default,
     };
@@ -107,8 +107,8 @@ public sealed class Matches
     {
         if (Contents.Fields[field.Number] is not TagField tags)
             return -1;
-        int kept = tags.Texts!.Lists.Only(id);
-        return Math.Max(kept == -1 ? 2 * tags.Lists.Only(id) : 2 * kept + 1, -1);
+        int stored = tags.Texts!.Lists.Only(id);
+        return Math.Max(stored == -1 ? 2 * tags.Lists.Only(id) : 2 * stored + 1, -1);
     }
 
     /// <summary>Scores a document using only this shard's term statistics.</summary>
@@ -118,9 +118,9 @@ public sealed class Matches
     /// Returns the distance to the query vector with this index in <see cref="Query.DistanceNames"/>, or NaN if the
     /// document has no vector.
     /// </summary>
-    public double Distance(int id, int which)
+    public double Distance(int id, int targetIndex)
     {
-        VectorTarget target = Query.Targets[which];
+        VectorTarget target = Query.Targets[targetIndex];
         VectorStore vectors = ((VectorField)Contents.Fields[target.Field.Number]).Vectors;
         Spend(vectors.Work);
         return vectors.Distance(target.Vector, id);
@@ -128,47 +128,47 @@ public sealed class Matches
 
     /// <summary>
     /// Reads a document from its row: at least the named fields, or all if that is null. After
-    /// <see cref="DocumentRead.NotNow"/> the collector must return at once.
+    /// <see cref="DocumentRead.Pending"/> the collector must return at once.
     /// </summary>
     public DocumentRead Read(int id, byte[][]? fields, out Document document)
     {
         DocumentRead read = _source!.Read(Key(id), fields, out document);
-        IsWaiting = read == DocumentRead.NotNow;
-        Spend(WorkOfRead + (read == DocumentRead.Found ? document.Bytes.Length / 16 : 0));
+        IsWaiting = read == DocumentRead.Pending;
+        Spend(WorkPerRead + (read == DocumentRead.Found ? document.Bytes.Length / 16 : 0));
         return read;
     }
 
     /// <param name="work">The work to charge to the current step, in units of about 10 ns.</param>
-    public void Spend(int work) => _allowance.Work -= work;
+    public void Spend(int work) => _budget.Work -= work;
 
     /// <summary>Accounts for memory that the collector has allocated or, if the amount is negative, released.</summary>
     /// <exception cref="SearchException">The query exceeds its memory limit.</exception>
-    public void Hold(long bytes) => _allowance.Hold(bytes);
+    public void ChargeMemory(long bytes) => _budget.ChargeMemory(bytes);
 
     internal void BeginStep(IDocumentSource source, int work)
     {
         (_source, IsWaiting) = (source, false);
-        _allowance.BeginStep(work);
+        _budget.BeginStep(work);
     }
 
     /// <summary>
     /// Removes the documents that do not match from the window. Returns the first ID that was not evaluated, which is
     /// always greater than <paramref name="first"/>.
     /// </summary>
-    internal int Keep(Window window, int first)
+    internal int Filter(Window window, int first)
     {
-        _allowance.BeginWindow(first);
-        Contents.Documents.Used.Keep(window);
-        Plan.Root.Keep(window);
-        Spend(Contents.Documents.KeepVisible(window, _partitions, NowMs, _births));
-        return Math.Min(_allowance.Undecided, window.End);
+        _budget.BeginWindow(first);
+        Contents.Documents.Used.Filter(window);
+        Plan.Root.Filter(window);
+        Spend(Contents.Documents.KeepVisible(window, _partitions, NowMs, _lastInsert));
+        return Math.Min(_budget.FirstDeferred, window.End);
     }
 
     /// <summary>Whether a document ID from an earlier step still belongs to the same key, and still matches.</summary>
     internal bool IsMatch(int id)
     {
         var window = new Window(id & ~63, stackalloc ulong[] { 1UL << id });
-        Keep(window, id);
+        Filter(window, id);
         return !Contents.IsClosed && !window.IsEmpty;
     }
 }

@@ -16,12 +16,12 @@ internal sealed class NearestCollector : Collector
     private const int BytesPerCandidate = 48;
 
     /// <summary>The approximate number of nodes that a graph search visits per result.</summary>
-    private const int VisitsPerFound = 16;
+    private const int VisitsPerResult = 16;
 
     private readonly Nearest _nearest;
     private readonly Collector _inner;
     private readonly VectorField _field;
-    private readonly NeighbourGraph? _graph;
+    private readonly NeighborGraph? _graph;
 
     /// <summary>The matches, when a graph is used and the query has a filter.</summary>
     private readonly Bits? _allowed;
@@ -30,7 +30,7 @@ internal sealed class NearestCollector : Collector
     /// <summary>A heap of the nearest documents so far, with the farthest of them on top.</summary>
     private readonly PriorityQueue<int, (double Distance, ulong High, ulong Low)> _best =
         new(Comparer<(double, ulong, ulong)>.Create((x, y) => y.CompareTo(x)));
-    private IEnumerator<bool>? _finishing;
+    private IEnumerator<bool>? _finishSteps;
 
     public NearestCollector(Nearest nearest, Collector inner, Matches matches)
     {
@@ -58,12 +58,12 @@ internal sealed class NearestCollector : Collector
         return ids.Length;
     }
 
-    public override bool Finish(Matches matches) => !(_finishing ??= Finishing(matches).GetEnumerator()).MoveNext();
+    public override bool Finish(Matches matches) => !(_finishSteps ??= FinishSteps(matches).GetEnumerator()).MoveNext();
 
     /// <summary>
     /// Finds the nearest documents and passes them on. Yields whenever the query must pause until its next step.
     /// </summary>
-    private IEnumerable<bool> Finishing(Matches matches)
+    private IEnumerable<bool> FinishSteps(Matches matches)
     {
         if (_nearest.Count > matches.Limits.ResultsMax)
             throw matches.Limits.TooManyResults();
@@ -74,11 +74,11 @@ internal sealed class NearestCollector : Collector
         }
         while (_best.TryPeek(out int id, out _) && !_inner.IsFull)
         {
-            bool isOver = !matches.IsMatch(id) || !_field.Present.Contains(id) || _inner.Take([id], matches) == 1;
+            bool isConsumed = !matches.IsMatch(id) || !_field.Present.Contains(id) || _inner.Take([id], matches) == 1;
             matches.Spend(20);
-            if (isOver)
+            if (isConsumed)
                 _best.Dequeue();
-            if (!isOver || matches.IsSpent)
+            if (!isConsumed || matches.IsSpent)
                 yield return true;
         }
         while (!_inner.Finish(matches))
@@ -86,7 +86,7 @@ internal sealed class NearestCollector : Collector
     }
 
     /// <summary>Searches the graph, and yields at every point where the search can be paused.</summary>
-    private IEnumerable<bool> Search(NeighbourGraph graph, Matches matches)
+    private IEnumerable<bool> Search(NeighborGraph graph, Matches matches)
     {
         Func<int, bool> admits = _allowed is null ? matches.IsMatch : _allowed.Contains;
         int breadth = Math.Max(_nearest.Breadth, _nearest.Count);
@@ -94,23 +94,23 @@ internal sealed class NearestCollector : Collector
 
         // A graph search keeps only nodes that pass the filter, so it visits more nodes the more selective the filter
         // is.
-        bool walks = candidates * (double)candidates > (double)breadth * VisitsPerFound * graph.Count;
-        for (int id = walks ? graph.Unlinked.Next(0) : Paging.End; id != Paging.End; id = graph.Unlinked.Next(id + 1))
+        bool usesGraph = candidates * (double)candidates > (double)breadth * VisitsPerResult * graph.Count;
+        for (int id = usesGraph ? graph.Unlinked.Next(0) : Paging.End; id != Paging.End; id = graph.Unlinked.Next(id + 1))
         {
-            foreach (bool _ in CompareCopies(graph, id, admits, matches))
+            foreach (bool _ in CompareDuplicates(graph, id, admits, matches))
                 yield return true;
         }
         int found = 0;
-        for (GraphWalk? walk = walks ? new(graph, _nearest.Target.Vector, breadth, 0, admits) : null; walk is { Level: >= 0 }; walk.Descend())
+        for (GraphWalk? walk = usesGraph ? new(graph, _nearest.Target.Vector, breadth, 0, admits) : null; walk is { Level: >= 0 }; walk.Descend())
         {
-            while (!walk.IsSettled && walk.Visited < candidates)
+            while (!walk.IsLevelDone && walk.Visited < candidates)
             {
                 matches.Spend(walk.Advance() * (_field.Vectors.Work + 6));
                 yield return true;
             }
-            foreach ((_, int id) in walk.Level == 0 && walk.IsSettled ? walk.Found() : [])
+            foreach ((_, int id) in walk.Level == 0 && walk.IsLevelDone ? walk.Found() : [])
             {
-                foreach (bool isAdmitted in CompareCopies(graph, id, admits, matches))
+                foreach (bool isAdmitted in CompareDuplicates(graph, id, admits, matches))
                 {
                     found += isAdmitted ? 1 : 0;
                     yield return true;
@@ -125,7 +125,7 @@ internal sealed class NearestCollector : Collector
     /// Compares the documents that share a graph node because their vectors are duplicates, stopping after K identical
     /// ones. Yields whether each document passed the filter.
     /// </summary>
-    private IEnumerable<bool> CompareCopies(NeighbourGraph graph, int node, Func<int, bool> admits, Matches matches)
+    private IEnumerable<bool> CompareDuplicates(NeighborGraph graph, int node, Func<int, bool> admits, Matches matches)
     {
         int identical = 0;
         foreach (int id in graph.WithCopies(node).TakeWhile(_ => identical < _nearest.Count))
@@ -170,7 +170,7 @@ internal sealed class NearestCollector : Collector
             _best.EnqueueDequeue(id, (distance, version.High, version.Low));
             return;
         }
-        matches.Hold(BytesPerCandidate);
+        matches.ChargeMemory(BytesPerCandidate);
         _best.Enqueue(id, (distance, version.High, version.Low));
     }
 }

@@ -22,7 +22,7 @@ internal interface IRanking
 /// </summary>
 internal sealed class OrderedWalk
 {
-    private const int WorkOfNode = 60;
+    private const int WorkPerNode = 60;
 
     private readonly OrderedIndex _index;
     private readonly IRanking _ranking;
@@ -48,7 +48,7 @@ internal sealed class OrderedWalk
                     _frontier.Clear();
                 continue;
             }
-            _matches.Spend(WorkOfNode);
+            _matches.Spend(WorkPerNode);
             if (next.Level == 0)
             {
                 _index.Tighten(next.Node, _matches.Contents.Documents.Used);

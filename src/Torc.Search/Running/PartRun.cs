@@ -21,17 +21,17 @@ public enum StepOutcome
 /// index may change. An unchanged document is seen exactly once. A document that changes is seen at most once, and only
 /// in a state that matches. A run owns only memory, so it can be canceled by discarding it.
 /// </summary>
-public sealed class PartRun
+public sealed class QueryRun
 {
     /// <summary>The default work budget of a step, which corresponds to about 0.2 ms.</summary>
     public const int StepWork = 20_000;
 
-    private const int WorkOfWindow = 6;
+    private const int WorkPerWindow = 6;
 
     /// <summary>Up to this many matches, a run reads them all even if an ordered index could skip most.</summary>
     private const int UnorderedMatchesMax = 4_096;
 
-    private readonly IndexQuery _question;
+    private readonly IndexQuery _request;
     private readonly Matches? _matches;
     private readonly Collector? _collector;
     private ulong[] _digests = [];
@@ -41,17 +41,17 @@ public sealed class PartRun
     private bool _isPrepared;
     private bool _isDone;
 
-    internal PartRun(IndexQuery question, IndexPart part, RunScope scope, bool collects)
+    internal QueryRun(IndexQuery request, IndexPart part, RunScope scope, bool collects)
     {
-        _question = question;
-        if (!Serves(part.Definition, question.Definition))
+        _request = request;
+        if (!IsCompatible(part.Definition, request.Definition))
         {
             Error = "ERR The index was changed while the query was running: run the query again";
             return;
         }
-        _matches = new Matches(question.Query, part, scope);
-        _collector = collects ? question.NewCollector() : null;
-        if (_collector is not null && question.Query.Nearest is { } nearest && question.TakesNearest)
+        _matches = new Matches(request.Query, part, scope);
+        _collector = collects ? request.NewCollector() : null;
+        if (_collector is not null && request.Query.Nearest is { } nearest && request.AppliesKnn)
             _collector = new NearestCollector(nearest, _collector, _matches);
         _end = part.Contents.Documents.Keys.End;
         if (scope.WantsDigests)
@@ -59,7 +59,7 @@ public sealed class PartRun
     }
 
     /// <summary>The partial result, which is valid once the run is done.</summary>
-    public Partial Result => _collector?.Result ?? _question.NewPartial();
+    public Partial Result => _collector?.Result ?? _request.NewPartial();
 
     public string? Error { get; private set; }
 
@@ -96,20 +96,20 @@ public sealed class PartRun
             _isDone = _isDone || (_isPrepared && ScanAll(_matches) && (_collector?.Finish(_matches) ?? true));
             return _isDone ? StepOutcome.Done : _matches.IsWaiting ? StepOutcome.Waiting : StepOutcome.More;
         }
-        catch (SearchException refusal)
+        catch (SearchException error)
         {
-            Error = refusal.Message;
+            Error = error.Message;
             return StepOutcome.Failed;
         }
     }
 
-    private static bool Serves(IndexDefinition held, IndexDefinition asked) => held == asked || held.Extends(asked);
+    private static bool IsCompatible(IndexDefinition current, IndexDefinition requested) => current == requested || current.Extends(requested);
 
     private bool Prepare(Matches matches)
     {
         if (!matches.Plan.Root.Prepare())
             return false;
-        if (_question.OrderIn(matches.Contents) is not { } order
+        if (_request.OrderIn(matches.Contents) is not { } order
             || Math.Min(matches.Plan.Root.Estimate, matches.Contents.Documents.Count) <= UnorderedMatchesMax)
         {
             return true;
@@ -158,12 +158,12 @@ public sealed class PartRun
             var window = new Window(start, words[..Math.Min(wordsMax, (Paging.Size - (start & Paging.Mask)) / 64)]);
             window.Words.Fill(ulong.MaxValue);
             window.Words[0] <<= _next - start;
-            int end = matches.Keep(window, _next);
+            int end = matches.Filter(window, _next);
             foreach (int id in window)
                 ids[count++] = id;
             while (count > 0 && ids[count - 1] >= end)
                 count--;
-            matches.Spend(WorkOfWindow + count / 4);
+            matches.Spend(WorkPerWindow + count / 4);
             int taken = collects && count > 0 ? _collector!.Take(ids[..count], matches) : count;
             Count(ids[..taken], matches);
             _next = taken < count ? ids[taken] : end;
@@ -177,13 +177,13 @@ public sealed class PartRun
     private void Count(ReadOnlySpan<int> ids, Matches matches)
     {
         Matched += ids.Length;
-        if (Matched > matches.Limits.DocumentsReadMax && _question.CountsDocuments)
+        if (Matched > matches.Limits.DocumentsReadMax && _request.HasDocumentLimit)
             throw new SearchException($"ERR The query reads more than {matches.Limits.DocumentsReadMax} documents (search-documents-max): narrow it");
         if (_digests.Length == 0)
             return;
         DocumentTable documents = matches.Contents.Documents;
         foreach (int id in ids)
-            _digests[documents.Partition(id)] += documents.Mark(id);
+            _digests[documents.Partition(id)] += documents.Digest(id);
         matches.Spend(ids.Length);
     }
 }

@@ -10,66 +10,66 @@ namespace Torc.Search.Running;
 /// query word. Each shard ranks by its own statistics. The merge sums them and scores the hits again, so that scores
 /// from different shards are comparable.
 /// </summary>
-internal sealed class Rarity(Query query)
+internal sealed class CorpusStats(Query query)
 {
     /// <summary>BM25's k1 and b (Robertson and Zaragoza, 2009), with the values that Lucene and Redis use.</summary>
     private const double Saturation = 1.2;
-    private const double LengthShare = 0.75;
+    private const double LengthWeight = 0.75;
 
-    private readonly long[] _having = new long[query.Scored.Count];
+    private readonly long[] _docFrequencies = new long[query.Scored.Count];
     private long _documents;
     private long _length;
     private double[]? _weights;
 
-    public void Add(long documents, long length, Func<int, long> having)
+    public void Add(long documents, long length, Func<int, long> docFrequency)
     {
         (_documents, _length, _weights) = (_documents + documents, _length + length, null);
-        for (int index = 0; index < _having.Length; index++)
-            _having[index] += having(index);
+        for (int index = 0; index < _docFrequencies.Length; index++)
+            _docFrequencies[index] += docFrequency(index);
     }
 
-    public void Add(Rarity other) => Add(other._documents, other._length, index => other._having[index]);
+    public void Add(CorpusStats other) => Add(other._documents, other._length, index => other._docFrequencies[index]);
 
     public void Encode(ByteWriter to)
     {
-        foreach (long figure in (long[])[_documents, _length, .. _having])
-            to.WriteInt64(figure);
+        foreach (long value in (long[])[_documents, _length, .. _docFrequencies])
+            to.WriteInt64(value);
     }
 
     public void Decode(ref ByteReader reader)
     {
         (_documents, _length) = (reader.ReadInt64(), reader.ReadInt64());
-        for (int index = 0; index < _having.Length; index++)
-            _having[index] = reader.ReadInt64();
+        for (int index = 0; index < _docFrequencies.Length; index++)
+            _docFrequencies[index] = reader.ReadInt64();
     }
 
-    /// <param name="figures">The result of <see cref="Scoring.Measure"/>.</param>
-    public double Score(ReadOnlySpan<float> figures)
+    /// <param name="inputs">The result of <see cref="Scoring.Measure"/>.</param>
+    public double Score(ReadOnlySpan<float> inputs)
     {
         Scorer scorer = query.Options.Scorer;
-        if (_having.Length == 0 || scorer == Scorer.DocumentScore)
-            return figures[0];
-        _weights ??= [.. _having.Select((having, index) => query.Scored[index].Weight * Weight(Math.Clamp(having, 1, Math.Max(_documents, 1))))];
-        double norm = figures[1], sum = 0;
-        double half = Saturation * (1 - LengthShare + LengthShare * norm * _documents / Math.Max(_length, 1));
+        if (_docFrequencies.Length == 0 || scorer == Scorer.DocumentScore)
+            return inputs[0];
+        _weights ??= [.. _docFrequencies.Select((docFrequency, index) => query.Scored[index].Weight * Weight(Math.Clamp(docFrequency, 1, Math.Max(_documents, 1))))];
+        double norm = inputs[1], sum = 0;
+        double halfSaturation = Saturation * (1 - LengthWeight + LengthWeight * norm * _documents / Math.Max(_length, 1));
         for (int index = 0; index < _weights.Length; index++)
         {
-            double frequency = figures[2 + index];
+            double frequency = inputs[2 + index];
             sum += frequency == 0 ? 0 : _weights[index] * scorer switch
             {
-                Scorer.Bm25 or Scorer.Bm25Tanh => frequency * (Saturation + 1) / (frequency + half),
+                Scorer.Bm25 or Scorer.Bm25Tanh => frequency * (Saturation + 1) / (frequency + halfSaturation),
                 Scorer.DisMax => frequency,
                 _ => frequency / Math.Max(norm, 1),
             };
         }
-        return scorer == Scorer.DisMax ? sum : scorer == Scorer.Bm25Tanh ? Math.Tanh(sum * figures[0] / 4) : sum * figures[0];
+        return scorer == Scorer.DisMax ? sum : scorer == Scorer.Bm25Tanh ? Math.Tanh(sum * inputs[0] / 4) : sum * inputs[0];
     }
 
-    private double Weight(long having) => query.Options.Scorer switch
+    private double Weight(long docFrequency) => query.Options.Scorer switch
     {
-        Scorer.Bm25 or Scorer.Bm25Tanh => Math.Log(1 + (Math.Max(_documents - having, 0) + 0.5) / (having + 0.5)),
+        Scorer.Bm25 or Scorer.Bm25Tanh => Math.Log(1 + (Math.Max(_documents - docFrequency, 0) + 0.5) / (docFrequency + 0.5)),
         Scorer.DisMax => 1,
-        _ => Math.Floor(Math.Log2(1 + (double)Math.Max(_documents, 1) / having)),
+        _ => Math.Floor(Math.Log2(1 + (double)Math.Max(_documents, 1) / docFrequency)),
     };
 }
 
@@ -77,18 +77,18 @@ internal sealed class Rarity(Query query)
 internal sealed class Scoring
 {
     private readonly Matches _matches;
-    private readonly float[] _figures;
+    private readonly float[] _inputs;
     private readonly Dictionary<int, int> _counts = [];
 
     public Scoring(Matches matches)
     {
-        (_matches, _figures, Rarity) = (matches, new float[2 + matches.Plan.Scored.Count], new Rarity(matches.Query));
-        Rarity.Add(matches.Contents.Documents.Used.Count, matches.Contents.TotalLength, index => matches.Plan.Scored[index].Estimate);
+        (_matches, _inputs, Stats) = (matches, new float[2 + matches.Plan.Scored.Count], new CorpusStats(matches.Query));
+        Stats.Add(matches.Contents.Documents.Used.Count, matches.Contents.TotalLength, index => matches.Plan.Scored[index].Estimate);
     }
 
-    public Rarity Rarity { get; }
+    public CorpusStats Stats { get; }
 
-    public double Score(int id) => _figures.Length == 2 ? (float)_matches.Contents.Score(id) : Rarity.Score(Measure(id));
+    public double Score(int id) => _inputs.Length == 2 ? (float)_matches.Contents.Score(id) : Stats.Score(Measure(id));
 
     /// <summary>
     /// Returns the inputs of the scoring formula: the document's base score, its norm (length or highest term
@@ -97,11 +97,11 @@ internal sealed class Scoring
     public ReadOnlySpan<float> Measure(int id)
     {
         IReadOnlyList<TermsMatcher> scored = _matches.Plan.Scored;
-        _figures[0] = (float)_matches.Contents.Score(id);
-        _figures[1] = _matches.Query.Options.Scorer == Scorer.TfIdf ? HighestFrequency(id) : _matches.Contents.Length(id);
+        _inputs[0] = (float)_matches.Contents.Score(id);
+        _inputs[1] = _matches.Query.Options.Scorer == Scorer.TfIdf ? HighestFrequency(id) : _matches.Contents.Length(id);
         for (int index = 0; index < scored.Count; index++)
-            _figures[2 + index] = scored[index].Frequency(id);
-        return _figures;
+            _inputs[2 + index] = scored[index].Frequency(id);
+        return _inputs;
     }
 
     private float HighestFrequency(int id)

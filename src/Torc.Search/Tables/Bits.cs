@@ -18,7 +18,7 @@ internal sealed class Bits
 
     public bool Contains(int number) => number < _end && (_words[number >> 6] & (1UL << number)) != 0;
 
-    public void Approach(int number) => _words.Approach(number >> 6);
+    public void Prefetch(int number) => _words.Prefetch(number >> 6);
 
     public bool Add(int number)
     {
@@ -63,7 +63,7 @@ internal sealed class Bits
     /// <summary>Returns the 64 bits that begin at <paramref name="start"/>, which must be a multiple of 64.</summary>
     public ulong Word(int start) => _words[start >> 6];
 
-    public void Keep(Window window)
+    public void Filter(Window window)
     {
         for (int word = 0; word < window.Words.Length; word++)
             window.Words[word] &= Word(window.Start + word * 64);

@@ -98,9 +98,9 @@ internal sealed class BlobHeap
         {
             (int index, int size) = ClassOf(blob.Length);
             Bytes -= size;
-            var whole = Blob.At(blob.Page, blob.Offset, size);
-            As<Blob>(whole)[0] = _free[index];
-            _free[index] = whole;
+            var freed = Blob.At(blob.Page, blob.Offset, size);
+            As<Blob>(freed)[0] = _free[index];
+            _free[index] = freed;
         }
     }
 

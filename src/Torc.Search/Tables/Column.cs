@@ -19,7 +19,7 @@ internal static class Paging
     public const int End = int.MaxValue;
 
     /// <summary>Prefetches a value into the CPU cache. Several overlapping loads take little longer than one.</summary>
-    public static unsafe void Approach<T>(ref T value)
+    public static unsafe void Prefetch<T>(ref T value)
     {
         if (Sse.IsSupported)
             Sse.Prefetch0(Unsafe.AsPointer(ref value));
@@ -34,7 +34,7 @@ internal sealed class Column<T>(T absent = default)
 {
     private T[]?[] _pages = [];
 
-    public T this[int number] => Page(number) is { } page ? Cell(page, number) : absent;
+    public T this[int number] => Page(number) is { } page ? Element(page, number) : absent;
 
     /// <summary>Returns the page that contains an ID, or null if the page has never been written.</summary>
     public T[]? Page(int number) => (uint)(number >> Paging.Shift) < (uint)_pages.Length ? _pages[number >> Paging.Shift] : null;
@@ -43,18 +43,18 @@ internal sealed class Column<T>(T absent = default)
     /// The two branches are kept separate because the JIT would otherwise add a null check that touches the page's
     /// header.
     /// </remarks>
-    public ref T At(int number) => ref Page(number) is { } page ? ref Cell(page, number) : ref Cell(NewPage(number >> Paging.Shift), number);
+    public ref T At(int number) => ref Page(number) is { } page ? ref Element(page, number) : ref Element(NewPage(number >> Paging.Shift), number);
 
-    public void Approach(int number)
+    public void Prefetch(int number)
     {
         if (Page(number) is { } page)
-            Paging.Approach(ref Cell(page, number));
+            Paging.Prefetch(ref Element(page, number));
     }
 
     /// <summary>
     /// Skips the bounds check, because all pages have the same length and reading it would cost a second cache miss.
     /// </summary>
-    private static ref T Cell(T[] page, int number) => ref Unsafe.Add(ref MemoryMarshal.GetArrayDataReference(page), number & Paging.Mask);
+    private static ref T Element(T[] page, int number) => ref Unsafe.Add(ref MemoryMarshal.GetArrayDataReference(page), number & Paging.Mask);
 
     private T[] NewPage(int index)
     {

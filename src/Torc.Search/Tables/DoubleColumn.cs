@@ -11,7 +11,7 @@ namespace Torc.Search.Tables;
 internal sealed class DoubleColumn
 {
     private readonly Column<double> _first = new(double.NaN);
-    private readonly Column<Blob> _further = new();
+    private readonly Column<Blob> _additional = new();
     private readonly BlobHeap _heap = new();
 
     /// <summary>The minimum and maximum value that each page has ever held.</summary>
@@ -19,10 +19,10 @@ internal sealed class DoubleColumn
 
     public long Bytes => _heap.Bytes;
 
-    public int Count(int id) => double.IsNaN(_first[id]) ? 0 : 1 + _further[id].Length / 8;
+    public int Count(int id) => double.IsNaN(_first[id]) ? 0 : 1 + _additional[id].Length / 8;
 
     /// <summary>Returns one of a document's values. The value at index 0 is NaN if the document has none.</summary>
-    public double At(int id, int index) => index == 0 ? _first[id] : _heap.As<double>(_further[id])[index - 1];
+    public double At(int id, int index) => index == 0 ? _first[id] : _heap.As<double>(_additional[id])[index - 1];
 
     public void CopyFirst(ReadOnlySpan<int> ids, Span<double> to)
     {
@@ -30,14 +30,14 @@ internal sealed class DoubleColumn
             to[index] = _first[ids[index]];
     }
 
-    public void Approach(int id) => _first.Approach(id);
+    public void Prefetch(int id) => _first.Prefetch(id);
 
     public void Set(int id, ReadOnlySpan<double> values)
     {
-        if (values.Length > 1 || _further[id].Length > 0)
+        if (values.Length > 1 || _additional[id].Length > 0)
         {
-            _heap.Free(_further[id]);
-            _further.At(id) = values.Length > 1 ? _heap.Add(values[1..]) : default;
+            _heap.Free(_additional[id]);
+            _additional.At(id) = values.Length > 1 ? _heap.Add(values[1..]) : default;
         }
         if (values.IsEmpty && _first.Page(id) is null)
             return;
@@ -67,10 +67,10 @@ internal sealed class DoubleColumn
     /// <summary>
     /// Removes the documents that have no value in the inclusive range. Returns the cost in work units.
     /// </summary>
-    public int Keep(Window window, double min, double max)
+    public int Filter(Window window, double min, double max)
     {
         double[]? page = _first.Page(window.Start);
-        bool hasFurther = _further.Page(window.Start) is not null;
+        bool hasAdditional = _additional.Page(window.Start) is not null;
         int work = 1;
         for (int word = 0; word < window.Words.Length; word++)
         {
@@ -79,9 +79,9 @@ internal sealed class DoubleColumn
                 continue;
             int start = window.Start + word * 64;
             ulong kept = page is null ? 0 : wanted & InRange(page.AsSpan(start & Paging.Mask, 64), min, max);
-            for (ulong rest = hasFurther ? wanted & ~kept : 0; rest != 0; rest &= rest - 1)
+            for (ulong rest = hasAdditional ? wanted & ~kept : 0; rest != 0; rest &= rest - 1)
             {
-                foreach (double value in _heap.As<double>(_further[start + BitOperations.TrailingZeroCount(rest)]))
+                foreach (double value in _heap.As<double>(_additional[start + BitOperations.TrailingZeroCount(rest)]))
                 {
                     kept |= value >= min && value <= max ? rest & ~(rest - 1) : 0;
                     work++;

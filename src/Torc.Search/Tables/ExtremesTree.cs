@@ -11,7 +11,7 @@ namespace Torc.Search.Tables;
 
 /// <summary>Records the special values in a range of documents, which its minimum and maximum do not reveal.</summary>
 [Flags]
-internal enum Oddities : byte
+internal enum ValueFlags : byte
 {
     None = 0,
     Missing = 1,
@@ -22,22 +22,22 @@ internal enum Oddities : byte
 }
 
 /// <summary>Bounds the values of a range of documents.</summary>
-internal readonly record struct Extremes(double Min, double Max, Oddities Oddities)
+internal readonly record struct Extremes(double Min, double Max, ValueFlags ValueFlags)
 {
-    public static Extremes Empty => Of(Oddities.None);
+    public static Extremes Empty => Of(ValueFlags.None);
 
     public bool HasNumbers => Min <= Max;
 
-    public static Extremes Of(Oddities oddities) => new(double.PositiveInfinity, double.NegativeInfinity, oddities);
+    public static Extremes Of(ValueFlags flags) => new(double.PositiveInfinity, double.NegativeInfinity, flags);
 
-    public static Extremes Of(double value) => new(value, value, double.IsInteger(value) ? 0 : Oddities.Fraction);
+    public static Extremes Of(double value) => new(value, value, double.IsInteger(value) ? 0 : ValueFlags.Fraction);
 
-    public bool Has(Oddities oddities) => (Oddities & oddities) != 0;
+    public bool Has(ValueFlags flags) => (ValueFlags & flags) != 0;
 
-    public bool Covers(in Extremes other) => Min <= other.Min && Max >= other.Max && (other.Oddities & ~Oddities) == 0;
+    public bool Covers(in Extremes other) => Min <= other.Min && Max >= other.Max && (other.ValueFlags & ~ValueFlags) == 0;
 
     public Extremes With(in Extremes other) =>
-        new(Math.Min(Min, other.Min), Math.Max(Max, other.Max), Oddities | other.Oddities);
+        new(Math.Min(Min, other.Min), Math.Max(Max, other.Max), ValueFlags | other.ValueFlags);
 }
 
 internal sealed class ExtremesTree
@@ -54,10 +54,10 @@ internal sealed class ExtremesTree
 
     public Extremes this[int level, int node] => node < _levels[level].Length ? _levels[level][node] : Extremes.Empty;
 
-    public void Approach(int id)
+    public void Prefetch(int id)
     {
         if (id / BlockSize < _levels[0].Length)
-            Paging.Approach(ref _levels[0][id / BlockSize]);
+            Paging.Prefetch(ref _levels[0][id / BlockSize]);
     }
 
     public void Widen(int id, in Extremes value)

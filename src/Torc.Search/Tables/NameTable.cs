@@ -78,14 +78,14 @@ internal sealed class NameTable(ulong seed)
         uint hash = Hash(this[number]);
         Segment segment = SegmentOf(hash);
         Slot[] slots = segment.Slots;
-        int hole = Home(hash);
+        int hole = FirstSlot(hash);
         while (slots[hole].Number != number)
-            hole = After(hole);
+            hole = NextSlot(hole);
 
         // Shift displaced entries back into the hole, so that a probe does not stop before it reaches them.
-        for (int at = After(hole); !slots[at].IsEmpty; at = After(at))
+        for (int at = NextSlot(hole); !slots[at].IsEmpty; at = NextSlot(at))
         {
-            if (((at - Home(slots[at].Hash)) & (SegmentSlots - 1)) >= ((at - hole) & (SegmentSlots - 1)))
+            if (((at - FirstSlot(slots[at].Hash)) & (SegmentSlots - 1)) >= ((at - hole) & (SegmentSlots - 1)))
                 (slots[hole], hole) = (slots[at], at);
         }
         slots[hole] = default;
@@ -101,24 +101,24 @@ internal sealed class NameTable(ulong seed)
     /// <summary>
     /// The first of three prefetch stages for a lookup (slot, entry, text). The table must not be empty.
     /// </summary>
-    public void ApproachSlot(uint hash) => Paging.Approach(ref SegmentOf(hash).Slots[Home(hash)]);
+    public void PrefetchSlot(uint hash) => Paging.Prefetch(ref SegmentOf(hash).Slots[FirstSlot(hash)]);
 
     /// <summary>The second prefetch stage. Returns the ID of the first name with this hash, or -1.</summary>
-    public int ApproachEntry(uint hash)
+    public int PrefetchEntry(uint hash)
     {
         Slot[] slots = SegmentOf(hash).Slots;
-        int at = Home(hash);
+        int at = FirstSlot(hash);
         while (!slots[at].IsEmpty && slots[at].Hash != hash)
-            at = After(at);
-        _entries.Approach(slots[at].Number);
+            at = NextSlot(at);
+        _entries.Prefetch(slots[at].Number);
         return slots[at].Number;
     }
 
-    public void ApproachText(int number) => Paging.Approach(ref MemoryMarshal.GetReference(this[number]));
+    public void PrefetchText(int number) => Paging.Prefetch(ref MemoryMarshal.GetReference(this[number]));
 
-    private static int Home(uint hash) => (int)hash & (SegmentSlots - 1);
+    private static int FirstSlot(uint hash) => (int)hash & (SegmentSlots - 1);
 
-    private static int After(int at) => (at + 1) & (SegmentSlots - 1);
+    private static int NextSlot(int at) => (at + 1) & (SegmentSlots - 1);
 
     private int IndexOf(uint hash) => (int)((ulong)hash >> (32 - _depth));
 
@@ -127,7 +127,7 @@ internal sealed class NameTable(ulong seed)
     /// <summary>The name's slot, or the empty one where it would go.</summary>
     private ref Slot SlotOf(Segment segment, ReadOnlySpan<byte> name, uint hash)
     {
-        for (int at = Home(hash); ; at = After(at))
+        for (int at = FirstSlot(hash); ; at = NextSlot(at))
         {
             ref Slot slot = ref segment.Slots[at];
             if (slot.IsEmpty || (slot.Hash == hash && name.SequenceEqual(this[slot.Number])))
@@ -156,19 +156,19 @@ internal sealed class NameTable(ulong seed)
             if (slot.IsEmpty)
                 continue;
             Segment segment = SegmentOf(slot.Hash);
-            int at = Home(slot.Hash);
+            int at = FirstSlot(slot.Hash);
             while (!segment.Slots[at].IsEmpty)
-                at = After(at);
+                at = NextSlot(at);
             segment.Slots[at] = slot;
             segment.Count++;
         }
     }
 
-    private readonly record struct Slot(uint Hash, int NumberAndOne)
+    private readonly record struct Slot(uint Hash, int NumberPlusOne)
     {
-        public bool IsEmpty => NumberAndOne == 0;
+        public bool IsEmpty => NumberPlusOne == 0;
 
-        public int Number => NumberAndOne - 1;
+        public int Number => NumberPlusOne - 1;
     }
 
     private sealed class Segment(int depth)

@@ -7,7 +7,7 @@ namespace Torc.Search.Tables;
 /// </summary>
 internal sealed class NumberLists
 {
-    private readonly Column<long> _cells = new();
+    private readonly Column<long> _entries = new();
     private readonly BlobHeap _heap = new();
     private int _count;
 
@@ -18,31 +18,31 @@ internal sealed class NumberLists
     {
         get
         {
-            long cell = _cells[id];
-            if (cell >= 0)
-                return _heap.As<int>(new Blob(cell));
-            return MemoryMarshal.Cast<long, int>(new ReadOnlySpan<long>(in _cells.At(id))).Slice(BitConverter.IsLittleEndian ? 0 : 1, 1);
+            long entry = _entries[id];
+            if (entry >= 0)
+                return _heap.As<int>(new Blob(entry));
+            return MemoryMarshal.Cast<long, int>(new ReadOnlySpan<long>(in _entries.At(id))).Slice(BitConverter.IsLittleEndian ? 0 : 1, 1);
         }
     }
 
     /// <summary>Returns the element of a single-element list, -1 for an empty list, or -2 for a longer list.</summary>
-    public int Only(int id) => _cells[id] switch
+    public int Only(int id) => _entries[id] switch
     {
         0 => -1,
         > 0 => -2,
-        long cell => (int)cell,
+        long entry => (int)entry,
     };
 
-    public void Approach(int id) => _cells.Approach(id);
+    public void Prefetch(int id) => _entries.Prefetch(id);
 
     public void Set(int id, ReadOnlySpan<int> numbers)
     {
-        long old = _cells[id];
+        long old = _entries[id];
         if (old == 0 && numbers.IsEmpty)
             return;
         if (old > 0)
             _heap.Free(new Blob(old));
-        _cells.At(id) = numbers.Length == 1 ? long.MinValue | (uint)numbers[0] : _heap.Add(numbers).Value;
+        _entries.At(id) = numbers.Length == 1 ? long.MinValue | (uint)numbers[0] : _heap.Add(numbers).Value;
         _count += (numbers.IsEmpty ? 0 : 1) - (old == 0 ? 0 : 1);
     }
 }

@@ -11,7 +11,7 @@ namespace Torc.Search.Tables;
 internal sealed class NumberSets
 {
     private const int BlockMax = 256;
-    private const int MembersPerLine = 16;
+    private const int MembersPerCacheLine = 16;
     private const int BytesPerSet = 16;
     private const int BytesPerBlock = BlockMax * 4 + 40;
 
@@ -28,18 +28,18 @@ internal sealed class NumberSets
 
     public int Count(int set) => _sets[set].Count;
 
-    public void Approach(int set) => _sets.Approach(set);
+    public void Prefetch(int set) => _sets.Prefetch(set);
 
     /// <summary>Prefetches into the CPU cache the block of the set that would contain the number.</summary>
-    public void ApproachMembers(int set, int number)
+    public void PrefetchMembers(int set, int number)
     {
         Set found = _sets[set];
         if (found.Count < 2)
             return;
-        Span<Block> blocks = found.Room.Length > 0 ? default : CollectionsMarshal.AsSpan(_large[found.Large]);
-        Span<int> members = blocks.IsEmpty ? _small.As<int>(found.Room)[..found.Count] : blocks[BlockOf(blocks, number)].Members;
-        for (int at = 0; at < members.Length; at += MembersPerLine)
-            Paging.Approach(ref members[at]);
+        Span<Block> blocks = found.Buffer.Length > 0 ? default : CollectionsMarshal.AsSpan(_large[found.LargeIndex]);
+        Span<int> members = blocks.IsEmpty ? _small.As<int>(found.Buffer)[..found.Count] : blocks[BlockOf(blocks, number)].Members;
+        for (int at = 0; at < members.Length; at += MembersPerCacheLine)
+            Paging.Prefetch(ref members[at]);
     }
 
     /// <summary>
@@ -51,14 +51,14 @@ internal sealed class NumberSets
         if (_sets[set].Count == 0)
             return default;
         ref Set found = ref _sets.At(set);
-        if (found.Count == 1 || found.Room.Length > 0)
+        if (found.Count == 1 || found.Buffer.Length > 0)
         {
-            ReadOnlySpan<int> members = found.Count == 1 ? new ReadOnlySpan<int>(in found.Only) : _small.As<int>(found.Room)[..found.Count];
-            return members[Place(members, from)..];
+            ReadOnlySpan<int> members = found.Count == 1 ? new ReadOnlySpan<int>(in found.Inline) : _small.As<int>(found.Buffer)[..found.Count];
+            return members[LowerBound(members, from)..];
         }
-        Span<Block> blocks = CollectionsMarshal.AsSpan(_large[found.Large]);
+        Span<Block> blocks = CollectionsMarshal.AsSpan(_large[found.LargeIndex]);
         int index = BlockOf(blocks, from);
-        Span<int> rest = blocks[index].Members[Place(blocks[index].Members, from)..];
+        Span<int> rest = blocks[index].Members[LowerBound(blocks[index].Members, from)..];
         return rest.IsEmpty && index + 1 < blocks.Length ? blocks[index + 1].Members : rest;
     }
 
@@ -88,16 +88,16 @@ internal sealed class NumberSets
         Members++;
         if (found.Count == 0)
         {
-            found = new Set { Count = 1, Only = number };
+            found = new Set { Count = 1, Inline = number };
             _bytes += BytesPerSet;
             return;
         }
-        if (found.Count == 1 || found.Room.Length == found.Count * 4)
+        if (found.Count == 1 || found.Buffer.Length == found.Count * 4)
             Grow(ref found);
-        if (found.Room.Length > 0)
-            Insert(_small.As<int>(found.Room), found.Count, number);
+        if (found.Buffer.Length > 0)
+            Insert(_small.As<int>(found.Buffer), found.Count, number);
         else
-            AddToBlocks(_large[found.Large]!, number);
+            AddToBlocks(_large[found.LargeIndex]!, number);
         found.Count++;
     }
 
@@ -108,25 +108,25 @@ internal sealed class NumberSets
         Members--;
         if (found.Count == 1)
             _bytes -= BytesPerSet;
-        else if (found.Room.Length > 0)
-            Delete(_small.As<int>(found.Room)[..found.Count], number);
+        else if (found.Buffer.Length > 0)
+            Delete(_small.As<int>(found.Buffer)[..found.Count], number);
         else
-            RemoveFromBlocks(_large[found.Large]!, number);
+            RemoveFromBlocks(_large[found.LargeIndex]!, number);
         if (--found.Count != 1)
             return;
-        int only = found.Room.Length > 0 ? _small.As<int>(found.Room)[0] : _large[found.Large]![0].Members[0];
-        if (found.Room.Length == 0)
+        int only = found.Buffer.Length > 0 ? _small.As<int>(found.Buffer)[0] : _large[found.LargeIndex]![0].Members[0];
+        if (found.Buffer.Length == 0)
         {
-            _large[found.Large] = null;
-            _freeLarge.Push(found.Large);
+            _large[found.LargeIndex] = null;
+            _freeLarge.Push(found.LargeIndex);
             _bytes -= BytesPerBlock;
         }
-        _small.Free(found.Room);
-        found = new Set { Count = 1, Only = only };
+        _small.Free(found.Buffer);
+        found = new Set { Count = 1, Inline = only };
     }
 
     /// <summary>Returns the index of the first member that is greater than or equal to the number.</summary>
-    private static int Place(ReadOnlySpan<int> members, int number)
+    private static int LowerBound(ReadOnlySpan<int> members, int number)
     {
         int low = 0, high = members.Length;
         while (low < high)
@@ -151,28 +151,28 @@ internal sealed class NumberSets
         return low;
     }
 
-    private static void Insert(Span<int> room, int count, int number)
+    private static void Insert(Span<int> buffer, int count, int number)
     {
-        int place = room[count - 1] < number ? count : Place(room[..count], number);
-        room[place..count].CopyTo(room[(place + 1)..]);
-        room[place] = number;
+        int position = buffer[count - 1] < number ? count : LowerBound(buffer[..count], number);
+        buffer[position..count].CopyTo(buffer[(position + 1)..]);
+        buffer[position] = number;
     }
 
     private static void Delete(Span<int> members, int number)
     {
-        int place = Place(members, number);
-        Check.That(members[place] == number);
-        members[(place + 1)..].CopyTo(members[place..]);
+        int position = LowerBound(members, number);
+        Check.That(members[position] == number);
+        members[(position + 1)..].CopyTo(members[position..]);
     }
 
     private void Grow(ref Set set)
     {
-        Blob old = set.Room;
-        ReadOnlySpan<int> members = set.Count == 1 ? new ReadOnlySpan<int>(in set.Only) : _small.As<int>(old);
+        Blob old = set.Buffer;
+        ReadOnlySpan<int> members = set.Count == 1 ? new ReadOnlySpan<int>(in set.Inline) : _small.As<int>(old);
         if (set.Count < BlockMax)
         {
-            set.Room = _small.Allocate(set.Count * 8);
-            members.CopyTo(_small.As<int>(set.Room));
+            set.Buffer = _small.Allocate(set.Count * 8);
+            members.CopyTo(_small.As<int>(set.Buffer));
         }
         else
         {
@@ -182,15 +182,15 @@ internal sealed class NumberSets
                 _large.Add(null);
             }
             _large[index] = [NewBlock(members)];
-            (set.Room, set.Only) = (default, index);
+            (set.Buffer, set.Inline) = (default, index);
         }
         _small.Free(old);
     }
 
     private Block NewBlock(ReadOnlySpan<int> members)
     {
-        var block = new Block { Room = new int[BlockMax], Count = members.Length, First = members[0] };
-        members.CopyTo(block.Room);
+        var block = new Block { Buffer = new int[BlockMax], Count = members.Length, First = members[0] };
+        members.CopyTo(block.Buffer);
         _bytes += BytesPerBlock;
         return block;
     }
@@ -201,17 +201,17 @@ internal sealed class NumberSets
         ref Block block = ref CollectionsMarshal.AsSpan(blocks)[index];
         if (block.Count < BlockMax)
         {
-            Insert(block.Room, block.Count++, number);
-            block.First = block.Room[0];
+            Insert(block.Buffer, block.Count++, number);
+            block.First = block.Buffer[0];
         }
-        else if (index == blocks.Count - 1 && number > block.Room[^1])
+        else if (index == blocks.Count - 1 && number > block.Buffer[^1])
         {
             blocks.Add(NewBlock([number]));
         }
         else
         {
             block.Count /= 2;
-            blocks.Insert(index + 1, NewBlock(block.Room.AsSpan(block.Count)));
+            blocks.Insert(index + 1, NewBlock(block.Buffer.AsSpan(block.Count)));
             AddToBlocks(blocks, number);
         }
     }
@@ -223,10 +223,10 @@ internal sealed class NumberSets
         ref Block block = ref all[index];
         Delete(block.Members, number);
         block.Count--;
-        block.First = block.Room[0];
+        block.First = block.Buffer[0];
         if (index > 0 && all[index - 1].Count + block.Count <= BlockMax / 2)
         {
-            block.Members.CopyTo(all[index - 1].Room.AsSpan(all[index - 1].Count));
+            block.Members.CopyTo(all[index - 1].Buffer.AsSpan(all[index - 1].Count));
             all[index - 1].Count += block.Count;
             block.Count = 0;
         }
@@ -239,22 +239,22 @@ internal sealed class NumberSets
     private struct Set
     {
         public int Count;
-        public int Only;
-        public Blob Room;
+        public int Inline;
+        public Blob Buffer;
 
         /// <summary>
         /// For a large set (several members and no buffer), the index of its block list. It shares the field of the
         /// inline member.
         /// </summary>
-        public readonly int Large => Only;
+        public readonly int LargeIndex => Inline;
     }
 
     private struct Block
     {
-        public int[] Room;
+        public int[] Buffer;
         public int Count;
         public int First;
 
-        public readonly Span<int> Members => Room.AsSpan(0, Count);
+        public readonly Span<int> Members => Buffer.AsSpan(0, Count);
     }
 }

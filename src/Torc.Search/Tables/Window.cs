@@ -20,7 +20,7 @@ internal readonly ref struct Window(int start, Span<ulong> words)
 
     public void Remove(int id) => Words[(id - Start) >> 6] &= ~(1UL << id);
 
-    public void Keep(Window other)
+    public void IntersectWith(Window other)
     {
         for (int word = 0; word < Words.Length; word++)
             Words[word] &= other.Words[word];
@@ -32,10 +32,10 @@ internal readonly ref struct Window(int start, Span<ulong> words)
             Words[word] &= ~other.Words[word];
     }
 
-    public Window CopyIn(Span<ulong> room)
+    public Window CopyTo(Span<ulong> buffer)
     {
-        Words.CopyTo(room);
-        return new Window(Start, room[..Words.Length]);
+        Words.CopyTo(buffer);
+        return new Window(Start, buffer[..Words.Length]);
     }
 
     /// <summary>

@@ -5,7 +5,7 @@ namespace Torc.Search.Vectors;
 
 /// <summary>
 /// Groups the documents that have the same vector. One member of each group, its leader, is a node of the
-/// <see cref="NeighbourGraph"/> or is waiting to become one. A group is a circular list, so that a member can leave,
+/// <see cref="NeighborGraph"/> or is waiting to become one. A group is a circular list, so that a member can leave,
 /// and two groups can merge, in constant time.
 /// </summary>
 internal sealed class CopyGroups(VectorStore vectors)

@@ -1,15 +1,15 @@
 namespace Torc.Search.Vectors;
 
 /// <summary>
-/// The search of a <see cref="NeighbourGraph"/> for the nodes nearest to a vector, level by level and one node at a time.
+/// The search of a <see cref="NeighborGraph"/> for the nodes nearest to a vector, level by level and one node at a time.
 /// The graph may change between two calls.
 /// </summary>
 internal sealed class GraphWalk
 {
-    private readonly NeighbourGraph _graph;
+    private readonly NeighborGraph _graph;
     private readonly byte[] _target;
     private readonly int _breadth;
-    private readonly int _broadFrom;
+    private readonly int _fullBreadthLevel;
     private readonly Func<int, bool>? _admits;
     private readonly HashSet<int> _visited = [];
     private readonly PriorityQueue<int, double> _toExpand = new();
@@ -17,13 +17,13 @@ internal sealed class GraphWalk
     /// <summary>The nearest nodes so far, keyed by negated distance so that the farthest is on top.</summary>
     private readonly PriorityQueue<int, double> _found = new();
 
-    /// <param name="broadFrom">
+    /// <param name="fullBreadthLevel">
     /// The highest level that is searched at full breadth. Higher levels keep only the nearest node.
     /// </param>
     /// <param name="admits">An optional filter. On level 0, nodes that fail it are traversed but not returned.</param>
-    public GraphWalk(NeighbourGraph graph, byte[] target, int breadth, int broadFrom, Func<int, bool>? admits)
+    public GraphWalk(NeighborGraph graph, byte[] target, int breadth, int fullBreadthLevel, Func<int, bool>? admits)
     {
-        (_graph, _target, _breadth, _broadFrom, _admits) = (graph, target, breadth, broadFrom, admits);
+        (_graph, _target, _breadth, _fullBreadthLevel, _admits) = (graph, target, breadth, fullBreadthLevel, admits);
         (int entry, Level) = graph.Entry;
         Visit(entry);
     }
@@ -34,13 +34,13 @@ internal sealed class GraphWalk
     /// <summary>
     /// Whether the search of this level is complete, because no remaining candidate can improve the result.
     /// </summary>
-    public bool IsSettled => !_toExpand.TryPeek(out _, out double nearest) || nearest > Horizon;
+    public bool IsLevelDone => !_toExpand.TryPeek(out _, out double nearest) || nearest > CutoffDistance;
 
     public int Visited => _visited.Count;
 
-    private int Breadth => Level > _broadFrom ? 1 : _breadth;
+    private int Breadth => Level > _fullBreadthLevel ? 1 : _breadth;
 
-    private double Horizon => _found.Count >= Breadth && _found.TryPeek(out _, out double farthest) ? -farthest : double.PositiveInfinity;
+    private double CutoffDistance => _found.Count >= Breadth && _found.TryPeek(out _, out double farthest) ? -farthest : double.PositiveInfinity;
 
     /// <summary>
     /// Visits the neighbors of the nearest candidate. Returns the number of distances computed, plus one.
@@ -48,8 +48,8 @@ internal sealed class GraphWalk
     public int Advance()
     {
         int before = _visited.Count;
-        foreach (int neighbour in _graph.Neighbours(_toExpand.Dequeue(), Level))
-            Visit(neighbour);
+        foreach (int neighbor in _graph.Neighbors(_toExpand.Dequeue(), Level))
+            Visit(neighbor);
         return 1 + _visited.Count - before;
     }
 
@@ -73,7 +73,7 @@ internal sealed class GraphWalk
         if (id < 0 || !_graph.IsLinked(id) || !_visited.Add(id))
             return;
         double distance = _graph.Vectors.Distance(_target, id);
-        if (_found.Count >= Breadth && distance >= Horizon)
+        if (_found.Count >= Breadth && distance >= CutoffDistance)
             return;
         _toExpand.Enqueue(id, distance);
         if (Level == 0 && _admits is not null && !_graph.MayAdmit(id, _admits))

@@ -5,12 +5,12 @@ namespace Torc.Search.Vectors;
 
 /// <summary>
 /// An HNSW graph (Malkov and Yashunin, 2016). Linking a vector costs about a thousand times as much as a write, so a
-/// write only queues the document. <see cref="Mend"/> links it later, and until then queries compare it directly.
+/// write only queues the document. <see cref="RelinkNext"/> links it later, and until then queries compare it directly.
 /// A node's level is derived from its ID, so a stale edge to a reused ID is still valid, and is merely a long edge.
 /// Duplicate vectors share one node (<see cref="CopyGroups"/>). As separate nodes, they would use up each other's edges
 /// and fill the candidate list of every search that reaches them, which cuts off the rest of the graph.
 /// </summary>
-internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
+internal sealed class NeighborGraph(VectorStore vectors, ulong seed)
 {
     private const int LevelsMax = 12;
 
@@ -52,7 +52,7 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
     public bool IsLinked(int id) => _levels.Count > 0 && _levels[0].Members.Contains(id);
 
     /// <summary>Returns a node's neighbors on a level, which may include nodes that have since been removed.</summary>
-    public Span<int> Neighbours(int id, int level) => _heap.As<int>(_levels[level].Links[id]) is { IsEmpty: false } links ? links.Slice(1, links[0]) : default;
+    public Span<int> Neighbors(int id, int level) => _heap.As<int>(_levels[level].Links[id]) is { IsEmpty: false } links ? links.Slice(1, links[0]) : default;
 
     /// <inheritdoc cref="CopyGroups.MembersOf"/>
     public IEnumerable<int> WithCopies(int id) => _copies.MembersOf(id);
@@ -80,7 +80,7 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
     /// <summary>
     /// Removes the old edges of one changed document, and links its new vector. Returns the cost in work units.
     /// </summary>
-    public int Mend()
+    public int RelinkNext()
     {
         int id = _changed.Next(0), top = LevelOf(id), distances = 1;
         _changed.Remove(id);
@@ -93,8 +93,8 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
 
     private int LevelOf(int id)
     {
-        double unit = ((StableHash.Combine(seed, (ulong)id) >> 11) + 1) / (double)(1UL << 53);
-        return Math.Min((int)(-Math.Log(unit) / Math.Log(Vectors.Options.Links)), LevelsMax - 1);
+        double uniform = ((StableHash.Combine(seed, (ulong)id) >> 11) + 1) / (double)(1UL << 53);
+        return Math.Min((int)(-Math.Log(uniform) / Math.Log(Vectors.Options.Links)), LevelsMax - 1);
     }
 
     private int LinksMax(int level) => Vectors.Options.Links * (level == 0 ? 2 : 1);
@@ -105,20 +105,20 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
     /// </summary>
     private int Unlink(int id, int level)
     {
-        Span<int> former = Neighbours(id, level);
+        Span<int> former = Neighbors(id, level);
         int distances = 0;
-        foreach (int neighbour in former)
+        foreach (int neighbor in former)
         {
-            Span<int> links = IsLinked(neighbour) ? Neighbours(neighbour, level) : default;
-            int place = links.IndexOf(id);
+            Span<int> links = IsLinked(neighbor) ? Neighbors(neighbor, level) : default;
+            int slot = links.IndexOf(id);
             double least = double.PositiveInfinity;
-            foreach (int other in place < 0 || distances * Vectors.Work > LinkWorkMax ? default : former)
+            foreach (int other in slot < 0 || distances * Vectors.Work > LinkWorkMax ? default : former)
             {
-                if (other == neighbour || !IsLinked(other) || links.Contains(other))
+                if (other == neighbor || !IsLinked(other) || links.Contains(other))
                     continue;
                 distances++;
-                if (Vectors.Distance(Vectors[neighbour], other) is double distance && distance < least)
-                    (least, links[place]) = (distance, other);
+                if (Vectors.Distance(Vectors[neighbor], other) is double distance && distance < least)
+                    (least, links[slot]) = (distance, other);
             }
         }
         _heap.Free(_levels[level].Links[id]);
@@ -162,7 +162,7 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
         var walk = new GraphWalk(this, Vectors[id].ToArray(), Vectors.Options.BuildBreadth, top, null);
         for (; walk.Level >= 0; walk.Descend())
         {
-            for (int work = 0; !walk.IsSettled && work < LinkWorkMax;)
+            for (int work = 0; !walk.IsLevelDone && work < LinkWorkMax;)
             {
                 int compared = walk.Advance();
                 (distances, work) = (distances + compared, work + compared * Vectors.Work);
@@ -191,7 +191,7 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
             if (isCovered)
                 continue;
             links[++links[0]] = candidate;
-            distances += PointBack(candidate, id, level, distance);
+            distances += AddReverseEdge(candidate, id, level, distance);
         }
         return distances + FillLinks(id, level, candidates);
     }
@@ -211,7 +211,7 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
             if (links.Slice(1, links[0]).Contains(candidate))
                 continue;
             links[++links[0]] = candidate;
-            distances += PointBack(candidate, id, level, distance);
+            distances += AddReverseEdge(candidate, id, level, distance);
         }
         return distances;
     }
@@ -220,7 +220,7 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
     /// Adds the reverse edge to a new node. If the edge list is full, it replaces an edge to a removed node, or else
     /// the longest edge that the new node covers, or else the longest edge if that is longer than the new one.
     /// </summary>
-    private int PointBack(int node, int id, int level, double distance)
+    private int AddReverseEdge(int node, int id, int level, double distance)
     {
         Span<int> links = _heap.As<int>(_levels[level].Links[node]);
         if (links.Slice(1, links[0]).Contains(id))
@@ -231,7 +231,7 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
             return 0;
         }
         (bool IsCovered, double Length) worst = (false, distance);
-        int place = 0;
+        int slot = 0;
         for (int index = 1; index < links.Length; index++)
         {
             (bool IsCovered, double Length) edge = (true, double.PositiveInfinity);
@@ -241,10 +241,10 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
                 edge.IsCovered = Vectors.Distance(Vectors[id], links[index]) < edge.Length;
             }
             if (edge.CompareTo(worst) > 0)
-                (worst, place) = (edge, index);
+                (worst, slot) = (edge, index);
         }
-        if (place > 0)
-            links[place] = id;
+        if (slot > 0)
+            links[slot] = id;
         return 2 * links[0];
     }
 }

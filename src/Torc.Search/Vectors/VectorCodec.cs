@@ -28,17 +28,17 @@ internal static class VectorCodec
         if (!double.IsFinite(squares))
             return false;
         double scale = options.Metric == VectorMetric.Cosine && squares > 0 ? 1 / Math.Sqrt(squares) : 1;
-        bool isWide = options.Element == VectorElement.Float64;
-        Span<byte> room = to.GetSpan(options.Dimensions * (isWide ? 8 : 4));
+        bool isDouble = options.Element == VectorElement.Float64;
+        Span<byte> buffer = to.GetSpan(options.Dimensions * (isDouble ? 8 : 4));
         for (int index = 0; index < options.Dimensions; index++)
         {
             double element = Element(vector, index, options.Element) * scale;
-            if (isWide)
-                MemoryMarshal.Cast<byte, double>(room)[index] = element;
+            if (isDouble)
+                MemoryMarshal.Cast<byte, double>(buffer)[index] = element;
             else
-                MemoryMarshal.Cast<byte, float>(room)[index] = (float)element;
+                MemoryMarshal.Cast<byte, float>(buffer)[index] = (float)element;
         }
-        to.Advance(options.Dimensions * (isWide ? 8 : 4));
+        to.Advance(options.Dimensions * (isDouble ? 8 : 4));
         return true;
     }
 

@@ -4,7 +4,7 @@ namespace Torc.Search.Words;
 /// Computes the phonetic code of an English word, using the main rules of Lawrence Philips's Metaphone (1990). The code
 /// consists of the word's consonants, with all spellings of a sound mapped to one symbol.
 /// </summary>
-internal static class Sound
+internal static class Metaphone
 {
     private const int WordBytesMin = 3;
     private const int WordBytesMax = 64;
@@ -16,14 +16,14 @@ internal static class Sound
             return null;
         if (word[..2] is [(byte)'k' or (byte)'g' or (byte)'p', (byte)'n'] or [(byte)'w', (byte)'r'] or [(byte)'p', (byte)'s'])
             word = word[1..];
-        var sound = new List<byte>();
+        var code = new List<byte>();
         for (int at = 0; at < word.Length; at++)
         {
             char before = at > 0 ? (char)word[at - 1] : ' ', next = at + 1 < word.Length ? (char)word[at + 1] : ' ';
-            if (word[at] != before && Letter(before, (char)word[at], next) is char heard)
-                sound.Add((byte)heard);
+            if (word[at] != before && Letter(before, (char)word[at], next) is char symbol)
+                code.Add((byte)symbol);
         }
-        return sound.Count == 0 ? null : [.. sound];
+        return code.Count == 0 ? null : [.. code];
     }
 
     private static char? Letter(char before, char letter, char next) => letter switch

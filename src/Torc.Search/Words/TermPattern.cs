@@ -29,28 +29,28 @@ internal sealed record TermPattern(PatternKind Kind, byte[] Text, int Distance =
         PatternKind.Prefix => term.StartsWith(Text),
         PatternKind.Suffix => term.EndsWith(Text),
         PatternKind.Infix => term.IndexOf(Text) >= 0,
-        PatternKind.Wildcard => Fits(Text, term),
-        _ => IsNear(term),
+        PatternKind.Wildcard => MatchesWildcard(Text, term),
+        _ => MatchesFuzzy(term),
     };
 
-    private static bool Fits(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> term)
+    private static bool MatchesWildcard(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> term)
     {
-        int at = 0, place = 0, afterStar = -1, starEnd = 0;
+        int at = 0, patternAt = 0, afterStar = -1, starEnd = 0;
         while (at < term.Length)
         {
-            int wanted = place < pattern.Length ? pattern[place] : -1, escape = wanted == '\\' && place + 1 < pattern.Length ? 1 : 0;
+            int wanted = patternAt < pattern.Length ? pattern[patternAt] : -1, escape = wanted == '\\' && patternAt + 1 < pattern.Length ? 1 : 0;
             if (wanted == '*')
-                (afterStar, starEnd) = (++place, at);
+                (afterStar, starEnd) = (++patternAt, at);
             else if (wanted == '?')
-                (place, at) = (place + 1, at + Letters.FirstLength(term[at..]));
-            else if (wanted >= 0 && pattern[place + escape] == term[at])
-                (place, at) = (place + escape + 1, at + 1);
+                (patternAt, at) = (patternAt + 1, at + Letters.FirstLength(term[at..]));
+            else if (wanted >= 0 && pattern[patternAt + escape] == term[at])
+                (patternAt, at) = (patternAt + escape + 1, at + 1);
             else if (afterStar >= 0)
-                (place, at) = (afterStar, starEnd += Letters.FirstLength(term[starEnd..]));
+                (patternAt, at) = (afterStar, starEnd += Letters.FirstLength(term[starEnd..]));
             else
                 return false;
         }
-        return !pattern[place..].ContainsAnyExcept((byte)'*');
+        return !pattern[patternAt..].ContainsAnyExcept((byte)'*');
     }
 
     private static int Decode(ReadOnlySpan<byte> text, Span<int> letters)
@@ -67,7 +67,7 @@ internal sealed record TermPattern(PatternKind Kind, byte[] Text, int Distance =
         return count;
     }
 
-    private bool IsNear(ReadOnlySpan<byte> term)
+    private bool MatchesFuzzy(ReadOnlySpan<byte> term)
     {
         if (term.IsEmpty || Math.Abs(term.Length - Text.Length) > 4 * Distance)
             return false;

@@ -104,7 +104,7 @@ internal static class NodeConfiguration
     internal static NodeInfo Self(SettingValues settings, ushort id, ulong birth) => new(
         id, settings.PeerAddress.ToString(), settings.AdvertisedHost,
         settings.AdvertisedRespPort, settings.AdvertisedHttpPort,
-        settings.Get(SettingTable.DataCentre), settings.Get(SettingTable.Rack), settings.Get(SettingTable.Weight), birth);
+        settings.Get(SettingTable.DataCenter), settings.Get(SettingTable.Rack), settings.Get(SettingTable.Weight), birth);
 
     /// <summary>
     /// Adjusts the description of a node that is already a member. If its settings give no reachable host, it keeps the
@@ -146,10 +146,10 @@ internal static class NodeConfiguration
     /// </summary>
     /// <param name="settings">The user's settings.</param>
     /// <param name="clusterPort">The port on which the node listens for cluster clients.</param>
-    /// <param name="counting">The effective values from <see cref="FixedSettings"/>, which override the user's.</param>
-    internal static FrozenDictionary<string, string> Shown(SettingValues settings, int clusterPort, IReadOnlyDictionary<Setting, object> counting)
+    /// <param name="effective">The effective values from <see cref="FixedSettings"/>, which override the user's.</param>
+    internal static FrozenDictionary<string, string> ConfigValues(SettingValues settings, int clusterPort, IReadOnlyDictionary<Setting, object> effective)
     {
-        var shown = new Dictionary<string, string>(RedisSettings.Shown(settings), StringComparer.Ordinal)
+        var shown = new Dictionary<string, string>(RedisSettings.ConfigValues(settings), StringComparer.Ordinal)
         {
             ["appendonly"] = settings.Get(SettingTable.Storage) == StorageChoice.Log ? "yes" : "no",
             ["appendfsync"] = settings.Get(SettingTable.Durability) switch
@@ -161,7 +161,7 @@ internal static class NodeConfiguration
             ["dir"] = settings.Get(SettingTable.Data),
         };
         foreach (Setting setting in SettingTable.All)
-            shown[setting.Name] = setting.Show(counting.GetValueOrDefault(setting) ?? settings.Written(setting).Value);
+            shown[setting.Name] = setting.Show(effective.GetValueOrDefault(setting) ?? settings.Written(setting).Value);
         shown[SettingTable.ClusterPort.Name] = SettingTable.ClusterPort.Show(clusterPort);
         return shown.ToFrozenDictionary(StringComparer.Ordinal);
     }

@@ -41,8 +41,8 @@ internal sealed class NodeHost : IDisposable
 
     private readonly LiveSettings _live;
     private readonly SettingValues _settings;
-    private readonly NodeStorage _home;
-    private readonly IFatalErrorHandler _fate;
+    private readonly NodeStorage _storage;
+    private readonly IFatalErrorHandler _fatalErrors;
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stopping = new();
     private readonly LoopTransport _transport;
@@ -54,7 +54,7 @@ internal sealed class NodeHost : IDisposable
     private readonly BrokerHost _broker;
     private readonly IdleMemoryTrimmer _collector = new();
     private ShardHost[] _shards = [];
-    private PeerListener? _door;
+    private PeerListener? _peerListener;
     private PeerDialers? _dialers;
     private HostTimer? _timer, _memoryTimer;
     private MemoryGovernor? _governor;
@@ -63,31 +63,31 @@ internal sealed class NodeHost : IDisposable
     private long _totalsExpireMicros;
     private long _startedMicros;
     private bool _wasDiskFull, _wasMemoryFull;
-    private bool _toldFixedSettings;
+    private bool _hasLoggedFixedSettings;
 
     internal NodeHost(
-        LiveSettings live, int clusterPort, NodeStorage home, ClientRegistry clients, LoopTransport transport,
-        IFatalErrorHandler fate, ILoggerFactory loggers)
+        LiveSettings live, int clusterPort, NodeStorage storage, ClientRegistry clients, LoopTransport transport,
+        IFatalErrorHandler fatalErrors, ILoggerFactory loggers)
     {
         _live = live;
         SettingValues settings = _settings = live.Now;
         ClusterPort = clusterPort;
-        _home = home;
-        _fate = fate;
+        _storage = storage;
+        _fatalErrors = fatalErrors;
         _log = loggers.CreateLogger<NodeHost>();
         _transport = transport;
-        _coldReaders = new ColdReaders(fate, _brake);
+        _coldReaders = new ColdReaders(fatalErrors, _brake);
         _clientBudget = new ClientBudget(_brake);
-        ProcessEnvironment = new ProcessEnvironment(live, clusterPort, clients, Totals) { Encryption = home.Encryption };
-        Identity identity = home.Identity;
-        NodeInfo self = NodeConfiguration.Member(settings, NodeConfiguration.Self(settings, home.NodeId, identity.Birth), home.Map);
+        ProcessEnvironment = new ProcessEnvironment(live, clusterPort, clients, Totals) { Encryption = storage.Encryption };
+        Identity identity = storage.Identity;
+        NodeInfo self = NodeConfiguration.Member(settings, NodeConfiguration.Self(settings, storage.NodeId, identity.Birth), storage.Map);
         var node = new TorcNode(
-            new NodeIdentity(self, identity.Incarnation, home.Map, identity.ShardCount, home.Vote)
+            new NodeIdentity(self, identity.Incarnation, storage.Map, identity.ShardCount, storage.Vote)
             {
                 ClusterPort = settings.AdvertisedClusterPort(clusterPort),
                 Sentinel = settings.AdvertisedSentinelPort is > 0 and int port ? new(port, HostClock.Now.WallMs) : null,
             },
-            NodeConfiguration.Formation(settings, home.Map is null ? null : identity.FirstNodes), NodeConfiguration.Options(settings),
+            NodeConfiguration.Formation(settings, storage.Map is null ? null : identity.FirstNodes), NodeConfiguration.Options(settings),
             NodeConfiguration.Limits(settings), ProcessEnvironment, CommandFamilies.CreateTable());
         live.Changed += (_, now) => clients.LimitOutput(now.Get(SettingTable.OutputBufferLimit));
         live.Changed += (_, now) => node.Configure(NodeConfiguration.Options(now), NodeConfiguration.Limits(now));
@@ -99,13 +99,13 @@ internal sealed class NodeHost : IDisposable
             QueueOf = node.Control.QueueOf,
             OnNeeded = peer => _control!.OnLinkNeeded(peer),
         };
-        _parts = new HostParts(node, clients, links, new EventSink(_log), new OutboxPool(), fate);
-        _control = new ControlHost(_parts, _log, map => Save(() => _home.SaveMap(map)), vote => Save(() => _home.SaveVote(vote)));
+        _parts = new HostParts(node, clients, links, new EventSink(_log), new OutboxPool(), fatalErrors);
+        _control = new ControlHost(_parts, _log, map => Save(() => _storage.SaveMap(map)), vote => Save(() => _storage.SaveVote(vote)));
         _broker = new BrokerHost(_parts, transport.LoopFor(0));
         _parts.PublishKeyEvents = _broker.OnKeyEvents;
         ProcessEnvironment.Control = _control;
         ProcessEnvironment.Links = links;
-        ProcessEnvironment.Tls = () => Tls!.Now;
+        ProcessEnvironment.Tls = () => Tls!.Policy;
         ProcessEnvironment.View = () => View;
         ProcessEnvironment.FixedSettings = () => FixedSettings;
     }
@@ -149,7 +149,7 @@ internal sealed class NodeHost : IDisposable
     internal bool IsServing { get; private set; }
 
     /// <summary>The time since <see cref="Start"/>.</summary>
-    internal TimeSpan Serving => TimeSpan.FromMicroseconds(HostClock.MonotonicMicros - _startedMicros);
+    internal TimeSpan Uptime => TimeSpan.FromMicroseconds(HostClock.MonotonicMicros - _startedMicros);
 
     /// <summary>Whether shutdown has begun.</summary>
     internal bool IsStopping { get; private set; }
@@ -163,23 +163,23 @@ internal sealed class NodeHost : IDisposable
     /// <exception cref="OperationCanceledException">A change of the shard count was canceled.</exception>
     internal void Recover(Func<bool> isCanceled)
     {
-        if (_home.Directory is { } directory)
+        if (_storage.Directory is { } directory)
         {
-            long bytes = MemoryLimits.Recovery(shards: 1, _home.Identity.SegmentBytes).BytesEach;
+            long bytes = MemoryLimits.Recovery(shards: 1, _storage.Identity.SegmentBytes).BytesEach;
             StorageOptions options = StorageOptions(0) with { RecoveryBytesMax = bytes };
             ShardCountChange.Run(directory, _settings, options, _parts.Node.PartitionCount, isCanceled, _log);
         }
-        int count = _home.Identity.ShardCount;
+        int count = _storage.Identity.ShardCount;
         _parts.Node.SetShardCount(count);
         var disks = new IDisk[count];
         for (int shard = 0; shard < count; shard++)
-            disks[shard] = _home.ShardDisk(shard);
+            disks[shard] = _storage.ShardDisk(shard);
         var opened = new (ShardStore Store, RecoveryReport Report)[count];
-        (int atOnce, long bytesEach) = MemoryLimits.Recovery(count, _home.Identity.SegmentBytes);
-        var parallel = new ParallelOptions { MaxDegreeOfParallelism = atOnce };
+        (int parallelism, long bytesEach) = MemoryLimits.Recovery(count, _storage.Identity.SegmentBytes);
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = parallelism };
         Parallel.For(0, count, parallel, shard => opened[shard] = OpenStore(shard, disks[shard], bytesEach));
-        _home.Encryption.RenewSpares();
-        _home.Encryption.Tell(_log);
+        _storage.Encryption.RenewSpares();
+        _storage.Encryption.LogStatus(_log);
         var hosts = new ShardHost[count];
         for (int shard = 0; shard < count; shard++)
         {
@@ -187,13 +187,13 @@ internal sealed class NodeHost : IDisposable
             hosts[shard] = new ShardHost(machine, disks[shard], StorageOptions(shard), _parts, _coldReaders, _transport.LoopFor(shard));
         }
         _shards = hosts;
-        foreach (IEnumerable<ShardHost> ofLoop in hosts.GroupBy(host => _transport.LoopFor(host.Index)))
-            ShardCommitter.FormTeam([.. ofLoop.Select(static host => host.Committer)]);
+        foreach (IEnumerable<ShardHost> loopShards in hosts.GroupBy(host => _transport.LoopFor(host.Index)))
+            ShardCommitter.FormTeam([.. loopShards.Select(static host => host.Committer)]);
         _parts.Node.ShardLocks = new ShardLocks(hosts);
         _parts.Node.MemoryBrake = _brake.IsOn;
         _governor = new MemoryGovernor(
-            _parts.Node.Shards, _parts.Node.TransactionMemory, _live, _home.Identity.SegmentBytes, _brake, _log);
-        _governor.Look();
+            _parts.Node.Shards, _parts.Node.TransactionMemory, _live, _storage.Identity.SegmentBytes, _brake, _log);
+        _governor.Tick();
         _clientBudget.Tick(MemoryLimits.ProcessBytes, HostClock.MonotonicMicros);
         _heapGovernor = new HeapGovernor(_parts.Node.Shards, _log);
         _heapGovernor.Tick();
@@ -207,20 +207,20 @@ internal sealed class NodeHost : IDisposable
         foreach (ShardHost shard in _shards)
             shard.Start();
         _control.Start(_shards);
-        _door = new PeerListener(
+        _peerListener = new PeerListener(
             _parts.Node, _parts.Links, _control, _broker, _shards, new LinkSecrets(() => _live.Now.ClusterSecrets),
             UnauthenticatedPeersMax, _log, _stopping.Token)
         {
             MemoryBytes = () => MemoryLimits.ProcessBytes,
             Clock = _parts.Clock,
         };
-        _parts.Links.Loopback = _door.OnLoopback;
-        _dialers = new PeerDialers(_transport, Tls.Outbound, _parts.Links, _door.OnDialled, _log, _stopping.Token);
+        _parts.Links.Loopback = _peerListener.OnLoopback;
+        _dialers = new PeerDialers(_transport, Tls.Outbound, _parts.Links, _peerListener.OnDialed, _log, _stopping.Token);
         _control.Dial(_dialers);
-        _timer = new HostTimer("ticks", _parts.Node.Options.TickIntervalMs, Tick, Housekeep, _fate);
+        _timer = new HostTimer("ticks", _parts.Node.Options.TickIntervalMs, Tick, Housekeep, _fatalErrors);
         // The memory governor has its own timer, because a tick waits for each shard, and garbage must be collected
         // precisely when a shard is busy for a long time.
-        _memoryTimer = new HostTimer("memory", _parts.Node.Options.TickIntervalMs, _governor!.Look, slow: null, _fate);
+        _memoryTimer = new HostTimer("memory", _parts.Node.Options.TickIntervalMs, _governor!.Tick, slow: null, _fatalErrors);
         _startedMicros = HostClock.MonotonicMicros;
         IsServing = true;
         LogAddressChange();
@@ -234,37 +234,37 @@ internal sealed class NodeHost : IDisposable
     private void LogAddressChange()
     {
         NodeInfo self = _parts.Node.Identity.Self;
-        if (_home.Map?.NodeOf(self.Id) is not { } mapped || mapped.IsReachedAs(self))
+        if (_storage.Map?.NodeOf(self.Id) is not { } mapped || mapped.HasSameAddresses(self))
             return;
-        _log.Moved(Place(mapped), Place(self));
-        FormationSettings told = NodeConfiguration.Formation(_settings, _home.Identity.FirstNodes);
-        if (AddressCorrection.HaveAllMoved(_home.Map, self, told))
-            _log.AllMoved(string.Join(", ", AddressCorrection.Others(self, told)));
+        _log.Moved(DescribeAddresses(mapped), DescribeAddresses(self));
+        FormationSettings formation = NodeConfiguration.Formation(_settings, _storage.Identity.FirstNodes);
+        if (AddressCorrection.HaveAllMoved(_storage.Map, self, formation))
+            _log.AllMoved(string.Join(", ", AddressCorrection.ConfiguredPeers(self, formation)));
     }
 
-    private static string Place(NodeInfo node) =>
+    private static string DescribeAddresses(NodeInfo node) =>
         $"{node.PeerAddress} (clients {new HostAndPort(node.Host, node.RespPort)}, HTTP {node.HttpPort})";
 
     /// <summary>
     /// The effective values of the settings that are stored in the cluster map or the data directory.
     /// </summary>
-    internal Dictionary<Setting, object> FixedSettings => Hosting.FixedSettings.Counting(_home.Identity, View.Map, View.Self);
+    internal Dictionary<Setting, object> FixedSettings => Hosting.FixedSettings.Effective(_storage.Identity, View.Map, View.Self);
 
     /// <summary>
     /// Warns about configured values that stored values override. Runs once, as soon as the node is a cluster member.
     /// </summary>
     private void LogFixedSettings()
     {
-        if (_toldFixedSettings || View.Map?.NodeOf(View.Self) is null)
+        if (_hasLoggedFixedSettings || View.Map?.NodeOf(View.Self) is null)
             return;
-        _toldFixedSettings = true;
+        _hasLoggedFixedSettings = true;
         foreach (string difference in Hosting.FixedSettings.Differences(_settings, FixedSettings))
             _log.SettingWarning(difference);
     }
 
-    internal ClientConnection OpenClient(ConnectionContext connection, long id, string address, string localAddress, bool isOfCluster)
+    internal ClientConnection OpenClient(ConnectionContext connection, long id, string address, string localAddress, bool isClusterClient)
     {
-        Session session = _parts.Node.OpenSession(id, address, localAddress, isOfCluster);
+        Session session = _parts.Node.OpenSession(id, address, localAddress, isClusterClient);
         connection.Features.Get<SentinelService>()?.Attach(session);
         if (connection.Features.Get<CertificateIdentity>() is { User: { } user })
             session.Login.TryLogInAs(user);
@@ -291,8 +291,8 @@ internal sealed class NodeHost : IDisposable
 
     internal Task OnPeerConnected(ConnectionContext connection)
     {
-        if (_door is { } door)
-            return door.OnAccepted(connection);
+        if (_peerListener is { } listener)
+            return listener.OnAccepted(connection);
         connection.Abort();
         return Task.CompletedTask;
     }
@@ -302,13 +302,13 @@ internal sealed class NodeHost : IDisposable
     /// <see cref="StopCleanly"/>, because a peer that gets no answer can only report an unknown outcome to its client.
     /// </summary>
     /// <returns>False if the timeout expired.</returns>
-    internal async Task<bool> Drain(TimeSpan patience)
+    internal async Task<bool> Drain(TimeSpan timeout)
     {
         const int pollMs = 10;
         const int quietPolls = 3; // Requests that a peer sent before it learned of the shutdown may still arrive.
         IsStopping = true;
         _control.BeginStopping();
-        long deadline = HostClock.MonotonicMicros + (long)patience.TotalMicroseconds;
+        long deadline = HostClock.MonotonicMicros + (long)timeout.TotalMicroseconds;
         for (int quiet = 0; quiet < quietPolls; quiet = IsDrained() ? quiet + 1 : 0)
         {
             if (HostClock.MonotonicMicros >= deadline)
@@ -316,12 +316,12 @@ internal sealed class NodeHost : IDisposable
             await Task.Delay(pollMs);
         }
         foreach (ShardHost shard in _shards)
-            await shard.WhenOpen(pollMs, deadline);
+            await shard.WhenFlushed(pollMs, deadline);
         await Task.Delay(pollMs); // Allow time to send the replies that were waiting for the log.
         return true;
     }
 
-    private bool IsDrained() => _parts.Node.Control.PeersKnowOfStop && _shards.Sum(static shard => shard.ForwardedUnderWay) == 0;
+    private bool IsDrained() => _parts.Node.Control.PeersKnowOfStop && _shards.Sum(static shard => shard.ForwardedInProgress) == 0;
 
     /// <summary>Closes the peer links, and syncs every log with a clean-shutdown marker.</summary>
     internal async Task StopCleanly()
@@ -367,11 +367,11 @@ internal sealed class NodeHost : IDisposable
     }
 
     private StorageOptions StorageOptions(int shard) =>
-        NodeConfiguration.Storage(_settings, _home.Identity.SegmentBytes, shard, _home.Identity.ShardCount) with
+        NodeConfiguration.Storage(_settings, _storage.Identity.SegmentBytes, shard, _storage.Identity.ShardCount) with
         {
-            HasEdits = (_home.Map?.Level ?? _settings.Get(SettingTable.LevelMax)) >= ClusterLevel.Collections,
+            HasEdits = (_storage.Map?.Level ?? _settings.Get(SettingTable.LevelMax)) >= ClusterLevel.Collections,
             EditedBytesMax = Math.Clamp(
-                MemoryLimits.EditedBytes / _home.Identity.ShardCount, EditedBytesMin,
+                MemoryLimits.EditedBytes / _storage.Identity.ShardCount, EditedBytesMin,
                 new StorageOptions().EditedBytesMax),
         };
 
@@ -382,14 +382,14 @@ internal sealed class NodeHost : IDisposable
         OpenOutcome outcome =
             ShardStore.Open(disk, options, HostClock.Now, out ShardStore? store, out RecoveryReport report);
         if (outcome != OpenOutcome.Opened)
-            throw new DataDirectoryException($"shard {shard} in {_home.Name}: {report.Refusal} Nothing was changed. {WhatToDo(outcome)}");
+            throw new DataDirectoryException($"shard {shard} in {_storage.Name}: {report.Refusal} Nothing was changed. {AdviceFor(outcome)}");
         _log.ShardOpened(shard, (long)Stopwatch.GetElapsedTime(began).TotalMilliseconds, report.Records, report.LogBytes, report.Segments);
         foreach (Damage damage in report.Damages)
-            _log.Damaged($"shard {shard}, {damage.File}", damage.Offset, damage.What);
+            _log.Damaged($"shard {shard}, {damage.File}", damage.Offset, damage.Description);
         return (store!, report);
     }
 
-    private static string WhatToDo(OpenOutcome outcome) => outcome == OpenOutcome.Unreadable
+    private static string AdviceFor(OpenOutcome outcome) => outcome == OpenOutcome.Unreadable
         ? "Restart the node. If that does not help, start it with an empty --data directory, on another disk if this "
             + "one has failed, and it will fetch its data from the other replicas."
         : "Use another --data directory, or the Torc version that created this one.";
@@ -417,15 +417,15 @@ internal sealed class NodeHost : IDisposable
         }
     }
 
-    private void TakeReserve()
+    private void ReserveDiskSpace()
     {
         try
         {
-            _home.TakeReserve();
+            _storage.TakeReserve();
         }
         catch (DiskFailedException error)
         {
-            _fate.Fail(error);
+            _fatalErrors.Fail(error);
         }
     }
 
@@ -439,11 +439,11 @@ internal sealed class NodeHost : IDisposable
         _control.Tick();
         _broker.Tick();
         Ticked?.Invoke();
-        if (PauseBarrier.IsOpen && _parts.Node.Pause.IsOver(HostClock.Now))
+        if (PauseBarrier.IsOpen && _parts.Node.Pause.ShouldResume(HostClock.Now))
             Clients.EndPause();
     }
 
-    private void LogRoom(StorageTotals totals)
+    private void LogCapacityChanges(StorageTotals totals)
     {
         if (totals.IsDiskFull && !_wasDiskFull)
             _log.DiskFull();
@@ -460,17 +460,17 @@ internal sealed class NodeHost : IDisposable
     private void Housekeep()
     {
         long now = HostClock.MonotonicMicros;
-        _collector.Look(GC.GetTotalAllocatedBytes(), _parts.Node.Pipelines.Waits);
+        _collector.Tick(GC.GetTotalAllocatedBytes(), _parts.Node.Pipelines.Waits);
         Clients.EndOverdue(now, _live.Now.Get(SettingTable.Timeout), _live.Now.Get(SettingTable.OutputStallSeconds));
         Clients.DivideOutput(_governor!.IsEnforcing ? _clientBudget.SharedOutputBytes : long.MaxValue);
-        ProcessEnvironment.Look();
+        ProcessEnvironment.Sample();
         Housekeeping?.Invoke();
         ControlPlane control = _parts.Node.Control;
         _parts.Links.EndSilent(now, SilenceFactor * control.LinkSilenceMs, control.ExcusedMicrosOf);
-        LogRoom(Totals());
-        _home.Encryption.Tell(_log);
+        LogCapacityChanges(Totals());
+        _storage.Encryption.LogStatus(_log);
         LogFixedSettings();
-        if (!_home.HasReserve)
-            ThreadPool.UnsafeQueueUserWorkItem(static host => host.TakeReserve(), this, preferLocal: false);
+        if (!_storage.HasReserve)
+            ThreadPool.UnsafeQueueUserWorkItem(static host => host.ReserveDiskSpace(), this, preferLocal: false);
     }
 }

@@ -27,20 +27,20 @@ internal sealed class NodeStorage : IDisposable
         int shards = settings.Get(SettingTable.Shards) is > 0 and int given
             ? given
             : Math.Min(settings.EventLoops, SettingTable.ShardsMax);
-        var wish = new DataDirectoryOptions(settings.FirstNodes.ToString(), (ushort)shards, settings.Get(SettingTable.SegmentBytes));
+        var options = new DataDirectoryOptions(settings.FirstNodes.ToString(), (ushort)shards, settings.Get(SettingTable.SegmentBytes));
         if (settings.Get(SettingTable.Storage) == StorageChoice.Log)
         {
             // Read the keys first, so that no directory is created if they are unavailable.
             KeyRing keys = KeySource.Read(settings);
-            _directory = DataDirectory.Open(settings.Get(SettingTable.Data), wish, _random);
+            _directory = DataDirectory.Open(settings.Get(SettingTable.Data), options, _random);
             _directory.UseKeys(keys);
         }
         Encryption = _directory?.Encryption ?? new NodeEncryption(KeyRing.Empty);
-        _identity = _directory?.Identity ?? DataDirectory.Fresh(wish, _random);
+        _identity = _directory?.Identity ?? DataDirectory.CreateIdentity(options, _random);
         Map = DecodeMap(_identity.Map.Span, _directory?.Path);
         Vote = _directory?.ReadVote(isAlone: Map is { Voters.Count: 1 });
         if (Map is null)
-            settings.CheckPlaceAmongFirstNodes();
+            settings.CheckListedInFirstNodes();
         NodeId = FindId(Map, Identity.Birth, settings, Name);
     }
 
@@ -133,7 +133,7 @@ internal sealed class NodeStorage : IDisposable
     private static ushort FindId(ClusterMap? map, ulong birth, SettingValues settings, string path)
     {
         if (map is null)
-            return settings.PlaceAmongFirstNodes is >= 0 and int place ? (ushort)place : NodeInfo.NoId;
+            return settings.FirstNodeIndex is >= 0 and int index ? (ushort)index : NodeInfo.NoId;
         if (map.Nodes.FirstOrDefault(node => node.Birth == birth) is { } listed)
             return listed.Id;
         if (map.Failovers.LostNodes.FirstOrDefault(node => node.Birth == birth) is { } lost)

@@ -21,11 +21,11 @@ namespace Torc.Server.Hosting;
 /// </summary>
 internal sealed class PeerListener(
     TorcNode node, PeerLinks links, ControlHost control, BrokerHost broker, ShardHost[] shards, LinkSecrets secrets,
-    int strangersMax, ILogger log, CancellationToken stopping)
+    int unauthenticatedMax, ILogger log, CancellationToken stopping)
 {
     private readonly RefusalLog _refusals = new();
     private readonly CrossedLinks _crossed = new(peer => links.Of(peer) is not null);
-    private int _strangers;
+    private int _unauthenticated;
 
     /// <summary>The memory limit of the process, which sizes the buffers of new links.</summary>
     internal Func<long> MemoryBytes { get; init; } = static () => long.MaxValue;
@@ -35,52 +35,52 @@ internal sealed class PeerListener(
     /// <summary>Serves a connection that a peer opened.</summary>
     internal async Task OnAccepted(ConnectionContext connection)
     {
-        string reason = await Serve(connection, null, dialled: false);
+        string reason = await Serve(connection, null, dialed: false);
         log.PeerConnectionEnded(connection.RemoteEndPoint?.ToString() ?? "", reason);
     }
 
     /// <summary>
     /// Serves a connection that this node opened. The expected node ID is null if any node may answer.
     /// </summary>
-    internal Task<string> OnDialled(ConnectionContext connection, ushort? expected) => Serve(connection, expected, dialled: true);
+    internal Task<string> OnDialed(ConnectionContext connection, ushort? expected) => Serve(connection, expected, dialed: true);
 
     /// <summary>Serves a connection until it ends; returns why it did.</summary>
     /// <param name="connection">An open connection.</param>
     /// <param name="expected">
     /// The ID of the dialed node, or null if it is unknown or the connection is incoming.
     /// </param>
-    /// <param name="dialled">Whether this node opened the connection.</param>
-    private async Task<string> Serve(ConnectionContext connection, ushort? expected, bool dialled)
+    /// <param name="dialed">Whether this node opened the connection.</param>
+    private async Task<string> Serve(ConnectionContext connection, ushort? expected, bool dialed)
     {
         PeerGreeting greeting;
         bool isGuest;
         LinkHandshake? handshake = null;
-        string address = dialled ? connection.RemoteEndPoint?.ToString() ?? "" : "";
-        int stranger = dialled ? 0 : 1;
+        string address = dialed ? connection.RemoteEndPoint?.ToString() ?? "" : "";
+        int incoming = dialed ? 0 : 1;
         ushort? opening = null; // The peer registered in _crossed until the link opens or fails.
         bool isOpen = false;
         try
         {
-            if (Interlocked.Add(ref _strangers, stranger) > strangersMax && stranger > 0)
+            if (Interlocked.Add(ref _unauthenticated, incoming) > unauthenticatedMax && incoming > 0)
                 throw new PeerRefusedException("too many unauthenticated connections");
             UInt128 nonce = BitConverter.ToUInt128(RandomNumberGenerator.GetBytes(sizeof(ulong) * 2));
             LinkPolicy policy = node.Control.Policy;
             PeerGreeting own = node.Greet(policy, Environment.ProcessId, nonce);
             IReadOnlyList<ClusterSecret> known = secrets.For(address);
             handshake = new LinkHandshake(
-                own, known.Count > 0 ? known[0] : null, expected, policy, dialsAnyone: dialled && expected is null)
+                own, known.Count > 0 ? known[0] : null, expected, policy, dialsAnyone: dialed && expected is null)
             {
                 AlsoAccepted = [.. known.Skip(1)]
             };
             if (expected is { } peer && !_crossed.TryGreet(own.Node, peer))
                 return "the peer opened a connection at the same time";
             opening = expected;
-            greeting = await PeerHandshake.Greet(connection.Transport, handshake, dialled ? null : MayAnswer, stopping);
+            greeting = await PeerHandshake.Greet(connection.Transport, handshake, dialed ? null : MayAnswer, stopping);
             isOpen = true;
             isGuest = handshake.IsGuest;
             if (!isGuest)
             {
-                node.ClusterPorts.Hear(greeting.Node, greeting.ClusterPort);
+                node.ClusterPorts.Set(greeting.Node, greeting.ClusterPort);
                 node.SentinelPeers[greeting.Node] = greeting.Sentinel;
             }
         }
@@ -89,9 +89,9 @@ internal sealed class PeerListener(
             if (handshake is { IsSecretInDoubt: true } && secrets.TryNext(address))
                 return refused.Message;
             if (handshake is not { IsJoinInProgress: true })
-                LogRefusal(connection, dialled, refused.Message);
+                LogRefusal(connection, dialed, refused.Message);
             if (handshake is { OwnLogRolledBack: true })
-                control.OnLogWentBack(refused.Message);
+                control.OnLogRolledBack(refused.Message);
             if (handshake is { IsReplaced: true })
                 control.OnReplaced(refused.Message);
             return refused.Message;
@@ -102,9 +102,9 @@ internal sealed class PeerListener(
         }
         finally
         {
-            Interlocked.Add(ref _strangers, -stranger);
+            Interlocked.Add(ref _unauthenticated, -incoming);
             if (!isOpen && opening is { } failed)
-                _crossed.End(failed, dialled);
+                _crossed.End(failed, dialed);
         }
         using var link = new PeerLink(greeting, connection.Transport, isGuest, MemoryBytes())
         {
@@ -112,7 +112,7 @@ internal sealed class PeerListener(
         };
         Task<string> serving = links.Serve(link, OnFrame); // Registers the link before it returns.
         if (opening is { } opened)
-            _crossed.End(opened, dialled);
+            _crossed.End(opened, dialed);
         string reason = await serving;
         connection.Abort(new ConnectionAbortedException(reason));
         return reason;
@@ -140,10 +140,10 @@ internal sealed class PeerListener(
     /// Logs a refused handshake. Incoming connections share one rate limit per reason, so that unauthenticated hosts
     /// cannot flood the log.
     /// </summary>
-    private void LogRefusal(ConnectionContext connection, bool dialled, string reason)
+    private void LogRefusal(ConnectionContext connection, bool dialed, string reason)
     {
         string address = connection.RemoteEndPoint?.ToString() ?? "unknown";
-        if (_refusals.IsNews(dialled ? $"{address} {reason}" : reason, HostClock.MonotonicMicros))
+        if (_refusals.ShouldLog(dialed ? $"{address} {reason}" : reason, HostClock.MonotonicMicros))
             log.PeerRefused(reason, address);
     }
 

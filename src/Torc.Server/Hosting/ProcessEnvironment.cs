@@ -99,15 +99,15 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
     /// Updates the instantaneous rates and the peak memory use that INFO reports. Call it about once a second, from one
     /// thread.
     /// </summary>
-    internal void Look()
+    internal void Sample()
     {
         ClientTraffic traffic = clients.Traffic;
         (long Input, long Output) peers = Links?.Traffic ?? default;
-        _rates.Look(HostClock.MonotonicMicros, traffic.Commands, traffic.InputBytes, traffic.OutputBytes, peers.Input, peers.Output);
+        _rates.Sample(HostClock.MonotonicMicros, traffic.Commands, traffic.InputBytes, traffic.OutputBytes, peers.Input, peers.Output);
         StorageTotals totals = storage();
-        long asked = GC.GetTotalMemory(forceFullCollection: false)
+        long allocated = GC.GetTotalMemory(forceFullCollection: false)
             + totals.Sum(static shard => shard.ResidentBytes) + totals.Sum(static shard => shard.DirectoryBytes);
-        long used = Math.Min(asked, Environment.WorkingSet);
+        long used = Math.Min(allocated, Environment.WorkingSet);
         Interlocked.CompareExchange(ref _usedBytesAtStart, used, 0);
         Interlocked.Exchange(ref _usedBytesMax, Math.Max(Interlocked.Read(ref _usedBytesMax), used));
     }
@@ -146,7 +146,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
                 MemoryBytesMax = showsLimit ? totals.Sum(static shard => shard.MemoryBytesMax) : 0,
                 Paging = totals.Paging,
                 Encryption = Encryption?.Lines ?? [],
-                RemoteDataCentres = View is { } view ? totals.LagsIn(view()) : [],
+                RemoteDataCenters = View is { } view ? totals.LagsIn(view()) : [],
             };
         }
     }
@@ -155,7 +155,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
 
     public ClientDescription? Describe(long clientId) => (clients.FindSession(clientId)?.Broker.Client as ClientConnection)?.Describe();
 
-    public IReadOnlyDictionary<string, string> Configuration => NodeConfiguration.Shown(settings.Now, clusterPort, FixedSettings?.Invoke() ?? []);
+    public IReadOnlyDictionary<string, string> Configuration => NodeConfiguration.ConfigValues(settings.Now, clusterPort, FixedSettings?.Invoke() ?? []);
 
     public IReadOnlyList<byte[]> Passwords => settings.Now.Passwords;
 
@@ -163,26 +163,26 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
     /// Applies CONFIG SET, and returns an error message or null. Setting an immutable parameter to its current value
     /// succeeds, because applications do that to ensure the value.
     /// </summary>
-    public string? Configure(IReadOnlyList<KeyValuePair<string, string>> wishes)
+    public string? Configure(IReadOnlyList<KeyValuePair<string, string>> changes)
     {
-        string? twice = wishes.CountBy(static wish => wish.Key, StringComparer.OrdinalIgnoreCase).FirstOrDefault(static counted => counted.Value > 1).Key;
-        if (twice is not null)
-            return LiveSettings.Failed(twice, "duplicate parameter");
-        var own = new List<KeyValuePair<string, string>>();
-        foreach (KeyValuePair<string, string> given in wishes)
+        string? duplicate = changes.CountBy(static change => change.Key, StringComparer.OrdinalIgnoreCase).FirstOrDefault(static counted => counted.Value > 1).Key;
+        if (duplicate is not null)
+            return LiveSettings.Failed(duplicate, "duplicate parameter");
+        var toApply = new List<KeyValuePair<string, string>>();
+        foreach (KeyValuePair<string, string> given in changes)
         {
-            KeyValuePair<string, string> wish = RedisSettings.Translate(given);
-            Setting? setting = SettingTable.Find(wish.Key);
-            string name = setting?.Name ?? wish.Key.ToLowerInvariant();
+            KeyValuePair<string, string> change = RedisSettings.Translate(given);
+            Setting? setting = SettingTable.Find(change.Key);
+            string name = setting?.Name ?? change.Key.ToLowerInvariant();
             bool isKnown = Configuration.TryGetValue(name, out string? shown);
             bool mayChange = !isKnown || setting is { IsLive: true, IsSecret: false };
-            if (!mayChange && wish.Value.Equals(shown, StringComparison.OrdinalIgnoreCase))
+            if (!mayChange && change.Value.Equals(shown, StringComparison.OrdinalIgnoreCase))
                 continue;
             if (isKnown && setting is null)
                 return LiveSettings.Failed(given.Key, RedisSettings.WhyFixed(name, shown!));
-            own.Add(wish);
+            toApply.Add(change);
         }
-        return settings.Configure(own);
+        return settings.Configure(toApply);
     }
 
     public string? RewriteConfiguration() => settings.Rewrite();
@@ -190,7 +190,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
     /// <summary>Requests a shutdown, with a reason. Set by the server process during startup.</summary>
     internal Action<string>? StopRequested { get; set; }
 
-    public void Stop(string why) => StopRequested?.Invoke(why);
+    public void Stop(string reason) => StopRequested?.Invoke(reason);
 
     /// <summary>
     /// Like the following properties, this is set after the node is created, because the node's constructor needs this
@@ -212,7 +212,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
     /// <summary>Null if no backup destination is configured.</summary>
     public IBackupDispatcher? Backups { get; internal set; }
 
-    public long RequestChange(OperatorRequest wish) => Control!.Ask(wish);
+    public long RequestChange(OperatorRequest wish) => Control!.Submit(wish);
 
     public long LastChangeRequested => Control?.LastRequest ?? 0;
 

@@ -19,7 +19,7 @@ internal sealed class SettingsReloader : IDisposable
     {
         _live = live;
         _log = log;
-        live.Changed += TellChanges;
+        live.Changed += LogChanges;
         _hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnHangUp);
     }
 
@@ -27,25 +27,25 @@ internal sealed class SettingsReloader : IDisposable
     /// Logs the settings' warnings at startup. Also warns about secrets that Torc's first version parsed differently,
     /// but only once, and not for a new data directory.
     /// </summary>
-    internal void TellStart(NodeStorage home)
+    internal void LogStartupWarnings(NodeStorage storage)
     {
         SettingValues settings = _live.Now;
         foreach (string warning in settings.Warnings)
             _log.SettingWarning(warning);
         if (settings.Get(SettingTable.Storage) == StorageChoice.Memory && LegacyDataPath.HoldsNode(settings.Get(SettingTable.Data)))
             _log.SettingWarning(
-                $"storage is memory ({settings.PlaceOf(SettingTable.Storage)}): the data in "
+                $"storage is memory ({settings.SourceOf(SettingTable.Storage)}): the data in "
                 + $"{settings.Get(SettingTable.Data)} is left untouched, and this node starts empty");
-        foreach (Setting setting in SettingTable.All.Where(setting => setting.IsSecret && settings.Written(setting).Earlier is not null))
+        foreach (Setting setting in SettingTable.All.Where(setting => setting.IsSecret && settings.Written(setting).LegacyText is not null))
         {
-            string what = settings.Written(setting).Value is string { Length: 0 }
-                ? $"{setting.Name} ({settings.PlaceOf(setting)}) is empty, so none is required. Torc's first version "
+            string notice = settings.Written(setting).Value is string { Length: 0 }
+                ? $"{setting.Name} ({settings.SourceOf(setting)}) is empty, so none is required. Torc's first version "
                     + "treated the quotes as the value"
-                : $"{setting.Name} ({settings.PlaceOf(setting)}): enclosing quotes, a trailing comment and the line "
+                : $"{setting.Name} ({settings.SourceOf(setting)}): enclosing quotes, a trailing comment and the line "
                     + "ending are not part of the value. Torc's first version included them, so the value is also "
                     + "accepted with them";
-            if (!home.IsNew && OneTimeNotices.IsNews(home.Name, what))
-                _log.SettingWarning(what);
+            if (!storage.IsNew && OneTimeNotices.TryAdd(storage.Name, notice))
+                _log.SettingWarning(notice);
         }
     }
 
@@ -55,11 +55,11 @@ internal sealed class SettingsReloader : IDisposable
     {
         context.Cancel = true;
         _log.SettingsReadAgain(_live.Now.ConfigFile.Length == 0 ? "there is no settings file" : _live.Now.ConfigFile);
-        foreach (string told in _live.ReadAgain())
-            _log.SettingWarning(told);
+        foreach (string warning in _live.Reload())
+            _log.SettingWarning(warning);
     }
 
-    private void TellChanges(SettingValues before, SettingValues now)
+    private void LogChanges(SettingValues before, SettingValues now)
     {
         foreach (Setting setting in SettingTable.All)
         {
@@ -67,9 +67,9 @@ internal sealed class SettingsReloader : IDisposable
             if (setting.IsSame(was, value))
                 continue;
             if (setting.IsSecret)
-                _log.SecretChanged(setting.Name, now.PlaceOf(setting));
+                _log.SecretChanged(setting.Name, now.SourceOf(setting));
             else
-                _log.SettingChanged(setting.Name, setting.Show(value), now.PlaceOf(setting), setting.Show(was));
+                _log.SettingChanged(setting.Name, setting.Show(value), now.SourceOf(setting), setting.Show(was));
         }
     }
 }

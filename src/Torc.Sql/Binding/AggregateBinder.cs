@@ -25,11 +25,11 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
     /// Returns the SQLite function for a partial aggregate. Most sums use custom functions, because SQLite's sum is
     /// exact only for integers that fit in 64 bits.
     /// </summary>
-    public static string FunctionOf(Summing summing, SqlType result, bool isWindow = false) => summing switch
+    public static string FunctionOf(AggregateKind kind, SqlType result, bool isWindow = false) => kind switch
     {
-        Summing.Rows or Summing.Count => "count",
-        Summing.Min => "min",
-        Summing.Max => "max",
+        AggregateKind.Rows or AggregateKind.Count => "count",
+        AggregateKind.Min => "min",
+        AggregateKind.Max => "max",
         _ => result.Family switch
         {
             Family.Interval => ExactArithmetic.SumOfIntervals,
@@ -51,12 +51,12 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
             throw new SqlException("42809",
                 "WITHIN GROUP is required for percentile_cont and percentile_disc, and not allowed for other functions",
                 call.At);
-        if (Partly(call) is { } partly)
-            return partly;
-        int loose = scope.Loose.Count;
-        Typed bound = expressions.Within(call.Over is null ? "an aggregate" : "a window function", () => Whole(call));
+        if (TryBindPartial(call) is { } pushedDown)
+            return pushedDown;
+        int ungrouped = scope.Ungrouped.Count;
+        Typed bound = expressions.Within(call.Over is null ? "an aggregate" : "a window function", () => BindInSqlite(call));
         if (call.Over is null)
-            scope.Loose.RemoveRange(loose, scope.Loose.Count - loose);
+            scope.Ungrouped.RemoveRange(ungrouped, scope.Ungrouped.Count - ungrouped);
         scope.HasOtherAggregates |= call.Over is null;
         scope.HasWindows |= call.Over is not null;
         return bound;
@@ -79,20 +79,20 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
     };
 
     /// <summary>Builds count, sum, avg, min or max from the parts that a shard can compute.</summary>
-    private Typed Combined(string name, SqlType input, SqlType type, Func<Summing, SqlType, string> part)
+    private Typed Combined(string name, SqlType input, SqlType type, Func<AggregateKind, SqlType, string> part)
     {
         if (name == "avg")
         {
             SqlType summed = input.Family == Family.Integer ? ResultOf("sum", input)! : type;
-            var sum = new Typed(part(Summing.Sum, summed), summed);
-            var count = new Typed(part(Summing.Count, SqlType.Int8), SqlType.Int8);
+            var sum = new Typed(part(AggregateKind.Sum, summed), summed);
+            var count = new Typed(part(AggregateKind.Count, SqlType.Int8), SqlType.Int8);
             return new Operators(translation).Apply("/", translation.Convert(sum, type), count, -1);
         }
-        return new Typed(part(Enum.Parse<Summing>(name, ignoreCase: true), type), type);
+        return new Typed(part(Enum.Parse<AggregateKind>(name, ignoreCase: true), type), type);
     }
 
     /// <summary>Binds an aggregate that can be pushed down to the shards. Returns null for any other.</summary>
-    private Typed? Partly(Call call)
+    private Typed? TryBindPartial(Call call)
     {
         if (call is not
             {
@@ -105,28 +105,28 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
             ? argument?.Column is null || StoredForm.Differs(argument.Type)
             : call.Name != "count")
             return null;
-        SqlType type = ResultOf(call.Name, argument?.Type ?? SqlType.Int8) ?? throw CallBinder.Missing(call, [new Typed("", argument!.Type)]);
+        SqlType type = ResultOf(call.Name, argument?.Type ?? SqlType.Int8) ?? throw CallBinder.NoSuchFunction(call, [new Typed("", argument!.Type)]);
         return Combined(call.Name, argument?.Type ?? type, type, (part, result) =>
         {
-            Summing summing = argument is null ? Summing.Rows : part;
-            PartlyAggregate? same = scope.PartlyAggregates.Find(other =>
-                other.Summing == summing && other.Argument == argument && other.Result == result);
-            if (same is null)
+            AggregateKind kind = argument is null ? AggregateKind.Rows : part;
+            PushdownAggregate? existing = scope.PushdownAggregates.Find(other =>
+                other.Kind == kind && other.Argument == argument && other.Result == result);
+            if (existing is null)
             {
-                same = new PartlyAggregate($"[{translation.NewName()}]", summing, argument, result);
-                scope.PartlyAggregates.Add(same);
+                existing = new PushdownAggregate($"[{translation.NewName()}]", kind, argument, result);
+                scope.PushdownAggregates.Add(existing);
             }
 
             // The SQL that replaces the placeholder has the argument's collation, which enclosing expressions must see.
-            return new Typed(same.Mark, argument?.Type ?? type).Collated;
+            return new Typed(existing.Placeholder, argument?.Type ?? type).Collated;
         });
     }
 
-    private Typed Whole(Call call)
+    private Typed BindInSqlite(Call call)
     {
         int volatileCalls = translation.VolatileCalls;
         Typed[] arguments = expressions.ArgumentsOf(call);
-        Typed[] keys = [.. call.Order.Select(by => expressions.Settled(by.Key))];
+        Typed[] keys = [.. call.Order.Select(by => expressions.BindResolved(by.Key))];
         string order = QueryBinder.OrderBy(keys.Select(static key => key.Collated), call.Order);
         string? filter = call.Filter is null ? null : expressions.Condition(call.Filter, "FILTER");
         if (call is { Name: "avg", Over: null } && arguments is [var term] && translation.VolatileCalls > volatileCalls)
@@ -136,54 +136,54 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
             arguments = [scope.RowValues.Add(translation, term)];
             filter = null;
         }
-        string behind = (filter is null ? "" : $" FILTER (WHERE {filter})")
+        string suffix = (filter is null ? "" : $" FILTER (WHERE {filter})")
             + (call.Over is null ? "" : $" OVER ({new WindowBinder(translation, scope, expressions).Bind(call.Over)})");
-        string Of(string function, params Typed[] values) => call.IsDistinct
-            ? $"{function}(DISTINCT {Typed.CollatedList(values.Select(static value => value.AsKey))}{order}){behind}"
-            : $"{function}({Typed.CollatedList(values)}{order}){behind}";
+        string CallSql(string function, params Typed[] values) => call.IsDistinct
+            ? $"{function}(DISTINCT {Typed.CollatedList(values.Select(static value => value.AsKey))}{order}){suffix}"
+            : $"{function}({Typed.CollatedList(values)}{order}){suffix}";
         if (!IsAggregate(call.Name))
-            return OfWindow(call, arguments, Of) ?? throw CallBinder.Missing(call, arguments);
-        arguments = [.. arguments.Select((argument, place) => call.IsWithinGroup
+            return BindWindowFunction(call, arguments, CallSql) ?? throw CallBinder.NoSuchFunction(call, arguments);
+        arguments = [.. arguments.Select((argument, index) => call.IsWithinGroup
             ? translation.Coerce(argument, SqlType.Float8, call.Name)
-            : translation.Settled(argument))];
+            : translation.ResolveUnknown(argument))];
         if (call.Name == "string_agg")
             arguments = [.. arguments.Select(translation.Unpadded)];
         Typed? bound = (call.Name, arguments) switch
         {
-            ("count", []) => new Typed(Of("count"), SqlType.Int8),
+            ("count", []) => new Typed(CallSql("count"), SqlType.Int8),
             (_, [var value]) when ResultOf(call.Name, value.Type) is { } type =>
                 Combined(call.Name, value.Type, type, (part, result) =>
-                    Of(FunctionOf(part, result, isWindow: call.Over is not null), value)),
-            ("bool_and" or "every" or "bool_or", [{ Type.Family: Family.Boolean } truth]) =>
-                new Typed(Of(call.Name == "bool_or" ? "max" : "min", truth), SqlType.Boolean),
+                    CallSql(FunctionOf(part, result, isWindow: call.Over is not null), value)),
+            ("bool_and" or "every" or "bool_or", [{ Type.Family: Family.Boolean } flag]) =>
+                new Typed(CallSql(call.Name == "bool_or" ? "max" : "min", flag), SqlType.Boolean),
             ("string_agg", [{ Type.Family: Family.Text } text, { Type.Family: Family.Text } separator]) => !call.IsDistinct
-                ? new Typed(Of("group_concat", text, separator), SqlType.Text)
-                : Gathered("joined", SqlType.Text,
-                    static (items, given) => items.Any(static item => item is not null)
-                    ? TextFunctions.Joined((string?)given[1] ?? "", items.Cast<string?>()) : null,
-                    Of("json_group_array", text), separator.Sql),
+                ? new Typed(CallSql("group_concat", text, separator), SqlType.Text)
+                : FromArray("joined", SqlType.Text,
+                    static (items, args) => items.Any(static item => item is not null)
+                    ? TextFunctions.Joined((string?)args[1] ?? "", items.Cast<string?>()) : null,
+                    CallSql("json_group_array", text), separator.Sql),
             ("percentile_cont" or "percentile_disc", [var fraction]) when keys is [var key]
                 && (call.Name == "percentile_cont") is var isContinuous
                 && (key.Type.IsNumber || !isContinuous) =>
-                Gathered(call.Name, isContinuous ? SqlType.Float8 : key.Type,
-                    (items, given) =>
-                        given[1] is { } share ? Statistics.Percentile(items, Numbers.Real(share), isContinuous) : null,
-                    Of("json_group_array", key), fraction.Sql),
-            (_, [var value]) => OfAll(call, value.Type, Of("json_group_array", value)),
+                FromArray(call.Name, isContinuous ? SqlType.Float8 : key.Type,
+                    (items, args) =>
+                        args[1] is { } share ? Statistics.Percentile(items, Numbers.Real(share), isContinuous) : null,
+                    CallSql("json_group_array", key), fraction.Sql),
+            (_, [var value]) => BindCollecting(call, value.Type, CallSql("json_group_array", value)),
             _ => null,
         };
-        return bound ?? throw CallBinder.Missing(call, arguments);
+        return bound ?? throw CallBinder.NoSuchFunction(call, arguments);
     }
 
-    private Typed? OfAll(Call call, SqlType type, string array) => call.Name switch
+    private Typed? BindCollecting(Call call, SqlType type, string array) => call.Name switch
     {
         "array_agg" => new Typed($"nullif({array}, '[]')", ExpressionBinder.ArrayTypeOf(type, call.At)),
-        "json_agg" or "jsonb_agg" when JsonSeparator(call, type) is var separator => Gathered(
+        "json_agg" or "jsonb_agg" when JsonSeparator(call, type) is var separator => FromArray(
             $"json {separator.Length} {Translation.KeyOf(type)}", SqlType.Named(call.Name[..^4]),
-            (items, _) => items.Length == 0 ? null : $"[{string.Concat(items.Select((item, place) =>
-                (place == 0 ? "" : item is null ? ", " : separator) + JsonValues.Of(item, type)))}]",
+            (items, _) => items.Length == 0 ? null : $"[{string.Concat(items.Select((item, index) =>
+                (index == 0 ? "" : item is null ? ", " : separator) + JsonValues.Of(item, type)))}]",
             array),
-        ['v', ..] or ['s', 't', 'd', ..] when type.IsNumber && call.Name is var name => Gathered(
+        ['v', ..] or ['s', 't', 'd', ..] when type.IsNumber && call.Name is var name => FromArray(
             $"{name} {type.Family}", type.Family == Family.Real ? SqlType.Float8 : SqlType.Numeric,
             (items, _) => Statistics.Spread(name, items, type), array),
         _ => null,
@@ -193,23 +193,23 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
     private string JsonSeparator(Call call, SqlType type) =>
         type.Family == Family.Array || (call.Arguments is [ColumnName name] && !scope.Has(name)) ? ", \n " : ", ";
 
-    private Typed Gathered(string key, SqlType type, Func<object?[], object?[], object?> finish, params string[] arguments) =>
-        new(translation.Call(key, given => finish(Arrays.Read((string)given[0]!), given), arguments), type);
+    private Typed FromArray(string key, SqlType type, Func<object?[], object?[], object?> finish, params string[] arguments) =>
+        new(translation.Call(key, args => finish(Arrays.Read((string)args[0]!), args), arguments), type);
 
-    private Typed? OfWindow(Call call, Typed[] arguments, Func<string, Typed[], string> of)
+    private Typed? BindWindowFunction(Call call, Typed[] arguments, Func<string, Typed[], string> callSql)
     {
-        Typed Place(int place) => translation.Coerce(arguments[place], SqlType.Int4, call.Name);
+        Typed IntArgument(int index) => translation.Coerce(arguments[index], SqlType.Int4, call.Name);
         return (call.Name, arguments.Length) switch
         {
-            ("row_number" or "rank" or "dense_rank", 0) => new Typed(of(call.Name, []), SqlType.Int8),
-            ("percent_rank" or "cume_dist", 0) => new Typed(of(call.Name, []), SqlType.Float8),
-            ("ntile", 1) => new Typed(of(call.Name, [Place(0)]), SqlType.Int4),
-            ("first_value" or "last_value" or "lag" or "lead", 1) when translation.Settled(arguments[0]) is var value =>
-                new Typed(of(call.Name, [value]), value.Type),
-            ("nth_value" or "lag" or "lead", 2) when translation.Settled(arguments[0]) is var value => new Typed(of(call.Name, [value, Place(1)]), value.Type),
+            ("row_number" or "rank" or "dense_rank", 0) => new Typed(callSql(call.Name, []), SqlType.Int8),
+            ("percent_rank" or "cume_dist", 0) => new Typed(callSql(call.Name, []), SqlType.Float8),
+            ("ntile", 1) => new Typed(callSql(call.Name, [IntArgument(0)]), SqlType.Int4),
+            ("first_value" or "last_value" or "lag" or "lead", 1) when translation.ResolveUnknown(arguments[0]) is var value =>
+                new Typed(callSql(call.Name, [value]), value.Type),
+            ("nth_value" or "lag" or "lead", 2) when translation.ResolveUnknown(arguments[0]) is var value => new Typed(callSql(call.Name, [value, IntArgument(1)]), value.Type),
             ("lag" or "lead", 3)
                 when translation.Unify([arguments[0], arguments[2]], call.Name) is [var value, var otherwise] =>
-                new Typed(of(call.Name, [value, Place(1), otherwise]), value.Type),
+                new Typed(callSql(call.Name, [value, IntArgument(1), otherwise]), value.Type),
             _ => null,
         };
     }

@@ -14,11 +14,11 @@ internal sealed record BoundQuery(string Sql, IReadOnlyList<(string Name, Typed 
     /// <summary>For each column, the table column that it shows unchanged, if any. May be empty.</summary>
     public IReadOnlyList<Attribute?> Origins { get; init; } = [];
 
-    public static string List(IEnumerable<string> columns) => string.Join(", ", columns.Select(static (sql, place) => $"{sql} AS c{place}"));
+    public static string List(IEnumerable<string> columns) => string.Join(", ", columns.Select(static (sql, index) => $"{sql} AS c{index}"));
 
     /// <summary>Returns a reference to a result column, for use in an enclosing query.</summary>
-    public Typed Column(int place) => new($"c{place}", Columns[place].Value.Type, Columns[place].Value.At)
+    public Typed Column(int index) => new($"c{index}", Columns[index].Value.Type, Columns[index].Value.At)
     {
-        Parameter = Columns[place].Value.Parameter
+        Parameter = Columns[index].Value.Parameter
     };
 }

@@ -18,7 +18,7 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
     /// <summary>
     /// Whether the function is stable: within one statement, its result depends only on its arguments.
     /// </summary>
-    public static bool IsSteady(Call call) => call.Over is null
+    public static bool IsStable(Call call) => call.Over is null
         && (call.Name is "coalesce" || (Scalars.Contains(call.Name)
         && Scalars[call.Name].All(static function => !function.IsVolatile && !function.ReturnsRows)));
 
@@ -44,11 +44,11 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
         if (types is null)
             return null;
         string sql = translation.Call(function, [.. arguments.Zip(types, translation.Convert)]);
-        return new Typed(sql, Refined(name, function.ResultFor(types), arguments));
+        return new Typed(sql, RefineType(name, function.ResultFor(types), arguments));
     }
 
-    public static SqlException Missing(Call call, IEnumerable<Typed> arguments) =>
-        new(SqlState.NoFunction, $"function {call.Name}({string.Join(", ", arguments.Select(static argument => argument.Type.Title))}) does not exist", call.At)
+    public static SqlException NoSuchFunction(Call call, IEnumerable<Typed> arguments) =>
+        new(SqlState.NoFunction, $"function {call.Name}({string.Join(", ", arguments.Select(static argument => argument.Type.DisplayName))}) does not exist", call.At)
         {
             Hint = Scalars.Contains(call.Name)
                 ? "Available signatures: " + string.Join(" and ", Scalars[call.Name].Select(function =>
@@ -65,7 +65,7 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
         if (ReturnsPairs(call))
             throw SqlException.NotSupported($"{call.Name} outside FROM", call.At,
                 "Move the function to the FROM clause.");
-        Typed value = Plain(call);
+        Typed value = BindValue(call);
         if (!ReturnsRows(call))
             return value;
         if (scope.Clause is not null)
@@ -78,24 +78,24 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
     /// <summary>
     /// Binds a call as a single value. For a set-returning function, that value is the array of its rows.
     /// </summary>
-    public Typed Plain(Call call)
+    public Typed BindValue(Call call)
     {
         Typed[] arguments = expressions.ArgumentsOf(call);
         return (call.Name, arguments) switch
         {
-            ("coalesce", [_, ..]) => Chosen(call, arguments, static all =>
+            ("coalesce", [_, ..]) => BindUnified(call, arguments, static all =>
                 $"coalesce({string.Join(", ", all.Select(static value => value.Sql))}, NULL)"),
             ("nullif", [var first, var second]) => NullIf(first, second, call.At),
             ("greatest" or "least", [_, ..]) =>
-                Chosen(call, arguments, all => Extreme(call.Name == "greatest" ? 1 : -1, all)),
+                BindUnified(call, arguments, all => GreatestOrLeast(call.Name == "greatest" ? 1 : -1, all)),
             ("mod", [var dividend, var divisor]) => new Operators(translation).Apply("%", dividend, divisor, call.At),
-            ("pg_typeof", [var any]) => translation.Constant(any.Type.Title, SqlType.Text),
-            _ => TryCall(translation, call.Name, arguments) ?? throw Missing(call, arguments),
+            ("pg_typeof", [var any]) => translation.Constant(any.Type.DisplayName, SqlType.Text),
+            _ => TryCall(translation, call.Name, arguments) ?? throw NoSuchFunction(call, arguments),
         };
     }
 
     /// <summary>Adjusts the result type in the cases that a function signature cannot express.</summary>
-    private static SqlType Refined(string name, SqlType type, Typed[] arguments) => name switch
+    private static SqlType RefineType(string name, SqlType type, Typed[] arguments) => name switch
     {
         "timezone" => type.Oid == SqlType.Timestamp.Oid ? SqlType.TimestampTz : SqlType.Timestamp,
         "generate_series" when type.Element!.Family == Family.Integer =>
@@ -105,7 +105,7 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
         _ => type,
     };
 
-    private string Extreme(int sign, Typed[] all)
+    private string GreatestOrLeast(int sign, Typed[] all)
     {
         var order = ValueOrder.Of(all[0].Type);
         object? Better(object? best, object value) =>
@@ -130,7 +130,7 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
             : value;
     }
 
-    private Typed Chosen(Call call, Typed[] arguments, Func<Typed[], string> sql)
+    private Typed BindUnified(Call call, Typed[] arguments, Func<Typed[], string> sql)
     {
         Typed[] all = translation.Unify(arguments, call.Name.ToUpperInvariant());
         return new Typed(sql(all), all[0].Type);

@@ -25,9 +25,9 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
     /// <summary>Returns the columns that a statement lists, or else all visible columns.</summary>
     public static TableColumn[] ColumnsOf(Table table, IEnumerable<string>? names, int at)
     {
-        TableColumn[] columns = [.. names?.Select(name => table.Find(name, at)) ?? table.Shown];
-        return columns.CountBy(static column => column.Name).FirstOrDefault(static named => named.Value > 1).Key is { } twice
-            ? throw new SqlException(SqlState.DuplicateColumn, $"column {SqlException.Quote(twice)} specified more than once", at)
+        TableColumn[] columns = [.. names?.Select(name => table.Find(name, at)) ?? table.VisibleColumns];
+        return columns.CountBy(static column => column.Name).FirstOrDefault(static named => named.Value > 1).Key is { } duplicate
+            ? throw new SqlException(SqlState.DuplicateColumn, $"column {SqlException.Quote(duplicate)} specified more than once", at)
             : columns;
     }
 
@@ -49,24 +49,24 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
             At = -1
         };
 
-    public BoundChange Insertion(Insert insert)
+    public BoundChange BindInsert(Insert insert)
     {
         int at = insert.Target.At;
         TableColumn[] columns = insert.Rows is null ? [] : ColumnsOf(table, insert.Columns, at);
-        TableColumn ColumnAt(int place) => place < columns.Length
-            ? columns[place]
+        TableColumn ColumnAt(int index) => index < columns.Length
+            ? columns[index]
             : throw new SqlException(SqlState.Syntax,
             "INSERT has more expressions than target columns", insert.Rows!.At);
         BoundQuery rows = _queries.With(insert.With, null, scope => insert.Rows switch
         {
             null => new BoundQuery("SELECT 1", []),
             { Body: ValueRows values, With: [], Order: [], Limit: null, Offset: null } => _queries.Values(
-                [.. values.Rows.Select(row => row.Select((value, place) => OrDefault(value, ColumnAt(place))).ToArray())],
+                [.. values.Rows.Select(row => row.Select((value, index) => OrDefault(value, ColumnAt(index))).ToArray())],
                 scope,
-                (column, place) => [.. column.Select(value => Assigned(translation, value, ColumnAt(place)))]),
+                (column, index) => [.. column.Select(value => Assigned(translation, value, ColumnAt(index)))]),
             var query => _queries.Bind(query, scope),
         });
-        string[] given = [.. rows.Columns.Select((_, place) => Assigned(translation, rows.Column(place), ColumnAt(place)).Sql)];
+        string[] given = [.. rows.Columns.Select((_, index) => Assigned(translation, rows.Column(index), ColumnAt(index)).Sql)];
         if (insert.Columns?.Length > given.Length)
             throw new SqlException(SqlState.Syntax, "INSERT has more target columns than expressions", at);
         BoundChange defaults = Defaults(translation, table, columns[..given.Length]);
@@ -76,15 +76,15 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
             [.. columns[..given.Length], .. defaults.Columns]);
     }
 
-    public BoundChange Changing(Assignment[] assignments, Source? from, Expression? where) => Changing(assignments, from, where, null);
+    public BoundChange BindModify(Assignment[] assignments, Source? from, Expression? where) => BindModify(assignments, from, where, null);
 
     /// <summary>Binds the ON CONFLICT DO UPDATE action for the rows that already exist.</summary>
     /// <param name="excluded">The reader that the caller fills with the rows proposed for insertion.</param>
     public BoundChange Upsert(OnConflict conflict, TableReader excluded)
     {
-        Expression same = new Binary(conflict.At, "=", new ColumnName(conflict.At, Name, table.Key.Name),
+        Expression keysMatch = new Binary(conflict.At, "=", new ColumnName(conflict.At, Name, table.Key.Name),
             new ColumnName(conflict.At, "excluded", table.Key.Name));
-        return Changing(conflict.Assignments!, null, conflict.Where is null ? same : new Logic(conflict.At, true, [same, conflict.Where]), excluded);
+        return BindModify(conflict.Assignments!, null, conflict.Where is null ? keysMatch : new Logic(conflict.At, true, [keysMatch, conflict.Where]), excluded);
     }
 
     /// <param name="changed">The reader that the caller fills with the modified rows.</param>
@@ -109,13 +109,13 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
             ? column.Type.Bare
             : column.Type)
         : throw new SqlException(SqlState.TypeMismatch,
-            $"column {SqlException.Quote(column.Name)} is of type {column.Type.Title} but expression is of type "
-            + $"{value.Type.Title}", value.At)
+            $"column {SqlException.Quote(column.Name)} is of type {column.Type.DisplayName} but expression is of type "
+            + $"{value.Type.DisplayName}", value.At)
         {
             Hint = "You will need to rewrite or cast the expression."
         };
 
-    private BoundChange Changing(Assignment[] assignments, Source? from, Expression? where, TableReader? excluded)
+    private BoundChange BindModify(Assignment[] assignments, Source? from, Expression? where, TableReader? excluded)
     {
         int at = change.Target.At;
         TableReader target = translation.Session.NewReader(table);
@@ -128,7 +128,7 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
             Relation relation = select.Add(target, Name, at);
             if (excluded is not null)
                 select.Add(excluded, "excluded", at, areNamesQualified: true);
-            select.Add("", () => new Typed(relation.SqlOf(Table.WholeKey), SqlType.Bytes));
+            select.Add("", () => new Typed(relation.SqlOf(Table.FullKey), SqlType.Bytes));
             foreach ((Assignment assignment, TableColumn column) in assignments.Zip(columns))
                 select.Add("", () => select.Expressions.Within("UPDATE", () =>
                     Assigned(translation, select.Expressions.Bind(OrDefault(assignment.Value, column)), column)));

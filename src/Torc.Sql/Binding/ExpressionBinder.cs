@@ -31,25 +31,25 @@ internal sealed class ExpressionBinder
     /// <summary>
     /// Joins operands with an operator as a balanced tree, because SQLite limits the depth of an expression.
     /// </summary>
-    public static string Balanced(ReadOnlySpan<string> operands, string word) =>
+    public static string Balanced(ReadOnlySpan<string> operands, string op) =>
         operands.Length == 1
             ? operands[0]
-            : $"({Balanced(operands[..(operands.Length / 2)], word)} {word} "
-                + $"{Balanced(operands[(operands.Length / 2)..], word)})";
+            : $"({Balanced(operands[..(operands.Length / 2)], op)} {op} "
+                + $"{Balanced(operands[(operands.Length / 2)..], op)})";
 
     public Typed Bind(Expression expression)
     {
-        int loose = _scope.Loose.Count;
+        int ungrouped = _scope.Ungrouped.Count;
         Typed bound = BindNode(expression) with { At = expression.At };
-        _translation.Count(bound.Sql.Length, bound.At);
+        _translation.AddCost(bound.Sql.Length, bound.At);
         if (_scope.VolatileKeys.Count > 0 && _scope.VolatileKeys.TryGetValue(bound.Sql, out string? key))
             bound = bound with { Sql = key };
         if (_scope.Grouped.Count > 0 && _scope.Grouped.Contains(bound.Sql))
-            _scope.Loose.RemoveRange(loose, _scope.Loose.Count - loose);
+            _scope.Ungrouped.RemoveRange(ungrouped, _scope.Ungrouped.Count - ungrouped);
         return bound;
     }
 
-    public Typed Settled(Expression expression) => _translation.Settled(Bind(expression));
+    public Typed BindResolved(Expression expression) => _translation.ResolveUnknown(Bind(expression));
 
     /// <summary>
     /// Binds a call's arguments. The functions that convert a value to JSON also accept a table name, which stands for
@@ -62,7 +62,7 @@ internal sealed class ExpressionBinder
             ? [RowAsJson(table, name.At)]
             : [.. call.Arguments.Select(Bind)];
 
-    public string Condition(Expression expression, string place) => _translation.Coerce(Bind(expression), SqlType.Boolean, place).Sql;
+    public string Condition(Expression expression, string ordinal) => _translation.Coerce(Bind(expression), SqlType.Boolean, ordinal).Sql;
 
     /// <summary>Runs a binding step inside a clause that does not allow aggregates.</summary>
     public T Within<T>(string clause, Func<T> bind)
@@ -104,17 +104,17 @@ internal sealed class ExpressionBinder
             Calls.Bind(new Call(name.At, "current_user")),
         ColumnName name => _scope.Use(name),
         Unary unary => _operators.Apply(unary.Operator, Bind(unary.Operand), unary.At),
-        Binary { Left: RowOf left, Right: RowOf right } binary => Rows(binary, left, right),
+        Binary { Left: RowOf left, Right: RowOf right } binary => CompareRows(binary, left, right),
         Binary binary => _operators.Apply(binary.Operator, Bind(binary.Left), Bind(binary.Right), binary.At),
         Logic logic => Logical([.. logic.Operands.Select(operand => Condition(operand, logic.IsAnd ? "AND" : "OR"))], logic.IsAnd),
         InList { Operand: RowOf } list => Logical([.. list.Items.Select(item => Bind(new Binary(list.At, "=", list.Operand, item)).Sql)], isAnd: false),
         InList list => In(list),
         Quantified quantified => Quantify(quantified),
-        Subquery subquery => Inner(subquery),
-        Case branches => Choose(branches),
-        Cast cast => Converted(cast),
-        ArrayOf array => Items([.. array.Items.Select(Bind)]),
-        Subscript subscript => Item(Bind(subscript.Operand), subscript.Index),
+        Subquery subquery => BindSubquery(subquery),
+        Case branches => BindCase(branches),
+        Cast cast => BindCast(cast),
+        ArrayOf array => BindArray([.. array.Items.Select(Bind)]),
+        Subscript subscript => BindSubscript(Bind(subscript.Operand), subscript.Index),
         Call call => Calls.Bind(call),
         DefaultValue => throw new SqlException(SqlState.Syntax, "DEFAULT is not allowed in this context", expression.At),
         _ => throw SqlException.NotSupported("a whole row as a value", expression.At,
@@ -129,11 +129,11 @@ internal sealed class ExpressionBinder
     private Typed Constant(Literal literal)
     {
         if (literal.Kind != LiteralKind.Number)
-            return literal.Kind == LiteralKind.Truth
+            return literal.Kind == LiteralKind.Boolean
                 ? _translation.Constant(literal.Text == "true" ? 1L : 0L, SqlType.Boolean)
                 : _translation.Constant(literal.Kind == LiteralKind.Text ? literal.Text : null, SqlType.Unknown);
-        if (long.TryParse(literal.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long whole))
-            return _translation.Constant(whole, whole == (int)whole ? SqlType.Int4 : SqlType.Int8);
+        if (long.TryParse(literal.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long integer))
+            return _translation.Constant(integer, integer == (int)integer ? SqlType.Int4 : SqlType.Int8);
         return _translation.Constant(TextForm.Parse(literal.Text, SqlType.Numeric), SqlType.Numeric);
     }
 
@@ -145,21 +145,21 @@ internal sealed class ExpressionBinder
         Attribute[] columns = [.. table.Attributes.Where(static attribute => !attribute.IsHidden)];
         (string Name, SqlType Type)[] members =
             [.. columns.Select(static column => (JsonValues.Quote(column.Name), column.Type))];
-        string Member(object? value, int place) => $"{members[place].Name}:{JsonValues.Of(value, members[place].Type)}";
+        string Member(object? value, int ordinal) => $"{members[ordinal].Name}:{JsonValues.Of(value, members[ordinal].Type)}";
         string sql = _translation.Call(
             $"row {string.Concat(members.Select(static member => member.Name + Translation.KeyOf(member.Type)))}",
-            given => $"{{{string.Join(',', given.Select(Member))}}}",
+            args => $"{{{string.Join(',', args.Select(Member))}}}",
             columns.Select(column => _scope.Use(column, at).Sql));
         return new Typed(sql, SqlType.Named("json"), at);
     }
 
-    private Typed Rows(Binary binary, RowOf left, RowOf right)
+    private Typed CompareRows(Binary binary, RowOf left, RowOf right)
     {
         if (left.Items.Length != right.Items.Length || !Operators.IsComparison(binary.Operator))
             throw new SqlException(SqlState.Syntax,
                 "a row value can only be compared with a row that has the same number of values", binary.At);
         Typed[][] pairs = [.. left.Items.Zip(right.Items, (one, other) => _operators.Comparable(binary.Operator, [Bind(one), Bind(other)], binary.At))];
-        return new Typed($"(({Side(pairs, 0)}) {Operators.SignOf(binary.Operator)} ({Side(pairs, 1)}))",
+        return new Typed($"(({Side(pairs, 0)}) {Operators.SqliteOperator(binary.Operator)} ({Side(pairs, 1)}))",
             SqlType.Boolean);
     }
 
@@ -184,7 +184,7 @@ internal sealed class ExpressionBinder
         string sql;
         if ((quantified.Operator, quantified.IsAll) is ("=", false) or ("<>", true))
         {
-            Typed[][] pairs = [.. left.Select((value, place) => _operators.Comparable("=", [value, query.Column(place)], quantified.At))];
+            Typed[][] pairs = [.. left.Select((value, ordinal) => _operators.Comparable("=", [value, query.Column(ordinal)], quantified.At))];
             string test = quantified.IsAll ? "NOT IN" : "IN";
             sql = $"(({Side(pairs, 0)}) {test} (SELECT {Side(pairs, 1)} FROM ({query.Sql})))";
         }
@@ -207,7 +207,7 @@ internal sealed class ExpressionBinder
         if (array.Type.Element is not { } element)
             throw new SqlException("42809", "op ANY/ALL (array) requires array on right side", array.At);
         return (new BoundQuery($"SELECT value AS c0 FROM json_each({array.Sql})", [("", new Typed("", element))]),
-            array is { IsKnown: true, Value: not null } ? null : array.Sql);
+            array is { IsConstant: true, Value: not null } ? null : array.Sql);
     }
 
     private BoundQuery Query(Subquery subquery, int? columns)
@@ -217,27 +217,27 @@ internal sealed class ExpressionBinder
             SqlState.Syntax, $"subquery must return {columns} {(columns == 1 ? "column" : "columns")}", subquery.At);
     }
 
-    private Typed Inner(Subquery subquery)
+    private Typed BindSubquery(Subquery subquery)
     {
         BoundQuery query = Query(subquery, subquery.Kind == SubqueryKind.Exists ? null : 1);
         if (subquery.Kind == SubqueryKind.Exists)
             return new Typed($"(EXISTS ({query.Sql}))", SqlType.Boolean);
-        SqlType type = _translation.Settled(query.Column(0)).Type;
+        SqlType type = _translation.ResolveUnknown(query.Column(0)).Type;
         if (subquery.Kind == SubqueryKind.Array)
             return new Typed($"(SELECT json_group_array(c0) FROM ({query.Sql}))", ArrayTypeOf(type, subquery.At));
-        string several = _translation.Call("several", static _ => throw new SqlException(
+        string tooManyRows = _translation.Call("several", static _ => throw new SqlException(
             SqlState.Cardinality, "more than one row returned by a subquery used as an expression"), "count(*)");
-        return new Typed($"(SELECT CASE WHEN count(*) > 1 THEN {several} ELSE max(c0) END FROM (SELECT c0 FROM ({query.Sql}) LIMIT 2))", type);
+        return new Typed($"(SELECT CASE WHEN count(*) > 1 THEN {tooManyRows} ELSE max(c0) END FROM (SELECT c0 FROM ({query.Sql}) LIMIT 2))", type);
     }
 
     public static SqlType ArrayTypeOf(SqlType element, int at) => element.Family is Family.Array or Family.Bytes
-        ? throw SqlException.NotSupported($"an array of {element.Title}", at)
+        ? throw SqlException.NotSupported($"an array of {element.DisplayName}", at)
         : element.Array;
 
-    private Typed Choose(Case branches)
+    private Typed BindCase(Case branches)
     {
         string[] conditions = branches.Operand is null ? ["", .. branches.Branches.Select(branch => Condition(branch.When, "CASE/WHEN"))]
-            : [.. _operators.Comparable("=", [Settled(branches.Operand), .. branches.Branches.Select(branch =>
+            : [.. _operators.Comparable("=", [BindResolved(branches.Operand), .. branches.Branches.Select(branch =>
                 Bind(branch.When))], branches.At).Select(static value => value.Collated)];
         Typed[] results = _translation.Unify(
             [Bind(branches.Else ?? new Literal(branches.At, LiteralKind.Null)),
@@ -248,7 +248,7 @@ internal sealed class ExpressionBinder
             results[0].Type);
     }
 
-    private Typed Converted(Cast cast)
+    private Typed BindCast(Cast cast)
     {
         SqlType type = cast.Type switch
         {
@@ -256,35 +256,35 @@ internal sealed class ExpressionBinder
             _ => SqlType.Of(cast.Type),
         };
         Typed value = cast.Operand is ArrayOf array && type.Element is { } element
-            ? Items([.. array.Items.Select(item => Converted(Bind(item), element, cast.At))], element)
+            ? BindArray([.. array.Items.Select(item => BindCast(Bind(item), element, cast.At))], element)
             : Bind(cast.Operand);
-        return Converted(value, type, cast.At);
+        return BindCast(value, type, cast.At);
     }
 
-    private Typed Converted(Typed value, SqlType type, int at) =>
+    private Typed BindCast(Typed value, SqlType type, int at) =>
         Casts.IsPossible(value.Type, type)
             ? _translation.Convert(value, type)
-            : throw new SqlException(SqlState.CannotCast, $"cannot cast type {value.Type.Title} to {type.Title}", at);
+            : throw new SqlException(SqlState.CannotCast, $"cannot cast type {value.Type.DisplayName} to {type.DisplayName}", at);
 
-    private Typed Items(Typed[] items, SqlType? element = null)
+    private Typed BindArray(Typed[] items, SqlType? element = null)
     {
         items = _translation.Unify(items, "ARRAY");
         SqlType type = ArrayTypeOf(element ?? items.FirstOrDefault()?.Type ?? SqlType.Text, items.FirstOrDefault()?.At ?? -1);
-        return Array.TrueForAll(items, static item => item.IsKnown)
+        return Array.TrueForAll(items, static item => item.IsConstant)
             ? _translation.Constant(Arrays.Write(items.Select(static item => item.Value)), type)
             : new Typed(_translation.Call("array", Arrays.Write, items.Select(static item => item.Sql)), type);
     }
 
-    private Typed Item(Typed array, Expression index) => Item(array,
+    private Typed BindSubscript(Typed array, Expression index) => BindSubscript(array,
         Bind(array.Type.IsVector ? new Binary(index.At, "+", index, new Literal(-1, LiteralKind.Number, "1")) : index));
 
-    private Typed Item(Typed array, Typed index) => array.Type.Element is not { } element
-        ? throw new SqlException(SqlState.TypeMismatch, $"cannot subscript type {array.Type.Title}", array.At)
+    private Typed BindSubscript(Typed array, Typed index) => array.Type.Element is not { } element
+        ? throw new SqlException(SqlState.TypeMismatch, $"cannot subscript type {array.Type.DisplayName}", array.At)
         {
             Hint = "For JSON, use -> or ->>.",
         }
         : new Typed(_translation.Call("item",
-            static given => given is [string items, long place]
-            ? Arrays.Read(items).ElementAtOrDefault((int)Math.Max(place - 1, -1)) : null,
+            static args => args is [string items, long ordinal]
+            ? Arrays.Read(items).ElementAtOrDefault((int)Math.Max(ordinal - 1, -1)) : null,
             array.Sql, _translation.Coerce(index, SqlType.Int4, "a subscript").Sql), element);
 }

@@ -14,12 +14,12 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
     /// <summary>
     /// Makes SQLite materialize a subquery, so that its rows have the row IDs that a RIGHT or FULL JOIN needs.
     /// </summary>
-    private const string Stored = " LIMIT -1";
+    private const string Materialize = " LIMIT -1";
 
     /// <summary>Adds a source to the scope's relations, and returns a function that generates its SQL.</summary>
     public Func<string> Add(Source source)
     {
-        (Func<string> sql, List<Attribute> attributes) = Bind(source, isKept: false);
+        (Func<string> sql, List<Attribute> attributes) = Bind(source, needsRowIds: false);
         scope.Attributes = [.. scope.Attributes, .. attributes];
         return sql;
     }
@@ -27,54 +27,54 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
     /// <summary>Adds a stored table for which the caller has already created a reader.</summary>
     public Func<string> Add(TableReader reader, string name, int at, bool areNamesQualified = false)
     {
-        (Func<string> sql, List<Attribute> attributes) = Of(reader, new Alias(name), at, isKept: false);
+        (Func<string> sql, List<Attribute> attributes) = BindTable(reader, new Alias(name), at, needsRowIds: false);
         scope.Attributes = [.. scope.Attributes, .. areNamesQualified ? [] : attributes];
         return sql;
     }
 
-    /// <param name="isKept">
+    /// <param name="needsRowIds">
     /// Whether the source is the right side of a RIGHT or FULL JOIN, whose matched rows SQLite has to track.
     /// </param>
-    private (Func<string>, List<Attribute>) Bind(Source source, bool isKept)
+    private (Func<string>, List<Attribute>) Bind(Source source, bool needsRowIds)
     {
         string alias = translation.NewName();
         switch (source)
         {
             case Join join:
-                return Joined(join);
+                return BindJoin(join);
             case QuerySource inner:
-                BoundQuery query = translation.Once(() => new QueryBinder(translation).Bind(inner.Query, scope.Outer));
+                BoundQuery query = translation.BindUnflattened(() => new QueryBinder(translation).Bind(inner.Query, scope.Outer));
                 return Derived($"({query.Sql})", alias, inner.Alias ?? new Alias(alias), ColumnsOf(query), source.At);
-            case FunctionSource { Call: { Name: "pg_get_keywords", Arguments: [] }, IsNumbered: false } keywords:
-                return Of(CatalogTables.Keywords, keywords.Alias, alias, source.At, isKept);
+            case FunctionSource { Call: { Name: "pg_get_keywords", Arguments: [] }, WithOrdinality: false } keywords:
+                return BindTable(CatalogTables.Keywords, keywords.Alias, alias, source.At, needsRowIds);
             case FunctionSource function:
-                return Called(function, alias);
+                return BindFunction(function, alias);
             case NamedSource { Table: { Schema: null } name } named when scope.FindCommonTable(name.Name) is { } common:
-                translation.Count(common.Work, source.At);
+                translation.AddCost(common.Cost, source.At);
                 return Derived(common.Alias, alias, named.Alias ?? new Alias(name.Name), ColumnsOf(common.Query), source.At);
             case NamedSource named when CatalogTables.Find(named.Table.Schema, named.Table.Name) is { } catalog:
-                return Of(catalog, named.Alias, alias, source.At, isKept);
+                return BindTable(catalog, named.Alias, alias, source.At, needsRowIds);
             default:
                 var table = (NamedSource)source;
-                return Of(translation.Session.NewReader(translation.Session.FindSource(table.Table)),
-                    table.Alias ?? new Alias(table.Table.Name), source.At, isKept);
+                return BindTable(translation.Session.NewReader(translation.Session.FindSource(table.Table)),
+                    table.Alias ?? new Alias(table.Table.Name), source.At, needsRowIds);
         }
     }
 
     private IEnumerable<(string, SqlType, string)> ColumnsOf(BoundQuery query) =>
-        query.Columns.Select((column, place) =>
-        (column.Name, translation.Settled(query.Column(place)).Type, $"c{place}"));
+        query.Columns.Select((column, index) =>
+        (column.Name, translation.ResolveUnknown(query.Column(index)).Type, $"c{index}"));
 
-    private Func<string> Lent(JoinedRows rows, string alias, bool isKept) => () => isKept
-        ? $"(SELECT * FROM {translation.Lend(rows)}{Stored}) AS {alias}"
-        : $"{translation.Lend(rows)} AS {alias}";
+    private Func<string> VirtualTableSql(JoinedRows rows, string alias, bool needsRowIds) => () => needsRowIds
+        ? $"(SELECT * FROM {translation.AttachTable(rows)}{Materialize}) AS {alias}"
+        : $"{translation.AttachTable(rows)} AS {alias}";
 
-    private (Func<string>, List<Attribute>) Of(TableReader reader, Alias name, int at, bool isKept)
+    private (Func<string>, List<Attribute>) BindTable(TableReader reader, Alias name, int at, bool needsRowIds)
     {
         var relation = new Relation(name.Name, translation.NewName(), reader);
         JoinedRows rows = translation.Join(reader);
         translation.Readers.Add((name.Name, reader, rows));
-        return (Lent(rows, relation.Alias, isKept), Register(relation, name, at, reader.Table.Columns.OrderBy(static column => column.IsHidden)
+        return (VirtualTableSql(rows, relation.Alias, needsRowIds), Register(relation, name, at, reader.Table.Columns.OrderBy(static column => column.IsHidden)
             .Select(column => new Attribute(column.Name, TypeOf(column), () => SqlOf(column))
             { IsHidden = column.IsHidden, Relation = relation, Column = column })));
 
@@ -88,11 +88,11 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
                 : column.Type;
     }
 
-    private (Func<string>, List<Attribute>) Of(CatalogTable catalog, Alias? name, string alias, int at, bool isKept)
+    private (Func<string>, List<Attribute>) BindTable(CatalogTable catalog, Alias? name, string alias, int at, bool needsRowIds)
     {
         JoinedRows rows = translation.Join(catalog.Open(translation.Session));
-        var columns = catalog.Columns.Select(static (column, place) => (column.Name, column.Type, $"c{place}"));
-        return (Lent(rows, alias, isKept), Derived("", alias, name ?? new Alias(catalog.Name), columns, at).Item2);
+        var columns = catalog.Columns.Select(static (column, index) => (column.Name, column.Type, $"c{index}"));
+        return (VirtualTableSql(rows, alias, needsRowIds), Derived("", alias, name ?? new Alias(catalog.Name), columns, at).Item2);
     }
 
     private (Func<string>, List<Attribute>) Derived(
@@ -100,41 +100,41 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         (() => $"{sql} AS {alias}", Register(new Relation(name.Name, alias), name, at,
             columns.Select(column => new Attribute(column.Name, column.Type, () => $"({alias}.{column.Sql})"))));
 
-    private (Func<string>, List<Attribute>) Called(FunctionSource function, string alias)
+    private (Func<string>, List<Attribute>) BindFunction(FunctionSource function, string alias)
     {
-        Typed value = expressions.Within("FROM", () => translation.Settled(expressions.Calls.Plain(function.Call)));
+        Typed value = expressions.Within("FROM", () => translation.ResolveUnknown(expressions.Calls.BindValue(function.Call)));
         Alias name = function.Alias ?? new Alias(function.Call.Name);
         if (CallBinder.ReturnsPairs(function.Call))
-            return Pairs(function, value, name, alias);
+            return BindKeyValueRows(function, value, name, alias);
         bool hasRows = CallBinder.ReturnsRows(function.Call);
         (string, SqlType, string) item =
             (function.Call.Name.Contains("_elements", StringComparison.Ordinal) ? "value" : name.Name,
             hasRows ? value.Type.Element! : value.Type, "value");
         (Func<string> sql, List<Attribute> attributes) = Derived(
             $"json_each({(hasRows ? value.Sql : translation.Call("array", Arrays.Write, value.Sql))})", alias, name,
-            function.IsNumbered ? [item, ("ordinality", SqlType.Int8, "key + 1")] : [item], function.At);
+            function.WithOrdinality ? [item, ("ordinality", SqlType.Int8, "key + 1")] : [item], function.At);
         // A function's table alias also refers to its only column.
         if (attributes[0].Name != name.Name && attributes.Count == 1)
             attributes.Add(attributes[0] with { Name = name.Name, IsHidden = true });
         return (sql, attributes);
     }
 
-    private (Func<string>, List<Attribute>) Pairs(FunctionSource function, Typed rows, Alias name, string alias)
+    private (Func<string>, List<Attribute>) BindKeyValueRows(FunctionSource function, Typed rows, Alias name, string alias)
     {
         (string, SqlType, string)[] columns =
         [
             ("key", SqlType.Text, "value ->> 0"), ("value", rows.Type.Element!, "value ->> 1"),
             ("ordinality", SqlType.Int8, "key + 1"),
         ];
-        return Derived($"json_each({rows.Sql})", alias, name, columns[..(function.IsNumbered ? 3 : 2)], function.At);
+        return Derived($"json_each({rows.Sql})", alias, name, columns[..(function.WithOrdinality ? 3 : 2)], function.At);
     }
 
     private List<Attribute> Register(Relation relation, Alias name, int at, IEnumerable<Attribute> attributes)
     {
         if (scope.Relations.Exists(other => other.Name == relation.Name))
             throw new SqlException(SqlState.DuplicateAlias, $"table name {SqlException.Quote(relation.Name)} specified more than once", at);
-        relation.Attributes.AddRange(attributes.Select((attribute, place) =>
-            name.Columns?.ElementAtOrDefault(place) is { } other ? attribute with { Name = other } : attribute));
+        relation.Attributes.AddRange(attributes.Select((attribute, index) =>
+            name.Columns?.ElementAtOrDefault(index) is { } other ? attribute with { Name = other } : attribute));
         if (name.Columns?.Length > relation.Attributes.Count(static attribute => !attribute.IsHidden))
             throw new SqlException(SqlState.BadReference,
                 $"table {SqlException.Quote(relation.Name)} has fewer columns than specified", at);
@@ -142,29 +142,29 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         return relation.Attributes;
     }
 
-    private (Func<string>, List<Attribute>) Joined(Join join)
+    private (Func<string>, List<Attribute>) BindJoin(Join join)
     {
         (List<Attribute> outside, int first) = (scope.Attributes, scope.Relations.Count);
-        (Func<string> left, List<Attribute> lefts) = Bind(join.Left, isKept: false);
+        (Func<string> left, List<Attribute> lefts) = Bind(join.Left, needsRowIds: false);
         (scope.Attributes, int middle) = ([.. outside, .. lefts], scope.Relations.Count);
-        (Func<string> right, List<Attribute> rights) = Bind(join.Right, isKept: join.Kind is "right" or "full");
+        (Func<string> right, List<Attribute> rights) = Bind(join.Right, needsRowIds: join.Kind is "right" or "full");
         scope.Attributes = [.. lefts, .. rights];
 
         // ON conditions can be pushed down only to a side whose unmatched rows the join discards.
-        Relation[] narrowed = [.. scope.Relations.Where((_, place) =>
-            place >= first && (join.Kind == "inner" || join.Kind == (place < middle ? "right" : "left")))];
+        Relation[] filterable = [.. scope.Relations.Where((_, index) =>
+            index >= first && (join.Kind == "inner" || join.Kind == (index < middle ? "right" : "left")))];
         List<string> conditions = join.On is null ? [] : expressions.Within("JOIN conditions",
-            () => new Pushdown(translation, scope, expressions).Conditions(join.On, "JOIN/ON", narrowed));
-        List<Attribute> attributes = Merged(join, lefts, rights, conditions);
+            () => new Pushdown(translation, scope, expressions).Conditions(join.On, "JOIN/ON", filterable));
+        List<Attribute> attributes = MergeColumns(join, lefts, rights, conditions);
         scope.Attributes = outside;
-        for (int place = first; place < scope.Relations.Count; place++)
-            scope.Relations[place].IsOptional |= join.Kind == "full" || join.Kind == (place < middle ? "right" : "left");
+        for (int index = first; index < scope.Relations.Count; index++)
+            scope.Relations[index].IsOptional |= join.Kind == "full" || join.Kind == (index < middle ? "right" : "left");
         string on = conditions.Count == 0 ? "1" : ExpressionBinder.Balanced([.. conditions], "AND");
         return (() => $"{left()} {join.Kind} JOIN {(join.Right is Join ? $"({right()})" : right())} ON {on}", attributes);
     }
 
     /// <summary>Returns the columns of a join. The USING columns come first, and appear only once.</summary>
-    private List<Attribute> Merged(Join join, List<Attribute> lefts, List<Attribute> rights, List<string> conditions)
+    private List<Attribute> MergeColumns(Join join, List<Attribute> lefts, List<Attribute> rights, List<string> conditions)
     {
         string[] names = join.IsNatural
             ? [.. lefts.Where(static left => !left.IsHidden).Select(static left => left.Name)

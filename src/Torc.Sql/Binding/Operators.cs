@@ -10,73 +10,73 @@ namespace Torc.Sql.Binding;
 /// </summary>
 internal sealed class Operators(Translation translation)
 {
-    private const string Same = "is not distinct from";
+    private const string NotDistinct = "is not distinct from";
 
-    public static bool IsComparison(string sign) => sign is "=" or "<>" or "<" or "<=" or ">" or ">=" or Same;
+    public static bool IsComparison(string op) => op is "=" or "<>" or "<" or "<=" or ">" or ">=" or NotDistinct;
 
-    public static string SignOf(string comparison) => comparison == Same ? "IS" : comparison;
+    public static string SqliteOperator(string comparison) => comparison == NotDistinct ? "IS" : comparison;
 
     /// <summary>Whether values of these types are compared as <c>char(n)</c>, and not as text.</summary>
     public static bool IgnoresPadding(params SqlType[] types) =>
         types.Any(static type => type.IsPadded) && types.All(static type => type.Oid != SqlType.Text.Oid);
 
     /// <summary>Whether the value, or each of its items, has no declared type and so may be text.</summary>
-    public static bool IsSpelled(SqlType type) => type.Family == Family.Unknown || (type.Element ?? type).MayBeText;
+    public static bool IsUntyped(SqlType type) => type.Family == Family.Unknown || (type.Element ?? type).MayBeText;
 
-    public Typed Apply(string sign, Typed operand, int at)
+    public Typed Apply(string op, Typed operand, int at)
     {
-        if (sign == "is null")
+        if (op == "is null")
             return new Typed($"({operand.Sql} IS NULL)", SqlType.Boolean);
-        if (sign is "not" or "is true" or "is false")
+        if (op is "not" or "is true" or "is false")
         {
-            string truth = translation.Coerce(operand, SqlType.Boolean, sign.ToUpperInvariant()).Sql;
-            string test = sign == "not" ? $"(NOT {truth})" : $"({truth} IS {(sign == "is true" ? 1 : 0)})";
+            string condition = translation.Coerce(operand, SqlType.Boolean, op.ToUpperInvariant()).Sql;
+            string test = op == "not" ? $"(NOT {condition})" : $"({condition} IS {(op == "is true" ? 1 : 0)})";
             return new Typed(test, SqlType.Boolean);
         }
         operand = operand.Type.Family == Family.Unknown ? translation.Convert(operand, SqlType.Numeric) : operand;
         SqlType type = operand.Type.Bare;
-        if (sign == "~" ? type.Family != Family.Integer : !type.IsNumber && type.Family != Family.Interval)
-            throw Missing($"{sign} {type.Title}", at);
-        return sign == "-"
+        if (op == "~" ? type.Family != Family.Integer : !type.IsNumber && type.Family != Family.Interval)
+            throw NoSuchOperator($"{op} {type.DisplayName}", at);
+        return op == "-"
             ? translation.Strict($"negate {type.Oid}", type, value => Arithmetic.Negate(value, type), operand)
-            : new Typed($"({sign} {operand.Sql})", type);
+            : new Typed($"({op} {operand.Sql})", type);
     }
 
-    public Typed Apply(string sign, Typed left, Typed right, int at)
+    public Typed Apply(string op, Typed left, Typed right, int at)
     {
-        if (IsComparison(sign))
+        if (IsComparison(op))
         {
-            Typed[] sides = Comparable(sign, [left, right], at);
-            return new Typed($"({sides[0].Collated} {SignOf(sign)} {sides[1].Collated})", SqlType.Boolean);
+            Typed[] sides = Comparable(op, [left, right], at);
+            return new Typed($"({sides[0].Collated} {SqliteOperator(op)} {sides[1].Collated})", SqlType.Boolean);
         }
-        if (sign is "!~~" or "!~~*" or "!~" or "!~*")
-            return Apply("not", Apply(sign[1..], left, right, at), at);
-        Typed? result = sign switch
+        if (op is "!~~" or "!~~*" or "!~" or "!~*")
+            return Apply("not", Apply(op[1..], left, right, at), at);
+        Typed? result = op switch
         {
             "+" or "-" or "*" or "/" or "%" or "&" or "|" or "<<" or ">>" when left.Type.Family != Family.Json =>
-                Computed(sign, Typing(sign, left, right.Type), Typing(sign, right, left.Type)),
+                ApplyArithmetic(op, InferType(op, left, right.Type), InferType(op, right, left.Type)),
             "||" when !IsComposite(left.Type) && !IsComposite(right.Type) => Concatenated(left, right),
-            "||" or "@>" or "<@" or "&&" => CallBinder.TryCall(translation, sign, [
-                IsComposite(right.Type) ? Typing(sign, left, right.Type) : left,
-                IsComposite(left.Type) ? Typing(sign, right, left.Type) : right]),
-            "~~" or "~~*" or "~" or "~*" => CallBinder.TryCall(translation, sign, [Padded(left), right]),
-            _ => CallBinder.TryCall(translation, sign, [left, right]),
+            "||" or "@>" or "<@" or "&&" => CallBinder.TryCall(translation, op, [
+                IsComposite(right.Type) ? InferType(op, left, right.Type) : left,
+                IsComposite(left.Type) ? InferType(op, right, left.Type) : right]),
+            "~~" or "~~*" or "~" or "~*" => CallBinder.TryCall(translation, op, [Padded(left), right]),
+            _ => CallBinder.TryCall(translation, op, [left, right]),
         };
-        return result ?? throw Missing($"{left.Type.Title} {sign} {right.Type.Title}", at);
+        return result ?? throw NoSuchOperator($"{left.Type.DisplayName} {op} {right.Type.DisplayName}", at);
     }
 
     /// <summary>Converts values so that SQLite can compare their <see cref="Typed.Collated"/> forms.</summary>
     /// <param name="isList">The values are those of IN, which PostgreSQL compares as real instead of as float8.</param>
-    public Typed[] Comparable(string sign, Typed[] all, int at, bool isList = false)
+    public Typed[] Comparable(string op, Typed[] all, int at, bool isList = false)
     {
         SqlType[] types = [.. all.Select(static value => value.Type)];
         bool IsMismatch(SqlType type) => types[0].Family == Family.Unknown || Casts.Common([types[0], type]) is null;
         SqlType common = Casts.Common(types)?.Bare
-            ?? throw Missing($"{types[0].Title} {sign} {types.Skip(1).Last(IsMismatch).Title}", at);
+            ?? throw NoSuchOperator($"{types[0].DisplayName} {op} {types.Skip(1).Last(IsMismatch).DisplayName}", at);
         if (IgnoresPadding(types))
             return [.. all.Select(value => translation.Unpadded(translation.Convert(value, SqlType.Character)))];
-        if (sign is "=" or "<>" or Same && common.Family == Family.Numeric
-            && IsSpelled(types[0]) && types.Skip(1).Any(IsSpelled))
+        if (op is "=" or "<>" or NotDistinct && common.Family == Family.Numeric
+            && IsUntyped(types[0]) && types.Skip(1).Any(IsUntyped))
         {
             return [.. all.Select(value => translation.Convert(value, SqlType.GuessedNumeric).AsKey)];
         }
@@ -94,21 +94,21 @@ internal sealed class Operators(Translation translation)
 
     private static bool IsComposite(SqlType type) => type.Family is Family.Json or Family.Array;
 
-    private static SqlException Missing(string operation, int at) =>
+    private static SqlException NoSuchOperator(string operation, int at) =>
         new(SqlState.NoFunction, $"operator does not exist: {operation}", at)
         {
             Hint = "You might need to add explicit type casts.",
         };
 
     /// <summary>Infers the type of an untyped operand from the other operand.</summary>
-    private Typed Typing(string sign, Typed operand, SqlType other) =>
+    private Typed InferType(string op, Typed operand, SqlType other) =>
         operand.Type.Family != Family.Unknown ? operand : translation.Convert(operand, other.Family switch
         {
             Family.Unknown => SqlType.Numeric,
-            Family.Timestamp when sign == "+" || operand.Value is string and not [_, _, _, _, '-', ..] =>
+            Family.Timestamp when op == "+" || operand.Value is string and not [_, _, _, _, '-', ..] =>
                 SqlType.Interval,
-            Family.Date when sign == "+" => SqlType.Int4,
-            Family.Interval when sign is "*" or "/" => SqlType.Float8,
+            Family.Date when op == "+" => SqlType.Int4,
+            Family.Interval when op is "*" or "/" => SqlType.Float8,
             _ => other.Bare,
         });
 
@@ -124,52 +124,52 @@ internal sealed class Operators(Translation translation)
                     SqlType.Text)
             : null;
 
-    private Typed? Computed(string sign, Typed left, Typed right)
+    private Typed? ApplyArithmetic(string op, Typed left, Typed right)
     {
         if (!left.Type.IsNumber || !right.Type.IsNumber)
-            return OfTimes(sign, left, right) ?? (sign is "+" or "*" ? OfTimes(sign, right, left) : null);
+            return ApplyTemporal(op, left, right) ?? (op is "+" or "*" ? ApplyTemporal(op, right, left) : null);
         SqlType type = Casts.Common([left.Type, right.Type])!.Bare;
         if (type.Family == Family.Real && left.Type != right.Type)
             type = SqlType.Float8;
-        string plain = $"({left.Sql} {sign} {right.Sql})";
+        string plain = $"({left.Sql} {op} {right.Sql})";
         int size = type == SqlType.Int4 || type == SqlType.Int2 ? type.Size : sizeof(long);
-        Typed Called(SqlType result) => translation.Strict(
-            $"{sign} {result.Oid}", result, (one, other) => Arithmetic.Apply(sign, one, other, result), left, right);
-        return (sign, type.Family) switch
+        Typed CallFunction(SqlType result) => translation.Strict(
+            $"{op} {result.Oid}", result, (one, other) => Arithmetic.Apply(op, one, other, result), left, right);
+        return (op, type.Family) switch
         {
             ("+" or "-" or "*", Family.Integer) => new Typed($"{ExactArithmetic.Fits}({plain}, {size})", type),
             ("/" or "%", Family.Integer) when right.Value is > 0L => new Typed(plain, type),
             ("&" or "|", Family.Integer) => new Typed(plain, type),
-            ("<<" or ">>", Family.Integer) => Called(left.Type),
-            ("+" or "-" or "*" or "/", _) or ("%", not Family.Real) => Called(type),
+            ("<<" or ">>", Family.Integer) => CallFunction(left.Type),
+            ("+" or "-" or "*" or "/", _) or ("%", not Family.Real) => CallFunction(type),
             _ => null,
         };
     }
 
-    private Typed? OfTimes(string sign, Typed left, Typed right)
+    private Typed? ApplyTemporal(string op, Typed left, Typed right)
     {
-        Typed Called(SqlType type, Func<object, object, object> body) =>
-            translation.Strict($"{left.Type.Oid} {sign} {right.Type.Oid}", type, body, left, right);
-        Interval Signed(object interval) => sign == "+" ? Interval.Of(interval) : -Interval.Of(interval);
+        Typed CallFunction(SqlType type, Func<object, object, object> body) =>
+            translation.Strict($"{left.Type.Oid} {op} {right.Type.Oid}", type, body, left, right);
+        Interval Signed(object interval) => op == "+" ? Interval.Of(interval) : -Interval.Of(interval);
         static long Between(object end, object start) => Times.Checked((long)end) - Times.Checked((long)start);
-        return (left.Type.Family, sign, right.Type.Family) switch
+        return (left.Type.Family, op, right.Type.Family) switch
         {
-            (Family.Date, "+" or "-", Family.Integer) => Called(SqlType.Date, (date, days) =>
-                Interval.Checked(0, sign == "+" ? (long)days : -(Int128)(long)days, 0).AddTo((long)date)),
+            (Family.Date, "+" or "-", Family.Integer) => CallFunction(SqlType.Date, (date, days) =>
+                Interval.Checked(0, op == "+" ? (long)days : -(Int128)(long)days, 0).AddTo((long)date)),
             (Family.Date, "-", Family.Date) =>
-                Called(SqlType.Int4, static (end, start) => Between(end, start) / Times.Day),
+                CallFunction(SqlType.Int4, static (end, start) => Between(end, start) / Times.Day),
             (Family.Date or Family.Timestamp, "-", Family.Date or Family.Timestamp) =>
-                Called(SqlType.Interval, static (end, start) => Interval.OfMicros(Between(end, start)).Value),
+                CallFunction(SqlType.Interval, static (end, start) => Interval.OfMicros(Between(end, start)).Value),
             (Family.Interval, "+" or "-", Family.Interval) =>
-                Called(SqlType.Interval, (one, other) => (Interval.Of(one) + Signed(other)).Value),
-            (Family.Date or Family.Timestamp, "+" or "-", Family.Interval) => Called(
+                CallFunction(SqlType.Interval, (one, other) => (Interval.Of(one) + Signed(other)).Value),
+            (Family.Date or Family.Timestamp, "+" or "-", Family.Interval) => CallFunction(
                 left.Type.Family == Family.Date ? SqlType.Timestamp : left.Type.Bare,
                 (time, interval) => Signed(interval).AddTo((long)time)),
             (Family.Interval, "*", _) when right.Type.IsNumber =>
-                Called(SqlType.Interval, static (interval, factor) =>
+                CallFunction(SqlType.Interval, static (interval, factor) =>
                     Interval.Of(interval).Multiply(Numbers.Real(factor)).Value),
             (Family.Interval, "/", _) when right.Type.IsNumber =>
-                Called(SqlType.Interval, static (interval, divisor) =>
+                CallFunction(SqlType.Interval, static (interval, divisor) =>
                     Interval.Of(interval).Divide(Numbers.Real(divisor)).Value),
             _ => null,
         };

@@ -11,22 +11,22 @@ namespace Torc.Sql.Binding;
 /// </summary>
 internal sealed class Pushdown(Translation translation, Scope scope, ExpressionBinder expressions)
 {
-    private const long FirstRowsMax = 100_000;
+    private const long LimitRowsMax = 100_000;
     private const int ConditionsMax = 100, PaddedLengthMax = 64;
 
     /// <summary>
     /// Pushes down as much of a condition as possible, and returns the SQL of the remaining conjuncts.
     /// </summary>
-    /// <param name="narrowed">The relations whose rows may be dropped if the condition is not true.</param>
-    public List<string> Conditions(Expression condition, string place, IReadOnlyList<Relation> narrowed)
+    /// <param name="filterable">The relations whose rows may be dropped if the condition is not true.</param>
+    public List<string> Conditions(Expression condition, string context, IReadOnlyList<Relation> filterable)
     {
-        List<string> OfAll(IEnumerable<Expression> all) => [.. all.SelectMany(one => Conditions(one, "AND", narrowed))];
+        List<string> BindAll(IEnumerable<Expression> all) => [.. all.SelectMany(operand => Conditions(operand, "AND", filterable))];
         return condition switch
         {
-            Logic { IsAnd: true } all => OfAll(all.Operands),
-            Logic any => [expressions.Condition(any, place), .. OfAll(CommonConditions.Of(any))],
-            _ when !translation.IsDescribing && TryHandOver(condition, narrowed) => [],
-            _ => [expressions.Condition(condition, place)],
+            Logic { IsAnd: true } all => BindAll(all.Operands),
+            Logic any => [expressions.Condition(any, context), .. BindAll(CommonConditions.Of(any))],
+            _ when !translation.IsDescribing && TryPushDown(condition, filterable) => [],
+            _ => [expressions.Condition(condition, context)],
         };
     }
 
@@ -36,23 +36,23 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
     /// </summary>
     public string Aggregate(string sql, bool mayGroup)
     {
-        Relation? grouped = mayGroup && !translation.IsDescribing ? ToGroup() : null;
-        string Sum(Summing summing, Attribute? argument)
+        Relation? grouped = mayGroup && !translation.IsDescribing ? RelationToGroup() : null;
+        string Sum(AggregateKind kind, Attribute? argument)
         {
-            List<(Summing, TableColumn?)> sums = grouped!.Reader!.Sums;
-            if (!sums.Contains((summing, argument?.Column)))
-                sums.Add((summing, argument?.Column));
-            return $"{grouped.Alias}.c{grouped.Reader.Shown.Count + sums.IndexOf((summing, argument?.Column))}";
+            List<(AggregateKind, TableColumn?)> sums = grouped!.Reader!.Aggregates;
+            if (!sums.Contains((kind, argument?.Column)))
+                sums.Add((kind, argument?.Column));
+            return $"{grouped.Alias}.c{grouped.Reader.OutputColumns.Count + sums.IndexOf((kind, argument?.Column))}";
         }
-        if (grouped is not null && scope.PartlyAggregates.Count == 0)
-            Sum(Summing.Rows, null);
-        foreach ((string mark, Summing summing, Attribute? argument, SqlType result) in scope.PartlyAggregates)
+        if (grouped is not null && scope.PushdownAggregates.Count == 0)
+            Sum(AggregateKind.Rows, null);
+        foreach ((string placeholder, AggregateKind kind, Attribute? argument, SqlType result) in scope.PushdownAggregates)
         {
-            string? input = grouped is null ? argument?.Sql() : Sum(summing, argument);
+            string? input = grouped is null ? argument?.Sql() : Sum(kind, argument);
             string operand = argument is null ? "" : new Typed(input!, argument.Type).Collated;
-            sql = sql.Replace(mark, grouped is not null && summing <= Summing.Count
+            sql = sql.Replace(placeholder, grouped is not null && kind <= AggregateKind.Count
                 ? $"coalesce(sum({input}), 0)"
-                : $"{AggregateBinder.FunctionOf(summing, result)}({operand})", StringComparison.Ordinal);
+                : $"{AggregateBinder.FunctionOf(kind, result)}({operand})", StringComparison.Ordinal);
         }
         return sql;
     }
@@ -63,12 +63,12 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
     /// <param name="keys">The SQL of the sort keys.</param>
     public void Limit(IReadOnlyList<string> keys, Ordering[] order, long rows)
     {
-        if (scope.Relations is not [{ Reader: { } reader } relation] || rows > FirstRowsMax)
+        if (scope.Relations is not [{ Reader: { } reader } relation] || rows > LimitRowsMax)
             return;
-        int[] places = [.. keys.Select(key => reader.Shown.Select(relation.SqlOf).ToList().IndexOf(key))];
-        if (places.Contains(-1))
+        int[] indexes = [.. keys.Select(key => reader.OutputColumns.Select(relation.SqlOf).ToList().IndexOf(key))];
+        if (indexes.Contains(-1))
             return;
-        reader.Order.AddRange(places.Zip(order, static (place, by) => new RowOrder(place, by.IsDescending, by.AreNullsFirst)));
+        reader.Order.AddRange(indexes.Zip(order, static (index, by) => new RowOrder(index, by.IsDescending, by.AreNullsFirst)));
         reader.Limit = rows;
     }
 
@@ -79,43 +79,43 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
         Unary unary => IsConstant(unary.Operand),
         Binary binary => IsConstant(binary.Left) && IsConstant(binary.Right),
         ArrayOf array => array.Items.All(IsConstant),
-        Call call => CallBinder.IsSteady(call) && call.Arguments.All(IsConstant),
+        Call call => CallBinder.IsStable(call) && call.Arguments.All(IsConstant),
         _ => false,
     };
 
-    private static Comparison? ComparisonOf(string sign, bool isTurned = false) => sign switch
+    private static Comparison? ComparisonOf(string op, bool isSwapped = false) => op switch
     {
         "=" => Comparison.In,
         "<>" => Comparison.NotIn,
-        "<" => isTurned ? Comparison.Greater : Comparison.Less,
-        "<=" => isTurned ? Comparison.GreaterOrEqual : Comparison.LessOrEqual,
-        ">" => isTurned ? Comparison.Less : Comparison.Greater,
-        ">=" => isTurned ? Comparison.LessOrEqual : Comparison.GreaterOrEqual,
+        "<" => isSwapped ? Comparison.Greater : Comparison.Less,
+        "<=" => isSwapped ? Comparison.GreaterOrEqual : Comparison.LessOrEqual,
+        ">" => isSwapped ? Comparison.Less : Comparison.Greater,
+        ">=" => isSwapped ? Comparison.LessOrEqual : Comparison.GreaterOrEqual,
         _ => null,
     };
 
-    private Relation? ToGroup()
+    private Relation? RelationToGroup()
     {
-        Relation[] summed = [.. scope.PartlyAggregates.Select(static aggregate => aggregate.Argument?.Relation).OfType<Relation>().Distinct()];
-        Relation[] fit = [.. (summed.Length == 0 ? scope.Relations : summed.Length == 1 ? [summed[0]] : [])
+        Relation[] summed = [.. scope.PushdownAggregates.Select(static aggregate => aggregate.Argument?.Relation).OfType<Relation>().Distinct()];
+        Relation[] candidates = [.. (summed.Length == 0 ? scope.Relations : summed.Length == 1 ? [summed[0]] : [])
             .Where(static relation => relation is { IsOptional: false, Reader: { Documents: null } reader }
-                && !reader.Shown.Any(static column => column.IsKey))];
-        return scope.HasOtherAggregates || fit.Length == 0 ? null : fit.Length == 1 ? fit[0] : fit.MaxBy(static relation => relation.Reader!.Rows);
+                && !reader.OutputColumns.Any(static column => column.IsKey))];
+        return scope.HasOtherAggregates || candidates.Length == 0 ? null : candidates.Length == 1 ? candidates[0] : candidates.MaxBy(static relation => relation.Reader!.Rows);
     }
 
-    private bool TryHandOver(Expression condition, IReadOnlyList<Relation> narrowed)
+    private bool TryPushDown(Expression condition, IReadOnlyList<Relation> filterable)
     {
         (Expression? operand, Comparison? comparison, Expression[] constants, bool isArray) = condition switch
         {
             Binary { Left: ColumnName } binary => (binary.Left, ComparisonOf(binary.Operator), [binary.Right], false),
-            Binary binary => (binary.Right, ComparisonOf(binary.Operator, isTurned: true), [binary.Left], false),
+            Binary binary => (binary.Right, ComparisonOf(binary.Operator, isSwapped: true), [binary.Left], false),
             InList list => (list.Operand, Comparison.In, list.Items, false),
             Unary { Operator: "not", Operand: InList list } => (list.Operand, Comparison.NotIn, list.Items, false),
             Quantified { Operator: "=", IsAll: false } any => (any.Left, Comparison.In, [any.Right], true),
             Unary { Operator: "is null" } test => (test.Operand, Comparison.IsNull, [], false),
             Unary { Operator: "not", Operand: Unary { Operator: "is null" } test } => (test.Operand, Comparison.IsNotNull, [], false),
-            Unary { Operator: "not" } not => (not.Operand, Comparison.In, [new Literal(not.At, LiteralKind.Truth, "false")], false),
-            _ => ((Expression?)condition, (Comparison?)Comparison.In, (Expression[])[new Literal(condition.At, LiteralKind.Truth, "true")], false),
+            Unary { Operator: "not" } not => (not.Operand, Comparison.In, [new Literal(not.At, LiteralKind.Boolean, "false")], false),
+            _ => ((Expression?)condition, (Comparison?)Comparison.In, (Expression[])[new Literal(condition.At, LiteralKind.Boolean, "true")], false),
         };
         if (operand is not ColumnName name || comparison is null || !constants.All(IsConstant)
             || scope.FindHere(name) is not
@@ -123,7 +123,7 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
                 Relation: { IsOptional: false, Reader.Conditions.Count: < ConditionsMax } relation,
                 Column: { Type.Family: not (Family.Json or Family.Array) } column
             }
-            || !narrowed.Contains(relation) || ValuesOf(column.Type, constants, isArray) is not { } values
+            || !filterable.Contains(relation) || ValuesOf(column.Type, constants, isArray) is not { } values
             || CellsOf(column, comparison.Value,
                 values.OfType<object>()) is not { Count: <= RowFilter.ValuesMax } cells)
         {
@@ -132,7 +132,7 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
         // The shards compare only numeric values, so SQLite must recheck the matches for a different spelling, such as
         // 1.1 and 1.10.
         bool comparesSpelling = scope.FindHere(name)!.Type.MayBeText && comparison is Comparison.In or Comparison.NotIn
-            && constants.Any(constant => Operators.IsSpelled(expressions.Bind(constant).Type));
+            && constants.Any(constant => Operators.IsUntyped(expressions.Bind(constant).Type));
         if (comparesSpelling && comparison == Comparison.NotIn)
             return false;
 

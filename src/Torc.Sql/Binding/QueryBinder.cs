@@ -17,14 +17,14 @@ internal sealed class QueryBinder(Translation translation)
     /// Returns the index of the result column that a key refers to by position or name, or null for any other
     /// expression.
     /// </summary>
-    public static int? PlaceOf(Expression key, IEnumerable<string> names, string clause)
+    public static int? ColumnIndexOf(Expression key, IEnumerable<string> names, string clause)
     {
         if (key is Literal { Kind: LiteralKind.Number } literal)
             return int.TryParse(literal.Text, out int number) && number >= 1 && number <= names.Count()
                 ? number - 1
                 : throw new SqlException(SqlState.BadReference,
                 $"{clause} position {literal.Text} is not in select list", key.At);
-        return key is ColumnName { Table: null } name && names.ToList().IndexOf(name.Column) is >= 0 and int place ? place : null;
+        return key is ColumnName { Table: null } name && names.ToList().IndexOf(name.Column) is >= 0 and int index ? index : null;
     }
 
     /// <param name="mayLock">Whether FOR UPDATE is allowed, which is true only for a top-level query.</param>
@@ -32,16 +32,16 @@ internal sealed class QueryBinder(Translation translation)
     {
         if (query.Locks && !(mayLock && query.Body is Select))
             throw SqlException.NotSupported("FOR UPDATE within another query", query.At);
-        (long? Limit, long Offset) bounds = (Bound(query.Limit, "LIMIT"), Bound(query.Offset, "OFFSET") ?? 0);
+        (long? Limit, long Offset) bounds = (EvaluateCount(query.Limit, "LIMIT"), EvaluateCount(query.Offset, "OFFSET") ?? 0);
         if (query.Body is Select select)
             return new SelectBinder(translation, scope).Bind(select, query, bounds);
         BoundQuery body = query.Body switch
         {
             ValueRows rows => Values(rows.Rows, scope, (column, _) => translation.Unify(column, "VALUES")),
-            SetOperation operation => Combined(operation, Bind(operation.Left, scope), Bind(operation.Right, scope)),
+            SetOperation operation => BindSetOperation(operation, Bind(operation.Left, scope), Bind(operation.Right, scope)),
             _ => Bind(((Enclosed)query.Body).Query, scope),
         };
-        IEnumerable<string> keys = query.Order.Select(by => $"c{PlaceOf(by.Key, body.Columns.Select(static column => column.Name), "ORDER BY")
+        IEnumerable<string> keys = query.Order.Select(by => $"c{ColumnIndexOf(by.Key, body.Columns.Select(static column => column.Name), "ORDER BY")
             ?? throw SqlException.NotSupported("ORDER BY on anything other than a result column after UNION or VALUES",
                 by.Key.At, "Make the query a subquery in FROM.")}");
         return body with { Sql = $"SELECT * FROM ({body.Sql}){OrderBy(keys, query.Order)}{Limit(bounds)}" };
@@ -64,16 +64,16 @@ internal sealed class QueryBinder(Translation translation)
         if (Array.Find(rows, row => row.Length != rows[0].Length) is { } other)
             throw new SqlException(SqlState.Syntax, "VALUES lists must all be the same length", other[0].At);
         var expressions = new ExpressionBinder(translation, new Scope(outer) { Clause = "VALUES" });
-        Typed[][] columns = [.. rows[0].Select((_, place) => unify([.. rows.Select(row => expressions.Bind(row[place]))], place))];
+        Typed[][] columns = [.. rows[0].Select((_, index) => unify([.. rows.Select(row => expressions.Bind(row[index]))], index))];
         string list = string.Join(", ",
             rows.Select((_, row) => $"({string.Join(", ", columns.Select(column => column[row].Collated))})"));
-        static string Collated(Typed[] column, int place) => new Typed($"column{place + 1}", column[0].Type).Collated;
+        static string Collated(Typed[] column, int index) => new Typed($"column{index + 1}", column[0].Type).Collated;
         return new BoundQuery(
             $"SELECT {BoundQuery.List(columns.Select(Collated))} FROM (VALUES {list})",
-            [.. columns.Select(static (column, place) => ($"column{place + 1}", new Typed("", column[0].Type, column[0].At)))]);
+            [.. columns.Select(static (column, index) => ($"column{index + 1}", new Typed("", column[0].Type, column[0].At)))]);
     }
 
-    private long? Bound(Expression? bound, string clause)
+    private long? EvaluateCount(Expression? bound, string clause)
     {
         if (bound is null)
             return null;
@@ -98,27 +98,27 @@ internal sealed class QueryBinder(Translation translation)
                 Body: SetOperation { Operator: "union" } operation, Order: [], Limit: null, Offset: null, With: []
             }
         } ? operation : null;
-        (long work, BoundQuery first) = (translation.Work, translation.Once(() => Bind(union?.Left ?? table.Query, scope)));
+        (long cost, BoundQuery first) = (translation.Cost, translation.BindUnflattened(() => Bind(union?.Left ?? table.Query, scope)));
         if (table.Columns?.Length > first.Columns.Count)
             throw new SqlException(SqlState.BadReference,
                 $"WITH query {SqlException.Quote(table.Name)} has fewer columns than specified", table.At);
-        Typed Kept(Typed column) =>
-            union is null ? column : column with { Type = translation.Settled(column).Type.Bare };
+        Typed CteColumn(Typed column) =>
+            union is null ? column : column with { Type = translation.ResolveUnknown(column).Type.Bare };
         scope.CommonTables[table.Name] = new BoundTable(alias, first with
         {
-            Columns = [.. first.Columns.Select((column, place) =>
-                (table.Columns?.ElementAtOrDefault(place) ?? column.Name, Kept(column.Value)))]
-        }, translation.Work - work);
+            Columns = [.. first.Columns.Select((column, index) =>
+                (table.Columns?.ElementAtOrDefault(index) ?? column.Name, CteColumn(column.Value)))]
+        }, translation.Cost - cost);
         if (union is null)
             return $"{alias} AS ({first.Sql})";
         BoundQuery next = Bind(union.Right, scope);
         RequireSameWidth(union, first, next);
-        foreach ((SqlType wanted, Typed step) in first.Columns.Zip(next.Columns, (own, other) => (Kept(own.Value).Type, other.Value)))
+        foreach ((SqlType wanted, Typed step) in first.Columns.Zip(next.Columns, (own, other) => (CteColumn(own.Value).Type, other.Value)))
         {
-            if (step is not { IsKnown: true, Value: null } && step.Type.Family != wanted.Family && !Casts.IsFree(step.Type, wanted))
+            if (step is not { IsConstant: true, Value: null } && step.Type.Family != wanted.Family && !Casts.IsNoOp(step.Type, wanted))
                 throw new SqlException(SqlState.TypeMismatch,
-                    $"recursive query {SqlException.Quote(table.Name)} has type {wanted.Title} in its first term, and "
-                    + $"{step.Type.Title} in the second", step.At)
+                    $"recursive query {SqlException.Quote(table.Name)} has type {wanted.DisplayName} in its first term, and "
+                    + $"{step.Type.DisplayName} in the second", step.At)
                 {
                     Hint = "Cast one of them."
                 };
@@ -138,12 +138,12 @@ internal sealed class QueryBinder(Translation translation)
     /// Binds a set operation. SQLite has no INTERSECT ALL or EXCEPT ALL, so these number the duplicates of each row to
     /// make them distinct.
     /// </summary>
-    private BoundQuery Combined(SetOperation operation, BoundQuery left, BoundQuery right)
+    private BoundQuery BindSetOperation(SetOperation operation, BoundQuery left, BoundQuery right)
     {
         RequireSameWidth(operation, left, right);
-        Typed[][] pairs = [.. left.Columns.Select((_, place) =>
-            translation.Unify([left.Column(place), right.Column(place)], operation.Operator.ToUpperInvariant()))];
-        string names = string.Join(", ", pairs.Select(static (_, place) => $"c{place}"));
+        Typed[][] pairs = [.. left.Columns.Select((_, index) =>
+            translation.Unify([left.Column(index), right.Column(index)], operation.Operator.ToUpperInvariant()))];
+        string names = string.Join(", ", pairs.Select(static (_, index) => $"c{index}"));
         bool isNumbered = operation.IsAll && operation.Operator != "union";
         string Column(Typed value) => (operation.IsAll && !isNumbered ? value : value.AsKey).Collated;
         string Side(BoundQuery query, int side) =>

@@ -34,21 +34,21 @@ internal sealed class Relation(string name, string alias, TableReader? reader = 
     /// <summary>Whether the relation is on the nullable side of an outer join.</summary>
     public bool IsOptional { get; set; }
 
-    public string SqlOf(TableColumn column) => $"{alias}.c{reader!.Show(column)}";
+    public string SqlOf(TableColumn column) => $"{alias}.c{reader!.AddOutput(column)}";
 }
 
 /// <summary>
 /// An aggregate that the shards may compute partially. Its SQL is a placeholder until the pushdown has been decided.
 /// </summary>
 /// <param name="Argument">The aggregated column, or null for count(*).</param>
-internal sealed record PartlyAggregate(string Mark, Summing Summing, Attribute? Argument, SqlType Result);
+internal sealed record PushdownAggregate(string Placeholder, AggregateKind Kind, Attribute? Argument, SqlType Result);
 
 /// <summary>A bound common table expression (WITH query).</summary>
 /// <param name="Alias">Its name in SQLite's SQL.</param>
-/// <param name="Work">
+/// <param name="Cost">
 /// The cost of binding it and the tables that it uses, which is charged again for each reference.
 /// </param>
-internal sealed record BoundTable(string Alias, BoundQuery Query, long Work);
+internal sealed record BoundTable(string Alias, BoundQuery Query, long Cost);
 
 /// <summary>The name resolution scope of one SELECT, and the state collected while its expressions are bound.</summary>
 internal sealed class Scope(Scope? outer)
@@ -76,13 +76,13 @@ internal sealed class Scope(Scope? outer)
     public RowValues RowValues { get; } = new();
 
     /// <summary>The columns that are referenced outside both aggregates and GROUP BY keys.</summary>
-    public List<(Attribute Attribute, int At)> Loose { get; } = [];
+    public List<(Attribute Attribute, int At)> Ungrouped { get; } = [];
 
-    public List<PartlyAggregate> PartlyAggregates { get; } = [];
+    public List<PushdownAggregate> PushdownAggregates { get; } = [];
 
     public bool HasOtherAggregates { get; set; }
 
-    public bool HasAggregates => HasOtherAggregates || PartlyAggregates.Count > 0;
+    public bool HasAggregates => HasOtherAggregates || PushdownAggregates.Count > 0;
 
     public bool HasWindows { get; set; }
 
@@ -97,12 +97,12 @@ internal sealed class Scope(Scope? outer)
     /// <summary>Resolves a column name in this scope only, ignoring outer scopes.</summary>
     public Attribute? FindHere(ColumnName name)
     {
-        List<Attribute>? among = name.Table is null ? Attributes : Relations.Find(relation => relation.Name == name.Table)?.Attributes;
-        List<Attribute> found = among?.FindAll(attribute => attribute.Name == name.Column) ?? [];
+        List<Attribute>? candidates = name.Table is null ? Attributes : Relations.Find(relation => relation.Name == name.Table)?.Attributes;
+        List<Attribute> found = candidates?.FindAll(attribute => attribute.Name == name.Column) ?? [];
         if (found.Exists(static attribute => !attribute.IsHidden))
             found.RemoveAll(static attribute => attribute.IsHidden);
         return found.Count > 1 ? throw new SqlException(SqlState.Ambiguous, $"column reference {SqlException.Quote(name.Column)} is ambiguous", name.At)
-            : found.Count == 0 && name.Table is not null && among is not null ? throw Missing(name, among)
+            : found.Count == 0 && name.Table is not null && candidates is not null ? throw Missing(name, candidates)
             : found.FirstOrDefault();
     }
 
@@ -124,14 +124,14 @@ internal sealed class Scope(Scope? outer)
     {
         string sql = attribute.Sql();
         if (!Grouped.Contains(sql))
-            Loose.Add((attribute, at));
+            Ungrouped.Add((attribute, at));
         return new Typed(sql, attribute.Type, at);
     }
 
-    private static SqlException Missing(ColumnName name, List<Attribute> among) =>
+    private static SqlException Missing(ColumnName name, List<Attribute> candidates) =>
         new(SqlState.NoColumn, $"column {SqlException.Quote(name.Table is null ? name.Column : $"{name.Table}.{name.Column}")} does not exist", name.At)
         {
-            Hint = among.Count == 0 ? null : "Available columns: " + string.Join(", ", among
+            Hint = candidates.Count == 0 ? null : "Available columns: " + string.Join(", ", candidates
                 .Where(static attribute => !attribute.IsHidden).Take(20)
                 .Select(static attribute => Functions.TextFunctions.QuoteName(attribute.Name))) + ".",
         };

@@ -51,7 +51,7 @@ internal sealed class SelectBinder
                     : $"a select list can have at most {ColumnsMax} entries", select.At);
         Typed[] groups = Expressions.Within("GROUP BY", () => GroupKeys(select.GroupBy ?? []));
         Scope.Grouped.UnionWith(groups.Select(static group => group.Sql));
-        Scope.Loose.Clear();
+        Scope.Ungrouped.Clear();
 
         Typed[] items = [.. _items.Select(static item => item.Bind())];
         string? having = select.Having is null ? null : Expressions.Condition(select.Having, "HAVING");
@@ -59,14 +59,14 @@ internal sealed class SelectBinder
         string[] keys = [.. order.Select(static key => key.Collated)];
         string[] distinct = [.. select.DistinctOn.Select(key => OutputKey(key, items).AsKey.Collated)];
         bool isAggregate = Scope.HasAggregates || select.GroupBy is not null || having is not null,
-            isSteady = _translation.VolatileCalls == volatileCalls && Scope.Rows is null;
+            isStable = _translation.VolatileCalls == volatileCalls && Scope.Rows is null;
         Check(select, query, isAggregate, order.Select(key => Array.Exists(items, item => item.Sql == key.Sql)));
         TableReader[] locked = query.Locks ? Locked(isAggregate || select.IsDistinct || distinct.Length > 0, query.At) : [];
         string[] columns =
         [
             .. items.Select(item => (select.IsDistinct ? item.AsKey : item).Collated),
             .. Scope.Relations.Where(relation => locked.Contains(relation.Reader))
-                .Select(static relation => relation.SqlOf(Table.WholeKey)),
+                .Select(static relation => relation.SqlOf(Table.FullKey)),
         ];
 
         string[] all = distinct.Length == 0 ? columns : [.. columns, .. keys.Concat(distinct).Except(columns)];
@@ -78,10 +78,10 @@ internal sealed class SelectBinder
         // SQLite treats a query as an aggregate only if it calls an aggregate function.
         if (isAggregate && groups.Length == 0 && !Scope.HasAggregates)
             head += ", count(*)";
-        if (!isAggregate && isSteady && !Scope.HasWindows && !select.IsDistinct && distinct.Length == 0 && _conditions.Count == 0 && bounds.Limit is long limit)
+        if (!isAggregate && isStable && !Scope.HasWindows && !select.IsDistinct && distinct.Length == 0 && _conditions.Count == 0 && bounds.Limit is long limit)
             _pushdown.Limit([.. order.Select(static key => key.Sql)], query.Order,
                 Math.Min(limit, int.MaxValue) + Math.Min(bounds.Offset, int.MaxValue));
-        string[] sides = _pushdown.Aggregate($"{head}\n{tail}", mayGroup: isSteady && (isAggregate || (select.IsDistinct && !Scope.HasWindows))).Split('\n');
+        string[] sides = _pushdown.Aggregate($"{head}\n{tail}", mayGroup: isStable && (isAggregate || (select.IsDistinct && !Scope.HasWindows))).Split('\n');
         string sql = sides[0] + FromAndWhere() + sides[1];
         string NameOf(string key) => $"c{Array.IndexOf(all, key)}";
         if (_translation.VolatileCalls != volatileCalls && (distinct.Length > 0 || bounds == (null, 0)))
@@ -89,7 +89,7 @@ internal sealed class SelectBinder
         if (distinct.Length > 0)
             sql = FirstOfEach(sql, columns.Length, distinct.Select(NameOf), keys.Select(NameOf), query.Order);
         else if (head.EndsWith(", count(*)", StringComparison.Ordinal))
-            sql = $"SELECT {BoundQuery.List(columns.Select(static (_, place) => $"c{place}"))} FROM ({sql})";
+            sql = $"SELECT {BoundQuery.List(columns.Select(static (_, index) => $"c{index}"))} FROM ({sql})";
         return new BoundQuery(sql + QueryBinder.Limit(bounds), [.. _items.Zip(items, static (item, value) => (item.Name, value))])
         {
             Locked = locked,
@@ -99,14 +99,14 @@ internal sealed class SelectBinder
 
     /// <summary>
     /// Implements DISTINCT ON. The keys are names of the inner query's columns, of which only the first
-    /// <paramref name="shown"/> are returned.
+    /// <paramref name="outputCount"/> are returned.
     /// </summary>
     private static string FirstOfEach(
-        string sql, int shown, IEnumerable<string> distinct, IEnumerable<string> keys, Ordering[] order)
+        string sql, int outputCount, IEnumerable<string> distinct, IEnumerable<string> keys, Ordering[] order)
     {
         string ordered = QueryBinder.OrderBy(keys, order);
         string number = $"row_number() OVER (PARTITION BY {string.Join(", ", distinct)}{ordered})";
-        return $"SELECT {BoundQuery.List(Enumerable.Range(0, shown).Select(static place => $"c{place}"))} "
+        return $"SELECT {BoundQuery.List(Enumerable.Range(0, outputCount).Select(static index => $"c{index}"))} "
             + $"FROM (SELECT *, {number} AS n FROM ({sql})) WHERE n = 1{ordered}";
     }
 
@@ -115,7 +115,7 @@ internal sealed class SelectBinder
         bool hasJoins = Scope.Relations.Count > _from.Count;
         string[] from =
         [
-            .. _from.Select((sql, place) => place > 0 && hasJoins ? $"({sql()})" : sql()),
+            .. _from.Select((sql, index) => index > 0 && hasJoins ? $"({sql()})" : sql()),
             .. Scope.Rows is { } rows ? [rows.Source()] : (string[])[],
         ];
         string joined = string.Join(" CROSS JOIN ",
@@ -142,15 +142,15 @@ internal sealed class SelectBinder
         List<(string Written, string Read)> replacements = [];
         Typed[] bound = Array.ConvertAll(keys, key =>
         {
-            int? place = PlaceOfGroupKey(key);
+            int? index = GroupKeyIndex(key);
             int volatileCalls = _translation.VolatileCalls;
-            Typed written = _translation.Settled(place is null ? Expressions.Bind(key) : _items[place.Value].Bind());
+            Typed written = _translation.ResolveUnknown(index is null ? Expressions.Bind(key) : _items[index.Value].Bind());
             if (_translation.VolatileCalls == volatileCalls)
                 return written;
             Typed read = Scope.RowValues.Add(_translation, written);
             replacements.Add((written.Sql, read.Sql));
-            if (place is not null)
-                _items[place.Value] = (_items[place.Value].Name, () => read);
+            if (index is not null)
+                _items[index.Value] = (_items[index.Value].Name, () => read);
             return read;
         });
 
@@ -167,34 +167,34 @@ internal sealed class SelectBinder
     /// <summary>
     /// Returns the select list index of a GROUP BY key, or null. Input columns take precedence over output names.
     /// </summary>
-    private int? PlaceOfGroupKey(Expression key) => key is ColumnName name && Scope.FindHere(name) is not null
+    private int? GroupKeyIndex(Expression key) => key is ColumnName name && Scope.FindHere(name) is not null
         ? null
-        : QueryBinder.PlaceOf(key, _items.Select(static item => item.Name), "GROUP BY");
+        : QueryBinder.ColumnIndexOf(key, _items.Select(static item => item.Name), "GROUP BY");
 
     /// <summary>
     /// Binds a key of ORDER BY or DISTINCT ON, where output names take precedence over input columns.
     /// </summary>
     private Typed OutputKey(Expression key, Typed[] items)
     {
-        if (QueryBinder.PlaceOf(key, _items.Select(static item => item.Name), "ORDER BY") is not int place)
-            return Expressions.Settled(key);
+        if (QueryBinder.ColumnIndexOf(key, _items.Select(static item => item.Name), "ORDER BY") is not int index)
+            return Expressions.BindResolved(key);
         if (key is ColumnName name && items.Where((item, other) =>
-            _items[other].Name == name.Column && (item.Sql, item.Type) != (items[place].Sql, items[place].Type)).Any())
+            _items[other].Name == name.Column && (item.Sql, item.Type) != (items[index].Sql, items[index].Type)).Any())
             throw new SqlException(SqlState.Ambiguous, $"ORDER BY {SqlException.Quote(name.Column)} is ambiguous", key.At);
-        return items[place];
+        return items[index];
     }
 
-    private void Check(Select select, Query query, bool isAggregate, IEnumerable<bool> areKeysShown)
+    private void Check(Select select, Query query, bool isAggregate, IEnumerable<bool> areKeysSelected)
     {
-        if (select.IsDistinct && areKeysShown.ToList().IndexOf(false) is >= 0 and int hidden)
+        if (select.IsDistinct && areKeysSelected.ToList().IndexOf(false) is >= 0 and int hidden)
             throw new SqlException(SqlState.BadReference, "for SELECT DISTINCT, ORDER BY expressions must appear in select list", query.Order[hidden].Key.At);
         if (isAggregate && Scope.Rows is not null)
             throw SqlException.NotSupported("a set-returning function together with an aggregate", select.At,
                 "Move the function to the FROM clause.");
-        foreach ((Attribute attribute, int at) in isAggregate ? Scope.Loose : [])
+        foreach ((Attribute attribute, int at) in isAggregate ? Scope.Ungrouped : [])
         {
             // Grouping by a table's primary key makes its other columns functionally dependent, and thus allowed.
-            if (attribute.Relation is not { Reader: { } reader } relation || !reader.Shown.Contains(reader.Table.Key)
+            if (attribute.Relation is not { Reader: { } reader } relation || !reader.OutputColumns.Contains(reader.Table.Key)
                 || !Scope.Grouped.Contains(_translation.ValueOf(reader.Table.Key, relation.SqlOf(reader.Table.Key))))
                 throw new SqlException(SqlState.Grouping,
                     $"column {SqlException.Quote(attribute.Name)} must appear in the GROUP BY clause or be used in an "

@@ -37,11 +37,11 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     /// The complexity limit. BETWEEN and aliases in GROUP BY bind an operand more than once, and SQLite copies a WITH
     /// query for each use, so nesting them grows the SQL exponentially.
     /// </summary>
-    private const long WorkMax = 100_000_000;
+    private const long CostMax = 100_000_000;
 
-    private const int WorkOfNode = 100;
+    private const int CostPerNode = 100;
 
-    private readonly List<VirtualTable> _lent = [];
+    private readonly List<VirtualTable> _virtualTables = [];
 
     /// <summary>
     /// Maps the SQL of each <c>char(n)</c> key to that of its raw stored value, which a join needs to look rows up by
@@ -66,17 +66,17 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
 
     /// <summary>Whether a write to the table's keys can change the rows of this statement.</summary>
     public bool Reads(Table table) =>
-        Readers.Exists(use => use.Reader.Given is null && use.Reader.Table.Overlaps(table));
+        Readers.Exists(use => use.Reader.FixedRows is null && use.Reader.Table.Overlaps(table));
 
     public string NewName() => $"r{_names++}";
 
     /// <summary>The cost of the translation so far: roughly the number of characters of SQL generated.</summary>
-    public long Work { get; private set; }
+    public long Cost { get; private set; }
 
-    public void Count(long work, int at)
+    public void AddCost(long cost, int at)
     {
         session.Budget.Check();
-        if ((Work += WorkOfNode + work) > WorkMax)
+        if ((Cost += CostPerNode + cost) > CostMax)
             throw new SqlException(SqlState.TooComplex, "the statement is too complex", at)
             {
                 Hint = "Split the statement, or use COPY to load many rows.",
@@ -87,7 +87,7 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     /// Binds a subquery so that its volatile calls are evaluated once per row. SQLite would otherwise inline its
     /// expressions wherever their columns are used. An OFFSET prevents that.
     /// </summary>
-    public BoundQuery Once(Func<BoundQuery> bind)
+    public BoundQuery BindUnflattened(Func<BoundQuery> bind)
     {
         (int before, BoundQuery query) = (VolatileCalls, bind());
         return VolatileCalls == before ? query : query with { Sql = $"SELECT * FROM ({query.Sql}){NoFlattening}" };
@@ -102,15 +102,15 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     /// <summary>
     /// Exposes the rows as a SQLite virtual table, and returns its name. Their set of columns must be final.
     /// </summary>
-    public string Lend(JoinedRows rows)
+    public string AttachTable(JoinedRows rows)
     {
         if (IsDescribing)
             return "";
-        IEnumerable<TableColumn> shown = Readers.Find(table => table.Rows == rows).Reader?.Shown ?? [];
-        int[] decimals = [.. shown.Index().Where(static column =>
+        IEnumerable<TableColumn> columns = Readers.Find(table => table.Rows == rows).Reader?.OutputColumns ?? [];
+        int[] decimals = [.. columns.Index().Where(static column =>
             column.Item.Type.Family == Family.Numeric).Select(static column => column.Index)];
-        _lent.Add(session.Database.Lend(rows, decimals));
-        return _lent[^1].Name;
+        _virtualTables.Add(session.Database.RentTable(rows, decimals));
+        return _virtualTables[^1].Name;
     }
 
     public Typed Parameter(int number, int at)
@@ -130,17 +130,17 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
         value switch
         {
             null => "NULL",
-            long whole => whole < 0 ? $"({whole})" : whole.ToString(CultureInfo.InvariantCulture),
+            long integer => integer < 0 ? $"({integer})" : integer.ToString(CultureInfo.InvariantCulture),
             double real => Call("bits", static bits => BitConverter.Int64BitsToDouble((long)bits[0]!), $"{BitConverter.DoubleToInt64Bits(real)}"),
             string text => $"(+CAST(x'{System.Convert.ToHexString(Encoding.UTF8.GetBytes(text))}' AS TEXT))",
             _ => $"x'{System.Convert.ToHexString((byte[])value)}'",
         },
         type,
         at)
-    { IsKnown = true, Value = value };
+    { IsConstant = true, Value = value };
 
     /// <summary>Evaluates an expression that references no column.</summary>
-    public object? Evaluate(Typed constant) => constant.IsKnown || IsDescribing ? constant.Value : session.Database.Rows($"SELECT {constant.Sql}").First()[0];
+    public object? Evaluate(Typed constant) => constant.IsConstant || IsDescribing ? constant.Value : session.Database.Rows($"SELECT {constant.Sql}").First()[0];
 
     /// <param name="key">
     /// The cache key of the function, which must identify everything on which its body depends.
@@ -154,16 +154,16 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
         ISessionFacts facts = session;
         VolatileCalls += function.IsVolatile ? 1 : 0;
         return session.Database.Call($"{function.Signature} {KeyOf(types)}",
-            given => function.Run(new Arguments(given, types, facts)), function.IsVolatile,
+            args => function.Run(new Arguments(args, types, facts)), function.IsVolatile,
             arguments.Select(static argument => argument.Sql));
     }
 
     /// <summary>Calls a function whose result is null if its argument is.</summary>
     public Typed Strict(string key, SqlType result, Func<object, object> body, Typed argument) =>
-        new(Call(key, given => given[0] is { } value ? body(value) : null, argument.Sql), result);
+        new(Call(key, args => args[0] is { } value ? body(value) : null, argument.Sql), result);
 
     public Typed Strict(string key, SqlType result, Func<object, object, object> body, Typed left, Typed right) =>
-        new(Call(key, given => given is [{ } one, { } other] ? body(one, other) : null, left.Sql, right.Sql), result);
+        new(Call(key, args => args is [{ } one, { } other] ? body(one, other) : null, left.Sql, right.Sql), result);
 
     /// <summary>Returns the SQL of a table column's value, given the SQL of its raw stored value (its cell).</summary>
     public string ValueOf(TableColumn column, string cell)
@@ -199,55 +199,55 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
         if (from == to)
             return value;
         ISessionFacts facts = session;
-        Func<object?, object?>? change = to.IsReference && from.Family is Family.Text or Family.Unknown
+        Func<object?, object?>? convert = to.IsReference && from.Family is Family.Text or Family.Unknown
             ? name => name is null ? null : CatalogFunctions.OidOf(to, (string)name, facts)
             : from.IsReference && to.Family == Family.Text ? oid => oid is null ? null : CatalogFunctions.NameOf(from, (long)oid, facts)
-            : Casts.IsFree(from, to) ? null
+            : Casts.IsNoOp(from, to) ? null
             : any => Casts.Convert(any, from, to);
-        if (change is null)
+        if (convert is null)
             return value with { Type = to, Parameter = 0 };
-        if (!value.IsKnown && from.Family == Family.Integer && to == SqlType.Numeric)
+        if (!value.IsConstant && from.Family == Family.Integer && to == SqlType.Numeric)
             return new Typed($"(+CAST({value.Sql} AS TEXT))", to, value.At);
         if (to.IsTime && value.Value is string word && Times.ParseRelative(word, facts.NowMicros) is long time)
             return Constant(Casts.Convert(time, SqlType.TimestampTz, to), to, value.At);
-        if (!value.IsKnown)
-            return new Typed(Call($"cast {KeyOf(from, to)}", given => change(given[0]), value.Sql), to, value.At);
+        if (!value.IsConstant)
+            return new Typed(Call($"cast {KeyOf(from, to)}", args => convert(args[0]), value.Sql), to, value.At);
         try
         {
-            return Constant(change(value.Value), to, value.At);
+            return Constant(convert(value.Value), to, value.At);
         }
-        catch (SqlException refusal) when (refusal.At < 0)
+        catch (SqlException error) when (error.At < 0)
         {
-            refusal.At = value.At;
+            error.At = value.At;
             throw;
         }
     }
 
-    /// <param name="place">The clause or function to name in the error message.</param>
-    public Typed Coerce(Typed value, SqlType to, string place) => Casts.IsImplicit(value.Type, to) || (value.Type.IsNumber && to.IsNumber)
+    /// <param name="context">The clause or function to name in the error message.</param>
+    public Typed Coerce(Typed value, SqlType to, string context) => Casts.IsImplicit(value.Type, to) || (value.Type.IsNumber && to.IsNumber)
         ? Convert(value, to)
-        : throw new SqlException(SqlState.TypeMismatch, $"argument of {place} must be type {to.Title}, not type {value.Type.Title}", value.At);
+        : throw new SqlException(SqlState.TypeMismatch, $"argument of {context} must be type {to.DisplayName}, not type {value.Type.DisplayName}", value.At);
 
     /// <summary>Resolves a value of unknown type to text.</summary>
-    public Typed Settled(Typed value) => value.Type.Family == Family.Unknown ? Convert(value, SqlType.Text) : value;
+    public Typed ResolveUnknown(Typed value) => value.Type.Family == Family.Unknown ? Convert(value, SqlType.Text) : value;
 
-    public Typed[] Unify(IReadOnlyList<Typed> all, string place)
+    public Typed[] Unify(IReadOnlyList<Typed> all, string context)
     {
-        SqlType common = Casts.Common(all.Select(static value => value.Type)) ?? throw Mismatch(all, place);
-        if (all.Any(static value => value is { Type.Family: Family.Unknown } and not { IsKnown: true, Value: null }))
+        SqlType common = Casts.Common(all.Select(static value => value.Type)) ?? throw Mismatch(all, context);
+        if (all.Any(static value => value is { Type.Family: Family.Unknown } and not { IsConstant: true, Value: null }))
             common = common.MayBeText ? common : common.Bare;
         return [.. all.Select(value => Convert(value, common))];
     }
 
-    public void Dispose() => _lent.ForEach(static table => table.Rows = null);
+    public void Dispose() => _virtualTables.ForEach(static table => table.Rows = null);
 
     private static SqlType InferredType(SqlType wanted) => wanted.IsReference ? SqlType.Text
         : wanted.Family == Family.Numeric ? SqlType.GuessedNumeric
         : wanted.Element?.Family == Family.Numeric ? SqlType.GuessedNumeric.Array
         : wanted.Bare;
 
-    private static SqlException Mismatch(IReadOnlyList<Typed> all, string place) =>
+    private static SqlException Mismatch(IReadOnlyList<Typed> all, string context) =>
         new(SqlState.TypeMismatch,
-            $"{place} types {string.Join(" and ", all.Where(static value => value.Type.Family != Family.Unknown)
-                .Select(static value => value.Type.Title).Distinct())} cannot be matched", all[^1].At);
+            $"{context} types {string.Join(" and ", all.Where(static value => value.Type.Family != Family.Unknown)
+                .Select(static value => value.Type.DisplayName).Distinct())} cannot be matched", all[^1].At);
 }

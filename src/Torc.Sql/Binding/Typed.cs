@@ -8,7 +8,7 @@ namespace Torc.Sql.Binding;
 internal sealed record Typed(string Sql, SqlType Type, int At = -1)
 {
     /// <summary>Whether the expression is a constant: a literal, or a parameter with a bound value.</summary>
-    public bool IsKnown { get; init; }
+    public bool IsConstant { get; init; }
 
     public object? Value { get; init; }
 

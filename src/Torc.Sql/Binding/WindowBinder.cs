@@ -16,16 +16,16 @@ internal sealed class WindowBinder(Translation translation, Scope scope, Express
         for (int visible = scope.Windows.Length; window.Base is { } name;)
         {
             visible = Array.FindIndex(scope.Windows, 0, visible, named => named.Name == name);
-            Window under = visible >= 0 ? scope.Windows[visible].Window
+            Window baseWindow = visible >= 0 ? scope.Windows[visible].Window
                 : throw new SqlException(SqlState.NoObject,
                     $"window {SqlException.Quote(name)} does not exist", window.At);
-            Ordering[] order = window.Order.Length > 0 ? window.Order : under.Order;
-            window = under with { Order = order, Frame = window.Frame ?? under.Frame };
+            Ordering[] order = window.Order.Length > 0 ? window.Order : baseWindow.Order;
+            window = baseWindow with { Order = order, Frame = window.Frame ?? baseWindow.Frame };
         }
-        Typed[] keys = [.. window.Order.Select(by => expressions.Settled(by.Key))];
+        Typed[] keys = [.. window.Order.Select(by => expressions.BindResolved(by.Key))];
         string frame = window.Frame is null ? "" : FrameOf(window.Frame, keys);
         string[] partition =
-            [.. window.Partition.Select(key => ExpressionBinder.Key(expressions.Settled(key).AsKey.Collated))];
+            [.. window.Partition.Select(key => ExpressionBinder.Key(expressions.BindResolved(key).AsKey.Collated))];
         return (partition.Length == 0 ? "" : "PARTITION BY " + string.Join(", ", partition))
             + QueryBinder.OrderBy(keys.Select(static key => key.Collated), window.Order) + frame;
     }
@@ -34,7 +34,7 @@ internal sealed class WindowBinder(Translation translation, Scope scope, Express
     /// Converts a RANGE key or offset. SQLite supports RANGE only on its native numbers, so numerics and intervals are
     /// scaled to integers.
     /// </summary>
-    private static object Measured(object value, SqlType type, int scale)
+    private static object ToRangeValue(object value, SqlType type, int scale)
     {
         if (type.Family == Family.Interval)
             return checked((long)Interval.Of(value).Length);
@@ -47,13 +47,13 @@ internal sealed class WindowBinder(Translation translation, Scope scope, Express
     }
 
     /// <param name="keys">
-    /// The ORDER BY keys. For a RANGE frame with offsets, the key is converted in place by <see cref="Measured"/>.
+    /// The ORDER BY keys. For a RANGE frame with offsets, the key is converted in place by <see cref="ToRangeValue"/>.
     /// </param>
     private string FrameOf(Frame frame, Typed[] keys)
     {
         SqlType offsets = SqlType.Int8;
         int scale = 0;
-        bool isOfTimes = false;
+        bool isTemporal = false;
         if (frame.Unit == "range" && (frame.Start.Offset ?? frame.End.Offset) is { } offset)
         {
             SqlType type = keys is [var only]
@@ -70,25 +70,25 @@ internal sealed class WindowBinder(Translation translation, Scope scope, Express
                 _ => SqlType.Interval,
             };
             scale = type.Scale ?? RangeScale;
-            isOfTimes = type.IsTime;
+            isTemporal = type.IsTime;
             if (ValueOrder.NeedsCollation(type))
                 keys[0] = translation.Strict($"measure {type.Oid} {scale}", SqlType.Int8, value =>
-                    Measured(value, type, scale), keys[0]);
+                    ToRangeValue(value, type, scale), keys[0]);
         }
         string Bound(FrameBound bound)
         {
             if (bound.Offset is null)
-                return bound.Words;
+                return bound.Keywords;
             Typed given = new ExpressionBinder(translation, new Scope(null) { Clause = "a frame" }).Bind(bound.Offset);
             if (offsets.Family == Family.Integer && frame.Unit == "range"
                 && given.Type.Family is Family.Numeric or Family.Real)
                 throw SqlException.NotSupported("a RANGE frame with a fractional offset for an integer key", given.At);
             object? value = translation.Evaluate(translation.Coerce(given, offsets, "a frame"));
-            if (isOfTimes && value is not null && Interval.Of(value).Months != 0)
+            if (isTemporal && value is not null && Interval.Of(value).Months != 0)
                 throw SqlException.NotSupported("a RANGE frame with an offset in months",
                     given.At, "Give the offset in days.");
             return string.Create(CultureInfo.InvariantCulture,
-                $"{(value is null ? -1L : Measured(value, offsets, scale))} {bound.Words}");
+                $"{(value is null ? -1L : ToRangeValue(value, offsets, scale))} {bound.Keywords}");
         }
         return $" {frame.Unit} BETWEEN {Bound(frame.Start)} AND {Bound(frame.End)}"
             + (frame.Exclusion is null ? "" : " EXCLUDE " + frame.Exclusion);

@@ -37,7 +37,7 @@ internal static class CatalogFunctions
             ? FindType(oid)?.WithModifier((int)(a.Values[1] as long? ?? -1)).ToString() ?? "???"
             : null) { TakesNulls = true },
         new("pg_get_expr(text, oid, bool?) text", static a => a[0]),
-        new("pg_get_userbyid(oid) name", static a => a.Integer(0) == Relation.User ? a.Session.Host.User : $"unknown (OID={a.Shown(0)})"),
+        new("pg_get_userbyid(oid) name", static a => a.Integer(0) == Relation.User ? a.Session.Host.User : $"unknown (OID={a.Formatted(0)})"),
         new("pg_table_is_visible(oid) bool", static a => Relation.Find(a.Integer(0), a.Session) is { } relation
             ? relation.Namespace != Relation.Information
             : null),
@@ -76,7 +76,7 @@ internal static class CatalogFunctions
         new("has_table_privilege has_column_privilege has_any_column_privilege has_schema_privilege "
             + "has_database_privilege pg_has_role(any, any, any...) bool", static _ => true),
         new("parse_ident(text) text[]", static a => Arrays.Write(Read(a.Text(0), PartsOfName)
-            ?? throw Scalar.Refusal($"string is not a valid identifier: {SqlException.Quote(a.Text(0))}"))),
+            ?? throw Scalar.InvalidArgument($"string is not a valid identifier: {SqlException.Quote(a.Text(0))}"))),
         new("to_regclass(text) regclass", static a => Find("regclass", a.Text(0), a.Session)),
         new("to_regtype(text) regtype", static a => Find("regtype", a.Text(0), a.Session)),
         new("to_regnamespace(text) regnamespace", static a => Find("regnamespace", a.Text(0), a.Session)),
@@ -88,8 +88,8 @@ internal static class CatalogFunctions
     /// </summary>
     public static string NameOf(SqlType reference, long oid, ISessionFacts session) => reference.Name switch
     {
-        "regtype" => FindType(oid)?.Title ?? Array.Find(PseudoTypes, type => type.Oid == oid).Name,
-        "regnamespace" or "regproc" => Array.Find(Listed(reference.Name), own => own.Oid == oid).Name,
+        "regtype" => FindType(oid)?.DisplayName ?? Array.Find(PseudoTypes, type => type.Oid == oid).Name,
+        "regnamespace" or "regproc" => Array.Find(ObjectsOf(reference.Name), entry => entry.Oid == oid).Name,
         _ => Relation.Find(oid, session) is { } relation
             ? (relation.Namespace == Relation.Information ? relation.Schema + "." : "")
             + TextFunctions.QuoteName(relation.Name)
@@ -114,11 +114,11 @@ internal static class CatalogFunctions
             ("regclass", [var name]) => Relation.All(session).FirstOrDefault(
                 relation => relation.Name == name && relation.Namespace != Relation.Information)?.Oid,
             ("regclass", [var schema, var name]) => Relation.All(session).FirstOrDefault(relation => relation.Name == name && relation.Schema == schema)?.Oid,
-            (_, [.. [] or ["pg_catalog"], var name]) when Array.Find(Listed(reference), own => own.Name == name) is { Name: not null } found => found.Oid,
+            (_, [.. [] or ["pg_catalog"], var name]) when Array.Find(ObjectsOf(reference), entry => entry.Name == name) is { Name: not null } found => found.Oid,
             _ => null,
         };
 
-    private static (long Oid, string Name)[] Listed(string reference) => reference == "regproc" ? CatalogTables.Procedures : Relation.Namespaces;
+    private static (long Oid, string Name)[] ObjectsOf(string reference) => reference == "regproc" ? CatalogTables.Procedures : Relation.Namespaces;
 
     /// <summary>
     /// Parses the entire text, or returns null. A syntax error is not propagated, because its position would not refer
@@ -130,8 +130,8 @@ internal static class CatalogFunctions
         try
         {
             var tokens = new Tokens(text);
-            T whole = read(tokens);
-            return tokens.Next.Kind == TokenKind.End ? whole : null;
+            T parsed = read(tokens);
+            return tokens.Next.Kind == TokenKind.End ? parsed : null;
         }
         catch (SqlException)
         {
@@ -156,15 +156,15 @@ internal static class CatalogFunctions
         .Select(static subscript => (object)(long)subscript);
 
     private static string Records(object?[] items) =>
-        Arrays.Write(items.Select(static (item, place) => $"({item},{place + 1})"));
+        Arrays.Write(items.Select(static (item, position) => $"({item},{position + 1})"));
 
-    private static object? FieldOf(string record, int place) => record.Trim('(', ')').Split(',') is { Length: 2 } fields
-        ? fields[place].Length == 0 ? null : TextForm.Parse(fields[place], SqlType.Int4)
-        : throw Scalar.Refusal($"{SqlException.Quote(record)} is not a record of _pg_expandarray");
+    private static object? FieldOf(string record, int position) => record.Trim('(', ')').Split(',') is { Length: 2 } fields
+        ? fields[position].Length == 0 ? null : TextForm.Parse(fields[position], SqlType.Int4)
+        : throw Scalar.InvalidArgument($"{SqlException.Quote(record)} is not a record of _pg_expandarray");
 
     private static string? SetConfig(Arguments a)
     {
-        string name = a.Values[0] as string ?? throw Scalar.Refusal("SET requires parameter name");
+        string name = a.Values[0] as string ?? throw Scalar.InvalidArgument("SET requires parameter name");
         a.Session.Set(name, a.Values[1] as string, isLocal: a.Values[2] is 1L);
         return a.Session.FindSetting(name);
     }
@@ -175,8 +175,8 @@ internal static class CatalogFunctions
             : (a.Count > 1 ? a.Integer(1) : 0) switch
             {
                 0 => index.Definition,
-                > 0 and var place when place <= index.Columns.Count =>
-                    TextFunctions.QuoteName(index.Columns[(int)place - 1].Name),
+                > 0 and var position when position <= index.Columns.Count =>
+                    TextFunctions.QuoteName(index.Columns[(int)position - 1].Name),
                 _ => "",
             };
 

@@ -13,7 +13,7 @@ namespace Torc.Sql.Catalog;
 /// </summary>
 internal sealed class CatalogTable
 {
-    private static readonly object Given = new();
+    private static readonly object FromRow = new();
 
     private readonly object?[] _constants;
     private readonly Func<ISessionFacts, IEnumerable<object?[]>>? _rows;
@@ -28,7 +28,7 @@ internal sealed class CatalogTable
         (Name, _rows, Columns) = (name, rows, [.. columns.Select(static column => (column.Parts[0].TrimEnd('?'), column.Type))]);
         _constants = [.. columns.Select(static column => column.Parts is [_, var value]
             ? TextForm.Parse(value, column.Type)
-            : column.Parts[0][^1] == '?' ? null : Given)];
+            : column.Parts[0][^1] == '?' ? null : FromRow)];
     }
 
     public string Name { get; }
@@ -37,18 +37,18 @@ internal sealed class CatalogTable
 
     public IRowSource Open(ISessionFacts session) => new Source(this, session);
 
-    private ReadOnlyMemory<byte> Encode(object?[] given)
+    private ReadOnlyMemory<byte> Encode(object?[] values)
     {
         var row = new ByteWriter();
         int taken = 0;
         foreach (object? constant in _constants)
-            Casts.CellOf((constant == Given ? given[taken++] : constant) switch
+            Casts.CellOf((constant == FromRow ? values[taken++] : constant) switch
             {
-                bool truth => truth ? 1L : 0L,
+                bool flag => flag ? 1L : 0L,
                 int number => (long)number,
                 var value => value
             }).Write(row);
-        Check.That(taken == given.Length);
+        Check.That(taken == values.Length);
         return row.Written.ToArray();
     }
 
@@ -64,8 +64,8 @@ internal sealed class CatalogTable
             (table._rows?.Invoke(session) ?? []).Select(table.Encode).Where(row => columns.Index().All(
                 column => AreEqual(Cell.At(row.Span, column.Item), Cell.At(values[column.Index]))));
 
-        private static bool AreEqual(Cell own, Cell wanted) => own.IsNumber
-            ? wanted.IsNumber && own.Real == wanted.Real
-            : !own.IsNull && own.Kind == wanted.Kind && own.Bytes.SequenceEqual(wanted.Bytes);
+        private static bool AreEqual(Cell actual, Cell wanted) => actual.IsNumber
+            ? wanted.IsNumber && actual.Real == wanted.Real
+            : !actual.IsNull && actual.Kind == wanted.Kind && actual.Bytes.SequenceEqual(wanted.Bytes);
     }
 }

@@ -45,10 +45,10 @@ internal static class CatalogTables
             text[]: attacl? attoptions? attfdwoptions?
             """,
             static session => Relation.All(session).SelectMany(static relation => relation.Columns.Select(
-                (column, place) => Attribute(relation, column.Name, column.Type, place + 1)))),
+                (column, position) => Attribute(relation, column.Name, column.Type, position + 1)))),
         new("pg_attrdef", "oid: oid=0 adrelid; int2: adnum; text: adbin", static session => Relation.ColumnsOfTables(session)
-            .Where(static own => own.Column.Declaration?.DefaultText is not null)
-            .Select(static own => Row(own.Table.Oid, own.Place, own.Column.Declaration!.DefaultText))),
+            .Where(static entry => entry.Column.Declaration?.DefaultText is not null)
+            .Select(static entry => Row(entry.Table.Oid, entry.Place, entry.Column.Declaration!.DefaultText))),
         new(
             "pg_index",
             """
@@ -65,7 +65,7 @@ internal static class CatalogTables
             """,
             static session => Relation.Indexes(session).Where(static index => index.IsKeyIndex)
                 .Select(static key => Row(
-                key.Owner!.Oid + Relation.KeyConstraint, key.Name, key.Owner.Oid, key.Oid, key.Places))),
+                key.Owner!.Oid + Relation.KeyConstraint, key.Name, key.Owner.Oid, key.Oid, key.ColumnPositions))),
         new(
             "pg_type",
             """
@@ -156,7 +156,7 @@ internal static class CatalogTables
 
     public static readonly IReadOnlyList<Relation> Relations = [.. Filled.Concat(Empty).Select(static table => (table, Schema: Relation.Catalog))
         .Concat(InformationSchema.Tables.Select(static table => (table, Schema: Relation.Information)))
-        .Select(static (own, place) => new Relation(FirstOid + place, own.table.Name, own.Schema, own.table.Columns, null))];
+        .Select(static (entry, position) => new Relation(FirstOid + position, entry.table.Name, entry.Schema, entry.table.Columns, null))];
 
     /// <summary>Finds a catalog table. An unqualified name is looked up in <c>pg_catalog</c>.</summary>
     public static CatalogTable? Find(string? schema, string name) => (schema switch
@@ -174,16 +174,16 @@ internal static class CatalogTables
 
         int count = index.Columns.Count;
         return Row(
-            index.Oid, index.Owner!.Oid, count, count, index.IsKeyIndex, index.IsKeyIndex, index.Places,
+            index.Oid, index.Owner!.Oid, count, count, index.IsKeyIndex, index.IsKeyIndex, index.ColumnPositions,
             ForEachColumn(0), ForEachColumn(0), ForEachColumn(index.IsKeyIndex ? KeyOperators : SearchOperators));
     }
 
-    private static object?[] Attribute(Relation relation, string name, SqlType type, int place)
+    private static object?[] Attribute(Relation relation, string name, SqlType type, int position)
     {
         TableColumn? column = relation.FindColumn(name);
         return Row(
-            relation.Oid, name, type.Oid, (int)type.Size, place, type.Element is null ? 0 : 1, type.Modifier,
-            column is { IsNotNull: true }, column?.Declaration?.DefaultText is not null, column?.Declaration is { IsCounted: true } ? "d" : "");
+            relation.Oid, name, type.Oid, (int)type.Size, position, type.Element is null ? 0 : 1, type.Modifier,
+            column is { IsNotNull: true }, column?.Declaration?.DefaultText is not null, column?.Declaration is { IsSerial: true } ? "d" : "");
     }
 
     private static string CategoryOf(SqlType type) => type.Family switch

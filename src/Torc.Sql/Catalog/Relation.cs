@@ -35,7 +35,7 @@ internal sealed record Relation(long Oid, string Name, long Namespace, IReadOnly
         + $"ON public.{TextFunctions.QuoteName(Owner!.Name)} USING {(IsKeyIndex ? "btree" : "search")} ({ColumnList})";
 
     /// <summary>The one-based positions of an index's columns in its table, as an SQL array.</summary>
-    public string Places => Arrays.Write(Columns.Select(column => (object)(1L + Owner!.Shown.TakeWhile(own => own.Name != column.Name).Count())));
+    public string ColumnPositions => Arrays.Write(Columns.Select(column => (object)(1L + Owner!.VisibleColumns.TakeWhile(other => other.Name != column.Name).Count())));
 
     public static IEnumerable<Relation> All(ISessionFacts session) => [.. session.Tables.SelectMany(Of), .. CatalogTables.Relations];
 
@@ -48,22 +48,22 @@ internal sealed record Relation(long Oid, string Name, long Namespace, IReadOnly
     /// Lists the columns that <c>SELECT *</c> returns for each table, with their one-based positions.
     /// </summary>
     public static IEnumerable<(Table Table, TableColumn Column, int Place)> ColumnsOfTables(ISessionFacts session) =>
-        session.Tables.SelectMany(static table => table.Shown.Select((column, place) => (table, column, place + 1)));
+        session.Tables.SelectMany(static table => table.VisibleColumns.Select((column, position) => (table, column, position + 1)));
 
     /// <summary>Returns the definition of a column, or null if this relation is an index or a catalog table.</summary>
     public TableColumn? FindColumn(string name) => IsIndex ? null : Owner?.Find(name, -1);
 
     private static IEnumerable<Relation> Of(Table table)
     {
-        Relation With(long offset, string suffix, IEnumerable<TableColumn> columns) =>
+        Relation NewRelation(long offset, string suffix, IEnumerable<TableColumn> columns) =>
             new(table.Oid + offset, table.Name + suffix, Public,
             [.. columns.Select(static column => (column.Name, column.Type))], table);
 
-        yield return With(0, "", table.Shown);
+        yield return NewRelation(0, "", table.VisibleColumns);
         if (!table.Key.IsHidden)
-            yield return With(KeyIndex, "_pkey", [table.Key]);
+            yield return NewRelation(KeyIndex, "_pkey", [table.Key]);
         HashSet<string> indexed = [.. table.Index!.Fields.Where(static field => field.IsIndexed).Select(static field => field.Name)];
-        if (With(SearchIndex, "_search", table.Shown.Where(column => !column.IsKey && indexed.Contains(column.Name))) is { Columns.Count: > 0 } search)
+        if (NewRelation(SearchIndex, "_search", table.VisibleColumns.Where(column => !column.IsKey && indexed.Contains(column.Name))) is { Columns.Count: > 0 } search)
             yield return search;
     }
 }

@@ -8,11 +8,11 @@ namespace Torc.Sql.Functions;
 /// </summary>
 internal static class Arithmetic
 {
-    public static object Apply(string sign, object left, object right, SqlType type) => type.Family switch
+    public static object Apply(string op, object left, object right, SqlType type) => type.Family switch
     {
-        Family.Integer => OfIntegers(sign, (long)left, (long)right, type),
-        Family.Numeric => Decimals.Text(OfDecimals(sign, Decimals.Of(left), Decimals.Of(right))),
-        _ => OfReals(sign, Numbers.Real(left), Numbers.Real(right), type),
+        Family.Integer => OfIntegers(op, (long)left, (long)right, type),
+        Family.Numeric => Decimals.Text(OfDecimals(op, Decimals.Of(left), Decimals.Of(right))),
+        _ => OfReals(op, Numbers.Real(left), Numbers.Real(right), type),
     };
 
     public static object Negate(object value, SqlType type) => type.Family switch
@@ -25,11 +25,11 @@ internal static class Arithmetic
     };
 
     /// <summary>Shifts wrap around, as they do in PostgreSQL. All other results are checked.</summary>
-    private static object OfIntegers(string sign, long left, long right, SqlType type)
+    private static object OfIntegers(string op, long left, long right, SqlType type)
     {
-        if (sign is "/" or "%" && right == 0)
+        if (op is "/" or "%" && right == 0)
             throw Numbers.DivisionByZero();
-        Int128 result = sign switch
+        Int128 result = op switch
         {
             "-" => (Int128)left - right,
             "/" => right == -1 ? -(Int128)left : left / right,
@@ -41,18 +41,18 @@ internal static class Arithmetic
         return result == (long)result ? Numbers.Fit((long)result, type) : throw Numbers.OutOfRange(type);
     }
 
-    private static BigDecimal OfDecimals(string sign, BigDecimal left, BigDecimal right) => sign switch
+    private static BigDecimal OfDecimals(string op, BigDecimal left, BigDecimal right) => op switch
     {
         "+" => left + right,
         "-" => left - right,
         "*" => left * right,
         "/" => Decimals.Divide(left, right),
-        _ => left - (Decimals.WholeQuotient(left, right) * right),
+        _ => left - (Decimals.IntegerQuotient(left, right) * right),
     };
 
-    private static double OfReals(string sign, double left, double right, SqlType type)
+    private static double OfReals(string op, double left, double right, SqlType type)
     {
-        (double result, bool mayBeZero) = sign switch
+        (double result, bool mayBeZero) = op switch
         {
             "+" => (left + right, true),
             "-" => (left - right, true),

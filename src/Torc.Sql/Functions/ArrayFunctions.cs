@@ -32,17 +32,17 @@ internal static class ArrayFunctions
         },
     ];
 
-    private static object?[] ItemsOrNone(in Arguments a, int place) => a.Values[place] is null ? [] : a.Items(place);
+    private static object?[] ItemsOrNone(in Arguments a, int index) => a.Values[index] is null ? [] : a.Items(index);
 
     /// <summary>Returns the items of an array argument as a set, without nulls, because a null never matches.</summary>
-    private static SortedSet<object?> SetOf(in Arguments a, int place) =>
-        new(a.Items(place).OfType<object>(), ValueOrder.Of(a.Types[place].Element!));
+    private static SortedSet<object?> SetOf(in Arguments a, int index) =>
+        new(a.Items(index).OfType<object>(), ValueOrder.Of(a.Types[index].Element!));
 
     private static int? Position(Arguments a)
     {
         var order = ValueOrder.Of(a.Types[1]);
-        return Array.FindIndex(a.Items(0), item => order.Compare(item, a.Values[1]) == 0) is >= 0 and int place
-            ? place + 1
+        return Array.FindIndex(a.Items(0), item => order.Compare(item, a.Values[1]) == 0) is >= 0 and int index
+            ? index + 1
             : null;
     }
 

@@ -43,10 +43,10 @@ internal sealed class CharacterSet(bool isNegated, bool ignoresCase)
         return set;
     }
 
-    public static bool IsWord(Rune letter) => HasCategory(letter, WordCategories);
+    public static bool IsWord(Rune rune) => HasCategory(rune, WordCategories);
 
     /// <summary>Whether the set matches a character, which must be above U+FFFF.</summary>
-    public bool Contains(Rune letter) => isNegated != (Lists(letter) || (ignoresCase && ListsOtherCase(letter)));
+    public bool Contains(Rune rune) => isNegated != (IsListed(rune) || (ignoresCase && IsOtherCaseListed(rune)));
 
     public void AddRange(int first, int last)
     {
@@ -56,7 +56,7 @@ internal sealed class CharacterSet(bool isNegated, bool ignoresCase)
             _members.Append(Escaped(first)).Append('-').Append(Escaped(Math.Min(last, char.MaxValue)));
         if (last > char.MaxValue)
         {
-            _supplementary.Add(letter => letter.Value >= first && letter.Value <= last);
+            _supplementary.Add(rune => rune.Value >= first && rune.Value <= last);
             IsApproximate = true;
         }
     }
@@ -81,17 +81,17 @@ internal sealed class CharacterSet(bool isNegated, bool ignoresCase)
         };
         bool isComplement = char.IsAsciiLetterUpper(name[1]);
         _members.Append(members);
-        _supplementary.Add(letter => isComplement != HasCategory(letter, categories));
+        _supplementary.Add(rune => isComplement != HasCategory(rune, categories));
         IsApproximate |= name[1] is 'p' or 'P';
     }
 
     private static string Escaped(int codeUnit) => $@"\u{codeUnit:x4}";
 
-    private static bool HasCategory(Rune letter, string[] prefixes) => Array.Exists(prefixes, prefix =>
-        Categories[(int)Rune.GetUnicodeCategory(letter)].StartsWith(prefix, StringComparison.Ordinal));
+    private static bool HasCategory(Rune rune, string[] prefixes) => Array.Exists(prefixes, prefix =>
+        Categories[(int)Rune.GetUnicodeCategory(rune)].StartsWith(prefix, StringComparison.Ordinal));
 
-    private bool Lists(Rune letter) => _supplementary.Exists(test => test(letter));
+    private bool IsListed(Rune rune) => _supplementary.Exists(test => test(rune));
 
-    private bool ListsOtherCase(Rune letter) =>
-        Lists(Rune.ToLowerInvariant(letter)) || Lists(Rune.ToUpperInvariant(letter));
+    private bool IsOtherCaseListed(Rune rune) =>
+        IsListed(Rune.ToLowerInvariant(rune)) || IsListed(Rune.ToUpperInvariant(rune));
 }

@@ -11,7 +11,7 @@ namespace Torc.Sql.Functions;
 internal sealed partial class CompiledPattern
 {
     /// <summary>Compilation cannot be interrupted, and its time grows quickly with both of these numbers.</summary>
-    private const int PatternLengthMax = 2_000, DifferentLettersMax = 200;
+    private const int PatternLengthMax = 2_000, DistinctCharsMax = 200;
 
     /// <summary>.NET takes exponential time on nested quantifiers, during which it ignores its timeout.</summary>
     private const int NestedQuantifiersMax = 8;
@@ -60,17 +60,17 @@ internal sealed partial class CompiledPattern
         if (_last is { } last && last._source == (pattern, flags))
             return last;
         if (flags.AsSpan().ContainsAnyExcept("g" + PatternOptions.Letters) || pattern.Length > PatternLengthMax
-            || pattern.Distinct().Count() + WideEscape().Count(pattern) > DifferentLettersMax)
+            || pattern.Distinct().Count() + WideEscape().Count(pattern) > DistinctCharsMax)
         {
             throw new SqlException(SqlState.BadRegex,
-                $"a regular expression is limited to {PatternLengthMax} characters, {DifferentLettersMax} distinct "
+                $"a regular expression is limited to {PatternLengthMax} characters, {DistinctCharsMax} distinct "
                     + $"characters, and the flags g, {string.Join(", ", PatternOptions.Letters.AsEnumerable())}");
         }
         try
         {
             return _last = new CompiledPattern(pattern, flags);
         }
-        catch (Exception refusal) when (refusal is ArgumentException or NotSupportedException)
+        catch (Exception error) when (error is ArgumentException or NotSupportedException)
         {
             throw new SqlException(SqlState.BadRegex, $"invalid regular expression: {SqlException.Quote(pattern)}")
             {
@@ -91,9 +91,9 @@ internal sealed partial class CompiledPattern
         {
             yield return groups;
             budget.Check();
-            Range whole = groups[0]!.Value;
-            from = whole.End.Value;
-            if (from == whole.Start.Value)
+            Range matchRange = groups[0]!.Value;
+            from = matchRange.End.Value;
+            if (from == matchRange.Start.Value)
                 from += from < text.Length && char.IsHighSurrogate(text[from]) ? 2 : 1;
         }
     }
@@ -103,9 +103,9 @@ internal sealed partial class CompiledPattern
         Range?[] MatchAt(int start) => new PatternMatcher(text, _groupCount, budget).Match(_root, start);
         if (starts is not null)
         {
-            int place = starts.BinarySearch(from);
-            place = place < 0 ? ~place : place;
-            return place < starts.Count ? MatchAt(starts[place]) : null;
+            int index = starts.BinarySearch(from);
+            index = index < 0 ? ~index : index;
+            return index < starts.Count ? MatchAt(starts[index]) : null;
         }
         Match found = _regex.Match(text, from);
         return !found.Success ? null
@@ -124,7 +124,7 @@ internal sealed partial class CompiledPattern
         return isMisread ? new PatternMatcher(text, _groupCount, budget).FindStarts(_root) : null;
     }
 
-    private static bool IsSupplementaryWordCharacter(Rune letter) => !letter.IsBmp && CharacterSet.IsWord(letter);
+    private static bool IsSupplementaryWordCharacter(Rune rune) => !rune.IsBmp && CharacterSet.IsWord(rune);
 
     private static int QuantifierDepth(PatternNode node) =>
         (node is PatternNode.Repeat ? 1 : 0) + node.Parts.Select(QuantifierDepth).DefaultIfEmpty().Max();

@@ -48,20 +48,20 @@ internal static class DecimalMath
 
     public static BigDecimal Power(BigDecimal number, BigDecimal exponent)
     {
-        BigDecimal whole = exponent.Round(0);
-        bool isWhole = (whole - exponent).Sign == 0;
-        if ((number.Sign == 0 && exponent.Sign < 0) || (number.Sign < 0 && !isWhole))
+        BigDecimal rounded = exponent.Round(0);
+        bool isInteger = (rounded - exponent).Sign == 0;
+        if ((number.Sign == 0 && exponent.Sign < 0) || (number.Sign < 0 && !isInteger))
             throw UndefinedPower();
-        int wholeScale = Decimals.ResultScale(0, number.Scale);
-        if (isWhole
-            && BigInteger.Abs(whole.Units) * (Decimals.Magnitude(number) + number.Scale + 1) <= ExactPowerDigitsMax
-            && BigInteger.Abs(whole.Units) * number.Scale <= ExactPowerDigitsMax)
+        int integerPowerScale = Decimals.ResultScale(0, number.Scale);
+        if (isInteger
+            && BigInteger.Abs(rounded.Units) * (Decimals.Magnitude(number) + number.Scale + 1) <= ExactPowerDigitsMax
+            && BigInteger.Abs(rounded.Units) * number.Scale <= ExactPowerDigitsMax)
         {
-            int times = (int)BigInteger.Abs(whole.Units);
+            int times = (int)BigInteger.Abs(rounded.Units);
             var power = new BigDecimal(BigInteger.Pow(number.Units, times), number.Scale * times);
-            return whole.Sign < 0 ? One.Divide(power, wholeScale) : power.Round(wholeScale);
+            return rounded.Sign < 0 ? One.Divide(power, integerPowerScale) : power.Round(integerPowerScale);
         }
-        if (isWhole)
+        if (isInteger)
             throw SqlException.NotSupported("a power of a numeric with such a large exponent",
                 hint: "Cast the base to float8.");
         if (number.Sign == 0)
@@ -109,7 +109,7 @@ internal static class DecimalMath
         int magnitude = MagnitudeOfExp(exponent), scale = Decimals.ResultScale(magnitude, inputScale);
         int digits = scale + Math.Max(magnitude, 0) + GuardDigits;
         BigInteger unit = BigDecimal.PowerOfTen(digits), small = exponent.Round(digits).Units >> Halvings, sum = 0;
-        for ((BigInteger term, int place) = (unit, 1); !term.IsZero; term = term * small / unit / place++)
+        for ((BigInteger term, int n) = (unit, 1); !term.IsZero; term = term * small / unit / n++)
             sum += term;
         for (int left = Halvings; left > 0; left--)
             sum = sum * sum / unit;
@@ -119,19 +119,19 @@ internal static class DecimalMath
     /// <summary>Splits the number into a power of two and a factor near one, whose series converges quickly.</summary>
     private static BigDecimal Ln(BigDecimal number, int digits)
     {
-        BigInteger top = number.Units, bottom = BigDecimal.PowerOfTen(number.Scale);
-        int twos = (int)(top.GetBitLength() - bottom.GetBitLength());
-        BigInteger rest = LnOfRatio(top << Math.Max(-twos, 0), bottom << Math.Max(twos, 0), digits);
+        BigInteger numerator = number.Units, denominator = BigDecimal.PowerOfTen(number.Scale);
+        int twos = (int)(numerator.GetBitLength() - denominator.GetBitLength());
+        BigInteger rest = LnOfRatio(numerator << Math.Max(-twos, 0), denominator << Math.Max(twos, 0), digits);
         return new BigDecimal(rest + (twos * LnOfRatio(2, 1, digits)), digits);
     }
 
     /// <summary>ln(a / b) = 2 (z + z³/3 + z⁵/5 + …), where z = (a - b) / (a + b).</summary>
-    private static BigInteger LnOfRatio(BigInteger top, BigInteger bottom, int digits)
+    private static BigInteger LnOfRatio(BigInteger numerator, BigInteger denominator, int digits)
     {
-        BigInteger unit = BigDecimal.PowerOfTen(digits), power = (top - bottom) * unit / (top + bottom), sum = 0;
+        BigInteger unit = BigDecimal.PowerOfTen(digits), power = (numerator - denominator) * unit / (numerator + denominator), sum = 0;
         BigInteger square = power * power / unit;
-        for (int place = 1; !power.IsZero; place += 2, power = power * square / unit)
-            sum += power / place;
+        for (int n = 1; !power.IsZero; n += 2, power = power * square / unit)
+            sum += power / n;
         return 2 * sum;
     }
 }

@@ -11,7 +11,7 @@ internal static class JsonFunctions
 {
     public static IEnumerable<Scalar> All =>
     [
-        .. Accessors("jsonb", JsonValues.Normal, JsonValues.Members),
+        .. Accessors("jsonb", JsonValues.Normalize, JsonValues.Members),
         .. Accessors("json", static value => value.GetRawText(), static value => value.EnumerateObject()),
         new("? jsonb_exists(jsonb, text) bool", static a => Has(Root(a), a.Text(1))),
         new("@>(jsonb, jsonb) bool", static a => Contains(Root(a), JsonValues.Parse(a.Text(1)), a.Session, isRoot: true)),
@@ -36,11 +36,11 @@ internal static class JsonFunctions
             value is { ValueKind: JsonValueKind.String or JsonValueKind.Null } plain
                 ? JsonValues.AsText(plain)
                 : Json(value);
-        IEnumerable<JsonProperty> Members(Arguments a) => membersOf(Of(Root(a), JsonValueKind.Object));
-        string Items(Arguments a, Func<JsonElement?, string?> show) =>
-            Arrays.Write(Of(Root(a), JsonValueKind.Array).EnumerateArray().Select(item => show(item)));
-        string Pairs(Arguments a, Func<JsonElement?, string?> show) =>
-            Arrays.Write(Members(a).Select(member => Arrays.Write([member.Name, show(member.Value)])));
+        IEnumerable<JsonProperty> Members(Arguments a) => membersOf(RequireKind(Root(a), JsonValueKind.Object));
+        string Items(Arguments a, Func<JsonElement?, string?> format) =>
+            Arrays.Write(RequireKind(Root(a), JsonValueKind.Array).EnumerateArray().Select(item => format(item)));
+        string Pairs(Arguments a, Func<JsonElement?, string?> format) =>
+            Arrays.Write(Members(a).Select(member => Arrays.Write([member.Name, format(member.Value)])));
         return
         [
             new($"->({type}, text) {type}", a => Json(At(a, [a[1]]))),
@@ -52,7 +52,7 @@ internal static class JsonFunctions
             new($"{type}_extract_path({type}, text...) {type}", a => Json(At(a, a.Values[1..], isPath: true))),
             new($"{type}_extract_path_text({type}, text...) text", a => Text(At(a, a.Values[1..], isPath: true))),
             new($"{type}_typeof({type}) text", static a => KindOf(Root(a))),
-            new($"{type}_array_length({type}) int4", static a => Of(Root(a), JsonValueKind.Array).GetArrayLength()),
+            new($"{type}_array_length({type}) int4", static a => RequireKind(Root(a), JsonValueKind.Array).GetArrayLength()),
             new($"{type}_array_elements({type}) {type}[]", a => Items(a, Json)) { ReturnsRows = true },
             new($"{type}_array_elements_text({type}) text[]", a => Items(a, Text)) { ReturnsRows = true },
             new($"{type}_object_keys({type}) text[]", a =>
@@ -66,9 +66,9 @@ internal static class JsonFunctions
         ? "boolean"
         : value.ValueKind.ToString().ToLowerInvariant();
 
-    private static JsonElement Of(JsonElement value, JsonValueKind kind) => value.ValueKind == kind
+    private static JsonElement RequireKind(JsonElement value, JsonValueKind kind) => value.ValueKind == kind
         ? value
-        : throw Scalar.Refusal($"the value is not a JSON {kind.ToString().ToLowerInvariant()}");
+        : throw Scalar.InvalidArgument($"the value is not a JSON {kind.ToString().ToLowerInvariant()}");
 
     /// <param name="isPath">Whether a text step such as "0" may also be an array index, as with <c>#></c>.</param>
     private static JsonElement? At(in Arguments a, object?[] steps, bool isPath = false)
@@ -79,8 +79,8 @@ internal static class JsonFunctions
             return value; // jsonb treats a scalar as an array of one item
         foreach (object? step in steps)
         {
-            long? place = step as long? ?? (isPath && long.TryParse(step as string, out long spelled) ? spelled : null);
-            if (value.ValueKind == JsonValueKind.Array && place is long at && value.GetArrayLength() is int length && at >= -length && at < length)
+            long? index = step as long? ?? (isPath && long.TryParse(step as string, out long parsed) ? parsed : null);
+            if (value.ValueKind == JsonValueKind.Array && index is long at && value.GetArrayLength() is int length && at >= -length && at < length)
                 value = value[(int)(at < 0 ? length + at : at)];
             else if (value.ValueKind != JsonValueKind.Object || step is not string name || !value.TryGetProperty(name, out value))
                 return null;
@@ -95,38 +95,38 @@ internal static class JsonFunctions
         _ => value.ValueKind == JsonValueKind.String && value.ValueEquals(name),
     };
 
-    private static bool Contains(JsonElement whole, JsonElement part, ISessionFacts session, bool isRoot = false)
+    private static bool Contains(JsonElement container, JsonElement part, ISessionFacts session, bool isRoot = false)
     {
         session.Budget.Check();
-        return (whole.ValueKind, part.ValueKind) switch
+        return (container.ValueKind, part.ValueKind) switch
         {
             (JsonValueKind.Object, JsonValueKind.Object) => part.EnumerateObject().All(member =>
-                whole.TryGetProperty(member.Name, out JsonElement own)
-                && Contains(own, member.Value, session)),
-            (JsonValueKind.Array, JsonValueKind.Array) => part.EnumerateArray().All(item => whole.EnumerateArray().Any(own => Contains(own, item, session))),
-            (JsonValueKind.Array, not JsonValueKind.Object) when isRoot => whole.EnumerateArray().Any(own => AreEqual(own, part)),
-            _ => AreEqual(whole, part),
+                container.TryGetProperty(member.Name, out JsonElement child)
+                && Contains(child, member.Value, session)),
+            (JsonValueKind.Array, JsonValueKind.Array) => part.EnumerateArray().All(item => container.EnumerateArray().Any(child => Contains(child, item, session))),
+            (JsonValueKind.Array, not JsonValueKind.Object) when isRoot => container.EnumerateArray().Any(child => AreEqual(child, part)),
+            _ => AreEqual(container, part),
         };
     }
 
     /// <summary>Compares two scalars, or two values of different kinds. Numbers are compared by value.</summary>
-    private static bool AreEqual(JsonElement whole, JsonElement part) => whole.ValueKind == part.ValueKind
+    private static bool AreEqual(JsonElement container, JsonElement part) => container.ValueKind == part.ValueKind
         && (part.ValueKind == JsonValueKind.Number
-            ? (Decimals.Of(whole.GetRawText()) - Decimals.Of(part.GetRawText())).Sign == 0
-            : JsonElement.DeepEquals(whole, part));
+            ? (Decimals.Of(container.GetRawText()) - Decimals.Of(part.GetRawText())).Sign == 0
+            : JsonElement.DeepEquals(container, part));
 
     private static string Merged(JsonElement one, JsonElement other)
     {
         bool areObjects = one.ValueKind == JsonValueKind.Object && other.ValueKind == JsonValueKind.Object;
-        string Inner(JsonElement value) => areObjects || value.ValueKind == JsonValueKind.Array ? JsonValues.Normal(value)[1..^1] : JsonValues.Normal(value);
+        string Inner(JsonElement value) => areObjects || value.ValueKind == JsonValueKind.Array ? JsonValues.Normalize(value)[1..^1] : JsonValues.Normalize(value);
         string inner = string.Join(", ", new[] { Inner(one), Inner(other) }.Where(static part => part.Length > 0));
-        return areObjects ? JsonValues.Normal(JsonValues.Parse($"{{{inner}}}")) : $"[{inner}]";
+        return areObjects ? JsonValues.Normalize(JsonValues.Parse($"{{{inner}}}")) : $"[{inner}]";
     }
 
-    private static string BuildArray(Arguments a) => $"[{TextFunctions.Joined(", ", a.Values.Select((value, place) => JsonValues.Of(value, a.Types[place])))}]";
+    private static string BuildArray(Arguments a) => $"[{TextFunctions.Joined(", ", a.Values.Select((value, index) => JsonValues.Of(value, a.Types[index])))}]";
 
-    private static string BuildObject(Arguments a) => a.Count % 2 != 0 ? throw Scalar.Refusal("argument list must have even number of elements")
+    private static string BuildObject(Arguments a) => a.Count % 2 != 0 ? throw Scalar.InvalidArgument("argument list must have even number of elements")
         : $"{{{TextFunctions.Joined(", ", Enumerable.Range(0, a.Count / 2).Select(pair =>
-            $"{JsonValues.Quote(a.Shown(2 * pair) ?? throw Scalar.Refusal("a key must not be null"))} : "
+            $"{JsonValues.Quote(a.Formatted(2 * pair) ?? throw Scalar.InvalidArgument("a key must not be null"))} : "
             + $"{JsonValues.Of(a.Values[(2 * pair) + 1], a.Types[(2 * pair) + 1])}"))}}}";
 }

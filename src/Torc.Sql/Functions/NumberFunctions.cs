@@ -26,7 +26,7 @@ internal static class NumberFunctions
         new("round(numeric, int4?) numeric", static a => Rounded(a, MidpointRounding.AwayFromZero)),
         new("trunc(float8) float8", static a => Math.Truncate(a.Real(0))),
         new("trunc(numeric, int4?) numeric", static a => Rounded(a, MidpointRounding.ToZero)),
-        new("div(numeric, numeric) numeric", static a => Decimals.WholeQuotient(a.Decimal(0), a.Decimal(1))),
+        new("div(numeric, numeric) numeric", static a => Decimals.IntegerQuotient(a.Decimal(0), a.Decimal(1))),
         new("scale(numeric) int4", static a => a.Decimal(0).Scale),
         new("trim_scale(numeric) numeric", static a =>
             a.Text(0).Contains('.') ? a.Text(0).TrimEnd('0').TrimEnd('.') : a[0]),
@@ -53,7 +53,7 @@ internal static class NumberFunctions
         new("atan2(float8, float8) float8", static a => Math.Atan2(a.Real(0), a.Real(1))),
         new("radians(float8) float8", static a => Arithmetic.Apply("*", a[0], Math.PI / 180, SqlType.Float8)),
         new("degrees(float8) float8", static a => Arithmetic.Apply("/", a[0], Math.PI / 180, SqlType.Float8)),
-        new("random() float8", static a => Fraction(a.Session.Host)) { IsVolatile = true },
+        new("random() float8", static a => RandomFraction(a.Session.Host)) { IsVolatile = true },
         new("to_char(number, text) text", static a => NumberTemplate.Format(a[0], a.Text(1))),
         new("generate_series(int8, int8, int8?) int8[]", static a => Series(a, static item => (long)item.Units))
         {
@@ -77,7 +77,7 @@ internal static class NumberFunctions
         }
     }
 
-    public static SqlException ZeroStep() => Scalar.Refusal("step size cannot equal zero");
+    public static SqlException ZeroStep() => Scalar.InvalidArgument("step size cannot equal zero");
 
     private static string Series(Arguments a, Func<BigDecimal, object> valueOf)
     {
@@ -87,9 +87,9 @@ internal static class NumberFunctions
         BigInteger steps = (a.Decimal(1) - first).Divide(step, 0, MidpointRounding.ToNegativeInfinity).Units;
         RequireShortSeries((double)steps);
         int rows = (int)BigInteger.Max(steps + 1, 0);
-        Scalar.RequireRoom((double)rows * a.Values.Max(static bound => (bound as string)?.Length ?? 0));
+        Scalar.CheckLength((double)rows * a.Values.Max(static bound => (bound as string)?.Length ?? 0));
         return Arrays.Write(Enumerable.Range(0, rows)
-            .Select(place => valueOf(place == 0 ? first : first + (step * new BigDecimal(place)))));
+            .Select(index => valueOf(index == 0 ? first : first + (step * new BigDecimal(index)))));
     }
 
     private static object Absolute(object number, SqlType type) =>
@@ -113,7 +113,7 @@ internal static class NumberFunctions
     private static double Checked(double result, double argument) =>
         Numbers.Checked(result, SqlType.Float8, double.IsInfinity(argument), double.IsInfinity(argument));
 
-    private static double Fraction(ISqlHost host)
+    private static double RandomFraction(ISqlHost host)
     {
         Span<byte> bytes = stackalloc byte[sizeof(ulong)];
         host.FillRandom(bytes);

@@ -12,14 +12,14 @@ internal static partial class NumberTemplate
 
     public static string Format(object number, string template)
     {
-        Match parts = template.Length <= TemplateLengthMax ? Form().Match(template) : Match.Empty;
+        Match parts = template.Length <= TemplateLengthMax ? TemplateRegex().Match(template) : Match.Empty;
         string wholePattern = parts.Groups["whole"].Value, fractionPattern = parts.Groups["fraction"].Value;
         if (!parts.Success)
         {
             throw SqlException.NotSupported($"the number format {SqlException.Quote(template)}",
                 hint: "Use FM, 9, 0, a comma or G, and a point or D, optionally after $ or before %.");
         }
-        bool isFilled = !parts.Groups["fm"].Success, hasPoint = parts.Groups["fraction"].Success;
+        bool isPadded = !parts.Groups["fm"].Success, hasPoint = parts.Groups["fraction"].Success;
         string rounded = Rounded(number, fractionPattern.Length);
         string[] sides = rounded.TrimStart('-').Split('.');
         int places = wholePattern.Count(char.IsAsciiDigit);
@@ -29,11 +29,11 @@ internal static partial class NumberTemplate
             whole = new string('#', places);
             fraction = new string('#', fraction.Length);
         }
-        if (!isFilled)
+        if (!isPadded)
             fraction = fraction.TrimEnd('0').PadRight(fractionPattern.LastIndexOf('0') + 1, '0');
         whole = whole.Length + fraction.Length == 0 ? "0" : whole;
         string text = (rounded[0] == '-' ? "-" : "") + Grouped(whole, wholePattern);
-        return parts.Groups["before"].Value + (isFilled ? text.PadLeft(wholePattern.Length + 1) : text)
+        return parts.Groups["before"].Value + (isPadded ? text.PadLeft(wholePattern.Length + 1) : text)
             + (hasPoint ? "." + fraction : "") + parts.Groups["after"].Value;
     }
 
@@ -63,5 +63,5 @@ internal static partial class NumberTemplate
     [GeneratedRegex(
         @"^(?<fm>FM)?(?<before>\$?)(?<whole>[90]+(?:[,G][90]+)*)(?:[.D](?<fraction>[90]+))?(?<after>\x20?%)?\z",
         RegexOptions.IgnoreCase)]
-    private static partial Regex Form();
+    private static partial Regex TemplateRegex();
 }

@@ -128,8 +128,8 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
             case PatternNode.Repeat repeat:
                 return MoveRepeatedly(repeat, positions, limit, isForward);
             default:
-                for (int place = 0; place < node.Parts.Length && positions.Count > 0; place++)
-                    positions = Move(node.Parts[isForward ? place : ^(place + 1)], positions, limit, isForward);
+                for (int index = 0; index < node.Parts.Length && positions.Count > 0; index++)
+                    positions = Move(node.Parts[isForward ? index : ^(index + 1)], positions, limit, isForward);
                 return positions;
         }
     }

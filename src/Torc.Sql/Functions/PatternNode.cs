@@ -12,17 +12,17 @@ internal enum Greed
 }
 
 /// <summary>A part of a parsed regular expression.</summary>
-internal abstract class PatternNode(Greed own, PatternNode[] parts)
+internal abstract class PatternNode(Greed ownGreed, PatternNode[] parts)
 {
     public PatternNode[] Parts => parts;
 
     /// <summary>The node's own greed, or else the greed of its first part that has one.</summary>
     public Greed Greed { get; } =
-        parts.Select(static part => part.Greed).Prepend(own).FirstOrDefault(static greed => greed != Greed.None);
+        parts.Select(static part => part.Greed).Prepend(ownGreed).FirstOrDefault(static greed => greed != Greed.None);
 
     /// <summary>Whether the node contains both greedy and non-greedy parts.</summary>
     public bool IsMixed { get; } = parts.Any(static part => part.IsMixed)
-        || parts.Select(static part => part.Greed).Append(own).Except([Greed.None]).Count() > 1;
+        || parts.Select(static part => part.Greed).Append(ownGreed).Except([Greed.None]).Count() > 1;
 
     public bool HasGroups { get; protected init; } = parts.Any(static part => part.HasGroups);
 

@@ -30,7 +30,7 @@ internal static partial class Patterns
 
     private static string FlagsOfOneMatch(in Arguments a) => a.Count < 3 ? ""
         : !a.Text(2).Contains('g', StringComparison.Ordinal) ? a.Text(2)
-        : throw Scalar.Refusal("this function does not support the flag g: use regexp_matches");
+        : throw Scalar.InvalidArgument("this function does not support the flag g: use regexp_matches");
 
     /// <summary>
     /// Finds the first match, or all matches with the flag g. The first two SQL arguments are the text and the pattern.
@@ -65,7 +65,7 @@ internal static partial class Patterns
                     ['\\', >= '1' and <= '9' and var digit] => Group(digit - '0'),
                     _ => part,
                 });
-                Scalar.RequireRoom(result.Length);
+                Scalar.CheckLength(result.Length);
             }
             copied = found[0]!.Value.End;
         }
@@ -96,27 +96,27 @@ internal static partial class Patterns
     /// </summary>
     private static bool IsLike(string text, string pattern, Budget budget)
     {
-        int at = 0, next = 0, behindAny = -1, anyEnd = 0;
+        int at = 0, next = 0, afterWildcard = -1, wildcardEnd = 0;
         while (at < text.Length)
         {
-            char sign = next < pattern.Length ? pattern[next] : '\0';
-            if (sign == '\\' && next + 1 == pattern.Length)
+            char symbol = next < pattern.Length ? pattern[next] : '\0';
+            if (symbol == '\\' && next + 1 == pattern.Length)
                 throw new SqlException("22025", "LIKE pattern must not end with escape character");
-            if (sign == '%')
-                (behindAny, anyEnd) = (++next, at);
-            else if (sign == '_')
+            if (symbol == '%')
+                (afterWildcard, wildcardEnd) = (++next, at);
+            else if (symbol == '_')
                 (at, next) = (at + (char.IsHighSurrogate(text[at]) ? 2 : 1), next + 1);
-            else if (next < pattern.Length && text[at] == pattern[sign == '\\' ? next + 1 : next])
-                (at, next) = (at + 1, next + (sign == '\\' ? 2 : 1));
-            else if (behindAny < 0)
+            else if (next < pattern.Length && text[at] == pattern[symbol == '\\' ? next + 1 : next])
+                (at, next) = (at + 1, next + (symbol == '\\' ? 2 : 1));
+            else if (afterWildcard < 0)
                 return false;
             else
-                (at, next) = (anyEnd = Further(text, anyEnd, budget), behindAny);
+                (at, next) = (wildcardEnd = Advance(text, wildcardEnd, budget), afterWildcard);
         }
         return !pattern.AsSpan(next).ContainsAnyExcept('%');
     }
 
-    private static int Further(string text, int at, Budget budget)
+    private static int Advance(string text, int at, Budget budget)
     {
         if (at % 256 >= 254)
             budget.Check();

@@ -31,24 +31,24 @@ internal readonly record struct Arguments(object?[] Values, SqlType[] Types, ISe
 {
     public int Count => Values.Length;
 
-    public object this[int place] => Values[place]!;
+    public object this[int index] => Values[index]!;
 
-    public string Text(int place) => (string)this[place];
+    public string Text(int index) => (string)this[index];
 
-    public long Integer(int place) => (long)Numbers.Fit(this[place], SqlType.Int8);
+    public long Integer(int index) => (long)Numbers.Fit(this[index], SqlType.Int8);
 
-    public double Real(int place) => Numbers.Real(this[place]);
+    public double Real(int index) => Numbers.Real(this[index]);
 
-    public long Micros(int place) => (long)this[place];
+    public long Micros(int index) => (long)this[index];
 
-    public BigDecimal Decimal(int place) => Decimals.Of(this[place]);
+    public BigDecimal Decimal(int index) => Decimals.Of(this[index]);
 
-    public Interval Interval(int place) => Sql.Values.Interval.Of(this[place]);
+    public Interval Interval(int index) => Sql.Values.Interval.Of(this[index]);
 
-    public object?[] Items(int place) => Arrays.Read(Text(place));
+    public object?[] Items(int index) => Arrays.Read(Text(index));
 
     /// <summary>Returns an argument in PostgreSQL's text format, or null if the argument is null.</summary>
-    public string? Shown(int place) => Values[place] is { } value ? TextForm.Format(value, Types[place]) : null;
+    public string? Formatted(int index) => Values[index] is { } value ? TextForm.Format(value, Types[index]) : null;
 }
 
 /// <summary>
@@ -98,10 +98,10 @@ internal sealed class Scalar
     /// <summary>Whether each returned row is an array of two columns, <c>key</c> and <c>value</c>.</summary>
     public bool ReturnsPairs { get; init; }
 
-    public static SqlException Refusal(string message) => new(SqlState.BadParameter, message);
+    public static SqlException InvalidArgument(string message) => new(SqlState.BadParameter, message);
 
     /// <summary>Throws if a value of this length would be too large. Call it before building the value.</summary>
-    public static void RequireRoom(double length)
+    public static void CheckLength(double length)
     {
         if (length > Database.ValueBytesMax)
             throw new SqlException(SqlState.LimitExceeded, $"a value would have more than {Database.ValueBytesMax} bytes");
@@ -113,12 +113,12 @@ internal sealed class Scalar
         bool isVariadic = _parameters is [.., [.., '.']];
         if ((arguments.Count > _parameters.Length && !isVariadic) || arguments.Count < _parameters.Count(static parameter => parameter[^1] is not ('?' or '.')))
             return null;
-        SqlType?[] types = [.. arguments.Select((type, place) => Match(ParameterAt(place), type))];
+        SqlType?[] types = [.. arguments.Select((type, index) => Match(ParameterAt(index), type))];
         return Array.Exists(types, static type => type is null) ? null : WithOneItemType([.. types.OfType<SqlType>()]);
     }
 
     public SqlType ResultFor(SqlType[] types) => Result.StartsWith("same", StringComparison.Ordinal) || Result == "item"
-        ? types.Where((_, place) => ParameterAt(place) is "any" or "number" or "time" or "array").First() switch
+        ? types.Where((_, index) => ParameterAt(index) is "any" or "number" or "time" or "array").First() switch
         {
             var same when Result == "item" => same.Element!,
             var same when Result == "same[]" => same.Bare.Array,
@@ -148,14 +148,14 @@ internal sealed class Scalar
 
     private SqlType[]? WithOneItemType(SqlType[] types)
     {
-        int[] places =
-            [.. Enumerable.Range(0, types.Length).Where(place => ParameterAt(place) is "array" or "element")];
-        if (places.Length < 2)
+        int[] indexes =
+            [.. Enumerable.Range(0, types.Length).Where(index => ParameterAt(index) is "array" or "element")];
+        if (indexes.Length < 2)
             return types;
-        if (Casts.Common(places.Select(place => types[place].Element ?? types[place])) is not { } item)
+        if (Casts.Common(indexes.Select(index => types[index].Element ?? types[index])) is not { } item)
             return null;
-        foreach (int place in places)
-            types[place] = types[place].Element is null ? item : item.Array;
+        foreach (int index in indexes)
+            types[index] = types[index].Element is null ? item : item.Array;
         return types;
     }
 
@@ -166,5 +166,5 @@ internal sealed class Scalar
             $"{Names[0]} would take too long: the product of the lengths of its two strings exceeds {SearchStepsMax:0}")
         : _body(arguments);
 
-    private string ParameterAt(int place) => _parameters[Math.Min(place, _parameters.Length - 1)].TrimEnd('?', '.');
+    private string ParameterAt(int index) => _parameters[Math.Min(index, _parameters.Length - 1)].TrimEnd('?', '.');
 }

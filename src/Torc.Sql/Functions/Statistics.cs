@@ -10,11 +10,11 @@ internal static class Statistics
     public static object? Spread(string function, object?[] items, SqlType type)
     {
         object[] numbers = [.. items.OfType<object>()];
-        int freedom = numbers.Length - (function.EndsWith("_pop", StringComparison.Ordinal) ? 0 : 1);
-        bool isRoot = function.StartsWith("stddev", StringComparison.Ordinal);
-        return freedom <= 0 ? null
-            : type.Family == Family.Real ? OfReals(numbers, freedom, isRoot)
-            : Decimals.Text(OfDecimals(numbers, freedom, isRoot));
+        int degreesOfFreedom = numbers.Length - (function.EndsWith("_pop", StringComparison.Ordinal) ? 0 : 1);
+        bool isStdDev = function.StartsWith("stddev", StringComparison.Ordinal);
+        return degreesOfFreedom <= 0 ? null
+            : type.Family == Family.Real ? OfReals(numbers, degreesOfFreedom, isStdDev)
+            : Decimals.Text(OfDecimals(numbers, degreesOfFreedom, isStdDev));
     }
 
     /// <param name="items">The input values, already sorted.</param>
@@ -25,20 +25,20 @@ internal static class Statistics
             throw new SqlException(SqlState.OutOfRange, $"percentile value {fraction} is not between 0 and 1");
         if (values.Length == 0 || !isContinuous)
             return values.ElementAtOrDefault(Math.Max((int)Math.Ceiling(fraction * values.Length) - 1, 0));
-        double place = fraction * (values.Length - 1), below = Numbers.Real(values[(int)place]);
-        return below + ((Numbers.Real(values[(int)Math.Ceiling(place)]) - below) * (place - Math.Floor(place)));
+        double position = fraction * (values.Length - 1), below = Numbers.Real(values[(int)position]);
+        return below + ((Numbers.Real(values[(int)Math.Ceiling(position)]) - below) * (position - Math.Floor(position)));
     }
 
-    private static double OfReals(object[] values, int freedom, bool isRoot)
+    private static double OfReals(object[] values, int degreesOfFreedom, bool isStdDev)
     {
         double first = Numbers.Real(values[0]);
         double[] numbers = [.. values.Select(value => Numbers.Real(value) - first)]; // so equal numbers give exactly 0
-        double mean = numbers.Average(), variance = numbers.Sum(number => (number - mean) * (number - mean)) / freedom;
+        double mean = numbers.Average(), variance = numbers.Sum(number => (number - mean) * (number - mean)) / degreesOfFreedom;
         variance = Numbers.Checked(variance, SqlType.Float8, mayBeInfinite: false, mayBeZero: true);
-        return isRoot ? Math.Sqrt(variance) : variance;
+        return isStdDev ? Math.Sqrt(variance) : variance;
     }
 
-    private static BigDecimal OfDecimals(object[] values, int freedom, bool isRoot)
+    private static BigDecimal OfDecimals(object[] values, int degreesOfFreedom, bool isStdDev)
     {
         BigDecimal sum = default, squares = default;
         foreach (BigDecimal number in values.Select(Decimals.Of))
@@ -49,7 +49,7 @@ internal static class Statistics
         BigDecimal spread = (new BigDecimal(values.Length) * squares) - (sum * sum);
         if (spread.Sign == 0)
             return default;
-        BigDecimal variance = Decimals.Divide(spread, new BigDecimal((long)values.Length * freedom));
-        return isRoot ? DecimalMath.Sqrt(variance, variance.Scale) : variance;
+        BigDecimal variance = Decimals.Divide(spread, new BigDecimal((long)values.Length * degreesOfFreedom));
+        return isStdDev ? DecimalMath.Sqrt(variance, variance.Scale) : variance;
     }
 }

@@ -14,18 +14,18 @@ internal static partial class TextFunctions
     public static IEnumerable<Scalar> All =>
     [
         .. Patterns.All,
-        new("length char_length character_length(text) int4", static a => Letters(a.Text(0))),
+        new("length char_length character_length(text) int4", static a => CodePoints(a.Text(0))),
         new("length octet_length(bytea) int4", static a => ((byte[])a[0]).Length),
         new("octet_length(bpchar) int4", static a => Encoding.UTF8.GetByteCount(a.Text(0))),
         new("lower(text) text", static a => a.Text(0).ToLowerInvariant()),
         new("upper(text) text", static a => a.Text(0).ToUpperInvariant()),
         new("initcap(text) text", static a => CapitalizeWords(a.Text(0))),
-        new("substr substring(text, int4, int4?) text", static a => Part(a.Text(0), a.Integer(1) - 1,
+        new("substr substring(text, int4, int4?) text", static a => Slice(a.Text(0), a.Integer(1) - 1,
             a.Count < 3 ? int.MaxValue
             : a.Integer(2) >= 0 ? a.Integer(1) - 1 + a.Integer(2)
             : throw new SqlException("22011", "negative substring length not allowed"))),
-        new("left(text, int4) text", static a => Part(a.Text(0), 0, a.Integer(1) >= 0 ? a.Integer(1) : Letters(a.Text(0)) + a.Integer(1))),
-        new("right(text, int4) text", static a => Part(a.Text(0), a.Integer(1) >= 0 ? Letters(a.Text(0)) - a.Integer(1) : -a.Integer(1), int.MaxValue)),
+        new("left(text, int4) text", static a => Slice(a.Text(0), 0, a.Integer(1) >= 0 ? a.Integer(1) : CodePoints(a.Text(0)) + a.Integer(1))),
+        new("right(text, int4) text", static a => Slice(a.Text(0), a.Integer(1) >= 0 ? CodePoints(a.Text(0)) - a.Integer(1) : -a.Integer(1), int.MaxValue)),
         new("btrim(text, text?) text", static a => Trim(a, start: true, end: true)),
         new("ltrim(text, text?) text", static a => Trim(a, start: true, end: false)),
         new("rtrim(text, text?) text", static a => Trim(a, start: false, end: true)),
@@ -33,22 +33,22 @@ internal static partial class TextFunctions
         new("translate(text, text, text) text", static a => Translate(a.Text(0), a.Text(1), a.Text(2))),
         new("strpos position(text, text) int4", static a =>
             a.Text(0).IndexOf(a.Text(1), StringComparison.Ordinal) is >= 0 and var at
-                ? Letters(a.Text(0)[..at]) + 1
+                ? CodePoints(a.Text(0)[..at]) + 1
                 : 0) { Searches = true },
         new("starts_with ^@(text, text) bool", static a => a.Text(0).StartsWith(a.Text(1), StringComparison.Ordinal)),
         new("split_part(text, text, int4) text", static a => SplitPart(a.Text(0).Split(a.Text(1)), a.Integer(2))) { Searches = true },
-        new("concat(any...) text", static a => Joined("", Enumerable.Range(0, a.Count).Select(a.Shown))) { TakesNulls = true },
+        new("concat(any...) text", static a => Joined("", Enumerable.Range(0, a.Count).Select(a.Formatted))) { TakesNulls = true },
         new("concat_ws(text, any...) text", static a => a.Values[0] is string separator
-            ? Joined(separator, Enumerable.Range(1, a.Count - 1).Select(a.Shown))
+            ? Joined(separator, Enumerable.Range(1, a.Count - 1).Select(a.Formatted))
             : null) { TakesNulls = true },
-        new("lpad(text, int4, text?) text", static a => Padding(a) + Part(a.Text(0), 0, a.Integer(1))),
-        new("rpad(text, int4, text?) text", static a => Part(a.Text(0), 0, a.Integer(1)) + Padding(a)),
+        new("lpad(text, int4, text?) text", static a => Padding(a) + Slice(a.Text(0), 0, a.Integer(1))),
+        new("rpad(text, int4, text?) text", static a => Slice(a.Text(0), 0, a.Integer(1)) + Padding(a)),
         new("repeat(text, int4) text", static a => Repeat(a.Text(0), a.Integer(1))),
         new("reverse(text) text", static a => string.Concat(a.Text(0).EnumerateRunes().Reverse())),
         new("ascii(text) int4", static a => a.Text(0).EnumerateRunes().FirstOrDefault().Value),
         new("chr(int4) text", static a => a.Integer(0) > 0 && Rune.TryCreate((int)a.Integer(0), out Rune letter)
             ? letter.ToString()
-            : throw Scalar.Refusal($"{a.Integer(0)} is not a valid character code")),
+            : throw Scalar.InvalidArgument($"{a.Integer(0)} is not a valid character code")),
 #pragma warning disable CA5351 // SQL's md5() has to use MD5.
         new("md5(text) text", static a => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(a.Text(0))))),
 #pragma warning restore CA5351
@@ -58,7 +58,7 @@ internal static partial class TextFunctions
         new("quote_ident(text) text", static a => QuoteName(a.Text(0))),
         new("quote_literal(any) text", static a => QuoteText((string)Casts.Convert(a[0], a.Types[0], SqlType.Text)!)),
         new("format(text, any...) text", static a => a.Values[0] is null ? null : Format(a)) { TakesNulls = true },
-        new("gen_random_uuid() uuid", static a => NewId(a.Session.Host)) { IsVolatile = true },
+        new("gen_random_uuid() uuid", static a => NewUuid(a.Session.Host)) { IsVolatile = true },
     ];
 
     public static string QuoteName(string name) => PlainName().IsMatch(name) && !Tokens.IsReserved(name)
@@ -69,7 +69,7 @@ internal static partial class TextFunctions
         + $"'{text.Replace("'", "''", StringComparison.Ordinal).Replace(@"\", @"\\", StringComparison.Ordinal)}'";
 
     /// <summary>Generates a random (version 4) UUID.</summary>
-    public static string NewId(ISqlHost host)
+    public static string NewUuid(ISqlHost host)
     {
         Span<byte> bytes = stackalloc byte[16];
         host.FillRandom(bytes);
@@ -81,13 +81,13 @@ internal static partial class TextFunctions
     public static string Joined(string separator, IEnumerable<string?> texts)
     {
         string[] parts = [.. texts.OfType<string>()];
-        Scalar.RequireRoom(parts.Sum(part => (double)part.Length + separator.Length));
+        Scalar.CheckLength(parts.Sum(part => (double)part.Length + separator.Length));
         return string.Join(separator, parts);
     }
 
-    private static int Letters(string text) => text.AsSpan().ContainsAnyInRange('\uD800', '\uDBFF') ? text.EnumerateRunes().Count() : text.Length;
+    private static int CodePoints(string text) => text.AsSpan().ContainsAnyInRange('\uD800', '\uDBFF') ? text.EnumerateRunes().Count() : text.Length;
 
-    private static string Part(string text, long start, long end) => end <= start ? "" : text[TextForm.OffsetOf(text, start)..TextForm.OffsetOf(text, end)];
+    private static string Slice(string text, long start, long end) => end <= start ? "" : text[TextForm.OffsetOf(text, start)..TextForm.OffsetOf(text, end)];
 
     private static string Trim(in Arguments a, bool start, bool end)
     {
@@ -122,14 +122,14 @@ internal static partial class TextFunctions
         return result.ToString();
     }
 
-    private static string SplitPart(string[] parts, long place) =>
-        place == 0 ? throw Scalar.Refusal("field position must not be zero")
-        : Math.Abs(place) > parts.Length ? ""
-        : parts[place > 0 ? place - 1 : parts.Length + place];
+    private static string SplitPart(string[] parts, long position) =>
+        position == 0 ? throw Scalar.InvalidArgument("field position must not be zero")
+        : Math.Abs(position) > parts.Length ? ""
+        : parts[position > 0 ? position - 1 : parts.Length + position];
 
     private static string Replace(string text, string old, string replacement)
     {
-        Scalar.RequireRoom(old.Length == 0 ? 0 : (double)text.AsSpan().Count(old) * replacement.Length);
+        Scalar.CheckLength(old.Length == 0 ? 0 : (double)text.AsSpan().Count(old) * replacement.Length);
         return old.Length == 0 ? text : text.Replace(old, replacement, StringComparison.Ordinal);
     }
 
@@ -144,31 +144,31 @@ internal static partial class TextFunctions
 
     private static string Repeat(string text, long times)
     {
-        Scalar.RequireRoom((double)text.Length * times);
+        Scalar.CheckLength((double)text.Length * times);
         return times <= 0 || text.Length == 0 ? "" : new StringBuilder().Insert(0, text, (int)times).ToString();
     }
 
     private static string Padding(in Arguments a)
     {
-        (string fill, long lacking) = (a.Count > 2 ? a.Text(2) : " ", a.Integer(1) - Letters(a.Text(0)));
-        return fill.Length == 0 ? "" : Part(Repeat(fill, (lacking / Letters(fill)) + 1), 0, lacking);
+        (string fill, long missing) = (a.Count > 2 ? a.Text(2) : " ", a.Integer(1) - CodePoints(a.Text(0)));
+        return fill.Length == 0 ? "" : Slice(Repeat(fill, (missing / CodePoints(fill)) + 1), 0, missing);
     }
 
     private static bool IsHex(string format) => format is "hex" or "base64"
         ? format == "hex"
-        : throw Scalar.Refusal($"unrecognized encoding {SqlException.Quote(format)}: use hex or base64");
+        : throw Scalar.InvalidArgument($"unrecognized encoding {SqlException.Quote(format)}: use hex or base64");
 
     private static string Format(Arguments a)
     {
         int next = 1;
         return Specifier().Replace(a.Text(0), specifier => specifier.Value == "%%" ? "%"
-            : next >= a.Count ? throw Scalar.Refusal("too few arguments for format()")
-            : (specifier.Value, a.Shown(next++)) switch
+            : next >= a.Count ? throw Scalar.InvalidArgument("too few arguments for format()")
+            : (specifier.Value, a.Formatted(next++)) switch
             {
                 ("%s", var text) => text ?? "",
                 ("%I", { } name) => QuoteName(name),
                 ("%L", var text) => text is null ? "NULL" : QuoteText(text),
-                _ => throw Scalar.Refusal(
+                _ => throw Scalar.InvalidArgument(
                     "format() supports only %s, %L, %% and %I, and the argument of %I must not be null"),
             });
     }

@@ -101,5 +101,5 @@ internal static class TimeFields
     }
 
     private static SqlException Unsupported(string field, SqlType type) =>
-        SqlException.NotSupported($"unit {SqlException.Quote(field)} for type {type.Title}");
+        SqlException.NotSupported($"unit {SqlException.Quote(field)} for type {type.DisplayName}");
 }

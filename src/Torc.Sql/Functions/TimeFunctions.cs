@@ -44,7 +44,7 @@ internal static class TimeFunctions
         new("pg_sleep(float8) text", static a => Sleep(a.Session, a.Real(0))) { IsVolatile = true },
     ];
 
-    private static ZoneOffsets Zone(in Arguments a, int place) => TimeZones.Find(a.Text(place), a.Session.Host);
+    private static ZoneOffsets Zone(in Arguments a, int index) => TimeZones.Find(a.Text(index), a.Session.Host);
 
     private static double RealOf(BigDecimal number) => Numbers.Real(number.ToString());
 
@@ -63,12 +63,12 @@ internal static class TimeFunctions
             : a.Real(5) is < 0 or > 60 ? null
             : Times.Of(a.Integer(0), a.Integer(1), a.Integer(2), a.Integer(3),
                 a.Integer(4), (long)Math.Round(a.Real(5) * Times.Second));
-        return time ?? throw Times.FieldOutOfRange(string.Join(", ", Enumerable.Range(0, a.Count).Select(a.Shown)));
+        return time ?? throw Times.FieldOutOfRange(string.Join(", ", Enumerable.Range(0, a.Count).Select(a.Formatted)));
     }
 
     private static Interval MakeInterval(Arguments a)
     {
-        Int128 Part(int place) => place < a.Count ? a.Integer(place) : 0;
+        Int128 Part(int index) => index < a.Count ? a.Integer(index) : 0;
         long seconds = a.Count > 6 ? (long)Numbers.Fit(a.Real(6) * Times.Second, SqlType.Int8) : 0;
         return Interval.Checked(
             (Part(0) * Interval.MonthsPerYear) + Part(1),

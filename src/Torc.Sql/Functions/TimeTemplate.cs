@@ -21,19 +21,19 @@ internal static partial class TimeTemplate
         return string.Concat(PartsOf(template).Select(part =>
         {
             string pattern = part.Groups["pattern"].Value, name = pattern.ToUpperInvariant();
-            bool isFilled = !part.Groups["fm"].Success;
+            bool isPadded = !part.Groups["fm"].Success;
             if (pattern.Length == 0)
                 return LiteralOf(part);
             if (NumberOf(name, time) is (long number, int width))
             {
                 bool isFraction = name is "MS" or "US" or ['F', 'F', _];
-                string format = isFilled || isFraction ? $"D{width}" : "D";
+                string format = isPadded || isFraction ? $"D{width}" : "D";
                 return number.ToString(format, CultureInfo.InvariantCulture) + Ordinal(number, part.Groups["th"].Value);
             }
-            string word = WordOf(name, time, type, isFilled) is { } known && !part.Groups["th"].Success
+            string word = WordOf(name, time, type, isPadded) is { } known && !part.Groups["th"].Success
                 ? known
                 : throw Unsupported(part);
-            word = isFilled && name is "MONTH" or "DAY" ? word.PadRight(NameWidth) : word;
+            word = isPadded && name is "MONTH" or "DAY" ? word.PadRight(NameWidth) : word;
             return pattern == name ? word.ToUpperInvariant() : char.IsLower(pattern[0])
                 ? word.ToLowerInvariant()
                 : word;
@@ -67,7 +67,7 @@ internal static partial class TimeTemplate
 
     private static MatchCollection PartsOf(string template) => template.Length <= TemplateLengthMax
         ? Part().Matches(template)
-        : throw Scalar.Refusal($"a format template can have at most {TemplateLengthMax} characters");
+        : throw Scalar.InvalidArgument($"a format template can have at most {TemplateLengthMax} characters");
 
     private static string LiteralOf(Match part) => part.Groups["unsupported"].Success ? throw Unsupported(part)
         : string.Concat(part.Groups["literal"].Captures.Select(static letter => letter.Value));
@@ -105,7 +105,7 @@ internal static partial class TimeTemplate
         };
     }
 
-    private static string? WordOf(string name, DateTime time, SqlType type, bool isFilled) => name switch
+    private static string? WordOf(string name, DateTime time, SqlType type, bool isPadded) => name switch
     {
         "MONTH" => Names.GetMonthName(time.Month),
         "MON" => Names.GetAbbreviatedMonthName(time.Month),
@@ -116,7 +116,7 @@ internal static partial class TimeTemplate
         "AD" or "BC" => "AD",
         "A.D." or "B.C." => "A.D.",
         "TZ" => type.Oid == SqlType.TimestampTz.Oid ? "UTC" : "",
-        "OF" => isFilled ? "+00" : "+0",
+        "OF" => isPadded ? "+00" : "+0",
         "TZH" => "+00",
         "TZM" => "00",
         _ => null,
@@ -181,12 +181,12 @@ internal static partial class TimeTemplate
 
     private static int? TakeWord(ref ReadOnlySpan<char> rest, string[] words)
     {
-        foreach ((int place, string word) in words.Index())
+        foreach ((int index, string word) in words.Index())
         {
             if (word.Length > 0 && rest.StartsWith(word, StringComparison.OrdinalIgnoreCase))
             {
                 rest = rest[word.Length..];
-                return place;
+                return index;
             }
         }
         return null;

@@ -49,7 +49,7 @@ internal static partial class TimeZones
 
     private static ZoneOffsets Load(string name, ISqlHost host) =>
         (ZoneName().IsMatch(name) && host.ReadTimeZone(name) is { } file ? ZoneOffsets.Parse(file) : null)
-        ?? throw Scalar.Refusal($"time zone {SqlException.Quote(name)} not recognized");
+        ?? throw Scalar.InvalidArgument($"time zone {SqlException.Quote(name)} not recognized");
 
     [GeneratedRegex("^[A-Za-z_]{1,20}(/[A-Za-z0-9_+-]{1,30}){1,2}\\z")]
     private static partial Regex ZoneName();

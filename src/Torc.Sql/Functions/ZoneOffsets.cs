@@ -25,15 +25,15 @@ internal sealed partial class ZoneOffsets(long[] changes, int[] offsets, ZoneOff
         if (!file.AsSpan().StartsWith("TZif"u8) || file[4] == 0)
             return null;
         int Int32(int at) => BinaryPrimitives.ReadInt32BigEndian(file.AsSpan(at));
-        int Count(int header, int place) => Int32(header + CountsStart + (4 * place));
+        int Count(int header, int index) => Int32(header + CountsStart + (4 * index));
         int BlockEnd(int header, int timeBytes) => header + HeaderBytes + Count(header, 0) + Count(header, 1)
             + (Count(header, 2) * (timeBytes + 4)) + (Count(header, 3) * (timeBytes + 1))
             + (Count(header, 4) * TypeBytes) + Count(header, 5);
 
-        int second = BlockEnd(0, sizeof(int)), count = Count(second, 3);
-        int times = second + HeaderBytes, indexes = times + (count * sizeof(long)), types = indexes + count;
-        Match footer = Footer().Match(Encoding.ASCII.GetString(file.AsSpan(BlockEnd(second, sizeof(long)))));
-        if (!footer.Success || Count(second, 2) > 0)
+        int v2Header = BlockEnd(0, sizeof(int)), count = Count(v2Header, 3);
+        int times = v2Header + HeaderBytes, indexes = times + (count * sizeof(long)), types = indexes + count;
+        Match footer = Footer().Match(Encoding.ASCII.GetString(file.AsSpan(BlockEnd(v2Header, sizeof(long)))));
+        if (!footer.Success || Count(v2Header, 2) > 0)
             return null;
         long TimeOf(int change) => BinaryPrimitives.ReadInt64BigEndian(file.AsSpan(times + (change * sizeof(long))));
         return new ZoneOffsets(
@@ -80,9 +80,9 @@ internal sealed partial class ZoneOffsets(long[] changes, int[] offsets, ZoneOff
         /// </summary>
         public static SummerTime Of(GroupCollection fields)
         {
-            string Field(string name, int place) => fields[name].Captures[place].Value;
-            YearlyChange Change(int place) => new(Number(Field("month", place)), Number(Field("week", place)),
-                Number(Field("day", place)), Seconds(Field("time", place)) ?? 7_200);
+            string Field(string name, int index) => fields[name].Captures[index].Value;
+            YearlyChange Change(int index) => new(Number(Field("month", index)), Number(Field("week", index)),
+                Number(Field("day", index)), Seconds(Field("time", index)) ?? 7_200);
             int standard = -Seconds(Field("standard", 0))!.Value;
             return new SummerTime(standard, -Seconds(Field("summer", 0)) ?? standard + 3_600, Change(0), Change(1));
         }

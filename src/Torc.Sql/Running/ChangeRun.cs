@@ -15,9 +15,9 @@ namespace Torc.Sql.Running;
 
 internal sealed class ChangeRun(SqlSession session, Change change)
 {
-    public const int UnitRowsMax = 1_000;
+    public const int BatchRowsMax = 1_000;
 
-    private const int BytesOfEntry = 150, PauseMsMax = 32;
+    private const int EntryOverheadBytes = 150, BackoffMsMax = 32;
 
     private readonly Table _table = session.FindTable(change.Target.Table);
 
@@ -37,7 +37,7 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         Bind(binder);
         if (change is Insert { OnConflict: { Assignments: not null } conflict })
             binder.Upsert(conflict, session.NewReader(_table));
-        return change.Returning is null ? null : Queries.Shown(translation, binder.Returning(change.Returning, session.NewReader(_table))).Columns;
+        return change.Returning is null ? null : Queries.ForClient(translation, binder.Returning(change.Returning, session.NewReader(_table))).Columns;
     }
 
     public Result Run(Func<Translation> translate)
@@ -46,12 +46,12 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         try
         {
             TableReader changed = session.NewReader(_table);
-            changed.Given = _changed;
+            changed.FixedRows = _changed;
             (string Sql, ResultColumn[] Columns, IReadOnlyList<TableReader>)? returning = change.Returning is null
                 ? null
-                : Queries.Shown(
+                : Queries.ForClient(
                     translation, new ChangeBinder(translation, _table, change).Returning(change.Returning, changed));
-            Make(translate, null);
+            Execute(translate, null);
             string tag = $"{Verb} {(change is Insert ? "0 " : "")}{_changed.Count}";
             IEnumerable<object?[]>? rows = returning is null ? null : session.Database.Rows(returning.Value.Sql);
             return new Result(_ => tag, returning?.Columns, rows) { Translation = translation };
@@ -64,7 +64,7 @@ internal sealed class ChangeRun(SqlSession session, Change change)
     }
 
     /// <param name="onPlanned">Called with each attempt's translated query after its reads finish, for EXPLAIN.</param>
-    public void Make(Func<Translation> translate, Action<Translation>? onPlanned)
+    public void Execute(Func<Translation> translate, Action<Translation>? onPlanned)
     {
         session.RequireWritable(Verb);
         session.Paused.ReadAhead(query => query.Reads(_table));
@@ -74,36 +74,36 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         }
         catch (SqlException failure) when (_changed.Count > 0)
         {
-            throw Partly(failure, _changed.Count);
+            throw PartialFailure(failure, _changed.Count);
         }
     }
 
     private void Attempt(Func<Translation> translate, Action<Translation>? onPlanned)
     {
-        List<PendingRow>? again = null;
+        List<PendingRow>? conflicts = null;
         for (int attempt = 0; ; attempt++)
         {
             session.Budget.Release();
-            List<PendingRow> rows = Plan(translate, again, onPlanned);
+            List<PendingRow> rows = Plan(translate, conflicts, onPlanned);
             if (session.Block.IsOpen)
             {
                 session.Block.Add(rows);
-                Note(rows);
+                RecordChanges(rows);
                 return;
             }
-            if (again is null && (rows.Count <= UnitRowsMax || (_movesRows && rows.Count <= Transaction.RowsMax)))
+            if (conflicts is null && (rows.Count <= BatchRowsMax || (_movesRows && rows.Count <= Transaction.RowsMax)))
             {
                 if (session.Pending.TryWrite(rows) is null)
                 {
-                    Note(rows);
+                    RecordChanges(rows);
                     return;
                 }
             }
-            else if ((again = WriteInUnits(rows)).Count == 0)
+            else if ((conflicts = WriteInBatches(rows)).Count == 0)
             {
                 return;
             }
-            Pause(attempt);
+            BackOff(attempt);
         }
     }
 
@@ -115,8 +115,8 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         var binder = new ChangeBinder(translation, _table, change);
         BoundChange bound = Bind(binder);
         if (only is not null)
-            bound.Target!.Conditions.Add(new Condition(Table.WholeKey, Comparison.In, [.. only.Select(static row => Cell.OfBytes(row.Key).Encode())]));
-        List<PendingRow> rows = change is Insert insert ? Inserted(insert, binder, bound) : Edited(bound);
+            bound.Target!.Conditions.Add(new Condition(Table.FullKey, Comparison.In, [.. only.Select(static row => Cell.OfBytes(row.Key).Encode())]));
+        List<PendingRow> rows = change is Insert insert ? PlanInsert(insert, binder, bound) : PlanUpdateOrDelete(bound);
         onPlanned?.Invoke(translation);
         return rows;
     }
@@ -129,15 +129,15 @@ internal sealed class ChangeRun(SqlSession session, Change change)
             {
                 Hint = $"Only {_table.Key.Name} is unique."
             },
-        Insert insert => binder.Insertion(insert),
-        Update update => binder.Changing(update.Assignments, update.From, update.Where),
-        _ => binder.Changing([], ((Delete)change).Using, ((Delete)change).Where),
+        Insert insert => binder.BindInsert(insert),
+        Update update => binder.BindModify(update.Assignments, update.From, update.Where),
+        _ => binder.BindModify([], ((Delete)change).Using, ((Delete)change).Where),
     };
 
-    private List<PendingRow> Inserted(Insert insert, ChangeBinder binder, BoundChange bound)
+    private List<PendingRow> PlanInsert(Insert insert, ChangeBinder binder, BoundChange bound)
     {
         List<PendingRow> rows = [];
-        List<(byte[] Key, byte[] Document)> there = [], excluded = [];
+        List<(byte[] Key, byte[] Document)> existing = [], excluded = [];
         foreach ((PendingRow row, Stored found, bool isRepeated) in new NewRows(session, _table, bound.Columns).Make(session.Database.Rows(bound.Sql)))
         {
             if (found.Is(null) && !isRepeated)
@@ -146,9 +146,9 @@ internal sealed class ChangeRun(SqlSession session, Change change)
             }
             else if (insert.OnConflict is not { Assignments: null })
             {
-                if (insert.OnConflict is null || found.IsForeign)
+                if (insert.OnConflict is null || found.IsWrongType)
                     throw NewRows.Duplicate(_table, row.Key);
-                there.Add((row.Key, isRepeated
+                existing.Add((row.Key, isRepeated
                     ? throw new SqlException(SqlState.Cardinality,
                         "ON CONFLICT DO UPDATE command cannot affect row a second time")
                     : found.Bytes!));
@@ -157,27 +157,27 @@ internal sealed class ChangeRun(SqlSession session, Change change)
         }
         if (insert.OnConflict is not { Assignments: not null } conflict)
             return rows;
-        TableReader wanted = session.NewReader(_table);
-        BoundChange upsert = binder.Upsert(conflict, wanted);
-        (wanted.Given, upsert.Target!.Given) = (excluded, there);
-        there.ForEach(row => upsert.Target.Documents![row.Key] = row.Document);
-        return [.. rows, .. Edited(upsert)];
+        TableReader excludedReader = session.NewReader(_table);
+        BoundChange upsert = binder.Upsert(conflict, excludedReader);
+        (excludedReader.FixedRows, upsert.Target!.FixedRows) = (excluded, existing);
+        existing.ForEach(row => upsert.Target.Documents![row.Key] = row.Document);
+        return [.. rows, .. PlanUpdateOrDelete(upsert)];
     }
 
     /// <summary>Computes updates or deletes. A row that a join returns several times is modified only once.</summary>
-    private List<PendingRow> Edited(BoundChange bound)
+    private List<PendingRow> PlanUpdateOrDelete(BoundChange bound)
     {
         List<PendingRow> rows = [], moved = [];
         HashSet<byte[]> keys = new(BytesComparer.Instance);
-        int keyPlace = Array.IndexOf(bound.Columns, _table.Key);
+        int keyIndex = Array.IndexOf(bound.Columns, _table.Key);
         foreach (object?[] values in session.Database.Rows(bound.Sql).Where(values => keys.Add((byte[])values[0]!)))
         {
-            byte[] key = (byte[])values[0]!, before = bound.Target!.Documents![key], newKey = keyPlace < 0 ? key : NewRows.KeyOf(_table, values[1 + keyPlace]);
+            byte[] key = (byte[])values[0]!, before = bound.Target!.Documents![key], newKey = keyIndex < 0 ? key : NewRows.KeyOf(_table, values[1 + keyIndex]);
             byte[]? after = change is Delete ? null : RowEditor.Edit(_table, newKey, before, [.. bound.Columns.Zip(values.Skip(1))]);
-            session.Budget.Hold((after?.Length ?? 0) + BytesOfEntry);
-            bool stays = newKey.AsSpan().SequenceEqual(key);
-            rows.Add(new PendingRow(key, _table.Kind, before, stays ? after : null));
-            if (!stays)
+            session.Budget.Hold((after?.Length ?? 0) + EntryOverheadBytes);
+            bool keepsKey = newKey.AsSpan().SequenceEqual(key);
+            rows.Add(new PendingRow(key, _table.Kind, before, keepsKey ? after : null));
+            if (!keepsKey)
                 moved.Add(new PendingRow(newKey, _table.Kind, null, after));
         }
         _movesRows = moved.Count > 0;
@@ -188,48 +188,48 @@ internal sealed class ChangeRun(SqlSession session, Change change)
     }
 
     /// <summary>Writes rows in batches. Returns the rows that were skipped because of concurrent updates.</summary>
-    private List<PendingRow> WriteInUnits(List<PendingRow> rows)
+    private List<PendingRow> WriteInBatches(List<PendingRow> rows)
     {
         if (_movesRows)
             throw new SqlException(SqlState.LimitExceeded,
                 $"a statement can change the keys of at most {Transaction.RowsMax / 2} rows");
-        List<PendingRow> again = [];
-        var units = new Stack<PendingRow[]>(rows.Chunk(UnitRowsMax).Reverse());
-        while (units.TryPop(out PendingRow[]? unit))
+        List<PendingRow> conflicts = [];
+        var batches = new Stack<PendingRow[]>(rows.Chunk(BatchRowsMax).Reverse());
+        while (batches.TryPop(out PendingRow[]? batch))
         {
             session.Budget.Check();
-            if (session.Pending.TryWrite(unit) is not { } changed)
+            if (session.Pending.TryWrite(batch) is not { } changed)
             {
-                Note(unit);
+                RecordChanges(batch);
                 continue;
             }
             if (change is Insert && changed.Count > 0)
                 throw new SqlException(SqlState.Conflict, "could not serialize access due to concurrent update");
-            again.AddRange(changed);
-            foreach (PendingRow[] part in unit.Except(changed).Chunk(changed.Count > 0 ? unit.Length : (unit.Length + 1) / 2))
-                units.Push(part);
+            conflicts.AddRange(changed);
+            foreach (PendingRow[] part in batch.Except(changed).Chunk(changed.Count > 0 ? batch.Length : (batch.Length + 1) / 2))
+                batches.Push(part);
         }
-        return again;
+        return conflicts;
     }
 
-    public static SqlException Partly(SqlException failure, long written) =>
+    public static SqlException PartialFailure(SqlException failure, long written) =>
         new(failure.Code, $"{failure.Message}; {written} rows were already written and are not rolled back")
         {
             Hint = failure.Hint,
         };
 
-    private void Note(IEnumerable<PendingRow> rows) => _changed.AddRange(rows
+    private void RecordChanges(IEnumerable<PendingRow> rows) => _changed.AddRange(rows
         .Where(row => change is Delete || row.After is not null)
         .Select(static row => (row.Key, row.After ?? row.Before!)));
 
     /// <summary>
     /// Sleeps for a random time that grows with each attempt, so that conflicting sessions desynchronize.
     /// </summary>
-    private void Pause(int attempt)
+    private void BackOff(int attempt)
     {
         Span<byte> random = stackalloc byte[1];
         session.Host.FillRandom(random);
-        session.Host.Sleep(random[0] % Math.Min(1 + attempt, PauseMsMax));
+        session.Host.Sleep(random[0] % Math.Min(1 + attempt, BackoffMsMax));
         session.Budget.Check();
     }
 }

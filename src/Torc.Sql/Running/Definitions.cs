@@ -13,7 +13,7 @@ namespace Torc.Sql.Running;
 /// </summary>
 internal sealed class Definitions(SqlSession session)
 {
-    private const int KeysAtOnce = 500;
+    private const int KeysPerBatch = 500;
 
     /// <summary>Executes the statement and returns its command tag.</summary>
     public string Run(Statement statement)
@@ -37,31 +37,31 @@ internal sealed class Definitions(SqlSession session)
         else if (statement is DropTables drop)
             Drop(drop);
         else
-            Array.ForEach([.. ((Truncate)statement).Tables.Select(session.FindTable)], Empty);
+            Array.ForEach([.. ((Truncate)statement).Tables.Select(session.FindTable)], DeleteAllRows);
         return tag;
     }
 
     /// <summary>Removes the declaration of a table whose rows have been deleted.</summary>
     public void Undeclare(Table table)
     {
-        if (table.Key.Declaration is { IsCounted: true })
+        if (table.Key.Declaration is { IsSerial: true })
             session.Store.Call("DEL", table.Counter);
-        session.Store.Call("FT.DROPINDEX", Store.Word(table.Name));
+        session.Store.Call("FT.DROPINDEX", Store.Utf8(table.Name));
     }
 
-    private Table? Declared(TableName name) => name.Schema is null or "public"
+    private Table? FindDeclared(TableName name) => name.Schema is null or "public"
         ? session.Tables.FirstOrDefault(table => table.Name == name.Name)
         : throw new SqlException("3F000", $"schema {SqlException.Quote(name.Schema)} does not exist", name.At) { Hint = "All tables are in public." };
 
-    private bool IsPassedOver(bool mayBe, string code, string message, int at)
+    private bool SkipOrThrow(bool maySkip, string code, string message, int at)
     {
-        session.Tell(code, mayBe ? message + ", skipping" : throw new SqlException(code, message, at));
+        session.AddNotice(code, maySkip ? message + ", skipping" : throw new SqlException(code, message, at));
         return true;
     }
 
     private void Create(CreateTable create)
     {
-        if (Declared(create.Table) is not null && IsPassedOver(create.MayExist, SqlState.DuplicateTable,
+        if (FindDeclared(create.Table) is not null && SkipOrThrow(create.IfNotExists, SqlState.DuplicateTable,
             $"relation {SqlException.Quote(create.Table.Name)} already exists", create.Table.At))
             return;
         (string prefix, DocumentKind kind) = (create.Table.Name + ":", DocumentKind.Hash);
@@ -81,32 +81,32 @@ internal sealed class Definitions(SqlSession session)
         if (create.Columns.Where(static column => column.Declaration.IsKey).Skip(1).FirstOrDefault() is { } second)
             throw new SqlException(SqlState.BadDefinition,
                 $"multiple primary keys for table {SqlException.Quote(create.Table.Name)} are not allowed", second.At);
-        if (create.Columns.GroupBy(static column => column.Name).SelectMany(static same => same.Skip(1)).FirstOrDefault() is { } twice)
-            throw new SqlException(SqlState.DuplicateColumn, $"column {SqlException.Quote(twice.Name)} specified more than once", twice.At);
-        string[] words = [create.Table.Name, "ON", $"{kind}", "PREFIX", "1", prefix, "SCHEMA", .. create.Columns.SelectMany(column => FieldOf(column, kind))];
+        if (create.Columns.GroupBy(static column => column.Name).SelectMany(static same => same.Skip(1)).FirstOrDefault() is { } duplicate)
+            throw new SqlException(SqlState.DuplicateColumn, $"column {SqlException.Quote(duplicate.Name)} specified more than once", duplicate.At);
+        string[] arguments = [create.Table.Name, "ON", $"{kind}", "PREFIX", "1", prefix, "SCHEMA", .. create.Columns.SelectMany(column => FieldOf(column, kind))];
         if (session.Block.IsOpen)
-            session.Block.Tables.Create([.. words.Select(Store.Word)]);
+            session.Block.Tables.Create([.. arguments.Select(Store.Utf8)]);
         else
-            session.Store.Call("FT.CREATE", words.Select(Store.Word));
+            session.Store.Call("FT.CREATE", arguments.Select(Store.Utf8));
     }
 
     private void Add(AddColumn addition)
     {
-        Table table = Declared(addition.Table) ?? throw new SqlException(SqlState.NoTable,
+        Table table = FindDeclared(addition.Table) ?? throw new SqlException(SqlState.NoTable,
             $"relation {SqlException.Quote(addition.Table.Name)} has no table definition to alter", addition.Table.At);
         ColumnDefinition column = addition.Column;
-        if (table.Columns.Any(other => other.Name == column.Name) && IsPassedOver(addition.MayExist,
+        if (table.Columns.Any(other => other.Name == column.Name) && SkipOrThrow(addition.IfNotExists,
             SqlState.DuplicateColumn, $"column {SqlException.Quote(column.Name)} already exists", column.At))
             return;
         if (column.Declaration is { IsKey: true } or { IsNotNull: true } or { Default: not null } || !table.IsDeclared)
             throw SqlException.NotSupported(
                 "adding a column with PRIMARY KEY, NOT NULL or DEFAULT, or adding one to an FT.CREATE index,",
                 column.At, "Existing rows have no value for the column.");
-        string[] words = [table.Name, "SCHEMA", "ADD", .. FieldOf(column, table.Kind)];
+        string[] arguments = [table.Name, "SCHEMA", "ADD", .. FieldOf(column, table.Kind)];
         if (session.Block.IsOpen)
-            session.Block.Tables.Alter(table, [.. words.Select(Store.Word)]);
+            session.Block.Tables.Alter(table, [.. arguments.Select(Store.Utf8)]);
         else
-            session.Store.Call("FT.ALTER", words.Select(Store.Word));
+            session.Store.Call("FT.ALTER", arguments.Select(Store.Utf8));
     }
 
     /// <summary>
@@ -118,10 +118,10 @@ internal sealed class Definitions(SqlSession session)
         ColumnDeclaration declaration = definition.Declaration;
         TableColumn column = TableColumn.Of(definition.Name, SqlType.Of(declaration.Type), Origin.Field) with { Declaration = declaration };
         Family family = column.Type.Family;
-        string? refused = declaration.IsKey && family is not (Family.Integer or Family.Text or Family.Uuid) ? $"a primary key of type {column.Type.Title}"
-            : declaration.IsCounted && !(declaration.IsKey && family == Family.Integer) ? "a serial column that is not the primary key"
+        string? refused = declaration.IsKey && family is not (Family.Integer or Family.Text or Family.Uuid) ? $"a primary key of type {column.Type.DisplayName}"
+            : declaration.IsSerial && !(declaration.IsKey && family == Family.Integer) ? "a serial column that is not the primary key"
             : family == Family.Bytes && kind != DocumentKind.Hash ? "bytea in JSON"
-            : column.Type.IsReference ? $"a column of type {column.Type.Title}"
+            : column.Type.IsReference ? $"a column of type {column.Type.DisplayName}"
             : null;
         if (refused is not null)
             throw SqlException.NotSupported(refused, definition.At);
@@ -138,11 +138,11 @@ internal sealed class Definitions(SqlSession session)
     {
         Table table = session.FindTable(index.Table);
         if (index.Columns.Select(name => table.Find(name, index.Table.At)).FirstOrDefault(column =>
-            !column.IsKey && (table.Index is null || IndexedFilters.KeptField(table.Index, column.Source) is null))
-            is { } bare)
-            throw SqlException.NotSupported($"adding an index on column {SqlException.Quote(bare.Name)}",
+            !column.IsKey && (table.Index is null || IndexedFilters.StoredField(table.Index, column.Source) is null))
+            is { } unindexed)
+            throw SqlException.NotSupported($"adding an index on column {SqlException.Quote(unindexed.Name)}",
                 index.Table.At, "CREATE TABLE indexes every column of a scalar type unless it is marked NOINDEX.");
-        session.Tell("00000", "these columns are already indexed");
+        session.AddNotice("00000", "these columns are already indexed");
     }
 
     private void Drop(DropTables drop)
@@ -150,8 +150,8 @@ internal sealed class Definitions(SqlSession session)
         List<Table> tables = [];
         foreach (TableName name in drop.Tables)
         {
-            if (Declared(name) is not { } table)
-                IsPassedOver(drop.MayLack, SqlState.NoTable, $"table {SqlException.Quote(name.Name)} does not exist", name.At);
+            if (FindDeclared(name) is not { } table)
+                SkipOrThrow(drop.IfExists, SqlState.NoTable, $"table {SqlException.Quote(name.Name)} does not exist", name.At);
             else
                 tables.Add(table.IsDeclared ? table : throw new SqlException("42809",
                     $"{SqlException.Quote(name.Name)} is an index created by FT.CREATE", name.At)
@@ -162,13 +162,13 @@ internal sealed class Definitions(SqlSession session)
         foreach (Table table in tables.Where(static table => !table.IsUncommitted))
         {
             // Check permissions up front, so that the drop cannot be denied after the rows have been deleted.
-            session.Store.RequirePermission("FT.DROPINDEX", Store.Word(table.Name));
-            if (table.Key.Declaration is { IsCounted: true })
+            session.Store.RequirePermission("FT.DROPINDEX", Store.Utf8(table.Name));
+            if (table.Key.Declaration is { IsSerial: true })
                 session.Store.RequirePermission("DEL", table.Counter);
         }
         foreach (Table table in tables.Distinct())
         {
-            Empty(table);
+            DeleteAllRows(table);
             if (session.Block.IsOpen)
                 session.Block.Tables.Drop(table);
             else
@@ -176,7 +176,7 @@ internal sealed class Definitions(SqlSession session)
         }
     }
 
-    private void Empty(Table table)
+    private void DeleteAllRows(Table table)
     {
         session.Paused.ReadAhead(query => query.Reads(table));
         if (session.Block.IsOpen)
@@ -184,7 +184,7 @@ internal sealed class Definitions(SqlSession session)
             DeleteAtCommit(table);
             return;
         }
-        foreach (byte[][] keys in session.NewReader(table).Keys([]).Chunk(KeysAtOnce))
+        foreach (byte[][] keys in session.NewReader(table).Keys([]).Chunk(KeysPerBatch))
         {
             session.Budget.Check();
             session.Store.Call("UNLINK", keys);
@@ -195,7 +195,7 @@ internal sealed class Definitions(SqlSession session)
     {
         TableReader reader = session.NewReader(table);
         reader.KeepDocuments();
-        reader.Show(Table.WholeKey);
+        reader.AddOutput(Table.FullKey);
         foreach (byte[][] keys in reader.Read([], []).Select(TableReader.KeysIn))
             session.Block.Add(keys.Select(key => new PendingRow(key, table.Kind, reader.Documents![key], null)));
     }

@@ -26,23 +26,23 @@ internal static class Explanation
     public static Result Run(SqlSession session, Func<Translation> translate, Explain explain)
     {
         List<string> lines = [];
-        void Tell(Translation translation) => lines = [.. translation.Readers.SelectMany(use =>
+        void CollectLines(Translation translation) => lines = [.. translation.Readers.SelectMany(use =>
             LinesOf(use.Alias, use.Reader, use.Rows, hasRun: explain.Analyzes != false))];
         if (explain.Statement is not Change change)
         {
             using Translation translation = translate();
             string sql = Queries.Bind(translation, ((QueryStatement)explain.Statement).Query).Sql;
             long rows = explain.Analyzes == false ? 0 : session.Database.Rows(sql).LongCount();
-            Tell(translation);
+            CollectLines(translation);
             lines.AddRange(explain.Analyzes == false ? [] : [$"Rows returned: {rows}"]);
         }
         else if (explain.Analyzes == true)
         {
-            new ChangeRun(session, change).Make(translate, Tell);
+            new ChangeRun(session, change).Execute(translate, CollectLines);
         }
         else
         {
-            int rows = new ChangeRun(session, change).Plan(translate, null, Tell).Count;
+            int rows = new ChangeRun(session, change).Plan(translate, null, CollectLines).Count;
             lines.Add($"Keys that would be modified: {rows}");
         }
         lines.Add($"Time: {session.Budget.ElapsedMicros / 1_000.0:0.000} ms");
@@ -51,25 +51,25 @@ internal static class Explanation
 
     private static IEnumerable<string> LinesOf(string alias, TableReader reader, JoinedRows rows, bool hasRun)
     {
-        string ways = reader.Ways.Count > 0 ? string.Join(", and ", reader.Ways) : reader.WayOf(reader.Conditions);
-        yield return $"{reader.Table.Name}{(alias == reader.Table.Name ? "" : " " + alias)}: {ways}{(hasRun ? $" (rows read: {reader.RowsRead})" : "")}";
+        string paths = reader.AccessPaths.Count > 0 ? string.Join(", and ", reader.AccessPaths) : reader.AccessPathOf(reader.Conditions);
+        yield return $"{reader.Table.Name}{(alias == reader.Table.Name ? "" : " " + alias)}: {paths}{(hasRun ? $" (rows read: {reader.RowsRead})" : "")}";
         if (reader.Conditions.Count > 0)
-            yield return "  Filter: " + string.Join(" AND ", reader.Conditions.Select(static condition => $"{condition.Column.Name} {WordsOf(condition)}"));
-        if (reader.Sums.Count > 0)
+            yield return "  Filter: " + string.Join(" AND ", reader.Conditions.Select(static condition => $"{condition.Column.Name} {FormatComparison(condition)}"));
+        if (reader.Aggregates.Count > 0)
         {
-            yield return $"  Aggregated where the rows are: {string.Join(", ", reader.Sums.Select(static sum =>
+            yield return $"  Aggregated where the rows are: {string.Join(", ", reader.Aggregates.Select(static sum =>
                 sum.Column is null ? "count(*)" : $"{sum.Summing.ToString().ToLowerInvariant()}({sum.Column.Name})"))}"
-                + (reader.Shown.Count == 0 ? "" : $" by {string.Join(", ", reader.Shown.Select(static column => column.Name))}");
+                + (reader.OutputColumns.Count == 0 ? "" : $" by {string.Join(", ", reader.OutputColumns.Select(static column => column.Name))}");
         }
         if (reader.Limit < long.MaxValue)
             yield return $"  First {reader.Limit} of each shard"
                 + $"{(reader.Order.Count == 0 ? "" : " by " + string.Join(", ", reader.Order.Select(by =>
-                    reader.Shown[by.Column].Name + (by.IsDescending ? " DESC" : ""))))}";
+                    reader.OutputColumns[by.Column].Name + (by.IsDescending ? " DESC" : ""))))}";
         if (rows.IsInMemory)
             yield return "  Kept in memory for the join";
     }
 
-    private static string WordsOf(Condition condition) => condition.Comparison switch
+    private static string FormatComparison(Condition condition) => condition.Comparison switch
     {
         Comparison.In => condition.Values.Count == 1 ? "= ?" : $"IN ({condition.Values.Count} values)",
         Comparison.NotIn => condition.Values.Count == 1 ? "<> ?" : $"NOT IN ({condition.Values.Count} values)",

@@ -10,7 +10,7 @@ namespace Torc.Sql.Running;
 /// <param name="columns">The target column of each value in a row.</param>
 internal sealed class NewRows(SqlSession session, Table table, TableColumn[] columns)
 {
-    private const int KeysAtOnce = 500, BytesOfEntry = 200;
+    private const int KeysPerBatch = 500, EntryOverheadBytes = 200;
 
     public static SqlException Duplicate(Table table, byte[] key) =>
         new(SqlState.Unique, "duplicate key value violates unique constraint "
@@ -25,10 +25,10 @@ internal sealed class NewRows(SqlSession session, Table table, TableColumn[] col
     public IEnumerable<(PendingRow Row, Stored Found, bool IsRepeated)> Make(IEnumerable<object?[]> rows)
     {
         HashSet<byte[]> keys = new(BytesComparer.Instance);
-        foreach (PendingRow[] made in Batches(rows))
+        foreach (PendingRow[] batch in Batches(rows))
         {
-            Stored[] stored = session.Pending.Read(table.Kind, [.. made.Select(static row => row.Key)]);
-            foreach ((PendingRow row, Stored found) in made.Zip(stored))
+            Stored[] stored = session.Pending.Read(table.Kind, [.. batch.Select(static row => row.Key)]);
+            foreach ((PendingRow row, Stored found) in batch.Zip(stored))
                 yield return (row, found, !keys.Add(row.Key));
         }
     }
@@ -40,7 +40,7 @@ internal sealed class NewRows(SqlSession session, Table table, TableColumn[] col
     public PendingRow[] MakeUnchecked(IEnumerable<object?[]> rows)
     {
         HashSet<byte[]> keys = new(BytesComparer.Instance);
-        return [.. Batches(rows).SelectMany(static made => made)
+        return [.. Batches(rows).SelectMany(static batch => batch)
             .Select(row => keys.Add(row.Key) ? row : throw Duplicate(table, row.Key))];
     }
 
@@ -57,30 +57,30 @@ internal sealed class NewRows(SqlSession session, Table table, TableColumn[] col
 
     private IEnumerable<PendingRow[]> Batches(IEnumerable<object?[]> rows)
     {
-        int keyPlace = Array.IndexOf(columns, table.Key);
-        foreach (object?[][] some in rows.Chunk(KeysAtOnce))
+        int keyIndex = Array.IndexOf(columns, table.Key);
+        foreach (object?[][] batch in rows.Chunk(KeysPerBatch))
         {
             session.Budget.Check();
-            int lacking = some.Count(values => keyPlace < 0 || values[keyPlace] is null);
-            bool isSerial = table.Key.Declaration is { IsCounted: true };
-            long counted = lacking > 0 && isSerial ? TakeSerials(lacking) : 0;
-            object? NewKey() => isSerial ? Numbers.Fit(++counted, table.Key.Type)
-                : table.Key.Declaration is null && keyPlace < 0 ? TextFunctions.NewId(session.Host)
+            int missingKeys = batch.Count(values => keyIndex < 0 || values[keyIndex] is null);
+            bool isSerial = table.Key.Declaration is { IsSerial: true };
+            long lastSerial = missingKeys > 0 && isSerial ? TakeSerials(missingKeys) : 0;
+            object? NewKey() => isSerial ? Numbers.Fit(++lastSerial, table.Key.Type)
+                : table.Key.Declaration is null && keyIndex < 0 ? TextFunctions.NewUuid(session.Host)
                 : null;
             yield return
-                [.. some.Select(values => Make((keyPlace < 0 ? null : values[keyPlace]) ?? NewKey(), values))];
+                [.. batch.Select(values => Make((keyIndex < 0 ? null : values[keyIndex]) ?? NewKey(), values))];
         }
     }
 
     /// <summary>Reserves a range of serial numbers, and returns the number just before the range.</summary>
     private long TakeSerials(int count) => table.IsUncommitted
         ? session.Block.Tables.TakeSerials(table, count)
-        : session.Store.Call("INCRBY", table.Counter, Store.Word($"{count}")).Integer - count;
+        : session.Store.Call("INCRBY", table.Counter, Store.Utf8($"{count}")).Integer - count;
 
     private PendingRow Make(object? keyValue, object?[] values)
     {
         byte[] key = KeyOf(table, keyValue), document = RowEditor.Edit(table, key, null, [.. columns.Zip(values).Where(static value => !value.First.IsKey)]);
-        session.Budget.Hold(key.Length + document.Length + BytesOfEntry);
+        session.Budget.Hold(key.Length + document.Length + EntryOverheadBytes);
         return new PendingRow(key, table.Kind, null, document);
     }
 }

@@ -16,21 +16,21 @@ internal sealed class PausedResults(SqlSession session)
 
     public void Add(Result result)
     {
-        _results.RemoveAll(static paused => paused.Result.IsOver);
+        _results.RemoveAll(static paused => paused.Result.IsFinished);
         if (_results.Exists(paused => paused.Result == result))
             return;
         _results.Add((result, Count++));
         if (result.HeldBytes == 0)
             return;
-        result.Context!.Budget.ShareWith(BytesBeside(result));
+        result.Context!.Budget.ShareWith(BytesExcluding(result));
         result.Context.Budget.CheckShared();
     }
 
     /// <summary>The memory that all other paused results hold.</summary>
-    public long BytesBeside(Result result) =>
+    public long BytesExcluding(Result result) =>
         _results.Where(paused => paused.Result != result).Sum(static paused => paused.Result.HeldBytes);
 
-    public bool Use(Database database) =>
+    public bool AnyUses(Database database) =>
         _results.Exists(paused => paused.Result.Translation is not null && paused.Result.Context!.Database == database);
 
     /// <summary>Buffers the remaining rows of the affected results. Call it before a write or a savepoint.</summary>
@@ -43,7 +43,7 @@ internal sealed class PausedResults(SqlSession session)
             if (result.Translation is not { } query || !isAffected(query))
                 continue;
             result.Resume();
-            bool fits = result.TryReadAhead(session.Host.Limits.MemoryBytesMax - BytesBeside(result));
+            bool fits = result.TryReadAhead(session.Host.Limits.MemoryBytesMax - BytesExcluding(result));
             session.Context = writer;
             writer.Budget.Check();
             if (!fits)

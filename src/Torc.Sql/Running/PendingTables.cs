@@ -21,11 +21,11 @@ internal sealed class PendingTables(SqlSession session)
     /// The first provisional index ID for uncommitted tables. It is higher than the ID of any stored index, and low
     /// enough for the derived OID to fit into 31 bits.
     /// </summary>
-    private const long FirstBirth = 500_000_000;
+    private const long FirstIndexId = 500_000_000;
 
     /// <summary>The serial numbers of created tables, by OID. Like a sequence, they ignore savepoints.</summary>
     private readonly Dictionary<long, (long Start, long Taken)> _serials = [];
-    private long _births;
+    private long _createdCount;
 
     /// <summary>A savepoint saves and restores this list.</summary>
     public ImmutableList<TableChange> Changes { get; set; } = [];
@@ -60,7 +60,7 @@ internal sealed class PendingTables(SqlSession session)
         if (!IndexDefinition.TryParse(command, out IndexDefinition? index, out string? error))
             throw Store.ErrorOf(error);
         Store.RequirePermission("FT.CREATE", arguments);
-        Table table = Table.Of(index, FirstBirth + _births++, isUncommitted: true);
+        Table table = Table.Of(index, FirstIndexId + _createdCount++, isUncommitted: true);
         table.HasOldReaders = !Store.HasLevel7;
         Changes = Changes.Add(new TableChange(null, table, []));
     }
@@ -88,7 +88,7 @@ internal sealed class PendingTables(SqlSession session)
     {
         bool isFirst = !_serials.TryGetValue(table.Oid, out (long Start, long Taken) serials);
         if (isFirst)
-            Store.RequirePermission("INCRBY", table.Counter, Store.Word($"{count}"));
+            Store.RequirePermission("INCRBY", table.Counter, Store.Utf8($"{count}"));
         if (isFirst && !RestartsCounter(table))
         {
             RespValue stored = Store.Call("GET", table.Counter);
@@ -123,7 +123,7 @@ internal sealed class PendingTables(SqlSession session)
         }
         catch (SqlException) when (!Changes.IsEmpty)
         {
-            session.Tell("01000", "the transaction's new tables were declared, but it has not dropped, replaced or "
+            session.AddNotice("01000", "the transaction's new tables were declared, but it has not dropped, replaced or "
                 + "altered any table", "WARNING");
             throw;
         }
@@ -134,13 +134,13 @@ internal sealed class PendingTables(SqlSession session)
     {
         Changes = [];
         _serials.Clear();
-        _births = 0;
+        _createdCount = 0;
     }
 
     private static CommandBuffer CommandOf(string name, byte[][] arguments)
     {
         var command = new CommandBuffer();
-        foreach (byte[] word in arguments.Prepend(Store.Word(name)))
+        foreach (byte[] word in arguments.Prepend(Store.Utf8(name)))
             command.Add(word);
         return command;
     }
@@ -154,7 +154,7 @@ internal sealed class PendingTables(SqlSession session)
     }
 
     private bool RestartsCounter(Table table) => Dropped.Any(dropped =>
-        dropped.Key.Declaration is { IsCounted: true } && dropped.Prefix.SequenceEqual(table.Prefix));
+        dropped.Key.Declaration is { IsSerial: true } && dropped.Prefix.SequenceEqual(table.Prefix));
 
     private void CheckConflicts()
     {
@@ -180,11 +180,11 @@ internal sealed class PendingTables(SqlSession session)
     {
         try
         {
-            Store.Call("FT.DROPINDEX", Store.Word(table.Name));
+            Store.Call("FT.DROPINDEX", Store.Utf8(table.Name));
         }
         catch (SqlException failure)
         {
-            session.Tell("01000", $"the new table {SqlException.Quote(table.Name)} remains declared, so remove it with "
+            session.AddNotice("01000", $"the new table {SqlException.Quote(table.Name)} remains declared, so remove it with "
                 + $"FT.DROPINDEX before you retry: {failure.Message}", "WARNING");
         }
     }
@@ -196,7 +196,7 @@ internal sealed class PendingTables(SqlSession session)
             foreach (Table table in Dropped)
                 new Definitions(session).Undeclare(table);
             foreach (Table table in Created.Where(table => _serials.ContainsKey(table.Oid)))
-                Store.Call("INCRBY", table.Counter, Store.Word($"{_serials[table.Oid].Taken}"));
+                Store.Call("INCRBY", table.Counter, Store.Utf8($"{_serials[table.Oid].Taken}"));
             foreach (Table table in replacements)
                 Declare(table);
             foreach (TableChange change in Changes.Where(static change => change.Before is not null))

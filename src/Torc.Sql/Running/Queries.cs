@@ -9,24 +9,24 @@ namespace Torc.Sql.Running;
 internal static class Queries
 {
     public static (string Sql, ResultColumn[] Columns, IReadOnlyList<TableReader> Locked) Bind(Translation translation, Query query) =>
-        Shown(translation, new QueryBinder(translation).Bind(query, null, mayLock: true));
+        ForClient(translation, new QueryBinder(translation).Bind(query, null, mayLock: true));
 
     /// <summary>
     /// Prepares a bound query for the client. Untyped columns and catalog references such as <c>regclass</c> are
     /// converted to text.
     /// </summary>
-    public static (string Sql, ResultColumn[] Columns, IReadOnlyList<TableReader> Locked) Shown(Translation translation, BoundQuery query)
+    public static (string Sql, ResultColumn[] Columns, IReadOnlyList<TableReader> Locked) ForClient(Translation translation, BoundQuery query)
     {
-        Typed[] columns = [.. query.Columns.Select((_, place) => query.Column(place) is var column
+        Typed[] columns = [.. query.Columns.Select((_, index) => query.Column(index) is var column
             && (column.Type.IsReference || column.Type.Family == Family.Unknown)
             ? translation.Convert(column, SqlType.Text) : column)];
         string sql = query.Columns.Any(static column => column.Value.Type.IsReference)
             ? $"SELECT {string.Join(", ", [.. columns.Select(static column => column.Sql),
-                .. query.Locked.Select((_, place) => $"c{columns.Length + place}")])} FROM ({query.Sql})"
+                .. query.Locked.Select((_, index) => $"c{columns.Length + index}")])} FROM ({query.Sql})"
             : query.Sql;
-        ResultColumn[] shown = [.. columns.Select((column, place) =>
-            new ResultColumn(query.Columns[place].Name, column.Type) { Origin = OriginOf(query, place) })];
-        return (sql, shown, query.Locked);
+        ResultColumn[] resultColumns = [.. columns.Select((column, index) =>
+            new ResultColumn(query.Columns[index].Name, column.Type) { Origin = OriginOf(query, index) })];
+        return (sql, resultColumns, query.Locked);
     }
 
     /// <summary>Starts a query. The result takes ownership of the translation and disposes it.</summary>
@@ -54,10 +54,10 @@ internal static class Queries
     /// </summary>
     private static Func<long, string> TagOf(string tag) => count => $"{tag} {count}";
 
-    private static (long Table, int Column) OriginOf(BoundQuery query, int place) =>
-        query.Origins.ElementAtOrDefault(place) is { Column: { IsHidden: false } column } origin
+    private static (long Table, int Column) OriginOf(BoundQuery query, int index) =>
+        query.Origins.ElementAtOrDefault(index) is { Column: { IsHidden: false } column } origin
         && origin.Relation!.Reader!.Table is { Index: not null } table
-            ? (table.Oid, 1 + table.Shown.TakeWhile(other => other != column).Count())
+            ? (table.Oid, 1 + table.VisibleColumns.TakeWhile(other => other != column).Count())
             : default;
 
     /// <summary>

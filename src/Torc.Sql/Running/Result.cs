@@ -20,7 +20,7 @@ internal sealed record Notice(string Severity, string Code, string Message);
 /// <param name="tag">Builds the command tag, such as "SELECT 5", from the number of rows read.</param>
 internal sealed class Result(Func<long, string> tag, ResultColumn[]? columns = null, IEnumerable<object?[]>? rows = null) : IDisposable
 {
-    private const int BytesOfRow = 48, BytesOfValue = 32;
+    private const int RowOverheadBytes = 48, ValueOverheadBytes = 32;
 
     private readonly Queue<object?[]> _readAhead = [];
     private IEnumerator<object?[]>? _rows = rows?.GetEnumerator();
@@ -47,7 +47,7 @@ internal sealed class Result(Func<long, string> tag, ResultColumn[]? columns = n
     /// <summary>The memory that the result holds outside of SQLite.</summary>
     internal long HeldBytes => _readAheadBytes + (Translation is null ? 0 : Context!.Budget.PausedBytes);
 
-    internal bool IsOver => _rows is null && _readAhead.Count == 0;
+    internal bool IsFinished => _rows is null && _readAhead.Count == 0;
 
     public static Result Done(string tag) => new(_ => tag);
 
@@ -104,7 +104,7 @@ internal sealed class Result(Func<long, string> tag, ResultColumn[]? columns = n
         _readAheadBytes = 0;
     }
 
-    private static long BytesOf(object?[] row) => BytesOfRow + row.Sum(static value => BytesOfValue + value switch
+    private static long BytesOf(object?[] row) => RowOverheadBytes + row.Sum(static value => ValueOverheadBytes + value switch
     {
         string text => (long)text.Length * sizeof(char),
         byte[] bytes => bytes.Length,

@@ -11,7 +11,7 @@ namespace Torc.Sql.Running;
 /// </summary>
 internal sealed class RowLoad
 {
-    private const long UnitBytesMax = 16 << 20;
+    private const long BatchBytesMax = 16 << 20;
 
     private readonly SqlSession _session;
     private readonly Table _table;
@@ -34,7 +34,7 @@ internal sealed class RowLoad
 
     public void Add(string?[] fields)
     {
-        if (_rows.Count == ChangeRun.UnitRowsMax || _bytes > UnitBytesMax)
+        if (_rows.Count == ChangeRun.BatchRowsMax || _bytes > BatchBytesMax)
             Write();
         _rows.Add([.. _columns.Zip(fields, static (column, field) => field is null ? null : TextForm.Parse(field, column.Type))]);
         _bytes += fields.Sum(static field => field?.Length ?? 0);
@@ -48,7 +48,7 @@ internal sealed class RowLoad
     }
 
     /// <summary>Adds the number of rows that are already committed, if any, to an error message.</summary>
-    public SqlException Told(SqlException failure) => _written > 0 && !_session.Block.IsOpen ? ChangeRun.Partly(failure, _written) : failure;
+    public SqlException WithRowsWritten(SqlException failure) => _written > 0 && !_session.Block.IsOpen ? ChangeRun.PartialFailure(failure, _written) : failure;
 
     private void Write()
     {
@@ -60,17 +60,17 @@ internal sealed class RowLoad
                     $"SELECT {_defaults.Sql} FROM json_each('{Arrays.Write(new object?[_rows.Count])}')"),
                 static (given, rest) => (object?[])[.. given, .. rest]);
         var newRows = new NewRows(_session, _table, [.. _columns, .. _defaults.Columns]);
-        PendingRow[] made = !_session.Block.IsOpen ? newRows.MakeUnchecked(rows) : [.. newRows.Make(rows).Select(made =>
-            made.Found.Is(null) && !made.IsRepeated ? made.Row : throw NewRows.Duplicate(_table, made.Row.Key))];
+        PendingRow[] built = !_session.Block.IsOpen ? newRows.MakeUnchecked(rows) : [.. newRows.Make(rows).Select(built =>
+            built.Found.Is(null) && !built.IsRepeated ? built.Row : throw NewRows.Duplicate(_table, built.Row.Key))];
         if (_session.Block.IsOpen)
-            _session.Block.Add(made);
-        while (!_session.Block.IsOpen && _session.Pending.TryWrite(made) is { } changed)
+            _session.Block.Add(built);
+        while (!_session.Block.IsOpen && _session.Pending.TryWrite(built) is { } changed)
         {
             if (changed.Count > 0)
                 throw NewRows.Duplicate(_table, changed[0].Key);
             _session.Budget.Check();
         }
-        (_written, _bytes) = (_written + made.Length, 0);
+        (_written, _bytes) = (_written + built.Length, 0);
         _rows.Clear();
     }
 }

@@ -17,9 +17,9 @@ internal sealed class SqlSession : IBindingSession, IDisposable
 {
     private readonly SessionSettings _settings;
     private readonly Schema _schema;
-    private readonly List<Database> _worn = []; // SQLite connections that only paused results still use
+    private readonly List<Database> _retired = []; // SQLite connections that only paused results still use
     private Database? _database;
-    private bool _isChanging;
+    private bool _modifiesData;
 
     public SqlSession(ISqlHost host)
     {
@@ -151,7 +151,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
 
     public TableReader NewReader(Table table) => new(table, _schema, Store, Pending, Budget)
     {
-        IsForChange = _isChanging,
+        IsForChange = _modifiesData,
     };
 
     public string? FindSetting(string name) => _settings.Find(name);
@@ -165,19 +165,19 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         _settings.Set(name, value, isLocal);
     }
 
-    public void Tell(string code, string message, string severity = "NOTICE") => Notices.Enqueue(new Notice(severity, code, message));
+    public void AddNotice(string code, string message, string severity = "NOTICE") => Notices.Enqueue(new Notice(severity, code, message));
 
     /// <summary>Throws if the transaction is read-only. Call it before a statement that writes.</summary>
-    public void RequireWritable(string what)
+    public void RequireWritable(string command)
     {
         if (Block.IsReadOnly ?? _settings.IsReadOnly)
-            throw new SqlException(SqlState.ReadOnly, $"cannot execute {what} in a read-only transaction");
+            throw new SqlException(SqlState.ReadOnly, $"cannot execute {command} in a read-only transaction");
     }
 
     public void Dispose()
     {
         Cursors.CloseAll();
-        _worn.ForEach(static database => database.Dispose());
+        _retired.ForEach(static database => database.Dispose());
         _database?.Dispose();
     }
 
@@ -188,17 +188,17 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     /// Sets the read or write consistency level, or resets it if the level is null. The store can only reset both
     /// levels together, so the other level is set again afterward.
     /// </summary>
-    private void SetLevel(string side, string? level)
+    private void SetLevel(string access, string? level)
     {
         if (level is null)
         {
-            Store.Call("TORC.CONSISTENCY", Store.Word("RESET"));
-            side = side == "read" ? "write" : "read";
-            level = FindSetting($"torc.{side}_consistency")!;
+            Store.Call("TORC.CONSISTENCY", Store.Utf8("RESET"));
+            access = access == "read" ? "write" : "read";
+            level = FindSetting($"torc.{access}_consistency")!;
             if (level.Length == 0)
                 return;
         }
-        Store.Call("TORC.CONSISTENCY", Store.Word(side), Store.Word(level));
+        Store.Call("TORC.CONSISTENCY", Store.Utf8(access), Store.Utf8(level));
     }
 
     private void Begin(Statement? statement)
@@ -209,8 +209,8 @@ internal sealed class SqlSession : IBindingSession, IDisposable
             _settings.EndTransaction();
         RecycleDatabases();
         _schema.Refresh();
-        _isChanging = statement is Change or Explain { Statement: Change };
-        long timeoutMs = Math.Min(_settings.TimeoutMs is > 0 and long own ? own : long.MaxValue, Host.Limits.TimeoutMs);
+        _modifiesData = statement is Change or Explain { Statement: Change };
+        long timeoutMs = Math.Min(_settings.TimeoutMs is > 0 and long timeout ? timeout : long.MaxValue, Host.Limits.TimeoutMs);
         Context = new StatementContext(new Budget(Host, timeoutMs), Block.BeganMicros ?? Host.WallMicros);
     }
 
@@ -220,17 +220,17 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     /// </summary>
     private void RecycleDatabases()
     {
-        if (_database is { IsWorn: true })
+        if (_database is { NeedsRecycling: true })
         {
-            _worn.Add(_database);
+            _retired.Add(_database);
             _database = null;
         }
-        for (int place = _worn.Count - 1; place >= 0; place--)
+        for (int index = _retired.Count - 1; index >= 0; index--)
         {
-            if (Paused.Use(_worn[place]))
+            if (Paused.AnyUses(_retired[index]))
                 continue;
-            _worn[place].Dispose();
-            _worn.RemoveAt(place);
+            _retired[index].Dispose();
+            _retired.RemoveAt(index);
         }
     }
 
@@ -247,12 +247,12 @@ internal sealed class SqlSession : IBindingSession, IDisposable
             Copy { Rows: { } rows } => Queries.Run(this, Translate(), rows, "COPY"),
             Copy copy => new Result(static _ => "COPY") { Load = new RowLoad(this, copy) },
             Control control => Result.Done(Block.Run(control)),
-            SetSetting or DiscardAll or Deallocate => Result.Done(Adjust(statement)),
+            SetSetting or DiscardAll or Deallocate => Result.Done(RunSessionCommand(statement)),
             ShowSetting show => Show(show),
             DeclareCursor declare => Declare(declare, Translate),
             FetchRows fetch => Cursors.Fetch(fetch),
             CloseCursor close => Result.Done(Cursors.Close(close.Cursor)),
-            Idle idle => Result.Done(idle.Tag),
+            NoOpStatement idle => Result.Done(idle.Tag),
             _ => Result.Done(new Definitions(this).Run(statement)),
         };
         result.Copy = statement as Copy;
@@ -266,7 +266,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         {
             Context = context;
             Budget.Resume();
-            Budget.ShareWith(Paused.BytesBeside(result));
+            Budget.ShareWith(Paused.BytesExcluding(result));
         };
         return result;
     }
@@ -282,7 +282,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         return Result.Done("DECLARE CURSOR");
     }
 
-    private string Adjust(Statement statement)
+    private string RunSessionCommand(Statement statement)
     {
         if (statement is SetSetting { Name: { } name } set)
         {

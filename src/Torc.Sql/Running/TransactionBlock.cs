@@ -62,7 +62,7 @@ internal sealed class TransactionBlock(SqlSession session)
         if (control.Step == TransactionStep.Begin)
         {
             if (IsOpen)
-                session.Tell("25001", "there is already a transaction in progress", "WARNING");
+                session.AddNotice("25001", "there is already a transaction in progress", "WARNING");
             else
                 (_cursorsAtBegin, _pausedAtBegin) = (session.Cursors.Declared, session.Paused.Count);
             BeganMicros ??= session.NowMicros;
@@ -73,10 +73,10 @@ internal sealed class TransactionBlock(SqlSession session)
                 Hint = "Send BEGIN first.",
             };
         IsReadOnly = control.IsReadOnly ?? IsReadOnly;
-        return control.Step switch { TransactionStep.Begin => "BEGIN", TransactionStep.SetMode => "SET", _ => AtSavepoint(control) };
+        return control.Step switch { TransactionStep.Begin => "BEGIN", TransactionStep.SetMode => "SET", _ => RunSavepointCommand(control) };
     }
 
-    private string AtSavepoint(Control control)
+    private string RunSavepointCommand(Control control)
     {
         if (control.Step == TransactionStep.Savepoint)
         {
@@ -89,18 +89,18 @@ internal sealed class TransactionBlock(SqlSession session)
                     $"a transaction can have at most {SavepointsMax} savepoints"));
             return "SAVEPOINT";
         }
-        int place = _savepoints.FindLastIndex(savepoint => savepoint.Name == control.Savepoint);
-        if (place < 0)
+        int index = _savepoints.FindLastIndex(savepoint => savepoint.Name == control.Savepoint);
+        if (index < 0)
             throw new SqlException(SqlState.NoSavepoint, $"savepoint {SqlException.Quote(control.Savepoint)} does not exist");
         if (control.Step == TransactionStep.RollbackTo)
         {
-            Savepoint target = _savepoints[place++];
+            Savepoint target = _savepoints[index++];
             session.Pending.Restore(target.Rows);
             session.Cursors.CloseSince(target.Cursors);
             session.Paused.AbortSince(target.Paused);
             Tables.Changes = target.Tables;
         }
-        _savepoints.RemoveRange(place, _savepoints.Count - place);
+        _savepoints.RemoveRange(index, _savepoints.Count - index);
         _hasFailed = false;
         return control.Step == TransactionStep.Release ? "RELEASE" : "ROLLBACK";
     }
@@ -108,7 +108,7 @@ internal sealed class TransactionBlock(SqlSession session)
     private string End(bool commits)
     {
         if (!IsOpen)
-            session.Tell(SqlState.NoTransaction, "there is no transaction in progress", "WARNING");
+            session.AddNotice(SqlState.NoTransaction, "there is no transaction in progress", "WARNING");
         bool isCommitted = false;
         try
         {

@@ -23,11 +23,11 @@ internal sealed unsafe class Collations : IDisposable
             _states.Add(GCHandle.Alloc(new State(database, order)));
             delegate* unmanaged<nint, int, byte*, int, byte*, int> compare =
                 order.Family == Family.Numeric ? &OnCompareDecimals : &OnCompare;
-            database.Require(
+            database.CheckResult(
                 Native.sqlite3_create_collation(database.Handle, order.Name, Native.Utf8, (nint)_states[^1], compare));
         }
         _states.Add(GCHandle.Alloc(database));
-        database.Require(Native.sqlite3_create_collation(
+        database.CheckResult(Native.sqlite3_create_collation(
             database.Handle, BySpelling, Native.Utf8, (nint)_states[^1], &OnCompareSpellings));
     }
 

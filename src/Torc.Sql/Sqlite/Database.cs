@@ -41,11 +41,11 @@ internal sealed unsafe class Database : IDisposable
         {
             int opened = Native.sqlite3_open_v2(":memory:", out nint handle, ReadWriteInMemoryWithoutLocks, 0);
             Handle = handle;
-            Require(opened);
+            CheckResult(opened);
             _ = Native.sqlite3_limit(Handle, LimitOfLength, ValueBytesMax);
-            Require(Native.sqlite3_create_function(Handle, "steady", -1,
+            CheckResult(Native.sqlite3_create_function(Handle, "steady", -1,
                 Native.Utf8 | Native.Deterministic, (nint)_self, &OnCall, 0, 0));
-            Require(Native.sqlite3_create_function(Handle, "changing", -1, Native.Utf8, (nint)_self, &OnCall, 0, 0));
+            CheckResult(Native.sqlite3_create_function(Handle, "changing", -1, Native.Utf8, (nint)_self, &OnCall, 0, 0));
             ExactArithmetic.Register(this, (nint)_self);
             _collations.Register(this);
             _ = Rows("PRAGMA temp_store = MEMORY").Count();
@@ -63,7 +63,7 @@ internal sealed unsafe class Database : IDisposable
     /// <summary>
     /// Whether too many functions and tables are registered, so new statements need a new connection.
     /// </summary>
-    public bool IsWorn => _functions.Count + _tables.Count > NamesMax;
+    public bool NeedsRecycling => _functions.Count + _tables.Count > NamesMax;
 
     /// <summary>Whether a callback has failed during the current sqlite3_step call.</summary>
     public bool HasFailed => _failure is not null;
@@ -101,7 +101,7 @@ internal sealed unsafe class Database : IDisposable
     /// <see cref="VirtualTable.Rows"/> to null to return the table to the pool.
     /// </summary>
     /// <param name="decimalColumns">The columns whose cells are decimals, which SQLite sees as text.</param>
-    public VirtualTable Lend(IRowTable rows, int[] decimalColumns)
+    public VirtualTable RentTable(IRowTable rows, int[] decimalColumns)
     {
         VirtualTable? table = _tables.Find(free => free.Rows is null && free.Width == rows.Width);
         if (table is null)
@@ -133,7 +133,7 @@ internal sealed unsafe class Database : IDisposable
         return Native.Error;
     }
 
-    public void Require(int code)
+    public void CheckResult(int code)
     {
         (Exception? failure, _failure) = (_failure, null);
         if (failure is not null)
@@ -191,12 +191,12 @@ internal sealed unsafe class Database : IDisposable
         try
         {
             object?[] arguments = new object?[count - 1];
-            for (int place = 1; place < count; place++)
-                arguments[place - 1] = NativeValues.ObjectOf(values[place]);
+            for (int index = 1; index < count; index++)
+                arguments[index - 1] = NativeValues.ObjectOf(values[index]);
             object? result = database._functions[(int)Native.sqlite3_value_int64(values[0])](arguments);
             if (IsLong(result) || Array.Exists(arguments, IsLong))
                 database._check();
-            NativeValues.Answer(context, Casts.CellOf(result is double real ? Numbers.RefuseNaN(real) : result));
+            NativeValues.SetResult(context, Casts.CellOf(result is double real ? Numbers.RefuseNaN(real) : result));
         }
         catch (Exception failure)
         {
@@ -215,14 +215,14 @@ internal sealed unsafe class Database : IDisposable
         int code = Native.sqlite3_prepare_v2(Handle, sql, -1, out nint statement, 0);
         if (statement != 0)
             _statements.Add(statement);
-        Require(code);
+        CheckResult(code);
         return statement;
     }
 
     private object?[]? Step(nint statement)
     {
         int code = Native.sqlite3_step(statement);
-        Require(code);
+        CheckResult(code);
         if (code == Native.Done)
             return null;
         object?[] row = new object?[Native.sqlite3_column_count(statement)];

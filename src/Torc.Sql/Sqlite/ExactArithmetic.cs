@@ -30,8 +30,8 @@ internal static unsafe class ExactArithmetic
     public static void Register(Database database, nint self)
     {
         const int Flags = Native.Utf8 | Native.Deterministic;
-        database.Require(Native.sqlite3_create_function(database.Handle, Fits, 2, Flags, self, &OnFits, 0, 0));
-        void Add(string name, delegate* unmanaged<nint, int, nint*, void> add) => database.Require(
+        database.CheckResult(Native.sqlite3_create_function(database.Handle, Fits, 2, Flags, self, &OnFits, 0, 0));
+        void Add(string name, delegate* unmanaged<nint, int, nint*, void> add) => database.CheckResult(
             Native.sqlite3_create_window_function(
                 database.Handle, name, 1, Flags, self, add, &OnFinal, &OnValue, &OnRemove, 0));
         Add(SumOfNumerics, &OnAddNumeric);
@@ -59,40 +59,40 @@ internal static unsafe class ExactArithmetic
 
     [UnmanagedCallersOnly]
     private static void OnAddNumeric(nint context, int count, nint* values) =>
-        Change<NumericSum>(context, values[0], 1);
+        Accumulate<NumericSum>(context, values[0], 1);
 
     [UnmanagedCallersOnly]
     private static void OnAddInterval(nint context, int count, nint* values) =>
-        Change<IntervalSum>(context, values[0], 1);
+        Accumulate<IntervalSum>(context, values[0], 1);
 
     [UnmanagedCallersOnly]
     private static void OnAddDouble(nint context, int count, nint* values) =>
-        Change<FloatSum<double>>(context, values[0], 1);
+        Accumulate<FloatSum<double>>(context, values[0], 1);
 
     [UnmanagedCallersOnly]
     private static void OnAddSingle(nint context, int count, nint* values) =>
-        Change<FloatSum<float>>(context, values[0], 1);
+        Accumulate<FloatSum<float>>(context, values[0], 1);
 
     [UnmanagedCallersOnly]
     private static void OnAddDoubleInFrame(nint context, int count, nint* values) =>
-        Change<FrameSum<double>>(context, values[0], 1);
+        Accumulate<FrameSum<double>>(context, values[0], 1);
 
     [UnmanagedCallersOnly]
     private static void OnAddSingleInFrame(nint context, int count, nint* values) =>
-        Change<FrameSum<float>>(context, values[0], 1);
+        Accumulate<FrameSum<float>>(context, values[0], 1);
 
     /// <summary>Only a row that was added is removed, so the sum already exists and has the right type.</summary>
     [UnmanagedCallersOnly]
-    private static void OnRemove(nint context, int count, nint* values) => Change<NumericSum>(context, values[0], -1);
+    private static void OnRemove(nint context, int count, nint* values) => Accumulate<NumericSum>(context, values[0], -1);
 
     [UnmanagedCallersOnly]
-    private static void OnValue(nint context) => Answer(context, isFinal: false);
+    private static void OnValue(nint context) => SetResult(context, isFinal: false);
 
     /// <summary>SQLite calls this for each sum that it began, even if the statement fails.</summary>
     [UnmanagedCallersOnly]
-    private static void OnFinal(nint context) => Answer(context, isFinal: true);
+    private static void OnFinal(nint context) => SetResult(context, isFinal: true);
 
-    private static void Change<T>(nint context, nint value, int sign)
+    private static void Accumulate<T>(nint context, nint value, int sign)
         where T : Sum, new()
     {
         try
@@ -114,7 +114,7 @@ internal static unsafe class ExactArithmetic
         }
     }
 
-    private static void Answer(nint context, bool isFinal)
+    private static void SetResult(nint context, bool isFinal)
     {
         nint* state = Native.sqlite3_aggregate_context(context, 0);
         if (state is null || *state == 0)
@@ -123,7 +123,7 @@ internal static unsafe class ExactArithmetic
         try
         {
             if (handle.Target is Sum { Count: > 0 } sum)
-                NativeValues.Answer(context, Casts.CellOf(sum.Total()));
+                NativeValues.SetResult(context, Casts.CellOf(sum.Total()));
         }
         catch (Exception failure)
         {

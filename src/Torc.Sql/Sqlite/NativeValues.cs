@@ -28,9 +28,9 @@ internal static unsafe class NativeValues
         _ => null,
     };
 
-    public static void Answer(nint context, in Cell cell)
+    public static void SetResult(nint context, in Cell cell)
     {
-        byte nothing = 0; // SQLite would treat a null pointer as NULL instead of an empty value
+        byte empty = 0; // SQLite would treat a null pointer as NULL instead of an empty value
         fixed (byte* bytes = cell.Bytes)
         {
             if (cell.Kind == CellKind.Integer)
@@ -38,9 +38,9 @@ internal static unsafe class NativeValues
             else if (cell.Kind == CellKind.Real)
                 Native.sqlite3_result_double(context, cell.Real);
             else if (cell.Kind is CellKind.Text or CellKind.Decimal)
-                Native.sqlite3_result_text(context, bytes is null ? &nothing : bytes, cell.Bytes.Length, Native.Transient);
+                Native.sqlite3_result_text(context, bytes is null ? &empty : bytes, cell.Bytes.Length, Native.Transient);
             else if (cell.Kind == CellKind.Bytes)
-                Native.sqlite3_result_blob(context, bytes is null ? &nothing : bytes, cell.Bytes.Length, Native.Transient);
+                Native.sqlite3_result_blob(context, bytes is null ? &empty : bytes, cell.Bytes.Length, Native.Transient);
         }
     }
 

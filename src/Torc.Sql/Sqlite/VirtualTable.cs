@@ -40,7 +40,7 @@ internal sealed unsafe class VirtualTable : IDisposable
     public VirtualTable(Database database, string name, int width)
     {
         (_database, Name, Width, _self) = (database, name, width, GCHandle.Alloc(this));
-        database.Require(Native.sqlite3_create_module(database.Handle, name, Module, (nint)_self));
+        database.CheckResult(Native.sqlite3_create_module(database.Handle, name, Module, (nint)_self));
     }
 
     public string Name { get; }
@@ -77,7 +77,7 @@ internal sealed unsafe class VirtualTable : IDisposable
         module[7] = (nint)(delegate* unmanaged<NativeCursor*, int>)&OnClose;
         module[8] = (nint)(delegate* unmanaged<NativeCursor*, int, nint, int, nint*, int>)&OnFilter;
         module[9] = (nint)(delegate* unmanaged<NativeCursor*, int>)&OnNext;
-        module[10] = (nint)(delegate* unmanaged<NativeCursor*, int>)&OnEnd;
+        module[10] = (nint)(delegate* unmanaged<NativeCursor*, int>)&OnEof;
         module[11] = (nint)(delegate* unmanaged<NativeCursor*, nint, int, int>)&OnColumn;
         module[12] = (nint)(delegate* unmanaged<NativeCursor*, long*, int>)&OnRowId;
         return module;
@@ -114,15 +114,15 @@ internal sealed unsafe class VirtualTable : IDisposable
         try
         {
             List<int> columns = [];
-            for (int place = 0; place < info->ConstraintCount; place++)
+            for (int index = 0; index < info->ConstraintCount; index++)
             {
-                if (info->Constraints[place] is not { Operator: Equal, IsUsable: not 0, Column: >= 0 and var column })
+                if (info->Constraints[index] is not { Operator: Equal, IsUsable: not 0, Column: >= 0 and var column })
                     continue;
                 columns.Add(column);
 
                 // Let SQLite recheck decimals, because their collation may reject ambiguous pairs such as 1.1 and 1.10.
                 byte isOmitted = table.DecimalColumns.Contains(column) ? (byte)0 : (byte)1;
-                info->Uses[place] = new ConstraintUse { Argument = columns.Count, IsOmitted = isOmitted };
+                info->Uses[index] = new ConstraintUse { Argument = columns.Count, IsOmitted = isOmitted };
             }
             info->Plan = table._plans.Count;
             table._plans.Add([.. columns]);
@@ -159,11 +159,11 @@ internal sealed unsafe class VirtualTable : IDisposable
         try
         {
             byte[][] values = new byte[count][];
-            for (int place = 0; place < count; place++)
+            for (int index = 0; index < count; index++)
             {
-                Cell value = NativeValues.CellOf(arguments[place]);
-                bool isDecimal = !value.IsNull && table.DecimalColumns.Contains(table._plans[plan][place]);
-                values[place] = (isDecimal ? Cell.OfDecimal(value.Bytes) : value).Encode();
+                Cell value = NativeValues.CellOf(arguments[index]);
+                bool isDecimal = !value.IsNull && table.DecimalColumns.Contains(table._plans[plan][index]);
+                values[index] = (isDecimal ? Cell.OfDecimal(value.Bytes) : value).Encode();
             }
             Of(cursor).Begin(Array.Exists(values, static value => Cell.At(value).IsNull) ? [] : table.Rows!.Read(table._plans[plan], values));
             return Native.Ok;
@@ -189,12 +189,12 @@ internal sealed unsafe class VirtualTable : IDisposable
     }
 
     [UnmanagedCallersOnly]
-    private static int OnEnd(NativeCursor* cursor) => Of(cursor).IsOver ? 1 : 0;
+    private static int OnEof(NativeCursor* cursor) => Of(cursor).IsAtEnd ? 1 : 0;
 
     [UnmanagedCallersOnly]
     private static int OnColumn(NativeCursor* cursor, nint context, int column)
     {
-        NativeValues.Answer(context, Of(cursor)[column]);
+        NativeValues.SetResult(context, Of(cursor)[column]);
         return Native.Ok;
     }
 
@@ -205,31 +205,31 @@ internal sealed unsafe class VirtualTable : IDisposable
     private sealed class Cursor(int width)
     {
         private readonly int[] _starts = new int[width + 1];
-        private IEnumerator<ReadOnlyMemory<byte>> _pieces = null!;
-        private ReadOnlyMemory<byte> _piece;
+        private IEnumerator<ReadOnlyMemory<byte>> _buffers = null!;
+        private ReadOnlyMemory<byte> _buffer;
 
-        public bool IsOver { get; private set; }
+        public bool IsAtEnd { get; private set; }
 
-        public Cell this[int column] => Cell.At(_piece.Span[_starts[column]..]);
+        public Cell this[int column] => Cell.At(_buffer.Span[_starts[column]..]);
 
-        public void Begin(IEnumerable<ReadOnlyMemory<byte>> pieces)
+        public void Begin(IEnumerable<ReadOnlyMemory<byte>> buffers)
         {
-            (_pieces, _piece, _starts[width]) = (pieces.GetEnumerator(), default, 0);
+            (_buffers, _buffer, _starts[width]) = (buffers.GetEnumerator(), default, 0);
             Next();
         }
 
         public void Next()
         {
-            for (IsOver = false; !IsOver && _starts[width] == _piece.Length; _starts[width] = 0)
-                _piece = (IsOver = !_pieces.MoveNext()) ? default : _pieces.Current;
-            var cells = new ByteReader(_piece.Span[_starts[width]..]);
+            for (IsAtEnd = false; !IsAtEnd && _starts[width] == _buffer.Length; _starts[width] = 0)
+                _buffer = (IsAtEnd = !_buffers.MoveNext()) ? default : _buffers.Current;
+            var cells = new ByteReader(_buffer.Span[_starts[width]..]);
             for (int column = 0; column < width; column++)
             {
-                _starts[column] = _piece.Length - cells.Remaining;
+                _starts[column] = _buffer.Length - cells.Remaining;
                 Cell.Read(ref cells);
             }
-            _starts[width] = _piece.Length - cells.Remaining;
-            Check.That(IsOver || !cells.Failed);
+            _starts[width] = _buffer.Length - cells.Remaining;
+            Check.That(IsAtEnd || !cells.Failed);
         }
     }
 

@@ -49,15 +49,15 @@ internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
         "extract" => new Call(at, name,
             new Literal(tokens.At, LiteralKind.Text,
                 tokens.Next.Kind == TokenKind.Text ? tokens.Take().Text : tokens.Label("a part of a time")),
-            Behind("from")),
-        "position" => Position(at, expressions.ReadTight()),
+            ReadAfter("from")),
+        "position" => Position(at, expressions.ReadRestricted()),
         "substring" => Substring(at),
         "trim" => Trim(at),
         "make_interval" when tokens.Is("=>", 1) => NamedInterval(at),
         _ => null,
     };
 
-    private Expression Behind(string word)
+    private Expression ReadAfter(string word)
     {
         tokens.Expect(word);
         return expressions.Read();
@@ -70,22 +70,22 @@ internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
         Expression?[] given = new Expression?[names.Length];
         do
         {
-            string[] unused = [.. names.Where((_, place) => given[place] is null)];
+            string[] unused = [.. names.Where((_, index) => given[index] is null)];
             string name = tokens.TakeAny(unused) ?? throw tokens.Expected("one of " + string.Join(", ", unused));
-            given[Array.IndexOf(names, name)] = Behind("=>");
+            given[Array.IndexOf(names, name)] = ReadAfter("=>");
         }
         while (tokens.Take(","));
         return new Call(at, "make_interval",
             [.. given.Select(value => value ?? new Literal(at, LiteralKind.Number, "0"))]);
     }
 
-    private Call Position(int at, Expression sought) => new(at, "position", Behind("in"), sought);
+    private Call Position(int at, Expression sought) => new(at, "position", ReadAfter("in"), sought);
 
     private Call Substring(int at)
     {
         Expression[] arguments = expressions.List();
         if (arguments.Length == 1)
-            arguments = [arguments[0], tokens.Is("for") ? new Literal(at, LiteralKind.Number, "1") : Behind("from")];
+            arguments = [arguments[0], tokens.Is("for") ? new Literal(at, LiteralKind.Number, "1") : ReadAfter("from")];
         return new Call(at, "substring", tokens.Take("for") ? [.. arguments, expressions.Read()] : arguments);
     }
 
@@ -114,7 +114,7 @@ internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
     {
         if (tokens.Take("current", "row"))
             return new FrameBound(null, "current row");
-        Expression? offset = tokens.Take("unbounded") ? null : expressions.ReadTight();
+        Expression? offset = tokens.Take("unbounded") ? null : expressions.ReadRestricted();
         string side = tokens.TakeAny("preceding", "following") ?? throw tokens.Expected("PRECEDING or FOLLOWING");
         return new FrameBound(offset, offset is null ? "unbounded " + side : side);
     }

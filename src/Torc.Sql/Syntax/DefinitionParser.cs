@@ -6,7 +6,7 @@ namespace Torc.Sql.Syntax;
 /// </summary>
 internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
 {
-    private const string OnlyTheKey = "Tables support only a single-column PRIMARY KEY, NOT NULL and DEFAULT.";
+    private const string ConstraintsHint = "Tables support only a single-column PRIMARY KEY, NOT NULL and DEFAULT.";
 
     /// <summary>Parses a stored column declaration (<see cref="ColumnDefinition.Text"/>).</summary>
     public static ColumnDeclaration Parse(string declaration)
@@ -26,12 +26,12 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
         if (word == "create" && tokens.Take("index"))
             return ReadIndex();
         if (!tokens.Take("table"))
-            throw SqlException.NotSupported($"{word} {tokens.Label("TABLE")}".ToUpperInvariant(), at, tokens.Is("index") ? OnlyTheKey : null);
+            throw SqlException.NotSupported($"{word} {tokens.Label("TABLE")}".ToUpperInvariant(), at, tokens.Is("index") ? ConstraintsHint : null);
         return word switch
         {
             "create" => ReadTable(tokens.Take("if", "not", "exists")),
-            "alter" => ReadAddition(queries.Table()),
-            _ => new DropTables(MayLack: tokens.Take("if", "exists"), Tables: Tables()),
+            "alter" => ReadAddColumn(queries.Table()),
+            _ => new DropTables(IfExists: tokens.Take("if", "exists"), Tables: Tables()),
         };
     }
 
@@ -40,7 +40,7 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
     {
         (int at, string name) = (tokens.At, tokens.Label("the name of an option"));
         tokens.Take("=");
-        return new Option(at, name, tokens.Next.Kind is TokenKind.Sign or TokenKind.End ? "true" : tokens.Take().Text);
+        return new Option(at, name, tokens.Next.Kind is TokenKind.Symbol or TokenKind.End ? "true" : tokens.Take().Text);
     }));
 
     private TableName[] Tables()
@@ -67,7 +67,7 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
         })));
     }
 
-    private AddColumn ReadAddition(TableName table)
+    private AddColumn ReadAddColumn(TableName table)
     {
         if (!tokens.Take("add"))
             throw SqlException.NotSupported("ALTER TABLE with anything but ADD COLUMN", tokens.At,
@@ -82,7 +82,7 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
         return new AddColumn(table, tokens.Take("if", "not", "exists"), Column());
     }
 
-    private CreateTable ReadTable(bool mayExist)
+    private CreateTable ReadTable(bool ifNotExists)
     {
         TableName table = queries.Table();
         if (tokens.Is("as"))
@@ -92,16 +92,16 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
             tokens.List(() => tokens.IsName ? Column() : TableConstraint(keys))).OfType<ColumnDefinition>()];
         foreach ((int at, string name) in keys)
         {
-            int place = Array.FindIndex(columns, column => column.Name == name);
-            if (place < 0)
+            int index = Array.FindIndex(columns, column => column.Name == name);
+            if (index < 0)
                 throw new SqlException(SqlState.NoColumn, $"column {SqlException.Quote(name)} named in key does not exist", at);
-            columns[place] = columns[place] with
+            columns[index] = columns[index] with
             {
-                Declaration = columns[place].Declaration with { IsKey = true },
-                Text = columns[place].Text + " PRIMARY KEY"
+                Declaration = columns[index].Declaration with { IsKey = true },
+                Text = columns[index].Text + " PRIMARY KEY"
             };
         }
-        return new CreateTable(table, mayExist, columns, tokens.Take("with") ? Options() : []);
+        return new CreateTable(table, ifNotExists, columns, tokens.Take("with") ? Options() : []);
     }
 
     private ColumnDefinition? TableConstraint(List<(int At, string Name)> keys)
@@ -126,10 +126,10 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
     private ColumnDeclaration Declaration()
     {
         TypeName type = TypeNames.Read(tokens);
-        string? counted = type.Name switch { "smallserial" => "int2", "serial" or "serial4" => "int4", "bigserial" or "serial8" => "int8", _ => null };
-        var declaration = new ColumnDeclaration(type with { Name = counted ?? type.Name }) { IsCounted = counted is not null };
-        while (WithConstraint(declaration) is { } longer)
-            declaration = longer;
+        string? serialType = type.Name switch { "smallserial" => "int2", "serial" or "serial4" => "int4", "bigserial" or "serial8" => "int8", _ => null };
+        var declaration = new ColumnDeclaration(type with { Name = serialType ?? type.Name }) { IsSerial = serialType is not null };
+        while (WithConstraint(declaration) is { } extended)
+            declaration = extended;
         return declaration;
     }
 
@@ -146,7 +146,7 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
             : tokens.Take("null") ? declaration
             : tokens.Take("noindex") ? declaration with { IsIndexed = false }
             : tokens.Take("generated", "by", "default", "as", "identity")
-                || tokens.Take("generated", "always", "as", "identity") ? declaration with { IsCounted = true }
+                || tokens.Take("generated", "always", "as", "identity") ? declaration with { IsSerial = true }
             : tokens.Take("default") ? declaration with { Default = Default(start), DefaultText = tokens.Since(start) }
             : null;
     }
@@ -157,13 +157,13 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
     /// </summary>
     private Expression Default(int at)
     {
-        (int terms, Expression value) = (queries.Terms, queries.Expressions.ReadTight());
+        (int terms, Expression value) = (queries.Terms, queries.Expressions.ReadRestricted());
         return queries.Terms == terms ? value : throw SqlException.NotSupported("a subquery in DEFAULT", at);
     }
 
     private void RefuseOtherConstraints()
     {
         if (tokens.Next is { Kind: TokenKind.Word, Text: "unique" or "check" or "references" or "foreign" } word)
-            throw SqlException.NotSupported($"a constraint with {word.Text.ToUpperInvariant()}", word.At, OnlyTheKey);
+            throw SqlException.NotSupported($"a constraint with {word.Text.ToUpperInvariant()}", word.At, ConstraintsHint);
     }
 }

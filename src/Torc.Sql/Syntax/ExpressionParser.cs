@@ -28,7 +28,7 @@ internal sealed class ExpressionParser
 
     public OperandParser Operands => _operands;
 
-    public Expression Read() => Chain(isAnd: false);
+    public Expression Read() => ReadLogical(isAnd: false);
 
     public Expression[] List() => _tokens.List(Read);
 
@@ -36,11 +36,11 @@ internal sealed class ExpressionParser
     /// Parses an expression without comparison or logical operators, for contexts in which a following IN, NOT or NULL
     /// belongs to the enclosing syntax.
     /// </summary>
-    public Expression ReadTight() => Read(Level.Other);
+    public Expression ReadRestricted() => Read(Level.Other);
 
     private static Expression Negated(Expression test, bool isNegated) => isNegated ? new Unary(test.At, "not", test) : test;
 
-    private static Level? LevelOf(string sign) => sign switch
+    private static Level? LevelOf(string op) => op switch
     {
         "=" or "<>" or "<" or "<=" or ">" or ">=" => Level.Comparison,
         "+" or "-" => Level.Sum,
@@ -50,78 +50,78 @@ internal sealed class ExpressionParser
         _ => Level.Other,
     };
 
-    private Expression Chain(bool isAnd)
+    private Expression ReadLogical(bool isAnd)
     {
         int at = _tokens.At;
         List<Expression> operands = [];
         do
-            operands.Add(isAnd ? Read(Level.Not) : Chain(isAnd: true));
+            operands.Add(isAnd ? Read(Level.Not) : ReadLogical(isAnd: true));
         while (_tokens.Take(isAnd ? "and" : "or"));
         return operands.Count == 1 ? operands[0] : new Logic(at, isAnd, [.. operands]);
     }
 
-    private Expression Read(Level least) => _tokens.Nested(() =>
+    private Expression Read(Level minLevel) => _tokens.Nested(() =>
     {
-        Expression left = Prefixed();
-        while (Continued(left, least) is { } longer)
+        Expression left = ReadUnary();
+        while (TryReadOperator(left, minLevel) is { } extended)
         {
             _tokens.Deepen();
-            left = longer;
+            left = extended;
         }
         return left;
     });
 
-    private Expression Prefixed()
+    private Expression ReadUnary()
     {
         int at = _tokens.At;
         if (_tokens.Take("not"))
             return new Unary(at, "not", Read(Level.Not));
-        if (_tokens.TakeAny("-", "+", "~") is not { } sign)
+        if (_tokens.TakeAny("-", "+", "~") is not { } op)
             return _operands.Read();
         Expression operand = Read(Level.Sign);
-        return sign == "-" && operand is Literal { Kind: LiteralKind.Number, Text: [not '-', ..] } number
+        return op == "-" && operand is Literal { Kind: LiteralKind.Number, Text: [not '-', ..] } number
             ? number with { At = at, Text = "-" + number.Text }
-            : new Unary(at, sign, operand);
+            : new Unary(at, op, operand);
     }
 
     /// <summary>
     /// Extends the left operand with the next operator. Returns null if no operator of at least the given precedence
     /// follows.
     /// </summary>
-    private Expression? Continued(Expression left, Level least)
+    private Expression? TryReadOperator(Expression left, Level minLevel)
     {
         int at = _tokens.At;
-        if (_tokens.Next.Kind == TokenKind.Sign)
-            return LevelOf(_tokens.Next.Text) is { } level && level >= least ? Operated(at, _tokens.Take().Text, left, level) : null;
-        if (least <= Level.Other && _tokens.Take("operator", "("))
+        if (_tokens.Next.Kind == TokenKind.Symbol)
+            return LevelOf(_tokens.Next.Text) is { } level && level >= minLevel ? ReadRightOperand(at, _tokens.Take().Text, left, level) : null;
+        if (minLevel <= Level.Other && _tokens.Take("operator", "("))
         {
             _tokens.Take("pg_catalog", ".");
-            string sign = _tokens.Next.Kind == TokenKind.Sign ? _tokens.Take().Text : throw _tokens.Expected("an operator");
+            string op = _tokens.Next.Kind == TokenKind.Symbol ? _tokens.Take().Text : throw _tokens.Expected("an operator");
             _tokens.Expect(")");
-            return Operated(at, sign, left, Level.Other);
+            return ReadRightOperand(at, op, left, Level.Other);
         }
-        if (least <= Level.Zone && _tokens.Take("at", "time", "zone"))
+        if (minLevel <= Level.Zone && _tokens.Take("at", "time", "zone"))
             return new Call(at, "timezone", Read(Level.Sign), left);
-        if (least <= Level.Is && _tokens.TakeAny("is", "isnull", "notnull") is { } word)
-            return word == "is" ? Test(at, left) : Negated(new Unary(at, "is null", left), word == "notnull");
+        if (minLevel <= Level.Is && _tokens.TakeAny("is", "isnull", "notnull") is { } word)
+            return word == "is" ? ReadIsTest(at, left) : Negated(new Unary(at, "is null", left), word == "notnull");
         int distance = _tokens.Is("not") ? 1 : 0;
-        if (least > Level.Pattern || _tokens.Peek(distance) is not { Kind: TokenKind.Word, Text: "in" or "between" or "like" or "ilike" or "similar" })
+        if (minLevel > Level.Pattern || _tokens.Peek(distance) is not { Kind: TokenKind.Word, Text: "in" or "between" or "like" or "ilike" or "similar" })
             return null;
         return Pattern(at, left, _tokens.Take("not"), _tokens.Take().Text);
     }
 
-    private Expression Operated(int at, string sign, Expression left, Level level) =>
+    private Expression ReadRightOperand(int at, string op, Expression left, Level level) =>
         _tokens.TakeAny("any", "some", "all") is { } quantifier
-            ? new Quantified(at, sign, quantifier == "all", left, _operands.Enclosed())
-            : new Binary(at, sign, left, Read(level + 1));
+            ? new Quantified(at, op, quantifier == "all", left, _operands.Enclosed())
+            : new Binary(at, op, left, Read(level + 1));
 
-    private Expression Test(int at, Expression left)
+    private Expression ReadIsTest(int at, Expression left)
     {
         bool isNegated = _tokens.Take("not");
         if (_tokens.Take("distinct", "from"))
             return Negated(new Binary(at, "is not distinct from", left, Read(Level.Comparison)), !isNegated);
-        string what = _tokens.TakeAny("null", "true", "false", "unknown") ?? throw _tokens.Expected("NULL, TRUE, FALSE or DISTINCT FROM");
-        return Negated(new Unary(at, what == "unknown" ? "is null" : "is " + what, left), isNegated);
+        string keyword = _tokens.TakeAny("null", "true", "false", "unknown") ?? throw _tokens.Expected("NULL, TRUE, FALSE or DISTINCT FROM");
+        return Negated(new Unary(at, keyword == "unknown" ? "is null" : "is " + keyword, left), isNegated);
     }
 
     private Expression Pattern(int at, Expression left, bool isNegated, string word)
@@ -143,7 +143,7 @@ internal sealed class ExpressionParser
             case "similar":
                 throw SqlException.NotSupported("SIMILAR TO", at, "Use LIKE, or ~ with a regular expression.");
             default:
-                Expression like = Operated(at, (isNegated ? "!" : "") + (word == "like" ? "~~" : "~~*"), left, Level.Pattern);
+                Expression like = ReadRightOperand(at, (isNegated ? "!" : "") + (word == "like" ? "~~" : "~~*"), left, Level.Pattern);
                 return like is Binary plain && _tokens.Take("escape")
                     ? plain with { Right = new Call(at, "like_escape", plain.Right, Read(Level.Other)) }
                     : like;

@@ -7,7 +7,7 @@ internal abstract record Expression(int At);
 internal enum LiteralKind
 {
     Null,
-    Truth,
+    Boolean,
     Number,
     Text,
 }
@@ -82,8 +82,8 @@ internal sealed record Window(int At, string? Base, Expression[] Partition, Orde
 /// <param name="Exclusion">The keywords after EXCLUDE, or null if the clause is absent.</param>
 internal sealed record Frame(string Unit, FrameBound Start, FrameBound End, string? Exclusion);
 
-/// <param name="Words">
+/// <param name="Keywords">
 /// The keywords of the bound: "preceding" or "following" if it has an offset, and otherwise the full phrase, such as
 /// "current row".
 /// </param>
-internal sealed record FrameBound(Expression? Offset, string Words);
+internal sealed record FrameBound(Expression? Offset, string Keywords);

@@ -14,7 +14,7 @@ internal enum TokenKind
     Text,
     Number,
     Parameter,
-    Sign,
+    Symbol,
 }
 
 /// <param name="At">The token's start offset in the statement text.</param>
@@ -23,10 +23,10 @@ internal readonly record struct Token(TokenKind Kind, string Text, int At, int E
 /// <summary>Splits PostgreSQL's SQL into tokens, with <c>standard_conforming_strings</c> on.</summary>
 internal sealed class Lexer(string text, int at = 0)
 {
-    private const string OperatorLetters = "+-*/<>=~!@#%^&|`?";
+    private const string OperatorChars = "+-*/<>=~!@#%^&|`?";
     private const int OperatorLengthMax = 8;
 
-    private static readonly SearchValues<char> LettersOfStandard = SearchValues.Create("+-*/<>=");
+    private static readonly SearchValues<char> StandardOperatorChars = SearchValues.Create("+-*/<>=");
 
     private int _at = at;
 
@@ -50,22 +50,22 @@ internal sealed class Lexer(string text, int at = 0)
         '\'' => (TokenKind.Text, Quoted('\'', hasEscapes: false)),
         '"' => (TokenKind.QuotedName, Quoted('"', hasEscapes: false) is { Length: > 0 } name
             ? name
-            : throw Mistake("zero-length delimited identifier", _at - 2)),
+            : throw SyntaxError("zero-length delimited identifier", _at - 2)),
         'e' or 'E' or 'n' or 'N' when Ahead(1) == '\'' => (TokenKind.Text, Quoted(text[++_at], hasEscapes: first is 'e' or 'E')),
         '$' when char.IsAsciiDigit(Ahead(1)) => (TokenKind.Parameter, While(_at + 1, char.IsAsciiDigit)),
         '$' => (TokenKind.Text, DollarQuoted()),
         _ when char.IsAsciiDigit(first) || (first == '.' && char.IsAsciiDigit(Ahead(1))) => (TokenKind.Number, Number()),
-        _ when IsLetter(first) => (TokenKind.Word, Folded(While(_at, static letter => IsLetter(letter) || char.IsAsciiDigit(letter) || letter == '$'))),
-        _ => (TokenKind.Sign, Sign(first)),
+        _ when IsLetter(first) => (TokenKind.Word, FoldCase(While(_at, static letter => IsLetter(letter) || char.IsAsciiDigit(letter) || letter == '$'))),
+        _ => (TokenKind.Symbol, ReadSymbol(first)),
     };
 
-    private static string Folded(string word) => word.AsSpan().ContainsAnyInRange('A', 'Z')
+    private static string FoldCase(string word) => word.AsSpan().ContainsAnyInRange('A', 'Z')
         ? new([.. word.Select(static letter => char.IsAsciiLetterUpper(letter) ? (char)(letter | 0x20) : letter)])
         : word;
 
-    private string While(int start, Func<char, bool> belongs)
+    private string While(int start, Func<char, bool> predicate)
     {
-        for (_at = start; _at < text.Length && belongs(text[_at]);)
+        for (_at = start; _at < text.Length && predicate(text[_at]);)
             _at++;
         return text[start.._at];
     }
@@ -91,7 +91,7 @@ internal sealed class Lexer(string text, int at = 0)
         do
         {
             if (_at >= text.Length)
-                throw Mistake("unterminated /* comment", start);
+                throw SyntaxError("unterminated /* comment", start);
             int step = (text[_at], Ahead(1)) switch { ('/', '*') => 1, ('*', '/') => -1, _ => 0 };
             depth += step;
             _at += step == 0 ? 1 : 2;
@@ -107,27 +107,27 @@ internal sealed class Lexer(string text, int at = 0)
             While(_at + 1, char.IsAsciiDigit);
         if (Ahead(0) is 'e' or 'E' && char.IsAsciiDigit(Ahead(Ahead(1) is '+' or '-' ? 2 : 1)))
             While(_at + 2, char.IsAsciiDigit);
-        return IsLetter(Ahead(0)) ? throw Mistake("trailing junk after numeric literal", start) : text[start.._at];
+        return IsLetter(Ahead(0)) ? throw SyntaxError("trailing junk after numeric literal", start) : text[start.._at];
     }
 
     /// <summary>
     /// Reads an operator or a punctuation mark. As in PostgreSQL, an operator stops at the start of a comment, and a
     /// multi-character operator may end in + or - only if it contains a character that no standard SQL operator uses.
     /// </summary>
-    private string Sign(char first)
+    private string ReadSymbol(char first)
     {
         int length = first == ':' && Ahead(1) == ':' ? 2 : 1;
-        if (OperatorLetters.Contains(first, StringComparison.Ordinal))
+        if (OperatorChars.Contains(first, StringComparison.Ordinal))
         {
-            while (length < OperatorLengthMax && OperatorLetters.Contains(Ahead(length), StringComparison.Ordinal)
+            while (length < OperatorLengthMax && OperatorChars.Contains(Ahead(length), StringComparison.Ordinal)
                 && (Ahead(length), Ahead(length + 1)) is not (('-', '-') or ('/', '*')))
                 length++;
-            while (length > 1 && Ahead(length - 1) is '+' or '-' && !text.AsSpan(_at, length).ContainsAnyExcept(LettersOfStandard))
+            while (length > 1 && Ahead(length - 1) is '+' or '-' && !text.AsSpan(_at, length).ContainsAnyExcept(StandardOperatorChars))
                 length--;
         }
-        string sign = text.Substring(_at, length);
+        string symbol = text.Substring(_at, length);
         _at += length;
-        return sign == "!=" ? "<>" : sign;
+        return symbol == "!=" ? "<>" : symbol;
     }
 
     private string Quoted(char quote, bool hasEscapes)
@@ -136,22 +136,22 @@ internal sealed class Lexer(string text, int at = 0)
         for (int start = _at++; ; _at++)
         {
             if (_at >= text.Length)
-                throw Mistake(quote == '"' ? "unterminated quoted identifier" : "unterminated quoted string", start);
+                throw SyntaxError(quote == '"' ? "unterminated quoted identifier" : "unterminated quoted string", start);
             if (hasEscapes && text[_at] == '\\')
                 Unescape(value);
             else if (text[_at] != quote || (++_at < text.Length && text[_at] == quote))
                 value.Append(text[_at]);
             else
-                return hasEscapes ? RequireWholePairs(value.ToString(), start) : value.ToString();
+                return hasEscapes ? CheckSurrogatePairs(value.ToString(), start) : value.ToString();
         }
     }
 
-    private static string RequireWholePairs(string value, int start)
+    private static string CheckSurrogatePairs(string value, int start)
     {
         for (int at = 0; at < value.Length; at++)
         {
             if (char.IsSurrogate(value[at]) && !char.IsSurrogatePair(value, at++))
-                throw Mistake("invalid Unicode surrogate pair", start);
+                throw SyntaxError("invalid Unicode surrogate pair", start);
         }
         return value;
     }
@@ -161,7 +161,7 @@ internal sealed class Lexer(string text, int at = 0)
     {
         int start = _at;
         char kind = Ahead(1);
-        (int skip, int most, int radix) = kind switch
+        (int skip, int maxDigits, int radix) = kind switch
         {
             'x' => (2, 2, 16),
             'u' => (2, 4, 16),
@@ -170,7 +170,7 @@ internal sealed class Lexer(string text, int at = 0)
             _ => (0, 0, 0)
         };
         int digits = 0;
-        while (digits < most && (radix == 16 ? char.IsAsciiHexDigit(Ahead(skip + digits)) : Ahead(skip + digits) is >= '0' and <= '7'))
+        while (digits < maxDigits && (radix == 16 ? char.IsAsciiHexDigit(Ahead(skip + digits)) : Ahead(skip + digits) is >= '0' and <= '7'))
             digits++;
         if (digits == 0 || !ReadsEscapes)
         {
@@ -181,8 +181,8 @@ internal sealed class Lexer(string text, int at = 0)
         long code = radix == 16
             ? long.Parse(text.AsSpan(_at + skip, digits), NumberStyles.HexNumber)
             : Convert.ToInt64(text.Substring(_at + skip, digits), radix);
-        if (code == 0 || code > (most < 4 ? 0x7f : 0x10ffff))
-            throw Mistake("invalid escape: write a non-ASCII character as \\uXXXX", start);
+        if (code == 0 || code > (maxDigits < 4 ? 0x7f : 0x10ffff))
+            throw SyntaxError("invalid escape: write a non-ASCII character as \\uXXXX", start);
         value.Append(code > char.MaxValue ? char.ConvertFromUtf32((int)code) : $"{(char)code}");
         _at += skip + digits - 1;
     }
@@ -192,13 +192,13 @@ internal sealed class Lexer(string text, int at = 0)
         int start = _at;
         string tag = $"${While(_at + 1, static letter => IsLetter(letter) || char.IsAsciiDigit(letter))}$";
         if (Ahead(0) != '$')
-            throw Mistake("syntax error at or near \"$\"", start);
+            throw SyntaxError("syntax error at or near \"$\"", start);
         int first = _at + 1, end = text.IndexOf(tag, first, StringComparison.Ordinal);
         if (end < 0)
-            throw Mistake("unterminated dollar-quoted string", start);
+            throw SyntaxError("unterminated dollar-quoted string", start);
         _at = end + tag.Length;
         return text[first..end];
     }
 
-    private static SqlException Mistake(string message, int at) => new(SqlState.Syntax, message, at);
+    private static SqlException SyntaxError(string message, int at) => new(SqlState.Syntax, message, at);
 }

@@ -16,12 +16,12 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
 
     public Expression Read()
     {
-        Expression operand = Plain();
+        Expression operand = ReadPrimary();
         for (int at = tokens.At; ; at = tokens.At)
         {
             if (tokens.Take("::"))
             {
-                operand = new Cast(at, operand, TypeNames.ReadOfCast(tokens));
+                operand = new Cast(at, operand, TypeNames.ReadCastType(tokens));
             }
             else if (tokens.Take("["))
             {
@@ -68,12 +68,12 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
                 return new Subquery(at, SubqueryKind.Value, queries.Read());
             Expression[] items = expressions.List();
             if (items is [Subquery { Kind: SubqueryKind.Value } first] && !tokens.Is(")"))
-                return first with { Query = queries.ReadBehind(first.Query) };
+                return first with { Query = queries.ReadRest(first.Query) };
             return items.Length == 1 ? items[0] : new RowOf(at, items);
         });
     }
 
-    private Expression Plain()
+    private Expression ReadPrimary()
     {
         Token next = tokens.Next;
         return next.Kind switch
@@ -84,7 +84,7 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
                 ? new Parameter(next.At, number)
                 : throw new SqlException(SqlState.NoParameter,
                     $"parameters must be numbered from $1 to ${ParametersMax}", next.At),
-            TokenKind.Sign when next.Text == "(" => Enclosed(),
+            TokenKind.Symbol when next.Text == "(" => Enclosed(),
             TokenKind.Word when Keyword(next.At, next.Text) is { } form => form,
             _ => Named(next.At),
         };
@@ -98,11 +98,11 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
         Func<Expression>? read = word switch
         {
             "null" => () => new Literal(at, LiteralKind.Null),
-            "true" or "false" => () => new Literal(at, LiteralKind.Truth, word),
+            "true" or "false" => () => new Literal(at, LiteralKind.Boolean, word),
             "default" => () => new DefaultValue(at),
-            "case" => () => Branches(at),
+            "case" => () => ReadCase(at),
             "cast" => () => tokens.InParentheses(() => CastOf(at, expressions.Read())),
-            "array" => () => tokens.Is("(") ? new Subquery(at, SubqueryKind.Array, tokens.InParentheses(queries.Read)) : Items(at),
+            "array" => () => tokens.Is("(") ? new Subquery(at, SubqueryKind.Array, tokens.InParentheses(queries.Read)) : ReadArray(at),
             "exists" when isCalled => () => new Subquery(at, SubqueryKind.Exists, tokens.InParentheses(queries.Read)),
             "row" when isCalled => () => new RowOf(at, tokens.InParentheses(expressions.List)),
             "current_date" or "current_timestamp" or "localtimestamp" or "current_user" or "session_user"
@@ -135,10 +135,10 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
     private Cast CastOf(int at, Expression operand)
     {
         tokens.Expect("as");
-        return new Cast(at, operand, TypeNames.ReadOfCast(tokens));
+        return new Cast(at, operand, TypeNames.ReadCastType(tokens));
     }
 
-    private ArrayOf Items(int at)
+    private ArrayOf ReadArray(int at)
     {
         tokens.Expect("[");
         Expression[] items = tokens.Is("]") ? [] : expressions.List();
@@ -146,7 +146,7 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
         return new ArrayOf(at, items);
     }
 
-    private Case Branches(int at)
+    private Case ReadCase(int at)
     {
         Expression? operand = tokens.Is("when") ? null : expressions.Read();
         List<(Expression, Expression)> branches = [];

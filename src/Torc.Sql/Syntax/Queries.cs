@@ -57,7 +57,7 @@ internal sealed record NamedSource(TableName Table, Alias? Alias = null) : Sourc
 
 internal sealed record QuerySource(int At, Query Query, Alias? Alias) : Source(At);
 
-internal sealed record FunctionSource(Call Call, bool IsNumbered, Alias? Alias) : Source(Call.At);
+internal sealed record FunctionSource(Call Call, bool WithOrdinality, Alias? Alias) : Source(Call.At);
 
 /// <param name="Kind">"inner", "left", "right" or "full".</param>
 internal sealed record Join(int At, string Kind, Source Left, Source Right) : Source(At)

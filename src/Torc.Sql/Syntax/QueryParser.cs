@@ -20,23 +20,23 @@ internal sealed class QueryParser
 
     public Query Read() => Read(With());
 
-    public Query Read(CommonTable[] with) => _tokens.Nested(() => ReadBehind(Term()) is var query && with.Length == 0
+    public Query Read(CommonTable[] with) => _tokens.Nested(() => ReadRest(Term()) is var query && with.Length == 0
         ? query
-        : (query.With.Length == 0 ? query : Around(query)) with { With = with });
+        : (query.With.Length == 0 ? query : Parenthesize(query)) with { With = with });
 
     /// <summary>Parses the set operations and trailing clauses that follow the first term of a query.</summary>
-    public Query ReadBehind(Query first)
+    public Query ReadRest(Query first)
     {
-        Query query = Intersected(first);
+        Query query = ReadIntersects(first);
         for (int at = _tokens.At; _tokens.TakeAny("union", "except") is { } word; at = _tokens.At)
-            query = Operated(at, word, query, () => Intersected(Term()));
+            query = ReadSetOperation(at, word, query, () => ReadIntersects(Term()));
         if (_tokens.Next is not { Kind: TokenKind.Word, Text: "order" or "limit" or "offset" or "fetch" or "for" })
             return query;
         if (query is not { Order: [], Limit: null, Offset: null })
-            query = Around(query);
+            query = Parenthesize(query);
         query = query with { Order = Expressions.Operands.Calls.Order() };
-        while (WithBound(query) is { } bounded)
-            query = bounded;
+        while (TryReadLimitOrLock(query) is { } extended)
+            query = extended;
         return query;
     }
 
@@ -63,15 +63,15 @@ internal sealed class QueryParser
         : new SelectItem(Expressions.Read(), _tokens.Take("as") ? _tokens.Label("a name") : _tokens.IsName ? _tokens.Take().Text : null));
 
     /// <summary>Parses the given keyword and the expression after it. Returns null if the keyword is absent.</summary>
-    public Expression? Behind(string word) => _tokens.Take(word) ? Expressions.Read() : null;
+    public Expression? ReadClause(string word) => _tokens.Take(word) ? Expressions.Read() : null;
 
     public Source From() => _tokens.Nested(() =>
     {
-        Source sources = Joined(Single());
+        Source sources = ReadJoins(ReadSource());
         for (int at = _tokens.At; _tokens.Take(","); at = _tokens.At)
         {
             _tokens.Deepen();
-            sources = new Join(at, "inner", sources, Joined(Single()));
+            sources = new Join(at, "inner", sources, ReadJoins(ReadSource()));
         }
         return sources;
     });
@@ -87,33 +87,33 @@ internal sealed class QueryParser
 
     public Alias? ReadAlias() => _tokens.Take("as") || _tokens.IsName ? new Alias(_tokens.Name("a name"), _tokens.Names()) : null;
 
-    private static Query Around(Query query) => new(query.At, new Enclosed(query.At, query));
+    private static Query Parenthesize(Query query) => new(query.At, new Enclosed(query.At, query));
 
-    private Query Intersected(Query query)
+    private Query ReadIntersects(Query query)
     {
         for (int at = _tokens.At; _tokens.Take("intersect"); at = _tokens.At)
-            query = Operated(at, "intersect", query, Term);
+            query = ReadSetOperation(at, "intersect", query, Term);
         return query;
     }
 
-    private Query Operated(int at, string word, Query left, Func<Query> right)
+    private Query ReadSetOperation(int at, string word, Query left, Func<Query> right)
     {
         _tokens.Deepen();
         return new Query(left.At, new SetOperation(at, word, _tokens.TakeAny("all", "distinct") == "all", left, right()));
     }
 
-    private Query? WithBound(Query query)
+    private Query? TryReadLimitOrLock(Query query)
     {
         if (query.Limit is null && _tokens.Take("limit"))
             return query with { Limit = _tokens.Take("all") ? new Literal(_tokens.At, LiteralKind.Null) : Expressions.Read() };
-        if (query.Offset is null && Behind("offset") is { } offset)
+        if (query.Offset is null && ReadClause("offset") is { } offset)
         {
             _tokens.TakeAny("row", "rows");
             return query with { Offset = offset };
         }
         if (query.Limit is null && (_tokens.Take("fetch", "first") || _tokens.Take("fetch", "next")))
         {
-            Expression count = _tokens.Is("row") || _tokens.Is("rows") ? new Literal(_tokens.At, LiteralKind.Number, "1") : Expressions.ReadTight();
+            Expression count = _tokens.Is("row") || _tokens.Is("rows") ? new Literal(_tokens.At, LiteralKind.Number, "1") : Expressions.ReadRestricted();
             _tokens.TakeAny("row", "rows");
             _tokens.Expect("only");
             return query with { Limit = count };
@@ -145,9 +145,9 @@ internal sealed class QueryParser
             IsDistinct = isDistinct && on.Length == 0,
             DistinctOn = on,
             From = _tokens.Take("from") ? From() : null,
-            Where = Behind("where"),
+            Where = ReadClause("where"),
             GroupBy = !_tokens.Take("group", "by") ? null : _tokens.Take("(", ")") ? [] : _tokens.List(GroupKey),
-            Having = Behind("having"),
+            Having = ReadClause("having"),
             Windows = _tokens.Take("window") ? _tokens.List(NamedWindow) : [],
         });
     }
@@ -166,7 +166,7 @@ internal sealed class QueryParser
         return (name, Expressions.Operands.Calls.ReadWindow());
     }
 
-    private Source Joined(Source left)
+    private Source ReadJoins(Source left)
     {
         while (true)
         {
@@ -177,14 +177,14 @@ internal sealed class QueryParser
             _tokens.Expect("join");
             _tokens.Deepen();
             bool hasCondition = !isNatural && kind != "cross";
-            var join = new Join(at, kind is null or "cross" ? "inner" : kind, left, hasCondition ? Joined(Single()) : Single()) { IsNatural = isNatural };
+            var join = new Join(at, kind is null or "cross" ? "inner" : kind, left, hasCondition ? ReadJoins(ReadSource()) : ReadSource()) { IsNatural = isNatural };
             left = !hasCondition ? join
                 : _tokens.Take("using") ? join with { Using = _tokens.Names() ?? throw _tokens.Expected("\"(\"") }
-                : join with { On = Behind("on") ?? throw _tokens.Expected("ON or USING") };
+                : join with { On = ReadClause("on") ?? throw _tokens.Expected("ON or USING") };
         }
     }
 
-    private Source Single()
+    private Source ReadSource()
     {
         int at = _tokens.At;
         if (_tokens.Take("lateral") && _tokens.Is("("))
@@ -205,7 +205,7 @@ internal sealed class QueryParser
     {
         if (IsQuery)
             return new QuerySource(at, Read(), null);
-        Source first = Single();
-        return first is QuerySource { Alias: null } query ? query with { Query = ReadBehind(query.Query) } : Joined(first);
+        Source first = ReadSource();
+        return first is QuerySource { Alias: null } query ? query with { Query = ReadRest(query.Query) } : ReadJoins(first);
     }
 }

@@ -6,32 +6,32 @@ namespace Torc.Sql.Syntax;
 /// The offset of the terminating semicolon. Without one, it is the start of an unclosed quote or comment, or else the
 /// length of the text.
 /// </param>
-/// <param name="IsEnded">Whether there is a semicolon at <paramref name="End"/>.</param>
-public readonly record struct StatementCut(int Start, int End, bool IsEnded)
+/// <param name="IsTerminated">Whether there is a semicolon at <paramref name="End"/>.</param>
+public readonly record struct StatementBounds(int Start, int End, bool IsTerminated)
 {
     /// <summary>
     /// Finds the statement at an offset. Syntax errors are ignored, as the parser reports them later.
     /// </summary>
-    public static StatementCut Of(string text, int from)
+    public static StatementBounds Of(string text, int from)
     {
         var lexer = new Lexer(text, from) { ReadsEscapes = false };
-        for (int start = text.Length, passed = from; ;)
+        for (int start = text.Length, lastEnd = from; ;)
         {
             try
             {
                 Token token = lexer.Next();
-                (start, passed) = (Math.Min(start, token.At), token.End);
-                if (token is { Kind: TokenKind.End } or { Kind: TokenKind.Sign, Text: ";" })
-                    return new StatementCut(start, token.At, token.Kind == TokenKind.Sign);
+                (start, lastEnd) = (Math.Min(start, token.At), token.End);
+                if (token is { Kind: TokenKind.End } or { Kind: TokenKind.Symbol, Text: ";" })
+                    return new StatementBounds(start, token.At, token.Kind == TokenKind.Symbol);
             }
-            catch (SqlException open) when (open.Message.StartsWith("unterminated", StringComparison.Ordinal))
+            catch (SqlException unclosed) when (unclosed.Message.StartsWith("unterminated", StringComparison.Ordinal))
             {
-                int end = open.At > passed && text[open.At - 1] is 'e' or 'E' && text[open.At] == '\'' ? open.At - 1 : open.At;
-                return new StatementCut(Math.Min(start, end), end, IsEnded: false);
+                int end = unclosed.At > lastEnd && text[unclosed.At - 1] is 'e' or 'E' && text[unclosed.At] == '\'' ? unclosed.At - 1 : unclosed.At;
+                return new StatementBounds(Math.Min(start, end), end, IsTerminated: false);
             }
-            catch (SqlException mistake)
+            catch (SqlException error)
             {
-                start = Math.Min(start, mistake.At);
+                start = Math.Min(start, error.At);
             }
         }
     }

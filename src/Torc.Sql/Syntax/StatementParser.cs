@@ -47,9 +47,9 @@ internal sealed class StatementParser
             "show" => new ShowSetting(_tokens.At, SettingName()),
             "explain" => ReadExplain(),
             "copy" => ReadCopy(),
-            "discard" => _tokens.Take("all") ? new DiscardAll() : Skipped(word),
+            "discard" => _tokens.Take("all") ? new DiscardAll() : SkipStatement(word),
             "deallocate" => ReadDeallocate(),
-            "vacuum" or "analyze" or "unlisten" => Skipped(word),
+            "vacuum" or "analyze" or "unlisten" => SkipStatement(word),
             "declare" or "fetch" or "move" or "close" => new CursorParser(_tokens, _queries).Read(word),
             "grant" or "revoke" => throw SqlException.NotSupported(word.ToUpperInvariant(), at,
                 "Manage users and permissions with ACL SETUSER."),
@@ -65,11 +65,11 @@ internal sealed class StatementParser
         return new Deallocate(_tokens.Take("all") ? null : _tokens.Name("a name"));
     }
 
-    private Idle Skipped(string word)
+    private NoOpStatement SkipStatement(string word)
     {
         while (!_tokens.Is(";") && _tokens.Next.Kind != TokenKind.End)
             _tokens.Take();
-        return new Idle(word.ToUpperInvariant());
+        return new NoOpStatement(word.ToUpperInvariant());
     }
 
     private Statement QueryOrChange()
@@ -78,9 +78,9 @@ internal sealed class StatementParser
         Change? change = _tokens.TakeAny("insert", "update", "delete") switch
         {
             "insert" => ReadInsert(),
-            "update" => new Update(Target(), Assignments(), _tokens.Take("from") ? _queries.From() : null, _queries.Behind("where")),
+            "update" => new Update(Target(), Assignments(), _tokens.Take("from") ? _queries.From() : null, _queries.ReadClause("where")),
             "delete" => new Delete(_tokens.Take("from") ? Target() : throw _tokens.Expected("FROM"),
-                _tokens.Take("using") ? _queries.From() : null, _queries.Behind("where")),
+                _tokens.Take("using") ? _queries.From() : null, _queries.ReadClause("where")),
             _ => null,
         };
         return change is null
@@ -93,7 +93,7 @@ internal sealed class StatementParser
     private Assignment[] Assignments()
     {
         _tokens.Expect("set");
-        return _tokens.List(() => new Assignment(_tokens.At, _tokens.Name("a column"), _queries.Behind("=") ?? throw _tokens.Expected("\"=\"")));
+        return _tokens.List(() => new Assignment(_tokens.At, _tokens.Name("a column"), _queries.ReadClause("=") ?? throw _tokens.Expected("\"=\"")));
     }
 
     private Insert ReadInsert()
@@ -110,7 +110,7 @@ internal sealed class StatementParser
         if (_tokens.Take("nothing"))
             return new Insert(target, columns, rows, new OnConflict(at, conflicting, null, null));
         _tokens.Expect("update");
-        return new Insert(target, columns, rows, new OnConflict(at, conflicting, Assignments(), _queries.Behind("where")));
+        return new Insert(target, columns, rows, new OnConflict(at, conflicting, Assignments(), _queries.ReadClause("where")));
     }
 
     private Control Transaction(string word)
@@ -156,9 +156,9 @@ internal sealed class StatementParser
     private Statement Set(int at)
     {
         if (_tokens.Take("session", "characteristics", "as", "transaction"))
-            return Mode() is { } isReadOnly ? new SetSetting(at, "SET", "default_transaction_read_only", isReadOnly ? "on" : "off") : new Idle("SET");
+            return Mode() is { } isReadOnly ? new SetSetting(at, "SET", "default_transaction_read_only", isReadOnly ? "on" : "off") : new NoOpStatement("SET");
         if (_tokens.Take("session", "authorization", "default"))
-            return new Idle("SET");
+            return new NoOpStatement("SET");
         bool isLocal = _tokens.TakeAny("session", "local") == "local";
         if (_tokens.Take("transaction"))
             return new Control(TransactionStep.SetMode, IsReadOnly: Mode());
@@ -199,13 +199,13 @@ internal sealed class StatementParser
         Query? rows = _tokens.Is("(") ? _tokens.InParentheses(_queries.Read) : null;
         TableName? table = rows is null ? _queries.Table() : null;
         string[]? columns = rows is null ? _tokens.Names() : null;
-        bool isIn = table is not null && _tokens.Take("from");
-        if (!isIn)
+        bool isCopyFrom = table is not null && _tokens.Take("from");
+        if (!isCopyFrom)
             _tokens.Expect("to");
-        if (!_tokens.Take(isIn ? "stdin" : "stdout"))
+        if (!_tokens.Take(isCopyFrom ? "stdin" : "stdout"))
             throw SqlException.NotSupported("COPY with a server-side file or program", _tokens.At,
                 "Use STDIN or STDOUT, or psql's \\copy.");
-        if (!isIn && table is not null)
+        if (!isCopyFrom && table is not null)
             rows = new Query(at, new Select(at, columns is null
                 ? [new SelectItem(new Star(at, null))]
                 : [.. columns.Select(column => new SelectItem(new ColumnName(at, null, column)))])
@@ -213,10 +213,10 @@ internal sealed class StatementParser
                 From = new NamedSource(table)
             });
         _tokens.Take("with");
-        return new Copy(table, columns, rows, _tokens.Is("(") ? _definitions.Options() : OlderCopyOptions());
+        return new Copy(table, columns, rows, _tokens.Is("(") ? _definitions.Options() : LegacyCopyOptions());
     }
 
-    private Option[] OlderCopyOptions()
+    private Option[] LegacyCopyOptions()
     {
         List<Option> options = [];
         for (int at = _tokens.At; _tokens.TakeAny("csv", "binary", "header", "delimiter", "null", "quote", "escape") is { } word; at = _tokens.At)

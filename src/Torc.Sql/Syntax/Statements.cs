@@ -32,7 +32,7 @@ internal sealed record ColumnDeclaration(TypeName Type)
     public bool IsNotNull { get; init; }
 
     /// <summary>Whether the column is a serial or identity column.</summary>
-    public bool IsCounted { get; init; }
+    public bool IsSerial { get; init; }
 
     public bool IsIndexed { get; init; } = true;
 
@@ -47,13 +47,13 @@ internal sealed record ColumnDefinition(int At, string Name, ColumnDeclaration D
 /// <summary>An option of a statement. Its name and value are folded to lower case unless they were quoted.</summary>
 internal sealed record Option(int At, string Name, string Value);
 
-internal sealed record CreateTable(TableName Table, bool MayExist, ColumnDefinition[] Columns, Option[] Options) : Statement;
+internal sealed record CreateTable(TableName Table, bool IfNotExists, ColumnDefinition[] Columns, Option[] Options) : Statement;
 
-internal sealed record AddColumn(TableName Table, bool MayExist, ColumnDefinition Column) : Statement;
+internal sealed record AddColumn(TableName Table, bool IfNotExists, ColumnDefinition Column) : Statement;
 
 internal sealed record CreateIndex(TableName Table, string[] Columns) : Statement;
 
-internal sealed record DropTables(TableName[] Tables, bool MayLack) : Statement;
+internal sealed record DropTables(TableName[] Tables, bool IfExists) : Statement;
 
 internal sealed record Truncate(TableName[] Tables) : Statement;
 
@@ -97,4 +97,4 @@ internal sealed record DiscardAll : Statement;
 internal sealed record Deallocate(string? Name) : Statement;
 
 /// <summary>A statement that is accepted but has no effect, such as VACUUM, ANALYZE or UNLISTEN.</summary>
-internal sealed record Idle(string Tag) : Statement;
+internal sealed record NoOpStatement(string Tag) : Statement;

@@ -47,7 +47,7 @@ internal sealed class Tokens(string text)
     public string Since(int at) => text[at..End];
 
     /// <summary>Whether the token at the given lookahead distance is this keyword or symbol.</summary>
-    public bool Is(string word, int distance = 0) => Peek(distance) is { Kind: TokenKind.Word or TokenKind.Sign } token && token.Text == word;
+    public bool Is(string word, int distance = 0) => Peek(distance) is { Kind: TokenKind.Word or TokenKind.Symbol } token && token.Text == word;
 
     public Token Take()
     {
@@ -72,7 +72,7 @@ internal sealed class Tokens(string text)
 
     /// <summary>Consumes and returns the next token if it is one of the given words. Otherwise returns null.</summary>
     public string? TakeAny(params ReadOnlySpan<string> words) =>
-        Next.Kind is TokenKind.Word or TokenKind.Sign && words.Contains(Next.Text) ? Take().Text : null;
+        Next.Kind is TokenKind.Word or TokenKind.Symbol && words.Contains(Next.Text) ? Take().Text : null;
 
     public void Expect(params ReadOnlySpan<string> words)
     {
@@ -83,14 +83,14 @@ internal sealed class Tokens(string text)
         }
     }
 
-    public string Name(string what) => IsName ? Take().Text : throw Expected(what);
+    public string Name(string description) => IsName ? Take().Text : throw Expected(description);
 
     /// <summary>Consumes a name in a position where reserved words are also allowed.</summary>
-    public string Label(string what) => Next.Kind is TokenKind.Word or TokenKind.QuotedName ? Take().Text : throw Expected(what);
+    public string Label(string description) => Next.Kind is TokenKind.Word or TokenKind.QuotedName ? Take().Text : throw Expected(description);
 
-    public string Text(string what) => Next.Kind == TokenKind.Text ? Take().Text : throw Expected(what);
+    public string Text(string description) => Next.Kind == TokenKind.Text ? Take().Text : throw Expected(description);
 
-    public int Integer(string what) => Next.Kind == TokenKind.Number && int.TryParse(Next.Text, out _) ? int.Parse(Take().Text) : throw Expected(what);
+    public int Integer(string description) => Next.Kind == TokenKind.Number && int.TryParse(Next.Text, out _) ? int.Parse(Take().Text) : throw Expected(description);
 
     /// <summary>Parses a comma-separated list of one or more items.</summary>
     public T[] List<T>(Func<T> read)
@@ -132,12 +132,12 @@ internal sealed class Tokens(string text)
             throw new SqlException(SqlState.TooComplex, $"the statement is nested more than {DepthMax} deep", At);
     }
 
-    public SqlException Expected(string what) =>
+    public SqlException Expected(string description) =>
         new(SqlState.Syntax, Next.Kind == TokenKind.End
             ? "syntax error at end of input"
             : $"syntax error at or near {SqlException.Quote(text[At..Next.End])}", At)
         {
-            Hint = $"Expected {what}."
+            Hint = $"Expected {description}."
         };
 
     /// <summary>
@@ -146,11 +146,11 @@ internal sealed class Tokens(string text)
     /// </summary>
     private static Token Checked(Token token)
     {
-        for (int place = 0; token.Kind == TokenKind.Word && place < token.Text.Length; place++)
+        for (int index = 0; token.Kind == TokenKind.Word && index < token.Text.Length; index++)
         {
-            if (char.IsWhiteSpace(token.Text[place]))
+            if (char.IsWhiteSpace(token.Text[index]))
                 throw new SqlException(SqlState.Syntax,
-                    $"syntax error at a non-ASCII space (U+{(int)token.Text[place]:X4})", token.At + place)
+                    $"syntax error at a non-ASCII space (U+{(int)token.Text[index]:X4})", token.At + index)
                 {
                     Hint = "Replace it with an ordinary space.",
                 };

@@ -13,7 +13,7 @@ internal static class TypeNames
         || (tokens.Is("double") && tokens.Is("precision", 1));
 
     /// <summary>In a cast, <c>char</c> without a length means <c>char(1)</c>.</summary>
-    public static TypeName ReadOfCast(Tokens tokens)
+    public static TypeName ReadCastType(Tokens tokens)
     {
         bool isChar = tokens.Is("char") || tokens.Is("character");
         TypeName type = Read(tokens);

@@ -29,58 +29,58 @@ internal interface IRowSource
 /// Serves the lookups of SQLite's nested-loop joins, which read the inner table again for each outer row. The first
 /// lookups go to the store. Once they have cost as much as a full scan, all rows are loaded into a hash table.
 /// </summary>
-/// <param name="isAlone">Returns true if the statement reads no other table, so that estimates do not matter.</param>
-internal sealed class JoinedRows(IRowSource source, Budget budget, Func<bool> isAlone) : IRowTable
+/// <param name="isOnlyTable">Returns true if the statement reads no other table, so that estimates do not matter.</param>
+internal sealed class JoinedRows(IRowSource source, Budget budget, Func<bool> isOnlyTable) : IRowTable
 {
     /// <summary>The cost of one request to the store, expressed as a number of scanned rows.</summary>
-    private const double CallRows = 500;
+    private const double RequestCost = 500;
 
     private const double SmallRowsMax = 20_000, UnknownRows = 1_000;
-    private const int BytesOfRow = 100;
+    private const int BytesPerRow = 100;
 
     private readonly Dictionary<string, Dictionary<byte[], List<ReadOnlyMemory<byte>>>> _hashed = [];
     private readonly ByteWriter _key = new();
     private (int[] Columns, Dictionary<byte[], List<ReadOnlyMemory<byte>>> Rows)? _last;
-    private List<ReadOnlyMemory<byte>>? _pieces;
+    private List<ReadOnlyMemory<byte>>? _buffers;
     private long _reads;
 
     public int Width => source.Width;
 
-    public bool IsInMemory => _pieces is not null;
+    public bool IsInMemory => _buffers is not null;
 
     public (double Cost, double Rows) Estimate(int[] columns)
     {
-        double rows = Math.Max(isAlone() ? UnknownRows : source.Rows, 1);
+        double rows = Math.Max(isOnlyTable() ? UnknownRows : source.Rows, 1);
         if (columns.Length == 0)
             return (rows + 1, rows);
         Lookup lookup = source.LookupBy(columns);
         double found = lookup == Lookup.Key ? 1 : Math.Sqrt(rows) / 4;
-        return (rows <= SmallRowsMax ? 1 + (rows / SmallRowsMax) : lookup == Lookup.Scan ? rows / 10 : CallRows + found, Math.Max(found, 1));
+        return (rows <= SmallRowsMax ? 1 + (rows / SmallRowsMax) : lookup == Lookup.Scan ? rows / 10 : RequestCost + found, Math.Max(found, 1));
     }
 
     public IEnumerable<ReadOnlyMemory<byte>> Read(int[] columns, byte[][] values)
     {
-        if (_pieces is null && IsWorthAsking(columns))
+        if (_buffers is null && ShouldQueryStore(columns))
             return source.Read(columns, values);
-        _pieces ??= [.. source.Read([], []).Select(Held)];
+        _buffers ??= [.. source.Read([], []).Select(ChargeToBudget)];
         if (columns.Length == 0)
-            return _pieces;
+            return _buffers;
         if (_last?.Columns != columns)
-            _last = (columns, Hashed(columns));
+            _last = (columns, GetHashTable(columns));
         _key.Clear();
         foreach (byte[] value in values)
             AddToKey(Cell.At(value));
         return _last.Value.Rows.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(_key.Written, out List<ReadOnlyMemory<byte>>? rows) ? rows : [];
     }
 
-    private bool IsWorthAsking(int[] columns) => ++_reads == 1
+    private bool ShouldQueryStore(int[] columns) => ++_reads == 1
         || (columns.Length > 0 && source.LookupBy(columns) != Lookup.Scan
-            && (_reads * CallRows < source.Rows || source.Rows * 2 * BytesOfRow > budget.BytesLeft));
+            && (_reads * RequestCost < source.Rows || source.Rows * 2 * BytesPerRow > budget.BytesLeft));
 
-    private ReadOnlyMemory<byte> Held(ReadOnlyMemory<byte> piece)
+    private ReadOnlyMemory<byte> ChargeToBudget(ReadOnlyMemory<byte> buffer)
     {
-        budget.Hold(piece.Length);
-        return piece;
+        budget.Hold(buffer.Length);
+        return buffer;
     }
 
     private void AddToKey(in Cell cell) => (cell.Kind switch
@@ -90,28 +90,28 @@ internal sealed class JoinedRows(IRowSource source, Budget budget, Func<bool> is
         _ => cell,
     }).Write(_key);
 
-    private Dictionary<byte[], List<ReadOnlyMemory<byte>>> Hashed(int[] columns)
+    private Dictionary<byte[], List<ReadOnlyMemory<byte>>> GetHashTable(int[] columns)
     {
         string name = string.Join(',', columns);
         if (_hashed.TryGetValue(name, out Dictionary<byte[], List<ReadOnlyMemory<byte>>>? known))
             return known;
         Dictionary<byte[], List<ReadOnlyMemory<byte>>> hashed = _hashed[name] = new(BytesComparer.Instance);
-        foreach (ReadOnlyMemory<byte> piece in _pieces!)
+        foreach (ReadOnlyMemory<byte> buffer in _buffers!)
         {
             budget.Check();
-            for (var cells = new ByteReader(piece.Span); cells.Remaining > 0;)
+            for (var cells = new ByteReader(buffer.Span); cells.Remaining > 0;)
             {
-                int start = piece.Length - cells.Remaining;
+                int start = buffer.Length - cells.Remaining;
                 for (int left = Width; left > 0; left--)
                     Cell.Read(ref cells);
-                ReadOnlyMemory<byte> row = piece[start..^cells.Remaining];
+                ReadOnlyMemory<byte> row = buffer[start..^cells.Remaining];
                 _key.Clear();
                 foreach (int column in columns)
                     AddToKey(Cell.At(row.Span, column));
                 if (!hashed.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(_key.Written, out List<ReadOnlyMemory<byte>>? rows))
                     hashed[_key.Written.ToArray()] = rows = new(1);
                 rows.Add(row);
-                budget.Hold(rows.Count == 1 ? BytesOfRow + _key.Length : BytesOfRow / 4);
+                budget.Hold(rows.Count == 1 ? BytesPerRow + _key.Length : BytesPerRow / 4);
             }
         }
         return hashed;

@@ -16,8 +16,8 @@ namespace Torc.Sql.Tables;
 /// </summary>
 internal static partial class RowEditor
 {
-    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = JsonValues.DepthMax, AllowDuplicateProperties = false };
-    private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = 3 * JsonValues.DepthMax };
+    private static readonly JsonDocumentOptions ParseOptions = new() { MaxDepth = JsonValues.DepthMax, AllowDuplicateProperties = false };
+    private static readonly JsonSerializerOptions WriteOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = 3 * JsonValues.DepthMax };
 
     /// <param name="before">The existing document, or null for a new row.</param>
     /// <param name="values">The new column values. A value of the key column is validated but not stored.</param>
@@ -29,10 +29,10 @@ internal static partial class RowEditor
             Check(table, column, value);
         (TableColumn Column, object? Value)[] fields = [.. values.Where(value =>
             value.Column.Source.Origin == Origin.Field && (before ?? value.Value) is not null)];
-        if (values.FirstOrDefault(static value => value.Column.Source.Origin == Origin.Document) is ({ } whole, var document))
+        if (values.FirstOrDefault(static value => value.Column.Source.Origin == Origin.Document) is ({ } documentColumn, var document))
         {
             if (table.Kind == DocumentKind.Hash || document is null)
-                throw SqlException.NotSupported($"writing {whole.Name} of a hash, or setting it to null,",
+                throw SqlException.NotSupported($"writing {documentColumn.Name} of a hash, or setting it to null,",
                     hint: "Write the other columns, or delete the row.");
             before = Encoding.UTF8.GetBytes((string)document);
             if (fields.Length == 0)
@@ -72,12 +72,12 @@ internal static partial class RowEditor
         foreach ((TableColumn column, object? value) in values)
         {
             if (value is null)
-                fields.Remove(Store.Word(column.Source.Path));
+                fields.Remove(Store.Utf8(column.Source.Path));
             else
-                fields[Store.Word(column.Source.Path)] = value as byte[] ?? Store.Word(TextOf(column, value, out _));
+                fields[Store.Utf8(column.Source.Path)] = value as byte[] ?? Store.Utf8(TextOf(column, value, out _));
         }
         if (fields.Count == 0) // a hash cannot be empty, so store the key as a field
-            fields[Store.Word(table.Key.Name)] = key[table.Prefix.Length..];
+            fields[Store.Utf8(table.Key.Name)] = key[table.Prefix.Length..];
         return HashFields.Write(fields);
     }
 
@@ -85,7 +85,7 @@ internal static partial class RowEditor
     {
         try
         {
-            JsonObject root = before is null ? [] : ObjectOf(JsonNode.Parse(before, documentOptions: Deep));
+            JsonObject root = before is null ? [] : ObjectOf(JsonNode.Parse(before, documentOptions: ParseOptions));
             foreach ((TableColumn column, object? value) in values)
             {
                 string[] names = NamesOf(column);
@@ -95,9 +95,9 @@ internal static partial class RowEditor
                 if (value is null)
                     parent?.Remove(names[^1]);
                 else
-                    parent![names[^1]] = TextOf(column, value, out bool isString) is var text && isString ? text : JsonNode.Parse(text, documentOptions: Deep);
+                    parent![names[^1]] = TextOf(column, value, out bool isString) is var text && isString ? text : JsonNode.Parse(text, documentOptions: ParseOptions);
             }
-            return JsonSerializer.SerializeToUtf8Bytes(root, Plain);
+            return JsonSerializer.SerializeToUtf8Bytes(root, WriteOptions);
         }
         catch (JsonException)
         {

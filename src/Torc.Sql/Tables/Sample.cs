@@ -17,15 +17,15 @@ internal static partial class Sample
     private const int DocumentsMax = 200;
 
     public static RowScan Scan { get; } =
-        new([new RowColumn(Origin.Kind, Reading.Integer), new RowColumn(Origin.Document, Reading.Text)], Shown: 2)
+        new([new RowColumn(Origin.Kind, ReadType.Integer), new RowColumn(Origin.Document, ReadType.Text)], OutputCount: 2)
         {
             Limit = DocumentsMax
         };
 
     /// <summary>Infers a table from the results of <see cref="Scan"/>. Returns null if no key has the prefix.</summary>
-    public static Table? Look(string name, byte[] prefix, IEnumerable<ReadOnlyMemory<byte>> pieces)
+    public static Table? InferTable(string name, byte[] prefix, IEnumerable<ReadOnlyMemory<byte>> buffers)
     {
-        if (pieces.SelectMany(Documents).Take(DocumentsMax)
+        if (buffers.SelectMany(Documents).Take(DocumentsMax)
             .GroupBy(static document => document.Kind, static document => document.Object)
             .MaxBy(static kind => kind.Count()) is not { } common)
             return null;
@@ -42,12 +42,12 @@ internal static partial class Sample
     /// <summary>Returns the JSONPath of a top-level member.</summary>
     public static string PathOf(string name) => PlainName().IsMatch(name) ? "$." + name : $"$[{JsonValues.Quote(name)}]";
 
-    private static TableColumn ColumnOf(string field, JsonElement[] values, bool isOfHash)
+    private static TableColumn ColumnOf(string field, JsonElement[] values, bool fromHash)
     {
-        SqlType type = Common([.. values.Select(value => TypeOf(value, isOfHash)).OfType<SqlType>().Distinct()]);
+        SqlType type = Common([.. values.Select(value => TypeOf(value, fromHash)).OfType<SqlType>().Distinct()]);
         var column = TableColumn.Of(
-            field == "key" ? "key_field" : field, type, Origin.Field, isOfHash ? field : PathOf(field));
-        if (!isOfHash || type != SqlType.Numeric)
+            field == "key" ? "key_field" : field, type, Origin.Field, fromHash ? field : PathOf(field));
+        if (!fromHash || type != SqlType.Numeric)
             return column;
         string[] fractions = [.. values.Select(static value => value.GetString()!.Split('.') is [_, var f] ? f : "")];
         return column with
@@ -58,10 +58,10 @@ internal static partial class Sample
         };
     }
 
-    private static List<(DocumentKind Kind, JsonElement? Object)> Documents(ReadOnlyMemory<byte> piece)
+    private static List<(DocumentKind Kind, JsonElement? Object)> Documents(ReadOnlyMemory<byte> buffer)
     {
         List<(DocumentKind, JsonElement?)> documents = [];
-        for (var cells = new ByteReader(piece.Span); cells.Remaining > 0;)
+        for (var cells = new ByteReader(buffer.Span); cells.Remaining > 0;)
             documents.Add(((DocumentKind)Cell.Read(ref cells).Integer, ObjectOf(Encoding.UTF8.GetString(Cell.Read(ref cells).Bytes))));
         return documents;
     }
@@ -78,10 +78,10 @@ internal static partial class Sample
         }
     }
 
-    private static SqlType? TypeOf(JsonElement value, bool isOfHash) => value.ValueKind switch
+    private static SqlType? TypeOf(JsonElement value, bool fromHash) => value.ValueKind switch
     {
         JsonValueKind.Null => null,
-        JsonValueKind.String => isOfHash && PlainNumber().IsMatch(value.GetString()!) ? SqlType.Numeric : SqlType.Text,
+        JsonValueKind.String => fromHash && PlainNumber().IsMatch(value.GetString()!) ? SqlType.Numeric : SqlType.Text,
         JsonValueKind.Number => SqlType.Numeric,
         JsonValueKind.True or JsonValueKind.False => SqlType.Boolean,
         _ => SqlType.Jsonb,

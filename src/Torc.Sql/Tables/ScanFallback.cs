@@ -12,7 +12,7 @@ namespace Torc.Sql.Tables;
 /// </summary>
 internal sealed class ScanFallback(RowScan scan)
 {
-    private static readonly RowColumn WholeDocument = new(Origin.Document, Reading.Text);
+    private static readonly RowColumn WholeDocument = new(Origin.Document, ReadType.Text);
 
     /// <summary>
     /// The columns that shards return after the key: a JSON document, or the needed fields of a hash.
@@ -20,7 +20,7 @@ internal sealed class ScanFallback(RowScan scan)
     private readonly RowColumn[] _stored = scan.Kind != DocumentKind.Hash ? [WholeDocument] :
     [
         .. scan.Columns.Where(static column => column.Origin is Origin.Field or Origin.Document)
-            .Select(static column => new RowColumn(column.Origin, Reading.Text, column.Path)).Distinct(),
+            .Select(static column => new RowColumn(column.Origin, ReadType.Text, column.Path)).Distinct(),
     ];
 
     public RowScan ShardScan
@@ -28,13 +28,13 @@ internal sealed class ScanFallback(RowScan scan)
         get
         {
             RowFilter[] filters = [.. scan.Filters.Where(filter => ShardsCanFilter(scan.Columns[filter.Column]))];
-            int shown = 1 + _stored.Length;
+            int outputCount = 1 + _stored.Length;
             return scan with
             {
-                Columns = [Table.WholeKey.Source, .. _stored, .. filters.Select(filter => scan.Columns[filter.Column])],
-                Shown = shown,
-                Filters = [.. filters.Select((filter, place) => filter with { Column = shown + place })],
-                Sums = [],
+                Columns = [Table.FullKey.Source, .. _stored, .. filters.Select(filter => scan.Columns[filter.Column])],
+                OutputCount = outputCount,
+                Filters = [.. filters.Select((filter, index) => filter with { Column = outputCount + index })],
+                Aggregates = [],
                 Order = [],
                 Limit = long.MaxValue,
                 Checks = TypeChecks.None,
@@ -43,8 +43,8 @@ internal sealed class ScanFallback(RowScan scan)
     }
 
     public static bool IsNeeded(RowScan scan) =>
-        scan.Columns.Any(column => column.Reading == Reading.Decimal || IsChecked(scan, column))
-        || scan.Sums.Any(sum => sum.Summing == Summing.Sum && scan.Columns[sum.Column].Reading == Reading.Real);
+        scan.Columns.Any(column => column.ReadType == ReadType.Decimal || IsChecked(scan, column))
+        || scan.Aggregates.Any(sum => sum.AggregateKind == AggregateKind.Sum && scan.Columns[sum.Column].ReadType == ReadType.Real);
 
     public ReadOnlyMemory<byte> Finish(ReadOnlySpan<byte> rows)
     {
@@ -55,7 +55,7 @@ internal sealed class ScanFallback(RowScan scan)
             documents.Add(
                 (key, scan.Kind == DocumentKind.Hash ? ReadHash(ref cells) : Cell.Read(ref cells).Bytes.ToArray()));
         }
-        return TableReader.Sift(scan, documents);
+        return TableReader.ScanLocally(scan, documents);
     }
 
     /// <summary>
@@ -64,10 +64,10 @@ internal sealed class ScanFallback(RowScan scan)
     /// </summary>
     private static bool IsChecked(RowScan scan, RowColumn column) =>
         scan.Checks != TypeChecks.None && column.Origin == Origin.Field
-        && (column.Reading is not (Reading.Text or Reading.Json or Reading.Bytes)
+        && (column.ReadType is not (ReadType.Text or ReadType.Json or ReadType.Bytes)
             || (scan.Kind != DocumentKind.Hash && scan.Checks.HasFlag(TypeChecks.ForChange)));
 
-    private bool ShardsCanFilter(RowColumn column) => column.Reading != Reading.Decimal
+    private bool ShardsCanFilter(RowColumn column) => column.ReadType != ReadType.Decimal
         && (!IsChecked(scan, column) || (scan.Checks & (TypeChecks.Guessed | TypeChecks.Deciding)) == 0);
 
     private byte[] ReadHash(ref ByteReader cells)
@@ -79,11 +79,11 @@ internal sealed class ScanFallback(RowScan scan)
             if (column.Origin == Origin.Document)
             {
                 foreach (JsonProperty field in JsonElement.Parse(cell.Bytes).EnumerateObject())
-                    fields.TryAdd(Store.Word(field.Name), Store.Word(field.Value.GetString()!));
+                    fields.TryAdd(Store.Utf8(field.Name), Store.Utf8(field.Value.GetString()!));
             }
             else if (!cell.IsNull)
             {
-                fields[Store.Word(column.Path)] = cell.Bytes.ToArray();
+                fields[Store.Utf8(column.Path)] = cell.Bytes.ToArray();
             }
         }
         return HashFields.Write(fields);

@@ -10,15 +10,15 @@ namespace Torc.Sql.Tables;
 /// </summary>
 internal sealed class Schema(ISqlHost host, Store store)
 {
-    private const long LookLifeMicros = 30_000_000;
-    private const int LooksMax = 256;
+    private const long CacheTtlMicros = 30_000_000;
+    private const int CachedTablesMax = 256;
 
     /// <summary>
     /// The size limits of one shard's reply. A scan that exceeds them is retried on fewer partitions.
     /// </summary>
     private const int ReplyBytesMax = 4 << 20, PartitionBytesMax = 32 << 20, RangeDivisor = 8;
 
-    private readonly Dictionary<string, (Table Table, long AtMicros)> _looks = [];
+    private readonly Dictionary<string, (Table Table, long AtMicros)> _inferred = [];
     private Dictionary<(long Birth, int Length), Table> _decoded = []; // Birth is the index's unique ID
     private List<Table>? _indexed;
 
@@ -49,13 +49,13 @@ internal sealed class Schema(ISqlHost host, Store store)
     {
         if (FindIndexed(name) is { } indexed)
             return indexed;
-        if (_looks.TryGetValue(name, out (Table Table, long AtMicros) look) && host.MonotonicMicros - look.AtMicros < LookLifeMicros)
-            return look.Table;
-        if (Look(name, budget) is not { } table)
+        if (_inferred.TryGetValue(name, out (Table Table, long AtMicros) cached) && host.MonotonicMicros - cached.AtMicros < CacheTtlMicros)
+            return cached.Table;
+        if (InferTable(name, budget) is not { } table)
             return null;
-        if (_looks.Count == LooksMax)
-            _looks.Clear();
-        _looks[name] = (table, host.MonotonicMicros);
+        if (_inferred.Count == CachedTablesMax)
+            _inferred.Clear();
+        _inferred[name] = (table, host.MonotonicMicros);
         return table;
     }
 
@@ -89,13 +89,13 @@ internal sealed class Schema(ISqlHost host, Store store)
         }
     }
 
-    private Table? Look(string name, Budget budget)
+    private Table? InferTable(string name, Budget budget)
     {
         byte[] prefix = TableNames.PrefixOf(name);
         try
         {
-            return Sample.Look(name, prefix, Scan(null, prefix, Sample.Scan, budget, static _ => { }))
-                ?? SeriesRows.Look(name, prefix, store);
+            return Sample.InferTable(name, prefix, Scan(null, prefix, Sample.Scan, budget, static _ => { }))
+                ?? SeriesRows.InferTable(name, prefix, store);
         }
         catch (SqlException denied) when (denied.Code == SqlState.NoPrivilege)
         {
@@ -113,7 +113,7 @@ internal sealed class Schema(ISqlHost host, Store store)
     /// </summary>
     private List<Table> Load()
     {
-        IReadOnlyList<RespValue> reply = store.Call("TORC.ROWS", Store.Word("INDEXES")).Items;
+        IReadOnlyList<RespValue> reply = store.Call("TORC.ROWS", Store.Utf8("INDEXES")).Items;
         Partitions = (int)reply[0].Integer;
         store.HasLevel7 = reply[^1].Integer != 0;
         _decoded = reply.Skip(1).SkipLast(1).Chunk(2).ToDictionary(

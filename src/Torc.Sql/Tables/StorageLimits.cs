@@ -24,7 +24,7 @@ internal static class StorageLimits
         object? AsNumber(object? item) => item is null ? null
             : Interval.Of(item) is { Months: 0 } interval && interval.Length == (long)interval.Length
                 ? Interval.OfMicros(interval.Length).Value
-                : throw IntervalRefusal(table, column, item);
+                : throw UnsupportedInterval(table, column, item);
         return column.Type.Element is null
             ? AsNumber(value)
             : Arrays.Write(Arrays.Read((string)value).Select(AsNumber));
@@ -52,7 +52,7 @@ internal static class StorageLimits
         }
     }
 
-    private static SqlException IntervalRefusal(Table table, TableColumn column, object interval) =>
+    private static SqlException UnsupportedInterval(Table table, TableColumn column, object interval) =>
         SqlException.NotSupported(
             $"storing the interval {SqlException.Quote(TextForm.Format(interval, SqlType.Interval))} "
                 + $"in column {SqlException.Quote(column.Name)}",

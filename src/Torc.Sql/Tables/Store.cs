@@ -11,12 +11,12 @@ namespace Torc.Sql.Tables;
 /// <param name="Bytes">
 /// The encoded <see cref="Document"/>, or null if there is none. A hash's fields are sorted.
 /// </param>
-/// <param name="IsForeign">Whether the key holds a value of a different type.</param>
-internal readonly record struct Stored(byte[]? Bytes, bool IsForeign = false)
+/// <param name="IsWrongType">Whether the key holds a value of a different type.</param>
+internal readonly record struct Stored(byte[]? Bytes, bool IsWrongType = false)
 {
     public static Document View(DocumentKind kind, byte[] bytes) => kind == DocumentKind.Hash ? Document.OfPairs(bytes) : Document.OfJson(bytes);
 
-    public bool Is(byte[]? other) => !IsForeign && (Bytes is null ? other is null : other is not null && Bytes.AsSpan().SequenceEqual(other));
+    public bool Is(byte[]? other) => !IsWrongType && (Bytes is null ? other is null : other is not null && Bytes.AsSpan().SequenceEqual(other));
 }
 
 /// <summary>
@@ -36,7 +36,7 @@ internal sealed class Store(ISqlHost host)
     /// </summary>
     public bool HasLevel7 { get; set; }
 
-    public static byte[] Word(string text) => Encoding.UTF8.GetBytes(text);
+    public static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
 
     public static RespValue Checked(RespValue reply) => !reply.IsError ? reply : throw ErrorOf(reply.Text);
 
@@ -46,9 +46,9 @@ internal sealed class Store(ISqlHost host)
         error.StartsWith("ERR ", StringComparison.Ordinal) ? error[4..] : error);
 
     /// <param name="error">
-    /// The store's error about a value that does not fit its column. It starts with <see cref="Misfits.ErrorStart"/>.
+    /// The store's error about a value that does not fit its column. It starts with <see cref="TypeMismatches.ErrorStart"/>.
     /// </param>
-    public static SqlException Misfit(string error) => new(SqlState.BadText, error["ERR ".Length..])
+    public static SqlException TypeMismatch(string error) => new(SqlState.BadText, error["ERR ".Length..])
     {
         Hint = $"Correct the value, read it as text with {Table.DocumentColumn} ->> 'field', "
             + "or declare a table in which the column is text.",
@@ -57,7 +57,7 @@ internal sealed class Store(ISqlHost host)
     public static Stored DocumentOf(RespValue reply)
     {
         if (reply.IsError && reply.Text.StartsWith("WRONGTYPE", StringComparison.Ordinal))
-            return new Stored(null, IsForeign: true);
+            return new Stored(null, IsWrongType: true);
         if (Checked(reply).Kind != RespKind.Array)
             return new Stored(reply.IsNull ? null : reply.Bytes.ToArray());
         return new Stored(reply.Items.Count == 0 ? null : HashFields.Write(HashFields.Of(
@@ -67,7 +67,7 @@ internal sealed class Store(ISqlHost host)
     /// <summary>Queues a command for the next <see cref="Send"/>.</summary>
     public void Add(string command, params IEnumerable<byte[]> arguments)
     {
-        byte[][] words = [Word(command), .. arguments];
+        byte[][] words = [Utf8(command), .. arguments];
         _commands.ArrayHeader(words.Length);
         foreach (byte[] word in words)
             _commands.Bulk(word);
@@ -131,14 +131,14 @@ internal sealed class Store(ISqlHost host)
         }
         scan = HasLevel7 ? scan : scan with { Checks = TypeChecks.None };
         budget.Check();
-        Add("TORC.ROWS", Word(index is null ? "PREFIX" : "INDEX"), index is null ? prefix : Word(index.Name),
-            scan.Encode(), Word($"{first}"), Word($"{count}"), Word($"{budget.MsLeft + 1}"));
+        Add("TORC.ROWS", Utf8(index is null ? "PREFIX" : "INDEX"), index is null ? prefix : Utf8(index.Name),
+            scan.Encode(), Utf8($"{first}"), Utf8($"{count}"), Utf8($"{budget.MsLeft + 1}"));
         RespValue reply = Send()[0];
         budget.Check();
-        if (reply.IsError && reply.Text == RowScan.TooMuch)
+        if (reply.IsError && reply.Text == RowScan.TooLargeError)
             return null;
-        if (reply.IsError && reply.Text.StartsWith(Misfits.ErrorStart, StringComparison.Ordinal))
-            throw Misfit(reply.Text);
+        if (reply.IsError && reply.Text.StartsWith(TypeMismatches.ErrorStart, StringComparison.Ordinal))
+            throw TypeMismatch(reply.Text);
         return [.. Checked(reply).Items.Select(static partial => (new ByteReader(partial.Bytes.Span).ReadInt64(), partial.Bytes[sizeof(long)..]))];
     }
 }

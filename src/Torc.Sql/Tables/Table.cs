@@ -30,14 +30,14 @@ internal sealed record TableColumn(string Name, SqlType Type, RowColumn Source)
 
     public static TableColumn Of(string name, SqlType type, Origin origin, string path = "") => new(name, type, new RowColumn(origin, type.Family switch
     {
-        Family.Boolean => Reading.Truth,
-        Family.Integer => Reading.Integer,
-        Family.Numeric => Reading.Decimal,
-        Family.Real => Reading.Real,
-        Family.Date or Family.Timestamp => Reading.Time,
-        Family.Bytes => Reading.Bytes,
-        Family.Json or Family.Array => Reading.Json,
-        _ => Reading.Text,
+        Family.Boolean => ReadType.Boolean,
+        Family.Integer => ReadType.Integer,
+        Family.Numeric => ReadType.Decimal,
+        Family.Real => ReadType.Real,
+        Family.Date or Family.Timestamp => ReadType.Time,
+        Family.Bytes => ReadType.Bytes,
+        Family.Json or Family.Array => ReadType.Json,
+        _ => ReadType.Text,
     }, path)
     { Scale = type.Family == Family.Numeric ? type.Scale : null });
 }
@@ -59,13 +59,13 @@ internal sealed class Table
     /// An internal column with the full key as bytes. It identifies a row within a statement, and users cannot refer to
     /// it.
     /// </summary>
-    public static readonly TableColumn WholeKey = TableColumn.Of("the key", SqlType.Bytes, Origin.WholeKey);
+    public static readonly TableColumn FullKey = TableColumn.Of("the key", SqlType.Bytes, Origin.WholeKey);
 
     /// <summary>
     /// PostgreSQL's first OID for user objects, and the OIDs reserved for each table, which include those of its
     /// indexes and its primary key constraint.
     /// </summary>
-    private const long FirstOid = 16_384, OidsOfTable = 4;
+    private const long FirstOid = 16_384, OidsPerTable = 4;
 
     /// <param name="fields">The columns. A key column is prepended if none of them is the key.</param>
     public Table(string name, byte[] prefix, DocumentKind kind, IReadOnlyList<TableColumn> fields)
@@ -101,7 +101,7 @@ internal sealed class Table
 
     public IReadOnlyList<TableColumn> Columns { get; }
 
-    public IEnumerable<TableColumn> Shown => Columns.Where(static column => !column.IsHidden);
+    public IEnumerable<TableColumn> VisibleColumns => Columns.Where(static column => !column.IsHidden);
 
     public TableColumn Key { get; }
 
@@ -128,26 +128,26 @@ internal sealed class Table
     /// <summary>The key of the counter that generates the values of a serial column.</summary>
     public byte[] Counter => [.. Prefix, .. "#serial"u8];
 
-    /// <param name="birth">The unique ID that the index received when it was created. It is never reused.</param>
-    public static Table Of(IndexDefinition index, long birth, bool isUncommitted = false) =>
+    /// <param name="indexId">The unique ID that the index received when it was created. It is never reused.</param>
+    public static Table Of(IndexDefinition index, long indexId, bool isUncommitted = false) =>
         new(index.Name, index.Prefixes is [var only] ? only : [], index.On, ColumnsOf(index))
         {
             Index = index,
-            Oid = FirstOid + (birth * OidsOfTable),
+            Oid = FirstOid + (indexId * OidsPerTable),
             IsUncommitted = isUncommitted,
         };
 
     /// <summary>The same table with a definition that has more fields.</summary>
     public Table Altered(IndexDefinition index)
     {
-        Table altered = Of(index, (Oid - FirstOid) / OidsOfTable, IsUncommitted);
+        Table altered = Of(index, (Oid - FirstOid) / OidsPerTable, IsUncommitted);
         altered.HasOldReaders = HasOldReaders;
         return altered;
     }
 
     public static Table OfSeries(string name, byte[] prefix, SeriesScope series, IReadOnlyList<TableColumn> columns) => new(name, prefix, series, columns);
 
-    public TableColumn Find(string column, int at) => Columns.FirstOrDefault(own => own.Name == column)
+    public TableColumn Find(string column, int at) => Columns.FirstOrDefault(candidate => candidate.Name == column)
         ?? throw new SqlException(SqlState.NoColumn, $"column {SqlException.Quote(column)} of relation {SqlException.Quote(Name)} does not exist", at);
 
     public bool Covers(ReadOnlySpan<byte> key) => Index?.Covers(key) ?? key.StartsWith(Prefix);
@@ -158,7 +158,7 @@ internal sealed class Table
     /// <summary>Returns the store key for a value of the key column, or null if no row can have that value.</summary>
     public byte[]? KeyOf(in Cell value) => (value.Kind == CellKind.Real ? Cell.OfNumber(value.Real) : value) switch
     {
-        { Kind: CellKind.Integer } whole => [.. Prefix, .. Encoding.ASCII.GetBytes(whole.Integer.ToString(CultureInfo.InvariantCulture))],
+        { Kind: CellKind.Integer } integer => [.. Prefix, .. Encoding.ASCII.GetBytes(integer.Integer.ToString(CultureInfo.InvariantCulture))],
         { Kind: CellKind.Text } text => [.. Prefix, .. text.Bytes],
         _ => null,
     };

@@ -14,19 +14,19 @@ internal sealed record Condition(TableColumn Column, Comparison Comparison, IRea
 /// </summary>
 internal sealed class TableReader(Table table, Schema schema, Store store, Transaction transaction, Budget budget) : IRowSource
 {
-    private const int KeysAtOnce = 500, BytesOfEntry = 100, SamplesAssumed = 1_000_000;
+    private const int KeysPerBatch = 500, EntryOverheadBytes = 100, SamplesAssumed = 1_000_000;
 
     /// <summary>Row estimates count the rows in one out of this many partitions.</summary>
     private const int EstimateDivisor = 32;
 
-    private static readonly TableColumn AnyCell = TableColumn.Of("", Values.SqlType.Int4, Origin.Kind);
+    private static readonly TableColumn DummyColumn = TableColumn.Of("", Values.SqlType.Int4, Origin.Kind);
 
-    private readonly List<TableColumn> _shown = [];
+    private readonly List<TableColumn> _output = [];
     private double? _rows;
 
     public Table Table => table;
 
-    public IReadOnlyList<TableColumn> Shown => _shown;
+    public IReadOnlyList<TableColumn> OutputColumns => _output;
 
     public List<Condition> Conditions { get; } = [];
 
@@ -34,7 +34,7 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     /// The pushed-down aggregates. If there are any, each row represents a group, and the aggregates follow its output
     /// columns.
     /// </summary>
-    public List<(Summing Summing, TableColumn? Column)> Sums { get; } = [];
+    public List<(AggregateKind Summing, TableColumn? Column)> Aggregates { get; } = [];
 
     public List<RowOrder> Order { get; } = [];
 
@@ -46,7 +46,7 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     public Dictionary<byte[], byte[]>? Documents { get; private set; }
 
     /// <summary>If set, the reader returns these documents instead of reading the store.</summary>
-    public IEnumerable<(byte[] Key, byte[] Document)>? Given { get; set; }
+    public IEnumerable<(byte[] Key, byte[] Document)>? FixedRows { get; set; }
 
     /// <summary>
     /// Whether the statement modifies data, so that a value of the wrong type must not be read as null.
@@ -56,57 +56,57 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     public long RowsRead { get; private set; }
 
     /// <summary>Descriptions of the access paths that were used, for EXPLAIN.</summary>
-    public SortedSet<string> Ways { get; } = new(StringComparer.Ordinal);
+    public SortedSet<string> AccessPaths { get; } = new(StringComparer.Ordinal);
 
-    public int Width => Math.Max(_shown.Count + Sums.Count, 1);
+    public int Width => Math.Max(_output.Count + Aggregates.Count, 1);
 
     /// <summary>The estimated number of rows, which is also an upper estimate of the number of groups.</summary>
-    public double Rows => _rows ??= Count();
+    public double Rows => _rows ??= EstimateRows();
 
     /// <summary>Adds a column to the output if it is not there yet, and returns its position in the rows.</summary>
-    public int Show(TableColumn column)
+    public int AddOutput(TableColumn column)
     {
-        if (!_shown.Contains(column))
-            _shown.Add(column);
-        return _shown.IndexOf(column);
+        if (!_output.Contains(column))
+            _output.Add(column);
+        return _output.IndexOf(column);
     }
 
     public void KeepDocuments() => Documents = new(BytesComparer.Instance);
 
-    public Lookup LookupBy(int[] columns) => Given is not null || Sums.Count > 0 ? Lookup.Scan
-        : columns.Any(place => IsKey(_shown[place])) ? Lookup.Key
-        : columns.Any(place => IsIndexed(new Condition(_shown[place], Comparison.In,
-            [_shown[place].Type.Family == Values.Family.Text ? Cell.OfText("x"u8).Encode() : Cell.Of(0L).Encode()])))
+    public Lookup LookupBy(int[] columns) => FixedRows is not null || Aggregates.Count > 0 ? Lookup.Scan
+        : columns.Any(position => IsKey(_output[position])) ? Lookup.Key
+        : columns.Any(position => IsIndexed(new Condition(_output[position], Comparison.In,
+            [_output[position].Type.Family == Values.Family.Text ? Cell.OfText("x"u8).Encode() : Cell.Of(0L).Encode()])))
             ? Lookup.Index
         : Lookup.Scan;
 
     public IEnumerable<ReadOnlyMemory<byte>> Read(int[] columns, byte[][] values)
     {
-        List<Condition> conditions = [.. Conditions, .. columns.Zip(values, (place, value) => new Condition(_shown[place], Comparison.In, [value]))];
-        RowScan scan = ScanOf(_shown.Count + Sums.Count == 0 ? [AnyCell] : _shown, conditions, isWhole: true);
-        if (Given is not null)
-            return [Sift(scan, Given)];
-        Ways.Add(WayOf(conditions));
+        List<Condition> conditions = [.. Conditions, .. columns.Zip(values, (position, value) => new Condition(_output[position], Comparison.In, [value]))];
+        RowScan scan = ScanOf(_output.Count + Aggregates.Count == 0 ? [DummyColumn] : _output, conditions, includeAll: true);
+        if (FixedRows is not null)
+            return [ScanLocally(scan, FixedRows)];
+        AccessPaths.Add(AccessPathOf(conditions));
         if (table.Series != SeriesScope.None)
             return new SeriesRows(table, scan, store, budget).Read(read => RowsRead += read);
         if (KeysOf(conditions) is { } keys)
             return Fetch(scan, keys);
         PendingRow[] pending = [.. transaction.Rows.Where(row => table.Covers(row.Key))];
         if (pending.Length > 0)
-            conditions.Add(new Condition(Table.WholeKey, Comparison.NotIn, [.. pending.Select(static row => Cell.OfBytes(row.Key).Encode())]));
+            conditions.Add(new Condition(Table.FullKey, Comparison.NotIn, [.. pending.Select(static row => Cell.OfBytes(row.Key).Encode())]));
         IEnumerable<ReadOnlyMemory<byte>> stored = Documents is not null
             ? Fetch(scan, Keys(conditions))
             : Scan(pending.Length == 0
                 ? scan
-                : ScanOf([.. _shown.DefaultIfEmpty(AnyCell).Take(scan.Shown)], conditions, isWhole: true));
+                : ScanOf([.. _output.DefaultIfEmpty(DummyColumn).Take(scan.OutputCount)], conditions, includeAll: true));
         return pending.Length == 0 ? stored : stored.Concat(Fetch(scan, pending.Select(static row => row.Key)));
     }
 
     /// <summary>Returns the keys of the stored rows that meet the conditions.</summary>
     public IEnumerable<byte[]> Keys(List<Condition> conditions) =>
-        Scan(ScanOf([Table.WholeKey], conditions, isWhole: false)).SelectMany(KeysIn);
+        Scan(ScanOf([Table.FullKey], conditions, includeAll: false)).SelectMany(KeysIn);
 
-    /// <summary>Decodes rows whose only column is <see cref="Table.WholeKey"/>.</summary>
+    /// <summary>Decodes rows whose only column is <see cref="Table.FullKey"/>.</summary>
     public static byte[][] KeysIn(ReadOnlyMemory<byte> rows)
     {
         List<byte[]> keys = [];
@@ -115,24 +115,24 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
         return [.. keys];
     }
 
-    public string WayOf(List<Condition> conditions) => conditions.Exists(IsByKey) ? "by key"
+    public string AccessPathOf(List<Condition> conditions) => conditions.Exists(IsByKey) ? "by key"
         : table.Series != SeriesScope.None ? "a time range in each series selected by key and labels"
         : table.StoredIndex is null ? $"all keys of the prefix {System.Text.Encoding.UTF8.GetString(table.Prefix)}"
-        : conditions.FindAll(IsIndexed) is { Count: > 0 } served
+        : conditions.FindAll(IsIndexed) is { Count: > 0 } indexed
             ? $"index {table.StoredIndex.Name} on "
-                + string.Join(", ", served.Select(static condition => condition.Column.Name).Distinct())
+                + string.Join(", ", indexed.Select(static condition => condition.Column.Name).Distinct())
         : $"all rows of index {table.StoredIndex.Name}";
 
     /// <summary>
     /// Whether rows can be fetched directly by this column. If the table's index excludes some keys of its prefix, a
     /// lookup must use the index, because an existing key may not be a row.
     /// </summary>
-    private bool IsKey(TableColumn column) => column == Table.WholeKey || (column.IsKey && table.Index is not { IsChoosy: true });
+    private bool IsKey(TableColumn column) => column == Table.FullKey || (column.IsKey && table.Index is not { MayOmitDocuments: true });
 
     private bool IsByKey(Condition condition) => condition.Comparison == Comparison.In && IsKey(condition.Column);
 
     private bool IsIndexed(Condition condition) => table.StoredIndex is { } index
-        && IndexedFilters.Serves(
+        && IndexedFilters.CanUseIndex(
             index, condition.Column.Source, RowFilter.Of(0, condition.Comparison, condition.Values));
 
     private IEnumerable<byte[]>? KeysOf(List<Condition> conditions) => conditions.Where(IsByKey).MinBy(static condition => condition.Values.Count) is { } byKey
@@ -141,36 +141,36 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
             .OfType<byte[]>().Where(key => table.Covers(key)).Distinct(BytesComparer.Instance)
         : null;
 
-    /// <param name="isWhole">Whether to include the aggregates, order and limit as well as the filters.</param>
-    private RowScan ScanOf(IReadOnlyList<TableColumn> shown, List<Condition> conditions, bool isWhole)
+    /// <param name="includeAll">Whether to include the aggregates, order and limit as well as the filters.</param>
+    private RowScan ScanOf(IReadOnlyList<TableColumn> output, List<Condition> conditions, bool includeAll)
     {
-        List<TableColumn> columns = [.. shown];
-        int PlaceOf(TableColumn column)
+        List<TableColumn> columns = [.. output];
+        int PositionOf(TableColumn column)
         {
             if (!columns.Contains(column))
                 columns.Add(column);
             return columns.IndexOf(column);
         }
-        List<RowFilter> filters = [.. conditions.Select(condition => RowFilter.Of(PlaceOf(condition.Column), condition.Comparison, condition.Values))];
-        if (table.Key.Source.Reading != Reading.Text) // a table with integer keys excludes keys such as user:7:cart
-            filters.Add(new RowFilter(PlaceOf(table.Key), Comparison.IsNotNull, []));
-        RowSum[] sums = isWhole ? [.. Sums.Select(sum => new RowSum(sum.Summing, sum.Column is null ? 0 : PlaceOf(sum.Column)))] : [];
-        return new RowScan([.. columns.Select(static column => column.Source)], shown.Count)
+        List<RowFilter> filters = [.. conditions.Select(condition => RowFilter.Of(PositionOf(condition.Column), condition.Comparison, condition.Values))];
+        if (table.Key.Source.ReadType != ReadType.Text) // a table with integer keys excludes keys such as user:7:cart
+            filters.Add(new RowFilter(PositionOf(table.Key), Comparison.IsNotNull, []));
+        RowAggregate[] sums = includeAll ? [.. Aggregates.Select(sum => new RowAggregate(sum.Summing, sum.Column is null ? 0 : PositionOf(sum.Column)))] : [];
+        return new RowScan([.. columns.Select(static column => column.Source)], output.Count)
         {
             Kind = table.Kind,
             PrefixLength = table.Prefix.Length,
             Checks = ChecksOfScan(),
             Filters = filters,
-            Sums = sums,
-            Order = isWhole ? Order : [],
-            Limit = isWhole ? Limit : long.MaxValue,
+            Aggregates = sums,
+            Order = includeAll ? Order : [],
+            Limit = includeAll ? Limit : long.MaxValue,
         };
     }
 
     private TypeChecks ChecksOfScan()
     {
         bool isTarget = Documents is not null;
-        if (Given is not null && !isTarget) // RETURNING reads rows that are already written
+        if (FixedRows is not null && !isTarget) // RETURNING reads rows that are already written
             return TypeChecks.None;
         TypeChecks checks = table.Index is null ? TypeChecks.Guessed : TypeChecks.None;
         return IsForChange ? checks | TypeChecks.ForChange | (isTarget ? 0 : TypeChecks.Deciding) : checks;
@@ -181,54 +181,54 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
 
     private IEnumerable<ReadOnlyMemory<byte>> Fetch(RowScan scan, IEnumerable<byte[]> keys)
     {
-        foreach (byte[][] some in keys.Chunk(KeysAtOnce))
+        foreach (byte[][] batch in keys.Chunk(KeysPerBatch))
         {
             budget.Check();
             List<(byte[] Key, byte[] Document)> found = [];
-            foreach ((byte[] key, Stored stored) in some.Zip(transaction.Read(table.Kind, some)))
+            foreach ((byte[] key, Stored stored) in batch.Zip(transaction.Read(table.Kind, batch)))
             {
                 if (stored.Bytes is { } document && Documents?.TryAdd(key, document) == true)
-                    budget.Hold(key.Length + document.Length + BytesOfEntry);
+                    budget.Hold(key.Length + document.Length + EntryOverheadBytes);
                 if ((Documents is null ? stored.Bytes : Documents.GetValueOrDefault(key)) is { } seen)
                     found.Add((key, seen));
             }
             RowsRead += found.Count;
             budget.CountRows(found.Count);
             budget.HoldReply(found.Sum(static row => (long)row.Document.Length));
-            yield return Sift(scan, found);
+            yield return ScanLocally(scan, found);
         }
     }
 
     /// <summary>Runs a scan on this node, and returns its rows.</summary>
-    public static byte[] Sift(RowScan scan, IEnumerable<(byte[] Key, byte[] Document)> documents)
+    public static byte[] ScanLocally(RowScan scan, IEnumerable<(byte[] Key, byte[] Document)> documents)
     {
         DocumentKind kind = scan.Kind!.Value;
-        var sieve = new RowSieve(scan);
+        var processor = new RowProcessor(scan);
         try
         {
             foreach ((byte[] key, byte[] document) in documents)
-                sieve.Add(key, kind, Stored.View(kind, document));
+                processor.Add(key, kind, Stored.View(kind, document));
         }
-        catch (SearchException refusal) when (refusal.Message.StartsWith(Misfits.ErrorStart, StringComparison.Ordinal))
+        catch (SearchException error) when (error.Message.StartsWith(TypeMismatches.ErrorStart, StringComparison.Ordinal))
         {
-            throw Store.Misfit(refusal.Message);
+            throw Store.TypeMismatch(error.Message);
         }
         using var rows = new ByteWriter();
-        sieve.WriteRows(rows);
+        processor.WriteRows(rows);
         return rows.Written.ToArray();
     }
 
     /// <summary>Estimates the row count from a few partitions, which works because keys are spread evenly.</summary>
-    private double Count()
+    private double EstimateRows()
     {
-        if (Given is not null || KeysOf(Conditions) is not null)
-            return Given?.Count() ?? KeysOf(Conditions)!.Count();
+        if (FixedRows is not null || KeysOf(Conditions) is not null)
+            return FixedRows?.Count() ?? KeysOf(Conditions)!.Count();
         if (table.Series != SeriesScope.None)
             return Math.Min(SamplesAssumed, Limit);
         int partitions = Math.Max(schema.Partitions / EstimateDivisor, 1);
-        RowScan counting = ScanOf([], Conditions, isWhole: false) with
+        RowScan counting = ScanOf([], Conditions, includeAll: false) with
         {
-            Sums = [new RowSum(Summing.Rows, 0)],
+            Aggregates = [new RowAggregate(AggregateKind.Rows, 0)],
             Checks = TypeChecks.None,
         };
         long counted = store.Scan(table.StoredIndex, table.Prefix, counting, 0, partitions, budget)?

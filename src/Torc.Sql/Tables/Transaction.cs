@@ -40,7 +40,7 @@ internal sealed class Transaction(Store store)
         return [.. keys.Select(key =>
             !_rows.TryGetValue(key, out PendingRow? row) ? Store.DocumentOf(replies.Dequeue())
             : row.Kind == kind || row.After is null ? new Stored(row.After)
-            : new Stored(null, IsForeign: true))];
+            : new Stored(null, IsWrongType: true))];
     }
 
     public void Add(PendingRow row) => _rows[row.Key] = _rows.TryGetValue(row.Key, out PendingRow? earlier)
@@ -64,7 +64,7 @@ internal sealed class Transaction(Store store)
             store.AddRead(row.KindBefore, row.Key);
         RespValue[] replies = store.Send();
         Store.Checked(replies[1]);
-        List<PendingRow> changed = [.. rows.Where((row, place) => !Store.DocumentOf(replies[2 + place]).Is(row.Before))];
+        List<PendingRow> changed = [.. rows.Where((row, index) => !Store.DocumentOf(replies[2 + index]).Is(row.Before))];
         if (changed.Count > 0)
             return changed;
 
@@ -95,9 +95,9 @@ internal sealed class Transaction(Store store)
         if (row.After is null)
             return;
         if (row.Kind == DocumentKind.Json)
-            store.Add("JSON.SET", row.Key, Store.Word("$"), row.After);
+            store.Add("JSON.SET", row.Key, Store.Utf8("$"), row.After);
         else if (row.Kind == DocumentKind.String)
-            store.Add("SET", row.Key, row.After, Store.Word("KEEPTTL"));
+            store.Add("SET", row.Key, row.After, Store.Utf8("KEEPTTL"));
         else
             AddFields(row.Key, HashFields.Read(row.IsReplaced ? null : row.Before), HashFields.Read(row.After));
     }

@@ -18,7 +18,7 @@ internal static class Arrays
         return [.. document.RootElement.EnumerateArray().Select(static item => item.ValueKind switch
         {
             JsonValueKind.String => item.GetString(),
-            JsonValueKind.Number => item.TryGetInt64(out long whole) ? whole : (object)double.Parse(item.GetRawText(), CultureInfo.InvariantCulture),
+            JsonValueKind.Number => item.TryGetInt64(out long integer) ? integer : (object)double.Parse(item.GetRawText(), CultureInfo.InvariantCulture),
             _ => null,
         })];
     }
@@ -27,7 +27,7 @@ internal static class Arrays
     {
         null => "null",
         string text => JsonValues.Quote(text),
-        long whole => whole.ToString(CultureInfo.InvariantCulture),
+        long integer => integer.ToString(CultureInfo.InvariantCulture),
         double real => double.IsFinite(real) ? real.ToString("R", CultureInfo.InvariantCulture) : real > 0 ? "9e999" : "-9e999",
         _ => throw SqlException.NotSupported("an array of bytea"),
     })) + "]";

@@ -23,7 +23,7 @@ internal static class Casts
         || (from.Element is { } element && to.Element is not null && IsPossible(element, to.Element));
 
     /// <summary>Whether the cast leaves every value unchanged, so that no conversion is needed.</summary>
-    public static bool IsFree(SqlType from, SqlType to) => (from.Family, to.Family) switch
+    public static bool IsNoOp(SqlType from, SqlType to) => (from.Family, to.Family) switch
     {
         _ when to is { IsPadded: true, Length: > 0 } => from == to,
         _ when from.IsPadded && !to.IsPadded => false,
@@ -32,7 +32,7 @@ internal static class Casts
         (Family.Numeric, Family.Numeric) or (Family.Interval, Family.Interval) => to.Scale is null,
         (Family.Real, Family.Real) => to.Size >= from.Size,
         (Family.Date or Family.Timestamp, Family.Timestamp) => to.Scale is null,
-        (Family.Array, Family.Array) => from.Element == to.Element || IsFree(from.Element!, to.Element!),
+        (Family.Array, Family.Array) => from.Element == to.Element || IsNoOp(from.Element!, to.Element!),
         _ => from.Oid == to.Oid,
     };
 
@@ -52,8 +52,8 @@ internal static class Casts
     public static object? Convert(object? value, SqlType from, SqlType to) => value is null ? null : (from.Family, to.Family) switch
     {
         (Family.Text, Family.Text) =>
-            Cut(from.IsPadded && !to.IsPadded ? ((string)value).TrimEnd(' ') : (string)value, to),
-        (_, Family.Text) => Cut(from.Family == Family.Boolean ? JsonValues.Of(value, from) : TextForm.Format(value, from), to),
+            FitLength(from.IsPadded && !to.IsPadded ? ((string)value).TrimEnd(' ') : (string)value, to),
+        (_, Family.Text) => FitLength(from.Family == Family.Boolean ? JsonValues.Of(value, from) : TextForm.Format(value, from), to),
         (Family.Json, Family.Integer) when Decimals.Parse((string)value) is { } number => Numbers.Fit(number, to),
         (Family.Json, Family.Json) => TextForm.Parse(TextForm.Format(value, from), to),
         (Family.Unknown or Family.Text, Family.Array) when to.Element!.Length > 0 =>
@@ -70,7 +70,7 @@ internal static class Casts
 
     public static Cell CellOf(object? value) => value switch
     {
-        long whole => Cell.Of(whole),
+        long integer => Cell.Of(integer),
         double real => Cell.Of(real),
         string text => Cell.OfText(Encoding.UTF8.GetBytes(text)),
         byte[] bytes => Cell.OfBytes(bytes),
@@ -83,7 +83,7 @@ internal static class Casts
         : one.Family == Family.Text ? (one.Oid == other.Oid || one.Name is "varchar" or "bpchar" ? one : SqlType.Text)
         : (other.Size, other.Oid).CompareTo((one.Size, one.Oid)) > 0 ? other : one;
 
-    private static string Cut(string text, SqlType type)
+    private static string FitLength(string text, SqlType type)
     {
         string cut = type.Length == 0 ? text : text[..TextForm.OffsetOf(text, type.Length)];
         return type.IsPadded ? TextForm.Padded(cut, type) : cut;

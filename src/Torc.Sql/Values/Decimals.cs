@@ -20,7 +20,7 @@ internal static class Decimals
     private const int StackBytesMax = 64;
 
     /// <param name="value">An integer or a numeric.</param>
-    public static BigDecimal Of(object value) => value is long whole ? new BigDecimal(whole)
+    public static BigDecimal Of(object value) => value is long integer ? new BigDecimal(integer)
         : Read((string)value) ?? throw (IsInfinite(value)
             ? SqlException.NotSupported("arithmetic on an infinite numeric")
             : Overflow());
@@ -66,7 +66,7 @@ internal static class Decimals
     public static BigDecimal Divide(BigDecimal dividend, BigDecimal divisor) =>
         dividend.Divide(NonZero(divisor), QuotientScale(dividend, divisor));
 
-    public static BigDecimal WholeQuotient(BigDecimal dividend, BigDecimal divisor) =>
+    public static BigDecimal IntegerQuotient(BigDecimal dividend, BigDecimal divisor) =>
         dividend.Divide(NonZero(divisor), 0, MidpointRounding.ToZero);
 
     public static int QuotientScale(BigDecimal dividend, BigDecimal divisor)

@@ -19,10 +19,10 @@ internal static class JsonValues
         {
             var value = JsonElement.Parse(json, new JsonDocumentOptions { MaxDepth = DepthMax });
             if (json.Contains("\\ud", StringComparison.OrdinalIgnoreCase))
-                Normal(value); // an unpaired surrogate is detected only when its string is decoded
+                Normalize(value); // an unpaired surrogate is detected only when its string is decoded
             return value;
         }
-        catch (Exception refusal) when (refusal is JsonException or InvalidOperationException)
+        catch (Exception error) when (error is JsonException or InvalidOperationException)
         {
             throw new SqlException(SqlState.BadText, $"invalid input syntax for type json: {SqlException.Quote(json)}");
         }
@@ -48,10 +48,10 @@ internal static class JsonValues
     /// Formats a value as jsonb does: without duplicate keys, with shorter keys first, and with a space after each
     /// comma and colon.
     /// </summary>
-    public static string Normal(JsonElement value) => value.ValueKind switch
+    public static string Normalize(JsonElement value) => value.ValueKind switch
     {
-        JsonValueKind.Object => $"{{{string.Join(", ", Members(value).Select(static member => $"{Quote(member.Name)}: {Normal(member.Value)}"))}}}",
-        JsonValueKind.Array => $"[{string.Join(", ", value.EnumerateArray().Select(Normal))}]",
+        JsonValueKind.Object => $"{{{string.Join(", ", Members(value).Select(static member => $"{Quote(member.Name)}: {Normalize(member.Value)}"))}}}",
+        JsonValueKind.Array => $"[{string.Join(", ", value.EnumerateArray().Select(Normalize))}]",
         JsonValueKind.String => Quote(value.GetString()!),
         JsonValueKind.Number => Decimals.Parse(value.GetRawText())!,
         _ => value.GetRawText(),
@@ -66,7 +66,7 @@ internal static class JsonValues
     {
         JsonValueKind.String => value.GetString(),
         JsonValueKind.Null => null,
-        _ => Normal(value)
+        _ => Normalize(value)
     };
 
     public static string Of(object? value, SqlType type) => value is null ? "null" : type.Family switch

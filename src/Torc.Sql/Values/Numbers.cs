@@ -13,7 +13,7 @@ internal static class Numbers
 
     public static double Real(object number) => number switch
     {
-        long whole => whole,
+        long integer => integer,
         string exact => ParseReal(exact, SqlType.Float8)!.Value,
         _ => (double)number,
     };
@@ -24,7 +24,7 @@ internal static class Numbers
     /// </summary>
     public static object Fit(object number, SqlType type) => (type.Family, number) switch
     {
-        (Family.Integer, long whole) => Fits(whole, type) ? number : throw OutOfRange(type),
+        (Family.Integer, long integer) => Fits(integer, type) ? number : throw OutOfRange(type),
         (Family.Integer, double real) =>
             real is >= -TwoToThe63 and < TwoToThe63 ? Fit((long)Math.Round(real), type) : throw OutOfRange(type),
         (Family.Integer, _) => Decimals.Of(number).Round(0).Units is var units && units.GetBitLength() < 64
@@ -32,7 +32,7 @@ internal static class Numbers
             : throw OutOfRange(type),
         (Family.Numeric, _) => Decimals.Fit(number, type),
         (_, string exact) => ParseReal(exact, type)!.Value,
-        (_, long whole) => type.Size == sizeof(float) ? (float)whole : (double)whole,
+        (_, long integer) => type.Size == sizeof(float) ? (float)integer : (double)integer,
         _ => Checked((double)number, type, mayBeInfinite: double.IsInfinity((double)number), mayBeZero: number is 0.0),
     };
 
@@ -41,11 +41,11 @@ internal static class Numbers
     /// </summary>
     public static double Checked(double result, SqlType type, bool mayBeInfinite, bool mayBeZero)
     {
-        double kept = type.Size == sizeof(float) ? (float)result : result;
-        return (double.IsInfinity(kept) && !mayBeInfinite) || (kept == 0 && !mayBeZero)
+        double rounded = type.Size == sizeof(float) ? (float)result : result;
+        return (double.IsInfinity(rounded) && !mayBeInfinite) || (rounded == 0 && !mayBeZero)
             ? throw new SqlException(SqlState.OutOfRange,
-                $"value out of range: {(kept == 0 ? "underflow" : "overflow")}")
-            : RefuseNaN(kept);
+                $"value out of range: {(rounded == 0 ? "underflow" : "overflow")}")
+            : RefuseNaN(rounded);
     }
 
     /// <summary>Throws for NaN, because SQLite would turn it into a null.</summary>
@@ -54,7 +54,7 @@ internal static class Numbers
     /// <summary>Returns null if the text is not a number of the type.</summary>
     public static object? Parse(string text, SqlType type) => type.Family switch
     {
-        Family.Integer when long.TryParse(text, CultureInfo.InvariantCulture, out long whole) => Fit(whole, type),
+        Family.Integer when long.TryParse(text, CultureInfo.InvariantCulture, out long integer) => Fit(integer, type),
         Family.Integer =>
             BigInteger.TryParse(text.AsSpan(0, Math.Min(text.Length, 100)), CultureInfo.InvariantCulture, out _)
             ? throw OutOfRange(type)
@@ -65,15 +65,15 @@ internal static class Numbers
 
     public static double? ParseReal(string text, SqlType type)
     {
-        string spelled = text.Trim().ToLowerInvariant() is "inf" or "-inf" or "+inf" ? text.Trim() + "inity" : text;
-        if (!double.TryParse(spelled, NumberStyles.Float, CultureInfo.InvariantCulture, out double real))
+        string normalized = text.Trim().ToLowerInvariant() is "inf" or "-inf" or "+inf" ? text.Trim() + "inity" : text;
+        if (!double.TryParse(normalized, NumberStyles.Float, CultureInfo.InvariantCulture, out double real))
             return null;
         real = type.Size == sizeof(float)
-            ? float.Parse(spelled, NumberStyles.Float, CultureInfo.InvariantCulture)
+            ? float.Parse(normalized, NumberStyles.Float, CultureInfo.InvariantCulture)
             : real;
         return (real == 0 || double.IsInfinity(real)) && text.Split('e', 'E')[0].AsSpan().ContainsAnyInRange('1', '9')
             ? throw new SqlException(SqlState.OutOfRange,
-                $"{SqlException.Quote(text)} is out of range for type {type.Title}")
+                $"{SqlException.Quote(text)} is out of range for type {type.DisplayName}")
             : RefuseNaN(real);
     }
 
@@ -82,20 +82,20 @@ internal static class Numbers
         Family.Integer => ((long)Fit(number, type)).ToString(CultureInfo.InvariantCulture),
         Family.Numeric => (string)number,
         _ when double.IsInfinity(Real(number)) => Real(number) > 0 ? "Infinity" : "-Infinity",
-        _ when type.Size == sizeof(float) => Floating(Shortest((float)Real(number)), 6),
-        _ => Floating(Shortest(Real(number)), 15),
+        _ when type.Size == sizeof(float) => FormatFloat(Shortest((float)Real(number)), 6),
+        _ => FormatFloat(Shortest(Real(number)), 15),
     };
 
-    public static SqlException OutOfRange(SqlType type) => new(SqlState.OutOfRange, $"{type.Title} out of range");
+    public static SqlException OutOfRange(SqlType type) => new(SqlState.OutOfRange, $"{type.DisplayName} out of range");
 
     public static SqlException DivisionByZero() => new(SqlState.DivisionByZero, "division by zero");
 
-    private static bool Fits(long whole, SqlType type)
+    private static bool Fits(long integer, SqlType type)
     {
         long bound = type.Size == 8 ? long.MaxValue
             : type.Size == 2 ? short.MaxValue
             : type.Oid == SqlType.Int4.Oid ? int.MaxValue : uint.MaxValue;
-        return whole <= bound && whole >= -bound - 1;
+        return integer <= bound && integer >= -bound - 1;
     }
 
     /// <summary>
@@ -117,15 +117,15 @@ internal static class Numbers
     }
 
     /// <summary>Uses scientific notation if the exponent is below -4 or at least the given threshold.</summary>
-    private static string Floating(string shortest, int exponentFrom)
+    private static string FormatFloat(string shortest, int threshold)
     {
         (string sign, string digits, int exponent) = Split(shortest);
-        return exponent >= -4 && exponent < exponentFrom
-            ? Plain(shortest)
+        return exponent >= -4 && exponent < threshold
+            ? FormatFixed(shortest)
             : $"{sign}{digits[0]}{(digits.Length > 1 ? "." : "")}{digits[1..]}e{exponent:+00;-00}";
     }
 
-    private static string Plain(string shortest)
+    private static string FormatFixed(string shortest)
     {
         (string sign, string digits, int exponent) = Split(shortest);
         return sign + (exponent < 0 ? $"0.{new string('0', -exponent - 1)}{digits}"

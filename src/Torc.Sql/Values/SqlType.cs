@@ -28,7 +28,7 @@ internal enum Family
 
 /// <summary>A PostgreSQL type, with its internal name, its display name and its OIDs.</summary>
 /// <param name="Size">The size of the binary form in bytes, or negative if the size is variable.</param>
-internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid, Family Family, short Size)
+internal sealed record SqlType(string Name, string DisplayName, int Oid, int ArrayOid, Family Family, short Size)
 {
     public const int ScaleMax = 100;
 
@@ -60,7 +60,7 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
         },
     ];
 
-    public static readonly IReadOnlyList<SqlType> Plain =
+    public static readonly IReadOnlyList<SqlType> Scalars =
     [
         Boolean, Int2, Int4, Int8, Numeric, Float4, Float8, Text, Bytes, Jsonb, Date, Timestamp, TimestampTz, Interval,
         new("varchar", "character varying", 1043, 1015, Family.Text, -1), Character,
@@ -72,11 +72,11 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
         new("regproc", "regproc", 24, 1008, Family.Integer, 4),
     ];
 
-    public static readonly IReadOnlyList<SqlType> All = [.. Plain, .. Plain.Select(static type => type.Array)];
+    public static readonly IReadOnlyList<SqlType> All = [.. Scalars, .. Scalars.Select(static type => type.Array)];
 
     private const int LengthMax = 10 << 20;
 
-    private static readonly FrozenDictionary<string, SqlType> ByName = Plain.Select(static type => (type.Name, type))
+    private static readonly FrozenDictionary<string, SqlType> ByName = Scalars.Select(static type => (type.Name, type))
         .Concat([("boolean", Boolean), ("smallint", Int2), ("int", Int4), ("integer", Int4), ("bigint", Int8),
             ("decimal", Numeric), ("real", Float4), ("float", Float8)])
         .ToFrozenDictionary(static named => named.Item1, static named => named.Item2);
@@ -96,7 +96,7 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
     /// </summary>
     public bool MayBeText { get; init; }
 
-    public SqlType Array => new("_" + Name, Title + "[]", ArrayOid, 0, Family.Array, -1) { Element = this };
+    public SqlType Array => new("_" + Name, DisplayName + "[]", ArrayOid, 0, Family.Array, -1) { Element = this };
 
     /// <summary>The type without its declared length, precision and scale.</summary>
     public SqlType Bare =>
@@ -134,7 +134,7 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
             SqlState.NoObject, $"type {SqlException.Quote(name.Name)} does not exist", name.At)
         {
             Hint = "Supported types are "
-                + string.Join(", ", Plain.Where(static plain => !plain.IsReference).Select(static plain => plain.Name))
+                + string.Join(", ", Scalars.Where(static scalar => !scalar.IsReference).Select(static scalar => scalar.Name))
                 + ", and arrays of them.",
         };
         type = (type.Family, name.Modifiers) switch
@@ -145,7 +145,7 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
             (Family.Text, [> 0 and <= LengthMax and var length]) => type with { Length = length },
             (Family.Numeric, [> 0 and <= 1_000 and var digits]) => type with { Length = digits, Scale = 0 },
             (Family.Numeric, [> 0 and <= 1_000 and var digits, <= ScaleMax and var scale]) => type with { Length = digits, Scale = scale },
-            _ => throw new SqlException(SqlState.BadParameter, $"invalid modifiers of type {type.Title}", name.At),
+            _ => throw new SqlException(SqlState.BadParameter, $"invalid modifiers of type {type.DisplayName}", name.At),
         };
         return name.IsArray ? type.Array : type;
     }
@@ -154,5 +154,5 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
         : Family == Family.Numeric ? this with { Length = (modifier - 4) >> 16, Scale = (modifier - 4) & 0xffff }
         : Family == Family.Text ? this with { Length = modifier - 4 } : this;
 
-    public override string ToString() => Length == 0 ? Title : Family == Family.Numeric ? $"{Title}({Length},{Scale})" : $"{Title}({Length})";
+    public override string ToString() => Length == 0 ? DisplayName : Family == Family.Numeric ? $"{DisplayName}({Length},{Scale})" : $"{DisplayName}({Length})";
 }

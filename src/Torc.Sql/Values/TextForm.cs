@@ -20,18 +20,18 @@ internal static class TextForm
         Family.Interval => IntervalText.Format(Interval.Of(value)),
         Family.Array when type.IsVector => string.Join(' ', Arrays.Read((string)value)),
         Family.Array => Arrays.Format((string)value, type.Element!),
-        Family.Json when type.Oid == SqlType.Jsonb.Oid => JsonValues.Normal(JsonValues.Parse((string)value)),
+        Family.Json when type.Oid == SqlType.Jsonb.Oid => JsonValues.Normalize(JsonValues.Parse((string)value)),
         _ => type.IsNumber ? Numbers.Format(value, type) : (string)value,
     };
 
     /// <summary>Parses a value. A string that exceeds the length of its type is not truncated.</summary>
     public static object Parse(string text, SqlType type) => type.Family switch
     {
-        Family.Boolean => Truth(text) is bool truth ? (truth ? 1L : 0L) : throw Invalid(text, type),
+        Family.Boolean => ParseBoolean(text) is bool truth ? (truth ? 1L : 0L) : throw Invalid(text, type),
         Family.Integer or Family.Numeric or Family.Real => Numbers.Parse(text, type) ?? throw Invalid(text, type),
         Family.Uuid => Guid.TryParse(text, out Guid id) ? id.ToString() : throw Invalid(text, type),
         Family.Bytes => Bytes(text) ?? throw Invalid(text, type),
-        Family.Json => JsonValues.Parse(text) is var json && type.Oid == SqlType.Jsonb.Oid ? JsonValues.Normal(json) : text,
+        Family.Json => JsonValues.Parse(text) is var json && type.Oid == SqlType.Jsonb.Oid ? JsonValues.Normalize(json) : text,
         Family.Date or Family.Timestamp => Times.Parse(text, type),
         Family.Interval => Times.Fit(IntervalText.Parse(text), type).Value,
         Family.Text when type.IsPadded => Padded(text, type),
@@ -39,7 +39,7 @@ internal static class TextForm
         _ => text,
     };
 
-    public static bool? Truth(string text) => text.Trim().ToLowerInvariant() switch
+    public static bool? ParseBoolean(string text) => text.Trim().ToLowerInvariant() switch
     {
         "t" or "true" or "y" or "yes" or "on" or "1" => true,
         "f" or "false" or "n" or "no" or "off" or "0" => false,
@@ -49,10 +49,10 @@ internal static class TextForm
     /// <summary>
     /// Returns the UTF-16 offset after the given number of code points, at most the length of the text.
     /// </summary>
-    public static int OffsetOf(string text, long letters)
+    public static int OffsetOf(string text, long codePoints)
     {
         int offset = 0;
-        for (; offset < text.Length && letters > 0; letters--)
+        for (; offset < text.Length && codePoints > 0; codePoints--)
             offset += char.IsHighSurrogate(text[offset]) ? 2 : 1;
         return Math.Min(offset, text.Length);
     }
@@ -76,5 +76,5 @@ internal static class TextForm
     }
 
     private static SqlException Invalid(string text, SqlType type) =>
-        new(SqlState.BadText, $"invalid input syntax for type {type.Title}: {SqlException.Quote(text)}");
+        new(SqlState.BadText, $"invalid input syntax for type {type.DisplayName}: {SqlException.Quote(text)}");
 }

@@ -131,7 +131,7 @@ internal static partial class Times
         "infinity" => long.MaxValue,
         "-infinity" => long.MinValue,
         _ => throw new SqlException(SqlState.BadTime,
-            $"invalid input syntax for type {type.Title}: {SqlException.Quote(text)}")
+            $"invalid input syntax for type {type.DisplayName}: {SqlException.Quote(text)}")
         {
             Hint = "Write it as 2026-01-31 or 2026-01-31 12:00:00+01.",
         },

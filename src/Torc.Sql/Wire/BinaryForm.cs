@@ -25,8 +25,8 @@ internal static class BinaryForm
                 break;
             case Family.Integer or Family.Real or Family.Date or Family.Timestamp:
                 long bits = Bits(value, type);
-                for (int place = type.Size - 1; place >= 0; place--)
-                    to.WriteByte((byte)(bits >> (8 * place)));
+                for (int index = type.Size - 1; index >= 0; index--)
+                    to.WriteByte((byte)(bits >> (8 * index)));
                 break;
             case Family.Numeric:
                 WriteNumeric(to, Numbers.Format(value, type));
@@ -102,8 +102,8 @@ internal static class BinaryForm
     {
         bool isInfinite = text.EndsWith('y'), isNegative = text[0] == '-';
         string[] sides = isInfinite ? ["0"] : text.TrimStart('-').Split('.');
-        string whole = sides[0].PadLeft(Grouped(sides[0]), '0'), fraction = sides.Length > 1 ? sides[1] : "";
-        int[] all = [.. (whole + fraction.PadRight(Grouped(fraction), '0')).Chunk(GroupDigits)
+        string whole = sides[0].PadLeft(PaddedLength(sides[0]), '0'), fraction = sides.Length > 1 ? sides[1] : "";
+        int[] all = [.. (whole + fraction.PadRight(PaddedLength(fraction), '0')).Chunk(GroupDigits)
             .Select(static group => int.Parse(group, CultureInfo.InvariantCulture))];
         ReadOnlySpan<int> groups = all.AsSpan().Trim(0);
         to.Int16(groups.Length);
@@ -113,7 +113,7 @@ internal static class BinaryForm
         foreach (int group in groups)
             to.Int16(group);
 
-        static int Grouped(string digits) => (digits.Length + GroupDigits - 1) / GroupDigits * GroupDigits;
+        static int PaddedLength(string digits) => (digits.Length + GroupDigits - 1) / GroupDigits * GroupDigits;
     }
 
     private static string ReadNumeric(ref MessageReader reader)
@@ -125,7 +125,7 @@ internal static class BinaryForm
             throw reader.Malformed();
         var digits = new StringBuilder(sign == Negative ? "-0" : "0");
         for (int group = 0; group < count; group++)
-            digits.Append(CultureInfo.InvariantCulture, $"{(reader.Count() is < 10_000 and var four ? four : throw reader.Malformed()):D4}");
+            digits.Append(CultureInfo.InvariantCulture, $"{(reader.Count() is < 10_000 and var value ? value : throw reader.Malformed()):D4}");
         BigDecimal number = Decimals.Of($"{digits}e{(weight + 1 - count) * GroupDigits}");
         return number.Round(scale, MidpointRounding.ToZero).ToString();
     }
@@ -153,7 +153,7 @@ internal static class BinaryForm
         if (dimensions is not (0 or 1))
             throw SqlException.NotSupported("a multidimensional array");
         if (oid != element.Oid && (SqlType.Find(oid)?.Family, element.Family) is not (Family.Text, Family.Text))
-            throw new SqlException(SqlState.TypeMismatch, $"binary data has array element type {oid} instead of expected {element.Oid} ({element.Title})");
+            throw new SqlException(SqlState.TypeMismatch, $"binary data has array element type {oid} instead of expected {element.Oid} ({element.DisplayName})");
         (int count, _) = dimensions == 0 ? (0, 0) : (reader.Int32(), reader.Int32());
         List<object?> items = [];
         while (items.Count < count)

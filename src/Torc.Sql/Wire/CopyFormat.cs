@@ -29,20 +29,20 @@ internal sealed record CopyFormat(bool IsCsv, bool HasHeader, char Delimiter, st
         if (Find("encoding") is { } encoding && encoding.Value.ToLowerInvariant() is not ("utf8" or "utf-8"))
             throw SqlException.NotSupported("an encoding other than UTF8", encoding.At);
         bool isCsv = Find("format")?.Value == "csv";
-        if (!isCsv && (Find("quote") ?? Find("escape")) is { } ofCsv)
-            throw new SqlException(SqlState.NotSupported, $"COPY {ofCsv.Name} is available only in CSV mode", ofCsv.At);
-        bool hasHeader = Find("header") is { } header && (TextForm.Truth(header.Value)
+        if (!isCsv && (Find("quote") ?? Find("escape")) is { } csvOption)
+            throw new SqlException(SqlState.NotSupported, $"COPY {csvOption.Name} is available only in CSV mode", csvOption.At);
+        bool hasHeader = Find("header") is { } header && (TextForm.ParseBoolean(header.Value)
             ?? throw new SqlException(SqlState.Syntax, "header requires a Boolean value", header.At));
-        char quote = Letter(Find("quote"), '"'), delimiter = Letter(Find("delimiter"), isCsv ? ',' : '\t');
+        char quote = CharOption(Find("quote"), '"'), delimiter = CharOption(Find("delimiter"), isCsv ? ',' : '\t');
         if (isCsv ? delimiter == quote : delimiter is '\\' or '.' or (>= 'a' and <= 'z') or (>= '0' and <= '9'))
             throw new SqlException(SqlState.BadParameter, $"COPY delimiter cannot be \"{delimiter}\"");
-        return new CopyFormat(isCsv, hasHeader, delimiter, Find("null")?.Value ?? (isCsv ? "" : "\\N"), quote, Letter(Find("escape"), quote));
+        return new CopyFormat(isCsv, hasHeader, delimiter, Find("null")?.Value ?? (isCsv ? "" : "\\N"), quote, CharOption(Find("escape"), quote));
     }
 
     public string Line(IEnumerable<string?> fields) => string.Join(Delimiter,
         fields.Select(field => field is null ? Null : IsCsv ? Quoted(field) : WithBackslashes(field))) + "\n";
 
-    private static char Letter(Option? option, char standard) => option is null ? standard
+    private static char CharOption(Option? option, char defaultValue) => option is null ? defaultValue
         : option.Value is [< '\x80' and not ('\n' or '\r') and var letter] ? letter
         : throw new SqlException(SqlState.NotSupported,
             $"COPY {option.Name} must be a single one-byte character other than a line break", option.At);

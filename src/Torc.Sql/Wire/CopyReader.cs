@@ -10,22 +10,22 @@ internal sealed class CopyReader(CopyFormat format, int width, Action<string?[]>
 
     private readonly byte[] _null = Encoding.UTF8.GetBytes(format.Null);
     private readonly List<byte> _line = [], _field = [];
-    private bool _isQuoted, _isEscaped, _isAfterReturn, _isOver;
+    private bool _isQuoted, _isEscaped, _isAfterCr, _isFinished;
 
     /// <summary>The one-based number of the line that is being read.</summary>
     public long Line { get; private set; } = 1;
 
-    public void Take(ReadOnlySpan<byte> bytes)
+    public void Feed(ReadOnlySpan<byte> bytes)
     {
         foreach (byte next in bytes)
         {
-            bool isSecondOfEnd = _isAfterReturn && next == '\n';
-            _isAfterReturn = false;
-            if (_isOver || isSecondOfEnd)
+            bool isLfOfCrLf = _isAfterCr && next == '\n';
+            _isAfterCr = false;
+            if (_isFinished || isLfOfCrLf)
                 continue;
             if (next is (byte)'\n' or (byte)'\r' && !_isQuoted && !_isEscaped)
             {
-                _isAfterReturn = next == '\r';
+                _isAfterCr = next == '\r';
                 EndLine();
                 continue;
             }
@@ -51,8 +51,8 @@ internal sealed class CopyReader(CopyFormat format, int width, Action<string?[]>
     private void EndLine()
     {
         ReadOnlySpan<byte> line = CollectionsMarshal.AsSpan(_line);
-        _isOver = line.SequenceEqual("\\."u8);
-        if (!_isOver && (Line > 1 || !format.HasHeader))
+        _isFinished = line.SequenceEqual("\\."u8);
+        if (!_isFinished && (Line > 1 || !format.HasHeader))
             add(Fields(line));
         _line.Clear();
         Line++;
@@ -62,14 +62,14 @@ internal sealed class CopyReader(CopyFormat format, int width, Action<string?[]>
     {
         string?[] fields = new string?[width];
         int at = 0;
-        for (int place = 0; place < width; place++, at++)
+        for (int index = 0; index < width; index++, at++)
         {
             if (at > line.Length)
-                throw new SqlException(SqlState.BadCopy, $"missing data for column {place + 1} of {width}");
+                throw new SqlException(SqlState.BadCopy, $"missing data for column {index + 1} of {width}");
             int start = at;
             _field.Clear();
             at = format.IsCsv ? ReadCsv(line, at) : ReadText(line, at);
-            fields[place] = line[start..at].SequenceEqual(_null) ? null : BinaryForm.Text(CollectionsMarshal.AsSpan(_field));
+            fields[index] = line[start..at].SequenceEqual(_null) ? null : BinaryForm.Text(CollectionsMarshal.AsSpan(_field));
         }
         return at > line.Length ? fields : throw new SqlException(SqlState.BadCopy, "extra data after last expected column");
     }
@@ -104,9 +104,9 @@ internal sealed class CopyReader(CopyFormat format, int width, Action<string?[]>
     /// </summary>
     private static byte Unescaped(ReadOnlySpan<byte> line, ref int at)
     {
-        (int radix, int first, int most) = line[at] == 'x' ? (16, at + 1, 2) : (8, at, 3);
+        (int radix, int first, int maxDigits) = line[at] == 'x' ? (16, at + 1, 2) : (8, at, 3);
         int value = 0, end = first;
-        for (; end < Math.Min(line.Length, first + most)
+        for (; end < Math.Min(line.Length, first + maxDigits)
             && "0123456789abcdef".AsSpan(0, radix).IndexOf(char.ToLowerInvariant((char)line[end])) is >= 0 and var digit;
             end++)
             value = (value * radix) + digit;

@@ -5,7 +5,7 @@ namespace Torc.Sql.Wire;
 /// <summary>
 /// The first message from a PostgreSQL client. It has a length like other messages, but no type byte.
 /// </summary>
-public abstract record Opening
+public abstract record StartupPacket
 {
     /// <summary>The maximum size of any message before authentication.</summary>
     public const int BytesMax = 10_000;
@@ -13,11 +13,11 @@ public abstract record Opening
     private const int Major = 3, CancelCode = 80877102, TlsCode = 80877103, GssCode = 80877104;
 
     /// <summary>Parses the message body, which follows the length field.</summary>
-    public static Opening Parse(ReadOnlySpan<byte> body)
+    public static StartupPacket Parse(ReadOnlySpan<byte> body)
     {
         var reader = new MessageReader(body);
         int code = reader.Int32();
-        Opening opening = code switch
+        StartupPacket packet = code switch
         {
             CancelCode => new CancelRequest(reader.Int32(), reader.Int32()),
             TlsCode or GssCode => new EncryptionRequest(IsTls: code == TlsCode),
@@ -25,7 +25,7 @@ public abstract record Opening
             _ => throw new SqlException(SqlState.NotSupported, $"unsupported frontend protocol {code >>> 16}.{code & 0xffff}: server supports 3.0"),
         };
         reader.End();
-        return opening;
+        return packet;
     }
 
     private static Dictionary<string, string> ReadSettings(ref MessageReader reader)
@@ -40,11 +40,11 @@ public abstract record Opening
 }
 
 /// <summary>An SSLRequest or a GSSENCRequest.</summary>
-public sealed record EncryptionRequest(bool IsTls) : Opening;
+public sealed record EncryptionRequest(bool IsTls) : StartupPacket;
 
-public sealed record CancelRequest(int Process, int Secret) : Opening;
+public sealed record CancelRequest(int Process, int Secret) : StartupPacket;
 
-public sealed record Startup(int Minor, IReadOnlyDictionary<string, string> Settings) : Opening
+public sealed record Startup(int Minor, IReadOnlyDictionary<string, string> Settings) : StartupPacket
 {
     public string User => Settings["user"];
 

@@ -15,23 +15,23 @@ internal sealed record Portal(Prepared Prepared, string Text, object?[] Values, 
     /// <summary>Parses the rest of a Bind message, after the portal and statement names.</summary>
     public static Portal Read(ref MessageReader message, Prepared prepared, string text)
     {
-        bool[] given = ReadFormats(ref message, prepared.Parameters.Length);
+        bool[] parameterFormats = ReadFormats(ref message, prepared.Parameters.Length);
         object?[] values = new object?[message.Count()];
         if (values.Length != prepared.Parameters.Length)
             throw new SqlException(SqlState.ProtocolViolation,
                 $"bind message supplies {values.Length} parameters, "
                 + $"but the prepared statement requires {prepared.Parameters.Length}");
-        for (int place = 0; place < values.Length; place++)
+        for (int index = 0; index < values.Length; index++)
         {
-            SqlType type = prepared.Parameters[place];
+            SqlType type = prepared.Parameters[index];
             if (message.Int32() is not -1 and var length)
-                values[place] = given.IsBinary(place)
+                values[index] = parameterFormats.IsBinary(index)
                     ? BinaryForm.Read(message.Take(length), type)
                     : TextForm.Parse(BinaryForm.Text(message.Take(length)), type);
         }
-        bool[] wanted = ReadFormats(ref message, prepared.Columns?.Length);
+        bool[] resultFormats = ReadFormats(ref message, prepared.Columns?.Length);
         message.End();
-        return new Portal(prepared, text, values, wanted);
+        return new Portal(prepared, text, values, resultFormats);
     }
 
     public void Dispose() => Result?.Dispose();
@@ -41,8 +41,8 @@ internal sealed record Portal(Prepared Prepared, string Text, object?[] Values, 
         bool[] formats = new bool[message.Count()];
         if (formats.Length > 1 && formats.Length != (values ?? formats.Length))
             throw new SqlException(SqlState.ProtocolViolation, $"bind message has {formats.Length} formats for {values} values");
-        for (int place = 0; place < formats.Length; place++)
-            formats[place] = message.Int16() switch
+        for (int index = 0; index < formats.Length; index++)
+            formats[index] = message.Int16() switch
             {
                 0 => false,
                 1 => true,

@@ -21,7 +21,7 @@ public interface IPostgresClient
     void Begin(string text);
 
     /// <summary>Called when no statement is running anymore.</summary>
-    void Rest();
+    void MarkIdle();
 }
 
 /// <summary>
@@ -30,7 +30,7 @@ public interface IPostgresClient
 /// </summary>
 public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDisposable
 {
-    private const int HeadBytes = 5, PieceBytes = 64 << 10, DataBytesMax = 65 << 20, TextBytesMax = 16 << 20, RowBytesMax = 256 << 20;
+    private const int HeaderBytes = 5, FlushBytes = 64 << 10, DataBytesMax = 65 << 20, TextBytesMax = 16 << 20, RowBytesMax = 256 << 20;
     private const int SkippedBytesMax = 1 << 30;
     private const int StatementsMax = 10_000, PortalsMax = 100;
 
@@ -40,12 +40,12 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     private readonly Dictionary<string, Portal> _portals = [];
     private readonly Dictionary<string, string> _reported = [];
     private Prepared? _unnamed;
-    private Queue<Statement>? _simple; // the remaining statements of a simple query
+    private Queue<Statement>? _simpleQuery; // the remaining statements of a simple query
     private (Result Result, CopyReader Reader)? _copy;
     private string _text = ""; // the statement text that error positions refer to
-    private int _whole; // the end of the last complete message in the output
+    private int _completeLength; // the end of the last complete message in the output
     private int _bytesToSkip; // the remaining bytes of an oversized message
-    private bool _skipsToSync, _isOver;
+    private bool _skipsToSync, _isClosed;
 
     /// <summary>The number of rows that the running statement has read. Any thread may read it.</summary>
     public long RowsRead => _session.RowsRead;
@@ -78,33 +78,33 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         _input.Write(bytes[skipped..]);
         _copy?.Result.Resume();
         int taken = 0;
-        while (!_isOver && _input.Written[taken..] is { Length: >= HeadBytes } rest)
+        while (!_isClosed && _input.Written[taken..] is { Length: >= HeaderBytes } rest)
         {
             char kind = (char)rest[0];
             int length = BinaryPrimitives.ReadInt32BigEndian(rest[1..]);
-            if (Refusal(kind, length) is { } refusal)
+            if (ValidateHeader(kind, length) is { } error)
             {
                 if (kind is 'Q' or 'P' or 'B' or 'd' && length is >= sizeof(int) and <= SkippedBytesMax)
                 {
-                    taken += Skip(kind, 1 + length, rest.Length, refusal);
+                    taken += Skip(kind, 1 + length, rest.Length, error);
                     continue;
                 }
-                _output.Write(ServerMessages.Fatal(refusal));
-                _isOver = true;
+                _output.Write(ServerMessages.Fatal(error));
+                _isClosed = true;
             }
-            if (_isOver || rest.Length <= length)
+            if (_isClosed || rest.Length <= length)
                 break;
-            Take(kind, rest[HeadBytes..(1 + length)]);
+            HandleMessage(kind, rest[HeaderBytes..(1 + length)]);
             taken += 1 + length;
         }
         if (taken == _input.Length)
-            _input.ClearAndKeep(2 * PieceBytes);
+            _input.ClearAndKeep(2 * FlushBytes);
         else if (taken > 0)
             _input.DropFirst(taken);
         if (_copy is null)
-            client.Rest();
+            client.MarkIdle();
         Flush();
-        return !_isOver;
+        return !_isClosed;
     }
 
     public void Dispose()
@@ -119,9 +119,9 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     /// Returns an error if a message has an invalid type or length, which breaks the framing, or if it is too large to
     /// buffer. Otherwise returns null.
     /// </summary>
-    private static SqlException? Refusal(char kind, int length)
+    private static SqlException? ValidateHeader(char kind, int length)
     {
-        int bytesMax = kind is 'B' or 'd' ? DataBytesMax : kind is 'Q' or 'P' ? TextBytesMax : Opening.BytesMax;
+        int bytesMax = kind is 'B' or 'd' ? DataBytesMax : kind is 'Q' or 'P' ? TextBytesMax : StartupPacket.BytesMax;
         return !"QPBDECHSXdcfF".Contains(kind, StringComparison.Ordinal)
             ? new SqlException(SqlState.ProtocolViolation, $"invalid frontend message type {(int)kind}")
             : length < sizeof(int) ? new SqlException(SqlState.ProtocolViolation, "invalid message length")
@@ -137,40 +137,40 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     /// Refuses a message that is too long, and returns how many of its bytes have arrived. The connection stays open,
     /// because a client that is still sending would report a crash instead of reading the error.
     /// </summary>
-    private int Skip(char kind, int bytes, int available, SqlException refusal)
+    private int Skip(char kind, int bytes, int available, SqlException error)
     {
         _bytesToSkip = Math.Max(bytes - available, 0);
         if (!_skipsToSync && (kind != 'd' || _copy is not null))
         {
-            _whole = _output.Length;
-            _simple = kind == 'Q' ? [] : _simple;
-            Fail(refusal);
+            _completeLength = _output.Length;
+            _simpleQuery = kind == 'Q' ? [] : _simpleQuery;
+            Fail(error);
         }
         return bytes - _bytesToSkip;
     }
 
-    private void Take(char kind, ReadOnlySpan<byte> body)
+    private void HandleMessage(char kind, ReadOnlySpan<byte> body)
     {
-        _isOver = kind == 'X';
-        if (_isOver || (_skipsToSync && kind != 'S'))
+        _isClosed = kind == 'X';
+        if (_isClosed || (_skipsToSync && kind != 'S'))
             return;
-        _whole = _output.Length;
+        _completeLength = _output.Length;
         try
         {
             if (_copy is { } copy)
-                TakeCopy(kind, body, copy.Result, copy.Reader);
+                HandleCopy(kind, body, copy.Result, copy.Reader);
             else
-                TakeRequest(kind, new MessageReader(body));
+                HandleRequest(kind, new MessageReader(body));
         }
         catch (Exception error)
         {
             Fail(error);
         }
-        if (_output.Length >= PieceBytes)
+        if (_output.Length >= FlushBytes)
             Flush();
     }
 
-    private void TakeRequest(char kind, MessageReader message)
+    private void HandleRequest(char kind, MessageReader message)
     {
         _text = "";
         switch (kind)
@@ -197,7 +197,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
                 Flush();
                 break;
             case 'F':
-                _simple = [];
+                _simpleQuery = [];
                 throw SqlException.NotSupported("calling a function by its OID");
             default:
                 break; // ignores the remaining messages of a failed COPY
@@ -206,26 +206,26 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
 
     private void Query(ref MessageReader message)
     {
-        (_simple, _unnamed) = ([], null);
+        (_simpleQuery, _unnamed) = ([], null);
         ClosePortal("");
         Begin(TextForm.Decode(message.Terminated()));
         message.End();
-        _simple = new Queue<Statement>(StatementParser.Parse(_text));
-        if (_simple.Count == 0)
+        _simpleQuery = new Queue<Statement>(StatementParser.Parse(_text));
+        if (_simpleQuery.Count == 0)
             _output.Message('I');
-        GoOnWithQuery();
+        ContinueQuery();
     }
 
-    private void GoOnWithQuery()
+    private void ContinueQuery()
     {
-        while (_simple!.TryDequeue(out Statement? statement))
+        while (_simpleQuery!.TryDequeue(out Statement? statement))
         {
             Begin(_text);
             var portal = new Portal(new Prepared(statement, [], null), _text, [], []) { Result = _session.Execute(statement) };
             _portals[""] = portal;
             if (portal.Result is { Copy: null, Columns: { } columns })
                 _output.Description(columns, []);
-            Answer(portal, rowsMax: 0);
+            SendResult(portal, rowsMax: 0);
             if (_copy is not null)
                 return;
             ClosePortal("");
@@ -238,20 +238,20 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         string name = message.Name();
         _unnamed = name.Length == 0 ? null : _unnamed;
         Begin(TextForm.Decode(message.Terminated()));
-        var given = new SqlType?[message.Count()];
-        for (int place = 0; place < given.Length; place++)
+        var types = new SqlType?[message.Count()];
+        for (int index = 0; index < types.Length; index++)
         {
             if (message.Int32() is not 0 and var oid && oid != SqlType.Unknown.Oid)
-                given[place] = SqlType.Find(oid) ?? throw SqlException.NotSupported(
-                    $"the type of parameter ${place + 1} (OID {oid})", hint: "Send it as text.");
+                types[index] = SqlType.Find(oid) ?? throw SqlException.NotSupported(
+                    $"the type of parameter ${index + 1} (OID {oid})", hint: "Send it as text.");
         }
         message.End();
         if (name.Length > 0)
-            CheckRoomFor(name);
+            CheckCanPrepare(name);
         List<Statement> statements = StatementParser.Parse(_text);
         if (statements.Count > 1)
             throw new SqlException(SqlState.Syntax, "cannot insert multiple commands into a prepared statement");
-        Prepared prepared = _session.Prepare(statements.FirstOrDefault(), given);
+        Prepared prepared = _session.Prepare(statements.FirstOrDefault(), types);
         _texts.AddOrUpdate(prepared, _text);
         if (name.Length == 0)
             _unnamed = prepared;
@@ -260,7 +260,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         _output.Message('1');
     }
 
-    private void CheckRoomFor(string name)
+    private void CheckCanPrepare(string name)
     {
         if (_session.Statements.ContainsKey(name))
             throw new SqlException(SqlState.DuplicateStatement, $"prepared statement {SqlException.Quote(name)} already exists");
@@ -291,13 +291,13 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
 
     private void DescribeOrClose(char kind, ref MessageReader message)
     {
-        (char what, string name) = ((char)message.Byte(), message.Name());
+        (char target, string name) = ((char)message.Byte(), message.Name());
         message.End();
-        if (what is not ('S' or 'P'))
+        if (target is not ('S' or 'P'))
             throw message.Malformed();
         if (kind == 'C')
         {
-            if (what == 'P')
+            if (target == 'P')
                 ClosePortal(name);
             else if (name.Length == 0)
                 _unnamed = null;
@@ -306,13 +306,13 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
             _output.Message('3');
             return;
         }
-        if (what == 'P' && !_portals.ContainsKey(name) && _session.Cursors.ColumnsOf(name) is { } ofCursor)
+        if (target == 'P' && !_portals.ContainsKey(name) && _session.Cursors.ColumnsOf(name) is { } cursorColumns)
         {
-            _output.Description(ofCursor, []);
+            _output.Description(cursorColumns, []);
             return;
         }
-        Prepared prepared = what == 'S' ? StatementOf(name) : PortalOf(name).Prepared;
-        if (what == 'S')
+        Prepared prepared = target == 'S' ? StatementOf(name) : PortalOf(name).Prepared;
+        if (target == 'S')
         {
             int at = _output.Begin('t');
             _output.Int16(prepared.Parameters.Length);
@@ -320,7 +320,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
                 _output.Int32(type.Oid);
             _output.End(at);
         }
-        _output.Description(prepared.Statement is Copy ? null : prepared.Columns, what == 'S' ? [] : PortalOf(name).Formats);
+        _output.Description(prepared.Statement is Copy ? null : prepared.Columns, target == 'S' ? [] : PortalOf(name).Formats);
     }
 
     private void Execute(ref MessageReader message)
@@ -342,21 +342,21 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         }
         portal.Result?.Resume();
         portal.Result ??= _session.Execute(portal.Prepared, portal.Values);
-        Answer(portal, rowsMax);
+        SendResult(portal, rowsMax);
     }
 
     /// <summary>
     /// Sends a portal's rows, up to <paramref name="rowsMax"/> if that is positive. For COPY FROM, it starts receiving
     /// rows instead.
     /// </summary>
-    private void Answer(Portal portal, int rowsMax)
+    private void SendResult(Portal portal, int rowsMax)
     {
         Result result = portal.Result!;
         CopyFormat? format = result.Copy is { } copy ? CopyFormat.Of(copy.Options) : null;
         portal.IsDone = true;
         if (result.Load is { } load)
         {
-            _output.CopyBegins('G', load.Width);
+            _output.CopyResponse('G', load.Width);
             _copy = (result, new CopyReader(format!, load.Width, load.Add));
             return;
         }
@@ -369,7 +369,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
             _session.Paused.Add(result);
         WriteNotices();
         _output.Message(portal.IsDone ? 'C' : 's', portal.IsDone ? [result.Tag] : []);
-        _whole = _output.Length;
+        _completeLength = _output.Length;
     }
 
     /// <summary>Returns true if all rows were sent, and false if the row limit was reached first.</summary>
@@ -382,9 +382,9 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
             ResultColumn[] columns = result.Columns!;
             int at = _output.Begin('D');
             _output.Int16(columns.Length);
-            for (int place = 0; place < columns.Length; place++)
+            for (int index = 0; index < columns.Length; index++)
             {
-                _output.Value(row[place], columns[place].Type, formats.IsBinary(place));
+                _output.Value(row[index], columns[index].Type, formats.IsBinary(index));
                 if (_output.Length - at > host.Limits.MemoryBytesMax / RespSql.CopiesOfReply)
                     throw RespSql.TooLarge("a row", host.Limits, "Select fewer or shorter values.");
                 if (_output.Length > RowBytesMax)
@@ -398,12 +398,12 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     private void SendCopy(Result result, CopyFormat format)
     {
         ResultColumn[] columns = result.Columns!;
-        _output.CopyBegins('H', columns.Length);
-        _whole = _output.Length;
+        _output.CopyResponse('H', columns.Length);
+        _completeLength = _output.Length;
         if (format.HasHeader)
             SendLine(columns.Select(static column => column.Name));
         while (result.Read() is { } row)
-            SendLine(columns.Select((column, place) => row[place] is { } value ? TextForm.Format(value, column.Type) : null));
+            SendLine(columns.Select((column, index) => row[index] is { } value ? TextForm.Format(value, column.Type) : null));
         _output.Message('c');
 
         void SendLine(IEnumerable<string?> fields)
@@ -417,19 +417,19 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     private void EndRow(int at)
     {
         _output.End(at);
-        _whole = _output.Length;
-        if (_whole >= PieceBytes)
+        _completeLength = _output.Length;
+        if (_completeLength >= FlushBytes)
             Flush();
     }
 
-    private void TakeCopy(char kind, ReadOnlySpan<byte> body, Result result, CopyReader reader)
+    private void HandleCopy(char kind, ReadOnlySpan<byte> body, Result result, CopyReader reader)
     {
         if (kind == 'f')
             throw new SqlException(SqlState.Cancelled, $"COPY from stdin failed: {TextForm.Decode(body.TrimEnd((byte)0))}");
         if (kind is not ('d' or 'c' or 'H' or 'S'))
             throw new SqlException(SqlState.ProtocolViolation, $"unexpected message type {(int)kind} during COPY from stdin");
         if (kind == 'd')
-            reader.Take(body);
+            reader.Feed(body);
         if (kind != 'c')
             return;
         reader.Finish();
@@ -437,33 +437,33 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
         _copy = null;
         WriteNotices();
         _output.Message('C', tag);
-        _whole = _output.Length;
-        if (_simple is null)
+        _completeLength = _output.Length;
+        if (_simpleQuery is null)
             return;
         ClosePortal("");
-        GoOnWithQuery();
+        ContinueQuery();
     }
 
     private void Fail(Exception thrown)
     {
         string? where = _copy is { } copy ? $"COPY, line {copy.Reader.Line}" : null;
         SqlException error = _session.Fail(thrown);
-        error = _copy?.Result.Load!.Told(error) ?? error;
+        error = _copy?.Result.Load!.WithRowsWritten(error) ?? error;
         CloseResults();
-        _output.Truncate(_whole);
+        _output.Truncate(_completeLength);
         WriteNotices();
         _output.Report('E', "ERROR", error.Code, error.Message, error.Hint, _text.Length > 0 && where is null ? error.PositionIn(_text) : 0, where);
-        _skipsToSync = _simple is null;
+        _skipsToSync = _simpleQuery is null;
         if (!_skipsToSync)
             Ready();
     }
 
     private void Ready()
     {
-        (_simple, _skipsToSync) = (null, false);
+        (_simpleQuery, _skipsToSync) = (null, false);
         if (_session.Status == 'I')
             CloseResults();
-        client.Rest();
+        client.MarkIdle();
         WriteNotices();
         foreach ((string name, string value) in _session.Reported)
         {
@@ -481,15 +481,15 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     {
         while (_session.Notices.TryDequeue(out Notice? notice))
             _output.Report('N', notice.Severity, notice.Code, notice.Message);
-        _whole = _output.Length;
+        _completeLength = _output.Length;
     }
 
     private void Flush()
     {
         if (_output.Length > 0)
             client.Send(_output.WrittenMemory);
-        _output.ClearAndKeep(2 * PieceBytes);
-        _whole = 0;
+        _output.ClearAndKeep(2 * FlushBytes);
+        _completeLength = 0;
     }
 
     private string TextOf(Prepared prepared) => _texts.TryGetValue(prepared, out string? text) ? text : "";

@@ -56,8 +56,8 @@ public sealed class RespSql(ISqlHost host) : IDisposable
 
     public void Dispose() => _session.Dispose();
 
-    internal static SqlException TooLarge(string what, SqlLimits limits, string hint) => new(SqlState.OutOfMemory,
-        $"{what} needs more than {limits.MemoryBytesMax} bytes of memory to be sent (sql-memory-max)")
+    internal static SqlException TooLarge(string subject, SqlLimits limits, string hint) => new(SqlState.OutOfMemory,
+        $"{subject} needs more than {limits.MemoryBytesMax} bytes of memory to be sent (sql-memory-max)")
     {
         Hint = hint,
     };
@@ -82,7 +82,7 @@ public sealed class RespSql(ISqlHost host) : IDisposable
         Prepared prepared = _session.Prepare(statement, []);
         if (prepared.Parameters.Length != parameters.Length)
             throw new SqlException(SqlState.NoParameter, $"the statement has {prepared.Parameters.Length} parameters, and {parameters.Length} were given");
-        return _session.Execute(prepared, [.. parameters.Select((bytes, place) => TextForm.Parse(BinaryForm.Text(bytes), prepared.Parameters[place]))]);
+        return _session.Execute(prepared, [.. parameters.Select((bytes, index) => TextForm.Parse(BinaryForm.Text(bytes), prepared.Parameters[index]))]);
     }
 
     private byte[] ReplyOf(Result? result, RespProtocol protocol)
@@ -93,7 +93,7 @@ public sealed class RespSql(ISqlHost host) : IDisposable
         using var frame = new ByteWriter();
         frame.MapHeader(5, protocol);
         WriteTexts(frame, "columns", [.. columns.Select(static column => column.Name)]);
-        WriteTexts(frame, "types", [.. columns.Select(static column => column.Type.Title)]);
+        WriteTexts(frame, "types", [.. columns.Select(static column => column.Type.DisplayName)]);
         frame.Bulk("rows"u8);
         frame.ArrayHeader(count);
         pieces.Insert(0, frame.Written.ToArray());
@@ -124,9 +124,9 @@ public sealed class RespSql(ISqlHost host) : IDisposable
         {
             ResultColumn[] columns = result.Columns!;
             piece.ArrayHeader(columns.Length);
-            for (int place = 0; place < columns.Length; place++)
+            for (int index = 0; index < columns.Length; index++)
             {
-                WriteValue(piece, row[place], columns[place].Type, protocol);
+                WriteValue(piece, row[index], columns[index].Type, protocol);
                 if (collected + piece.Length > host.Limits.MemoryBytesMax / CopiesOfReply)
                     throw TooLarge("the reply", host.Limits, Hint);
                 if (collected + piece.Length > ReplyBytesMax)
@@ -167,7 +167,7 @@ public sealed class RespSql(ISqlHost host) : IDisposable
 
     private static string ErrorText(SqlException error, string text)
     {
-        string first = SqlState.OfStoreError(error.Message) is not null ? "" : error.Code switch
+        string prefix = SqlState.OfStoreError(error.Message) is not null ? "" : error.Code switch
         {
             SqlState.NoPrivilege => "NOPERM ",
             SqlState.Unavailable => "UNAVAILABLE ",
@@ -177,6 +177,6 @@ public sealed class RespSql(ISqlHost host) : IDisposable
             _ => "ERR ",
         };
         string position = error.At < 0 ? "" : $", position {error.PositionIn(text)}";
-        return $"{first}{error.Message} (SQLSTATE {error.Code}{position}){(error.Hint is null ? "" : ". " + error.Hint)}".ReplaceLineEndings(" ");
+        return $"{prefix}{error.Message} (SQLSTATE {error.Code}{position}){(error.Hint is null ? "" : ". " + error.Hint)}".ReplaceLineEndings(" ");
     }
 }

@@ -68,7 +68,7 @@ public static class ServerMessages
     /// Whether the value at an index uses the binary format. An empty format list means that all values are text, and a
     /// single format applies to all values.
     /// </summary>
-    internal static bool IsBinary(this bool[] formats, int place) => formats.Length > 0 && formats[formats.Length == 1 ? 0 : place];
+    internal static bool IsBinary(this bool[] formats, int index) => formats.Length > 0 && formats[formats.Length == 1 ? 0 : index];
 
     /// <summary>Writes a RowDescription message, or NoData if there are no columns.</summary>
     internal static void Description(this ByteWriter to, ResultColumn[]? columns, bool[] formats)
@@ -76,16 +76,16 @@ public static class ServerMessages
         int at = to.Begin(columns is null ? 'n' : 'T');
         if (columns is not null)
             to.Int16(columns.Length);
-        for (int place = 0; place < columns?.Length; place++)
+        for (int index = 0; index < columns?.Length; index++)
         {
-            SqlType type = columns[place].Type;
-            to.Terminated(columns[place].Name);
-            to.Int32((int)columns[place].Origin.Table);
-            to.Int16(columns[place].Origin.Column);
+            SqlType type = columns[index].Type;
+            to.Terminated(columns[index].Name);
+            to.Int32((int)columns[index].Origin.Table);
+            to.Int16(columns[index].Origin.Column);
             to.Int32(type.Oid);
             to.Int16(type.Size);
             to.Int32(type.Modifier);
-            to.Int16(formats.IsBinary(place) ? 1 : 0);
+            to.Int16(formats.IsBinary(index) ? 1 : 0);
         }
         to.End(at);
     }
@@ -105,7 +105,7 @@ public static class ServerMessages
     }
 
     /// <summary>Writes a CopyInResponse or CopyOutResponse that declares all columns as text.</summary>
-    internal static void CopyBegins(this ByteWriter to, char kind, int width)
+    internal static void CopyResponse(this ByteWriter to, char kind, int width)
     {
         int at = to.Begin(kind);
         to.WriteByte(0);

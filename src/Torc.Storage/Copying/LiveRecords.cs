@@ -68,7 +68,7 @@ public sealed class LiveRecords
         using var buffer = new ByteWriter(large.Length);
         Span<byte> row = buffer.GetSpan(large.Length)[..large.Length];
         large.CopyTo(row);
-        large.Rest();
+        large.TrimBuffers();
         target.Add(header with { RowLength = row.Length }, RecordCodec.Key(record), row);
     }
 
@@ -90,7 +90,7 @@ public sealed class LiveRecords
         foreach (long address in partition.Directory.Candidates(hash))
         {
             Segment holder = _segments.At(address, out int offset);
-            if (!holder.IsLoose || holder.LogEndOf(offset, size: 0) != segment.Base + walker.End)
+            if (!holder.IsOffLog || holder.LogEndOf(offset, size: 0) != segment.Base + walker.End)
                 continue;
             record = SegmentTable.RecordAt(holder, offset, out _);
             large = holder.Large?.Row;

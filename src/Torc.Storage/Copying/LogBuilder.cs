@@ -22,8 +22,8 @@ public sealed class LogBuilder(IDisk disk, StorageOptions options, ulong logId, 
 
     public long Records { get; private set; }
 
-    /// <summary>Adds a record as <see cref="ShardStore.PutOwn"/> would.</summary>
-    public void AddOwn(in RecordKey key, ReadOnlySpan<byte> row) => Add(
+    /// <summary>Adds a record as <see cref="ShardStore.PutMetadata"/> would.</summary>
+    public void AddMetadata(in RecordKey key, ReadOnlySpan<byte> row) => Add(
         new(RecordKind.Put, RecordFlags.None, key.Keyspace, key.Partition, Unsigned128.One, key.Key.Length, row.Length),
         key.Key, row);
 
@@ -32,9 +32,9 @@ public sealed class LogBuilder(IDisk disk, StorageOptions options, ulong logId, 
     {
         Seal();
         Require(SegmentManifest.Write(disk, logId, [.. _sequences]));
-        Span<byte> reached = stackalloc byte[ReachedFile.Bytes];
-        ReachedFile.Encode(reached, logId, _durableOffset);
-        Require(ReplacedFile.Write(disk, ReachedFile.FileName, reached));
+        Span<byte> offsetFile = stackalloc byte[DurableOffsetFile.Bytes];
+        DurableOffsetFile.Encode(offsetFile, logId, _durableOffset);
+        Require(ReplacedFile.Write(disk, DurableOffsetFile.FileName, offsetFile));
     }
 
     public void Dispose()

@@ -23,7 +23,7 @@ internal static unsafe class Bucket
     public const int TagBits = 24;
     public const ulong AddressMask = (1UL << AddressBits) - 1;
 
-    private const uint AllTaken = (1 << Entries) - 1;
+    private const uint AllOccupied = (1 << Entries) - 1;
     private const ulong OneSpill = 1UL << 8;
 
     public static ulong EntryOf(uint tag, long address) => (ulong)tag << AddressBits | (ulong)address;
@@ -32,11 +32,11 @@ internal static unsafe class Bucket
 
     public static long AddressOf(ulong entry) => (long)(entry & AddressMask);
 
-    public static uint Taken(ulong* bucket) => (uint)bucket[Entries] & AllTaken;
+    public static uint Occupied(ulong* bucket) => (uint)bucket[Entries] & AllOccupied;
 
-    public static bool IsFull(ulong* bucket) => Taken(bucket) == AllTaken;
+    public static bool IsFull(ulong* bucket) => Occupied(bucket) == AllOccupied;
 
-    public static bool WasPassed(ulong* bucket) => (byte)(bucket[Entries] >> 8) != 0;
+    public static bool HasSpills(ulong* bucket) => (byte)(bucket[Entries] >> 8) != 0;
 
     public static uint Overflow(ulong* bucket) => (uint)(bucket[Entries] >> 32);
 
@@ -49,7 +49,7 @@ internal static unsafe class Bucket
     /// <summary>Puts an entry into a bucket that is not full.</summary>
     public static void Add(ulong* bucket, ulong entry)
     {
-        int index = System.Numerics.BitOperations.TrailingZeroCount(~Taken(bucket));
+        int index = System.Numerics.BitOperations.TrailingZeroCount(~Occupied(bucket));
         bucket[index] = entry;
         bucket[Entries] |= 1UL << index;
     }
@@ -63,7 +63,7 @@ internal static unsafe class Bucket
         Vector256<ulong> wanted = Vector256.Create((ulong)tag);
         uint low = Vector256.Equals(Vector256.ShiftRightLogical(Vector256.Load(bucket), AddressBits), wanted).ExtractMostSignificantBits();
         uint high = Vector256.Equals(Vector256.ShiftRightLogical(Vector256.Load(bucket + 4), AddressBits), wanted).ExtractMostSignificantBits();
-        return (low | high << 4) & Taken(bucket);
+        return (low | high << 4) & Occupied(bucket);
     }
 
     /// <summary>Returns a bit mask of the occupied entries that equal the given entry.</summary>
@@ -73,6 +73,6 @@ internal static unsafe class Bucket
         Vector256<ulong> wanted = Vector256.Create(entry);
         uint low = Vector256.Equals(Vector256.Load(bucket), wanted).ExtractMostSignificantBits();
         uint high = Vector256.Equals(Vector256.Load(bucket + 4), wanted).ExtractMostSignificantBits();
-        return (low | high << 4) & Taken(bucket);
+        return (low | high << 4) & Occupied(bucket);
     }
 }

@@ -33,7 +33,7 @@ public sealed unsafe class BucketArena : IDisposable
     private const int LinesPerChunk = 1 << LinesPerChunkBits;
     private const int SheetsPerChunk = LinesPerChunk / RunLinesMax;
     private const int HeaderSheets = SheetsPerChunk * SheetHeader.Bytes / (RunLinesMax * LineBytes);
-    private const long BytesMaxMax = (1L << 32) * LineBytes;
+    private const long AddressableBytes = (1L << 32) * LineBytes;
 
     /// <summary>
     /// The number of empty sheets that one insert may need in the worst case: a few consecutive splits, each of which
@@ -64,10 +64,10 @@ public sealed unsafe class BucketArena : IDisposable
     /// </param>
     public BucketArena(long bytesMax)
     {
-        Check.That(bytesMax >= ChunkBytes && bytesMax <= BytesMaxMax);
+        Check.That(bytesMax >= ChunkBytes && bytesMax <= AddressableBytes);
         BytesMax = bytesMax;
         _chunks = new NativeArena(ChunkBytes, (int)(bytesMax / ChunkBytes));
-        Arrived = new PrefetchedEntries(this);
+        Prefetched = new PrefetchedEntries(this);
     }
 
     public long BytesMax { get; }
@@ -85,18 +85,18 @@ public sealed unsafe class BucketArena : IDisposable
     public bool HasRoom => _emptySheets >= InsertSheetsMax || _chunkCount < _chunks.SlotsMax;
 
     /// <summary>Incremented whenever entries may have moved or been removed, to invalidate cached pointers.</summary>
-    internal long Shape { get; private set; }
+    internal long LayoutVersion { get; private set; }
 
     /// <summary>The cache of recently prefetched entries, which all directories share.</summary>
-    internal PrefetchedEntries Arrived { get; }
+    internal PrefetchedEntries Prefetched { get; }
 
     public void Dispose() => _chunks.Dispose();
 
     /// <summary>Returns the ID for a new directory. IDs start at 1 and are never reused.</summary>
-    internal int NextDirectory() => ++_directories;
+    internal int NextDirectoryId() => ++_directories;
 
     /// <summary>Records that an entry was removed in place.</summary>
-    internal void NoteRemoval() => Shape++;
+    internal void NoteRemoval() => LayoutVersion++;
 
     /// <summary>Allocates a run whose length is one of <see cref="RunLengths"/>. The memory is not cleared.</summary>
     internal uint Rent(int lines)
@@ -111,10 +111,10 @@ public sealed unsafe class BucketArena : IDisposable
         }
         uint sheet = _firstOfClass[BitOperations.TrailingZeroCount(lists)];
         SheetHeader* header = Header(sheet);
-        int place = BitOperations.TrailingZeroCount(RunStarts(header->Free, lines));
-        ChangeFree(sheet, header, header->Free & ~(RunMask(lines) << place));
+        int start = BitOperations.TrailingZeroCount(RunStarts(header->Free, lines));
+        ChangeFree(sheet, header, header->Free & ~(RunMask(lines) << start));
         UsedBytes += (long)lines * LineBytes;
-        return sheet * RunLinesMax + (uint)place;
+        return sheet * RunLinesMax + (uint)start;
     }
 
     internal void Return(uint line, int lines)
@@ -125,7 +125,7 @@ public sealed unsafe class BucketArena : IDisposable
         Check.That((header->Free & run) == 0);
         ChangeFree(sheet, header, header->Free | run);
         UsedBytes -= (long)lines * LineBytes;
-        Shape++;
+        LayoutVersion++;
     }
 
     internal byte* Pointer(uint line) =>
@@ -161,42 +161,42 @@ public sealed unsafe class BucketArena : IDisposable
     private void ChangeFree(uint sheet, SheetHeader* header, ulong free)
     {
         header->Free = free;
-        int listed = ClassOfRun[LongestRun(free)];
-        if (listed == header->Class)
+        int sizeClass = ClassOfRun[LongestRun(free)];
+        if (sizeClass == header->Class)
             return;
-        Unlist(header);
-        List(sheet, header, listed);
+        RemoveFromList(header);
+        AddToList(sheet, header, sizeClass);
     }
 
-    private void List(uint sheet, SheetHeader* header, int listed)
+    private void AddToList(uint sheet, SheetHeader* header, int sizeClass)
     {
-        header->Class = listed;
-        if (listed < 0)
+        header->Class = sizeClass;
+        if (sizeClass < 0)
             return;
         header->Previous = NoSheet;
-        header->Next = _firstOfClass[listed];
+        header->Next = _firstOfClass[sizeClass];
         if (header->Next != NoSheet)
             Header(header->Next)->Previous = sheet;
-        _firstOfClass[listed] = sheet;
-        _classesInUse |= 1u << listed;
-        if (listed == RunLengths.Length - 1)
+        _firstOfClass[sizeClass] = sheet;
+        _classesInUse |= 1u << sizeClass;
+        if (sizeClass == RunLengths.Length - 1)
             _emptySheets++;
     }
 
-    private void Unlist(SheetHeader* header)
+    private void RemoveFromList(SheetHeader* header)
     {
-        int listed = header->Class;
-        if (listed < 0)
+        int sizeClass = header->Class;
+        if (sizeClass < 0)
             return;
         if (header->Next != NoSheet)
             Header(header->Next)->Previous = header->Previous;
         if (header->Previous != NoSheet)
             Header(header->Previous)->Next = header->Next;
         else
-            _firstOfClass[listed] = header->Next;
-        if (_firstOfClass[listed] == NoSheet)
-            _classesInUse &= ~(1u << listed);
-        if (listed == RunLengths.Length - 1)
+            _firstOfClass[sizeClass] = header->Next;
+        if (_firstOfClass[sizeClass] == NoSheet)
+            _classesInUse &= ~(1u << sizeClass);
+        if (sizeClass == RunLengths.Length - 1)
             _emptySheets--;
     }
 
@@ -213,7 +213,7 @@ public sealed unsafe class BucketArena : IDisposable
         {
             uint number = (uint)chunk * SheetsPerChunk + sheet;
             Header(number)->Free = ulong.MaxValue;
-            List(number, Header(number), RunLengths.Length - 1);
+            AddToList(number, Header(number), RunLengths.Length - 1);
         }
     }
 

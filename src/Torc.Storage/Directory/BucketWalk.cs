@@ -16,7 +16,7 @@ internal unsafe struct BucketWalk
     private uint _tag;
     private int _buckets;
     private ulong* _bucket;
-    private int _passed;
+    private int _probed;
 
     public BucketWalk(scoped in Region region, ulong hash)
         : this(region.At(0), region.Link, hash)
@@ -34,7 +34,7 @@ internal unsafe struct BucketWalk
         _buckets = region.Buckets;
         _first = first;
         _bucket = _home = first + Region.HomeOf(_tag, region) * Bucket.Words;
-        _passed = 0;
+        _probed = 0;
     }
 
     public void End() => _bucket = null;
@@ -65,7 +65,7 @@ internal unsafe struct BucketWalk
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool MoveNext()
     {
-        if (!Bucket.WasPassed(_bucket) || ++_passed == _buckets)
+        if (!Bucket.HasSpills(_bucket) || ++_probed == _buckets)
         {
             _bucket = null;
             return false;

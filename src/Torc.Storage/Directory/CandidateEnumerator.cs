@@ -55,7 +55,7 @@ public unsafe ref struct CandidateEnumerator
             return false;
         if (_bucketsLeft > 0)
         {
-            if (--_bucketsLeft > 0 && Bucket.WasPassed(_bucket))
+            if (--_bucketsLeft > 0 && Bucket.HasSpills(_bucket))
             {
                 _bucket = _bucket == _last ? _first : _bucket + Bucket.Words;
                 return true;

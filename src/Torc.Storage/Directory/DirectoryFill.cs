@@ -26,10 +26,10 @@ internal unsafe struct DirectoryFill(DirectoryLines lines)
         return branch;
     }
 
-    private static bool IsOneRegion(ReadOnlySpan<DirectoryEntry> sorted) => sorted.Length <= RegionEntriesMax || !CanBeParted(sorted);
+    private static bool IsOneRegion(ReadOnlySpan<DirectoryEntry> sorted) => sorted.Length <= RegionEntriesMax || !CanSplit(sorted);
 
     /// <summary>Whether splits can separate the hashes. If not, they share a region with overflow buckets.</summary>
-    private static bool CanBeParted(ReadOnlySpan<DirectoryEntry> sorted) => (sorted[0].Hash ^ sorted[^1].Hash) >> (64 - RegionReshape.DepthMax) != 0;
+    private static bool CanSplit(ReadOnlySpan<DirectoryEntry> sorted) => (sorted[0].Hash ^ sorted[^1].Hash) >> (64 - RegionReshape.DepthMax) != 0;
 
     // The recursion depth is bounded by the fanout bits within one branch, and by DepthMax overall.
     private readonly void FillLinks(ReadOnlySpan<DirectoryEntry> sorted, int depth, Span<ulong> links)

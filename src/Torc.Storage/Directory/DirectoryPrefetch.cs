@@ -18,7 +18,7 @@ internal unsafe struct DirectoryPrefetch
     public ulong Hash { get; private set; }
 
     /// <summary>Whether the lookup has more steps.</summary>
-    public readonly bool IsUnderWay => _link != null || _walk.IsActive;
+    public readonly bool IsActive => _link != null || _walk.IsActive;
 
     /// <param name="link">The root branch's link for this hash.</param>
     /// <param name="hash">The key's hash.</param>

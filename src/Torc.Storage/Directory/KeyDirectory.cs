@@ -44,21 +44,21 @@ public sealed unsafe class KeyDirectory : IDisposable
 
     private readonly IHashSource _hashes;
     private readonly DirectoryLines _lines;
-    private readonly PrefetchedEntries _arrived;
+    private readonly PrefetchedEntries _prefetched;
     private ulong _root; // a Link
 
     public KeyDirectory(BucketArena buckets, IHashSource hashes)
     {
         _lines = new DirectoryLines(buckets);
-        _arrived = buckets.Arrived;
+        _prefetched = buckets.Prefetched;
         _hashes = hashes;
-        Number = buckets.NextDirectory();
+        Id = buckets.NextDirectoryId();
     }
 
     public long Count { get; private set; }
 
     /// <summary>The directory's ID, which is unique within its arena.</summary>
-    internal int Number { get; }
+    internal int Id { get; }
 
     /// <summary>Native memory of this directory's own buckets and branches.</summary>
     public long MemoryBytes => _lines.Bytes;
@@ -79,15 +79,15 @@ public sealed unsafe class KeyDirectory : IDisposable
     /// <summary>
     /// Starts a stepwise prefetch of a hash's bucket, which <see cref="DirectoryPrefetch.Advance"/> continues.
     /// </summary>
-    internal void Approach(ulong hash, ref DirectoryPrefetch way)
+    internal void BeginPrefetch(ulong hash, ref DirectoryPrefetch prefetch)
     {
         var root = new Link(_root);
         if (root.IsBranch)
-            way.Begin(LinksOf(root) + root.IndexOf(hash), hash);
+            prefetch.Begin(LinksOf(root) + root.IndexOf(hash), hash);
         else if (root.Buckets > 0)
-            way.Begin(_lines.Pointer(root.Line), root, hash);
+            prefetch.Begin(_lines.Pointer(root.Line), root, hash);
         else
-            way.End();
+            prefetch.End();
     }
 
     /// <summary>
@@ -96,10 +96,10 @@ public sealed unsafe class KeyDirectory : IDisposable
     /// searched.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public bool TryGuess(ulong hash, out long address, out bool isAbsent)
+    public bool TryFindFirst(ulong hash, out long address, out bool isAbsent)
     {
         isAbsent = false;
-        ulong* entry = _arrived.Find(this, hash);
+        ulong* entry = _prefetched.Find(this, hash);
         if (entry == null && !TryWalk(hash, out entry, out isAbsent))
         {
             address = -1;
@@ -113,12 +113,12 @@ public sealed unsafe class KeyDirectory : IDisposable
     public void Insert(ulong hash, long address)
     {
         Check.That((ulong)address < (ulong)AddressesMax);
-        LinkRun place = Descend(hash, out LinkRun parent);
-        while (TryMakeRoom(hash, place, parent))
-            place = Descend(hash, out parent);
-        var region = new Region(_lines, place.Link);
+        LinkRun slot = Descend(hash, out LinkRun parent);
+        while (TryMakeRoom(hash, slot, parent))
+            slot = Descend(hash, out parent);
+        var region = new Region(_lines, slot.Link);
         region.Add(region.TagOf(hash), address);
-        place.SetCount(region.Link);
+        slot.SetCount(region.Link);
         Count++;
     }
 
@@ -136,7 +136,7 @@ public sealed unsafe class KeyDirectory : IDisposable
     public bool Replace(ulong hash, long oldAddress, long newAddress)
     {
         Check.That((ulong)newAddress < (ulong)AddressesMax);
-        ulong* entry = _arrived.Find(this, hash);
+        ulong* entry = _prefetched.Find(this, hash);
         if (entry != null && Bucket.AddressOf(*entry) == oldAddress)
         {
             *entry = Bucket.EntryOf(Bucket.TagOf(*entry), newAddress);
@@ -149,24 +149,24 @@ public sealed unsafe class KeyDirectory : IDisposable
     /// <summary>Removes an entry. Returns false if the entry does not exist.</summary>
     public bool Remove(ulong hash, long address)
     {
-        LinkRun place = Descend(hash, out _);
-        var region = new Region(_lines, place.Link);
+        LinkRun slot = Descend(hash, out _);
+        var region = new Region(_lines, slot.Link);
         if (!region.Remove(region.TagOf(hash), address))
             return false;
         _lines.Arena.NoteRemoval();
         Count--;
         if (Count == 0)
         {
-            place.SetCount(region.Link);
+            slot.SetCount(region.Link);
             Clear();
         }
         else
         {
             bool shrink = region.Link.Count < RegionSizes.ShrinkBelow(region.Link.Buckets);
             if (shrink)
-                place.SetAll(RegionReshape.Resize(_lines, region.Link, more: 0));
+                slot.SetAll(RegionReshape.Resize(_lines, region.Link, more: 0));
             else
-                place.SetCount(region.Link);
+                slot.SetCount(region.Link);
         }
         return true;
     }
@@ -263,31 +263,31 @@ public sealed unsafe class KeyDirectory : IDisposable
     private LinkRun Descend(ulong hash, out LinkRun parent)
     {
         parent = default;
-        var place = new LinkRun(ref _root, 1);
-        while (place.Link.IsBranch)
+        var slot = new LinkRun(ref _root, 1);
+        while (slot.Link.IsBranch)
         {
-            Link branch = place.Link;
+            Link branch = slot.Link;
             ulong* links = LinksOf(branch);
             int index = branch.IndexOf(hash);
             int run = branch.RunOf(new Link(links[index]));
-            parent = place;
-            place = new LinkRun(ref links[index & -run], run);
+            parent = slot;
+            slot = new LinkRun(ref links[index & -run], run);
         }
-        return place;
+        return slot;
     }
 
     /// <summary>
     /// Grows or splits the region if necessary. Returns true if it did, so the caller must descend again.
     /// </summary>
-    private bool TryMakeRoom(ulong hash, LinkRun place, LinkRun parent)
+    private bool TryMakeRoom(ulong hash, LinkRun slot, LinkRun parent)
     {
-        Link link = place.Link;
+        Link link = slot.Link;
         int growAt = RegionSizes.GrowAt(link.Buckets);
         if (link.Count < growAt)
             return false;
         if (link.Buckets < Region.BucketsMax)
         {
-            place.SetAll(RegionReshape.Resize(_lines, link, more: 1));
+            slot.SetAll(RegionReshape.Resize(_lines, link, more: 1));
             return true;
         }
 
@@ -297,14 +297,14 @@ public sealed unsafe class KeyDirectory : IDisposable
             return false;
         if (!RegionReshape.TrySplit(_lines, _hashes, link, out Link left, out Link right))
             return false;
-        if (place.Length == 1)
-            place = Widen(hash, place, parent);
-        place.SetHalves(left, right);
+        if (slot.Length == 1)
+            slot = Widen(hash, slot, parent);
+        slot.SetHalves(left, right);
         return true;
     }
 
     /// <summary>Prepares to split a region that has a single link, by doubling its parent or adding a branch.</summary>
-    private LinkRun Widen(ulong hash, LinkRun place, LinkRun parent)
+    private LinkRun Widen(ulong hash, LinkRun slot, LinkRun parent)
     {
         if (parent.Length > 0 && parent.Link.FanoutBits < FanoutBitsMax && IsDense(parent.Link))
         {
@@ -312,10 +312,10 @@ public sealed unsafe class KeyDirectory : IDisposable
         }
         else
         {
-            Link region = place.Link;
+            Link region = slot.Link;
             var branch = Link.Branch(_lines.RentCleared(1), FanoutBitsMin, region.Depth);
             new Span<ulong>(LinksOf(branch), 1 << FanoutBitsMin).Fill(region.Word);
-            place.SetAll(branch);
+            slot.SetAll(branch);
         }
         return Descend(hash, out _);
     }

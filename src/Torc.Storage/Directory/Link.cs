@@ -22,7 +22,7 @@ internal readonly record struct Link(ulong Word)
 
     public int Depth => (int)(Word >> 37) & 0x7F;
 
-    public int Spent => (int)(Word >> 44) & 0x1F;
+    public int SpentBits => (int)(Word >> 44) & 0x1F;
 
     public int Count => (int)(Word >> 49) & 0x7F;
 
@@ -31,7 +31,7 @@ internal readonly record struct Link(ulong Word)
     public bool IsBranch => Word >> 56 != 0;
 
     /// <summary>The first hash bit that the region's tags hold.</summary>
-    public int TagStart => Depth - Spent;
+    public int TagStart => Depth - SpentBits;
 
     public static Link Region(uint line, int buckets, int depth, int spent, int count)
     {

@@ -17,14 +17,14 @@ internal readonly ref struct LinkRun(ref ulong first, int length)
 
     public void SetCount(Link link) => _first = link.Word;
 
-    public void SetAll(Link link) => Part(0, Length).Fill(link.Word);
+    public void SetAll(Link link) => Slice(0, Length).Fill(link.Word);
 
     public void SetHalves(Link left, Link right)
     {
-        Part(0, Length / 2).Fill(left.Word);
-        Part(Length / 2, Length / 2).Fill(right.Word);
+        Slice(0, Length / 2).Fill(left.Word);
+        Slice(Length / 2, Length / 2).Fill(right.Word);
     }
 
-    private Span<ulong> Part(int from, int length) =>
+    private Span<ulong> Slice(int from, int length) =>
         MemoryMarshal.CreateSpan(ref Unsafe.Add(ref _first, from), length);
 }

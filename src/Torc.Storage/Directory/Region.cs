@@ -37,11 +37,11 @@ internal unsafe ref struct Region
     public Link Link { get; private set; }
 
     /// <summary>Allocates an empty region for <paramref name="entries"/> entries, up to the maximum size.</summary>
-    public static Region Rent(DirectoryLines lines, int entries, int depth, int spent)
+    public static Region Rent(DirectoryLines lines, int entries, int depth, int spentBits)
     {
         int buckets = RegionSizes.For(entries);
         uint line = buckets == 0 ? 0 : lines.RentCleared(buckets);
-        return new Region(lines, Link.Region(line, buckets, depth, spent, count: 0));
+        return new Region(lines, Link.Region(line, buckets, depth, spentBits, count: 0));
     }
 
     /// <summary>Frees the buckets, including overflow buckets.</summary>
@@ -59,7 +59,7 @@ internal unsafe ref struct Region
         }
         if (Link.Buckets > 0)
             _lines.Return(Link.Line, Link.Buckets);
-        Link = Link.Region(0, 0, Link.Depth, Link.Spent, 0);
+        Link = Link.Region(0, 0, Link.Depth, Link.SpentBits, 0);
     }
 
     public readonly uint TagOf(ulong hash) => TagOf(hash, Link);
@@ -73,7 +73,7 @@ internal unsafe ref struct Region
 
     public static int HomeOf(uint tag, Link link)
     {
-        uint fraction = (tag << link.Spent) & ((1u << Bucket.TagBits) - 1);
+        uint fraction = (tag << link.SpentBits) & ((1u << Bucket.TagBits) - 1);
         return (int)(fraction * (uint)link.Buckets >> Bucket.TagBits);
     }
 
@@ -107,10 +107,10 @@ internal unsafe ref struct Region
 
     public readonly bool Replace(uint tag, long oldAddress, long newAddress)
     {
-        ulong* place = Find(Bucket.EntryOf(tag, oldAddress));
-        if (place == null)
+        ulong* slot = Find(Bucket.EntryOf(tag, oldAddress));
+        if (slot == null)
             return false;
-        *place = Bucket.EntryOf(tag, newAddress);
+        *slot = Bucket.EntryOf(tag, newAddress);
         return true;
     }
 
@@ -122,7 +122,7 @@ internal unsafe ref struct Region
             return false;
         ulong entry = Bucket.EntryOf(tag, address);
         int home = HomeOf(tag), index = home;
-        for (int passed = 0; passed < Link.Buckets; passed++)
+        for (int probed = 0; probed < Link.Buckets; probed++)
         {
             uint match = Bucket.MatchEntry(At(index), entry);
             if (match != 0)
@@ -133,7 +133,7 @@ internal unsafe ref struct Region
                 Link = Link.WithCount(Link.Count - 1);
                 return true;
             }
-            if (!Bucket.WasPassed(At(index)))
+            if (!Bucket.HasSpills(At(index)))
                 break;
             index = Next(index);
         }
@@ -147,7 +147,7 @@ internal unsafe ref struct Region
         for (int index = 0; index < Link.Buckets; index++)
         {
             for (uint line = Bucket.Overflow(At(index)); line != 0; line = Bucket.Overflow(_lines.Pointer(line)))
-                count += BitOperations.PopCount(Bucket.Taken(_lines.Pointer(line)));
+                count += BitOperations.PopCount(Bucket.Occupied(_lines.Pointer(line)));
         }
         return count;
     }
@@ -162,12 +162,12 @@ internal unsafe ref struct Region
         if (Link.Buckets == 0)
             return null;
         int home = HomeOf(Bucket.TagOf(entry)), index = home;
-        for (int passed = 0; passed < Link.Buckets; passed++)
+        for (int probed = 0; probed < Link.Buckets; probed++)
         {
             uint match = Bucket.MatchEntry(At(index), entry);
             if (match != 0)
                 return At(index) + BitOperations.TrailingZeroCount(match);
-            if (!Bucket.WasPassed(At(index)))
+            if (!Bucket.HasSpills(At(index)))
                 break;
             index = Next(index);
         }
@@ -203,7 +203,7 @@ internal unsafe ref struct Region
             if (match != 0)
             {
                 Bucket.RemoveAt(bucket, BitOperations.TrailingZeroCount(match));
-                if (Bucket.Taken(bucket) == 0)
+                if (Bucket.Occupied(bucket) == 0)
                 {
                     Bucket.SetOverflow(previous, Bucket.Overflow(bucket));
                     _lines.Return(line, 1);

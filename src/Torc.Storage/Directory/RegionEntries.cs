@@ -35,7 +35,7 @@ internal unsafe ref struct RegionEntries
                 _bucket = _region.At(_index);
             else
                 return false;
-            _left = Bucket.Taken(_bucket);
+            _left = Bucket.Occupied(_bucket);
         }
         Current = _bucket[BitOperations.TrailingZeroCount(_left)];
         _left &= _left - 1;

@@ -20,12 +20,12 @@ internal static class RegionReshape
     /// A split tries to refresh the tags once this many bits are spent. The remaining 14 bits give about one false
     /// match per 1,500 lookups.
     /// </summary>
-    private const int SpentGoal = 10;
+    private const int RefreshAtSpentBits = 10;
 
     /// <summary>
     /// A split must refresh the tags at this many spent bits, as the last four are needed to pick a bucket.
     /// </summary>
-    private const int SpentMax = 20;
+    private const int SpentBitsMax = 20;
 
     /// <summary>
     /// Rebuilds a region with room for <paramref name="more"/> additional entries. Invalidates the old link.
@@ -33,7 +33,7 @@ internal static class RegionReshape
     public static Link Resize(DirectoryLines lines, Link old, int more)
     {
         var from = new Region(lines, old);
-        Region to = Region.Rent(lines, old.Count + from.CountOverflow() + more, old.Depth, old.Spent);
+        Region to = Region.Rent(lines, old.Count + from.CountOverflow() + more, old.Depth, old.SpentBits);
         foreach (ulong entry in from.Entries())
             to.Add(Bucket.TagOf(entry), Bucket.AddressOf(entry));
         from.Return();
@@ -51,8 +51,8 @@ internal static class RegionReshape
             return false;
         var from = new Region(lines, old);
         bool tagsDiffer = TagsDiffer(from, out int leftCount, out int rightCount);
-        bool refresh = (!tagsDiffer || old.Spent >= SpentGoal) && HashesDiffer(from, hashes);
-        if (!refresh && (!tagsDiffer || old.Spent == SpentMax))
+        bool refresh = (!tagsDiffer || old.SpentBits >= RefreshAtSpentBits) && HashesDiffer(from, hashes);
+        if (!refresh && (!tagsDiffer || old.SpentBits == SpentBitsMax))
             return false;
 
         int tagStart = refresh ? Math.Min(old.Depth, TagStartMax) : old.TagStart;
@@ -76,7 +76,7 @@ internal static class RegionReshape
         return true;
     }
 
-    private static bool IsHigh(uint tag, Link link) => (tag >> (Bucket.TagBits - 1 - link.Spent) & 1) != 0;
+    private static bool IsHigh(uint tag, Link link) => (tag >> (Bucket.TagBits - 1 - link.SpentBits) & 1) != 0;
 
     /// <summary>
     /// Counts the entries on each side of the split, and returns whether this or a later split can separate them using
@@ -84,20 +84,20 @@ internal static class RegionReshape
     /// </summary>
     private static bool TagsDiffer(in Region region, out int leftCount, out int rightCount)
     {
-        uint all = 0, any = 0;
+        uint firstTag = 0, differingBits = 0;
         leftCount = rightCount = 0;
         foreach (ulong entry in region.Entries())
         {
             uint tag = Bucket.TagOf(entry);
             if (leftCount + rightCount == 0)
-                all = tag;
-            any |= tag ^ all;
+                firstTag = tag;
+            differingBits |= tag ^ firstTag;
             if (IsHigh(tag, region.Link))
                 rightCount++;
             else
                 leftCount++;
         }
-        return any >> (Bucket.TagBits - SpentMax) != 0;
+        return differingBits >> (Bucket.TagBits - SpentBitsMax) != 0;
     }
 
     /// <summary>
@@ -105,7 +105,7 @@ internal static class RegionReshape
     /// </summary>
     private static bool HashesDiffer(in Region region, IHashSource hashes)
     {
-        ulong first = 0, any = 0;
+        ulong first = 0, differingBits = 0;
         bool isFirst = true;
         foreach (ulong entry in region.Entries())
         {
@@ -114,9 +114,9 @@ internal static class RegionReshape
             if (isFirst)
                 first = hash;
             isFirst = false;
-            any |= hash ^ first;
+            differingBits |= hash ^ first;
         }
-        return any >> (64 - DepthMax) != 0;
+        return differingBits >> (64 - DepthMax) != 0;
     }
 
     private static uint FreshTag(IHashSource hashes, ulong entry, int oldStart, int newStart)

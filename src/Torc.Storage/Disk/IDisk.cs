@@ -100,7 +100,7 @@ public interface IDiskFile : IDisposable
     /// Fills the entire span from the page cache. Returns false if the data is not fully cached or the OS does not
     /// support such reads. A miss may start readahead, which can block if the disk's queue is full.
     /// </summary>
-    bool TryReadAtOnce(long offset, Span<byte> into) => false;
+    bool TryReadCached(long offset, Span<byte> into) => false;
 
     /// <summary>Makes all writes to this file durable.</summary>
     void Sync();

@@ -17,18 +17,18 @@ internal static class EditCodec
     /// </summary>
     /// <param name="before">The old row.</param>
     /// <param name="after">The new row.</param>
-    /// <param name="beforeEnd">The log offset of the end of the record that produced the old row.</param>
+    /// <param name="baseEnd">The log offset of the end of the record that produced the old row.</param>
     /// <param name="bytesMax">The maximum size of the edit.</param>
     /// <param name="to">The output buffer, which is cleared first.</param>
-    public static bool TryWrite(ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, long beforeEnd, int bytesMax, ByteWriter to)
+    public static bool TryWrite(ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, long baseEnd, int bytesMax, ByteWriter to)
     {
         to.Clear();
-        to.WriteInt64(beforeEnd);
+        to.WriteInt64(baseEnd);
         return Difference.TryWrite(before, after, bytesMax - HeaderBytes, to);
     }
 
     /// <summary>Returns the log offset of the end of the edit's base record.</summary>
-    public static long BeforeEnd(ReadOnlySpan<byte> edit) => BinaryPrimitives.ReadInt64LittleEndian(edit);
+    public static long BaseEnd(ReadOnlySpan<byte> edit) => BinaryPrimitives.ReadInt64LittleEndian(edit);
 
     /// <summary>Applies an edit to the old row. Returns false if the edit does not fit that row.</summary>
     public static bool TryApply(ReadOnlySpan<byte> before, ReadOnlySpan<byte> edit, ByteWriter after) =>

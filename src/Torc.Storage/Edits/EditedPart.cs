@@ -16,30 +16,30 @@ namespace Torc.Storage.Edits;
 ///   +-------------------+---------------+------+------------+------+
 /// </code>
 /// </summary>
-internal sealed unsafe class EditedPart : IDisposable
+internal sealed unsafe class EditedRowBuffer : IDisposable
 {
-    public const int PlaceHeaderBytes = 16;
-    private const int RoomOneIn = 8;
+    public const int SlotHeaderBytes = 16;
+    private const int HeadroomDivisor = 8;
 
     private readonly SegmentTable _segments;
     private readonly NativeBuffer _memory;
 
     /// <param name="segments">The table in which the buffer registers as a pseudo-segment, to get addresses.</param>
     /// <param name="bytes">The size of the buffer, at most that of a segment.</param>
-    /// <param name="from">See <see cref="From"/>.</param>
-    public EditedPart(SegmentTable segments, int bytes, long from)
+    /// <param name="oldestSequence">See <see cref="OldestSequence"/>.</param>
+    public EditedRowBuffer(SegmentTable segments, int bytes, long oldestSequence)
     {
         _segments = segments;
         _memory = new NativeBuffer(bytes);
-        From = from;
-        Segment = segments.AddLoose(_memory.Pointer);
+        OldestSequence = oldestSequence;
+        Segment = segments.AddOffLog(_memory.Pointer);
         Segment.End = 0;
     }
 
     public Segment Segment { get; }
 
     /// <summary>The sequence number of the oldest segment with a base record that these edits depend on.</summary>
-    public long From { get; }
+    public long OldestSequence { get; }
 
     /// <summary>The offset of the next slot whose row is to be rewritten to the log in full.</summary>
     public int Position { get; set; }
@@ -53,41 +53,41 @@ internal sealed unsafe class EditedPart : IDisposable
     /// <summary>
     /// Reuses a record's slot if it fits, or allocates a new slot. Returns false if the buffer is full.
     /// </summary>
-    /// <param name="old">The record's current offset in this buffer, or 0 if it has none.</param>
+    /// <param name="oldOffset">The record's current offset in this buffer, or 0 if it has none.</param>
     /// <param name="size">The size of the new record.</param>
     /// <param name="offset">The offset at which the caller must write the record.</param>
-    public bool TryPlace(int old, int size, out int offset)
+    public bool TryAllocate(int oldOffset, int size, out int offset)
     {
-        offset = old;
-        if (old > 0 && size <= RoomAt(old))
+        offset = oldOffset;
+        if (oldOffset > 0 && size <= CapacityAt(oldOffset))
             return true;
-        int room = (size + (size / RoomOneIn) + RecordCodec.AlignmentBytes - 1) & -RecordCodec.AlignmentBytes;
-        if (PlaceHeaderBytes + (long)room > _memory.Length - Segment.End)
+        int capacity = (size + (size / HeadroomDivisor) + RecordCodec.AlignmentBytes - 1) & -RecordCodec.AlignmentBytes;
+        if (SlotHeaderBytes + (long)capacity > _memory.Length - Segment.End)
             return false;
-        offset = Segment.End + PlaceHeaderBytes;
-        BinaryPrimitives.WriteInt32LittleEndian(_memory.Span[(Segment.End + 8)..], room);
-        Segment.End = Segment.WrittenEnd = offset + room;
+        offset = Segment.End + SlotHeaderBytes;
+        BinaryPrimitives.WriteInt32LittleEndian(_memory.Span[(Segment.End + 8)..], capacity);
+        Segment.End = Segment.WrittenEnd = offset + capacity;
         return true;
     }
 
     /// <summary>Writes a record into its slot.</summary>
-    /// <param name="offset">The offset from <see cref="TryPlace"/>.</param>
+    /// <param name="offset">The offset from <see cref="TryAllocate"/>.</param>
     /// <param name="header">The record's header.</param>
     /// <param name="key">The record's key.</param>
     /// <param name="row">The full row.</param>
     /// <param name="logEnd">The log offset of the end of the edit that produced this row.</param>
     public void Write(int offset, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, long logEnd)
     {
-        BinaryPrimitives.WriteInt64LittleEndian(_memory.Span[(offset - PlaceHeaderBytes)..], logEnd);
+        BinaryPrimitives.WriteInt64LittleEndian(_memory.Span[(offset - SlotHeaderBytes)..], logEnd);
         RecordCodec.Write(_memory.Span.Slice(offset, header.Size), header, key, row);
     }
 
     /// <summary>Returns the capacity in bytes of the slot whose record starts at an offset.</summary>
-    public int RoomAt(int offset) => BinaryPrimitives.ReadInt32LittleEndian(_memory.Span[(offset - PlaceHeaderBytes + 8)..]);
+    public int CapacityAt(int offset) => BinaryPrimitives.ReadInt32LittleEndian(_memory.Span[(offset - SlotHeaderBytes + 8)..]);
 
     public void Dispose()
     {
-        _segments.RemoveLoose(Segment);
+        _segments.RemoveOffLog(Segment);
         _memory.Dispose();
     }
 }

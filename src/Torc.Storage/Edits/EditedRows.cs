@@ -9,7 +9,7 @@ namespace Torc.Storage.Edits;
 /// <summary>
 /// Lets an update of a long row log only the difference, as an edit record. Only recovery reads edits: the full row is
 /// kept in a memory buffer here, and the key directory points to it. A segment cannot be compacted while it has a
-/// needed edit or the put record that an edit is based on. To release such segments, <see cref="RowSettler"/> rewrites
+/// needed edit or the put record that an edit is based on. To release such segments, <see cref="EditedRowFlusher"/> rewrites
 /// the rows in full when the buffer is full or the log has advanced by a few segments.
 /// </summary>
 /// <remarks>
@@ -19,7 +19,7 @@ namespace Torc.Storage.Edits;
 internal sealed class EditedRows(StorageOptions options, SegmentTable segments, LargeRows large) : IDisposable
 {
     /// <summary>An edit is used only if it is at most 1/4 of the size of the row.</summary>
-    private const int EditOneIn = 4;
+    private const int EditSizeDivisor = 4;
 
     /// <summary>
     /// The maximum number of segments that edits retain. It can double while rows are being rewritten.
@@ -27,29 +27,29 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
     private const int SegmentsMax = 4;
 
     private readonly ByteWriter _edit = new();
-    private EditedPart? _current;
+    private EditedRowBuffer? _current;
 
     /// <summary>The rows that are too large to copy on each update.</summary>
     public LargeRows Large => large;
 
     /// <summary>The buffers that accept no more edits, oldest first.</summary>
-    public List<EditedPart> Former { get; } = [];
+    public List<EditedRowBuffer> Retired { get; } = [];
 
     /// <summary>The number of edits written since the store was opened.</summary>
     public long Total { get; private set; }
 
-    public long LiveBytes => (_current?.Segment.LiveBytes ?? 0) + Former.Sum(static part => part.Segment.LiveBytes);
+    public long LiveBytes => (_current?.Segment.LiveBytes ?? 0) + Retired.Sum(static buffer => buffer.Segment.LiveBytes);
 
-    private int PartBytes => (int)Math.Min(options.EditedBytesMax, options.SegmentBytes);
+    private int BufferBytes => (int)Math.Min(options.EditedBytesMax, options.SegmentBytes);
 
     /// <summary>Whether recovery needs the segment to rebuild an edited row.</summary>
     public bool Needs(Segment segment)
     {
-        if (segment.Sequence >= _current?.From)
+        if (segment.Sequence >= _current?.OldestSequence)
             return true;
-        foreach (EditedPart part in Former)
+        foreach (EditedRowBuffer buffer in Retired)
         {
-            if (segment.Sequence >= part.From)
+            if (segment.Sequence >= buffer.OldestSequence)
                 return true;
         }
         return large.Needs(segment);
@@ -60,7 +60,7 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
     /// may be the pseudo-segment of a buffer.
     /// </summary>
     public long NeededBy(Segment segment) =>
-        !segment.IsLoose ? segment.Sequence : segment == _current?.Segment ? _current.From : Former.Find(part => part.Segment == segment)!.From;
+        !segment.IsOffLog ? segment.Sequence : segment == _current?.Segment ? _current.OldestSequence : Retired.Find(buffer => buffer.Segment == segment)!.OldestSequence;
 
     /// <summary>Stores a row by logging an edit. Returns false if the caller must write the full row instead.</summary>
     /// <param name="log">The log to append the edit to.</param>
@@ -68,66 +68,66 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
     /// <param name="header">The header that a put record of the new row would have.</param>
     /// <param name="key">The record's key.</param>
     /// <param name="row">The new row.</param>
-    /// <param name="use">The priority of the append.</param>
+    /// <param name="priority">The priority of the append.</param>
     /// <param name="outcome"><see cref="PutOutcome.Done"/>, or the reason why the log refused the edit.</param>
     /// <param name="address">The new address of the row.</param>
     public bool TryPut(
-        LogTail log, in RecordPlace old, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row,
-        AppendUse use, out PutOutcome outcome, out long address)
+        LogTail log, in RecordLocation old, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row,
+        AppendPriority priority, out PutOutcome outcome, out long address)
     {
         outcome = PutOutcome.Done;
         address = old.Address;
         if (row.Length < options.EditedRowBytesMin || old.Segment is not { IsResident: true, Large: null } segment
-            || log.Active is not { TakesEdits: true } || !IsRecent(segment, log.Active))
+            || log.Active is not { SupportsEdits: true } || !IsRecent(segment, log.Active))
             return false;
-        if (options.LargeRows?.IsStub(row) == true || !segment.Holds(segments.OffsetOf(old.Address)))
+        if (options.LargeRows?.IsManifest(row) == true || !segment.HasInMemory(segments.OffsetOf(old.Address)))
             return false; // recovery would apply an edit of a chunk manifest to the chunked value
         int offset = segments.OffsetOf(old.Address);
         ReadOnlySpan<byte> before = RecordCodec.Row(segment.Bytes(offset, old.Size));
-        if (!EditCodec.TryWrite(before, row, segment.LogEndOf(offset, old.Size), row.Length / EditOneIn, _edit))
+        if (!EditCodec.TryWrite(before, row, segment.LogEndOf(offset, old.Size), row.Length / EditSizeDivisor, _edit))
             return false;
-        outcome = log.Reserve((int)RecordCodec.SizeOf(key.Length, _edit.Length), use);
+        outcome = log.Reserve((int)RecordCodec.SizeOf(key.Length, _edit.Length), priority);
         if (outcome != PutOutcome.Done)
             return true;
-        if (!log.Active.TakesEdits)
+        if (!log.Active.SupportsEdits)
             return false; // the segment was created before edits were enabled
         // Use the base record's segment, because Reserve may have just started a new active segment.
-        EditedPart part = _current ??= new EditedPart(segments, PartBytes, segment.Sequence);
-        if (!part.TryPlace(segment == part.Segment ? offset : 0, header.Size, out int place))
+        EditedRowBuffer buffer = _current ??= new EditedRowBuffer(segments, BufferBytes, segment.Sequence);
+        if (!buffer.TryAllocate(segment == buffer.Segment ? offset : 0, header.Size, out int slot))
         {
             Retire();
             return false;
         }
         log.Append(header with { Kind = RecordKind.Edit, RowLength = _edit.Length }, key, _edit.Written);
-        part.Write(place, header, key, row, log.AppendedOffset);
-        address = segments.AddressOf(part.Segment, place);
+        buffer.Write(slot, header, key, row, log.AppendedOffset);
+        address = segments.AddressOf(buffer.Segment, slot);
         Total++;
         return true;
     }
 
     /// <summary>Stores a row that recovery has rebuilt from edits, and returns its address.</summary>
-    /// <param name="from">The sequence number of the oldest segment that the edits need.</param>
+    /// <param name="oldestSequence">The sequence number of the oldest segment that the edits need.</param>
     /// <param name="header">The header of a put record for the rebuilt row.</param>
     /// <param name="key">The record's key.</param>
     /// <param name="row">The rebuilt row.</param>
     /// <param name="logEnd">The log offset after the last edit.</param>
-    public long Restore(long from, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, long logEnd)
+    public long Restore(long oldestSequence, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, long logEnd)
     {
-        if (Former.Count == 0 || !Former[^1].TryPlace(0, header.Size, out int offset))
+        if (Retired.Count == 0 || !Retired[^1].TryAllocate(0, header.Size, out int offset))
         {
-            Former.Add(new EditedPart(segments, Math.Max(PartBytes, EditedPart.PlaceHeaderBytes + (header.Size * 2)), from));
-            Check.That(Former[^1].TryPlace(0, header.Size, out offset));
+            Retired.Add(new EditedRowBuffer(segments, Math.Max(BufferBytes, EditedRowBuffer.SlotHeaderBytes + (header.Size * 2)), oldestSequence));
+            Check.That(Retired[^1].TryAllocate(0, header.Size, out offset));
         }
-        Former[^1].Write(offset, header, key, row, logEnd);
-        return segments.AddressOf(Former[^1].Segment, offset);
+        Retired[^1].Write(offset, header, key, row, logEnd);
+        return segments.AddressOf(Retired[^1].Segment, offset);
     }
 
     /// <summary>Closes the current buffer to edits, so that its rows are rewritten and its segments released.</summary>
     public void Retire()
     {
-        if (_current == null || Former.Count > 0)
+        if (_current == null || Retired.Count > 0)
             return;
-        Former.Add(_current);
+        Retired.Add(_current);
         _current = null;
     }
 
@@ -135,9 +135,9 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
     {
         _current?.Dispose();
         _current = null;
-        foreach (EditedPart part in Former)
-            part.Dispose();
-        Former.Clear();
+        foreach (EditedRowBuffer buffer in Retired)
+            buffer.Dispose();
+        Retired.Clear();
         large.Dispose();
         _edit.Dispose();
     }
@@ -145,10 +145,10 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
     /// <summary>Whether the segment is recent enough for its records to be the base of an edit.</summary>
     private bool IsRecent(Segment segment, Segment active)
     {
-        if (_current != null && active.Sequence - _current.From >= SegmentsMax)
+        if (_current != null && active.Sequence - _current.OldestSequence >= SegmentsMax)
             Retire();
         if (_current == null)
-            return segment == active && Former.Count == 0 && segments.HasFreeSlot;
-        return segment == _current.Segment || (!segment.IsLoose && segment.Sequence >= _current.From);
+            return segment == active && Retired.Count == 0 && segments.HasFreeSlot;
+        return segment == _current.Segment || (!segment.IsOffLog && segment.Sequence >= _current.OldestSequence);
     }
 }

@@ -10,75 +10,75 @@ namespace Torc.Storage.Edits;
 /// Rewrites in full the rows whose latest log records are edits (diffs), in bounded steps, and frees their buffer once
 /// the new records are durable. The segments that the edits needed can then be compacted.
 /// </summary>
-internal sealed class RowSettler(StorageOptions options, EditedRows rows, SegmentSupply supply, RecordMover mover, LogTail log)
+internal sealed class EditedRowFlusher(StorageOptions options, EditedRows rows, SegmentSupply supply, RecordMover mover, LogTail log)
 {
-    private EditedPart? Oldest => rows.Former.Count == 0 ? null : rows.Former[0];
+    private EditedRowBuffer? Oldest => rows.Retired.Count == 0 ? null : rows.Retired[0];
 
     /// <summary>Whether a sync now would allow a buffer and its segments to be freed.</summary>
-    public bool WaitsForSync => Oldest is { RemovalBarrier: >= 0 } part && part.RemovalBarrier > log.DurableOffset && part.RemovalBarrier <= log.WrittenOffset;
+    public bool WaitsForSync => Oldest is { RemovalBarrier: >= 0 } buffer && buffer.RemovalBarrier > log.DurableOffset && buffer.RemovalBarrier <= log.WrittenOffset;
 
     /// <param name="isIdle">Whether writes have paused, which is a good time to rewrite all edited rows.</param>
     public MaintenanceTask? Next(bool isIdle)
     {
         if (isIdle || supply.IsDiskFull)
             rows.Retire();
-        if (Oldest is not { } part)
+        if (Oldest is not { } buffer)
             return null;
-        if (part.RemovalBarrier < 0)
-            return HasRoom(part) ? new SettleTask(this, part) : null;
-        return part.RemovalBarrier <= log.DurableOffset ? new ReleaseTask(this, part) : null;
+        if (buffer.RemovalBarrier < 0)
+            return HasRoom(buffer) ? new FlushTask(this, buffer) : null;
+        return buffer.RemovalBarrier <= log.DurableOffset ? new ReleaseTask(this, buffer) : null;
     }
 
-    private bool HasRoom(EditedPart part)
+    private bool HasRoom(EditedRowBuffer buffer)
     {
-        if (part.Position == part.Segment.End)
+        if (buffer.Position == buffer.Segment.End)
             return true;
-        SegmentTable.RecordAt(part.Segment, part.Position + EditedPart.PlaceHeaderBytes, out RecordHeader header);
-        return log.Reserve(header.Size, AppendUse.Compaction) == PutOutcome.Done;
+        SegmentTable.RecordAt(buffer.Segment, buffer.Position + EditedRowBuffer.SlotHeaderBytes, out RecordHeader header);
+        return log.Reserve(header.Size, AppendPriority.Compaction) == PutOutcome.Done;
     }
 
-    private void Settle(EditedPart part)
+    private void Flush(EditedRowBuffer buffer)
     {
-        for (int used = 0; part.Position < part.Segment.End && used < options.MaintenanceStepBytes;)
+        for (int used = 0; buffer.Position < buffer.Segment.End && used < options.MaintenanceStepBytes;)
         {
-            int offset = part.Position + EditedPart.PlaceHeaderBytes;
-            ReadOnlySpan<byte> record = SegmentTable.RecordAt(part.Segment, offset, out RecordHeader header);
-            if (mover.Move(part.Segment, offset, record, header, StableHash.Hash64(RecordCodec.Key(record)), AppendUse.Compaction) == MoveOutcome.NoRoom)
+            int offset = buffer.Position + EditedRowBuffer.SlotHeaderBytes;
+            ReadOnlySpan<byte> record = SegmentTable.RecordAt(buffer.Segment, offset, out RecordHeader header);
+            if (mover.Move(buffer.Segment, offset, record, header, StableHash.Hash64(RecordCodec.Key(record)), AppendPriority.Compaction) == MoveOutcome.NoRoom)
                 return;
             used += record.Length;
-            part.Position = offset + part.RoomAt(offset);
+            buffer.Position = offset + buffer.CapacityAt(offset);
         }
-        if (part.Position == part.Segment.End)
-            part.RemovalBarrier = log.AppendedOffset;
+        if (buffer.Position == buffer.Segment.End)
+            buffer.RemovalBarrier = log.AppendedOffset;
     }
 
-    private void Release(EditedPart part)
+    private void Release(EditedRowBuffer buffer)
     {
-        rows.Former.Remove(part);
-        part.Dispose();
+        rows.Retired.Remove(buffer);
+        buffer.Dispose();
     }
 
-    private sealed class SettleTask(RowSettler settler, EditedPart part) : MaintenanceTask
+    private sealed class FlushTask(EditedRowFlusher flusher, EditedRowBuffer buffer) : MaintenanceTask
     {
         public override void Run(IDisk disk)
         {
             // Rows are updated in place, so they can only be read under the lock, in End.
         }
 
-        internal override void End(Instant now) => settler.Settle(part);
+        internal override void End(Instant now) => flusher.Flush(buffer);
     }
 
     /// <summary>
     /// Frees a buffer. It is scheduled only after the key directories of dropped partitions have been drained, because
     /// they may still point into the buffer.
     /// </summary>
-    private sealed class ReleaseTask(RowSettler settler, EditedPart part) : MaintenanceTask
+    private sealed class ReleaseTask(EditedRowFlusher flusher, EditedRowBuffer buffer) : MaintenanceTask
     {
         public override void Run(IDisk disk)
         {
             // There is no I/O. End frees the memory.
         }
 
-        internal override void End(Instant now) => settler.Release(part);
+        internal override void End(Instant now) => flusher.Release(buffer);
     }
 }

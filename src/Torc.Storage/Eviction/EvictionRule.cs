@@ -18,15 +18,15 @@ public enum EvictionOrder
     Any,
 
     /// <summary>The keys that expire soonest.</summary>
-    Deadline,
+    Expiry,
 }
 
 /// <summary>Specifies which keys a store may evict.</summary>
 /// <param name="Order">The order in which keys are evicted.</param>
-/// <param name="NeedsDeadline">Whether only keys with an expiry time may be evicted.</param>
+/// <param name="RequiresExpiry">Whether only keys with an expiry time may be evicted.</param>
 /// <param name="Keyspaces">Only keyspaces with a number below this value are subject to eviction.</param>
-/// <param name="Spared">A bit mask of further keyspaces that are exempt from eviction.</param>
-public readonly record struct EvictionRule(EvictionOrder Order, bool NeedsDeadline, int Keyspaces, uint Spared = 0);
+/// <param name="ExemptKeyspaces">A bit mask of further keyspaces that are exempt from eviction.</param>
+public readonly record struct EvictionRule(EvictionOrder Order, bool RequiresExpiry, int Keyspaces, uint ExemptKeyspaces = 0);
 
 /// <summary>
 /// Eviction callbacks into the layer above the store, which can decode rows and notify other replicas.

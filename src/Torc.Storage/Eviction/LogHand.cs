@@ -11,14 +11,14 @@ namespace Torc.Storage.Eviction;
 /// appended at the tail. Records that are worth keeping are copied to the tail. The others are evicted or, in a store
 /// with files, left on disk only. Large rows are stored outside the log, and are swept at the same relative pace.
 /// <para>
-/// Invariant: in a store without files, no key directory points to a swept record (<see cref="Segment.Passed"/>).
+/// Invariant: in a store without files, no key directory points to a swept record (<see cref="Segment.SweptOffset"/>).
 /// </para>
 /// </summary>
 /// <remarks>
 /// Evicting random samples would leave holes in the log. Compaction would have to copy just as much to close them, and
 /// the memory would be wasted until then.
 /// </remarks>
-internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSupply supply, RecordMover mover, LargeRows large, RecordJudge judge)
+internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSupply supply, RecordMover mover, LargeRows large, EvictionDecider decider)
 {
     /// <summary>
     /// The limits of a group of records whose directory buckets are prefetched together. The last record may exceed the
@@ -34,7 +34,7 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
     private int _nextLarge;
 
     /// <summary>The number of bytes swept since the store was opened.</summary>
-    public long PassedTotal { get; private set; }
+    public long SweptTotal { get; private set; }
 
     public long CopiedTotal { get; private set; }
 
@@ -42,30 +42,30 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
     public int Step(IKeyOwner owner, bool onlyLargeRows)
     {
         Segment? segment = Oldest();
-        bool hasLarge = large.All.Count > 0 && judge.Rule.Order != EvictionOrder.Never;
+        bool hasLarge = large.All.Count > 0 && decider.Rule.Order != EvictionOrder.Never;
         if (hasLarge && (onlyLargeRows || segment == null || _largeLead <= 0))
-            return PassLarge(owner);
+            return SweepLarge(owner);
         if (onlyLargeRows || segment == null)
             return 0;
         long heldBytes = Math.Max(1, segments.HeldBytes - segments.LargeBytes);
-        int passed = PassGroup(owner, segment);
-        _largeLead = hasLarge ? _largeLead - (passed / (double)heldBytes) : 0;
-        PassedTotal += passed;
-        return passed;
+        int swept = SweepGroup(owner, segment);
+        _largeLead = hasLarge ? _largeLead - (swept / (double)heldBytes) : 0;
+        SweptTotal += swept;
+        return swept;
     }
 
     /// <summary>Returns the memory pages behind the hand to the OS.</summary>
     /// <param name="beingRead">The segment that a maintenance task is reading, whose pages must be kept.</param>
-    public void GiveBack(Segment? beingRead)
+    public void ReleasePages(Segment? beingRead)
     {
         if (_segment is not { IsResident: true } segment || segment == beingRead)
             return;
-        int from = segment.GivenBack;
-        if (segments.GiveBack(segment) > from)
-            segments.DiscardPart(segment.MemorySlot, from, segment.GivenBack);
+        int from = segment.ReleasedBytes;
+        if (segments.ReleaseSwept(segment) > from)
+            segments.DiscardPart(segment.MemorySlot, from, segment.ReleasedBytes);
     }
 
-    private static bool HasRecords(Segment segment) => segment.IsResident && segment.FirstHeld < segment.WrittenEnd;
+    private static bool HasRecords(Segment segment) => segment.IsResident && segment.FirstResidentOffset < segment.WrittenEnd;
 
     private Segment? Oldest()
     {
@@ -79,72 +79,72 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
         return null;
     }
 
-    private int PassLarge(IKeyOwner owner)
+    private int SweepLarge(IKeyOwner owner)
     {
         _nextLarge = _nextLarge < large.All.Count ? _nextLarge : 0;
         LargeRecord row = large.All[_nextLarge];
         long bytes = row.CountedBytes;
         _largeLead = Math.Min(1, _largeLead + (bytes / (double)Math.Max(1, large.Bytes)));
-        PassedTotal += bytes;
+        SweptTotal += bytes;
         // copied, because evicting the row frees its memory
         byte[] record = row.Bytes(out RecordHeader header).ToArray();
-        if (judge.Judge(owner, record, header, StableHash.Hash64(RecordCodec.Key(record)), bytes) != Verdict.Evicted)
+        if (decider.Decide(owner, record, header, StableHash.Hash64(RecordCodec.Key(record)), bytes) != EvictionDecision.Evicted)
             _nextLarge++;
         return LargeRowCostBytes;
     }
 
-    private int PassGroup(IKeyOwner owner, Segment segment)
+    private int SweepGroup(IKeyOwner owner, Segment segment)
     {
         Span<int> offsets = stackalloc int[GroupRecords + 1];
         Span<ulong> hashes = stackalloc ulong[GroupRecords];
-        int begin = segment.FirstHeld, at = begin, count = 0;
+        int begin = segment.FirstResidentOffset, at = begin, count = 0;
         while (count < GroupRecords && at < segment.WrittenEnd && at - begin < GroupBytes)
         {
-            int next = segment.Unread?.EndOfVoidAt(at) ?? at;
+            int next = segment.Unread?.EndOfHoleAt(at) ?? at;
             if (next == at)
             {
                 ReadOnlySpan<byte> record = SegmentTable.RecordAt(segment, at, out RecordHeader header);
-                next = at + (hasFiles ? header.Size : RecordCodec.PlaceBytes(record));
+                next = at + (hasFiles ? header.Size : RecordCodec.SlotBytes(record));
                 if (header.Kind == RecordKind.Put)
-                    (offsets[count], hashes[count++]) = (at, Approach(record, header));
+                    (offsets[count], hashes[count++]) = (at, HashAndPrefetch(record, header));
             }
             at = next;
         }
         for (int index = 0; index < count; index++)
         {
-            if (TryPass(owner, segment, offsets[index], hashes[index]))
+            if (TrySweep(owner, segment, offsets[index], hashes[index]))
                 continue;
             at = offsets[index];
             break;
         }
-        segments.Pass(segment, at);
+        segments.MarkSwept(segment, at);
         segment.PrefetchAhead(at, at - begin);
         return at - begin;
     }
 
-    private ulong Approach(ReadOnlySpan<byte> record, in RecordHeader header)
+    private ulong HashAndPrefetch(ReadOnlySpan<byte> record, in RecordHeader header)
     {
         ulong hash = StableHash.Hash64(RecordCodec.Key(record));
         mover.Prefetch(header.Keyspace, header.Partition, hash);
-        judge.History?.Prefetch(hash);
+        decider.History?.Prefetch(hash);
         return hash;
     }
 
     /// <summary>Sweeps one record. Returns false if it must be copied and the log has no room now.</summary>
-    private bool TryPass(IKeyOwner owner, Segment segment, int offset, ulong hash)
+    private bool TrySweep(IKeyOwner owner, Segment segment, int offset, ulong hash)
     {
         ReadOnlySpan<byte> record = SegmentTable.RecordAt(segment, offset, out RecordHeader header);
         if (!mover.IsLive(segment, offset, header, hash))
         {
-            judge.OnDead(header.Size);
+            decider.OnDead(header.Size);
             return true;
         }
-        Verdict verdict = judge.Judge(owner, record, header, hash, header.Size);
-        if (verdict == Verdict.Cold)
+        EvictionDecision decision = decider.Decide(owner, record, header, hash, header.Size);
+        if (decision == EvictionDecision.Cold)
             return true;
-        if (verdict == Verdict.Evicted)
+        if (decision == EvictionDecision.Evicted)
             record = SegmentTable.RecordAt(segment, offset, out header);
-        MoveOutcome moved = mover.Move(segment, offset, record, header, hash, hasFiles ? AppendUse.Delete : AppendUse.Compaction);
+        MoveOutcome moved = mover.Move(segment, offset, record, header, hash, hasFiles ? AppendPriority.Delete : AppendPriority.Compaction);
         CopiedTotal += moved == MoveOutcome.Moved ? record.Length : 0;
         return moved != MoveOutcome.NoRoom || (hasFiles && supply.IsDiskFull);
     }

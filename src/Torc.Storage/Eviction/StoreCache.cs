@@ -43,24 +43,24 @@ public sealed class StoreCache : IDisposable
     /// After this many full sweeps that freed nothing, the hand pauses for the given time or until the number of
     /// evictable keys changes.
     /// </summary>
-    private const int RoundsInVain = 3, RestMs = 10_000;
+    private const int FailedSweepsMax = 3, PauseMs = 10_000;
 
     private readonly bool _hasFiles;
     private readonly MemoryLimit _limit;
     private readonly SegmentTable _segments;
     private readonly PartitionTable _partitions;
     private readonly Maintainer _maintainer;
-    private readonly RecordJudge _judge;
+    private readonly EvictionDecider _decider;
     private readonly LogHand _hand;
     private UseHistory? _history;
-    private Instant _now, _restsSince;
-    private long _evictable, _evictableAtRest = -1;
-    private long _usedBefore, _unagedBytes, _formerUntil;
+    private Instant _now, _pausedSince;
+    private long _evictable, _evictableAtPause = -1;
+    private long _usedBefore, _unagedBytes, _keepOldTableUntil;
 
     internal StoreCache(
         bool hasFiles, MemoryLimit limit, SegmentTable segments, PartitionTable partitions, Maintainer maintainer,
-        RecordJudge judge, LogHand hand) =>
-        (_hasFiles, _limit, _segments, _partitions, _maintainer, _judge, _hand) = (hasFiles, limit, segments, partitions, maintainer, judge, hand);
+        EvictionDecider decider, LogHand hand) =>
+        (_hasFiles, _limit, _segments, _partitions, _maintainer, _decider, _hand) = (hasFiles, limit, segments, partitions, maintainer, decider, hand);
 
     /// <summary>
     /// Whether keys are evicted when memory is low. In a store with files, that needs an explicit limit.
@@ -97,7 +97,7 @@ public sealed class StoreCache : IDisposable
     public bool IsBehind { get; private set; }
 
     /// <summary>Whether maintenance should run soon to prefault memory pages for the tail of the log.</summary>
-    public bool WantsPages => _limit.IsGiven && _maintainer.IsPopulationDue;
+    public bool WantsPages => _limit.IsExplicit && _maintainer.IsPrefaultDue;
 
     /// <param name="bytesMax">The store's memory limit, or 0 to use the limit in its options.</param>
     /// <param name="rule">Specifies which keys may be evicted.</param>
@@ -107,19 +107,19 @@ public sealed class StoreCache : IDisposable
         if (_hasFiles && bytesMax > 0 && IsLimitImplied)
             rule = rule with { Order = EvictionOrder.Never };
         _now = now;
-        bool wasGiven = _limit.IsGiven;
+        bool wasExplicit = _limit.IsExplicit;
         _limit.Set(bytesMax, rule.Order != EvictionOrder.Never);
-        if (_hasFiles && (_limit.IsGiven || wasGiven))
-            _segments.LimitMarks(_limit.IsGiven);
-        _segments.PopulatesLittle = _limit.IsGiven;
+        if (_hasFiles && (_limit.IsExplicit || wasExplicit))
+            _segments.LimitMarks(_limit.IsExplicit);
+        _segments.MinimizesPrefault = _limit.IsExplicit;
         PartitionCounts counts = _limit.HasHand ? _partitions.Sum(rule.Keyspaces) : default;
         Tombstones = counts.Records - counts.Live;
-        _evictable = rule.NeedsDeadline ? counts.WithDeadline : counts.Live;
+        _evictable = rule.RequiresExpiry ? counts.WithExpiry : counts.Live;
         long meanBytes = Math.Max(RecordCodec.HeaderBytes, (counts.Bytes + _segments.LargeBytes) / Math.Max(1, counts.Records));
-        _judge.Set(rule, meanBytes, BytesMax, _limit.HasHand ? _segments.CountDeadBytes() : 0);
+        _decider.Set(rule, meanBytes, BytesMax, _limit.HasHand ? _segments.CountDeadBytes() : 0);
         bool needsHistory = _limit.HasHand && (_hasFiles || rule.Order is EvictionOrder.Recency or EvictionOrder.Frequency);
         SizeHistory(needsHistory || rule.Order == EvictionOrder.Frequency, counts.Records, meanBytes);
-        _limit.CanFree = _limit.HasHand && MayFind();
+        _limit.CanFree = _limit.HasHand && MayFindVictims();
         IsBehind &= _limit.CanFree;
     }
 
@@ -137,7 +137,7 @@ public sealed class StoreCache : IDisposable
     public void CountUse(ulong hash) => _history?.CountUse(hash);
 
     /// <summary>Estimates the number of recent accesses to a key, up to 32.</summary>
-    public int UsesOf(ulong hash) => _history == null ? 0 : (int)Math.Round(Math.Pow(2, _history.WorthOf(hash) / (double)UseHistory.StepsPerHalfLife));
+    public int UsesOf(ulong hash) => _history == null ? 0 : (int)Math.Round(Math.Pow(2, _history.ScoreOf(hash) / (double)UseHistory.StepsPerHalfLife));
 
     /// <summary>
     /// If memory is low, frees about as much as was written since the last call, or more if <see cref="IsBehind"/>.
@@ -147,10 +147,10 @@ public sealed class StoreCache : IDisposable
     {
         long used = UsedBytes, written = Math.Max(0, used - _usedBefore);
         Age(written);
-        bool isStuck = _limit.ExcessBytes > 0 && !TryPass(owner, Math.Min(TurnBytesMax, (IsBehind ? BehindBytes : TurnBytes) + (BytesPerWritten * written)));
+        bool isStuck = _limit.ExcessBytes > 0 && !TrySweep(owner, Math.Min(TurnBytesMax, (IsBehind ? BehindBytes : TurnBytes) + (BytesPerWritten * written)));
         _usedBefore = UsedBytes;
-        _limit.Lower();
-        IsBehind = !isStuck && _limit.ExcessBytes > (_limit.WantedBytes > 0 ? 0 : _limit.LeewayBytes / 4);
+        _limit.LowerCeiling();
+        IsBehind = !isStuck && _limit.ExcessBytes > (_limit.WantedBytes > 0 ? 0 : _limit.HeadroomBytes / 4);
         if (_limit.ExcessBytes <= 0)
             _limit.WantedBytes = 0;
         return _usedBefore < used;
@@ -181,26 +181,26 @@ public sealed class StoreCache : IDisposable
     internal void Prefetch(ulong hash) => _history?.Prefetch(hash);
 
     /// <summary>Sweeps up to the given number of bytes. Returns false if the hand cannot make progress now.</summary>
-    private bool TryPass(IKeyOwner owner, long bytesMax)
+    private bool TrySweep(IKeyOwner owner, long bytesMax)
     {
-        if (!_limit.CanFree && _evictable == 0 && _partitions.Sum(_judge.Rule.Keyspaces) is var counts)
-            _evictable = _judge.Rule.NeedsDeadline ? counts.WithDeadline : counts.Live;
-        _limit.CanFree = MayFind();
+        if (!_limit.CanFree && _evictable == 0 && _partitions.Sum(_decider.Rule.Keyspaces) is var counts)
+            _evictable = _decider.Rule.RequiresExpiry ? counts.WithExpiry : counts.Live;
+        _limit.CanFree = MayFindVictims();
         if (!_limit.CanFree || _maintainer.IsDiscarding)
             return false;
-        _judge.IsPressed = _limit.WantedBytes > 0 || _limit.ExcessBytes > _limit.LeewayBytes * 3 / 8 || _judge.BytesInVain > UsedBytes;
+        _decider.IsUnderPressure = _limit.WantedBytes > 0 || _limit.ExcessBytes > _limit.HeadroomBytes * 3 / 8 || _decider.BytesSinceFreed > UsedBytes;
         int cost = 1;
         while (cost > 0 && bytesMax > 0 && _limit.ExcessBytes > 0)
             bytesMax -= cost = _hand.Step(owner, onlyLargeRows: _limit.TotalExcessBytes <= 0);
-        _hand.GiveBack(_maintainer.BeingRead);
-        if (_history != null && _hand.PassedTotal > _formerUntil)
-            _history.ForgetFormer();
-        if (_judge.BytesInVain > RoundsInVain * UsedBytes)
-            (_judge.BytesInVain, _evictableAtRest, _restsSince) = (0, _evictable, _now);
+        _hand.ReleasePages(_maintainer.BeingRead);
+        if (_history != null && _hand.SweptTotal > _keepOldTableUntil)
+            _history.DropOldTable();
+        if (_decider.BytesSinceFreed > FailedSweepsMax * UsedBytes)
+            (_decider.BytesSinceFreed, _evictableAtPause, _pausedSince) = (0, _evictable, _now);
         return cost > 0;
     }
 
-    private bool MayFind() => _hasFiles || (_evictable > 0 && (_evictable != _evictableAtRest || _now.MsSince(_restsSince) >= RestMs));
+    private bool MayFindVictims() => _hasFiles || (_evictable > 0 && (_evictable != _evictableAtPause || _now.MsSince(_pausedSince) >= PauseMs));
 
     /// <summary>
     /// Ages the access history by bytes written instead of by time, so an idle cache keeps its history.
@@ -232,10 +232,10 @@ public sealed class StoreCache : IDisposable
         else if (entries < _history.Entries / 2 || entries > _history.Entries * (keysMax <= GrowthAhead * records ? 1.25 : 2))
         {
             _history.Resize(entries);
-            _formerUntil = _hand.PassedTotal + BytesMax;
+            _keepOldTableUntil = _hand.SweptTotal + BytesMax;
         }
-        _history?.IsByRecency = _judge.Rule.Order == EvictionOrder.Recency;
-        _judge.History = _history;
+        _history?.IsByRecency = _decider.Rule.Order == EvictionOrder.Recency;
+        _decider.History = _history;
         _limit.OtherBytes = _history?.Bytes ?? 0;
     }
 }

@@ -13,46 +13,46 @@ namespace Torc.Storage.Eviction;
 internal sealed class Threshold
 {
     /// <summary>The increase of the threshold over one full sweep of memory in which every record is kept.</summary>
-    private const int StepsPerRound = 2 * UseHistory.StepsPerHalfLife;
+    private const int StepsPerSweep = 2 * UseHistory.StepsPerHalfLife;
 
     /// <summary>
     /// The boost rises by one for every 64 kept records of average size. It also reaches the maximum score within half
     /// a sweep, however few records there are.
     /// </summary>
-    private const int RecordsPerStep = 64, RoundOneIn = 2;
+    private const int RecordsPerStep = 64, SweepDivisor = 2;
 
-    private double _worth, _surcharge, _worthMax, _slowPerByte, _fastPerByte, _keptPerFreed;
+    private double _score, _boost, _scoreMax, _slowPerByte, _fastPerByte, _keptPerFreed;
 
     /// <summary>Whether writers are about to block on memory.</summary>
-    public bool IsPressed { get; set; }
+    public bool IsUnderPressure { get; set; }
 
-    public void Set(int worthMax, double keptShare, long meanRecordBytes, long bytesMax)
+    public void Set(int scoreMax, double keptShare, long meanRecordBytes, long bytesMax)
     {
-        _worthMax = worthMax;
-        _worth = Math.Min(_worth, worthMax);
-        _slowPerByte = StepsPerRound / (double)bytesMax;
-        _fastPerByte = Math.Max(1.0 / (RecordsPerStep * meanRecordBytes), RoundOneIn * worthMax / (double)bytesMax);
+        _scoreMax = scoreMax;
+        _score = Math.Min(_score, scoreMax);
+        _slowPerByte = StepsPerSweep / (double)bytesMax;
+        _fastPerByte = Math.Max(1.0 / (RecordsPerStep * meanRecordBytes), SweepDivisor * scoreMax / (double)bytesMax);
         _keptPerFreed = keptShare / (1 - keptShare);
     }
 
-    public bool Covers(int worth) => worth <= _worth + _surcharge;
+    public bool Covers(int score) => score <= _score + _boost;
 
     public void OnKept(long bytes)
     {
-        _worth = Math.Min(_worthMax, _worth + (bytes * _slowPerByte));
-        if (IsPressed)
-            _surcharge = Math.Min(_worthMax - _worth, _surcharge + (bytes * _fastPerByte));
+        _score = Math.Min(_scoreMax, _score + (bytes * _slowPerByte));
+        if (IsUnderPressure)
+            _boost = Math.Min(_scoreMax - _score, _boost + (bytes * _fastPerByte));
     }
 
     /// <summary>
     /// Accounts for a freed record. If only the boost made it evictable, it counts as kept for the base threshold.
     /// </summary>
-    public void OnFreed(long bytes, int worth)
+    public void OnFreed(long bytes, int score)
     {
-        if (worth <= _worth)
-            _worth = Math.Max(0, _worth - (bytes * _slowPerByte * _keptPerFreed));
+        if (score <= _score)
+            _score = Math.Max(0, _score - (bytes * _slowPerByte * _keptPerFreed));
         else
-            _worth = Math.Min(_worthMax, _worth + (bytes * _slowPerByte));
-        _surcharge = Math.Max(0, _surcharge - (bytes * _fastPerByte * _keptPerFreed));
+            _score = Math.Min(_scoreMax, _score + (bytes * _slowPerByte));
+        _boost = Math.Max(0, _boost - (bytes * _fastPerByte * _keptPerFreed));
     }
 }

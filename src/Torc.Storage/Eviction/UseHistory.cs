@@ -26,27 +26,27 @@ internal sealed unsafe class UseHistory : IDisposable
     public const int StepsPerHalfLife = 8;
 
     /// <summary>The highest score, which corresponds to 32 accesses within a short time.</summary>
-    public const int WorthMax = 5 * StepsPerHalfLife;
+    public const int ScoreMax = 5 * StepsPerHalfLife;
 
     /// <summary>The lowest score, which is also the score of an unknown key.</summary>
-    public const int WorthMin = WorthMax - WorthMask;
+    public const int ScoreMin = ScoreMax - ScoreMask;
 
     public const int EntryBytes = sizeof(ushort);
 
-    private const int WorthBits = 7;
-    private const int WorthMask = (1 << WorthBits) - 1;
-    private const uint Fingerprints = (1 << (16 - WorthBits)) - 1;
+    private const int ScoreBits = 7;
+    private const int ScoreMask = (1 << ScoreBits) - 1;
+    private const uint Fingerprints = (1 << (16 - ScoreBits)) - 1;
     private const int BucketEntries = 8;
 
     /// <summary>Maps each score to the score after one more access.</summary>
-    private static readonly sbyte[] Used = [.. Enumerable.Range(WorthMin, WorthMask + 1).Select(static worth =>
-        (sbyte)Math.Min(WorthMax, Math.Round(StepsPerHalfLife * Math.Log2(1 + Math.Pow(2, worth / (double)StepsPerHalfLife)))))];
+    private static readonly sbyte[] NextScore = [.. Enumerable.Range(ScoreMin, ScoreMask + 1).Select(static score =>
+        (sbyte)Math.Min(ScoreMax, Math.Round(StepsPerHalfLife * Math.Log2(1 + Math.Pow(2, score / (double)StepsPerHalfLife)))))];
 
     private NativeBuffer _table;
-    private NativeBuffer? _former; // the table before the last resize, consulted on a miss
+    private NativeBuffer? _oldTable; // the table before the last resize, consulted on a miss
     private int _clock;
 
-    public UseHistory(long entries) => _table = Make(entries);
+    public UseHistory(long entries) => _table = NewTable(entries);
 
     /// <summary>
     /// Whether to rank by recency. Every access after a key's first then sets its score to one half-life, so only the
@@ -56,7 +56,7 @@ internal sealed unsafe class UseHistory : IDisposable
 
     public long Entries => _table.Length / EntryBytes;
 
-    public long Bytes => _table.Length + (_former?.Length ?? 0);
+    public long Bytes => _table.Length + (_oldTable?.Length ?? 0);
 
     /// <summary>Ages all accesses by an eighth of a half-life.</summary>
     public void Age() => _clock++;
@@ -70,42 +70,42 @@ internal sealed unsafe class UseHistory : IDisposable
     public void CountUse(ulong hash)
     {
         ushort* entry = Find(_table, hash);
-        ushort* known = entry != null || _former == null ? entry : Find(_former, hash);
-        int worth = known == null ? 0 : IsByRecency ? StepsPerHalfLife : Used[WorthOf(*known) - WorthMin];
-        *(entry != null ? entry : Least(hash)) = (ushort)((FingerprintOf(hash) << WorthBits) | (uint)((worth + _clock) & WorthMask));
+        ushort* known = entry != null || _oldTable == null ? entry : Find(_oldTable, hash);
+        int score = known == null ? 0 : IsByRecency ? StepsPerHalfLife : NextScore[ScoreOf(*known) - ScoreMin];
+        *(entry != null ? entry : FindVictim(hash)) = (ushort)((FingerprintOf(hash) << ScoreBits) | (uint)((score + _clock) & ScoreMask));
     }
 
-    public int WorthOf(ulong hash)
+    public int ScoreOf(ulong hash)
     {
         ushort* entry = Find(_table, hash);
-        if (entry == null && _former != null && (entry = Find(_former, hash)) != null)
-            *Least(hash) = *entry;
-        return entry == null ? WorthMin : WorthOf(*entry);
+        if (entry == null && _oldTable != null && (entry = Find(_oldTable, hash)) != null)
+            *FindVictim(hash) = *entry;
+        return entry == null ? ScoreMin : ScoreOf(*entry);
     }
 
     /// <summary>
     /// Switches to a table of another size. Entries store too few hash bits to be rehashed, so they migrate when their
-    /// keys are looked up, until <see cref="ForgetFormer"/> is called.
+    /// keys are looked up, until <see cref="DropOldTable"/> is called.
     /// </summary>
     public void Resize(long entries)
     {
-        ForgetFormer();
-        (_former, _table) = (_table, Make(entries));
+        DropOldTable();
+        (_oldTable, _table) = (_table, NewTable(entries));
     }
 
-    public void ForgetFormer()
+    public void DropOldTable()
     {
-        _former?.Dispose();
-        _former = null;
+        _oldTable?.Dispose();
+        _oldTable = null;
     }
 
     public void Dispose()
     {
-        ForgetFormer();
+        DropOldTable();
         _table.Dispose();
     }
 
-    private static NativeBuffer Make(long entries) => new(Math.Max(1, entries / BucketEntries) * BucketEntries * EntryBytes);
+    private static NativeBuffer NewTable(long entries) => new(Math.Max(1, entries / BucketEntries) * BucketEntries * EntryBytes);
 
     private static uint FingerprintOf(ulong hash) => 1 + (((ushort)hash * Fingerprints) >> 16);
 
@@ -115,23 +115,23 @@ internal sealed unsafe class UseHistory : IDisposable
     private static ushort* Find(NativeBuffer table, ulong hash)
     {
         ushort* bucket = BucketOf(table, hash);
-        uint matches = Vector128.Equals(Vector128.Load(bucket) >>> WorthBits, Vector128.Create((ushort)FingerprintOf(hash))).ExtractMostSignificantBits();
+        uint matches = Vector128.Equals(Vector128.Load(bucket) >>> ScoreBits, Vector128.Create((ushort)FingerprintOf(hash))).ExtractMostSignificantBits();
         return matches == 0 ? null : bucket + BitOperations.TrailingZeroCount(matches);
     }
 
-    private int WorthOf(ushort entry) => ((entry - _clock - WorthMin) & WorthMask) + WorthMin;
+    private int ScoreOf(ushort entry) => ((entry - _clock - ScoreMin) & ScoreMask) + ScoreMin;
 
-    private ushort* Least(ulong hash)
+    private ushort* FindVictim(ulong hash)
     {
         ushort* bucket = BucketOf(_table, hash);
-        ushort* least = bucket;
+        ushort* lowest = bucket;
         for (ushort* entry = bucket; entry < bucket + BucketEntries; entry++)
         {
             if (*entry == 0)
                 return entry;
-            if (WorthOf(*entry) < WorthOf(*least))
-                least = entry;
+            if (ScoreOf(*entry) < ScoreOf(*lowest))
+                lowest = entry;
         }
-        return least;
+        return lowest;
     }
 }

@@ -9,14 +9,14 @@ namespace Torc.Storage.Inspection;
 /// a full disk, and truncations and deletions affect only this view.
 /// </summary>
 /// <remarks>
-/// The view has no hint files (segment indexes), so recovery verifies every record. Its <see cref="ReachedFile"/>
+/// The view has no hint files (segment indexes), so recovery verifies every record. Its <see cref="DurableOffsetFile"/>
 /// declares the log durable up to the end offset, so any missing data counts as corruption instead of a torn tail.
 /// </remarks>
 public sealed class PastLog : IDisk
 {
     private readonly IDisk _files;
     private readonly SortedDictionary<string, long> _lengths = new(StringComparer.Ordinal);
-    private readonly byte[] _reached = new byte[ReachedFile.Bytes];
+    private readonly byte[] _offsetFile = new byte[DurableOffsetFile.Bytes];
 
     /// <param name="files">The directory with the segments, which is only read.</param>
     /// <param name="segmentBytes">The log's segment size.</param>
@@ -29,10 +29,10 @@ public sealed class PastLog : IDisk
             if (FileNames.Parse(file.Name, out long sequence) != FileRole.Segment || (sequence * segmentBytes) + SegmentHeader.Bytes >= endOffset)
                 continue;
             _lengths[file.Name] = Math.Min(file.Length, endOffset - (sequence * segmentBytes));
-            if (!_lengths.ContainsKey(ReachedFile.FileName) && LogIdOf(file.Name) is { } logId)
+            if (!_lengths.ContainsKey(DurableOffsetFile.FileName) && LogIdOf(file.Name) is { } logId)
             {
-                ReachedFile.Encode(_reached, logId, endOffset);
-                _lengths[ReachedFile.FileName] = _reached.Length;
+                DurableOffsetFile.Encode(_offsetFile, logId, endOffset);
+                _lengths[DurableOffsetFile.FileName] = _offsetFile.Length;
             }
         }
     }
@@ -41,7 +41,7 @@ public sealed class PastLog : IDisk
 
     public IReadOnlyList<DiskFileInfo> List() => [.. _lengths.Select(static file => new DiskFileInfo(file.Key, file.Value))];
 
-    public IDiskFile Open(string name) => name == ReachedFile.FileName ? new Reached(_reached) : new FilePrefix(_files.Open(name), _lengths[name]);
+    public IDiskFile Open(string name) => name == DurableOffsetFile.FileName ? new MemoryFile(_offsetFile) : new FilePrefix(_files.Open(name), _lengths[name]);
 
     public DiskOutcome Create(string name, long length, out IDiskFile? file)
     {
@@ -63,15 +63,15 @@ public sealed class PastLog : IDisk
     /// Returns true if that was everything that the log has ever held.
     /// </summary>
     /// <param name="visitor">Receives the records.</param>
-    /// <param name="continues">Called before each segment. Returns false to stop.</param>
-    public bool InspectNewestFirst(IInspectionVisitor visitor, Func<bool> continues)
+    /// <param name="shouldContinue">Called before each segment. Returns false to stop.</param>
+    public bool InspectNewestFirst(IInspectionVisitor visitor, Func<bool> shouldContinue)
     {
         long? last = null;
         foreach (string name in _lengths.Keys.Reverse())
         {
             if (FileNames.Parse(name, out long sequence) != FileRole.Segment)
                 continue;
-            if (sequence + 1 < last || !continues())
+            if (sequence + 1 < last || !shouldContinue())
                 return false;
             SegmentInspector.Inspect(this, name, visitor);
             last = sequence;
@@ -86,7 +86,7 @@ public sealed class PastLog : IDisk
         return file.Read(0, bytes) == DiskOutcome.Done && SegmentHeader.Read(bytes, out SegmentHeader header) == SegmentHeaderState.Valid ? header.LogId : null;
     }
 
-    private sealed class Reached(byte[] bytes) : ReadOnlyFile(bytes.Length)
+    private sealed class MemoryFile(byte[] bytes) : ReadOnlyFile(bytes.Length)
     {
         protected override DiskOutcome ReadWithin(long offset, Span<byte> into)
         {

@@ -90,10 +90,10 @@ public sealed class FileInspection
 
     internal List<KeyValuePair<string, string>> HeaderLines { get; } = [];
 
-    internal void Say(string name, object value) =>
+    internal void AddField(string name, object value) =>
         HeaderLines.Add(new KeyValuePair<string, string>(name, string.Format(CultureInfo.InvariantCulture, "{0}", value)));
 
-    internal void Report(string file, long offset, string what) => _problems.Add(new Damage(file, offset, what));
+    internal void Report(string file, long offset, string description) => _problems.Add(new Damage(file, offset, description));
 }
 
 /// <summary>
@@ -109,7 +109,7 @@ public static class SegmentInspector
         var inspection = new FileInspection();
         FileRole role = FileNames.Parse(name, out long number);
         using IDiskFile file = disk.Open(name);
-        inspection.Say("file bytes", file.Length);
+        inspection.AddField("file bytes", file.Length);
         switch (role)
         {
             case FileRole.Segment:
@@ -123,13 +123,13 @@ public static class SegmentInspector
             case FileRole.Spare:
                 inspection.Role = "spare";
                 break;
-            case FileRole.Roster:
+            case FileRole.Manifest:
                 inspection.Role = "roster";
-                InspectRoster(disk, name, inspection);
+                InspectManifest(disk, name, inspection);
                 break;
-            case FileRole.Reached:
+            case FileRole.DurableOffset:
                 inspection.Role = "reached";
-                InspectReached(disk, name, inspection);
+                InspectDurableOffset(disk, name, inspection);
                 break;
             default:
                 inspection.Report(name, 0, "this is not the name of a Torc log file");
@@ -138,30 +138,30 @@ public static class SegmentInspector
         return inspection;
     }
 
-    private static void InspectRoster(IDisk disk, string name, FileInspection inspection)
+    private static void InspectManifest(IDisk disk, string name, FileInspection inspection)
     {
-        SegmentManifest? roster = SegmentManifest.Read(disk, name, logId: null, out string problem);
-        if (roster is null)
+        SegmentManifest? manifest = SegmentManifest.Read(disk, name, logId: null, out string problem);
+        if (manifest is null)
         {
             inspection.Report(name, 0, problem);
             return;
         }
-        inspection.Say("log id", roster.LogId.ToString("x16", CultureInfo.InvariantCulture));
-        foreach (long sequence in roster.Sequences)
-            inspection.Say("names", FileNames.Segment(sequence));
+        inspection.AddField("log id", manifest.LogId.ToString("x16", CultureInfo.InvariantCulture));
+        foreach (long sequence in manifest.Sequences)
+            inspection.AddField("names", FileNames.Segment(sequence));
     }
 
-    private static void InspectReached(IDisk disk, string name, FileInspection inspection)
+    private static void InspectDurableOffset(IDisk disk, string name, FileInspection inspection)
     {
-        if (!ReachedFile.TryRead(disk, out ulong logId, out long offset))
+        if (!DurableOffsetFile.TryRead(disk, out ulong logId, out long offset))
         {
             inspection.Report(name, 0,
                 "the file is torn, damaged or was never written; this is harmless, because recovery ignores it");
             return;
         }
-        inspection.Say("format", ReachedFile.Format);
-        inspection.Say("log id", logId.ToString("x16", CultureInfo.InvariantCulture));
-        inspection.Say("durable offset", offset);
+        inspection.AddField("format", DurableOffsetFile.Format);
+        inspection.AddField("log id", logId.ToString("x16", CultureInfo.InvariantCulture));
+        inspection.AddField("durable offset", offset);
     }
 
     private static void InspectSegment(IDisk disk, IDiskFile file, string name, long sequence, FileInspection inspection, IInspectionVisitor? visitor)
@@ -169,7 +169,7 @@ public static class SegmentInspector
         byte[] bytes = new byte[(int)Math.Min(file.Length, StorageOptions.SegmentBytesMax)];
         SegmentFile.ReadLeniently(file, bytes);
         SegmentHeaderState state = SegmentHeader.Read(bytes.AsSpan(0, Math.Min(bytes.Length, SegmentHeader.Bytes)), out SegmentHeader header);
-        ulong? logId = state == SegmentHeaderState.Valid ? header.LogId : LogIdOfNeighbours(disk);
+        ulong? logId = state == SegmentHeaderState.Valid ? header.LogId : LogIdOfOtherSegments(disk);
         switch (state)
         {
             case SegmentHeaderState.Valid:
@@ -208,10 +208,10 @@ public static class SegmentInspector
         {
             if (step == WalkStep.Bad)
             {
-                string? what = Diagnose(bytes.AsSpan(walker.Offset, walker.End - walker.Offset), bytes.Length - walker.Offset,
+                string? description = Diagnose(bytes.AsSpan(walker.Offset, walker.End - walker.Offset), bytes.Length - walker.Offset,
                     RecordCodec.Seed(logId, sequence, walker.Offset), isAtEnd: walker.End == bytes.Length);
-                if (what != null)
-                    inspection.Report(name, walker.Offset, what);
+                if (description != null)
+                    inspection.Report(name, walker.Offset, description);
                 continue;
             }
             inspection.Records++;
@@ -241,24 +241,24 @@ public static class SegmentInspector
 
     private static void Describe(in SegmentHeader header, FileInspection inspection)
     {
-        inspection.Say("format", header.Format);
-        inspection.Say("sequence", header.Sequence);
-        inspection.Say("segment bytes", header.SegmentBytes);
-        inspection.Say("shard index", header.ShardIndex);
-        inspection.Say("run", header.Run);
-        inspection.Say("durability", header.Durability);
-        inspection.Say("durable offset", header.DurableOffset);
-        inspection.Say("log id", header.LogId.ToString("x16", CultureInfo.InvariantCulture));
+        inspection.AddField("format", header.Format);
+        inspection.AddField("sequence", header.Sequence);
+        inspection.AddField("segment bytes", header.SegmentBytes);
+        inspection.AddField("shard index", header.ShardIndex);
+        inspection.AddField("run", header.Run);
+        inspection.AddField("durability", header.Durability);
+        inspection.AddField("durable offset", header.DurableOffset);
+        inspection.AddField("log id", header.LogId.ToString("x16", CultureInfo.InvariantCulture));
     }
 
-    private static ulong? LogIdOfNeighbours(IDisk disk)
+    private static ulong? LogIdOfOtherSegments(IDisk disk)
     {
         Span<byte> bytes = stackalloc byte[SegmentHeader.Bytes];
-        foreach (DiskFileInfo neighbour in disk.List())
+        foreach (DiskFileInfo other in disk.List())
         {
-            if (FileNames.Parse(neighbour.Name, out _) != FileRole.Segment || neighbour.Length < SegmentHeader.Bytes)
+            if (FileNames.Parse(other.Name, out _) != FileRole.Segment || other.Length < SegmentHeader.Bytes)
                 continue;
-            using IDiskFile file = disk.Open(neighbour.Name);
+            using IDiskFile file = disk.Open(other.Name);
             if (file.Read(0, bytes) == DiskOutcome.Done && SegmentHeader.Read(bytes, out SegmentHeader header) == SegmentHeaderState.Valid)
                 return header.LogId;
         }
@@ -277,11 +277,11 @@ public static class SegmentInspector
                 "not a valid hint file for this segment; it will be rebuilt from the segment at the next start");
             return;
         }
-        inspection.Say("format", SegmentIndex.Format);
-        inspection.Say("sequence", sequence);
-        inspection.Say("end of the segment", index.End);
-        inspection.Say("forget and drop records", index.ControlRecords);
-        inspection.Say("named durable offset", index.NamedOffset);
+        inspection.AddField("format", SegmentIndex.Format);
+        inspection.AddField("sequence", sequence);
+        inspection.AddField("end of the segment", index.End);
+        inspection.AddField("forget and drop records", index.ControlRecords);
+        inspection.AddField("named durable offset", index.KnownDurableOffset);
         inspection.Records = index.Count;
         inspection.End = index.End;
         for (int entryIndex = 0; visitor != null && entryIndex < index.Count; entryIndex++)

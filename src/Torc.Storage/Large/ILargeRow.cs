@@ -17,12 +17,12 @@ public interface ILargeRow
     /// Whether the serialized row is a chunk manifest, which only refers to other records. A difference then applies to
     /// the assembled value, and grows the manifest by at most its own length.
     /// </summary>
-    bool IsStub => false;
+    bool IsManifest => false;
 
     /// <summary>
     /// Whether the row must stay loaded even if memory is low, because it is in use and slow to rebuild.
     /// </summary>
-    bool Stays => false;
+    bool MustStayLoaded => false;
 
     /// <summary>The memory that the row uses.</summary>
     long MemoryBytes { get; }
@@ -36,17 +36,17 @@ public interface ILargeRow
     /// <summary>
     /// Releases the temporary buffers that were built for readers. Called while the row is not in use.
     /// </summary>
-    void Rest();
+    void TrimBuffers();
 
     /// <summary>Whether <see cref="Apply"/> can handle a <see cref="Torc.Base.Difference"/> from the log.</summary>
-    bool Fits(Unsigned128 version, ReadOnlySpan<byte> difference);
+    bool CanApply(Unsigned128 version, ReadOnlySpan<byte> difference);
 
     /// <summary>Applies a logged difference to the row.</summary>
     void Apply(ReadOnlySpan<byte> difference);
 }
 
 /// <summary>Creates large rows from their serialized form in the log.</summary>
-public interface ILargeRowMaker
+public interface ILargeRowFactory
 {
     /// <summary>
     /// The minimum length of a large row. A large row becomes an ordinary row again below half of this.
@@ -54,10 +54,10 @@ public interface ILargeRowMaker
     int BytesMin { get; }
 
     /// <summary>
-    /// Whether a row is a chunk manifest (<see cref="ILargeRow.IsStub"/>), which can only be updated as a large row,
+    /// Whether a row is a chunk manifest (<see cref="ILargeRow.IsManifest"/>), which can only be updated as a large row,
     /// however short it is.
     /// </summary>
-    bool IsStub(ReadOnlySpan<byte> row) => false;
+    bool IsManifest(ReadOnlySpan<byte> row) => false;
 
     /// <summary>
     /// Whether a keyspace holds the chunks that manifests refer to. The code that reads chunks has its own cache, so
@@ -68,8 +68,8 @@ public interface ILargeRowMaker
     /// <summary>
     /// Whether a keyspace can have large rows. Rows in other keyspaces are read directly from the log.
     /// </summary>
-    bool IsFor(byte keyspace);
+    bool Supports(byte keyspace);
 
     /// <summary>Creates a large row. Returns false if the row cannot be represented as one.</summary>
-    bool TryMake(Unsigned128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large);
+    bool TryCreate(Unsigned128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large);
 }

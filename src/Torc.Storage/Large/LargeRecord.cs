@@ -8,12 +8,12 @@ namespace Torc.Storage.Large;
 
 /// <summary>
 /// The in-memory record to which the key directory points for an <see cref="ILargeRow"/>. It is a put record that
-/// contains only the row's summary, in its own buffer with the slot layout of <see cref="EditedPart"/>.
+/// contains only the row's summary, in its own buffer with the slot layout of <see cref="EditedRowBuffer"/>.
 /// </summary>
 internal sealed unsafe class LargeRecord : IDisposable
 {
     /// <summary>The offset of the record within its buffer.</summary>
-    public const int Offset = SegmentHeader.Bytes + EditedPart.PlaceHeaderBytes;
+    public const int Offset = SegmentHeader.Bytes + EditedRowBuffer.SlotHeaderBytes;
 
     private const int SpareBytes = 64;
 
@@ -25,14 +25,14 @@ internal sealed unsafe class LargeRecord : IDisposable
     /// <param name="header">The header of a record that contains the row's summary.</param>
     /// <param name="key">The record's key.</param>
     /// <param name="logEnd">The log offset of the end of the row's latest record.</param>
-    /// <param name="from">See <see cref="From"/>.</param>
-    public LargeRecord(SegmentTable segments, ILargeRow row, in RecordHeader header, ReadOnlySpan<byte> key, long logEnd, long from)
+    /// <param name="oldestSequence">See <see cref="OldestSequence"/>.</param>
+    public LargeRecord(SegmentTable segments, ILargeRow row, in RecordHeader header, ReadOnlySpan<byte> key, long logEnd, long oldestSequence)
     {
         _segments = segments;
         Row = row;
-        From = from;
+        OldestSequence = oldestSequence;
         _memory = new NativeBuffer(Offset + header.Size + SpareBytes);
-        Segment = segments.AddLoose(_memory.Pointer);
+        Segment = segments.AddOffLog(_memory.Pointer);
         Segment.Large = this;
         Write(header, key, logEnd);
     }
@@ -50,7 +50,7 @@ internal sealed unsafe class LargeRecord : IDisposable
     /// The sequence number of the segment with the row's last full copy, on which later edits (diffs) are based.
     /// Recovery needs that segment and all later ones.
     /// </summary>
-    public long From { get; set; }
+    public long OldestSequence { get; set; }
 
     /// <summary>The total size of the edits that were logged since the last full copy.</summary>
     public long EditedBytes { get; set; }
@@ -62,7 +62,7 @@ internal sealed unsafe class LargeRecord : IDisposable
     public long CountedBytes { get; set; }
 
     /// <summary>The log offset after the last record of the key.</summary>
-    public long LogEnd => BinaryPrimitives.ReadInt64LittleEndian(_memory.Span[(Offset - EditedPart.PlaceHeaderBytes)..]);
+    public long LogEnd => BinaryPrimitives.ReadInt64LittleEndian(_memory.Span[(Offset - EditedRowBuffer.SlotHeaderBytes)..]);
 
     public ILargeRow Use()
     {
@@ -75,24 +75,24 @@ internal sealed unsafe class LargeRecord : IDisposable
     public void Write(in RecordHeader header, ReadOnlySpan<byte> key, long logEnd)
     {
         int end = Offset + header.Size;
-        NativeBuffer former = _memory;
+        NativeBuffer oldMemory = _memory;
         if (end > _memory.Length)
         {
             _memory = new NativeBuffer(end + SpareBytes);
             Segment.DetachMemory();
             Segment.AttachMemory(_memory.Pointer, memorySlot: -1);
         }
-        BinaryPrimitives.WriteInt64LittleEndian(_memory.Span[(Offset - EditedPart.PlaceHeaderBytes)..], logEnd);
+        BinaryPrimitives.WriteInt64LittleEndian(_memory.Span[(Offset - EditedRowBuffer.SlotHeaderBytes)..], logEnd);
         // The key may point into the old buffer, so that buffer is freed only afterward.
         RecordCodec.Write(_memory.Span.Slice(Offset, header.Size), header, key, Row.Summary);
         Segment.End = Segment.WrittenEnd = end;
-        if (former != _memory)
-            former.Dispose();
+        if (oldMemory != _memory)
+            oldMemory.Dispose();
     }
 
     public void Dispose()
     {
-        _segments.RemoveLoose(Segment);
+        _segments.RemoveOffLog(Segment);
         _memory.Dispose();
     }
 }

@@ -62,7 +62,7 @@ public sealed class LargeRowMemory
     }
 
     /// <summary>Returns whether a row was accessed since the last call, and clears that flag.</summary>
-    public bool TakeUse(int index)
+    public bool TestAndClearUsed(int index)
     {
         bool wasUsed = _rows.All[index].IsUsed;
         _rows.All[index].IsUsed = false;
@@ -73,7 +73,7 @@ public sealed class LargeRowMemory
     public bool TryUnload(int index)
     {
         LargeRecord record = _rows.All[index];
-        if (_rows.Reserve(_log, record, AppendUse.Put) != PutOutcome.Done)
+        if (_rows.Reserve(_log, record, AppendPriority.Put) != PutOutcome.Done)
             return false;
         _rows.Unload(_log, record);
         _onMoved();
@@ -81,9 +81,9 @@ public sealed class LargeRowMemory
     }
 
     /// <summary>Measures a row's memory again, after its usage changed without a write.</summary>
-    public void Recount(in RecordPlace place)
+    public void Recount(in RecordLocation location)
     {
-        if (place.Segment?.Large is { } record)
-            _rows.Count(record);
+        if (location.Segment?.Large is { } record)
+            _rows.UpdateMemoryUsage(record);
     }
 }

@@ -10,16 +10,16 @@ namespace Torc.Storage.Large;
 /// A row is rewritten when its last full copy is too far behind the tail, or when the store is idle and the row has
 /// many edits. When large rows use too much memory, the least recently used ones are rewritten and unloaded.
 /// </summary>
-internal sealed class LargeRowSettler(StorageOptions options, LargeRows rows, SegmentSupply supply, LogTail log)
+internal sealed class LargeRowFlusher(StorageOptions options, LargeRows rows, SegmentSupply supply, LogTail log)
 {
     /// <summary>
     /// An idle store rewrites a row only if its edits exceed 1/8 of its size. Otherwise each occasional update would
     /// cost a full copy of the row.
     /// </summary>
-    private const int EditedOneIn = 8;
+    private const int EditSizeDivisor = 8;
 
     /// <summary>Large rows may exceed their memory limit by 1/3 while parts of them are being paged out.</summary>
-    private const int LeewayOneIn = 3;
+    private const int HeadroomDivisor = 3;
 
     private int _next; // the clock hand of the search for an unused row
     private long _editsSeen = -1; // the edit count when an idle check last found nothing to rewrite
@@ -35,23 +35,23 @@ internal sealed class LargeRowSettler(StorageOptions options, LargeRows rows, Se
     {
         rows.ReleaseDropped();
         if (isIdle)
-            rows.RestNext();
+            rows.TrimNext();
         if (options.Mode == StorageMode.Memory || supply.IsDiskFull || log.Active is not { } active)
             return null;
         long keptFrom = Math.Max(active.Sequence - rows.SegmentsMax, outdated + 1);
-        bool isBehind = rows.OldestFrom < keptFrom;
+        bool isBehind = rows.OldestSequence < keptFrom;
         if ((isBehind || (isIdle && rows.EditsTotal != _editsSeen)) && FirstDue(keptFrom, isIdle) is { } due)
-            return HasRoom(due) ? new SettleTask(this, due, letsGo: false) : null;
+            return HasRoom(due) ? new FlushTask(this, due, unload: false) : null;
         if (isIdle)
             _editsSeen = rows.EditsTotal;
-        long bytesMax = rows.BytesMax + (rows.IsReleasing ? rows.BytesMax / LeewayOneIn : 0);
+        long bytesMax = rows.BytesMax + (rows.IsReleasing ? rows.BytesMax / HeadroomDivisor : 0);
         return rows.Bytes > bytesMax && LeastUsed() is { } unused && HasRoom(unused)
-            ? new SettleTask(this, unused, letsGo: true)
+            ? new FlushTask(this, unused, unload: true)
             : null;
     }
 
     private LargeRecord? FirstDue(long keptFrom, bool isIdle) =>
-        rows.All.Find(record => record.From < keptFrom || (isIdle && record.EditedBytes > record.Row.Length / EditedOneIn));
+        rows.All.Find(record => record.OldestSequence < keptFrom || (isIdle && record.EditedBytes > record.Row.Length / EditSizeDivisor));
 
     /// <summary>
     /// Called when the disk is full and compaction has nothing to do. Rewrites the rows that pin the oldest segment, so
@@ -66,10 +66,10 @@ internal sealed class LargeRowSettler(StorageOptions options, LargeRows rows, Se
         }
         if (_fullSince == 0)
             _fullSince = active.Sequence;
-        if (rows.OldestFrom >= _fullSince)
+        if (rows.OldestSequence >= _fullSince)
             return null;
-        LargeRecord oldest = rows.All.Find(record => record.From == rows.OldestFrom)!;
-        return HasRoom(oldest) ? new SettleTask(this, oldest, letsGo: false) : null;
+        LargeRecord oldest = rows.All.Find(record => record.OldestSequence == rows.OldestSequence)!;
+        return HasRoom(oldest) ? new FlushTask(this, oldest, unload: false) : null;
     }
 
     /// <summary>Finds a row that was not accessed since the previous pass, using the clock algorithm.</summary>
@@ -78,32 +78,32 @@ internal sealed class LargeRowSettler(StorageOptions options, LargeRows rows, Se
         for (int step = 0; step <= rows.All.Count; step++)
         {
             _next = _next + 1 < rows.All.Count ? _next + 1 : 0;
-            if (rows.All[_next] is { IsUsed: false, Row.Stays: false })
+            if (rows.All[_next] is { IsUsed: false, Row.MustStayLoaded: false })
                 return rows.All[_next];
             rows.All[_next].IsUsed = false;
         }
         return null;
     }
 
-    private bool HasRoom(LargeRecord record) => rows.Reserve(log, record, AppendUse.Compaction) == PutOutcome.Done;
+    private bool HasRoom(LargeRecord record) => rows.Reserve(log, record, AppendPriority.Compaction) == PutOutcome.Done;
 
-    private void Settle(LargeRecord record, bool letsGo)
+    private void Flush(LargeRecord record, bool unload)
     {
         if (!rows.Has(record) || !HasRoom(record))
             return;
-        if (letsGo)
+        if (unload)
             rows.Unload(log, record);
         else
-            rows.Rewrite(log, record, AppendUse.Compaction);
+            rows.Rewrite(log, record, AppendPriority.Compaction);
     }
 
-    private sealed class SettleTask(LargeRowSettler settler, LargeRecord record, bool letsGo) : MaintenanceTask
+    private sealed class FlushTask(LargeRowFlusher flusher, LargeRecord record, bool unload) : MaintenanceTask
     {
         public override void Run(IDisk disk)
         {
             // The row can change, so it is only read under the lock, in End.
         }
 
-        internal override void End(Instant now) => settler.Settle(record, letsGo);
+        internal override void End(Instant now) => flusher.Flush(record, unload);
     }
 }

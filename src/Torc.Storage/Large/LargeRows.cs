@@ -11,7 +11,7 @@ namespace Torc.Storage.Large;
 /// <summary>
 /// The rows that are kept in memory as data structures outside the log (<see cref="ILargeRow"/>). An update appends an
 /// edit (a diff) to the log and touches only a small part of the row. As the log advances,
-/// <see cref="LargeRowSettler"/> rewrites the full row, so that recovery no longer needs the old segments.
+/// <see cref="LargeRowFlusher"/> rewrites the full row, so that recovery no longer needs the old segments.
 /// </summary>
 /// <remarks>
 /// A separate record for each element would more than double both the log volume of an update and the memory usage, and
@@ -22,23 +22,23 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <summary>The minimum number of segments by which the log may advance before a row is rewritten.</summary>
     private const int SegmentsMin = 4;
 
-    private const int SpanOfRows = 4;
+    private const int LogBytesPerRowByte = 4;
 
     /// <summary>An edit is used only if it is less than 1/4 of the size of the row.</summary>
-    private const int EditOneIn = 4;
+    private const int EditSizeDivisor = 4;
 
     /// <summary>
     /// When the memory for large rows is full, only one in this many candidates is admitted. Otherwise a row that is
     /// read just once would displace another row, which costs a full write to the log.
     /// </summary>
-    private const int AdmittedOneIn = 16;
+    private const int AdmissionInterval = 16;
 
     private readonly ByteWriter _buffer = new();
     private readonly List<LargeRecord> _dropped = [];
-    private long _oldestFrom = long.MaxValue;
+    private long _oldestSequence = long.MaxValue;
     private bool _isOldestKnown = true;
     private uint _notAdmitted;
-    private int _rested;
+    private int _trimIndex;
 
     public List<LargeRecord> All { get; } = [];
 
@@ -59,26 +59,26 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// 1.5 times their size, because segments are not filled completely, so a lower limit would cause endless
     /// rewriting. The limit is well above that, to keep rewrites a small share of the log.
     /// </summary>
-    public long SegmentsMax => Math.Max(SegmentsMin, SpanOfRows * Bytes / options.SegmentBytes);
+    public long SegmentsMax => Math.Max(SegmentsMin, LogBytesPerRowByte * Bytes / options.SegmentBytes);
 
     private bool IsMemoryOnly => options.Mode == StorageMode.Memory;
 
     /// <summary>
-    /// The minimum <see cref="LargeRecord.From"/> of all rows. It is cached, because it is read for every segment and
+    /// The minimum <see cref="LargeRecord.OldestSequence"/> of all rows. It is cached, because it is read for every segment and
     /// there may be thousands of rows.
     /// </summary>
-    public long OldestFrom
+    public long OldestSequence
     {
         get
         {
             if (!_isOldestKnown)
-                (_oldestFrom, _isOldestKnown) = (All.Count == 0 ? long.MaxValue : All.Min(static record => record.From), true);
-            return _oldestFrom;
+                (_oldestSequence, _isOldestKnown) = (All.Count == 0 ? long.MaxValue : All.Min(static record => record.OldestSequence), true);
+            return _oldestSequence;
         }
     }
 
     /// <summary>Whether recovery needs the segment to rebuild a large row.</summary>
-    public bool Needs(Segment segment) => !IsMemoryOnly && segment.Sequence >= OldestFrom;
+    public bool Needs(Segment segment) => !IsMemoryOnly && segment.Sequence >= OldestSequence;
 
     /// <summary>Converts an ordinary row to a large row. Returns false if the row is left unchanged.</summary>
     /// <param name="log">The log that contains the row.</param>
@@ -89,26 +89,26 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// Whether the row is converted in order to page it out. The record may then be on disk only, and the large rows
     /// may be at their memory limit.
     /// </param>
-    public bool TryTake(LogTail log, in RecordKey key, in RecordView found, EditedRows edited, bool isForPaging)
+    public bool TryConvert(LogTail log, in RecordKey key, in RecordView found, EditedRows edited, bool isForPaging)
     {
-        RecordPlace place = found.Place;
-        if (place.Segment is not { Large: null } segment || !segments.HasFreeSlot)
+        RecordLocation location = found.Location;
+        if (location.Segment is not { Large: null } segment || !segments.HasFreeSlot)
             return false;
-        bool isWanted = isForPaging || segment.Holds(segments.OffsetOf(place.Address));
-        if (!options.LargeRows!.IsStub(found.Row) && !(isWanted && Admits(found.Row.Length, isForPaging)))
+        bool isWanted = isForPaging || segment.HasInMemory(segments.OffsetOf(location.Address));
+        if (!options.LargeRows!.IsManifest(found.Row) && !(isWanted && Admits(found.Row.Length, isForPaging)))
             return false;
-        if ((!IsMemoryOnly && log.Active is not { TakesEdits: true }) || !options.LargeRows.TryMake(found.Version, found.Row, out ILargeRow? row))
+        if ((!IsMemoryOnly && log.Active is not { SupportsEdits: true }) || !options.LargeRows.TryCreate(found.Version, found.Row, out ILargeRow? row))
             return false;
-        int offset = segments.OffsetOf(place.Address);
-        var header = new RecordHeader(RecordKind.Put, place.Flags, key.Keyspace, key.Partition, found.Version, key.Key.Length, row.Summary.Length);
-        LargeRecord record = Add(row, header, key.Key, segment.LogEndOf(offset, place.Size), edited.NeededBy(segment));
-        place.Partition!.Remove(place.Flags, place.Size);
-        place.Partition.Add(place.Flags, header.Size, found.Version);
-        segment.RemoveLive(place.Size);
+        int offset = segments.OffsetOf(location.Address);
+        var header = new RecordHeader(RecordKind.Put, location.Flags, key.Keyspace, key.Partition, found.Version, key.Key.Length, row.Summary.Length);
+        LargeRecord record = Add(row, header, key.Key, segment.LogEndOf(offset, location.Size), edited.NeededBy(segment));
+        location.Partition!.Remove(location.Flags, location.Size);
+        location.Partition.Add(location.Flags, header.Size, found.Version);
+        segment.RemoveLive(location.Size);
         segment.MarkDead(offset);
-        segment.AddUnread(place.Size);
+        segment.AddUnread(location.Size);
         record.Segment.AddLive(header.Size);
-        Check.That(place.Partition.Directory.Replace(key.Hash, place.Address, record.Address));
+        Check.That(location.Partition.Directory.Replace(key.Hash, location.Address, record.Address));
         return true;
     }
 
@@ -118,12 +118,12 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// </summary>
     private bool Admits(int rowBytes, bool isForPaging) => rowBytes >= options.LargeRows!.BytesMin
         && (rowBytes > options.RecordBytesMax / 2 || (rowBytes <= BytesMax / 2 && limit.Heap.HasRoomFor(rowBytes)
-            && (IsMemoryOnly || isForPaging || Bytes + rowBytes <= BytesMax || ++_notAdmitted % AdmittedOneIn == 0)));
+            && (IsMemoryOnly || isForPaging || Bytes + rowBytes <= BytesMax || ++_notAdmitted % AdmissionInterval == 0)));
 
     /// <summary>Registers a large row that recovery has rebuilt from edits, and returns its address.</summary>
-    public long Restore(ILargeRow row, in RecordHeader header, ReadOnlySpan<byte> key, long logEnd, long from)
+    public long Restore(ILargeRow row, in RecordHeader header, ReadOnlySpan<byte> key, long logEnd, long oldestSequence)
     {
-        LargeRecord record = Add(row, header with { RowLength = row.Summary.Length }, key, logEnd, from);
+        LargeRecord record = Add(row, header with { RowLength = row.Summary.Length }, key, logEnd, oldestSequence);
         record.EditedBytes = row.Length; // recovery does not measure the edits, so assume there are many
         return record.Address;
     }
@@ -132,36 +132,36 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// Applies and logs an update. Nothing changes unless the result is <see cref="PutOutcome.Done"/>.
     /// </summary>
     /// <param name="log">The log to append to.</param>
-    /// <param name="place">The location of the row's record.</param>
+    /// <param name="location">The location of the row's record.</param>
     /// <param name="flags">The flags of the new row.</param>
     /// <param name="version">The version of the new row.</param>
     /// <param name="difference">The difference between the old and new rows.</param>
-    /// <param name="isElsewhere">
+    /// <param name="isReplicated">
     /// Whether another replica already has the update, which may then use the memory that is reserved for deletes.
     /// </param>
     public PutOutcome Edit(
-        LogTail log, in RecordPlace place, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference,
-        bool isElsewhere)
+        LogTail log, in RecordLocation location, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference,
+        bool isReplicated)
     {
-        LargeRecord record = place.Segment!.Large!;
+        LargeRecord record = location.Segment!.Large!;
         ReadOnlySpan<byte> old = record.Bytes(out RecordHeader header);
         ReadOnlySpan<byte> key = RecordCodec.Key(old);
-        int length = record.Row.IsStub ? record.Row.Length + difference.Length : BinaryPrimitives.ReadInt32LittleEndian(difference);
+        int length = record.Row.IsManifest ? record.Row.Length + difference.Length : BinaryPrimitives.ReadInt32LittleEndian(difference);
         long size = RecordCodec.SizeOf(key.Length, length);
         if (size > options.RecordBytesMax)
             return PutOutcome.TooLarge;
-        bool lacksHeap = isElsewhere ? limit.Heap.IsOverrun : limit.Heap.IsFull;
+        bool lacksHeap = isReplicated ? limit.Heap.IsOverrun : limit.Heap.IsFull;
         if (lacksHeap && length > record.Row.Length && !log.Space.IsSpending)
             return limit.HeapRefusal;
-        AppendUse use = IsMemoryOnly && (isElsewhere || length <= record.Row.Length) ? AppendUse.Delete : AppendUse.Put;
+        AppendPriority priority = IsMemoryOnly && (isReplicated || length <= record.Row.Length) ? AppendPriority.Delete : AppendPriority.Put;
         header = header with { Flags = flags, Version = version, RowLength = EditCodec.HeaderBytes + difference.Length };
-        bool isEdit = !IsMemoryOnly && (record.Row.IsStub || difference.Length < length / EditOneIn);
-        PutOutcome outcome = log.Reserve(IsMemoryOnly ? difference.Length : isEdit ? header.Size : (int)size, use);
+        bool isEdit = !IsMemoryOnly && (record.Row.IsManifest || difference.Length < length / EditSizeDivisor);
+        PutOutcome outcome = log.Reserve(IsMemoryOnly ? difference.Length : isEdit ? header.Size : (int)size, priority);
         if (outcome != PutOutcome.Done)
             return outcome;
         if (isEdit)
         {
-            Check.That(log.Active!.TakesEdits); // true of every segment since the row became large
+            Check.That(log.Active!.SupportsEdits); // true of every segment since the row became large
             _buffer.Clear();
             _buffer.WriteInt64(record.LogEnd);
             _buffer.Write(difference);
@@ -171,14 +171,14 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         }
         record.Row.Apply(difference);
         if (!isEdit && !IsMemoryOnly)
-            WriteWhole(log, record, header, key, letsGo: false);
+            WriteFull(log, record, header, key, unload: false);
         header = header with { Kind = RecordKind.Put, RowLength = record.Row.Summary.Length };
         record.Write(header, key, log.AppendedOffset);
-        place.Partition!.Remove(place.Flags, place.Size);
-        place.Partition.Add(flags, header.Size, version);
-        record.Segment.RemoveLive(place.Size);
+        location.Partition!.Remove(location.Flags, location.Size);
+        location.Partition.Add(flags, header.Size, version);
+        record.Segment.RemoveLive(location.Size);
         record.Segment.AddLive(header.Size);
-        Count(record);
+        UpdateMemoryUsage(record);
         return PutOutcome.Done;
     }
 
@@ -186,22 +186,22 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// Reserves log space for the full row. A chunk manifest can be too long for one record until the layer above has
     /// shortened it.
     /// </summary>
-    public PutOutcome Reserve(LogTail log, LargeRecord record, AppendUse use)
+    public PutOutcome Reserve(LogTail log, LargeRecord record, AppendPriority priority)
     {
         record.Bytes(out RecordHeader header);
         long size = RecordCodec.SizeOf(header.KeyLength, record.Row.Length);
-        return size > options.RecordBytesMax ? PutOutcome.TooLarge : IsMemoryOnly ? PutOutcome.Done : log.Reserve((int)size, use);
+        return size > options.RecordBytesMax ? PutOutcome.TooLarge : IsMemoryOnly ? PutOutcome.Done : log.Reserve((int)size, priority);
     }
 
     /// <summary>Writes the full row to the log while keeping it in memory, and measures its memory again.</summary>
-    public PutOutcome Rewrite(LogTail log, LargeRecord record, AppendUse use)
+    public PutOutcome Rewrite(LogTail log, LargeRecord record, AppendPriority priority)
     {
-        Count(record);
-        PutOutcome outcome = Reserve(log, record, use);
+        UpdateMemoryUsage(record);
+        PutOutcome outcome = Reserve(log, record, priority);
         if (outcome != PutOutcome.Done || IsMemoryOnly)
             return outcome;
         ReadOnlySpan<byte> key = RecordCodec.Key(record.Bytes(out RecordHeader header));
-        WriteWhole(log, record, header, key, letsGo: false);
+        WriteFull(log, record, header, key, unload: false);
         record.Write(header, key, log.AppendedOffset);
         return outcome;
     }
@@ -211,37 +211,37 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <param name="record">The row's in-memory record.</param>
     /// <param name="header">A header with the row's current version and flags.</param>
     /// <param name="key">The row's key.</param>
-    /// <param name="letsGo">Whether the row will be read from the log from now on.</param>
-    private long WriteWhole(
-        LogTail log, LargeRecord record, in RecordHeader header, ReadOnlySpan<byte> key, bool letsGo)
+    /// <param name="unload">Whether the row will be read from the log from now on.</param>
+    private long WriteFull(
+        LogTail log, LargeRecord record, in RecordHeader header, ReadOnlySpan<byte> key, bool unload)
     {
-        RecordHeader whole = header with { Kind = RecordKind.Put, RowLength = record.Row.Length };
-        long address = log.AppendLarge(whole, key, record.Row);
-        if (!letsGo)
+        RecordHeader fullHeader = header with { Kind = RecordKind.Put, RowLength = record.Row.Length };
+        long address = log.AppendLarge(fullHeader, key, record.Row);
+        if (!unload)
         {
             log.Active!.MarkDead(segments.OffsetOf(address));
-            log.Active.AddUnread(whole.Size);
+            log.Active.AddUnread(fullHeader.Size);
         }
-        Leave(record);
-        record.From = log.Active!.Sequence;
+        InvalidateOldest(record);
+        record.OldestSequence = log.Active!.Sequence;
         record.EditedBytes = 0;
         return address;
     }
 
-    /// <summary>Calls <see cref="ILargeRow.Rest"/> on the next row, in round-robin order.</summary>
-    public void RestNext()
+    /// <summary>Calls <see cref="ILargeRow.TrimBuffers"/> on the next row, in round-robin order.</summary>
+    public void TrimNext()
     {
         if (All.Count == 0)
             return;
-        _rested = _rested + 1 < All.Count ? _rested + 1 : 0;
-        All[_rested].Row.Rest();
-        Count(All[_rested]);
+        _trimIndex = _trimIndex + 1 < All.Count ? _trimIndex + 1 : 0;
+        All[_trimIndex].Row.TrimBuffers();
+        UpdateMemoryUsage(All[_trimIndex]);
     }
 
     /// <summary>Frees a row that another record has replaced.</summary>
     public void Remove(LargeRecord record)
     {
-        Unlist(record);
+        RemoveFromList(record);
         Bytes -= record.CountedBytes;
         segments.NoteLarge(-record.CountedBytes);
         record.Dispose();
@@ -259,7 +259,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
             record.Bytes(out RecordHeader header);
             if (header.Keyspace != keyspace || header.Partition != partition)
                 continue;
-            Unlist(record);
+            RemoveFromList(record);
             _dropped.Add(record);
         }
     }
@@ -269,7 +269,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     {
         foreach (LargeRecord record in _dropped)
         {
-            Enlist(record);
+            AddToList(record);
             Remove(record);
         }
         _dropped.Clear();
@@ -281,7 +281,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     public void Unload(LogTail log, LargeRecord record)
     {
         ReadOnlySpan<byte> key = RecordCodec.Key(record.Bytes(out RecordHeader header));
-        long address = WriteWhole(log, record, header, key, letsGo: true);
+        long address = WriteFull(log, record, header, key, unload: true);
         PartitionState partition = partitions.Get(header.Keyspace, header.Partition)!;
         long size = RecordCodec.SizeOf(key.Length, record.Row.Length);
         Check.That(partition.Directory.Replace(StableHash.Hash64(key), record.Address, address));
@@ -300,33 +300,33 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         _buffer.Dispose();
     }
 
-    private LargeRecord Add(ILargeRow row, in RecordHeader header, ReadOnlySpan<byte> key, long logEnd, long from)
+    private LargeRecord Add(ILargeRow row, in RecordHeader header, ReadOnlySpan<byte> key, long logEnd, long oldestSequence)
     {
-        var record = new LargeRecord(segments, row, header, key, logEnd, from);
-        Enlist(record);
-        _oldestFrom = Math.Min(_oldestFrom, from);
-        Count(record);
+        var record = new LargeRecord(segments, row, header, key, logEnd, oldestSequence);
+        AddToList(record);
+        _oldestSequence = Math.Min(_oldestSequence, oldestSequence);
+        UpdateMemoryUsage(record);
         return record;
     }
 
-    private void Enlist(LargeRecord record)
+    private void AddToList(LargeRecord record)
     {
         record.Index = All.Count;
         All.Add(record);
     }
 
-    private void Unlist(LargeRecord record)
+    private void RemoveFromList(LargeRecord record)
     {
         All[^1].Index = record.Index;
         All[record.Index] = All[^1];
         All.RemoveAt(All.Count - 1);
-        Leave(record);
+        InvalidateOldest(record);
     }
 
     /// <summary>Invalidates the cached minimum if the row was pinning the oldest segment.</summary>
-    private void Leave(LargeRecord record) => _isOldestKnown &= record.From != _oldestFrom;
+    private void InvalidateOldest(LargeRecord record) => _isOldestKnown &= record.OldestSequence != _oldestSequence;
 
-    public void Count(LargeRecord record)
+    public void UpdateMemoryUsage(LargeRecord record)
     {
         long bytes = record.Row.MemoryBytes;
         segments.NoteLarge(bytes - record.CountedBytes);

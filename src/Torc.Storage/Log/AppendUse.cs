@@ -3,7 +3,7 @@ namespace Torc.Storage.Log;
 /// <summary>
 /// The priority of a log append. When space is low, a higher priority may use more of the reserved space.
 /// </summary>
-internal enum AppendUse
+internal enum AppendPriority
 {
     /// <summary>Ordinary puts may not use the reserve.</summary>
     Put,

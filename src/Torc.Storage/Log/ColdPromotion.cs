@@ -20,14 +20,14 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
     private const int RememberedMin = 1 << 12, RememberedMax = 1 << 24;
 
     /// <summary>A record that is larger than 1/256 of a segment is never promoted.</summary>
-    private const int LargeOneIn = 256;
+    private const int RecordSizeDivisor = 256;
 
     /// <summary>
     /// Copying a long record costs several times as much as reading it, so it is promoted only if it is read again
     /// before other disk reads add up to about 1/16 of the memory limit.
     /// </summary>
     private const int LongBytesMin = 4 << 10;
-    private const int LongReadsOneIn = 16;
+    private const int LongWindowDivisor = 16;
 
     // Fingerprints of recently read keys, overwritten on collision. Allocated lazily, as most stores never read from
     // disk.
@@ -39,14 +39,14 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
     /// Considers promoting a record that was just read from disk. On success, <paramref name="located"/> has the new
     /// address, but its bytes still refer to the read buffer.
     /// </summary>
-    public bool TryPromote(in RecordKey key, ref Located located)
+    public bool TryPromote(in RecordKey key, ref LocatedRecord located)
     {
         if (options.LargeRows?.HoldsChunks(key.Keyspace) == true)
             return false;
         int bytes = located.Record.Length;
-        if (bytes > options.SegmentBytes / LargeOneIn || !IsSecond(key.Hash, bytes) || !log.HasEase)
+        if (bytes > options.SegmentBytes / RecordSizeDivisor || !IsSecondRead(key.Hash, bytes) || !log.HasSpareCapacity)
             return false;
-        if (mover.Move(located.Segment!, located.Offset, located.Record, located.Header, key.Hash, AppendUse.Put, out long to) != MoveOutcome.Moved)
+        if (mover.Move(located.Segment!, located.Offset, located.Record, located.Header, key.Hash, AppendPriority.Put, out long to) != MoveOutcome.Moved)
             return false;
         located.Address = to;
         located.Segment = log.Active;
@@ -55,18 +55,18 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
     }
 
     private static int SlotsShiftOf(int bytes) =>
-        BitOperations.Log2((uint)(bytes / BudgetBytesPerRead * LongReadsOneIn));
+        BitOperations.Log2((uint)(bytes / BudgetBytesPerRead * LongWindowDivisor));
 
-    private bool IsSecond(ulong hash, int bytes)
+    private bool IsSecondRead(ulong hash, int bytes)
     {
         _seen ??= new uint[BitOperations.RoundUpToPowerOf2((uint)Math.Clamp(limit.BytesMax / BudgetBytesPerRead, RememberedMin, RememberedMax))];
         // Fewer long records fit into memory, so they use fewer slots and are forgotten sooner.
         int slots = bytes < LongBytesMin ? _seen.Length : Math.Max(1, _seen.Length >> SlotsShiftOf(bytes));
         ref uint seen = ref _seen[hash & ((uint)slots - 1)];
-        uint mark = (uint)(hash >> 32) | 1; // never 0, which marks an empty slot
-        if (seen == mark)
+        uint fingerprint = (uint)(hash >> 32) | 1; // never 0, which marks an empty slot
+        if (seen == fingerprint)
             return true;
-        seen = mark;
+        seen = fingerprint;
         return false;
     }
 }

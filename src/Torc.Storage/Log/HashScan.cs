@@ -23,7 +23,7 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
     public const int ColdBudgetMax = 64;
 
     /// <summary>The prefetch distance. Records are stored in write order, so each access is a cache miss.</summary>
-    private const int AheadRecords = 12;
+    private const int PrefetchDistance = 12;
 
     private readonly List<long> _collected = [];
     private long[] _addresses = new long[256];
@@ -35,16 +35,16 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
         end = Collect(partition, fromHash, Math.Clamp(budget, 1, BudgetMax));
         if (budget > ColdBudgetMax && HasCold())
             end = Collect(partition, fromHash, ColdBudgetMax);
-        cold = MissingOf(finished);
+        cold = PrepareColdRead(finished);
         if (cold != null)
             return ScanOutcome.Cold;
         int count = 0;
-        bool sawDamage = false, isChoosy = visitor.IsChoosy;
+        bool sawDamage = false, filtersKeys = visitor.FiltersKeys;
         ScannedTotal += _collected.Count;
         for (int next = 0; next < _collected.Count; next++)
         {
-            if (next + AheadRecords < _collected.Count)
-                segments.PrefetchKey(_collected[next + AheadRecords]);
+            if (next + PrefetchDistance < _collected.Count)
+                segments.PrefetchKey(_collected[next + PrefetchDistance]);
             long address = _collected[next];
             ReadOnlySpan<byte> record = RecordAt(address, finished, out long logOffset);
             if (record.IsEmpty)
@@ -54,7 +54,7 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
                 continue;
             }
             ReadOnlySpan<byte> key = RecordCodec.Key(record);
-            if (isChoosy && !visitor.Wants(key))
+            if (filtersKeys && !visitor.Wants(key))
                 continue;
             ulong hash = StableHash.Hash64(key);
             if (hash < fromHash || (end != 0 && hash >= end))
@@ -84,19 +84,19 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
     {
         foreach (long address in _collected)
         {
-            if (!segments.At(address, out int offset).Holds(offset))
+            if (!segments.At(address, out int offset).HasInMemory(offset))
                 return true;
         }
         return false;
     }
 
-    private ColdRead? MissingOf(ColdRead? finished)
+    private ColdRead? PrepareColdRead(ColdRead? finished)
     {
         ColdRead? missing = null;
         foreach (long address in _collected)
         {
             Segment segment = segments.At(address, out int offset);
-            if (segment.Holds(offset) || finished?.Get(address, segment) != null)
+            if (segment.HasInMemory(offset) || finished?.Get(address, segment) != null)
                 continue;
             missing ??= new ColdRead(logId, finished);
             missing.Add(address, segment, offset);
@@ -109,7 +109,7 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
     {
         Segment segment = segments.At(address, out int offset);
         logOffset = segment.Base + offset;
-        if (segment.Holds(offset))
+        if (segment.HasInMemory(offset))
         {
             ReadOnlySpan<byte> record = SegmentTable.RecordAt(segment, offset, out _);
             logOffset = segment.LogEndOf(offset, record.Length) - record.Length;

@@ -20,7 +20,7 @@ internal sealed class ImmediateReader(SegmentTable segments, ulong logId)
     /// Looks up a key. The record's bytes are valid until the next call, and the outcome is never Damaged.
     /// </summary>
     public FindOutcome Find(
-        PartitionState partition, scoped in RecordKey key, int rowLength, bool mayBlock, out Located located)
+        PartitionState partition, scoped in RecordKey key, int rowLength, bool mayBlock, out LocatedRecord located)
     {
         int size = (int)RecordCodec.SizeOf(key.Key.Length, rowLength);
         FindOutcome outcome = FindOutcome.NotFound;
@@ -28,18 +28,18 @@ internal sealed class ImmediateReader(SegmentTable segments, ulong logId)
         foreach (long address in partition.Directory.Candidates(key.Hash))
         {
             Segment segment = segments.At(address, out int offset);
-            bool isHeld = segment.Holds(offset);
+            bool isResident = segment.HasInMemory(offset);
             if (size > segment.End - offset)
                 continue;
-            ReadOnlySpan<byte> record = isHeld ? segment.Bytes(offset, size) : Read(segment, offset, size, mayBlock);
+            ReadOnlySpan<byte> record = isResident ? segment.Bytes(offset, size) : Read(segment, offset, size, mayBlock);
             if (record.IsEmpty && !mayBlock)
                 outcome = FindOutcome.Cold;
             if (!RecordCodec.TryReadHeader(record, size, out RecordHeader header) || header.Size != size
                 || !RecordCodec.Key(record).SequenceEqual(key.Key)
-                || (!isHeld && !RecordCodec.IsIntact(record, RecordCodec.Seed(logId, segment.Sequence, offset))))
+                || (!isResident && !RecordCodec.IsIntact(record, RecordCodec.Seed(logId, segment.Sequence, offset))))
                 continue;
             located =
-                new Located { Address = address, Segment = segment, Offset = offset, Record = record, Header = header };
+                new LocatedRecord { Address = address, Segment = segment, Offset = offset, Record = record, Header = header };
             return FindOutcome.Found;
         }
         return outcome;
@@ -55,7 +55,7 @@ internal sealed class ImmediateReader(SegmentTable segments, ulong logId)
                 _buffer = new byte[Math.Min(2 * size, KeptBytesMax)];
             Span<byte> bytes = size <= _buffer.Length ? _buffer.AsSpan(0, size) : new byte[size];
             IDiskFile file = segment.File!;
-            return (mayBlock ? file.Read(offset, bytes) == DiskOutcome.Done : file.TryReadAtOnce(offset, bytes))
+            return (mayBlock ? file.Read(offset, bytes) == DiskOutcome.Done : file.TryReadCached(offset, bytes))
                 ? bytes
                 : default;
         }

@@ -22,7 +22,7 @@ internal sealed class LogTail : IDisposable
     private readonly SegmentTable _segments;
     private readonly SegmentSupply _supply;
     private readonly StorageOptions _options;
-    private readonly ReachedFile? _reached;
+    private readonly DurableOffsetFile? _offsetFile;
     private readonly MemoryBudget? _budget;
     private readonly MemoryLimit _limit;
     private readonly FlushGroup _writer, _syncer;
@@ -30,14 +30,14 @@ internal sealed class LogTail : IDisposable
     private readonly List<Segment> _unsynced = [];
     private bool _isWriting, _isSyncing, _isStopped, _isStopWritten;
     private Instant _lastSync;
-    private long _namedOffset;
+    private long _markedOffset;
 
     /// <param name="segments">The log's segments.</param>
     /// <param name="supply">Provides new segments.</param>
     /// <param name="options">The store's options.</param>
     /// <param name="limit">The store's memory limit.</param>
     /// <param name="budget">The memory budget of a store without files, and otherwise null.</param>
-    /// <param name="reached">
+    /// <param name="offsetFile">
     /// The file that records the durable offset, which the log takes ownership of. Null in memory mode, or if there was
     /// no space to create it.
     /// </param>
@@ -47,12 +47,12 @@ internal sealed class LogTail : IDisposable
     /// <param name="now">The current time.</param>
     public LogTail(
         SegmentTable segments, SegmentSupply supply, StorageOptions options, MemoryLimit limit, MemoryBudget? budget,
-        ReachedFile? reached, ulong logId, long run, long offset, Instant now)
+        DurableOffsetFile? offsetFile, ulong logId, long run, long offset, Instant now)
     {
         (_limit, _budget) = (limit, budget);
-        _reached = reached;
-        _writer = new FlushGroup(reached);
-        _syncer = new FlushGroup(reached);
+        _offsetFile = offsetFile;
+        _writer = new FlushGroup(offsetFile);
+        _syncer = new FlushGroup(offsetFile);
         _segments = segments;
         _supply = supply;
         _options = options;
@@ -84,7 +84,7 @@ internal sealed class LogTail : IDisposable
     /// <see cref="Durability.Always"/>. A clean-stop mark is always synced, and so is the first group of a run, because
     /// it records the node's conclusions about the previous run.
     /// </summary>
-    public bool WritesAlone => _options.Durability != Durability.Always && SyncsTotal > 0 && !_isStopped;
+    public bool SyncsSeparately => _options.Durability != Durability.Always && SyncsTotal > 0 && !_isStopped;
 
     public long UnwrittenBytes { get; private set; }
 
@@ -102,63 +102,63 @@ internal sealed class LogTail : IDisposable
         (Active == null ? 0 : Active.SegmentBytes - Active.End) + ((_supply.SpareCount + (_supply.Next == null ? 0 : 1)) * (long)_options.SegmentBytes);
 
     /// <summary>Whether the log can accept optional background appends without delaying clients' writes.</summary>
-    public bool HasEase => !_isStopped && UnwrittenBytes <= _options.UnflushedBytesMax / 4 && Active != null && _supply.Next != null && _supply.IsReserveWhole;
+    public bool HasSpareCapacity => !_isStopped && UnwrittenBytes <= _options.UnflushedBytesMax / 4 && Active != null && _supply.Next != null && _supply.IsReserveFull;
 
     private bool IsMemoryOnly => _options.Mode == StorageMode.Memory;
 
     /// <summary>
     /// Returns the record bytes that can be appended at a priority without allocating more disk space.
     /// </summary>
-    public long RoomFor(AppendUse use)
+    public long RoomFor(AppendPriority priority)
     {
-        bool mayUseActive = Active != null && (use >= _supply.LeastUse || use >= Active.LeastUse);
+        bool mayUseActive = Active != null && (priority >= _supply.MinPriority || priority >= Active.MinPriority);
         long activeBytes = mayUseActive ? Active!.SegmentBytes - MarkBytes - Active.End : 0;
         long segmentBytes = _options.SegmentBytes - SegmentHeader.Bytes - MarkBytes;
-        return activeBytes + (_supply.SegmentsFor(use) * segmentBytes);
+        return activeBytes + (_supply.SegmentsFor(priority) * segmentBytes);
     }
 
     /// <summary>Activates the first segment of the run, if it has been prepared.</summary>
     public void Start()
     {
         if (_supply.Next != null)
-            TakeNext();
+            Rotate();
     }
 
     /// <summary>
     /// Ensures that the active segment has room for a record, switching to the next segment if needed.
     /// </summary>
-    public PutOutcome Reserve(int bytes, AppendUse use)
+    public PutOutcome Reserve(int bytes, AppendPriority priority)
     {
         Check.That(!_isStopped);
         if (Space.IsSpending)
-            use = AppendUse.Compaction;
-        if (UnwrittenBytes > _options.UnflushedBytesMax || (_budget == null && use == AppendUse.Put && _limit.IsHandBehind))
+            priority = AppendPriority.Compaction;
+        if (UnwrittenBytes > _options.UnflushedBytesMax || (_budget == null && priority == AppendPriority.Put && _limit.IsHandBehind))
             return PutOutcome.Stalled;
-        if (_budget != null && !_budget.Admits(bytes, use))
+        if (_budget != null && !_budget.Admits(bytes, priority))
             return _budget.Refusal;
-        if (_budget == null && Space.AdmitAppend(bytes, use) is not PutOutcome.Done and var refusal)
+        if (_budget == null && Space.AdmitAppend(bytes, priority) is not PutOutcome.Done and var refusal)
             return refusal;
-        bool mayTakeNext = use >= _supply.LeastUse;
+        bool mayRotate = priority >= _supply.MinPriority;
         bool fits = Active != null && Fits(Active, bytes);
-        if (fits && (mayTakeNext || use >= Active!.LeastUse))
+        if (fits && (mayRotate || priority >= Active!.MinPriority))
             return PutOutcome.Done;
-        if (!mayTakeNext || _supply.Next == null)
+        if (!mayRotate || _supply.Next == null)
         {
-            bool isFull = _supply.IsDiskFull && (!mayTakeNext || _supply.SpareCount == 0);
+            bool isFull = _supply.IsDiskFull && (!mayRotate || _supply.SpareCount == 0);
             return isFull && !Space.IsSpending ? PutOutcome.DiskFull : PutOutcome.Stalled;
         }
-        TakeNext();
+        Rotate();
         return PutOutcome.Done;
     }
 
     /// <summary>
     /// Seals the active segment early, so that it can be compacted. Returns false if no next segment is ready.
     /// </summary>
-    public bool TryTakeNext()
+    public bool TryRotate()
     {
         if (Active == null || _supply.Next == null)
             return false;
-        TakeNext();
+        Rotate();
         return true;
     }
 
@@ -185,9 +185,9 @@ internal sealed class LogTail : IDisposable
     public long AppendLarge(in RecordHeader header, ReadOnlySpan<byte> key, ILargeRow row)
     {
         Segment active = Active!;
-        Span<byte> place = active.Writable(active.End, header.Size).Slice(RecordCodec.HeaderBytes + key.Length, row.Length);
-        row.CopyTo(place);
-        return Append(header, key, place);
+        Span<byte> destination = active.Writable(active.End, header.Size).Slice(RecordCodec.HeaderBytes + key.Length, row.Length);
+        row.CopyTo(destination);
+        return Append(header, key, destination);
     }
 
     /// <summary>
@@ -202,7 +202,7 @@ internal sealed class LogTail : IDisposable
             return PutOutcome.Done;
         }
         int size = (int)RecordCodec.SizeOf(key.Length, 0);
-        PutOutcome reserved = Reserve(size, AppendUse.Delete);
+        PutOutcome reserved = Reserve(size, AppendPriority.Delete);
         if (reserved != PutOutcome.Done)
             return reserved;
         Segment active = Active!; // Reserve may have switched segments
@@ -220,9 +220,9 @@ internal sealed class LogTail : IDisposable
         Span<byte> to = active.Writable(offset, record.Length);
         record.CopyTo(to);
         if (IsMemoryOnly)
-            RecordCodec.ClearRest(to);
+            RecordCodec.ClearSlack(to);
         else
-            RecordCodec.ClearUse(to);
+            RecordCodec.ClearAccessFlag(to);
         Checksum(to, active, offset);
         Advance(active, record.Length);
         if (HoldsChunks(RecordCodec.ReadHeader(record).Keyspace))
@@ -233,7 +233,7 @@ internal sealed class LogTail : IDisposable
     /// <summary>Appends a mark while the log is idle, so that recovery knows that the last group was durable.</summary>
     public void AppendIdleMark()
     {
-        if (!_isStopped && !_isWriting && !_isSyncing && UnwrittenBytes == 0 && DurableOffset - _namedOffset > 2 * MarkBytes
+        if (!_isStopped && !_isWriting && !_isSyncing && UnwrittenBytes == 0 && DurableOffset - _markedOffset > 2 * MarkBytes
             && Active != null && Fits(Active, MarkBytes))
             AppendMark(RecordKind.FlushMark);
     }
@@ -244,7 +244,7 @@ internal sealed class LogTail : IDisposable
         if (IsMemoryOnly || _isStopped)
             return PutOutcome.Done;
         Space.Release(Space.Bytes);
-        PutOutcome reserved = Active == null && _supply.Next == null ? PutOutcome.DiskFull : Reserve(MarkBytes, AppendUse.Compaction);
+        PutOutcome reserved = Active == null && _supply.Next == null ? PutOutcome.DiskFull : Reserve(MarkBytes, AppendPriority.Compaction);
         if (reserved != PutOutcome.Done)
             return reserved;
         AppendMark(RecordKind.CleanStop);
@@ -260,7 +260,7 @@ internal sealed class LogTail : IDisposable
     {
         if (IsMemoryOnly || _isWriting || _isSyncing || _isStopWritten)
             return null;
-        bool syncs = !WritesAlone || IsSyncDue(now, mustSync);
+        bool syncs = !SyncsSeparately || IsSyncDue(now, mustSync);
         if (UnwrittenBytes == 0 && !(syncs && _unsynced.Count > 0))
             return null;
         PrepareWrite(syncs, now);
@@ -272,7 +272,7 @@ internal sealed class LogTail : IDisposable
     /// <summary>See <see cref="ShardStore.BeginWrite"/>.</summary>
     public FlushGroup? BeginWrite()
     {
-        if (IsMemoryOnly || _isWriting || UnwrittenBytes == 0 || !WritesAlone)
+        if (IsMemoryOnly || _isWriting || UnwrittenBytes == 0 || !SyncsSeparately)
             return null;
         PrepareWrite(syncs: false, default);
         return _writer;
@@ -284,7 +284,7 @@ internal sealed class LogTail : IDisposable
     /// </summary>
     public FlushGroup? BeginSync(Instant now, bool mustSync)
     {
-        if (IsMemoryOnly || _isSyncing || _unsynced.Count == 0 || !WritesAlone || !IsSyncDue(now, mustSync))
+        if (IsMemoryOnly || _isSyncing || _unsynced.Count == 0 || !SyncsSeparately || !IsSyncDue(now, mustSync))
             return null;
         _syncer.Prepare(WrittenOffset, syncs: true, now, 0);
         TakeUnsynced(_syncer);
@@ -319,19 +319,19 @@ internal sealed class LogTail : IDisposable
         if (!group.Syncs)
             return;
         SyncsTotal++;
-        _lastSync = group.Begun;
+        _lastSync = group.StartedAt;
         DurableOffset = group.EndOffset;
         _isStopWritten = _isStopped && DurableOffset == AppendedOffset;
     }
 
-    public void Dispose() => _reached?.Dispose();
+    public void Dispose() => _offsetFile?.Dispose();
 
     private bool IsSyncDue(Instant now, bool mustSync) => mustSync
         || (_options.Durability == Durability.EverySecond && now.MsSince(_lastSync) >= SyncIntervalMs);
 
     private void PrepareWrite(bool syncs, Instant now)
     {
-        if (UnwrittenBytes > 0 && !_isStopped && _namedOffset != DurableOffset && Fits(Active!, MarkBytes))
+        if (UnwrittenBytes > 0 && !_isStopped && _markedOffset != DurableOffset && Fits(Active!, MarkBytes))
             AppendMark(RecordKind.FlushMark);
         _writer.Prepare(AppendedOffset, syncs, now, _isStopped ? MarkBytes : 0);
         foreach (Segment segment in _unwritten)
@@ -372,7 +372,7 @@ internal sealed class LogTail : IDisposable
     {
         var header = new RecordHeader(kind, RecordFlags.None, 0, 0, (ulong)DurableOffset, 0, 0);
         Append(header, default, default);
-        _namedOffset = DurableOffset;
+        _markedOffset = DurableOffset;
     }
 
     private void Advance(Segment segment, int size)
@@ -392,7 +392,7 @@ internal sealed class LogTail : IDisposable
         }
     }
 
-    private void TakeNext()
+    private void Rotate()
     {
         bool isFirst = Active == null;
         if (Active != null)
@@ -407,7 +407,7 @@ internal sealed class LogTail : IDisposable
         }
         Active = _supply.Next!;
         _supply.Next = null;
-        Active.LeastUse = _supply.LeastUse;
+        Active.MinPriority = _supply.MinPriority;
         if (!IsMemoryOnly)
             _unwritten.Add(Active);
         AppendedOffset = Active.EndOffset;

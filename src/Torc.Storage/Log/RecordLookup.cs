@@ -9,7 +9,7 @@ namespace Torc.Storage.Log;
 /// A record and its location. If the record is unreadable, <see cref="Record"/> is empty and <see cref="Header"/> is
 /// unreliable.
 /// </summary>
-internal ref struct Located
+internal ref struct LocatedRecord
 {
     public long Address;
     public Segment? Segment;
@@ -26,14 +26,14 @@ internal sealed class RecordLookup(SegmentTable segments, Suspects suspects)
     /// all records that are in memory. A false result is conclusive only if <paramref name="isAbsent"/> is true.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public bool TryGuess(
+    public bool TryFindFast(
         PartitionState partition, scoped in RecordKey key, out long address, out Segment segment, out int offset,
         out ReadOnlySpan<byte> record, out bool isAbsent)
     {
-        if (partition.Directory.TryGuess(key.Hash, out address, out isAbsent))
+        if (partition.Directory.TryFindFirst(key.Hash, out address, out isAbsent))
         {
             segment = segments.At(address, out offset);
-            if (segment.Holds(offset))
+            if (segment.HasInMemory(offset))
             {
                 ReadOnlySpan<byte> rest = segment.Bytes(offset, segment.End - offset);
                 int keyLength = RecordCodec.KeyLength(rest);
@@ -53,7 +53,7 @@ internal sealed class RecordLookup(SegmentTable segments, Suspects suspects)
     /// In that case <paramref name="located"/> identifies the damaged record if its key is still readable and matches,
     /// and has no segment otherwise.
     /// </summary>
-    public FindOutcome Find(PartitionState partition, scoped in RecordKey key, ColdRead? finished, out Located located, out long missing)
+    public FindOutcome Find(PartitionState partition, scoped in RecordKey key, ColdRead? finished, out LocatedRecord located, out long missing)
     {
         located = default;
         missing = -1;
@@ -61,9 +61,9 @@ internal sealed class RecordLookup(SegmentTable segments, Suspects suspects)
         foreach (long address in partition.Directory.Candidates(key.Hash))
         {
             Segment segment = segments.At(address, out int offset);
-            if (!suspects.IsEmpty && suspects.IsPassedOver(address, segment, key.Key))
+            if (!suspects.IsEmpty && suspects.ShouldSkip(address, segment, key.Key))
                 continue;
-            if (segment.Holds(offset))
+            if (segment.HasInMemory(offset))
             {
                 if (!HoldsKey(segment, offset, key.Key))
                     continue;
@@ -98,7 +98,7 @@ internal sealed class RecordLookup(SegmentTable segments, Suspects suspects)
         return sawDamage ? FindOutcome.Damaged : FindOutcome.NotFound;
     }
 
-    private static void Locate(ref Located located, long address, Segment segment, int offset)
+    private static void Locate(ref LocatedRecord located, long address, Segment segment, int offset)
     {
         located.Address = address;
         located.Segment = segment;

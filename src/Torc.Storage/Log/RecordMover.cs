@@ -25,17 +25,17 @@ internal sealed class RecordMover(SegmentTable segments, PartitionTable partitio
     /// <summary>Prefetches the directory bucket of a key whose record is about to be moved.</summary>
     public void Prefetch(byte keyspace, ushort partition, ulong hash) => partitions.Get(keyspace, partition)?.Directory.Prefetch(hash);
 
-    public MoveOutcome Move(Segment source, int offset, ReadOnlySpan<byte> record, in RecordHeader header, ulong hash, AppendUse use) =>
-        Move(source, offset, record, header, hash, use, out _);
+    public MoveOutcome Move(Segment source, int offset, ReadOnlySpan<byte> record, in RecordHeader header, ulong hash, AppendPriority priority) =>
+        Move(source, offset, record, header, hash, priority, out _);
 
-    public MoveOutcome Move(Segment source, int offset, ReadOnlySpan<byte> record, in RecordHeader header, ulong hash, AppendUse use, out long to)
+    public MoveOutcome Move(Segment source, int offset, ReadOnlySpan<byte> record, in RecordHeader header, ulong hash, AppendPriority priority, out long to)
     {
         to = -1;
         if (!suspects.IsEmpty)
-            suspects.Settle(source, offset, record, header);
+            suspects.Resolve(source, offset, record, header);
         if (!IsLive(source, offset, header, hash, out PartitionState? partition))
             return MoveOutcome.Dead;
-        if (log.Reserve(record.Length, use) != PutOutcome.Done)
+        if (log.Reserve(record.Length, priority) != PutOutcome.Done)
             return MoveOutcome.NoRoom;
         to = log.AppendCopy(record);
         Check.That(partition!.Directory.Replace(hash, segments.AddressOf(source, offset), to));
@@ -54,7 +54,7 @@ internal sealed class RecordMover(SegmentTable segments, PartitionTable partitio
         int oldest = segments.Ordered[0] == source ? 1 : 0;
         if (oldest == segments.Ordered.Count || segments.Ordered[oldest].Base >= coversUpTo)
             return true;
-        if (log.Reserve(record.Length, AppendUse.Compaction) != PutOutcome.Done)
+        if (log.Reserve(record.Length, AppendPriority.Compaction) != PutOutcome.Done)
             return false;
         log.AppendCopy(record);
         log.Active!.AddControl(record.Length);

@@ -11,12 +11,12 @@ namespace Torc.Storage.Log;
 internal static class RecordOverwrite
 {
     public static void Run(
-        SegmentTable segments, MemoryBudget budget, in RecordPlace old, in RecordHeader header,
+        SegmentTable segments, MemoryBudget budget, in RecordLocation old, in RecordHeader header,
         ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
     {
         Segment segment = segments.At(old.Address, out int offset);
-        int size = header.Size, rest = RecordCodec.RestBytes(segment.Bytes(offset, old.Size));
-        RecordCodec.WriteOver(segment.Overwritable(offset, old.Size + rest), header, key, row);
+        int size = header.Size, slack = RecordCodec.SlackBytes(segment.Bytes(offset, old.Size));
+        RecordCodec.WriteOver(segment.Overwritable(offset, old.Size + slack), header, key, row);
         segment.ShrinkLive(old.Size - size);
         if (size < old.Size)
             budget.NoteFreed();

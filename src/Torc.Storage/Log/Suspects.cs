@@ -21,10 +21,10 @@ namespace Torc.Storage.Log;
 /// </remarks>
 internal sealed class Suspects(SegmentTable segments, PartitionTable partitions)
 {
-    private const int StaleSoughtAtMin = 64;
+    private const int CleanupThresholdMin = 64;
 
     private readonly Dictionary<long, Suspect> _byAddress = [];
-    private int _staleSoughtAt = StaleSoughtAtMin;
+    private int _cleanupThreshold = CleanupThresholdMin;
 
     public bool IsEmpty => _byAddress.Count == 0;
 
@@ -36,19 +36,19 @@ internal sealed class Suspects(SegmentTable segments, PartitionTable partitions)
             suspect = new Suspect(segment);
         if (!suspect.Has(key))
             suspect.Keys.Add(key.ToArray());
-        if (_byAddress.Count >= _staleSoughtAt)
+        if (_byAddress.Count >= _cleanupThreshold)
             RemoveStale();
     }
 
     /// <summary>Whether the record at an address cannot be the latest record of this key.</summary>
-    public bool IsPassedOver(long address, Segment segment, ReadOnlySpan<byte> key) =>
+    public bool ShouldSkip(long address, Segment segment, ReadOnlySpan<byte> key) =>
         _byAddress.TryGetValue(address, out Suspect? suspect) && suspect.Segment == segment && suspect.Has(key);
 
     /// <summary>
     /// Resolves a record that was read intact. Returns true if it was obsolete and has now been removed from the
     /// directory.
     /// </summary>
-    public bool Settle(Segment segment, int offset, ReadOnlySpan<byte> record, in RecordHeader header)
+    public bool Resolve(Segment segment, int offset, ReadOnlySpan<byte> record, in RecordHeader header)
     {
         long address = segments.AddressOf(segment, offset);
         ReadOnlySpan<byte> key = RecordCodec.Key(record);
@@ -73,7 +73,7 @@ internal sealed class Suspects(SegmentTable segments, PartitionTable partitions)
             if (suspect.Segment != segment)
                 continue;
             int offset = segments.OffsetOf(address);
-            Settle(segment, offset, SegmentTable.RecordAt(segment, offset, out RecordHeader header), header);
+            Resolve(segment, offset, SegmentTable.RecordAt(segment, offset, out RecordHeader header), header);
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class Suspects(SegmentTable segments, PartitionTable partitions)
             if (segments.At(address, out _) != suspect.Segment)
                 _byAddress.Remove(address);
         }
-        _staleSoughtAt = Math.Max(StaleSoughtAtMin, _byAddress.Count * 2);
+        _cleanupThreshold = Math.Max(CleanupThresholdMin, _byAddress.Count * 2);
     }
 
     private sealed class Suspect(Segment segment)
@@ -96,9 +96,9 @@ internal sealed class Suspects(SegmentTable segments, PartitionTable partitions)
 
         public bool Has(ReadOnlySpan<byte> key)
         {
-            foreach (byte[] own in Keys)
+            foreach (byte[] listed in Keys)
             {
-                if (key.SequenceEqual(own))
+                if (key.SequenceEqual(listed))
                     return true;
             }
             return false;

@@ -17,13 +17,13 @@ internal readonly record struct Survivor(int Offset, byte Keyspace, ushort Parti
 /// dead. Only the records that it finds are looked up and copied under the lock. As an exception, a store without files
 /// may concurrently overwrite a record with one that has the same key and the same or a smaller size.
 /// </summary>
-internal sealed class ChunkSurvey
+internal sealed class CompactionScan
 {
     /// <summary>
     /// The prefetch distance. An old segment is not in the CPU cache, and the hardware prefetcher cannot predict the
     /// stride of variable-length records.
     /// </summary>
-    private const int AheadBytes = 2_048;
+    private const int PrefetchBytes = 2_048;
 
     private const int LineBytes = 64;
 
@@ -40,10 +40,10 @@ internal sealed class ChunkSurvey
     /// <param name="source">A sealed segment.</param>
     /// <param name="position">The chunk's offset in the segment.</param>
     /// <param name="chunk">The bytes to scan. The last record may be incomplete.</param>
-    /// <param name="unverifiedLog">
+    /// <param name="verifyLogId">
     /// The log's ID if the chunk was read from disk and its checksums must be verified, and otherwise null.
     /// </param>
-    public void Run(Segment source, int position, ReadOnlySpan<byte> chunk, ulong? unverifiedLog)
+    public void Run(Segment source, int position, ReadOnlySpan<byte> chunk, ulong? verifyLogId)
     {
         _survivors.Clear();
         Bytes = 0;
@@ -60,7 +60,7 @@ internal sealed class ChunkSurvey
             }
             if (header.Size > rest.Length)
                 return;
-            if (unverifiedLog is { } log && !RecordCodec.IsIntact(rest[..header.Size], RecordCodec.Seed(log, source.Sequence, offset)))
+            if (verifyLogId is { } log && !RecordCodec.IsIntact(rest[..header.Size], RecordCodec.Seed(log, source.Sequence, offset)))
             {
                 IsDamaged = true;
                 return;
@@ -68,17 +68,17 @@ internal sealed class ChunkSurvey
             if (header.Kind <= RecordKind.Drop && (header.Kind != RecordKind.Put || !source.IsKnownDead(offset)))
                 _survivors.Add(new Survivor(offset, header.Keyspace, header.Partition, StableHash.Hash64(RecordCodec.Key(rest))));
             PrefetchAhead(rest, header.Size);
-            Bytes += source.File == null ? RecordCodec.PlaceBytes(rest) : header.Size;
+            Bytes += source.File == null ? RecordCodec.SlotBytes(rest) : header.Size;
         }
     }
 
     private static unsafe void PrefetchAhead(ReadOnlySpan<byte> chunk, int bytes)
     {
-        if (!Sse.IsSupported || chunk.Length < AheadBytes + bytes)
+        if (!Sse.IsSupported || chunk.Length < PrefetchBytes + bytes)
             return;
-        fixed (byte* ahead = &chunk[AheadBytes])
+        fixed (byte* ahead = &chunk[PrefetchBytes])
         {
-            for (int line = 0; line < Math.Min(bytes, AheadBytes); line += LineBytes)
+            for (int line = 0; line < Math.Min(bytes, PrefetchBytes); line += LineBytes)
                 Sse.Prefetch0(ahead + line);
         }
     }

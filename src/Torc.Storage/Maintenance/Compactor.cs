@@ -29,7 +29,7 @@ internal enum CompactionPace
 /// <summary>
 /// Reclaims segments that are mostly dead. It copies the live records to the tail in bounded steps, and removes the
 /// file once the copies and all records that superseded the dead ones are durable. The source segment is read and
-/// scanned in chunks outside the lock (<see cref="ChunkSurvey"/>). A damaged segment is left to the
+/// scanned in chunks outside the lock (<see cref="CompactionScan"/>). A damaged segment is left to the
 /// <see cref="Salvager"/> until it has no live records.
 /// Control records (Forget and Drop) cancel the earlier records of a key or partition, so they must be kept as long as
 /// an older segment exists.
@@ -37,10 +37,10 @@ internal enum CompactionPace
 internal sealed class Compactor(StorageOptions options, SegmentTable segments, SegmentSupply supply, LogTail log, RecordMover mover, EditedRows edited)
 {
     /// <summary>Control records may take up to 1/8 of the log.</summary>
-    private const int ControlShareOneIn = 8;
+    private const int ControlShareDivisor = 8;
 
     /// <summary>A segment is small if it uses at most 1/4 of the segment size.</summary>
-    public const int SmallOneIn = 4;
+    public const int SmallSegmentDivisor = 4;
 
     private const int SmallSegmentsMax = 8;
 
@@ -58,7 +58,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     private const int GroupRecords = 16;
 
     private readonly List<Segment> _replaced = [];
-    private readonly ChunkSurvey _survey = new();
+    private readonly CompactionScan _scan = new();
     private byte[] _chunk = [];
     private Segment? _source;
     private int _position;
@@ -74,7 +74,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// Whether to skip segments that are in memory. The eviction sweep is about to process them, and copying one would
     /// temporarily double its memory.
     /// </summary>
-    public bool LeavesResident { get; set; }
+    public bool SkipsResident { get; set; }
 
     /// <summary>Whether a sync now would allow a compacted segment to be removed.</summary>
     public bool WaitsForSync
@@ -98,9 +98,9 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         foreach (Segment segment in _replaced)
         {
             if (IsMemoryOnly)
-                return new ForgetTask(this, segment);
+                return new RemoveFromMemoryTask(this, segment);
             if (segment.RemovalBarrier <= log.DurableOffset && segment.TryRetireFile())
-                return new RemoveTask(this, segment, segment.FileBytes == options.SegmentBytes && supply.TakesRemoved ? supply.NewSpareNumber() : 0);
+                return new RemoveTask(this, segment, segment.FileBytes == options.SegmentBytes && supply.CanRecycle ? supply.NewSpareNumber() : 0);
         }
         return null;
     }
@@ -109,15 +109,15 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// Returns a task that retires a segment without live records, which needs no copying. Such segments are common
     /// when keys are overwritten in the order in which they were written.
     /// </summary>
-    /// <param name="isOldestMoot">
+    /// <param name="ignoreOldestControls">
     /// Whether to ignore the control records in the oldest segment, which cannot affect any other segment.
     /// </param>
-    public MaintenanceTask? NextDead(bool isOldestMoot)
+    public MaintenanceTask? NextDead(bool ignoreOldestControls)
     {
         foreach (Segment segment in segments.Ordered)
         {
-            if (segment.IsSealed && !segment.IsReplaced && segment.WrittenEnd == segment.End && IsNeedless(segment, isOldestMoot) && !edited.Needs(segment))
-                return new BuryTask(this, segment, isOldestMoot);
+            if (segment.IsSealed && !segment.IsReplaced && segment.WrittenEnd == segment.End && IsUnneeded(segment, ignoreOldestControls) && !edited.Needs(segment))
+                return new RetireTask(this, segment, ignoreOldestControls);
         }
         return null;
     }
@@ -125,16 +125,16 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// <summary>Returns the next copy step, subject to the rate limit unless space is low.</summary>
     public MaintenanceTask? Next(Instant now, CompactionPace pace)
     {
-        if (_source is { IsDamaged: true } damaged && !IsDeadForSure(damaged))
+        if (_source is { IsDamaged: true } damaged && !IsProvablyDead(damaged))
             _source = null; // Found damaged since the last step.
         if (pace != CompactionPace.Urgent && !IsDue(now) && !IsFarBehind())
             return null;
         if (_source == null && !TryChoose(LiveRatioMax(pace)) && !(pace == CompactionPace.Urgent && TryChooseActive()))
             return null;
-        if (log.Reserve(RecordCodec.HeaderBytes, AppendUse.Compaction) != PutOutcome.Done)
+        if (log.Reserve(RecordCodec.HeaderBytes, AppendPriority.Compaction) != PutOutcome.Done)
             return null;
         if (IsMemoryOnly)
-            _position = Math.Max(_position, _source!.Passed);
+            _position = Math.Max(_position, _source!.SweptOffset);
         return new CopyTask(this, _source!);
     }
 
@@ -152,7 +152,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// <summary>Copies a record if it is still needed. Returns false if the log has no room now.</summary>
     public bool TryKeep(Segment source, int offset, ReadOnlySpan<byte> record, in RecordHeader header, ulong hash) => header.Kind switch
     {
-        RecordKind.Put => mover.Move(source, offset, record, header, hash, AppendUse.Compaction) != MoveOutcome.NoRoom,
+        RecordKind.Put => mover.Move(source, offset, record, header, hash, AppendPriority.Compaction) != MoveOutcome.NoRoom,
         RecordKind.Forget or RecordKind.Drop => mover.MoveControl(source, record, header),
         _ => true,
     };
@@ -173,7 +173,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         _replaced.Add(source);
     }
 
-    public static bool IsDeadForSure(Segment segment) => segment.LiveRecords == 0 && segment.ControlRecords == 0 && !segment.IsLiveEstimated;
+    public static bool IsProvablyDead(Segment segment) => segment.LiveRecords == 0 && segment.ControlRecords == 0 && !segment.IsLiveEstimated;
 
     /// <summary>Stops copying from a segment that is being retired.</summary>
     public void Abandon(Segment segment)
@@ -182,8 +182,8 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             _source = null;
     }
 
-    private bool IsNeedless(Segment segment, bool isOldestMoot) => IsDeadForSure(segment) || (IsMemoryOnly && segment.Passed == segment.End)
-        || (isOldestMoot && segment == segments.Ordered[0] && !segment.HasLive && !segment.IsDamaged);
+    private bool IsUnneeded(Segment segment, bool ignoreOldestControls) => IsProvablyDead(segment) || (IsMemoryOnly && segment.SweptOffset == segment.End)
+        || (ignoreOldestControls && segment == segments.Ordered[0] && !segment.HasLive && !segment.IsDamaged);
 
     /// <summary>Returns the highest live ratio at which a segment is compacted at this pace.</summary>
     private double LiveRatioMax(CompactionPace pace)
@@ -209,7 +209,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             if (!segment.IsSealed || segment.IsReplaced || edited.Needs(segment))
                 continue;
             live += segment.LiveBytes;
-            bytes += HeldBy(segment);
+            bytes += ReclaimableBytes(segment);
         }
         return bytes == 0 ? 1 : live / (double)bytes;
     }
@@ -217,12 +217,12 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// <summary>
     /// Returns the space that removing a segment would free. Without files, its swept part is already free.
     /// </summary>
-    private int HeldBy(Segment segment) => Math.Max(1, IsMemoryOnly ? segment.End - segment.Passed : segment.End);
+    private int ReclaimableBytes(Segment segment) => Math.Max(1, IsMemoryOnly ? segment.End - segment.SweptOffset : segment.End);
 
     private bool TryChoose(double liveRatioMax)
     {
         _position = SegmentHeader.Bytes;
-        _source = Oldest() ?? Deadest(liveRatioMax) ?? Smallest() ?? FirstOutdated();
+        _source = Oldest() ?? LeastLive(liveRatioMax) ?? Smallest() ?? FirstOutdated();
         return _source != null;
     }
 
@@ -242,7 +242,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             controlBytes += isNeeded ? 0 : segment.ControlBytes;
             bytes += segment.End;
         }
-        if (controlBytes <= Math.Max(options.SegmentBytes, bytes / ControlShareOneIn))
+        if (controlBytes <= Math.Max(options.SegmentBytes, bytes / ControlShareDivisor))
             return null;
         foreach (Segment segment in segments.Ordered)
         {
@@ -258,24 +258,24 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// </summary>
     private bool TryChooseActive()
     {
-        if (!IsMemoryOnly || log.Active is not { } active || HeldBy(active) < options.MaintenanceStepBytes
-            || active.LiveBytes > HeldBy(active) * options.CompactionLiveRatioWhenFullMax || !log.TryTakeNext())
+        if (!IsMemoryOnly || log.Active is not { } active || ReclaimableBytes(active) < options.MaintenanceStepBytes
+            || active.LiveBytes > ReclaimableBytes(active) * options.CompactionLiveRatioWhenFullMax || !log.TryRotate())
             return false;
         _source = active;
         return true;
     }
 
-    private Segment? Deadest(double liveRatioMax)
+    private Segment? LeastLive(double liveRatioMax)
     {
         Segment? best = null;
         double bestRatio = double.MaxValue;
         bool isOldest = true;
         foreach (Segment segment in segments.Ordered)
         {
-            double ratio = (segment.LiveBytes + (isOldest ? 0 : segment.ControlBytes)) / (double)HeldBy(segment);
+            double ratio = (segment.LiveBytes + (isOldest ? 0 : segment.ControlBytes)) / (double)ReclaimableBytes(segment);
             isOldest = false;
-            if (!IsCandidate(segment) || !(segment.IsDamaged ? IsDeadForSure(segment) : ratio <= liveRatioMax)
-                || ratio >= bestRatio || (LeavesResident && segment.IsResident))
+            if (!IsCandidate(segment) || !(segment.IsDamaged ? IsProvablyDead(segment) : ratio <= liveRatioMax)
+                || ratio >= bestRatio || (SkipsResident && segment.IsResident))
                 continue;
             best = segment;
             bestRatio = ratio;
@@ -290,7 +290,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         int small = 0;
         foreach (Segment segment in segments.Ordered)
         {
-            if (!IsCandidate(segment) || segment.IsDamaged || segment.End > options.SegmentBytes / SmallOneIn)
+            if (!IsCandidate(segment) || segment.IsDamaged || segment.End > options.SegmentBytes / SmallSegmentDivisor)
                 continue;
             small++;
             if (smallest == null || segment.End < smallest.End)
@@ -305,7 +305,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// </summary>
     private Segment? FirstOutdated()
     {
-        foreach (Segment segment in Outdated.Left)
+        foreach (Segment segment in Outdated.Remaining)
         {
             if (!supply.IsDiskFull && !segment.IsDamaged && IsCandidate(segment))
                 return segment;
@@ -341,8 +341,8 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// <summary>Copies the records that the scan found in the current chunk, if they are still needed.</summary>
     private void Copy(Segment source, ReadOnlySpan<byte> chunk, Instant now)
     {
-        ReadOnlySpan<Survivor> survivors = _survey.Survivors;
-        int begin = _position, end = begin + _survey.Bytes;
+        ReadOnlySpan<Survivor> survivors = _scan.Survivors;
+        int begin = _position, end = begin + _scan.Bytes;
         for (int index = 0; index < survivors.Length; index++)
         {
             if (index % GroupRecords == 0)
@@ -354,9 +354,9 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             end = survivor.Offset;
             break;
         }
-        if (_survey.IsDamaged && end == begin + _survey.Bytes)
+        if (_scan.IsDamaged && end == begin + _scan.Bytes)
         {
-            GiveUp(source);
+            MarkDamaged(source);
             return;
         }
         _position = end;
@@ -371,13 +371,13 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             mover.Prefetch(survivor.Keyspace, survivor.Partition, survivor.Hash);
     }
 
-    private static ReadOnlySpan<byte> RecordAt(ReadOnlySpan<byte> chunk, int place, out RecordHeader header)
+    private static ReadOnlySpan<byte> RecordAt(ReadOnlySpan<byte> chunk, int offset, out RecordHeader header)
     {
-        header = RecordCodec.ReadHeader(chunk[place..]);
-        return chunk.Slice(place, header.Size);
+        header = RecordCodec.ReadHeader(chunk[offset..]);
+        return chunk.Slice(offset, header.Size);
     }
 
-    private void GiveUp(Segment source)
+    private void MarkDamaged(Segment source)
     {
         source.IsDamaged = true;
         _source = null;
@@ -387,9 +387,9 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
 
     private void Discard(int memorySlot, int from, int to) => segments.DiscardPart(memorySlot, from, to);
 
-    private long[] RosterWithout(Segment segment) => segments.Roster(without: segment);
+    private long[] ManifestWithout(Segment segment) => segments.ManifestSequences(without: segment);
 
-    private void Removed(Segment source, long spareNumber)
+    private void OnRemoved(Segment source, long spareNumber)
     {
         _replaced.Remove(source);
         source.File = null;
@@ -402,22 +402,22 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// In a store without files, releases the part of the source that has been copied, so that compaction needs little
     /// free memory. Returns the end of the released range.
     /// </summary>
-    private int GiveBack(Segment source)
+    private int ReleaseCopied(Segment source)
     {
         if (!IsMemoryOnly)
-            return source.GivenBack;
-        segments.Pass(source, _position);
-        return segments.GiveBack(source);
+            return source.ReleasedBytes;
+        segments.MarkSwept(source, _position);
+        return segments.ReleaseSwept(source);
     }
 
     private sealed class CopyTask(Compactor compactor, Segment source) : MaintenanceTask
     {
-        private readonly bool _isResident = source.IsWholeInMemory;
-        private readonly int _giveBackFrom = source.GivenBack;
-        private readonly int _giveBackTo = compactor.GiveBack(source);
+        private readonly bool _isResident = source.IsFullyResident;
+        private readonly int _releaseFrom = source.ReleasedBytes;
+        private readonly int _releaseTo = compactor.ReleaseCopied(source);
         private int _length;
 
-        internal override Segment? Reads => _isResident ? source : null;
+        internal override Segment? PinnedSegment => _isResident ? source : null;
 
         private ReadOnlySpan<byte> Chunk => _isResident ? compactor.ResidentChunk(source) : compactor._chunk.AsSpan(0, _length);
 
@@ -425,12 +425,12 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         {
             if (source.IsDamaged || compactor._position >= source.End)
                 return;
-            if (_giveBackTo > _giveBackFrom)
-                compactor.Discard(source.MemorySlot, _giveBackFrom, _giveBackTo);
+            if (_releaseTo > _releaseFrom)
+                compactor.Discard(source.MemorySlot, _releaseFrom, _releaseTo);
             if (!_isResident)
                 _length = compactor.ReadChunk(source);
             if (_isResident || _length > 0)
-                compactor._survey.Run(source, compactor._position, Chunk, _isResident ? null : compactor.LogId);
+                compactor._scan.Run(source, compactor._position, Chunk, _isResident ? null : compactor.LogId);
         }
 
         internal override void End(Instant now)
@@ -440,7 +440,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             if (source.IsDamaged || compactor._position >= source.End)
                 compactor.Replace(source);
             else if (!_isResident && _length == 0)
-                compactor.GiveUp(source);
+                compactor.MarkDamaged(source);
             else
                 compactor.Copy(source, Chunk, now);
         }
@@ -452,7 +452,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         return source.Bytes(_position, Math.Min(Math.Max(options.MaintenanceStepBytes, first.Size), source.End - _position));
     }
 
-    private sealed class BuryTask(Compactor compactor, Segment segment, bool isOldestMoot) : MaintenanceTask
+    private sealed class RetireTask(Compactor compactor, Segment segment, bool ignoreOldestControls) : MaintenanceTask
     {
         public override void Run(IDisk disk)
         {
@@ -462,7 +462,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         internal override void End(Instant now)
         {
             compactor.Abandon(segment);
-            if (!segment.IsReplaced && compactor.IsNeedless(segment, isOldestMoot))
+            if (!segment.IsReplaced && compactor.IsUnneeded(segment, ignoreOldestControls))
                 compactor.Replace(segment);
         }
     }
@@ -471,24 +471,24 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// Removes a segment that has no file. Like the removal of a file, it runs only after the key directories of
     /// dropped partitions have been drained, because they may still point into the segment.
     /// </summary>
-    private sealed class ForgetTask(Compactor compactor, Segment segment) : MaintenanceTask
+    private sealed class RemoveFromMemoryTask(Compactor compactor, Segment segment) : MaintenanceTask
     {
         public override void Run(IDisk disk)
         {
             // There is no I/O. End frees the segment's slot.
         }
 
-        internal override void End(Instant now) => compactor.Removed(segment, spareNumber: 0);
+        internal override void End(Instant now) => compactor.OnRemoved(segment, spareNumber: 0);
     }
 
     private sealed class RemoveTask(Compactor compactor, Segment segment, long spareNumber) : MaintenanceTask
     {
-        private readonly long[] _roster = compactor.RosterWithout(segment);
+        private readonly long[] _manifest = compactor.ManifestWithout(segment);
         private long _spareNumber = spareNumber;
 
         public override void Run(IDisk disk)
         {
-            SegmentManifest.Write(disk, compactor.LogId, _roster);
+            SegmentManifest.Write(disk, compactor.LogId, _manifest);
             segment.File!.Dispose();
             string name = FileNames.Segment(segment.Sequence);
             if (segment.HasHint)
@@ -502,6 +502,6 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             disk.SyncDirectory();
         }
 
-        internal override void End(Instant now) => compactor.Removed(segment, _spareNumber);
+        internal override void End(Instant now) => compactor.OnRemoved(segment, _spareNumber);
     }
 }

@@ -47,11 +47,11 @@ internal sealed class Evictor(StorageOptions options, SegmentTable segments, Rec
     {
         if (_victim is not { IsResident: true } victim)
             return;
-        _position = Math.Max(_position, victim.Passed);
+        _position = Math.Max(_position, victim.SweptOffset);
         int stop = (int)Math.Min((long)_position + options.MaintenanceStepBytes, victim.End);
         while (_position < stop)
         {
-            if (victim.Unread?.EndOfVoidAt(_position) is { } end && end > _position)
+            if (victim.Unread?.EndOfHoleAt(_position) is { } end && end > _position)
             {
                 _position = end;
                 continue;
@@ -73,7 +73,7 @@ internal sealed class Evictor(StorageOptions options, SegmentTable segments, Rec
     {
         bool isPromoted = victim.IsTouched(_position)
             && _promotedBytes + record.Length <= options.PromotedShareMax * options.SegmentBytes
-            && mover.Move(victim, _position, record, header, StableHash.Hash64(RecordCodec.Key(record)), AppendUse.Put) == MoveOutcome.Moved;
+            && mover.Move(victim, _position, record, header, StableHash.Hash64(RecordCodec.Key(record)), AppendPriority.Put) == MoveOutcome.Moved;
         if (!isPromoted)
             return;
         PromotedTotal++;

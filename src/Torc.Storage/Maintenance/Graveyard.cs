@@ -12,7 +12,7 @@ namespace Torc.Storage.Maintenance;
 /// dropped records from their segments' live totals, a batch at a time. No segment is removed until it has finished, so
 /// the addresses in those directories stay valid.
 /// </summary>
-internal sealed class Graveyard(SegmentTable segments) : IDisposable
+internal sealed class DroppedPartitions(SegmentTable segments) : IDisposable
 {
     private const int EntriesPerStep = 4096;
 
@@ -39,14 +39,14 @@ internal sealed class Graveyard(SegmentTable segments) : IDisposable
         _dropped.Dequeue().Directory.Dispose();
     }
 
-    private sealed class DrainTask(Graveyard graveyard) : MaintenanceTask
+    private sealed class DrainTask(DroppedPartitions owner) : MaintenanceTask
     {
         public override void Run(IDisk disk)
         {
             // Directory entries are only read under the lock, in End.
         }
 
-        internal override void End(Instant now) => graveyard.Drain();
+        internal override void End(Instant now) => owner.Drain();
     }
 
     private readonly struct Sink(SegmentTable segments) : IAddressSink
@@ -54,7 +54,7 @@ internal sealed class Graveyard(SegmentTable segments) : IDisposable
         public void Visit(long address)
         {
             Segment segment = segments.At(address, out int offset);
-            if (!segment.IsResident || offset < segment.GivenBack)
+            if (!segment.IsResident || offset < segment.ReleasedBytes)
             {
                 segment.RemoveLiveOfUnknownSize();
                 return;

@@ -11,10 +11,10 @@ namespace Torc.Storage.Maintenance;
 /// </summary>
 internal sealed class HintTask(ulong logId, Segment segment) : MaintenanceTask
 {
-    private readonly bool _isResident = segment.IsWholeInMemory;
+    private readonly bool _isResident = segment.IsFullyResident;
     private HintOutcome _outcome;
 
-    internal override Segment? Reads => _isResident ? segment : null;
+    internal override Segment? PinnedSegment => _isResident ? segment : null;
 
     public override void Run(IDisk disk)
     {

@@ -13,31 +13,31 @@ internal sealed class IdleMemory(SegmentTable segments)
     internal const long PeriodMs = 30_000;
 
     private Instant _periodBegan;
-    private int _leastIdle;
-    private int _unwanted;
+    private int _minIdleSlots;
+    private int _slotsToRelease;
 
     /// <summary>
     /// Samples the number of idle memory slots. Call it often, so that it sees the period's true minimum.
     /// </summary>
     public void Observe(Instant now)
     {
-        _leastIdle = Math.Min(_leastIdle, segments.IdleMemorySlots);
+        _minIdleSlots = Math.Min(_minIdleSlots, segments.IdleMemorySlots);
         if (now.MsSince(_periodBegan) < PeriodMs)
             return;
-        _unwanted = _leastIdle;
-        _leastIdle = segments.IdleMemorySlots;
+        _slotsToRelease = _minIdleSlots;
+        _minIdleSlots = segments.IdleMemorySlots;
         _periodBegan = now;
     }
 
     /// <summary>Marks all idle memory for release, because a burst of writes has ended.</summary>
-    public void GiveUpAll() => _unwanted = segments.IdleMemorySlots;
+    public void ReleaseAll() => _slotsToRelease = segments.IdleMemorySlots;
 
     /// <summary>Returns a task that releases one segment's worth of memory, or null if none is due.</summary>
     public DiscardTask? Next()
     {
-        if (_unwanted == 0)
+        if (_slotsToRelease == 0)
             return null;
-        _unwanted--;
+        _slotsToRelease--;
         return segments.TryRentIdleMemory(out int memorySlot) ? new DiscardTask(segments, memorySlot) : null;
     }
 }

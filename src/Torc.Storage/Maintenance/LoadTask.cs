@@ -12,12 +12,12 @@ namespace Torc.Storage.Maintenance;
 internal sealed class LoadTask(SegmentTable segments, Suspects suspects, ulong logId, Segment segment, int memorySlot) : MaintenanceTask
 {
     private bool _isIntact;
-    private long _unreadBytes;
+    private long _unneededBytes;
 
     /// <summary>
     /// Charges the segment's memory to the store's limit before the load starts, and returns this task.
     /// </summary>
-    public LoadTask Counted()
+    public LoadTask ReserveMemory()
     {
         segments.NoteLoading(segment.End);
         return this;
@@ -31,7 +31,7 @@ internal sealed class LoadTask(SegmentTable segments, Suspects suspects, ulong l
         var walker = new RecordWalker(memory, SegmentHeader.Bytes, logId, segment.Sequence);
         WalkStep step = walker.Next();
         for (; step == WalkStep.Record; step = walker.Next())
-            _unreadBytes += walker.Header.Kind == RecordKind.Edit || segment.IsKnownDead(walker.Offset) ? walker.Header.Size : 0;
+            _unneededBytes += walker.Header.Kind == RecordKind.Edit || segment.IsKnownDead(walker.Offset) ? walker.Header.Size : 0;
         _isIntact = step == WalkStep.End;
     }
 
@@ -41,7 +41,7 @@ internal sealed class LoadTask(SegmentTable segments, Suspects suspects, ulong l
         if (_isIntact)
         {
             segments.AttachMemory(segment, memorySlot);
-            segment.AddUnread(_unreadBytes);
+            segment.AddUnread(_unneededBytes);
             suspects.OnLoaded(segment);
             return;
         }

@@ -17,10 +17,10 @@ internal sealed class Maintainer : IDisposable
     private const long IdleAfterMs = 1_000;
 
     /// <summary>The age at which a sealed segment gets a hint file, because it is then likely to survive.</summary>
-    private const long RestMs = 10_000;
+    private const long HintDelayMs = 10_000;
 
     /// <summary>The longer delay for a segment with much garbage, which will probably be compacted first.</summary>
-    private const long HalfDeadRestMs = 60_000;
+    private const long HalfDeadHintDelayMs = 60_000;
 
     /// <summary>
     /// The memory slots allowed beyond the budget: one for the next segment, and one for a segment that is entering or
@@ -34,7 +34,7 @@ internal sealed class Maintainer : IDisposable
     public const int MemorySlotsMax = 1 << 20;
 
     /// <summary>Under an explicit memory limit, a segment is loaded only if 1/16 of the limit remains free.</summary>
-    private const int FreeOneIn = 16;
+    private const int FreeMemoryDivisor = 16;
 
     private readonly StorageOptions _options;
     private readonly SegmentTable _segments;
@@ -43,17 +43,17 @@ internal sealed class Maintainer : IDisposable
     private readonly MemoryBudget? _budget;
     private readonly Suspects _suspects;
     private readonly LogTail _log;
-    private readonly Graveyard _graveyard;
+    private readonly DroppedPartitions _droppedPartitions;
     private readonly Compactor _compactor;
     private readonly Salvager _salvager;
     private readonly Evictor _evictor;
     private readonly EditedRows _edited;
-    private readonly RowSettler _settler;
-    private readonly LargeRowSettler _largeSettler;
+    private readonly EditedRowFlusher _editFlusher;
+    private readonly LargeRowFlusher _largeFlusher;
     private readonly IdleMemory _idleMemory;
     private readonly UnreadMemory _unreadMemory;
     private readonly int _memorySlots;
-    private MaintenanceTask? _underWay;
+    private MaintenanceTask? _running;
     private Instant _diskFullSince, _appendedSince, _putSince;
     private long _appendedOffset, _putBytes;
 
@@ -62,8 +62,8 @@ internal sealed class Maintainer : IDisposable
         RecordMover mover, Suspects suspects, LogTail log, EditedRows edited)
     {
         _edited = edited;
-        _settler = new RowSettler(options, edited, supply, mover, log);
-        _largeSettler = new LargeRowSettler(options, edited.Large, supply, log);
+        _editFlusher = new EditedRowFlusher(options, edited, supply, mover, log);
+        _largeFlusher = new LargeRowFlusher(options, edited.Large, supply, log);
         (_limit, _budget) = (limit, budget);
         _options = options;
         _segments = segments;
@@ -71,7 +71,7 @@ internal sealed class Maintainer : IDisposable
         _suspects = suspects;
         _log = log;
         _memorySlots = MemorySlots(options);
-        _graveyard = new Graveyard(segments);
+        _droppedPartitions = new DroppedPartitions(segments);
         _compactor = new Compactor(options, segments, supply, log, mover, edited);
         _salvager = new Salvager(options, segments, log, _compactor, edited);
         _evictor = new Evictor(options, segments, mover);
@@ -83,17 +83,17 @@ internal sealed class Maintainer : IDisposable
     /// Whether memory is low enough to make tracking reads worthwhile. Records that were read stay in memory when their
     /// segment is evicted.
     /// </summary>
-    public bool TracksReads => _budget == null && _segments.MemorySlotsInUse > _memorySlots / 2 && !_limit.IsGiven;
+    public bool TracksReads => _budget == null && _segments.MemorySlotsInUse > _memorySlots / 2 && !_limit.IsExplicit;
 
     /// <summary>The segment whose memory the running task reads outside the lock, if any.</summary>
-    public Segment? BeingRead => _underWay?.Reads;
+    public Segment? BeingRead => _running?.PinnedSegment;
 
     /// <summary>
     /// Whether the running task is releasing pages within a segment, so no other code may scan segments.
     /// </summary>
-    public bool IsDiscarding => _underWay is UnreadMemory.VoidTask;
+    public bool IsDiscarding => _running is UnreadMemory.PunchHolesTask;
 
-    public bool IsPopulationDue => _underWay == null && _log.Active is { } active && PopulateTask.IsDue(_segments, active);
+    public bool IsPrefaultDue => _running == null && _log.Active is { } active && PopulateTask.IsDue(_segments, active);
 
     public bool HasDamage
     {
@@ -115,7 +115,7 @@ internal sealed class Maintainer : IDisposable
         set => _salvager.IsAllowed = value;
     }
 
-    public bool WaitsForSync => _compactor.WaitsForSync || _settler.WaitsForSync;
+    public bool WaitsForSync => _compactor.WaitsForSync || _editFlusher.WaitsForSync;
 
     private bool IsMemoryOnly => _options.Mode == StorageMode.Memory;
 
@@ -123,23 +123,23 @@ internal sealed class Maintainer : IDisposable
         (int)Math.Clamp(options.ResidentBytesMax / options.SegmentBytes, MemorySlotsMin, MemorySlotsMax - MemorySlotsExtra);
 
     /// <summary>Takes ownership of a dropped partition, to update its segments' live totals incrementally.</summary>
-    public void Discard(PartitionState partition) => _graveyard.Add(partition);
+    public void Discard(PartitionState partition) => _droppedPartitions.Add(partition);
 
     public MaintenanceTask? Begin(Instant now)
     {
-        if (_underWay != null)
+        if (_running != null)
             return null;
         NoteIdleness(now);
         _idleMemory.Observe(now);
-        _compactor.LeavesResident = !IsMemoryOnly && _limit.IsGiven && !_supply.IsDiskFull
-            && _limit.UsedBytes + (_options.SegmentBytes / 2) > _limit.BytesMax - (_limit.BytesMax / FreeOneIn);
-        return _underWay = Choose(now);
+        _compactor.SkipsResident = !IsMemoryOnly && _limit.IsExplicit && !_supply.IsDiskFull
+            && _limit.UsedBytes + (_options.SegmentBytes / 2) > _limit.BytesMax - (_limit.BytesMax / FreeMemoryDivisor);
+        return _running = Choose(now);
     }
 
     public void End(MaintenanceTask task, Instant now)
     {
-        Check.That(task == _underWay);
-        _underWay = null;
+        Check.That(task == _running);
+        _running = null;
         task.End(now);
         if (_supply.IsDiskFull && task is PrepareTask or SpareTask or ManifestTask)
             _diskFullSince = now;
@@ -165,8 +165,8 @@ internal sealed class Maintainer : IDisposable
             SegmentsResident = resident,
             SegmentsDamaged = damaged,
             SegmentsSpare = _supply.SpareCount,
-            ResidentBytes = IsMemoryOnly || _limit.IsGiven ? _segments.HeldBytes : (long)_segments.MemorySlotsInUse * _options.SegmentBytes,
-            MemoryBytesMax = IsMemoryOnly || _limit.IsGiven ? _limit.BytesMax : 0,
+            ResidentBytes = IsMemoryOnly || _limit.IsExplicit ? _segments.HeldBytes : (long)_segments.MemorySlotsInUse * _options.SegmentBytes,
+            MemoryBytesMax = IsMemoryOnly || _limit.IsExplicit ? _limit.BytesMax : 0,
             IsMemoryFull = _budget is { IsFull: true } || (IsMemoryOnly && _limit.Heap.IsFull && !_limit.CanFree),
             IsDiskFull = _supply.IsDiskFull,
             EditsTotal = _edited.Total + _edited.Large.EditsTotal,
@@ -179,32 +179,32 @@ internal sealed class Maintainer : IDisposable
 
     public void Dispose()
     {
-        _graveyard.Dispose();
+        _droppedPartitions.Dispose();
         _edited.Dispose();
         _salvager.Dispose();
     }
 
     private MaintenanceTask? Choose(Instant now) =>
-        Population()
-        ?? _graveyard.Next()
+        NextPrefault()
+        ?? _droppedPartitions.Next()
         ?? _compactor.NextRemoval()
-        ?? _compactor.NextDead(isOldestMoot: _limit.IsGiven)
-        ?? Eviction()
-        ?? Discard()
+        ?? _compactor.NextDead(ignoreOldestControls: _limit.IsExplicit)
+        ?? NextEviction()
+        ?? NextDiscard()
         ?? _idleMemory.Next()
         ?? (IsMemoryOnly ? null : _unreadMemory.Next(IsIdle(now)))
-        ?? Preparation(now)
-        ?? _settler.Next(IsIdle(now))
-        ?? _largeSettler.Next(IsIdle(now), _compactor.Outdated.Newest)
-        ?? Relief(now)
-        ?? Roster(now)
-        ?? Hint(now)
-        ?? Spare(now)
+        ?? NextPrepare(now)
+        ?? _editFlusher.Next(IsIdle(now))
+        ?? _largeFlusher.Next(IsIdle(now), _compactor.Outdated.Newest)
+        ?? NextUrgentCompaction(now)
+        ?? NextManifest(now)
+        ?? NextHint(now)
+        ?? NextSpare(now)
         ?? _salvager.Next(now)
         ?? _compactor.Next(now, Pace(now))
-        ?? _largeSettler.NextWhenFull()
-        ?? Load()
-        ?? (!IsMemoryOnly && IsIdle(now) && now.MsSince(_appendedSince) >= IdleAfterMs / 2 ? _unreadMemory.NextAtRest() : null);
+        ?? _largeFlusher.NextWhenFull()
+        ?? NextLoad()
+        ?? (!IsMemoryOnly && IsIdle(now) && now.MsSince(_appendedSince) >= IdleAfterMs / 2 ? _unreadMemory.NextWhenIdle() : null);
 
     private CompactionPace Pace(Instant now)
     {
@@ -212,25 +212,25 @@ internal sealed class Maintainer : IDisposable
             return CompactionPace.Urgent;
         if (_budget != null && _segments.HeldBytes > _budget.BytesMax / 2)
             return CompactionPace.Eager;
-        return TracksReads || (_limit.IsGiven && !IsMemoryOnly) || IsIdle(now) ? CompactionPace.Eager : CompactionPace.Lazy;
+        return TracksReads || (_limit.IsExplicit && !IsMemoryOnly) || IsIdle(now) ? CompactionPace.Eager : CompactionPace.Lazy;
     }
 
     private bool IsIdle(Instant now) => now.MsSince(_putSince) >= IdleAfterMs;
 
-    private PopulateTask? Population() =>
+    private PopulateTask? NextPrefault() =>
         _log.Active is { } active && PopulateTask.IsDue(_segments, active) ? new PopulateTask(_segments, active) : null;
 
     /// <summary>
     /// Compacts urgently when a write did not fit into a store without files. If there is nothing to compact, the store
     /// is marked as full.
     /// </summary>
-    private MaintenanceTask? Relief(Instant now)
+    private MaintenanceTask? NextUrgentCompaction(Instant now)
     {
-        _budget?.Observe();
-        if (_budget is not { IsShort: true })
+        _budget?.UpdatePressure();
+        if (_budget is not { IsUnderPressure: true })
             return null;
         MaintenanceTask? task = _compactor.Next(now, CompactionPace.Urgent);
-        _budget.Judge(canFree: task != null);
+        _budget.UpdateFullState(canFree: task != null);
         return task;
     }
 
@@ -238,25 +238,25 @@ internal sealed class Maintainer : IDisposable
     /// Returns idle segment memory to the OS. A store without files keeps it for reuse as far as its limit allows, but
     /// none is kept under an explicit limit from the host.
     /// </summary>
-    private DiscardTask? Discard() =>
-        _segments.IdleMemorySlots > 0 && (_limit.IsGiven || _budget?.IsExceededWith((long)_segments.IdleMemorySlots * _options.SegmentBytes) == true)
+    private DiscardTask? NextDiscard() =>
+        _segments.IdleMemorySlots > 0 && (_limit.IsExplicit || _budget?.IsExceededWith((long)_segments.IdleMemorySlots * _options.SegmentBytes) == true)
         && _segments.TryRentIdleMemory(out int memorySlot) ? new DiscardTask(_segments, memorySlot) : null;
 
-    private MaintenanceTask? Eviction()
+    private MaintenanceTask? NextEviction()
     {
-        if (IsMemoryOnly || _limit.IsGiven)
+        if (IsMemoryOnly || _limit.IsExplicit)
             return null;
         int wanted = _supply.Next == null ? _memorySlots - 1 : _memorySlots;
         return _segments.MemorySlotsInUse > wanted ? _evictor.Next(_log.Active) : null;
     }
 
-    private PrepareTask? Preparation(Instant now)
+    private PrepareTask? NextPrepare(Instant now)
     {
         if (_supply.Next != null || !_segments.HasFreeSlot)
             return null;
         if (!IsMemoryOnly && _supply.SpareCount == 0 && !MayTakeSpace(now))
             return null;
-        if ((!IsMemoryOnly && !_limit.IsGiven && _segments.MemorySlotsInUse >= _memorySlots + MemorySlotsExtra) || !_segments.TryRentMemory(out int memorySlot))
+        if ((!IsMemoryOnly && !_limit.IsExplicit && _segments.MemorySlotsInUse >= _memorySlots + MemorySlotsExtra) || !_segments.TryRentMemory(out int memorySlot))
             return null;
         long newest = _segments.Ordered.Count == 0 ? 0 : _segments.Ordered[^1].Sequence;
         long sequence = Math.Max(newest + 1, _log.Run); // Run is above the number of every earlier segment file.
@@ -267,7 +267,7 @@ internal sealed class Maintainer : IDisposable
     /// Returns a task that writes a hint file. Under write load it waits, because a newly sealed segment may soon be
     /// dead or compacted, and its hint file would be wasted.
     /// </summary>
-    private HintTask? Hint(Instant now)
+    private HintTask? NextHint(Instant now)
     {
         if (IsMemoryOnly)
             return null;
@@ -278,31 +278,31 @@ internal sealed class Maintainer : IDisposable
             if (!segment.IsSealed || segment.IsHintTried || segment.IsDamaged || segment.IsReplaced || segment.WrittenEnd != segment.End)
                 continue;
             segment.SealedSince ??= now;
-            long restMs = segment.LiveBytes > segment.End * _options.CompactionLiveRatioMax ? RestMs : HalfDeadRestMs;
-            if (isEager || now.MsSince(segment.SealedSince.Value) >= restMs)
+            long delayMs = segment.LiveBytes > segment.End * _options.CompactionLiveRatioMax ? HintDelayMs : HalfDeadHintDelayMs;
+            if (isEager || now.MsSince(segment.SealedSince.Value) >= delayMs)
                 return new HintTask(_log.LogId, segment);
         }
         return null;
     }
 
-    private ManifestTask? Roster(Instant now) =>
+    private ManifestTask? NextManifest(Instant now) =>
         _segments.Missing.Count > 0 && _log.SyncsTotal > 0 && MayTakeSpace(now) ? new ManifestTask(_segments, _supply, _log.LogId) : null;
 
-    private SpareTask? Spare(Instant now) =>
+    private SpareTask? NextSpare(Instant now) =>
         !IsMemoryOnly && _supply.WantsSpare && MayTakeSpace(now) ? new SpareTask(_options, _supply) : null;
 
-    private LoadTask? Load()
+    private LoadTask? NextLoad()
     {
-        if (IsMemoryOnly || (!_limit.IsGiven && _segments.MemorySlotsInUse + MemorySlotsExtra >= _memorySlots))
+        if (IsMemoryOnly || (!_limit.IsExplicit && _segments.MemorySlotsInUse + MemorySlotsExtra >= _memorySlots))
             return null;
-        long loadedBytesMax = _limit.LoadedBytesMax - (_limit.LoadedBytesMax / FreeOneIn);
+        long loadedBytesMax = _limit.LoadedBytesMax - (_limit.LoadedBytesMax / FreeMemoryDivisor);
         for (int index = _segments.Ordered.Count - 1; index >= 0; index--)
         {
             Segment segment = _segments.Ordered[index];
             if (!segment.IsResident && segment.HasLive && !segment.IsSeldomRead && segment.IsSealed && !segment.IsDamaged && !segment.IsReplaced
-                && (!_limit.IsGiven || _limit.UsedBytes + segment.End <= loadedBytesMax)
+                && (!_limit.IsExplicit || _limit.UsedBytes + segment.End <= loadedBytesMax)
                 && _segments.TryRentMemory(out int memorySlot))
-                return new LoadTask(_segments, _suspects, _log.LogId, segment, memorySlot).Counted();
+                return new LoadTask(_segments, _suspects, _log.LogId, segment, memorySlot).ReserveMemory();
         }
         return null;
     }

@@ -9,19 +9,19 @@ namespace Torc.Storage.Maintenance;
 /// </summary>
 internal sealed class OutdatedSegments(SegmentTable segments)
 {
-    private readonly List<Segment> _left = [.. segments.Ordered.Where(static segment => segment.File is { IsOutdated: true })];
+    private readonly List<Segment> _remaining = [.. segments.Ordered.Where(static segment => segment.File is { IsOutdated: true })];
 
     /// <summary>The outdated segments that have not been compacted yet, oldest first.</summary>
-    public List<Segment> Left
+    public List<Segment> Remaining
     {
         get
         {
-            if (_left.Count > 0)
-                _left.RemoveAll(static segment => segment.IsReplaced);
-            return _left;
+            if (_remaining.Count > 0)
+                _remaining.RemoveAll(static segment => segment.IsReplaced);
+            return _remaining;
         }
     }
 
     /// <summary>The sequence number of the newest remaining segment, or 0 if there is none.</summary>
-    public long Newest => Left is [.., Segment newest] ? newest.Sequence : 0;
+    public long Newest => Remaining is [.., Segment newest] ? newest.Sequence : 0;
 }

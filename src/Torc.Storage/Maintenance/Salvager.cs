@@ -24,8 +24,8 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
     private readonly Queue<(int Offset, RecordHeader Header, byte[] Record)> _intact = []; // read and not yet copied
     private Segment? _source;
     private FileWalker? _walker;
-    private int _controlsCarried;
-    private bool _hasBad, _isAtEnd;
+    private int _controlsCopied;
+    private bool _foundDamage, _isAtEnd;
 
     /// <summary>
     /// Whether other replicas have the data that was lost here. On the only replica, the damaged file is kept for an
@@ -37,16 +37,16 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
     public MaintenanceTask? Next(Instant now)
     {
         if (!IsAllowed || _source is { IsReplaced: true })
-            Drop();
+            Reset();
         if (!IsAllowed || !compactor.IsDue(now))
             return null;
         _source ??= Choose();
-        if (_source == null || log.Reserve(RecordCodec.HeaderBytes, AppendUse.Compaction) != PutOutcome.Done)
+        if (_source == null || log.Reserve(RecordCodec.HeaderBytes, AppendPriority.Compaction) != PutOutcome.Done)
             return null;
         return new StepTask(this, _source);
     }
 
-    public void Dispose() => Drop();
+    public void Dispose() => Reset();
 
     private Segment? Choose()
     {
@@ -69,10 +69,10 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
             WalkStep step = _walker.Next();
             if (step == WalkStep.Record)
                 _intact.Enqueue((_walker.Offset, _walker.Header, _walker.Record.ToArray()));
-            _hasBad |= step == WalkStep.Bad;
+            _foundDamage |= step == WalkStep.Bad;
             _isAtEnd = step == WalkStep.End;
         }
-        if (_hasBad && source.HasHint)
+        if (_foundDamage && source.HasHint)
         {
             disk.Delete(FileNames.Hint(source.Sequence));
             disk.SyncDirectory();
@@ -87,7 +87,7 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
             (int offset, RecordHeader header, byte[] record) = _intact.Peek();
             if (!compactor.TryKeep(source, offset, record, header, StableHash.Hash64(RecordCodec.Key(record))))
                 break;
-            _controlsCarried += header.Kind is RecordKind.Forget or RecordKind.Drop ? 1 : 0;
+            _controlsCopied += header.Kind is RecordKind.Forget or RecordKind.Drop ? 1 : 0;
             used += header.Size;
         }
         compactor.Charge(used, now);
@@ -98,20 +98,20 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
     private void Finish(Segment source)
     {
         source.IsSalvaged = true;
-        source.RemoveControls(_controlsCarried);
-        if (!_hasBad || Compactor.IsDeadForSure(source))
+        source.RemoveControls(_controlsCopied);
+        if (!_foundDamage || Compactor.IsProvablyDead(source))
             compactor.Replace(source);
-        Drop();
+        Reset();
     }
 
-    private void Drop()
+    private void Reset()
     {
         _walker?.Dispose();
         _walker = null;
         _source = null;
         _intact.Clear();
-        _controlsCarried = 0;
-        _hasBad = false;
+        _controlsCopied = 0;
+        _foundDamage = false;
         _isAtEnd = false;
     }
 
@@ -121,7 +121,7 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
 
         internal override void End(Instant now)
         {
-            source.HasHint &= !salvager._hasBad;
+            source.HasHint &= !salvager._foundDamage;
             salvager.Copy(source, now);
         }
     }

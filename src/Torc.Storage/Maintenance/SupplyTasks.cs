@@ -16,7 +16,7 @@ internal sealed class PrepareTask : MaintenanceTask
     private readonly bool _isMemoryOnly;
     private readonly int _memorySlot, _populatedBytes;
     private readonly string? _spare;
-    private readonly long[] _roster;
+    private readonly long[] _manifest;
     private DiskOutcome _outcome;
     private IDiskFile? _file;
 
@@ -27,8 +27,8 @@ internal sealed class PrepareTask : MaintenanceTask
         (_memorySlot, _populatedBytes) = (memorySlot, segments.PopulatedBytes);
         _isMemoryOnly = options.Mode == StorageMode.Memory;
         _header = new SegmentHeader(sequence, options.SegmentBytes, options.ShardIndex, log.Run, options.Durability, log.DurableOffset, log.LogId,
-            supply.TakesEdits ? SegmentHeader.FormatMax : SegmentHeader.WithoutEdits);
-        _roster = segments.Roster(with: sequence);
+            supply.SupportsEdits ? SegmentHeader.FormatMax : SegmentHeader.WithoutEdits);
+        _manifest = segments.ManifestSequences(with: sequence);
         _spare = supply.TakeSpare() is { } number ? FileNames.Spare(number) : null;
     }
 
@@ -39,7 +39,7 @@ internal sealed class PrepareTask : MaintenanceTask
             return;
         _outcome = SegmentFile.Prepare(disk, _spare, _header, out _file);
         if (_outcome == DiskOutcome.Done)
-            SegmentManifest.Write(disk, _header.LogId, _roster);
+            SegmentManifest.Write(disk, _header.LogId, _manifest);
     }
 
     internal override void End(Instant now)
@@ -52,13 +52,13 @@ internal sealed class PrepareTask : MaintenanceTask
         }
         Segment segment = _segments.Add(_header.Sequence);
         segment.File = _file;
-        segment.TakesEdits = _header.Format > SegmentHeader.WithoutEdits;
+        segment.SupportsEdits = _header.Format > SegmentHeader.WithoutEdits;
         segment.FileBytes = _header.SegmentBytes;
         segment.PopulatedEnd = _populatedBytes;
         _segments.AttachMemory(segment, _memorySlot);
         _header.Write(segment.Writable(0, SegmentHeader.Bytes));
         _supply.Next = segment;
-        if (_supply.IsReserveWhole)
+        if (_supply.IsReserveFull)
             _supply.IsDiskFull = false;
     }
 }
@@ -69,8 +69,8 @@ internal sealed class PrepareTask : MaintenanceTask
 /// </summary>
 internal sealed class PopulateTask(SegmentTable segments, Segment segment) : MaintenanceTask
 {
-    private readonly int _from = FromOf(segments, segment);
-    private readonly int _to = Math.Min(FromOf(segments, segment) + segments.PopulatedBytes, segment.SegmentBytes);
+    private readonly int _from = StartOffset(segments, segment);
+    private readonly int _to = Math.Min(StartOffset(segments, segment) + segments.PopulatedBytes, segment.SegmentBytes);
     private readonly int _memorySlot = segment.MemorySlot;
 
     public static bool IsDue(SegmentTable segments, Segment segment) =>
@@ -84,7 +84,7 @@ internal sealed class PopulateTask(SegmentTable segments, Segment segment) : Mai
     /// Returns the offset to start at. If appends have overtaken prefaulting, it skips their pages, which may already
     /// have been released again.
     /// </summary>
-    private static int FromOf(SegmentTable segments, Segment segment) => Math.Max(segment.PopulatedEnd, segment.End & -segments.PopulatedBytes);
+    private static int StartOffset(SegmentTable segments, Segment segment) => Math.Max(segment.PopulatedEnd, segment.End & -segments.PopulatedBytes);
 }
 
 /// <summary>Returns the pages of an unused segment memory slot to the OS.</summary>
@@ -101,10 +101,10 @@ internal sealed class DiscardTask(SegmentTable segments, int memorySlot) : Maint
 /// </summary>
 internal sealed class ManifestTask(SegmentTable segments, SegmentSupply supply, ulong logId) : MaintenanceTask
 {
-    private readonly long[] _roster = [.. segments.Ordered.Select(static segment => segment.Sequence)];
+    private readonly long[] _manifest = [.. segments.Ordered.Select(static segment => segment.Sequence)];
     private DiskOutcome _outcome;
 
-    public override void Run(IDisk disk) => _outcome = SegmentManifest.Write(disk, logId, _roster);
+    public override void Run(IDisk disk) => _outcome = SegmentManifest.Write(disk, logId, _manifest);
 
     internal override void End(Instant now)
     {
@@ -123,7 +123,7 @@ internal sealed class SpareTask(StorageOptions options, SegmentSupply supply) : 
 
     public override void Run(IDisk disk)
     {
-        _outcome = SegmentFile.Make(disk, FileNames.Spare(_number), options.SegmentBytes, options.Durability, out IDiskFile? file);
+        _outcome = SegmentFile.Create(disk, FileNames.Spare(_number), options.SegmentBytes, options.Durability, out IDiskFile? file);
         if (_outcome != DiskOutcome.Done)
             return;
         file!.Sync();

@@ -29,12 +29,12 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
             if (!segment.IsResident || segment.IsReplaced)
                 continue;
             if (segment.IsSealed
-                && (!segment.HasLive || segment.Passed == segment.End
+                && (!segment.HasLive || segment.SweptOffset == segment.End
                     || segment is { IsSeldomRead: true, IsHintTried: true })
                 && segment.WrittenEnd == segment.End)
                 return new LockedTask(() => Release(segment, isIdle));
-            if (isIdle && !limit.IsGiven && segment.Passed == 0 && segment.Unread is { } unread && unread.NewBytes >= _blockBytes)
-                return new VoidTask(segments, segment, unread, _blockBytes);
+            if (isIdle && !limit.IsExplicit && segment.SweptOffset == 0 && segment.Unread is { } unread && unread.NewBytes >= _blockBytes)
+                return new PunchHolesTask(segments, segment, unread, _blockBytes);
         }
         return null;
     }
@@ -43,31 +43,31 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
     /// Called when appends have stopped. Seals the active segment if it is rarely read, because only a sealed segment
     /// can leave memory. A small segment is left open, because compaction would just copy it again.
     /// </summary>
-    public MaintenanceTask? NextAtRest() =>
+    public MaintenanceTask? NextWhenIdle() =>
         log.Active is { IsSeldomRead: true } active
-            && active.SeldomReadBytes > segments.SegmentBytes / Compactor.SmallOneIn
+            && active.SeldomReadBytes > segments.SegmentBytes / Compactor.SmallSegmentDivisor
             && supply is { Next: not null, IsDiskFull: false }
-            ? new LockedTask(() => EndEarly(active))
+            ? new LockedTask(() => SealEarly(active))
             : null;
 
     private void Release(Segment segment, bool isIdle)
     {
         segments.ReleaseMemory(segment);
         if (isIdle)
-            idle.GiveUpAll();
+            idle.ReleaseAll();
     }
 
     /// <summary>
     /// Seals the active segment, after releasing any pages that the next one inherited from a reused slot.
     /// </summary>
-    private void EndEarly(Segment active)
+    private void SealEarly(Segment active)
     {
         if (log.Active != active || supply.Next is not { } next)
             return;
         if (next.PopulatedEnd < next.SegmentBytes)
             segments.DiscardPart(next.MemorySlot, next.PopulatedEnd, next.SegmentBytes);
-        log.TryTakeNext();
-        idle.GiveUpAll();
+        log.TryRotate();
+        idle.ReleaseAll();
     }
 
     private sealed class LockedTask(Action work) : MaintenanceTask
@@ -84,20 +84,20 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
     /// Releases the unneeded blocks of a segment. It can scan outside the lock, because written records do not change
     /// and dead records stay dead.
     /// </summary>
-    internal sealed class VoidTask(SegmentTable segments, Segment segment, UnreadRecords unread, int blockBytes) : MaintenanceTask
+    internal sealed class PunchHolesTask(SegmentTable segments, Segment segment, UnreadRecords unread, int blockBytes) : MaintenanceTask
     {
-        private readonly List<(int From, int To)> _voids = [];
+        private readonly List<(int From, int To)> _holes = [];
         private readonly int _end = segment.WrittenEnd;
         private readonly long _bytesSeen = unread.NewBytes;
 
-        internal override Segment Reads => segment;
+        internal override Segment PinnedSegment => segment;
 
         public override void Run(IDisk disk)
         {
             int from = SegmentHeader.Bytes, at = from;
             while (at < _end)
             {
-                int next = unread.EndOfVoidAt(at);
+                int next = unread.EndOfHoleAt(at);
                 if (next == at)
                 {
                     SegmentTable.RecordAt(segment, at, out RecordHeader header);
@@ -113,7 +113,7 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
             Discard(from, at);
         }
 
-        internal override void End(Instant now) => unread.Leave(_voids, _bytesSeen);
+        internal override void End(Instant now) => unread.SetHoles(_holes, _bytesSeen);
 
         private void Discard(int from, int to)
         {
@@ -121,7 +121,7 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
             if (first >= last)
                 return;
             segments.DiscardPart(segment.MemorySlot, first, last);
-            _voids.Add((from, to));
+            _holes.Add((from, to));
         }
     }
 }

@@ -25,19 +25,19 @@ internal static unsafe partial class MemoryMap
     {
         Check.That(bytes > 0 && long.IsPow2(alignmentBytes));
         if (!OperatingSystem.IsLinux())
-            return MapElsewhere(bytes, alignmentBytes);
+            return MapPortable(bytes, alignmentBytes);
 
         // Map more than requested, and then unmap the excess before and after the aligned range.
-        nint wideBytes = checked((nint)(bytes + alignmentBytes));
-        nint start = MapPages(0, wideBytes, ProtectRead | ProtectWrite, MapPrivate | MapAnonymous, -1, 0);
+        nint paddedBytes = checked((nint)(bytes + alignmentBytes));
+        nint start = MapPages(0, paddedBytes, ProtectRead | ProtectWrite, MapPrivate | MapAnonymous, -1, 0);
         if (start == MapFailed)
             return null;
         nint aligned = (start + (nint)alignmentBytes - 1) & ~((nint)alignmentBytes - 1);
         nint end = aligned + (nint)((bytes + Environment.SystemPageSize - 1) & ~((long)Environment.SystemPageSize - 1));
         if (aligned > start)
             _ = UnmapPages(start, aligned - start);
-        if (end < start + wideBytes)
-            _ = UnmapPages(end, start + wideBytes - end);
+        if (end < start + paddedBytes)
+            _ = UnmapPages(end, start + paddedBytes - end);
         // This is only advice, so the error from a kernel without huge pages is ignored.
         _ = Advise(aligned, (nint)bytes, IsLazy ? AdviseNoHugePage : AdviseHugePage);
         return (byte*)aligned;
@@ -71,7 +71,7 @@ internal static unsafe partial class MemoryMap
             NativeMemory.Clear(start, (nuint)bytes);
     }
 
-    private static byte* MapElsewhere(long bytes, long alignmentBytes)
+    private static byte* MapPortable(long bytes, long alignmentBytes)
     {
         try
         {

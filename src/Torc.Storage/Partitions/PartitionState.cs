@@ -6,13 +6,13 @@ namespace Torc.Storage.Partitions;
 /// <summary>The key directory of one (keyspace, partition), and its totals.</summary>
 internal sealed class PartitionState(KeyDirectory directory)
 {
-    private long _records, _live, _withDeadline, _bytes, _withFieldDeadlines;
+    private long _records, _live, _withExpiry, _bytes, _withFieldExpiry;
     private Unsigned128 _versionMax;
 
     public KeyDirectory Directory { get; } = directory;
 
     public PartitionCounts Counts =>
-        new(_records, _live, _withDeadline, _bytes, _versionMax) { WithFieldDeadlines = _withFieldDeadlines };
+        new(_records, _live, _withExpiry, _bytes, _versionMax) { WithFieldExpiry = _withFieldExpiry };
 
     public long Records => _records;
 
@@ -38,8 +38,8 @@ internal sealed class PartitionState(KeyDirectory directory)
             _live += sign;
         if ((flags & RecordFlags.HasDeadline) == 0)
             return;
-        _withDeadline += sign;
+        _withExpiry += sign;
         if ((flags & RecordFlags.HasFieldDeadlines) != 0)
-            _withFieldDeadlines += sign;
+            _withFieldExpiry += sign;
     }
 }

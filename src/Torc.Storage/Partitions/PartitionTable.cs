@@ -39,7 +39,7 @@ internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : 
         return true;
     }
 
-    public PartitionState GetOrAdd(byte keyspace, ushort partition) => Get(keyspace, partition) ?? Make(keyspace, partition);
+    public PartitionState GetOrAdd(byte keyspace, ushort partition) => Get(keyspace, partition) ?? Create(keyspace, partition);
 
     /// <summary>
     /// Removes a partition's state, leaving the partition empty. The caller takes ownership of the result.
@@ -70,7 +70,7 @@ internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : 
     /// </summary>
     public PartitionCounts Sum(int keyspaces)
     {
-        long records = 0, live = 0, withDeadline = 0, bytes = 0, withFieldDeadlines = 0;
+        long records = 0, live = 0, withExpiry = 0, bytes = 0, withFieldExpiry = 0;
         for (int keyspace = 0; keyspace < keyspaces; keyspace++)
         {
             foreach (PartitionState? state in _byKeyspace[keyspace] ?? [])
@@ -79,12 +79,12 @@ internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : 
                     continue;
                 records += counts.Records;
                 live += counts.Live;
-                withDeadline += counts.WithDeadline;
-                withFieldDeadlines += counts.WithFieldDeadlines;
+                withExpiry += counts.WithExpiry;
+                withFieldExpiry += counts.WithFieldExpiry;
                 bytes += counts.Bytes;
             }
         }
-        return new(records, live, withDeadline, bytes, default) { WithFieldDeadlines = withFieldDeadlines };
+        return new(records, live, withExpiry, bytes, default) { WithFieldExpiry = withFieldExpiry };
     }
 
     public void Dispose()
@@ -97,7 +97,7 @@ internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : 
         buckets.Dispose();
     }
 
-    private PartitionState Make(byte keyspace, ushort partition)
+    private PartitionState Create(byte keyspace, ushort partition)
     {
         PartitionState?[] partitions = _byKeyspace[keyspace] ?? [];
         if (partition >= partitions.Length)

@@ -67,9 +67,9 @@ internal static class RecordCodec
     public const int HeaderBytes = 32;
     public const int AlignmentBytes = 8;
     public const int KeyBytesMax = (1 << 24) - 1;
-    private const uint RestMask = 3;
-    private const int UseShift = 2;
-    private const byte UsedFlag = 1 << 7;
+    private const uint SlackMask = 3;
+    private const int AccessTimeShift = 2;
+    private const byte AccessTimeFlag = 1 << 7;
     private const byte FlagsMask =
         (byte)(RecordFlags.Tombstone | RecordFlags.HasDeadline | RecordFlags.HasFieldDeadlines);
 
@@ -86,45 +86,45 @@ internal static class RecordCodec
     /// <summary>
     /// Writes a record, except for its checksum. <paramref name="to"/> must have exactly the record's size.
     /// </summary>
-    public static void Write(Span<byte> to, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row) => Write(to, header, key, row, first: 0);
+    public static void Write(Span<byte> to, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row) => Write(to, header, key, row, firstWord: 0);
 
     /// <summary>
     /// Overwrites a record of the same key and at least the same size, in a store without files. A concurrent scan of
     /// the segment always sees valid record boundaries, because the filler for the leftover space is written before the
     /// new length is published.
     /// </summary>
-    /// <param name="place">The old record, including its slack.</param>
-    public static void WriteOver(Span<byte> place, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
+    /// <param name="slot">The old record, including its slack.</param>
+    public static void WriteOver(Span<byte> slot, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
     {
-        int size = header.Size, rest = place.Length - size;
-        if (rest >= HeaderBytes)
+        int size = header.Size, slack = slot.Length - size;
+        if (slack >= HeaderBytes)
         {
-            var filler = new RecordHeader(RecordKind.FlushMark, RecordFlags.None, 0, 0, 0, 0, rest - HeaderBytes);
-            BinaryPrimitives.WriteUInt64LittleEndian(place[(size + 8)..], (ulong)filler.Kind << 24);
-            BinaryPrimitives.WriteUInt64LittleEndian(place[size..], (ulong)(uint)filler.RowLength << 32);
-            rest = 0;
+            var filler = new RecordHeader(RecordKind.FlushMark, RecordFlags.None, 0, 0, 0, 0, slack - HeaderBytes);
+            BinaryPrimitives.WriteUInt64LittleEndian(slot[(size + 8)..], (ulong)filler.Kind << 24);
+            BinaryPrimitives.WriteUInt64LittleEndian(slot[size..], (ulong)(uint)filler.RowLength << 32);
+            slack = 0;
         }
-        Write(place[..size], header, key, row, (uint)(rest / AlignmentBytes));
+        Write(slot[..size], header, key, row, (uint)(slack / AlignmentBytes));
     }
 
     /// <summary>Returns the number of unused bytes after a record, in a store without files.</summary>
-    public static int RestBytes(ReadOnlySpan<byte> record) => (int)(BinaryPrimitives.ReadUInt32LittleEndian(record) & RestMask) * AlignmentBytes;
+    public static int SlackBytes(ReadOnlySpan<byte> record) => (int)(BinaryPrimitives.ReadUInt32LittleEndian(record) & SlackMask) * AlignmentBytes;
 
     /// <summary>
     /// Returns the distance to the next record, in a store without files. The record may be overwritten concurrently,
     /// so its length and slack are read with one atomic load.
     /// </summary>
-    public static int PlaceBytes(ReadOnlySpan<byte> record)
+    public static int SlotBytes(ReadOnlySpan<byte> record)
     {
-        ulong first = Volatile.Read(in MemoryMarshal.AsRef<ulong>(record));
-        return (int)SizeOf(KeyLength(record), (long)(first >> 32)) + (int)((uint)first & RestMask) * AlignmentBytes;
+        ulong firstWord = Volatile.Read(in MemoryMarshal.AsRef<ulong>(record));
+        return (int)SizeOf(KeyLength(record), (long)(firstWord >> 32)) + (int)((uint)firstWord & SlackMask) * AlignmentBytes;
     }
 
     /// <summary>
     /// Resets the slack of a record that has been copied to a new position, in a store without files.
     /// </summary>
-    public static void ClearRest(Span<byte> record) =>
-        BinaryPrimitives.WriteUInt32LittleEndian(record, BinaryPrimitives.ReadUInt32LittleEndian(record) & ~RestMask);
+    public static void ClearSlack(Span<byte> record) =>
+        BinaryPrimitives.WriteUInt32LittleEndian(record, BinaryPrimitives.ReadUInt32LittleEndian(record) & ~SlackMask);
 
     /// <summary>
     /// Stores the key's access time in an in-memory record. Skips the write if the time is unchanged.
@@ -132,33 +132,33 @@ internal static class RecordCodec
     /// <param name="record">The record, which has just been read and is therefore in the CPU cache.</param>
     /// <param name="second">The access time in seconds, which must be positive.</param>
     /// <param name="hasFile">Whether the time replaces a checksum, which remains available in the file.</param>
-    public static void WriteUse(Span<byte> record, uint second, bool hasFile)
+    public static void WriteAccessTime(Span<byte> record, uint second, bool hasFile)
     {
-        uint first = BinaryPrimitives.ReadUInt32LittleEndian(record), used = second << UseShift;
-        if (hasFile && (record[12] & UsedFlag) == 0)
+        uint firstWord = BinaryPrimitives.ReadUInt32LittleEndian(record), accessBits = second << AccessTimeShift;
+        if (hasFile && (record[12] & AccessTimeFlag) == 0)
             // Set the flag first, so that a concurrent verifier knows why the checksum does not match.
-            Volatile.Write(ref record[12], (byte)(record[12] | UsedFlag));
-        else if (hasFile ? first == used : (first & ~RestMask) == used)
+            Volatile.Write(ref record[12], (byte)(record[12] | AccessTimeFlag));
+        else if (hasFile ? firstWord == accessBits : (firstWord & ~SlackMask) == accessBits)
             return;
-        Volatile.Write(ref MemoryMarshal.AsRef<uint>(record), hasFile ? used : (first & RestMask) | used);
+        Volatile.Write(ref MemoryMarshal.AsRef<uint>(record), hasFile ? accessBits : (firstWord & SlackMask) | accessBits);
     }
 
-    /// <summary>Returns the access time that <see cref="WriteUse"/> stored, or 0 if it is unknown.</summary>
-    public static uint UseOf(ReadOnlySpan<byte> record, bool hasFile) =>
-        hasFile && !IsMarkedUsed(record) ? 0 : BinaryPrimitives.ReadUInt32LittleEndian(record) >> UseShift;
+    /// <summary>Returns the access time that <see cref="WriteAccessTime"/> stored, or 0 if it is unknown.</summary>
+    public static uint AccessTimeOf(ReadOnlySpan<byte> record, bool hasFile) =>
+        hasFile && !HasAccessTime(record) ? 0 : BinaryPrimitives.ReadUInt32LittleEndian(record) >> AccessTimeShift;
 
     /// <summary>Whether an access time has replaced the checksum of an in-memory record.</summary>
-    public static bool IsMarkedUsed(ReadOnlySpan<byte> record) => (Volatile.Read(in record[12]) & UsedFlag) != 0;
+    public static bool HasAccessTime(ReadOnlySpan<byte> record) => (Volatile.Read(in record[12]) & AccessTimeFlag) != 0;
 
     /// <summary>Clears the in-memory flag of a copied record. The caller must then recompute the checksum.</summary>
-    public static void ClearUse(Span<byte> record) => record[12] &= FlagsMask;
+    public static void ClearAccessFlag(Span<byte> record) => record[12] &= FlagsMask;
 
-    private static void Write(Span<byte> to, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, uint first)
+    private static void Write(Span<byte> to, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, uint firstWord)
     {
         // Write four words instead of nine fields, because the checksum's wide loads would stall on narrow stores.
         Span<byte> start = to[..HeaderBytes];
         // The write is volatile so that it is ordered after any filler that an overwrite has written.
-        Volatile.Write(ref MemoryMarshal.AsRef<ulong>(start), (ulong)(uint)row.Length << 32 | first);
+        Volatile.Write(ref MemoryMarshal.AsRef<ulong>(start), (ulong)(uint)row.Length << 32 | firstWord);
         BinaryPrimitives.WriteUInt64LittleEndian(start[8..], (uint)key.Length | (ulong)header.Kind << 24 | (ulong)header.Flags << 32
             | (ulong)header.Keyspace << 40 | (ulong)header.Partition << 48);
         BinaryPrimitives.WriteUInt64LittleEndian(start[16..], header.Version.Low);
@@ -183,7 +183,7 @@ internal static class RecordCodec
         if (bytes.Length < HeaderBytes)
             return false;
         var kind = (RecordKind)bytes[11];
-        if (kind is < RecordKind.Put or > RecordKind.Edit || (bytes[12] & ~(FlagsMask | UsedFlag)) != 0)
+        if (kind is < RecordKind.Put or > RecordKind.Edit || (bytes[12] & ~(FlagsMask | AccessTimeFlag)) != 0)
             return false;
         uint rowLength = BinaryPrimitives.ReadUInt32LittleEndian(bytes[4..]);
         int keyLength = KeyLength(bytes);

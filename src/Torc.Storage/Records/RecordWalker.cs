@@ -63,17 +63,17 @@ internal ref struct RecordWalker(ReadOnlySpan<byte> segment, int offset, ulong l
     {
         ReadOnlySpan<byte> rest = _segment[offset..];
         return RecordCodec.TryReadHeader(rest, rest.Length, out header)
-            && (RecordCodec.IsIntact(rest[..header.Size], RecordCodec.Seed(logId, sequence, offset)) || (isResident && IsUsedMeanwhile(rest)));
+            && (RecordCodec.IsIntact(rest[..header.Size], RecordCodec.Seed(logId, sequence, offset)) || (isResident && IsChecksumReplaced(rest)));
     }
 
     /// <summary>
     /// Whether an access time has replaced the checksum. A concurrent writer sets the flag first, so the barrier
     /// ensures that the flag is read after the checksum.
     /// </summary>
-    private static bool IsUsedMeanwhile(ReadOnlySpan<byte> record)
+    private static bool IsChecksumReplaced(ReadOnlySpan<byte> record)
     {
         Interlocked.MemoryBarrier();
-        return RecordCodec.IsMarkedUsed(record);
+        return RecordCodec.HasAccessTime(record);
     }
 
     private int FindFrom(int offset)

@@ -152,7 +152,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
         var survivors = new Span<DirectoryEntry>(memory.Pointer, longest);
         Collect(batch, 0, ulong.MaxValue);
         foreach (PartitionRun run in runs)
-            Fill(run, survivors[..Sift(run, batch, sorted, survivors)]);
+            Fill(run, survivors[..SelectSurvivors(run, batch, sorted, survivors)]);
     }
 
     /// <summary>Replays a partition that is too large for one batch, in ascending ranges of hashes.</summary>
@@ -167,7 +167,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
             using var batch = new ReplayBatch([run], _copiesKeys);
             Collect(batch, slice * width, slice == slices - 1 ? ulong.MaxValue : ((slice + 1) * width) - 1);
             using var sorted = new NativeBuffer((long)(run.Next - run.Start) * sizeof(ReplayEntry));
-            count += Sift(run, batch, sorted, survivors[count..]);
+            count += SelectSurvivors(run, batch, sorted, survivors[count..]);
         }
         Fill(run, survivors[..count]);
     }
@@ -211,7 +211,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
 
     /// <summary>Writes the partition's surviving entries in order of hash, and returns their number.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private int Sift(PartitionRun run, ReplayBatch batch, NativeBuffer scratch, Span<DirectoryEntry> survivors)
+    private int SelectSurvivors(PartitionRun run, ReplayBatch batch, NativeBuffer scratch, Span<DirectoryEntry> survivors)
     {
         ReadOnlySpan<ReplayEntry> entries = batch.Take(run);
         if (entries.IsEmpty)

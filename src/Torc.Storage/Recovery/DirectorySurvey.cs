@@ -27,18 +27,18 @@ internal sealed class DirectorySurvey
     /// <summary>The highest sequence number in the name of any segment file.</summary>
     public long SequenceMax { get; private set; }
 
-    public static OpenOutcome Make(IDisk disk, StorageOptions options, out DirectorySurvey survey, out string refusal)
+    public static OpenOutcome Run(IDisk disk, StorageOptions options, out DirectorySurvey survey, out string error)
     {
         survey = new DirectorySurvey();
         foreach (DiskFileInfo file in disk.List())
-            survey.Take(disk, file);
-        OpenOutcome outcome = survey.Judge(options.ShardIndex, out refusal);
+            survey.AddFile(disk, file);
+        OpenOutcome outcome = survey.Validate(options.ShardIndex, out error);
         if (outcome != OpenOutcome.Opened)
             survey.Close();
         return outcome;
     }
 
-    private void Take(IDisk disk, DiskFileInfo file)
+    private void AddFile(IDisk disk, DiskFileInfo file)
     {
         FileRole role = FileNames.Parse(file.Name, out long number);
         switch (role)
@@ -72,7 +72,7 @@ internal sealed class DirectorySurvey
     /// <summary>
     /// Whether the only segment is the log's first, with a header that a crash tore before any record was written.
     /// </summary>
-    private bool IsTornBirth()
+    private bool IsTornFirstSegment()
     {
         if (Segments is not [{ Sequence: 1 } first] || first.File.Length < StorageOptions.SegmentBytesMin)
             return false;
@@ -80,7 +80,7 @@ internal sealed class DirectorySurvey
         return first.File.Read(0, start) == DiskOutcome.Done && !start.AsSpan(SegmentHeader.Bytes).ContainsAnyExcept((byte)0);
     }
 
-    private OpenOutcome Judge(int shardIndex, out string refusal)
+    private OpenOutcome Validate(int shardIndex, out string error)
     {
         bool sawBad = false;
         foreach (FoundSegment segment in Segments)
@@ -89,41 +89,41 @@ internal sealed class DirectorySurvey
             switch (segment.HeaderState)
             {
                 case SegmentHeaderState.OtherFormat:
-                    refusal = $"{segment.Name} has a format that this version of Torc cannot read.";
+                    error = $"{segment.Name} has a format that this version of Torc cannot read.";
                     return OpenOutcome.OtherFormat;
                 case SegmentHeaderState.Bad:
                     sawBad = true;
                     break;
                 case SegmentHeaderState.Valid when header.ShardIndex != shardIndex:
-                    refusal = $"{segment.Name} belongs to shard {header.ShardIndex}, not {shardIndex}.";
+                    error = $"{segment.Name} belongs to shard {header.ShardIndex}, not {shardIndex}.";
                     return OpenOutcome.OtherData;
                 case SegmentHeaderState.Valid when !int.IsPow2(header.SegmentBytes)
                     || header.SegmentBytes is < StorageOptions.SegmentBytesMin or > StorageOptions.SegmentBytesMax:
-                    refusal = $"{segment.Name} declares an invalid segment size of {header.SegmentBytes} bytes.";
+                    error = $"{segment.Name} declares an invalid segment size of {header.SegmentBytes} bytes.";
                     return OpenOutcome.OtherFormat;
                 case SegmentHeaderState.Valid:
                     AnyHeader ??= header;
                     if (header.LogId != AnyHeader.Value.LogId || header.SegmentBytes != AnyHeader.Value.SegmentBytes)
                     {
-                        refusal = $"{segment.Name} belongs to a different log than the other files in its directory.";
+                        error = $"{segment.Name} belongs to a different log than the other files in its directory.";
                         return OpenOutcome.OtherData;
                     }
                     break;
             }
         }
-        bool isNothingOurs = Segments.Count == 0 && Hints.Count == 0 && Spares.Count == 0;
-        if ((AnyHeader == null && sawBad && !IsTornBirth()) || (isNothingOurs && UnknownFile != null))
+        bool hasNoLogFiles = Segments.Count == 0 && Hints.Count == 0 && Spares.Count == 0;
+        if ((AnyHeader == null && sawBad && !IsTornFirstSegment()) || (hasNoLogFiles && UnknownFile != null))
         {
             if (DamagedHeader != null)
             {
-                refusal = $"the header of {DamagedHeader} cannot be read or is damaged, and no other file "
+                error = $"the header of {DamagedHeader} cannot be read or is damaged, and no other file "
                     + "identifies the log.";
                 return OpenOutcome.Unreadable;
             }
-            refusal = $"{UnknownFile ?? Segments[0].Name} is not part of a Torc log.";
+            error = $"{UnknownFile ?? Segments[0].Name} is not part of a Torc log.";
             return OpenOutcome.OtherData;
         }
-        refusal = "";
+        error = "";
         return OpenOutcome.Opened;
     }
 

@@ -18,7 +18,7 @@ internal readonly record struct EditedKey(ulong Hash, long Put, long LastEdit);
 /// converted to an <see cref="ILargeRow"/> immediately, because each edit would otherwise copy the entire row.
 /// </summary>
 internal sealed class EditReplay(
-    SegmentTable segments, PartitionTable partitions, EditedRows edited, ILargeRowMaker? large, ulong logId,
+    SegmentTable segments, PartitionTable partitions, EditedRows edited, ILargeRowFactory? largeFactory, ulong logId,
     RecoveryReport report) : IDisposable
 {
     // Rows by the address of their put until it is read, and then by the end offset of their latest record.
@@ -30,19 +30,19 @@ internal sealed class EditReplay(
     {
         if (keys.Count == 0)
             return;
-        long from = long.MaxValue;
+        long oldestSequence = long.MaxValue;
         foreach (EditedKey key in keys)
         {
             _byPut.Add(key.Put, new Row(key));
-            from = Math.Min(from, segments.At(key.Put, out _).Sequence);
+            oldestSequence = Math.Min(oldestSequence, segments.At(key.Put, out _).Sequence);
         }
         foreach (Segment segment in segments.Ordered)
         {
-            if (segment.Sequence >= from)
+            if (segment.Sequence >= oldestSequence)
                 Walk(segment);
         }
         foreach (Row row in _byEnd.Values.Concat(_broken))
-            Finish(row, from);
+            Finish(row, oldestSequence);
         foreach (Row row in _byPut.Values)
             Report(row.Key);
     }
@@ -63,18 +63,18 @@ internal sealed class EditReplay(
             if (step != WalkStep.Record || walker.Header.Kind is not (RecordKind.Put or RecordKind.Edit))
                 continue;
             long address = segments.AddressOf(segment, walker.Offset), end = segment.Base + walker.End;
-            ReadOnlySpan<byte> own = RecordCodec.Row(walker.Record);
+            ReadOnlySpan<byte> payload = RecordCodec.Row(walker.Record);
             if (walker.Header.Kind == RecordKind.Put)
             {
                 if (!_byPut.Remove(address, out Row? put))
                     continue;
-                put.Begin(walker.Header, RecordCodec.Key(walker.Record), own, end);
-                put.Enlarge(large, walker.Header.Version);
+                put.Begin(walker.Header, RecordCodec.Key(walker.Record), payload, end);
+                put.ConvertIfLarge(largeFactory, walker.Header.Version);
                 _byEnd[end] = put;
             }
-            else if (own.Length >= EditCodec.HeaderBytes && _byEnd.Remove(EditCodec.BeforeEnd(own), out Row? row))
+            else if (payload.Length >= EditCodec.HeaderBytes && _byEnd.Remove(EditCodec.BaseEnd(payload), out Row? row))
             {
-                Edit(row, own, walker.Header, address, end);
+                Edit(row, payload, walker.Header, address, end);
             }
         }
     }
@@ -89,7 +89,7 @@ internal sealed class EditReplay(
                 return;
             }
             (row.Bytes, _next) = (_next, row.Bytes);
-            row.Enlarge(large, header.Version);
+            row.ConvertIfLarge(largeFactory, header.Version);
         }
         (row.Header, row.LastEdit, row.End) = (header, address, end);
         _byEnd[end] = row;
@@ -98,7 +98,7 @@ internal sealed class EditReplay(
     /// <summary>
     /// Installs the rebuilt row. If an edit was unreadable, the key keeps the result of the earlier edits.
     /// </summary>
-    private void Finish(Row row, long from)
+    private void Finish(Row row, long oldestSequence)
     {
         if (row.LastEdit != row.Key.LastEdit)
             Report(row.Key);
@@ -107,8 +107,8 @@ internal sealed class EditReplay(
         ReadOnlySpan<byte> bytes = row.Bytes.Written;
         RecordHeader header = row.Header with { Kind = RecordKind.Put, RowLength = row.Large?.Summary.Length ?? bytes.Length };
         long address = row.Large is { } large
-            ? edited.Large.Restore(large, header, row.Name, row.End, from)
-            : edited.Restore(from, header, row.Name, bytes, row.End);
+            ? edited.Large.Restore(large, header, row.KeyBytes, row.End, oldestSequence)
+            : edited.Restore(oldestSequence, header, row.KeyBytes, bytes, row.End);
         PartitionState partition = partitions.GetOrAdd(header.Keyspace, header.Partition);
         Check.That(partition.Directory.Replace(row.Key.Hash, row.Key.Put, address));
         Segment before = segments.At(row.Key.Put, out int offset);
@@ -145,7 +145,7 @@ internal sealed class EditReplay(
         /// <summary>The log offset after the last record.</summary>
         public long End { get; set; }
 
-        public byte[] Name { get; private set; } = [];
+        public byte[] KeyBytes { get; private set; } = [];
 
         public ByteWriter Bytes { get; set; } = null!; // set when the put is read
 
@@ -154,19 +154,19 @@ internal sealed class EditReplay(
         /// </summary>
         public ILargeRow? Large { get; private set; }
 
-        private bool _staysWhole;
+        private bool _staysSerialized;
 
-        public void Begin(in RecordHeader put, ReadOnlySpan<byte> name, ReadOnlySpan<byte> row, long end)
+        public void Begin(in RecordHeader put, ReadOnlySpan<byte> keyBytes, ReadOnlySpan<byte> row, long end)
         {
-            (PutHeader, Header, End, Name) = (put, put, end, name.ToArray());
+            (PutHeader, Header, End, KeyBytes) = (put, put, end, keyBytes.ToArray());
             Bytes = new ByteWriter(row.Length);
             Bytes.Write(row);
         }
 
-        public void Enlarge(ILargeRowMaker? maker, Unsigned128 version)
+        public void ConvertIfLarge(ILargeRowFactory? factory, Unsigned128 version)
         {
-            if (maker is null || _staysWhole || (Bytes.Length < maker.BytesMin && !maker.IsStub(Bytes.Written))
-                || !maker.IsFor(Header.Keyspace) || !maker.TryMake(version, Bytes.Written, out ILargeRow? large))
+            if (factory is null || _staysSerialized || (Bytes.Length < factory.BytesMin && !factory.IsManifest(Bytes.Written))
+                || !factory.Supports(Header.Keyspace) || !factory.TryCreate(version, Bytes.Written, out ILargeRow? large))
                 return;
             Large = large;
             Bytes.ClearAndKeep(0);
@@ -179,7 +179,7 @@ internal sealed class EditReplay(
         {
             if (Large is null)
                 return false;
-            if (Large.Fits(version, difference))
+            if (Large.CanApply(version, difference))
             {
                 Large.Apply(difference);
                 return true;
@@ -188,7 +188,7 @@ internal sealed class EditReplay(
             Large.CopyTo(Bytes.GetSpan(Large.Length));
             Bytes.Advance(Large.Length);
             Large = null;
-            _staysWhole = true;
+            _staysSerialized = true;
             return false;
         }
     }

@@ -51,7 +51,7 @@ internal sealed class FoundSegment(string name, long sequence, IDiskFile file)
     public RecordKind LastKind { get; set; }
 
     /// <summary>The end offset that the hint file proves the records once reached, or 0 if it is unknown.</summary>
-    public int LeastEnd { get; set; }
+    public int MinEnd { get; set; }
 
     /// <summary>Where the last record ends.</summary>
     public int End { get; set; } = SegmentHeader.Bytes;
@@ -64,7 +64,7 @@ internal sealed class FoundSegment(string name, long sequence, IDiskFile file)
         Index = null;
     }
 
-    public void ForgetScan()
+    public void ResetScan()
     {
         ReleaseIndex();
         Bad.Clear();

@@ -6,24 +6,24 @@ namespace Torc.Storage.Recovery;
 
 /// <summary>
 /// Builds the index of each segment during recovery, newest first, and finds the highest durable offset that is
-/// recorded in any segment header, mark record or <see cref="ReachedFile"/>. A hint file (a stored index) is trusted
+/// recorded in any segment header, mark record or <see cref="DurableOffsetFile"/>. A hint file (a stored index) is trusted
 /// only if its segment is entirely below that offset, which the newer segments have established by then. The indexes
 /// are kept in memory only if all of them fit into <c>indexBytesMax</c>.
 /// </summary>
 internal sealed class SegmentReader(
-    IDisk disk, ulong logId, int segmentBytes, long reachedOffset, long indexBytesMax, RecoveryReport report)
+    IDisk disk, ulong logId, int segmentBytes, long savedDurableOffset, long indexBytesMax, RecoveryReport report)
 {
     /// <summary>
     /// The offset up to which the log is known to have been durable. Data missing below it is corruption.
     /// </summary>
-    public long NamedOffset { get; private set; } = reachedOffset;
+    public long KnownDurableOffset { get; private set; } = savedDurableOffset;
 
     public void ReadAll(DirectorySurvey survey)
     {
         foreach (FoundSegment segment in survey.Segments)
         {
             if (segment.HasOwnHeader)
-                Name(segment.Header.DurableOffset);
+                NoteDurable(segment.Header.DurableOffset);
             if (survey.Hints.TryGetValue(segment.Sequence, out DiskFileInfo hint))
                 segment.HintLength = hint.Length;
         }
@@ -55,9 +55,9 @@ internal sealed class SegmentReader(
             return false;
         report.ReadBytes += segment.HintLength;
         SegmentIndex? hint = SegmentIndex.TryRead(disk, FileNames.Hint(segment.Sequence), segment.HintLength, logId, segment.Sequence, segmentBytes);
-        bool isDurable = hint != null && (segment.Sequence * segmentBytes) + hint.End <= NamedOffset;
+        bool isDurable = hint != null && (segment.Sequence * segmentBytes) + hint.End <= KnownDurableOffset;
         if (isDurable)
-            segment.LeastEnd = hint!.End;
+            segment.MinEnd = hint!.End;
         if (!isDurable || hint!.End > segment.File.Length)
         {
             hint?.Dispose();
@@ -66,7 +66,7 @@ internal sealed class SegmentReader(
         segment.Index = hint;
         segment.IsFromHint = true;
         segment.End = hint.End;
-        Name(hint.NamedOffset);
+        NoteDurable(hint.KnownDurableOffset);
         return true;
     }
 
@@ -78,7 +78,7 @@ internal sealed class SegmentReader(
     /// </summary>
     private void ScanDurable(FoundSegment segment)
     {
-        long knownOffset = NamedOffset;
+        long knownOffset = KnownDurableOffset;
         report.SegmentsScanned++;
         Scan(segment);
         long durableEnd = Math.Max(SegmentHeader.Bytes, knownOffset - (segment.Sequence * segmentBytes));
@@ -87,8 +87,8 @@ internal sealed class SegmentReader(
         segment.File.Sync();
         if (!segment.File.TryDropCache(durableEnd, segment.End - durableEnd))
             return;
-        NamedOffset = knownOffset;
-        segment.ForgetScan();
+        KnownDurableOffset = knownOffset;
+        segment.ResetScan();
         Scan(segment);
     }
 
@@ -110,11 +110,11 @@ internal sealed class SegmentReader(
             segment.End = walker.End;
             segment.LastKind = walker.Header.Kind;
             if (walker.Header.Kind == RecordKind.CleanStop)
-                Name((segment.Sequence * segmentBytes) + walker.End);
+                NoteDurable((segment.Sequence * segmentBytes) + walker.End);
         }
         segment.Index = builder.Build(logId, segment.Sequence, segmentBytes, segment.End);
-        Name(segment.Index.NamedOffset);
+        NoteDurable(segment.Index.KnownDurableOffset);
     }
 
-    private void Name(long offset) => NamedOffset = Math.Max(NamedOffset, offset);
+    private void NoteDurable(long offset) => KnownDurableOffset = Math.Max(KnownDurableOffset, offset);
 }

@@ -24,11 +24,11 @@ internal static class StoreOpener
         report = new RecoveryReport();
         if (options.Mode == StorageMode.Memory)
         {
-            report.FreshlyMade = true;
-            store = Assemble(options, reached: null, NewLogId(options, now), run: 1, now, static (_, _, _) => { });
+            report.IsNewLog = true;
+            store = Assemble(options, offsetFile: null, NewLogId(options, now), run: 1, now, static (_, _, _) => { });
             return OpenOutcome.Opened;
         }
-        OpenOutcome outcome = DirectorySurvey.Make(disk, options, out DirectorySurvey survey, out string refusal);
+        OpenOutcome outcome = DirectorySurvey.Run(disk, options, out DirectorySurvey survey, out string refusal);
         report.Refusal = refusal;
         if (outcome != OpenOutcome.Opened)
             return outcome;
@@ -46,15 +46,15 @@ internal static class StoreOpener
 
     private static ShardStore Recover(IDisk disk, StorageOptions options, Instant now, DirectorySurvey survey, RecoveryReport report)
     {
-        report.FreshlyMade = survey.AnyHeader == null;
+        report.IsNewLog = survey.AnyHeader == null;
         ulong logId = survey.AnyHeader?.LogId ?? NewLogId(options, now);
         options = options with { SegmentBytes = survey.AnyHeader?.SegmentBytes ?? options.SegmentBytes };
-        long reachedOffset = ReachedFile.Read(disk, logId);
+        long savedDurableOffset = DurableOffsetFile.Read(disk, logId);
         var reader = new SegmentReader(
-            disk, logId, options.SegmentBytes, reachedOffset, options.RecoveryBytesMax / 2, report);
+            disk, logId, options.SegmentBytes, savedDurableOffset, options.RecoveryBytesMax / 2, report);
         reader.ReadAll(survey);
-        var cut = new TailCut(options.SegmentBytes, reader.NamedOffset, reachedOffset, report);
-        cut.Judge(survey.Segments);
+        var cut = new TailCut(options.SegmentBytes, reader.KnownDurableOffset, savedDurableOffset, report);
+        cut.Classify(survey.Segments);
         List<long> missing = MissingSegments(disk, logId, survey, report);
         Describe(survey, cut, options, report);
         var supply = new SegmentSupply(options.ReservedSegments);
@@ -62,7 +62,7 @@ internal static class StoreOpener
             SegmentManifest.Write(disk, logId, [.. missing, .. cut.Kept.Select(static segment => segment.Sequence)]);
         Repair(disk, survey, cut, options, supply);
         ShardStore store = Assemble(
-            options, ReachedFile.Open(disk, logId), logId, survey.SequenceMax + 1, now,
+            options, DurableOffsetFile.Open(disk, logId), logId, survey.SequenceMax + 1, now,
             (segments, partitions, edited) =>
                 Fill(disk, options, segments, partitions, edited, cut.Kept, missing, logId, report),
             supply,
@@ -70,8 +70,8 @@ internal static class StoreOpener
         report.Records = store.Statistics.Records;
         try
         {
-            if (cut.LastWitness != null)
-                DismissWitness(disk, cut.LastWitness, isSucceeded: store.HasActiveSegment);
+            if (cut.LastRunMarker != null)
+                RemoveRunMarker(disk, cut.LastRunMarker, hasNewSegment: store.HasActiveSegment);
             return store;
         }
         catch
@@ -89,10 +89,10 @@ internal static class StoreOpener
     /// </summary>
     private static List<long> MissingSegments(IDisk disk, ulong logId, DirectorySurvey survey, RecoveryReport report)
     {
-        SegmentManifest? roster = SegmentManifest.Read(disk, SegmentManifest.FileName, logId, out string problem);
+        SegmentManifest? manifest = SegmentManifest.Read(disk, SegmentManifest.FileName, logId, out string problem);
         if (problem.Length > 0)
             report.Add(new Damage(SegmentManifest.FileName, 0, $"the list of segments {problem}"));
-        List<long> missing = [.. roster?.MissingOf(survey.Segments.Select(static segment => segment.Sequence)) ?? []];
+        List<long> missing = [.. manifest?.MissingOf(survey.Segments.Select(static segment => segment.Sequence)) ?? []];
         foreach (long sequence in missing)
             report.Add(new Damage(FileNames.Segment(sequence), 0, "the file is missing"));
         return missing;
@@ -107,7 +107,7 @@ internal static class StoreOpener
                 newestRun = segment.Header;
         }
         if (newestRun != null)
-            cut.FindWitness(newestRun.Value.Run);
+            cut.FindRunMarker(newestRun.Value.Run);
         report.PreviousDurability = newestRun?.Durability;
         report.Segments = cut.Kept.Count;
         foreach (FoundSegment segment in cut.Kept)
@@ -136,23 +136,23 @@ internal static class StoreOpener
         }
         foreach (FoundSegment segment in cut.Dropped)
         {
-            if (segment == cut.LastWitness)
+            if (segment == cut.LastRunMarker)
             {
                 segment.File.SetLength(SegmentHeader.Bytes);
                 segment.File.Sync();
                 continue;
             }
-            bool isWhole = segment.File.Length == options.SegmentBytes;
+            bool isFullSize = segment.File.Length == options.SegmentBytes;
             segment.File.Dispose();
-            Discard(disk, segment, isWhole && supply.WantsSpare ? supply : null);
+            Discard(disk, segment, isFullSize && supply.WantsSpare ? supply : null);
         }
         var kept = new HashSet<long>();
         foreach (FoundSegment segment in cut.Kept)
             kept.Add(segment.Sequence);
         foreach ((long sequence, DiskFileInfo hint) in survey.Hints)
         {
-            bool isBelieved = kept.Contains(sequence) && cut.Kept.Exists(segment => segment.Sequence == sequence && segment.IsFromHint);
-            if (!isBelieved)
+            bool isTrusted = kept.Contains(sequence) && cut.Kept.Exists(segment => segment.Sequence == sequence && segment.IsFromHint);
+            if (!isTrusted)
                 disk.Delete(hint.Name);
         }
         disk.SyncDirectory();
@@ -167,12 +167,12 @@ internal static class StoreOpener
     /// Deletes the empty segment that was kept as evidence of the previous run, once the current run has its own
     /// segment on disk.
     /// </summary>
-    private static void DismissWitness(IDisk disk, FoundSegment witness, bool isSucceeded)
+    private static void RemoveRunMarker(IDisk disk, FoundSegment marker, bool hasNewSegment)
     {
-        witness.File.Dispose();
-        if (!isSucceeded)
+        marker.File.Dispose();
+        if (!hasNewSegment)
             return; // There is no space for this run's segment yet, so keep the marker for the next recovery.
-        disk.Delete(witness.Name);
+        disk.Delete(marker.Name);
         disk.SyncDirectory();
     }
 
@@ -229,12 +229,12 @@ internal static class StoreOpener
     }
 
     private static ShardStore Assemble(
-        StorageOptions options, ReachedFile? reached, ulong logId, long run, Instant now,
+        StorageOptions options, DurableOffsetFile? offsetFile, ulong logId, long run, Instant now,
         Action<SegmentTable, PartitionTable, EditedRows> fill, SegmentSupply? supply = null,
         Action<SegmentTable, LogTail>? start = null)
     {
         supply ??= new SegmentSupply(reservedSegments: 0);
-        supply.TakesEdits = options.HasEdits;
+        supply.SupportsEdits = options.HasEdits;
         var segments = new SegmentTable(options.SegmentBytes, Maintainer.MemorySlotsMax);
         var partitions = new PartitionTable(new BucketArena(options.DirectoryBytesMax), segments);
         var limit = new MemoryLimit(options, segments, partitions.Buckets);
@@ -244,7 +244,7 @@ internal static class StoreOpener
             fill(segments, partitions, edited);
             MemoryBudget? budget = options.Mode == StorageMode.Memory ? new MemoryBudget(limit) : null;
             long startOffset = run * options.SegmentBytes;
-            var log = new LogTail(segments, supply, options, limit, budget, reached, logId, run, startOffset, now);
+            var log = new LogTail(segments, supply, options, limit, budget, offsetFile, logId, run, startOffset, now);
             start ??= (table, tail) => StartRun(disk: null!, options, table, supply, tail);
             start(segments, log);
             return new ShardStore(options, segments, supply, limit, budget, partitions, log, edited);
@@ -255,7 +255,7 @@ internal static class StoreOpener
             edited.Dispose();
             partitions.Dispose();
             segments.Dispose();
-            reached?.Dispose();
+            offsetFile?.Dispose();
             throw;
         }
     }

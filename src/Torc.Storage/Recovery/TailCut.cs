@@ -9,7 +9,7 @@ namespace Torc.Storage.Recovery;
 /// below that offset are reported as damage, and the remaining records are served. A segment that ends earlier than it
 /// is known to have ended is also damaged.
 /// </summary>
-internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOffset, RecoveryReport report)
+internal sealed class TailCut(int segmentBytes, long knownDurableOffset, long reachedOffset, RecoveryReport report)
 {
     /// <summary>The segments to keep, oldest first.</summary>
     public List<FoundSegment> Kept { get; } = [];
@@ -22,12 +22,12 @@ internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOf
     /// segment also belongs to that run. It is kept, empty, until the next run's header is on disk, because otherwise
     /// the run before it would appear to have been the last.
     /// </summary>
-    public FoundSegment? LastWitness { get; private set; }
+    public FoundSegment? LastRunMarker { get; private set; }
 
     /// <summary>The segment whose file is to be shortened to its <see cref="FoundSegment.End"/>; null when the log ends cleanly.</summary>
     public FoundSegment? CutSegment { get; private set; }
 
-    public void Judge(IReadOnlyList<FoundSegment> segments)
+    public void Classify(IReadOnlyList<FoundSegment> segments)
     {
         bool isCut = false;
         foreach (FoundSegment segment in segments)
@@ -39,9 +39,9 @@ internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOf
                 Dropped.Insert(0, segment);
                 continue;
             }
-            JudgeHeader(segment, baseOffset);
-            isCut = JudgeRecords(segment, baseOffset);
-            JudgeEnd(segment, baseOffset, segments);
+            CheckHeader(segment, baseOffset);
+            isCut = CheckRecords(segment, baseOffset);
+            CheckEnd(segment, baseOffset, segments);
             if (segment.End == SegmentHeader.Bytes && !segment.IsDamaged)
                 Dropped.Insert(0, segment);
             else
@@ -51,16 +51,16 @@ internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOf
         }
     }
 
-    /// <summary>Sets <see cref="LastWitness"/>. Call this after <see cref="Judge"/>.</summary>
-    public void FindWitness(long newestRun)
+    /// <summary>Sets <see cref="LastRunMarker"/>. Call this after <see cref="Classify"/>.</summary>
+    public void FindRunMarker(long newestRun)
     {
         if (!Kept.Exists(segment => segment.HasOwnHeader && segment.Header.Run == newestRun))
-            LastWitness = Dropped.FindLast(segment => segment.HasOwnHeader && segment.Header.Run == newestRun);
+            LastRunMarker = Dropped.FindLast(segment => segment.HasOwnHeader && segment.Header.Run == newestRun);
     }
 
-    private void JudgeHeader(FoundSegment segment, long baseOffset)
+    private void CheckHeader(FoundSegment segment, long baseOffset)
     {
-        bool isPrepared = baseOffset + SegmentHeader.Bytes > namedOffset && segment.Records == 0;
+        bool isPrepared = baseOffset + SegmentHeader.Bytes > knownDurableOffset && segment.Records == 0;
         if (segment.HasOwnHeader || isPrepared)
             return;
         Report(segment, 0, segment.IsMisnamed ? "the header belongs to another segment" : "the header is damaged");
@@ -71,11 +71,11 @@ internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOf
     /// <summary>
     /// Handles a segment's invalid byte ranges. Returns true if the log is truncated in this segment.
     /// </summary>
-    private bool JudgeRecords(FoundSegment segment, long baseOffset)
+    private bool CheckRecords(FoundSegment segment, long baseOffset)
     {
         foreach (BadRange bad in segment.Bad)
         {
-            if (baseOffset + bad.From >= namedOffset)
+            if (baseOffset + bad.From >= knownDurableOffset)
             {
                 report.TornBytes += Math.Max(0, segment.End - bad.From);
                 segment.End = Math.Min(segment.End, bad.From);
@@ -84,23 +84,23 @@ internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOf
             }
             Report(segment, bad.From, $"{bad.To - bad.From} bytes are not a valid record");
         }
-        return !segment.IsRead && baseOffset + SegmentHeader.Bytes > namedOffset;
+        return !segment.IsRead && baseOffset + SegmentHeader.Bytes > knownDurableOffset;
     }
 
     /// <summary>
     /// Reports a segment whose end is missing. Zeroed records show up as invalid bytes, but a truncated file has no
     /// invalid bytes, so it needs this separate check. Empty preallocated segments are no evidence either way.
     /// </summary>
-    private void JudgeEnd(FoundSegment segment, long baseOffset, IReadOnlyList<FoundSegment> segments)
+    private void CheckEnd(FoundSegment segment, long baseOffset, IReadOnlyList<FoundSegment> segments)
     {
         if (!segment.IsRead)
             return; // Already reported by the header check, or only preallocated.
-        long least = Math.Max(segment.LeastEnd, Math.Max(Within(baseOffset, namedOffset), Within(baseOffset, reachedOffset)));
-        int seen = segment.Bad.Count == 0 ? segment.End : Math.Max(segment.End, segment.Bad[^1].To);
-        if (seen < least)
-            Report(segment, seen, $"the end is missing: records were durable up to {least}");
+        long minEnd = Math.Max(segment.MinEnd, Math.Max(OffsetInSegment(baseOffset, knownDurableOffset), OffsetInSegment(baseOffset, reachedOffset)));
+        int scannedEnd = segment.Bad.Count == 0 ? segment.End : Math.Max(segment.End, segment.Bad[^1].To);
+        if (scannedEnd < minEnd)
+            Report(segment, scannedEnd, $"the end is missing: records were durable up to {minEnd}");
         else if (!segment.IsFromHint && !segment.IsDamaged && segment.LastKind != RecordKind.Seal && WasSealed(segment, segments))
-            Report(segment, seen,
+            Report(segment, scannedEnd,
                 "the end is missing: the log continues in the next segment, but this segment is not sealed");
     }
 
@@ -109,7 +109,7 @@ internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOf
     /// from <c>reached.torc</c> as well as the highest known durable offset, because a later run's header can raise the
     /// latter beyond the segment in which the previous run ended.
     /// </summary>
-    private long Within(long baseOffset, long offset) => offset > baseOffset && offset < baseOffset + segmentBytes ? offset - baseOffset : 0;
+    private long OffsetInSegment(long baseOffset, long offset) => offset > baseOffset && offset < baseOffset + segmentBytes ? offset - baseOffset : 0;
 
     /// <summary>
     /// Whether the segment must have been sealed, because a later segment of the same run has durable data.
@@ -119,15 +119,15 @@ internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOf
         for (int index = segments.Count - 1; segment.HasOwnHeader && index >= 0 && segments[index].Sequence > segment.Sequence; index--)
         {
             FoundSegment later = segments[index];
-            if (later.HasOwnHeader && later.Header.Run == segment.Header.Run && later.Sequence * segmentBytes + SegmentHeader.Bytes < namedOffset)
+            if (later.HasOwnHeader && later.Header.Run == segment.Header.Run && later.Sequence * segmentBytes + SegmentHeader.Bytes < knownDurableOffset)
                 return true;
         }
         return false;
     }
 
-    private void Report(FoundSegment segment, int offset, string what)
+    private void Report(FoundSegment segment, int offset, string description)
     {
         segment.IsDamaged = true;
-        report.Add(new Damage(segment.Name, offset, what));
+        report.Add(new Damage(segment.Name, offset, description));
     }
 }

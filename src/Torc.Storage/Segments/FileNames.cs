@@ -20,10 +20,10 @@ internal enum FileRole
     /// <summary>
     /// <c>roster.torc</c>, the list of segments, or its temporary replacement. See <see cref="SegmentManifest"/>.
     /// </summary>
-    Roster,
+    Manifest,
 
-    /// <summary><c>reached.torc</c>, which records the durable offset. See <see cref="ReachedFile"/>.</summary>
-    Reached,
+    /// <summary><c>reached.torc</c>, which records the durable offset. See <see cref="DurableOffsetFile"/>.</summary>
+    DurableOffset,
 }
 
 /// <summary>
@@ -48,9 +48,9 @@ internal static class FileNames
             return FileRole.Hint;
         if (TryParse(name, SparePrefix, out number))
             return FileRole.Spare;
-        if (name == ReachedFile.FileName)
-            return FileRole.Reached;
-        return name == SegmentManifest.FileName || name == ReplacedFile.TemporaryNameOf(SegmentManifest.FileName) ? FileRole.Roster : FileRole.Unknown;
+        if (name == DurableOffsetFile.FileName)
+            return FileRole.DurableOffset;
+        return name == SegmentManifest.FileName || name == ReplacedFile.TemporaryNameOf(SegmentManifest.FileName) ? FileRole.Manifest : FileRole.Unknown;
     }
 
     private static string Name(string prefix, long number) =>

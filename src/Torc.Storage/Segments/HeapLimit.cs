@@ -8,7 +8,7 @@ namespace Torc.Storage.Segments;
 internal sealed class HeapLimit(SegmentTable segments)
 {
     /// <summary>The distance between the thresholds is the limit divided by this number.</summary>
-    private const int StepOneIn = 32;
+    private const int StepDivisor = 32;
 
     /// <summary>
     /// The approximate maximum factor by which a packed row grows when it is split into indexed pages.
@@ -18,9 +18,9 @@ internal sealed class HeapLimit(SegmentTable segments)
     public long BytesMax { get; set; } = long.MaxValue;
 
     /// <summary>Above this, rows are moved to disk or evicted.</summary>
-    public long AimBytes => BytesMax - (2 * StepBytes);
+    public long TargetBytes => BytesMax - (2 * StepBytes);
 
-    public long ExcessBytes => segments.LargeBytes - AimBytes;
+    public long ExcessBytes => segments.LargeBytes - TargetBytes;
 
     /// <summary>Writes that add data to large rows are refused.</summary>
     public bool IsFull => segments.LargeBytes > BytesMax;
@@ -28,7 +28,7 @@ internal sealed class HeapLimit(SegmentTable segments)
     /// <summary>Even writes that other replicas have accepted are refused, if they add data to large rows.</summary>
     public bool IsOverrun => segments.LargeBytes - StepBytes > BytesMax;
 
-    private long StepBytes => BytesMax / StepOneIn;
+    private long StepBytes => BytesMax / StepDivisor;
 
     /// <summary>Whether a packed row of this length may become a large row.</summary>
     public bool HasRoomFor(int rowBytes) => segments.LargeBytes + ((long)Expansion * rowBytes) <= BytesMax - StepBytes;

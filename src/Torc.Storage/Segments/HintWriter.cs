@@ -34,23 +34,23 @@ internal sealed class HintWriter(Func<RecordVisitor, bool> walk) : IDisposable
     private int _entries;
     private int _keyBytes;
     private int _controlRecords;
-    private long _namedOffset;
+    private long _knownDurableOffset;
     private IDiskFile? _file;
     private long _writtenBytes;
     private bool _isDiskFull;
 
-    private bool IsCollected =>
+    private bool FitsInBuffer =>
         SegmentIndex.HeaderBytes + ((long)_entries * SegmentIndex.EntryBytes) + _keyBytes <= CollectedBytesMax;
 
     /// <summary>Writes the hint file, and deletes it again if it cannot be completed.</summary>
     public HintOutcome Write(IDisk disk, ulong logId, long sequence, int segmentEnd)
     {
         _piece.Write(stackalloc byte[SegmentIndex.HeaderBytes]);
-        if (!walk(Survey))
+        if (!walk(MeasureRecord))
             return HintOutcome.SegmentDamaged;
         SegmentIndex.WriteHeader(
             _piece.Patch(0, SegmentIndex.HeaderBytes), logId, sequence, segmentEnd, _entries, _keyBytes,
-            _controlRecords, _namedOffset, BodyChecksum());
+            _controlRecords, _knownDurableOffset, BodyChecksum());
         string name = FileNames.Hint(sequence);
         if (disk.Create(name, 0, out _file) != DiskOutcome.Done)
             return HintOutcome.DiskFull;
@@ -69,11 +69,11 @@ internal sealed class HintWriter(Func<RecordVisitor, bool> walk) : IDisposable
         _keys.Dispose();
     }
 
-    private void Survey(int offset, ReadOnlySpan<byte> record, in RecordHeader header)
+    private void MeasureRecord(int offset, ReadOnlySpan<byte> record, in RecordHeader header)
     {
         if (RecordCodec.IsMark(header.Kind))
         {
-            _namedOffset = Math.Max(_namedOffset, (long)header.Version.Low);
+            _knownDurableOffset = Math.Max(_knownDurableOffset, (long)header.Version.Low);
             return;
         }
         ReadOnlySpan<byte> key = RecordCodec.Key(record);
@@ -85,7 +85,7 @@ internal sealed class HintWriter(Func<RecordVisitor, bool> walk) : IDisposable
         _keyBytes += key.Length;
         if (header.Kind is RecordKind.Forget or RecordKind.Drop)
             _controlRecords++;
-        if (!IsCollected)
+        if (!FitsInBuffer)
             return;
         _piece.Write(entry);
         _keys.Write(key);
@@ -111,7 +111,7 @@ internal sealed class HintWriter(Func<RecordVisitor, bool> walk) : IDisposable
 
     private bool TryWriteFile()
     {
-        if (IsCollected)
+        if (FitsInBuffer)
         {
             _piece.Write(_keys.Written);
         }

@@ -13,7 +13,7 @@ internal readonly struct IndexRecord
 {
     public readonly ulong Hash;
     private readonly ulong _versionLow, _versionHigh;
-    private readonly uint _unit;
+    private readonly uint _scaledOffset;
     private readonly int _rowLength;
     private readonly uint _keyAndKind;
     private readonly byte _flags, _keyspace;
@@ -22,7 +22,7 @@ internal readonly struct IndexRecord
 
     public Unsigned128 Version => new(_versionHigh, _versionLow);
 
-    public int Offset => (int)_unit * RecordCodec.AlignmentBytes;
+    public int Offset => (int)_scaledOffset * RecordCodec.AlignmentBytes;
 
     public int KeyLength => (int)(_keyAndKind & RecordCodec.KeyBytesMax);
 

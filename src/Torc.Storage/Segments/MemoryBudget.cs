@@ -11,10 +11,10 @@ internal sealed class MemoryBudget(MemoryLimit limit)
     /// <summary>
     /// One eighth of the limit, up to <see cref="ReserveBytesMax"/>, is reserved for deletes and compaction.
     /// </summary>
-    private const int ReserveOneIn = 8;
+    private const int ReserveDivisor = 8;
     private const long ReserveBytesMax = 8 << 20;
 
-    private const int EaseOneIn = 8;
+    private const int HysteresisDivisor = 8;
 
     private int _refusedBytes;
     private bool _hasFreed;
@@ -28,7 +28,7 @@ internal sealed class MemoryBudget(MemoryLimit limit)
     public long BytesMax => limit.BytesMax;
 
     /// <summary>Whether a record did not fit, and not enough memory has been freed since.</summary>
-    public bool IsShort { get; private set; }
+    public bool IsUnderPressure { get; private set; }
 
     /// <summary>
     /// Whether memory is short and nothing can be freed, so that records that do not fit are refused.
@@ -39,24 +39,24 @@ internal sealed class MemoryBudget(MemoryLimit limit)
     /// The outcome for a record that does not fit. If other records have become garbage since compaction last checked,
     /// the write stalls until the next check.
     /// </summary>
-    public PutOutcome Refusal => (limit.CanFree ? IsBeyondHand(_refusedBytes) : IsFull && !_hasFreed) ? PutOutcome.MemoryFull : PutOutcome.Stalled;
+    public PutOutcome Refusal => (limit.CanFree ? IsTooLargeToFit(_refusedBytes) : IsFull && !_hasFreed) ? PutOutcome.MemoryFull : PutOutcome.Stalled;
 
-    private long ReserveBytes => limit.HasHand ? limit.LeewayBytes : Math.Min(BytesMax / ReserveOneIn, ReserveBytesMax);
+    private long ReserveBytes => limit.HasHand ? limit.HeadroomBytes : Math.Min(BytesMax / ReserveDivisor, ReserveBytesMax);
 
     /// <summary>
     /// Whether a record of this size may be appended now. Compaction is always admitted, because it works in small
     /// steps and frees more than it uses.
     /// </summary>
-    public bool Admits(int bytes, AppendUse use)
+    public bool Admits(int bytes, AppendPriority use)
     {
         long usedBytes = limit.UsedBytes;
         _reserveFromBytes = Math.Max(BytesMax - ReserveBytes, Math.Min(_reserveFromBytes, usedBytes));
-        if (use == AppendUse.Compaction || usedBytes + bytes <= FullAt(use))
+        if (use == AppendPriority.Compaction || usedBytes + bytes <= FullAt(use))
             return true;
         _refusedBytes = bytes;
-        if (limit.HasHand && !IsBeyondHand(bytes))
+        if (limit.HasHand && !IsTooLargeToFit(bytes))
             limit.WantedBytes = Math.Max(limit.WantedBytes, bytes);
-        IsShort |= !limit.CanFree;
+        IsUnderPressure |= !limit.CanFree;
         return false;
     }
 
@@ -66,26 +66,26 @@ internal sealed class MemoryBudget(MemoryLimit limit)
     /// <summary>
     /// Clears the pressure state once eviction is possible, or the refused record fits with some margin.
     /// </summary>
-    public void Observe()
+    public void UpdatePressure()
     {
-        if (IsShort && (limit.CanFree || limit.UsedBytes + _refusedBytes <= FullAt(AppendUse.Put) - (ReserveBytes / EaseOneIn)))
-            IsShort = IsFull = false;
+        if (IsUnderPressure && (limit.CanFree || limit.UsedBytes + _refusedBytes <= FullAt(AppendPriority.Put) - (ReserveBytes / HysteresisDivisor)))
+            IsUnderPressure = IsFull = false;
     }
 
     /// <summary>Notes that a record has become garbage, which compaction may be able to free.</summary>
     public void NoteFreed() => _hasFreed = true;
 
     /// <summary>Records whether maintenance found any memory to free.</summary>
-    public void Judge(bool canFree)
+    public void UpdateFullState(bool canFree)
     {
-        IsFull = IsShort && !canFree;
+        IsFull = IsUnderPressure && !canFree;
         _hasFreed = false;
     }
 
-    private long FullAt(AppendUse use) => limit.HasHand ? limit.FullAt(use)
-        : use == AppendUse.Put ? BytesMax - ReserveBytes
+    private long FullAt(AppendPriority use) => limit.HasHand ? limit.FullAt(use)
+        : use == AppendPriority.Put ? BytesMax - ReserveBytes
         : _reserveFromBytes + ReserveBytes - (ReserveBytes / 2);
 
     /// <summary>Whether a record is so large that even evicting all keys would barely make room for it.</summary>
-    private bool IsBeyondHand(int bytes) => bytes > BytesMax - (BytesMax / ReserveOneIn);
+    private bool IsTooLargeToFit(int bytes) => bytes > BytesMax - (BytesMax / ReserveDivisor);
 }

@@ -10,18 +10,18 @@ namespace Torc.Storage.Segments;
 /// </summary>
 internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments, BucketArena directories)
 {
-    /// <summary>Writers may outrun the hand by 1/32 of the limit, up to <see cref="LeewayBytesMax"/>.</summary>
-    private const int LeewayOneIn = 32;
-    private const long LeewayBytesMax = 8 << 20;
+    /// <summary>Writers may outrun the hand by 1/32 of the limit, up to <see cref="HeadroomBytesMax"/>.</summary>
+    private const int HeadroomDivisor = 32;
+    private const long HeadroomBytesMax = 8 << 20;
 
     /// <summary>The minimum number of segments that a store needs to rotate and compact its log.</summary>
     private const int SegmentsMin = 4;
     private const int SegmentBytesMax = 64 << 10;
 
     /// <summary>The smallest explicit limit, which is roughly the size of the node's metadata records.</summary>
-    private const int GivenBytesMin = 16 << 10;
+    private const int ExplicitBytesMin = 16 << 10;
 
-    private long _givenBytes;
+    private long _explicitBytes;
     private long _ceilingBytes;
 
     public HeapLimit Heap { get; } = new(segments);
@@ -33,10 +33,10 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     /// <summary>
     /// Whether the host has set a limit. A store with files then enforces it in bytes instead of whole segments.
     /// </summary>
-    public bool IsGiven => _givenBytes > 0;
+    public bool IsExplicit => _explicitBytes > 0;
 
-    public long BytesMax => IsGiven
-        ? Math.Max(_givenBytes, GivenBytesMin)
+    public long BytesMax => IsExplicit
+        ? Math.Max(_explicitBytes, ExplicitBytesMin)
         : Math.Max(options.ResidentBytesMax, SegmentsMin * (long)Math.Min(options.SegmentBytes, SegmentBytesMax));
 
     /// <summary>Whether the hand is enabled to keep the store within the limit.</summary>
@@ -72,20 +72,20 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     /// The memory limit for large rows. When it is reached, a store with files moves unused large rows back into the
     /// log.
     /// </summary>
-    public long LargeBytesMax => Math.Min(BytesMax / 2, Heap.AimBytes);
+    public long LargeBytesMax => Math.Min(BytesMax / 2, Heap.TargetBytes);
 
     /// <summary>
     /// Whether another key fits. In a store with files, a key uses directory memory even if its record is only on disk.
     /// </summary>
-    public bool HasRoomForKey => !IsGiven || options.Mode == StorageMode.Memory || DirectoryBytes < BytesMax;
+    public bool HasRoomForKey => !IsExplicit || options.Mode == StorageMode.Memory || DirectoryBytes < BytesMax;
 
     /// <summary>Like <see cref="HasRoomForKey"/>, but also checks the key directories' own limit.</summary>
     public bool HasRoomForReservedKey => HasRoomForKey && directories.HasRoom;
 
-    public long LeewayBytes => Math.Min(BytesMax / LeewayOneIn, LeewayBytesMax);
+    public long HeadroomBytes => Math.Min(BytesMax / HeadroomDivisor, HeadroomBytesMax);
 
     /// <summary>The usage that the hand tries to reach. An explicit limit already allows for the headroom.</summary>
-    public long AimBytes => IsGiven ? BytesMax : BytesMax - LeewayBytes;
+    public long TargetBytes => IsExplicit ? BytesMax : BytesMax - HeadroomBytes;
 
     /// <summary>The number of bytes that the hand has to free.</summary>
     public long ExcessBytes =>
@@ -95,33 +95,33 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     /// Like <see cref="ExcessBytes"/>, but ignores the heap limit. Unless it is positive, only large rows are evicted.
     /// </summary>
     public long TotalExcessBytes =>
-        Math.Max(UsedBytes - AimBytes, WantedBytes == 0 ? long.MinValue : UsedBytes + WantedBytes - _ceilingBytes);
+        Math.Max(UsedBytes - TargetBytes, WantedBytes == 0 ? long.MinValue : UsedBytes + WantedBytes - _ceilingBytes);
 
     /// <summary>The memory of the key directories, excluding the first huge page, which is always mapped.</summary>
     private long DirectoryBytes => Math.Max(0, directories.MappedBytes - Memory.NativeArena.HugePageBytes);
 
-    public void Set(long givenBytes, bool evicts)
+    public void Set(long explicitBytes, bool evicts)
     {
         bool hadHand = HasHand;
-        _givenBytes = givenBytes;
-        HasHand = options.Mode == StorageMode.Memory ? evicts : IsGiven;
+        _explicitBytes = explicitBytes;
+        HasHand = options.Mode == StorageMode.Memory ? evicts : IsExplicit;
         Evicts = HasHand && evicts;
         if (!hadHand)
             _ceilingBytes = UsedBytes;
-        Lower();
+        LowerCeiling();
     }
 
     /// <summary>
     /// Lowers the write ceiling toward the target as memory is freed. After the limit is reduced, writes can therefore
     /// continue as long as they use no more than the hand frees.
     /// </summary>
-    public void Lower() => _ceilingBytes = Math.Max(AimBytes, Math.Min(_ceilingBytes, UsedBytes + WantedBytes));
+    public void LowerCeiling() => _ceilingBytes = Math.Max(TargetBytes, Math.Min(_ceilingBytes, UsedBytes + WantedBytes));
 
     /// <summary>The usage up to which appends of this kind are admitted while the hand is enabled.</summary>
-    public long FullAt(AppendUse use) => _ceilingBytes + (use == AppendUse.Put ? LeewayBytes / 2 : LeewayBytes);
+    public long FullAt(AppendPriority use) => _ceilingBytes + (use == AppendPriority.Put ? HeadroomBytes / 2 : HeadroomBytes);
 
     /// <summary>
     /// Whether writers to a store with files must wait for the hand to drop older records from memory.
     /// </summary>
-    public bool IsHandBehind => HasHand && UsedBytes > FullAt(AppendUse.Delete) && segments.HeldBytes - segments.LargeBytes > LeewayBytes;
+    public bool IsHandBehind => HasHand && UsedBytes > FullAt(AppendPriority.Delete) && segments.HeldBytes - segments.LargeBytes > HeadroomBytes;
 }

@@ -24,7 +24,7 @@ namespace Torc.Storage.Segments;
 /// such file.
 /// </para>
 /// </summary>
-internal sealed class ReachedFile : IDisposable
+internal sealed class DurableOffsetFile : IDisposable
 {
     public const string FileName = "reached.torc";
     public const int Bytes = 32;
@@ -34,7 +34,7 @@ internal sealed class ReachedFile : IDisposable
     private readonly IDiskFile _file;
     private readonly ulong _logId;
 
-    private ReachedFile(IDiskFile file, ulong logId)
+    private DurableOffsetFile(IDiskFile file, ulong logId)
     {
         _file = file;
         _logId = logId;
@@ -44,23 +44,23 @@ internal sealed class ReachedFile : IDisposable
     /// Opens or creates the file, or returns null if the disk is full. A new file becomes durable with the next
     /// directory sync. An existing file keeps its content until the first <see cref="Write"/>.
     /// </summary>
-    public static ReachedFile? Open(IDisk disk, ulong logId)
+    public static DurableOffsetFile? Open(IDisk disk, ulong logId)
     {
-        if (IsThere(disk))
-            return new ReachedFile(disk.Open(FileName), logId);
-        return disk.Create(FileName, Bytes, out IDiskFile? file) == DiskOutcome.Done ? new ReachedFile(file!, logId) : null;
+        if (Exists(disk))
+            return new DurableOffsetFile(disk.Open(FileName), logId);
+        return disk.Create(FileName, Bytes, out IDiskFile? file) == DiskOutcome.Done ? new DurableOffsetFile(file!, logId) : null;
     }
 
     /// <summary>
     /// Returns a lower bound of the log's durable offset, or 0 if there is no valid file for this log.
     /// </summary>
-    public static long Read(IDisk disk, ulong logId) => TryRead(disk, out ulong written, out long offset) && written == logId ? offset : 0;
+    public static long Read(IDisk disk, ulong logId) => TryRead(disk, out ulong storedLogId, out long offset) && storedLogId == logId ? offset : 0;
 
     public static bool TryRead(IDisk disk, out ulong logId, out long offset)
     {
         logId = 0;
         offset = 0;
-        if (!IsThere(disk))
+        if (!Exists(disk))
             return false;
         using IDiskFile file = disk.Open(FileName);
         Span<byte> bytes = stackalloc byte[Bytes];
@@ -97,7 +97,7 @@ internal sealed class ReachedFile : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    private static bool IsThere(IDisk disk) => disk.List().Any(static file => file.Name == FileName);
+    private static bool Exists(IDisk disk) => disk.List().Any(static file => file.Name == FileName);
 
     private static uint Checksum(ReadOnlySpan<byte> bytes) => Crc32C.Compute(bytes[16..Bytes], Crc32C.Compute(bytes[..12]));
 }

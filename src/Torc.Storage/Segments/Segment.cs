@@ -33,7 +33,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// Whether this is a pseudo-segment outside the log, which gives addresses to the memory of
     /// <see cref="Edits.EditedRows"/>.
     /// </summary>
-    public bool IsLoose { get; init; }
+    public bool IsOffLog { get; init; }
 
     /// <summary>The large row whose record this pseudo-segment holds, if any.</summary>
     public LargeRecord? Large { get; set; }
@@ -55,16 +55,16 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public bool IsResident => Memory != null;
 
     /// <summary>Whether every record that may be live can be read from memory.</summary>
-    public bool IsWholeInMemory => IsResident && (File == null || Passed == 0) && Unread is not { Voids.Count: > 0 };
+    public bool IsFullyResident => IsResident && (File == null || SweptOffset == 0) && Unread is not { Holes.Count: > 0 };
 
     /// <summary>
     /// The offset up to which eviction or compaction has swept the segment: 0 or a record boundary. Earlier records are
     /// dead or only on disk.
     /// </summary>
-    public int Passed { get; set; }
+    public int SweptOffset { get; set; }
 
     /// <summary>The offset of the first record that has not been swept.</summary>
-    public int FirstHeld => Math.Max(Passed, SegmentHeader.Bytes);
+    public int FirstResidentOffset => Math.Max(SweptOffset, SegmentHeader.Bytes);
 
     /// <summary>The records that are never read from this segment's memory, or null if there are none.</summary>
     public UnreadRecords? Unread { get; private set; }
@@ -76,7 +76,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public int WrittenEnd { get; set; } = SegmentHeader.Bytes;
 
     /// <summary>The length of the prefix of the segment's memory that has already been returned to the OS.</summary>
-    public int GivenBack { get; set; }
+    public int ReleasedBytes { get; set; }
 
     /// <summary>Bytes of memory that are backed by real pages already.</summary>
     public int PopulatedEnd { get; set; }
@@ -86,7 +86,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// <summary>
     /// Whether the segment's format supports edit records, which store only the changed part of a row.
     /// </summary>
-    public bool TakesEdits { get; set; }
+    public bool SupportsEdits { get; set; }
 
     /// <summary>Whether the segment has a hint file, which is its on-disk index.</summary>
     public bool HasHint { get; set; }
@@ -107,7 +107,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// The lowest-priority kind of append that may use the segment. If the segment came from the disk reserve, appends
     /// of lower priority are refused until space is available.
     /// </summary>
-    public AppendUse LeastUse { get; set; }
+    public AppendPriority MinPriority { get; set; }
 
     public long LiveBytes { get; private set; }
 
@@ -136,7 +136,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public bool IsReplaced => RemovalBarrier >= 0;
 
     /// <summary>Whether the record at the offset can be read from memory.</summary>
-    public bool Holds(int offset) => Memory != null && offset >= Passed;
+    public bool HasInMemory(int offset) => Memory != null && offset >= SweptOffset;
 
     /// <summary>Prefetches the bytes that a sequential scan will read next.</summary>
     public void PrefetchAhead(int offset, int bytes)
@@ -183,7 +183,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     /// <summary>
     /// Returns the log offset after a record, or after its latest edit if it is kept outside the log.
     /// </summary>
-    public long LogEndOf(int offset, int size) => IsLoose ? *(long*)(Memory + offset - Edits.EditedPart.PlaceHeaderBytes) : Base + offset + size;
+    public long LogEndOf(int offset, int size) => IsOffLog ? *(long*)(Memory + offset - Edits.EditedRowBuffer.SlotHeaderBytes) : Base + offset + size;
 
     public ReadOnlySpan<byte> Bytes(int offset, int length)
     {
@@ -205,7 +205,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     }
 
     /// <summary>Returns a record as writable memory, so that its last access time can be stored in it.</summary>
-    public Span<byte> Used(int offset, int length)
+    public Span<byte> ForAccessTime(int offset, int length)
     {
         Check.Deep(IsResident && offset >= SegmentHeader.Bytes && offset + length <= WrittenEnd);
         return new Span<byte>(Memory + offset, length);
@@ -221,7 +221,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public int DetachMemory()
     {
         Memory = null;
-        Passed = GivenBack = 0;
+        SweptOffset = ReleasedBytes = 0;
         Unread?.Clear();
         _touched.Clear();
         return MemorySlot;

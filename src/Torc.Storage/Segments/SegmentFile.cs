@@ -20,7 +20,7 @@ internal static class SegmentFile
         }
         else
         {
-            DiskOutcome created = Make(disk, name, header.SegmentBytes, header.Durability, out file);
+            DiskOutcome created = Create(disk, name, header.SegmentBytes, header.Durability, out file);
             if (created != DiskOutcome.Done)
                 return created;
         }
@@ -43,7 +43,7 @@ internal static class SegmentFile
     /// Creates a segment-sized file. It is filled with zeros only if every flush is synced, because only then do the
     /// faster syncs outweigh the cost.
     /// </summary>
-    public static DiskOutcome Make(IDisk disk, string name, long length, Durability durability, out IDiskFile? file) =>
+    public static DiskOutcome Create(IDisk disk, string name, long length, Durability durability, out IDiskFile? file) =>
         durability == Durability.Always ? disk.Create(name, length, out file) : disk.Allocate(name, length, out file);
 
     /// <summary>

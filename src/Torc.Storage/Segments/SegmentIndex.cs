@@ -56,7 +56,7 @@ internal sealed unsafe class SegmentIndex : IDisposable
 
     public int ControlRecords => BinaryPrimitives.ReadInt32LittleEndian(_file.Span[44..]);
 
-    public long NamedOffset => BinaryPrimitives.ReadInt64LittleEndian(_file.Span[48..]);
+    public long KnownDurableOffset => BinaryPrimitives.ReadInt64LittleEndian(_file.Span[48..]);
 
     public IndexEntry this[int index]
     {
@@ -140,7 +140,7 @@ internal sealed unsafe class SegmentIndex : IDisposable
 
     internal static void WriteHeader(
         Span<byte> file, ulong logId, long sequence, int end, int entries, int keyBytes, int controlRecords,
-        long namedOffset, uint bodyChecksum)
+        long knownDurableOffset, uint bodyChecksum)
     {
         file[..HeaderBytes].Clear();
         BinaryPrimitives.WriteUInt64LittleEndian(file, Magic);
@@ -151,7 +151,7 @@ internal sealed unsafe class SegmentIndex : IDisposable
         BinaryPrimitives.WriteInt32LittleEndian(file[36..], entries);
         BinaryPrimitives.WriteInt32LittleEndian(file[40..], keyBytes);
         BinaryPrimitives.WriteInt32LittleEndian(file[44..], controlRecords);
-        BinaryPrimitives.WriteInt64LittleEndian(file[48..], namedOffset);
+        BinaryPrimitives.WriteInt64LittleEndian(file[48..], knownDurableOffset);
         BinaryPrimitives.WriteUInt32LittleEndian(file[56..], bodyChecksum);
         BinaryPrimitives.WriteUInt32LittleEndian(file[12..], HeaderChecksum(file));
     }

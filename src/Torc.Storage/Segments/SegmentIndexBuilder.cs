@@ -8,18 +8,18 @@ namespace Torc.Storage.Segments;
 /// <summary>Builds a <see cref="SegmentIndex"/> from the records of a segment, in offset order.</summary>
 internal sealed class SegmentIndexBuilder : IDisposable
 {
-    private const int FirstBytes = 64 << 10;
+    private const int InitialBytes = 64 << 10;
 
-    private readonly NativeWriter _entries = new(FirstBytes);
-    private readonly NativeWriter _keys = new(FirstBytes);
+    private readonly NativeWriter _entries = new(InitialBytes);
+    private readonly NativeWriter _keys = new(InitialBytes);
     private int _count, _controlRecords;
-    private long _namedOffset;
+    private long _knownDurableOffset;
 
     public void Add(int offset, ReadOnlySpan<byte> record, in RecordHeader header)
     {
         if (RecordCodec.IsMark(header.Kind))
         {
-            _namedOffset = Math.Max(_namedOffset, (long)header.Version.Low);
+            _knownDurableOffset = Math.Max(_knownDurableOffset, (long)header.Version.Low);
             return;
         }
         ReadOnlySpan<byte> key = RecordCodec.Key(record);
@@ -51,7 +51,7 @@ internal sealed class SegmentIndexBuilder : IDisposable
         _keys.Written.CopyTo(file.Span[(SegmentIndex.HeaderBytes + _entries.Length)..]);
         uint checksum = Crc32C.Compute(file.Span[SegmentIndex.HeaderBytes..]);
         SegmentIndex.WriteHeader(
-            file.Span, logId, sequence, end, _count, _keys.Length, _controlRecords, _namedOffset, checksum);
+            file.Span, logId, sequence, end, _count, _keys.Length, _controlRecords, _knownDurableOffset, checksum);
         SegmentIndex? index = SegmentIndex.TryDecode(file, logId, sequence, segmentBytes);
         Check.That(index != null);
         return index;

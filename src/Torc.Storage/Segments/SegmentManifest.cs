@@ -32,9 +32,9 @@ internal sealed class SegmentManifest
     {
         if (ReplacedFile.Read(disk, name, BytesMax, out problem) is not { } bytes)
             return null;
-        var roster = new SegmentManifest();
-        if (roster.TryDecode(bytes) && (logId is null || logId == roster.LogId))
-            return roster;
+        var manifest = new SegmentManifest();
+        if (manifest.TryDecode(bytes) && (logId is null || logId == manifest.LogId))
+            return manifest;
         problem = "is damaged or belongs to another log";
         return null;
     }
@@ -62,10 +62,10 @@ internal sealed class SegmentManifest
             return false;
         var reader = new ByteReader(bytes[..^sizeof(uint)]);
         ReadOnlySpan<byte> magic = "TORCROST"u8;
-        bool isOurs = reader.Take(magic.Length).SequenceEqual(magic) && reader.ReadUInt32() == Format;
+        bool isKnownFormat = reader.Take(magic.Length).SequenceEqual(magic) && reader.ReadUInt32() == Format;
         LogId = reader.ReadUInt64();
-        for (uint count = isOurs ? reader.ReadUInt32() : 0; count > 0 && !reader.Failed; count--)
+        for (uint count = isKnownFormat ? reader.ReadUInt32() : 0; count > 0 && !reader.Failed; count--)
             _sequences.Add(reader.ReadInt64());
-        return isOurs && reader.Complete;
+        return isKnownFormat && reader.Complete;
     }
 }

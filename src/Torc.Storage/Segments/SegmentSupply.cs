@@ -17,18 +17,18 @@ internal sealed class SegmentSupply(int reservedSegments)
     public Segment? Next { get; set; }
 
     /// <summary>Whether new segments use the format that supports edit records (partial row updates).</summary>
-    public bool TakesEdits { get; set; }
+    public bool SupportsEdits { get; set; }
 
     /// <summary>Whether the last attempt to allocate disk space failed.</summary>
     public bool IsDiskFull { get; set; }
 
     public int SpareCount => _spares.Count;
 
-    public bool IsReserveWhole => _spares.Count >= reservedSegments;
+    public bool IsReserveFull => _spares.Count >= reservedSegments;
 
     /// <summary>The lowest-priority kind of append that may take the next segment now.</summary>
-    public AppendUse LeastUse =>
-        IsReserveWhole ? AppendUse.Put : _spares.Count >= reservedSegments / 2 ? AppendUse.Delete : AppendUse.Compaction;
+    public AppendPriority MinPriority =>
+        IsReserveFull ? AppendPriority.Put : _spares.Count >= reservedSegments / 2 ? AppendPriority.Delete : AppendPriority.Compaction;
 
     /// <summary>
     /// Whether another spare file should be created. The supply keeps one more than the reserve, so that the next
@@ -40,15 +40,15 @@ internal sealed class SegmentSupply(int reservedSegments)
     /// Whether the file of a removed segment should become a spare. In a steady state, each new segment then reuses the
     /// last removed file, which is still in the page cache, and no file is created, zeroed or deleted.
     /// </summary>
-    public bool TakesRemoved => _spares.Count <= reservedSegments + 1;
+    public bool CanRecycle => _spares.Count <= reservedSegments + 1;
 
     /// <summary>The number of segments that this kind of append may still take without allocating disk space.</summary>
-    public int SegmentsFor(AppendUse use)
+    public int SegmentsFor(AppendPriority use)
     {
         int kept = use switch
         {
-            AppendUse.Put => reservedSegments,
-            AppendUse.Delete => reservedSegments / 2,
+            AppendPriority.Put => reservedSegments,
+            AppendPriority.Delete => reservedSegments / 2,
             _ => 0,
         };
         return Math.Max(0, _spares.Count + (Next is null ? 0 : 1) - kept);
@@ -81,7 +81,7 @@ internal sealed class SegmentSupply(int reservedSegments)
         _wasRequestRefused = false;
         if (_spares.Count >= _requestedSpares)
             _requestedSpares = 0;
-        if (IsReserveWhole && Next != null)
+        if (IsReserveFull && Next != null)
             IsDiskFull = false;
     }
 

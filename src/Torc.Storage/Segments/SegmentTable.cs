@@ -62,10 +62,10 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     public long LargeBytes { get; private set; }
 
     /// <summary>Whether to prefault as few pages as possible ahead of the log's tail.</summary>
-    public bool PopulatesLittle { get; set; }
+    public bool MinimizesPrefault { get; set; }
 
     /// <summary>The number of bytes that are prefaulted at a time.</summary>
-    public int PopulatedBytes => Math.Min(SegmentBytes, PopulatesLittle ? (int)NativeArena.HugePageBytes : PopulatedBytesMax);
+    public int PopulatedBytes => Math.Min(SegmentBytes, MinimizesPrefault ? (int)NativeArena.HugePageBytes : PopulatedBytesMax);
 
     public bool HasFreeSlot => _freeSlots.Count > 0 || _slotsSeen < SlotsMax;
 
@@ -82,17 +82,17 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     /// <summary>
     /// Adds a pseudo-segment, which gives addresses to memory outside the log. The caller still owns the memory.
     /// </summary>
-    public Segment AddLoose(byte* memory)
+    public Segment AddOffLog(byte* memory)
     {
-        var segment = new Segment(0, SegmentBytes, TakeSlot()) { IsLoose = true };
+        var segment = new Segment(0, SegmentBytes, TakeSlot()) { IsOffLog = true };
         segment.AttachMemory(memory, memorySlot: -1);
         return _bySlot[segment.Slot] = segment;
     }
 
     /// <summary>Removes a pseudo-segment. No key directory entry may still point to it.</summary>
-    public void RemoveLoose(Segment segment)
+    public void RemoveOffLog(Segment segment)
     {
-        Check.That(segment.IsLoose && _bySlot[segment.Slot] == segment);
+        Check.That(segment.IsOffLog && _bySlot[segment.Slot] == segment);
         segment.ClearMarks();
         _bySlot[segment.Slot] = null;
         _freeSlots.Add(segment.Slot);
@@ -111,7 +111,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     /// <summary>
     /// Returns the sequences that the segment manifest must list after a segment is added or removed.
     /// </summary>
-    public long[] Roster(long with = 0, Segment? without = null)
+    public long[] ManifestSequences(long with = 0, Segment? without = null)
     {
         var sequences = new List<long>(Missing);
         foreach (Segment segment in _ordered)
@@ -187,7 +187,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     {
         long bytes = 0;
         foreach (Segment segment in _ordered)
-            bytes += segment.IsResident ? Math.Max(0, segment.End - segment.Passed - segment.LiveBytes) : 0;
+            bytes += segment.IsResident ? Math.Max(0, segment.End - segment.SweptOffset - segment.LiveBytes) : 0;
         return bytes;
     }
 
@@ -202,19 +202,19 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     }
 
     /// <summary>Notes that a resident segment's records before an offset are no longer needed in memory.</summary>
-    public void Pass(Segment segment, int before)
+    public void MarkSwept(Segment segment, int before)
     {
-        if (before <= segment.FirstHeld)
+        if (before <= segment.FirstResidentOffset)
             return;
-        HeldBytes -= before - segment.Passed;
-        segment.Passed = before;
+        HeldBytes -= before - segment.SweptOffset;
+        segment.SweptOffset = before;
     }
 
     /// <summary>
     /// Marks the whole pages in the swept part of a segment as released, and returns their end offset for
     /// <see cref="DiscardPart"/>. This lets a segment be compacted with little extra memory.
     /// </summary>
-    public int GiveBack(Segment segment) => segment.GivenBack = segment.Passed & -(int)Math.Min(NativeArena.HugePageBytes, SegmentBytes);
+    public int ReleaseSwept(Segment segment) => segment.ReleasedBytes = segment.SweptOffset & -(int)Math.Min(NativeArena.HugePageBytes, SegmentBytes);
 
     /// <summary>Gives a part of a rented slot's pages back to the system, outside the lock.</summary>
     public void DiscardPart(int memorySlot, int from, int to) => _memory.DiscardPart(memorySlot, from, to - from);
@@ -231,7 +231,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     {
         if (!segment.IsResident)
             return;
-        HeldBytes -= segment.End - segment.Passed;
+        HeldBytes -= segment.End - segment.SweptOffset;
         _memory.Return(segment.DetachMemory());
     }
 
@@ -257,7 +257,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     public bool TryHashOf(long address, out ulong hash)
     {
         Segment segment = At(address, out int offset);
-        if (!segment.Holds(offset))
+        if (!segment.HasInMemory(offset))
         {
             hash = 0;
             return false;

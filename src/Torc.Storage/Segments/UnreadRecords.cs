@@ -7,30 +7,30 @@ namespace Torc.Storage.Segments;
 /// </summary>
 internal sealed class UnreadRecords
 {
-    private List<(int From, int To)> _voids = [];
+    private List<(int From, int To)> _holes = [];
     private long _bytes, _bytesSeen;
 
     /// <summary>The holes in offset order. Each begins and ends at a record boundary.</summary>
-    public IReadOnlyList<(int From, int To)> Voids => _voids;
+    public IReadOnlyList<(int From, int To)> Holes => _holes;
 
     /// <summary>The bytes added since the holes were last computed.</summary>
     public long NewBytes => _bytes - _bytesSeen;
 
     public void Add(long bytes) => _bytes += bytes;
 
-    public void Leave(List<(int From, int To)> voids, long bytesSeen) => (_voids, _bytesSeen) = (voids, _bytesSeen + bytesSeen);
+    public void SetHoles(List<(int From, int To)> holes, long bytesSeen) => (_holes, _bytesSeen) = (holes, _bytesSeen + bytesSeen);
 
     /// <summary>
     /// Resets the holes when the segment leaves memory, because a segment is always reloaded in full.
     /// </summary>
-    public void Clear() => (_voids, _bytesSeen) = ([], 0);
+    public void Clear() => (_holes, _bytesSeen) = ([], 0);
 
     /// <summary>
     /// Returns the end of the hole that begins at an offset, or the offset itself if no hole begins there.
     /// </summary>
-    public int EndOfVoidAt(int offset)
+    public int EndOfHoleAt(int offset)
     {
-        foreach ((int from, int to) in _voids)
+        foreach ((int from, int to) in _holes)
         {
             if (from == offset)
                 return to;

@@ -8,13 +8,13 @@ namespace Torc.SystemTests.Backups;
 /// <summary>Test helpers that send TORC.BACKUP commands as an ordinary Redis client.</summary>
 internal static class BackupClient
 {
-    internal static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    internal static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>
     /// Options for fast tests: small segments, which compaction removes during a test, and frequent polling of the
     /// backup destination.
     /// </summary>
-    internal static string[] Quick { get; } = ["--backup-archive-interval-ms=100", "--segment-bytes=1mb", "--shards=2", "--partitions=16"];
+    internal static string[] FastOptions { get; } = ["--backup-archive-interval-ms=100", "--segment-bytes=1mb", "--shards=2", "--partitions=16"];
 
     internal static RespValue Backup(this TorcNode node, params string[] words)
     {
@@ -26,16 +26,16 @@ internal static class BackupClient
 
     internal static RespValue Status(this TorcNode node, string name) => node.Backup("STATUS")[name]!;
 
-    internal static RespValue Listed(this TorcNode node, string id) => node.Backup("LIST", id).Items[0];
+    internal static RespValue BackupInfo(this TorcNode node, string id) => node.Backup("LIST", id).Items[0];
 
     /// <summary>Waits for a backup to end, and returns its entry in the backup list.</summary>
     internal static RespValue Await(this TorcNode node, string id)
     {
-        node.Until($"the end of backup {id}", () => node.Listed(id)["ended_ms"]!.Integer > 0);
-        return node.Listed(id);
+        node.Until($"the end of backup {id}", () => node.BackupInfo(id)["ended_ms"]!.Integer > 0);
+        return node.BackupInfo(id);
     }
 
-    internal static void Until(this TorcNode node, string what, Func<bool> isSo) => Wait.Until(what, isSo, Patience, () => node.Process.Errors);
+    internal static void Until(this TorcNode node, string what, Func<bool> condition) => Wait.Until(what, condition, WaitTimeout, () => node.Process.Errors);
 
     internal static void Set(this TorcNode node, string setting, string value)
     {

@@ -14,39 +14,39 @@ namespace Torc.SystemTests.Backups;
 /// </summary>
 public sealed class BackupTests
 {
-    private const string Pace = "backup-bytes-per-second-max", Slow = "1kb", Fast = "1gb", Ids = @"\d{8}T[\d.]+Z";
+    private const string RateSetting = "backup-bytes-per-second-max", Slow = "1kb", Fast = "1gb", IdPattern = @"\d{8}T[\d.]+Z";
     private static readonly bool IsNightly = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1";
     private static readonly int Rounds = IsNightly ? 4 : 1;
 
     [SystemFact]
     public void A_cluster_is_backed_up_whichever_node_dies()
     {
-        using var place = new TemporaryDirectory();
-        using TorcCluster cluster = TorcCluster.Start(3, [$"--backup-place={place.Path}", .. BackupClient.Quick]);
+        using var destination = new TemporaryDirectory();
+        using TorcCluster cluster = TorcCluster.Start(3, [$"--backup-place={destination.Path}", .. BackupClient.FastOptions]);
         using var terminal = new PageTerminal(cluster.Nodes);
-        terminal.Alias("/mnt/share/torc", place.Path);
+        terminal.Alias("/mnt/share/torc", destination.Path);
         List<KnownKeys> keys = [new("user", 2_000, 500)];
         keys[0].Write(cluster[0]);
-        TakeThePage(terminal, cluster);
+        RunDocumentedCommands(terminal, cluster);
         for (int round = 0; round < Rounds; round++)
         {
             keys.Add(new KnownKeys($"round-{round}", 2_000, 500));
             KillInTheMiddle(cluster, keys[^1], victim: round % 3, comesBack: round < Rounds - 1);
         }
-        TorcNode[] left = [.. cluster.Nodes.Where(static node => node.IsRunning)];
+        TorcNode[] survivors = [.. cluster.Nodes.Where(static node => node.IsRunning)];
 
         // The two surviving nodes continue the schedule, and remove backups older than the retention period.
-        string before = left[0].Backup("LIST").Items[^1]["id"]!.Text;
-        left[0].Backup("SCHEDULE", "1s");
-        left[0].Backup("KEEP", "1s");
-        left[1].Until("the removal of old backups", () => left[1].Backup("LIST").Items.All(backup => string.CompareOrdinal(backup["id"]!.Text, before) > 0));
+        string before = survivors[0].Backup("LIST").Items[^1]["id"]!.Text;
+        survivors[0].Backup("SCHEDULE", "1s");
+        survivors[0].Backup("KEEP", "1s");
+        survivors[1].Until("the removal of old backups", () => survivors[1].Backup("LIST").Items.All(backup => string.CompareOrdinal(backup["id"]!.Text, before) > 0));
         cluster.KillAll();
         using TorcCluster other = TorcCluster.Start(1, "--partitions=16");
-        other[0].RestoreAndCheck([place.Path], [.. keys]);
+        other[0].RestoreAndCheck([destination.Path], [.. keys]);
     }
 
     [SystemFact]
-    public void An_encrypted_node_goes_on_while_S3_is_down_and_tells_of_the_gap()
+    public void An_encrypted_node_keeps_serving_while_S3_is_down_and_reports_the_archive_gap()
     {
         using var server = new S3StandIn();
         using var secrets = new TemporaryDirectory();
@@ -55,12 +55,12 @@ public sealed class BackupTests
             [.. server.Settings.Select(static setting => $"{setting.Key} = {setting.Value}"),
             $"encryption-key-file = {secrets.Sub("keys")}"]);
         string config = $"--config={secrets.Sub("torc.conf")}";
-        using TorcCluster cluster = TorcCluster.Start(1, [config, "--backup-held-bytes-max=2mb", "--durability=everysec", .. BackupClient.Quick]);
+        using TorcCluster cluster = TorcCluster.Start(1, [config, "--backup-held-bytes-max=2mb", "--durability=everysec", .. BackupClient.FastOptions]);
         (TorcNode node, KnownKeys keys, KnownKeys later) = (cluster[0], new KnownKeys("user", 1_000, 1_000), new KnownKeys("later", 100, 100));
         node.Until("the destination", () => node.Status("archive").Text == "off");
         node.Backup("ARCHIVE", "ON");
         keys.Write(node);
-        Archived(node);
+        AwaitArchive(node);
 
         server.IsDown = true;
         node.Until("the gap", () =>
@@ -71,7 +71,7 @@ public sealed class BackupTests
         });
         server.IsDown = false;
         node.Until("the archive to restart", () => node.Status("problem").Text.Length == 0);
-        long moment = Archived(node);
+        long timeMs = AwaitArchive(node);
         node.Backup("MOMENTS").Items.Count.ShouldBe(2);
         node.Get("/metrics").ShouldContain("torc_backup_archive_gaps_total 1");
 
@@ -84,12 +84,12 @@ public sealed class BackupTests
         server.Objects.Values.Count(file => file.AsSpan().IndexOf(Encoding.ASCII.GetBytes(keys.Value(0)[..32])) >= 0).ShouldBe(0);
         node.Restart();
         if (IsNightly)
-            node.RestoreAndCheck([config, $"--moment={moment}"], keys);
+            node.RestoreAndCheck([config, $"--moment={timeMs}"], keys);
         node.RestoreAndCheck([config, $"--moment={last}"], keys, later);
     }
 
     [SystemFact]
-    public void A_node_without_logs_says_so()
+    public void A_memory_only_node_refuses_backups()
     {
         using TorcCluster cluster = TorcCluster.Start(1, "--storage=memory");
         using RespClient client = cluster[0].Connect();
@@ -98,24 +98,24 @@ public sealed class BackupTests
     }
 
     /// <summary>Waits until the node has archived all writes so far, and returns a point in time after them.</summary>
-    private static long Archived(TorcNode node)
+    private static long AwaitArchive(TorcNode node)
     {
         node.Until("the archive's base", () => node.Status("archived_until_ms").Integer > 0);
-        long moment = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() + 1;
-        node.Until("the archive", () => node.Status("archived_until_ms").Integer >= moment);
-        return moment;
+        long timeMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() + 1;
+        node.Until("the archive", () => node.Status("archived_until_ms").Integer >= timeMs);
+        return timeMs;
     }
 
     /// <summary>Runs the commands of docs/operations/backup.md, and compares their output with the page.</summary>
-    private static void TakeThePage(PageTerminal terminal, TorcCluster cluster)
+    private static void RunDocumentedCommands(PageTerminal terminal, TorcCluster cluster)
     {
-        terminal.Take("backup.md", "torc backup take", varies: Ids);
+        terminal.Verify("backup.md", "torc backup take", varies: IdPattern);
 
         // Later backups are incremental, but upload files again that were damaged at the destination.
         RespValue second = cluster[1].Await(cluster[1].Backup("TAKE").Text);
         second["sent_bytes"]!.Integer.ShouldBeLessThan(second["bytes"]!.Integer / 10);
-        terminal.Take("backup.md", "torc backup list", varies: Ids);
-        terminal.Take("backup.md", "torc backup verify", varies: Ids);
+        terminal.Verify("backup.md", "torc backup list", varies: IdPattern);
+        terminal.Verify("backup.md", "torc backup verify", varies: IdPattern);
         FileInfo piece = new DirectoryInfo(cluster[0].Status("place").Text).GetFiles("*", SearchOption.AllDirectories).MaxBy(static file => file.Length)!;
         File.WriteAllBytes(piece.FullName, new byte[piece.Length]);
         terminal.Run("torc backup verify", exitCode: 1).ShouldContain($"{piece.Name} is damaged");
@@ -123,12 +123,12 @@ public sealed class BackupTests
             node.Until("the damage report", () => node.Status("problem").Text.Contains("is damaged", StringComparison.Ordinal));
         cluster[0].Await(cluster[0].Backup("TAKE").Text)["sent_bytes"]!.Integer.ShouldBeGreaterThanOrEqualTo(piece.Length);
 
-        terminal.Take("backup.md", "torc backup schedule");
-        terminal.Take("backup.md", "torc backup keep");
-        terminal.Take("backup.md", "torc backup archive");
+        terminal.Verify("backup.md", "torc backup schedule");
+        terminal.Verify("backup.md", "torc backup keep");
+        terminal.Verify("backup.md", "torc backup archive");
         foreach (TorcNode node in cluster.Nodes)
-            Archived(node);
-        terminal.Take("backup.md", "torc backup status", until: "(?s)(archive of.*){3}", varies: Ids);
+            AwaitArchive(node);
+        terminal.Verify("backup.md", "torc backup status", until: "(?s)(archive of.*){3}", varies: IdPattern);
         cluster[0].Backup("ARCHIVE", "OFF");
         cluster[0].Backup("SCHEDULE", "OFF");
         foreach (TorcNode node in cluster.Nodes)
@@ -149,17 +149,17 @@ public sealed class BackupTests
     {
         (TorcNode dying, TorcNode other) = (cluster[victim], cluster[(victim + 1) % 3]);
         keys.Write(other);
-        Array.ForEach(cluster.Nodes, static node => node.Set(Pace, Slow));
+        Array.ForEach(cluster.Nodes, static node => node.Set(RateSetting, Slow));
         string id = other.Backup("TAKE").Text;
         other.Until("all nodes to be uploading",
-            () => other.Listed(id)["nodes"]!.Items.All(static node => node["bytes"]!.Integer > 0));
-        other.Listed(id)["state"]!.Text.ShouldBe("under way");
+            () => other.BackupInfo(id)["nodes"]!.Items.All(static node => node["bytes"]!.Integer > 0));
+        other.BackupInfo(id)["state"]!.Text.ShouldBe("under way");
         TorcNode[] killed = IsNightly ? cluster.Nodes : [other];
         Parallel.ForEach(killed, static node => node.Kill());
-        Parallel.ForEach(killed, static node => node.RestartWith($"--{Pace}={Slow}"));
+        Parallel.ForEach(killed, static node => node.RestartWith($"--{RateSetting}={Slow}"));
         dying.Kill();
         foreach (TorcNode node in cluster.Nodes.Where(static node => node.IsRunning))
-            node.Set(Pace, Fast);
+            node.Set(RateSetting, Fast);
 
         RespValue backup = other.Await(id);
         backup["state"]!.Text.ShouldBe("complete", backup.ToString());
@@ -168,7 +168,7 @@ public sealed class BackupTests
         {
             if (node.IsRunning)
                 node.StopCleanly();
-            node.RestartWithout($"--{Pace}={Slow}");
+            node.RestartWithout($"--{RateSetting}={Slow}");
         }
     }
 }

@@ -21,7 +21,7 @@ internal sealed class MinioServer : IDisposable
         string home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
         string program = Tool.Find(Path.Combine(home, ".cache/torc-minio/bin/minio"));
         Directory.CreateDirectory(_root.Sub($"data/{Bucket}"));
-        _process = TorcProcess.StartOther("env", _root.Path,
+        _process = TorcProcess.StartProgram("env", _root.Path,
         [
             "MINIO_UPDATE=off", "MINIO_CALLHOME_ENABLE=off", "MINIO_BROWSER=off", "MINIO_CI_CD=on",
             $"MINIO_ROOT_USER={User}", $"MINIO_ROOT_PASSWORD={Password}",
@@ -30,7 +30,7 @@ internal sealed class MinioServer : IDisposable
         ]);
         try
         {
-            Wait.Until("MinIO", IsReady, BackupClient.Patience, () => _process.Output + _process.Errors);
+            Wait.Until("MinIO", IsReady, BackupClient.WaitTimeout, () => _process.Output + _process.Errors);
         }
         catch
         {

@@ -9,7 +9,7 @@ namespace Torc.SystemTests.Backups;
 public sealed class ObjectStoreTests(ITestOutputHelper output)
 {
     private static readonly ProxyFault[] Faults = [ProxyFault.SlowDown, ProxyFault.Reset, ProxyFault.Truncate];
-    private static readonly string[] Shape =
+    private static readonly string[] NodeOptions =
     [
         "--backup-archive-interval-ms=500", "--segment-bytes=1mb", "--shards=2", "--partitions=16", "--durability=os",
         "--write-timeout-ms=30000",
@@ -27,19 +27,19 @@ public sealed class ObjectStoreTests(ITestOutputHelper output)
             ? Faults[count / 5 % Faults.Length]
             : ProxyFault.None;
         string[] store = MinioServer.OptionsFor(proxy.Port);
-        using TorcCluster source = TorcCluster.Start(3, [.. store, .. Shape]);
+        using TorcCluster source = TorcCluster.Start(3, [.. store, .. NodeOptions]);
         _keys.Write(source[0]);
         Torc(["backup", "take", NodeOption(source[0])]).ShouldSucceed().Output.ShouldContain("The backup is complete");
         Torc(["backup", "verify", NodeOption(source[1])]).ShouldSucceed().Output.ShouldContain("is intact");
-        long momentMs = ArchiveLaterKeys(source);
+        long restoreTimeMs = ArchiveLaterKeys(source);
         source[0].Backup("MOMENTS").Items.Count.ShouldBe(3, "a node's archive has a gap");
         source.KillAll();
         ShouldHaveHadEveryFault(proxy, "the backup");
 
         using TorcCluster target = TorcCluster.Start(1, "--partitions=4", "--storage=memory");
         target[0].RestoreAndCheck(store, _keys);
-        target[0].RestoreAndCheck([.. store, $"--moment={momentMs}"], _keys, _later);
-        Torc(["restore", .. store, $"--moment={momentMs}", "--verify"]).ShouldSucceed()
+        target[0].RestoreAndCheck([.. store, $"--moment={restoreTimeMs}"], _keys, _later);
+        Torc(["restore", .. store, $"--moment={restoreTimeMs}", "--verify"]).ShouldSucceed()
             .Output.ShouldNotContain("Missing");
         ShouldHaveHadEveryFault(proxy, "the restores");
     }
@@ -49,7 +49,7 @@ public sealed class ObjectStoreTests(ITestOutputHelper output)
     {
         using var minio = new MinioServer();
         using var proxy = new FaultyProxy(minio.Port);
-        using (TorcCluster source = TorcCluster.Start(3, [.. MinioServer.OptionsFor(minio.Port), .. Shape]))
+        using (TorcCluster source = TorcCluster.Start(3, [.. MinioServer.OptionsFor(minio.Port), .. NodeOptions]))
         {
             _keys.Write(source[0]);
             source[0].Await(source[0].Backup("TAKE").Text)["state"]!.Text.ShouldBe("complete");
@@ -91,7 +91,7 @@ public sealed class ObjectStoreTests(ITestOutputHelper output)
     {
         using var minio = new MinioServer();
         using var proxy = new FaultyProxy(minio.Port);
-        using TorcCluster source = TorcCluster.Start(1, [.. MinioServer.OptionsFor(proxy.Port), .. Shape]);
+        using TorcCluster source = TorcCluster.Start(1, [.. MinioServer.OptionsFor(proxy.Port), .. NodeOptions]);
         _keys.Write(source[0]);
         bool isDown = false;
         proxy.Choose = request => (isDown |= IsPiece(request)) ? ProxyFault.SlowDown : ProxyFault.None;
@@ -101,7 +101,7 @@ public sealed class ObjectStoreTests(ITestOutputHelper output)
         take.Errors.ShouldContain("503 SlowDown: Reduce your request rate");
 
         proxy.Choose = static _ => ProxyFault.None;
-        take.WaitForExit(BackupClient.Patience).ShouldBe(0, take.Output + take.Errors);
+        take.WaitForExit(BackupClient.WaitTimeout).ShouldBe(0, take.Output + take.Errors);
         take.Output.ShouldContain("The backup is complete");
     }
 
@@ -110,11 +110,11 @@ public sealed class ObjectStoreTests(ITestOutputHelper output)
     {
         using var minio = new MinioServer();
         string[] store = MinioServer.OptionsFor(minio.Port);
-        TorcCluster prepared = TorcCluster.Prepare(3, [.. store, .. Shape]);
+        TorcCluster prepared = TorcCluster.Prepare(3, [.. store, .. NodeOptions]);
         prepared[0].Released = ReleasedBuild.Second;
-        using TorcCluster source = TorcCluster.Started(prepared);
+        using TorcCluster source = TorcCluster.StartPrepared(prepared);
         _keys.Write(source[1]);
-        long momentMs = ArchiveLaterKeys(source);
+        long restoreTimeMs = ArchiveLaterKeys(source);
 
         // After a backup, each node cleans up the destination, and the newer nodes store their archive index.
         source[0].Await(source[0].Backup("TAKE").Text)["state"]!.Text.ShouldBe("complete");
@@ -125,9 +125,9 @@ public sealed class ObjectStoreTests(ITestOutputHelper output)
         source.KillAll();
 
         using TorcCluster target = TorcCluster.Start(1, "--partitions=4", "--storage=memory");
-        target[0].RestoreAndCheck([.. store, $"--moment={momentMs}"], _keys, _later);
+        target[0].RestoreAndCheck([.. store, $"--moment={restoreTimeMs}"], _keys, _later);
         Tool.Run("dotnet",
-            [ReleasedBuild.Second.FindProgram(), "restore", .. store, $"--moment={momentMs}", "--verify"])
+            [ReleasedBuild.Second.FindProgram(), "restore", .. store, $"--moment={restoreTimeMs}", "--verify"])
             .ShouldSucceed();
     }
 
@@ -160,12 +160,12 @@ public sealed class ObjectStoreTests(ITestOutputHelper output)
         cluster[1].Backup("ARCHIVE", "ON");
         AwaitArchive(cluster, 1);
         _later.Write(cluster[1]);
-        long momentMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() + 1;
-        AwaitArchive(cluster, momentMs);
+        long restoreTimeMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() + 1;
+        AwaitArchive(cluster, restoreTimeMs);
         using RespClient client = cluster[1].Connect();
         client.Text("FLUSHALL").ShouldBe("OK");
         AwaitArchive(cluster, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() + 1);
-        return momentMs;
+        return restoreTimeMs;
     }
 
     private static void AwaitArchive(TorcCluster cluster, long wallMs)

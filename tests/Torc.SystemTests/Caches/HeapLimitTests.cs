@@ -95,7 +95,7 @@ public sealed class HeapLimitTests
     {
         TorcCluster cluster = TorcCluster.Prepare(1, ["--durability=os", "--shards=2", .. options]);
         cluster[0].Variables = variables;
-        return TorcCluster.Started(cluster);
+        return TorcCluster.StartPrepared(cluster);
     }
 
     /// <summary>Adds fields to hashes, and returns the number of commands before the first OOM reply.</summary>

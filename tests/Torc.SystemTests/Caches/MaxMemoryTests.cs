@@ -14,39 +14,39 @@ public sealed class MaxMemoryTests
     private static readonly string Value = new('v', 10_000);
 
     [SystemFact]
-    public void Without_files_writes_are_refused_until_a_policy_evicts()
+    public void A_memory_only_node_refuses_writes_until_an_eviction_policy_is_set()
     {
         using TorcCluster cluster = TorcCluster.Start(1, "--storage=memory", "--shards=2", $"--maxmemory={Limit}");
         using RespClient client = cluster[0].Connect();
         Write(client, "refused", Limit).ShouldContain("OOM command not allowed when used memory > 'maxmemory'.");
-        Figure(client, "evicted_keys").ShouldBe(0);
+        InfoField(client, "evicted_keys").ShouldBe(0);
 
         client.Text("CONFIG", "SET", "maxmemory-policy", "ALLKEYS-LFU").ShouldBe("OK");
         Wait.Until("the policy to take effect", () => client.Call("SET", "first", Value).Text == "OK");
         Write(client, "taken", Limit).ShouldBe(["OK"]);
-        ShouldComeTo(cluster[0], Limit);
-        Figure(client, "evicted_keys").ShouldBeGreaterThan(Limit / Value.Length / 2);
-        Figure(client, "maxmemory").ShouldBe(Limit);
+        ShouldSettleNear(cluster[0], Limit);
+        InfoField(client, "evicted_keys").ShouldBeGreaterThan(Limit / Value.Length / 2);
+        InfoField(client, "maxmemory").ShouldBe(Limit);
         cluster[0].Get("/metrics").ShouldMatch(@"\ntorc_evicted_keys_total [1-9]");
 
         client.Text("CONFIG", "SET", "maxmemory", "160mb").ShouldBe("OK");
-        ShouldComeTo(cluster[0], 160 << 20);
+        ShouldSettleNear(cluster[0], 160 << 20);
         client.Call("CONFIG", "SET", "maxmemory-policy", "lru").Text.ShouldContain("allkeys-lru | allkeys-lfu");
     }
 
     [SystemFact]
-    public void With_a_log_what_does_not_fit_is_read_from_disk()
+    public void Values_that_do_not_fit_in_memory_are_read_from_disk()
     {
         using TorcCluster cluster = TorcCluster.Start(1, "--durability=os", "--shards=1", $"--maxmemory={Limit}");
         using RespClient client = cluster[0].Connect();
         Write(client, "key", Limit).ShouldBe(["OK"]);
-        ShouldComeTo(cluster[0], Limit);
+        ShouldSettleNear(cluster[0], Limit);
         client.Text("GET", "key0").ShouldBe(Value);
-        Figure(client, "evicted_keys").ShouldBe(0);
+        InfoField(client, "evicted_keys").ShouldBe(0);
     }
 
     [SystemFact]
-    public void A_small_limit_is_all_for_keys_once_it_counts_only_data()
+    public void With_data_scope_the_whole_limit_is_available_for_keys()
     {
         const long Small = 40 << 20;
         using TorcCluster cluster = TorcCluster.Start(
@@ -57,8 +57,8 @@ public sealed class MaxMemoryTests
         client.Text("CONFIG", "SET", "maxmemory-scope", "data").ShouldBe("OK");
         Write(client, "key", 3 * Small).ShouldBe(["OK"]);
 
-        Wait.Until("used memory to be at its limit", () => Figure(client, "used_memory") <= Small);
-        Figure(client, "maxmemory").ShouldBe(Small);
+        Wait.Until("used memory to be at its limit", () => InfoField(client, "used_memory") <= Small);
+        InfoField(client, "maxmemory").ShouldBe(Small);
         (client.Call("DBSIZE").Integer * Value.Length).ShouldBeInRange(Small * 3 / 4, Small);
     }
 
@@ -85,7 +85,7 @@ public sealed class MaxMemoryTests
         return replies;
     }
 
-    private static void ShouldComeTo(TorcNode node, long bytes)
+    private static void ShouldSettleNear(TorcNode node, long bytes)
     {
         Wait.Until("resident memory to be at its limit", () => Resident(node) <= bytes * 1.05);
         Resident(node).ShouldBeGreaterThan(bytes * 3 / 4);
@@ -93,7 +93,7 @@ public sealed class MaxMemoryTests
 
     private static long Resident(TorcNode node) => 1024 * Number(File.ReadAllText($"/proc/{node.Process.Id}/status"), "VmRSS");
 
-    private static long Figure(RespClient client, string name) => Number(client.Text("INFO")!, name);
+    private static long InfoField(RespClient client, string name) => Number(client.Text("INFO")!, name);
 
     private static long Number(string text, string name) => long.Parse(Regex.Match(text, $@"\n{name}:\s*(\d+)").Groups[1].Value, CultureInfo.InvariantCulture);
 }

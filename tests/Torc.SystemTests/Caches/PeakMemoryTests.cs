@@ -33,7 +33,7 @@ public sealed class PeakMemoryTests
         using TorcCluster cluster =
             TorcCluster.Prepare(1, "--durability=os", "--shards=2", "--maxmemory-policy=allkeys-lru");
         cluster[0].Variables = [$"DOTNET_GCTotalPhysicalMemory={Limit:X}"];
-        TorcCluster.Started(cluster);
+        TorcCluster.StartPrepared(cluster);
 
         WriteAndRead(cluster[0]);
 

@@ -13,7 +13,7 @@ public sealed class ClusterPortTests
     private const int Keys = 300;
 
     [SystemFact]
-    public void The_cluster_checks_out_and_clients_hear_of_changes_while_nodes_join_and_die()
+    public void Cluster_check_passes_and_clients_are_redirected_as_nodes_join_and_fail()
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--partitions=16", "--peer-down-ms=1000");
         using (RespClient plain = cluster[0].Connect())

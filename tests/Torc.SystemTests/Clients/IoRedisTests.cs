@@ -10,7 +10,7 @@ public sealed class IoRedisTests(SharedCluster shared)
     [SystemTheory]
     [InlineData("plain")]
     [InlineData("cluster")]
-    public void Checks_hold_through_every_node(string check)
+    public void Checks_pass_on_every_node(string check)
     {
         string folder = Path.Combine(Tool.Scripts, "node");
         Directory.Exists(Path.Combine(folder, "node_modules", "ioredis")).ShouldBeTrue("ioredis is not installed; run .ci/setup");

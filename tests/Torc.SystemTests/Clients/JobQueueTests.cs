@@ -18,7 +18,7 @@ public sealed class JobQueueTests(SharedCluster shared)
     [InlineData("flows")]
     [InlineData("limits")]
     [InlineData("stalled")]
-    public void Each_job_is_done_as_asked_for(string check)
+    public void BullMQ_processes_jobs_according_to_their_options(string check)
     {
         string script = Path.Combine(Tool.Scripts, "node", "bullmq.js");
 

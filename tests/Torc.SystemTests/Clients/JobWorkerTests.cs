@@ -12,10 +12,10 @@ namespace Torc.SystemTests.Clients;
 public sealed class JobWorkerTests
 {
     [SystemFact]
-    public Task Celery_goes_on_when_a_node_is_killed() => CheckAsync(Tool.Python, "python/celery_jobs.py");
+    public Task Celery_keeps_working_when_a_node_is_killed() => CheckAsync(Tool.Python, "python/celery_jobs.py");
 
     [SystemFact]
-    public Task Sidekiq_goes_on_when_a_node_is_killed() => CheckAsync("ruby", "ruby/sidekiq_jobs.rb");
+    public Task Sidekiq_keeps_working_when_a_node_is_killed() => CheckAsync("ruby", "ruby/sidekiq_jobs.rb");
 
     /// <summary>
     /// Runs the script, and halfway through kills a node that has no clients but coordinates a third of the keys.
@@ -25,9 +25,9 @@ public sealed class JobWorkerTests
         using TorcCluster cluster = TorcCluster.Start(3);
         using var application = new ScriptClient([interpreter, script], [$"{cluster[0].Port}", $"{cluster[2].Port}"]);
 
-        (await application.AskAsync("half of the jobs").WaitAsync(2 * Wait.Patience)).ShouldBe("half-way");
+        (await application.AskAsync("half of the jobs").WaitAsync(2 * Wait.Timeout)).ShouldBe("half-way");
         cluster[1].Kill();
 
-        (await application.AskAsync("the others").WaitAsync(2 * Wait.Patience)).ShouldBe("ok");
+        (await application.AskAsync("the others").WaitAsync(2 * Wait.Timeout)).ShouldBe("ok");
     }
 }

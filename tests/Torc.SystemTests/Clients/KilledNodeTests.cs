@@ -20,10 +20,10 @@ public sealed class KilledNodeTests
         using TorcCluster cluster = TorcCluster.Start(3);
         using var application = new ScriptClient(["node", $"node/{script}"], cluster.Nodes.Select(static node => $"{node.Port}"));
 
-        int port = int.Parse(await application.AskAsync("the port").WaitAsync(Wait.Patience), CultureInfo.InvariantCulture);
+        int port = int.Parse(await application.AskAsync("the port").WaitAsync(Wait.Timeout), CultureInfo.InvariantCulture);
         cluster.Nodes.Single(node => node.Port == port || node.ClusterPort == port).Kill();
 
-        (await application.AskAsync("the end").WaitAsync(Wait.Patience)).ShouldBe("ok");
+        (await application.AskAsync("the end").WaitAsync(Wait.Timeout)).ShouldBe("ok");
     }
 
     /// <summary>
@@ -36,15 +36,15 @@ public sealed class KilledNodeTests
     [InlineData("node/libraries.js", "socketsByChannels")]
     [InlineData("python/libraries.py", "jobs")]
     [InlineData("python/libraries.py", "django")]
-    public async Task A_library_works_on(string script, string check)
+    public async Task A_library_keeps_working(string script, string check)
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         string interpreter = script.EndsWith(".js", StringComparison.Ordinal) ? "node" : Tool.Python;
         Task killed = Task.Delay(500).ContinueWith(_ => cluster[1].Kill(), TaskScheduler.Default);
-        bool wasThere;
+        bool wasAlive;
         do
         {
-            wasThere = !killed.IsCompleted;
+            wasAlive = !killed.IsCompleted;
             Wait.Until("an empty cluster", () => Tool.Run("redis-cli", "-p", $"{cluster[0].Port}", "FLUSHALL").Output.Trim() == "OK");
 
             ToolResult result = await Task.Run(() => Tool.Run(
@@ -52,7 +52,7 @@ public sealed class KilledNodeTests
 
             result.ShouldSucceed().Output.Trim().ShouldBe("ok");
         }
-        while (wasThere);
+        while (wasAlive);
         await killed;
     }
 }

@@ -20,7 +20,7 @@ public sealed class LaravelTests(SharedCluster shared)
     [InlineData("queue")]
     [InlineData("redis")]
     [InlineData("broadcast")]
-    public void It_works_through_all_nodes(string check)
+    public void Laravel_works_on_every_node(string check)
     {
         foreach (string client in new[] { "phpredis", "predis" })
         {
@@ -33,14 +33,14 @@ public sealed class LaravelTests(SharedCluster shared)
     }
 
     [SystemFact]
-    public async Task Jobs_and_counts_go_on_when_a_node_is_killed()
+    public async Task Jobs_and_counters_keep_working_when_a_node_is_killed()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         using var application = new ScriptClient(["php", "php/laravel.php", "phpredis", "killed"], cluster.Nodes.Select(static node => $"{node.Port}"));
 
-        int port = int.Parse(await application.AskAsync("the port").WaitAsync(Wait.Patience), CultureInfo.InvariantCulture);
+        int port = int.Parse(await application.AskAsync("the port").WaitAsync(Wait.Timeout), CultureInfo.InvariantCulture);
         cluster.Nodes.Single(node => node.Port == port).Kill();
 
-        (await application.AskAsync("the end").WaitAsync(Wait.Patience)).ShouldBe("ok");
+        (await application.AskAsync("the end").WaitAsync(Wait.Timeout)).ShouldBe("ok");
     }
 }

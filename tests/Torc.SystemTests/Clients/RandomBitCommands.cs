@@ -24,20 +24,20 @@ internal sealed class RandomBitCommands(int seed)
         6 => ["BITPOS", Key(), Pick("0", "1"), Number(-40, 40), Number(-40, 40), .. Unit()],
         7 => ["BITOP", Pick("AND", "OR", "XOR"), Key(), .. Many(() => [Key()])],
         8 => ["BITOP", "NOT", Key(), Key()],
-        _ => ["BITFIELD", Key(), .. Many(Step)],
+        _ => ["BITFIELD", Key(), .. Many(BitfieldOperation)],
     };
 
-    private string[] Step() => _random.Next(6) switch
+    private string[] BitfieldOperation() => _random.Next(6) switch
     {
         0 => ["OVERFLOW", Pick("WRAP", "SAT", "FAIL")],
-        1 or 2 => ["SET", Type(), Place(), Number(-300, 300)],
-        3 => ["INCRBY", Type(), Place(), Pick(Number(-300, 300), "9223372036854775807", "-4294967296")],
-        _ => ["GET", Type(), Place()],
+        1 or 2 => ["SET", Type(), Offset(), Number(-300, 300)],
+        3 => ["INCRBY", Type(), Offset(), Pick(Number(-300, 300), "9223372036854775807", "-4294967296")],
+        _ => ["GET", Type(), Offset()],
     };
 
     private string Type() => Pick("i", "u") + Pick("1", "2", "5", "8", "13", "32", "63");
 
-    private string Place() => Pick("", "#") + Number(0, 30);
+    private string Offset() => Pick("", "#") + Number(0, 30);
 
     private string[] Unit() => Pick<string[]>([], ["BYTE"], ["BIT"]);
 

@@ -24,15 +24,15 @@ internal sealed class RandomGeoCommands(int seed)
             .. Enumerable.Range(0, 1 + _random.Next(8)).SelectMany(_ => (string[])[.. Point(), Name()])],
         3 => [Pick("GEOPOS", "GEOHASH"), Key(), Name(), Name()],
         4 => ["GEODIST", Key(), Name(), Name(), .. Maybe(Unit())],
-        5 => ["GEORADIUS", Key(), .. Point(), Size(), Unit(), .. Limits(), .. Parts()],
+        5 => ["GEORADIUS", Key(), .. Point(), Size(), Unit(), .. Limits(), .. WithOptions()],
         6 => ["GEORADIUS", Key(), .. Point(), Size(), Unit(), .. Limits(), .. _random.Next(2) == 0 ? ["STORE", Key()] : (string[])["STOREDIST", Distances]],
-        7 => ["GEORADIUSBYMEMBER_RO", Key(), Name(), Size(), Unit(), .. Limits(), .. Parts()],
+        7 => ["GEORADIUSBYMEMBER_RO", Key(), Name(), Size(), Unit(), .. Limits(), .. WithOptions()],
         8 => _random.Next(3) > 0
             ? ["GEOSEARCHSTORE", Key(), Key(), .. Area(), .. Limits()]
             : ["GEOSEARCHSTORE", Distances, Key(), .. Area(), .. Limits(), "STOREDIST"],
         9 => ["ZRANGE", Pick(Key(), Key(), Distances), "0", "-1"],
         10 => _random.Next(10) == 0 ? ["DEL", Key()] : ["ZCARD", Key()],
-        _ => ["GEOSEARCH", Key(), .. Area(), .. Limits(), .. Parts()],
+        _ => ["GEOSEARCH", Key(), .. Area(), .. Limits(), .. WithOptions()],
     };
 
     private string[] Area() =>
@@ -45,7 +45,7 @@ internal sealed class RandomGeoCommands(int seed)
         [.. Maybe(["COUNT", _random.Next(1, 9).ToString(CultureInfo.InvariantCulture), .. Maybe("ANY")]),
         .. Maybe(Pick("ASC", "DESC"))];
 
-    private string[] Parts() => [.. Maybe("WITHDIST"), .. Maybe("WITHCOORD"), .. Maybe("WITHHASH")];
+    private string[] WithOptions() => [.. Maybe("WITHDIST"), .. Maybe("WITHCOORD"), .. Maybe("WITHHASH")];
 
     private string[] Point() => _random.Next(3) switch
     {

@@ -13,7 +13,7 @@ internal sealed class RandomPipeline(int seed)
     private int _generation;
 
     /// <summary>Switches to new keys. Call this when a command on the current keys had an unknown outcome.</summary>
-    internal void LeaveKeys() => _generation++;
+    internal void SwitchKeys() => _generation++;
 
     internal string[][] Next() => [.. Enumerable.Range(0, _random.Next(1, CommandsMax)).Select(_ => NextCommand())];
 

@@ -27,7 +27,7 @@ internal sealed class RandomStreamCommands(int seed)
             3 => Removal(Key()),
             4 => Range(Key()),
             5 => Group(Key()),
-            6 or 7 => Reading(),
+            6 or 7 => ReadGroup(),
             8 => Pending(Key()),
             _ => Any(Key()),
         };
@@ -59,15 +59,15 @@ internal sealed class RandomStreamCommands(int seed)
 
     private string[] Range(string key) => _random.Next(4) switch
     {
-        0 => ["XRANGE", key, End("-"), End("+"), .. Maybe("COUNT", Number(5))],
-        1 => ["XREVRANGE", key, End("+"), End("-"), .. Maybe("COUNT", Number(5))],
+        0 => ["XRANGE", key, RangeBound("-"), RangeBound("+"), .. Maybe("COUNT", Number(5))],
+        1 => ["XREVRANGE", key, RangeBound("+"), RangeBound("-"), .. Maybe("COUNT", Number(5))],
         2 => ["XLEN", key],
         _ => ["XREAD", .. Maybe("COUNT", Number(5)), "STREAMS", key, Key(), Id(), Pick("$", "0", Id())],
     };
 
     private string[] Group(string key)
     {
-        string group = Name();
+        string group = GroupName();
         switch (_random.Next(6))
         {
             case 0:
@@ -87,22 +87,22 @@ internal sealed class RandomStreamCommands(int seed)
         }
     }
 
-    private string[] Reading()
+    private string[] ReadGroup()
     {
-        string[] before = ["XREADGROUP", "GROUP", Name(), Pick(Consumers), .. Maybe("COUNT", Number(5)), .. Maybe("NOACK"), "STREAMS"];
+        string[] before = ["XREADGROUP", "GROUP", GroupName(), Pick(Consumers), .. Maybe("COUNT", Number(5)), .. Maybe("NOACK"), "STREAMS"];
         return _random.Next(4) == 0 ? [.. before, Key(), Key(), ">", Pick(">", "0", Id())] : [.. before, Key(), Pick(">", ">", "0", Id())];
     }
 
     private string[] Pending(string key) => _random.Next(8) switch
     {
-        < 2 => ["XACK", key, Name(), .. Many(() => [Id()])],
-        2 => ["XPENDING", key, Name()],
-        3 => ["XPENDING", key, Name(), .. Maybe("IDLE", LongMs), End("-"), End("+"), Number(9), .. Maybe(Pick(Consumers))],
-        4 => ["XCLAIM", key, Name(), Pick(Consumers), Pick("0", LongMs), .. Many(() => [Id()]),
+        < 2 => ["XACK", key, GroupName(), .. Many(() => [Id()])],
+        2 => ["XPENDING", key, GroupName()],
+        3 => ["XPENDING", key, GroupName(), .. Maybe("IDLE", LongMs), RangeBound("-"), RangeBound("+"), Number(9), .. Maybe(Pick(Consumers))],
+        4 => ["XCLAIM", key, GroupName(), Pick(Consumers), Pick("0", LongMs), .. Many(() => [Id()]),
             .. Maybe("FORCE"), .. Maybe("JUSTID"), .. Maybe("RETRYCOUNT", Number(9)),
             .. Maybe("IDLE", LongMs + "0")],
-        5 => ["XCLAIM", key, Name(), Pick(Consumers), "0", Id(), "LASTID", Id()],
-        _ => ["XAUTOCLAIM", key, Name(), Pick(Consumers), Pick("0", LongMs), Pick("-", Id()), .. Maybe("COUNT", Number(4)), .. Maybe("JUSTID")],
+        5 => ["XCLAIM", key, GroupName(), Pick(Consumers), "0", Id(), "LASTID", Id()],
+        _ => ["XAUTOCLAIM", key, GroupName(), Pick(Consumers), Pick("0", LongMs), Pick("-", Id()), .. Maybe("COUNT", Number(4)), .. Maybe("JUSTID")],
     };
 
     private string[] Any(string key) => _random.Next(8) switch
@@ -124,12 +124,12 @@ internal sealed class RandomStreamCommands(int seed)
 
     private string Key() => $"x{1 + _random.Next(3)}";
 
-    private string Name() => Pick("g", "h");
+    private string GroupName() => Pick("g", "h");
 
     private string Number(int below) => _random.Next(below).ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Returns an ID at or near a recently added entry.</summary>
     private string Id() => $"{Math.Max(_ms - _random.Next(12), 0)}-{_random.Next(5)}";
 
-    private string End(string ofAll) => _random.Next(3) switch { 0 => ofAll, 1 => "(" + Id(), _ => Id() };
+    private string RangeBound(string unbounded) => _random.Next(3) switch { 0 => unbounded, 1 => "(" + Id(), _ => Id() };
 }

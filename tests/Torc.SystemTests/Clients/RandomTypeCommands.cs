@@ -10,7 +10,7 @@ internal sealed class RandomTypeCommands(int seed)
 {
     private static readonly string[] Names = ["a", "b", "c", "d", "e", "f", "g", "", "1", "2", "3", "10", "-1", new('x', 70)];
     private static readonly string[] Scores = ["1", "2", "2.5", "-3", "inf", "-inf", "+inf", "1e3", "0", "3.25"];
-    private static readonly string[] NamesAsBounds = ["-", "+", "[a", "(a", "[c", "(c", "[e", "(1", "[", "[zz"];
+    private static readonly string[] LexBounds = ["-", "+", "[a", "(a", "[c", "(c", "[e", "(1", "[", "[zz"];
     private static readonly string[] All = ["h1", "h2", "s1", "s2", "s3", "z1", "z2", "z3", "l1", "l2", "l3", "str"];
 
     private readonly Random _random = new(seed);
@@ -87,8 +87,8 @@ internal sealed class RandomTypeCommands(int seed)
         10 => ["ZDIFF", "2", key, Key('z'), .. Maybe("WITHSCORES")],
         // Lexicographic ranges are defined only if all scores are equal.
         11 => ["ZADD", "x", .. Many(() => ["1", Name()])],
-        12 => [Pick("ZRANGEBYLEX", "ZREVRANGEBYLEX"), "x", Pick(NamesAsBounds), Pick(NamesAsBounds), .. Maybe("LIMIT", Index(), Index())],
-        _ => [Pick("ZLEXCOUNT", "ZREMRANGEBYLEX"), "x", Pick(NamesAsBounds), Pick(NamesAsBounds)],
+        12 => [Pick("ZRANGEBYLEX", "ZREVRANGEBYLEX"), "x", Pick(LexBounds), Pick(LexBounds), .. Maybe("LIMIT", Index(), Index())],
+        _ => [Pick("ZLEXCOUNT", "ZREMRANGEBYLEX"), "x", Pick(LexBounds), Pick(LexBounds)],
     };
 
     private string[] List(string key) => _random.Next(14) switch

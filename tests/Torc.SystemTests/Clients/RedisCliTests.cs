@@ -63,7 +63,7 @@ public sealed class RedisCliTests(SharedCluster shared)
     [SystemTheory]
     [InlineData("2")]
     [InlineData("3")]
-    public void Command_docs_are_there_for_help_in_both_protocols(string protocol)
+    public void Command_docs_are_available_in_both_protocols(string protocol)
     {
         string docs = Cli(0, $"-{protocol}", "command", "docs", "set", "getrange");
 

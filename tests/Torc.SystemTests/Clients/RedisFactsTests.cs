@@ -17,20 +17,20 @@ public sealed class RedisFactsTests(SharedCluster shared)
     private const int Flags = 2, Tips = 7, KeySpecifications = 8, Subcommands = 9;
 
     /// <summary>Commands whose descriptions changed between Redis 7.0 and 7.2. Torc follows 7.2.</summary>
-    private static readonly string[] ChangedSince =
+    private static readonly string[] ChangedInRedis72 =
         ["cluster|shards", "cluster|slots", "command|getkeys", "command|getkeysandflags", "msetnx", "randomkey", "scan", "zrank", "zrevrank"];
 
     /// <summary>
     /// Redis asks clients to send these commands to every shard. In Torc they apply to the whole cluster, so a second
     /// node would reply that the library already exists.
     /// </summary>
-    private static readonly string[] ToldOnce = ["function|load", "function|delete", "function|flush", "function|restore"];
+    private static readonly string[] ClusterWide = ["function|load", "function|delete", "function|flush", "function|restore"];
 
     /// <summary>
     /// Commands whose destination key follows a keyword (STORE). Torc's key specifications cannot describe such a key
     /// in addition to other keys, so COMMAND GETKEYS omits it.
     /// </summary>
-    private static readonly string[] StoresBehindWord = ["georadius", "georadiusbymember"];
+    private static readonly string[] WithStoreKeyword = ["georadius", "georadiusbymember"];
 
     /// <summary>Newer versions of Redis let scripts call these commands, which then do not block.</summary>
     private static readonly string[] AllowedInScripts =
@@ -39,7 +39,7 @@ public sealed class RedisFactsTests(SharedCluster shared)
     private const string ToEachShard = "[request_policy:all_shards,response_policy:all_succeeded]";
 
     /// <summary>Commands that cover the various reply types, on both existing and missing keys.</summary>
-    private static readonly string[] Typed =
+    private static readonly string[] ReplyTypeSamples =
     [
         "PING", "ECHO a", "SET a 1", "SET a 2 GET", "SET none 2 XX", "GET a", "GET none", "MGET a none",
         "INCRBYFLOAT a 1.5", "APPEND a x", "SET b ax", "LCS a b", "LCS a b LEN", "LCS a b IDX",
@@ -56,10 +56,10 @@ public sealed class RedisFactsTests(SharedCluster shared)
     public void Commands_are_described_as_redis_does()
     {
         using var redis = new RedisServer();
-        using RespClient right = redis.Connect(), own = shared.Cluster[0].Connect();
-        Dictionary<string, string> expected = Descriptions(right), described = Descriptions(own);
+        using RespClient reference = redis.Connect(), torc = shared.Cluster[0].Connect();
+        Dictionary<string, string> expected = Descriptions(reference), described = Descriptions(torc);
 
-        foreach (string name in ToldOnce)
+        foreach (string name in ClusterWide)
             expected[name] = expected[name].Replace(ToEachShard, "[]", StringComparison.Ordinal);
         foreach (string name in AllowedInScripts)
             expected[name] = Regex.Replace(expected[name], ",?noscript", "");
@@ -67,7 +67,7 @@ public sealed class RedisFactsTests(SharedCluster shared)
         expected["swapdb"] = expected["swapdb"].Replace("[fast,write]", "[fast,noscript,write]", StringComparison.Ordinal);
         // A transaction cannot wait for another server.
         expected["migrate"] = expected["migrate"].Replace("movablekeys,", "movablekeys,no_multi,noscript,");
-        string[] both = [.. described.Keys.Where(expected.ContainsKey).Except(ChangedSince).Except(StoresBehindWord)];
+        string[] both = [.. described.Keys.Where(expected.ContainsKey).Except(ChangedInRedis72).Except(WithStoreKeyword)];
 
         both.Length.ShouldBeGreaterThan(100);
         both.Where(name => described[name] != expected[name]).Select(name => $"{name}: {described[name]}; redis: {expected[name]}").ShouldBeEmpty();
@@ -77,15 +77,15 @@ public sealed class RedisFactsTests(SharedCluster shared)
     public void Replies_have_the_types_of_redis()
     {
         using var redis = new RedisServer();
-        using RespClient right = redis.Connect(), own = shared.Cluster[0].Connect();
-        right.Call("HELLO", "3");
-        own.Call("HELLO", "3");
+        using RespClient reference = redis.Connect(), torc = shared.Cluster[0].Connect();
+        reference.Call("HELLO", "3");
+        torc.Call("HELLO", "3");
         var different = new List<string>();
-        foreach (string command in Typed)
+        foreach (string command in ReplyTypeSamples)
         {
-            string expected = ShapeOf(right.Call(command.Split(' '))), came = ShapeOf(own.Call(command.Split(' ')));
-            if (came != expected)
-                different.Add($"{command}: {came}; redis: {expected}");
+            string expected = ShapeOf(reference.Call(command.Split(' '))), actual = ShapeOf(torc.Call(command.Split(' ')));
+            if (actual != expected)
+                different.Add($"{command}: {actual}; redis: {expected}");
         }
         different.ShouldBeEmpty();
     }
@@ -102,17 +102,17 @@ public sealed class RedisFactsTests(SharedCluster shared)
             "INCR", "NONE", "CLIENT NONE", "SET a word", "INCR a", "HELLO 9", "DEL a",
         ];
         using var redis = new RedisServer();
-        using RespClient right = redis.Connect();
+        using RespClient reference = redis.Connect();
         RespClient[] nodes = [.. shared.Cluster.Nodes.Select(static node => node.Connect())];
-        foreach (RespClient client in nodes.Append(right))
+        foreach (RespClient client in nodes.Append(reference))
             client.Text("CONFIG", "RESETSTAT").ShouldBe("OK");
         foreach (string command in commands)
         {
-            right.Call(command.Split(' '));
+            reference.Call(command.Split(' '));
             nodes[0].Call(command.Split(' '));
         }
         foreach (string name in new[] { "keyspace_hits", "keyspace_misses", "total_error_replies", "errorstat_ERR", "errorstat_NOPROTO" })
-            nodes.Sum(node => Count(node, name)).ShouldBe(Count(right, name), name);
+            nodes.Sum(node => Count(node, name)).ShouldBe(Count(reference, name), name);
         Array.ForEach(nodes, static node => node.Dispose());
     }
 
@@ -128,7 +128,7 @@ public sealed class RedisFactsTests(SharedCluster shared)
         foreach (RespValue command in client.Call("COMMAND").Items)
         {
             foreach (RespValue one in command.Items[Subcommands].Items.Prepend(command))
-                found[one.Items[0].Text] = string.Join(' ', one.Items.Skip(1).Take(Subcommands - 1).Select((item, place) => Canonical(item, place + 1)));
+                found[one.Items[0].Text] = string.Join(' ', one.Items.Skip(1).Take(Subcommands - 1).Select((item, index) => Canonical(item, index + 1)));
         }
         return found;
     }
@@ -136,15 +136,15 @@ public sealed class RedisFactsTests(SharedCluster shared)
     /// <summary>
     /// Formats a field of a COMMAND reply for comparison: sorts unordered lists and omits free-text notes.
     /// </summary>
-    private static string Canonical(RespValue value, int place)
+    private static string Canonical(RespValue value, int index)
     {
         if (value.Items.Count == 0 && value.Kind != RespKind.Array)
             return RespClient.TextOf(value) ?? "nil";
-        IEnumerable<string> items = place == KeySpecifications
+        IEnumerable<string> items = index == KeySpecifications
             ? value.Items.Select(static specification => $"{Canonical(specification["flags"]!, Flags)} " +
                 $"{Text(specification["begin_search"]!)} {Text(specification["find_keys"]!)}")
             : value.Items.Select(static item => RespClient.TextOf(item)!);
-        return $"[{string.Join(',', place is >= Flags and <= Tips + 1 ? items.Order(StringComparer.Ordinal) : items)}]";
+        return $"[{string.Join(',', index is >= Flags and <= Tips + 1 ? items.Order(StringComparer.Ordinal) : items)}]";
     }
 
     private static string Text(RespValue value) => value.Items.Count == 0 ? RespClient.TextOf(value)! : $"({string.Join(' ', value.Items.Select(Text))})";
@@ -156,7 +156,7 @@ public sealed class RedisFactsTests(SharedCluster shared)
     private static string ShapeOf(RespValue value) => value.Kind switch
     {
         RespKind.Array or RespKind.Set when value.Items.Count > 0 => $"{value.Kind}({ShapeOf(value.Items[0])})",
-        RespKind.Map => $"Map({string.Join(' ', value.Items.Where(static (_, place) => place % 2 == 1)
+        RespKind.Map => $"Map({string.Join(' ', value.Items.Where(static (_, index) => index % 2 == 1)
             .Select(ShapeOf).Distinct().Order(StringComparer.Ordinal))})",
         _ => value.Kind.ToString(),
     };

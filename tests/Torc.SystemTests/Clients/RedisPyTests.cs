@@ -16,7 +16,7 @@ public sealed class RedisPyTests(SharedCluster shared)
     [InlineData("monitoring")]
     [InlineData("subscribers")]
     [InlineData("streams")]
-    public void Checks_hold_through_every_node(string check)
+    public void Checks_pass_on_every_node(string check)
     {
         string script = Path.Combine(Tool.Scripts, "python", "checks.py");
 

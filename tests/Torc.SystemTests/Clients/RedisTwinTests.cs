@@ -14,54 +14,54 @@ namespace Torc.SystemTests.Clients;
 public sealed class RedisTwinTests(ITestOutputHelper output)
 {
     private const int PausesMsMax = 1_500;
-    private const int Pausing = 2;
+    private const int PausedNode = 2;
 
-    private static readonly TimeSpan Comparing = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan TestDuration = TimeSpan.FromSeconds(8);
 
     [SystemTheory]
     [InlineData("os", 3)]
     [InlineData("always", 1)]
-    public void Pipelines_are_answered_as_by_redis(string durability, int shards)
+    public void Pipeline_replies_match_Redis(string durability, int shards)
     {
         int seed = Random.Shared.Next();
         var pipelines = new RandomPipeline(seed);
         using var redis = new RedisServer();
-        using RespClient right = redis.Connect();
+        using RespClient reference = redis.Connect();
         using TorcCluster cluster = TorcCluster.Prepare(3, $"--durability={durability}", $"--shards={shards}");
         foreach (TorcNode node in cluster.Nodes)
             node.Start();
-        using RespClient one = FirstAnswer(cluster[0]), other = FirstAnswer(cluster[1]);
+        using RespClient one = ConnectWhenWritable(cluster[0]), other = ConnectWhenWritable(cluster[1]);
 
-        (int same, int unclear) = (0, 0);
+        (int same, int indeterminate) = (0, 0);
         using var ended = new ManualResetEventSlim();
-        Task pauses = Task.Run(() => PauseUntil(ended, cluster[Pausing], new Random(seed)));
+        Task pauses = Task.Run(() => PauseUntil(ended, cluster[PausedNode], new Random(seed)));
         var elapsed = Stopwatch.StartNew();
-        while (elapsed.Elapsed < Comparing)
+        while (elapsed.Elapsed < TestDuration)
         {
             string[][] commands = pipelines.Next();
-            string[] answers = Run((same + unclear) % 2 == 0 ? one : other, commands), expected = Run(right, commands);
-            if (answers.Any(IsUnclear))
+            string[] answers = Run((same + indeterminate) % 2 == 0 ? one : other, commands), expected = Run(reference, commands);
+            if (answers.Any(IsIndeterminate))
             {
-                unclear++;
-                pipelines.LeaveKeys();
+                indeterminate++;
+                pipelines.SwitchKeys();
                 continue;
             }
             int different = Enumerable.Range(0, commands.Length).FirstOrDefault(at => answers[at] != expected[at], -1);
             if (different >= 0)
-                throw new ShouldAssertException(Told(seed, commands, answers, expected, different));
+                throw new ShouldAssertException(DescribeMismatch(seed, commands, answers, expected, different));
             same++;
         }
         ended.Set();
         pauses.GetAwaiter().GetResult();
 
-        output.WriteLine($"seed {seed}: {same} pipelines with the same replies, {unclear} with a TIMEOUT or the like");
-        same.ShouldBeGreaterThan(5 * unclear);
+        output.WriteLine($"seed {seed}: {same} pipelines with the same replies, {indeterminate} with a TIMEOUT or the like");
+        same.ShouldBeGreaterThan(5 * indeterminate);
     }
 
     /// <summary>
     /// Connects as soon as the node accepts a write. Like a real client, this does not wait for <c>/readyz</c>.
     /// </summary>
-    private static RespClient FirstAnswer(TorcNode node)
+    private static RespClient ConnectWhenWritable(TorcNode node)
     {
         RespClient? client = null;
         Wait.Until($"node {node.Id} to take writes", () =>
@@ -104,10 +104,10 @@ public sealed class RedisTwinTests(ITestOutputHelper output)
         _ => $"{reply.Kind} {RespClient.TextOf(reply)}",
     };
 
-    private static bool IsUnclear(string answer) => answer is "-TIMEOUT" or "-UNAVAILABLE" or "-BUSY";
+    private static bool IsIndeterminate(string answer) => answer is "-TIMEOUT" or "-UNAVAILABLE" or "-BUSY";
 
     /// <summary>Describes a mismatch, along with the preceding commands on the same keys.</summary>
-    private static string Told(int seed, string[][] commands, string[] answers, string[] expected, int different)
+    private static string DescribeMismatch(int seed, string[][] commands, string[] answers, string[] expected, int different)
     {
         IEnumerable<string> before = Enumerable.Range(0, different + 1)
             .Where(at => commands[at].Intersect(commands[different][1..]).Any())

@@ -49,8 +49,8 @@ public sealed class SentinelClientTests
         async Task WriteWithEachClient()
         {
             string member = $"{++writes}";
-            (await ioredis.AskAsync(member).WaitAsync(Wait.Patience)).ShouldBe($"{writes} {master.Port}");
-            (await redisPy.AskAsync(member).WaitAsync(Wait.Patience)).ShouldBe($"{writes} {master.Port}");
+            (await ioredis.AskAsync(member).WaitAsync(Wait.Timeout)).ShouldBe($"{writes} {master.Port}");
+            (await redisPy.AskAsync(member).WaitAsync(Wait.Timeout)).ShouldBe($"{writes} {master.Port}");
             IDatabase database = stackExchange.GetDatabase();
             Wait.Until("StackExchange.Redis to reconnect", () => database.IsConnected("dotnet"));
             database.SetAdd("dotnet", member);
@@ -64,7 +64,7 @@ public sealed class SentinelClientTests
 
     /// <summary>Lettuce tries the next Sentinel only if its handshake fails, not after a null reply.</summary>
     [SystemFact]
-    public void A_node_that_names_no_master_closes_new_connections()
+    public void A_node_that_knows_no_master_closes_new_Sentinel_connections()
     {
         int[] ports = [.. Enumerable.Range(FreePorts.Take(3), 3)];
         using var cluster = TorcCluster.Start(3, id => [$"--sentinel-port={ports[id]}"], $"--requirepass={Password}");

@@ -57,10 +57,10 @@ public sealed class StackExchangeRedisTests(SharedCluster shared)
 
         one.StreamCreateConsumerGroup(key, "workers", StreamPosition.Beginning).ShouldBeTrue();
         RedisValue[] ids = [.. Enumerable.Range(0, entries).Select(number => databases[number % databases.Length].StreamAdd(key, "number", number))];
-        StreamEntry[][] given = [.. databases.Select((database, consumer) =>
+        StreamEntry[][] delivered = [.. databases.Select((database, consumer) =>
             database.StreamReadGroup(key, "workers", $"c{consumer}", StreamPosition.NewMessages, count: 3))];
-        given.SelectMany(static entry => entry).Select(static entry => entry.Id).ShouldBe(ids[..9]);
-        one.StreamAcknowledge(key, "workers", [.. given[0].Select(static entry => entry.Id)]).ShouldBe(3);
+        delivered.SelectMany(static entry => entry).Select(static entry => entry.Id).ShouldBe(ids[..9]);
+        one.StreamAcknowledge(key, "workers", [.. delivered[0].Select(static entry => entry.Id)]).ShouldBe(3);
 
         StreamPendingInfo pending = one.StreamPending(key, "workers");
         (pending.PendingMessageCount, pending.LowestPendingMessageId, pending.Consumers.Length).ShouldBe((6, ids[3], 2));

@@ -14,22 +14,22 @@ public sealed class SubscriberTests
     private const int Messages = 2_000;
 
     [SystemFact]
-    public void Subscribers_hear_other_nodes_in_order_and_the_others_go_on_when_one_dies()
+    public void Messages_from_other_nodes_arrive_in_order_before_and_after_a_node_is_killed()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         using ConnectionMultiplexer first = Connect(cluster[0]), second = Connect(cluster[1]), third = Connect(cluster[2]);
-        ConcurrentQueue<int> heardHere = Listen(first, RedisChannel.Literal("news")), heardThere = Listen(second, RedisChannel.Pattern("n*"));
+        ConcurrentQueue<int> receivedAtFirst = Listen(first, RedisChannel.Literal("news")), receivedAtSecond = Listen(second, RedisChannel.Pattern("n*"));
         ISubscriber publisher = third.GetSubscriber();
 
         Publish(publisher, from: 0);
-        Wait.Until("all messages at both nodes", () => heardHere.Count >= Messages && heardThere.Count >= Messages);
-        heardHere.ShouldBe(Enumerable.Range(0, Messages));
-        heardThere.ShouldBe(Enumerable.Range(0, Messages));
+        Wait.Until("all messages at both nodes", () => receivedAtFirst.Count >= Messages && receivedAtSecond.Count >= Messages);
+        receivedAtFirst.ShouldBe(Enumerable.Range(0, Messages));
+        receivedAtSecond.ShouldBe(Enumerable.Range(0, Messages));
 
         cluster[1].Kill();
         Publish(publisher, from: Messages);
-        Wait.Until("all messages at the node that is left", () => heardHere.Count >= 2 * Messages);
-        heardHere.ShouldBe(Enumerable.Range(0, 2 * Messages));
+        Wait.Until("all messages at the node that is left", () => receivedAtFirst.Count >= 2 * Messages);
+        receivedAtFirst.ShouldBe(Enumerable.Range(0, 2 * Messages));
 
         cluster[1].Start();
         cluster[1].WaitUntilReady();
@@ -40,7 +40,7 @@ public sealed class SubscriberTests
     }
 
     [SystemFact]
-    public void A_subscriber_that_does_not_read_is_ended_and_holds_nobody_up()
+    public void A_slow_subscriber_is_disconnected_and_does_not_block_others()
     {
         const int large = 100_000, messages = 1_000;
         using TorcCluster cluster = TorcCluster.Start(2, "--client-output-buffer-limit=pubsub 8mb 2mb 60", "--log-level=debug");
@@ -84,9 +84,9 @@ public sealed class SubscriberTests
 
     private static ConcurrentQueue<int> Listen(ConnectionMultiplexer connection, RedisChannel channel)
     {
-        var heard = new ConcurrentQueue<int>();
-        connection.GetSubscriber().Subscribe(channel).OnMessage(message => heard.Enqueue((int)message.Message));
-        return heard;
+        var received = new ConcurrentQueue<int>();
+        connection.GetSubscriber().Subscribe(channel).OnMessage(message => received.Enqueue((int)message.Message));
+        return received;
     }
 
     private static ConnectionMultiplexer Connect(TorcNode node)

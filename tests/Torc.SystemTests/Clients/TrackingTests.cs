@@ -11,39 +11,39 @@ namespace Torc.SystemTests.Clients;
 public sealed class TrackingTests
 {
     [SystemFact]
-    public async Task The_cache_of_a_library_is_right_while_others_write_and_a_node_dies()
+    public async Task A_client_side_cache_stays_correct_during_writes_and_a_node_failure()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         using var reader = new ScriptClient(["node", "node/cached_reader.js"], cluster.Nodes.Select(static node => $"{node.Port}"));
 
-        int port = int.Parse(await reader.AskAsync("the port").WaitAsync(Wait.Patience), CultureInfo.InvariantCulture);
+        int port = int.Parse(await reader.AskAsync("the port").WaitAsync(Wait.Timeout), CultureInfo.InvariantCulture);
         cluster.Nodes.Single(node => node.Port == port).Kill();
 
-        (await reader.AskAsync("the end").WaitAsync(Wait.Patience)).ShouldBe("ok");
+        (await reader.AskAsync("the end").WaitAsync(Wait.Timeout)).ShouldBe("ok");
     }
 
     [SystemFact]
-    public void Another_connection_can_be_told_until_it_ends()
+    public void Invalidations_are_redirected_to_another_connection_until_it_closes()
     {
         using TorcCluster cluster = TorcCluster.Start(1);
         using RespClient reader = cluster[0].Connect(), writer = cluster[0].Connect();
-        RespClient told = cluster[0].Connect();
-        string id = told.Call("CLIENT", "ID").Integer.ToString(CultureInfo.InvariantCulture);
-        told.Call("SUBSCRIBE", "__redis__:invalidate").Items.Count.ShouldBe(3);
+        RespClient redirectTarget = cluster[0].Connect();
+        string id = redirectTarget.Call("CLIENT", "ID").Integer.ToString(CultureInfo.InvariantCulture);
+        redirectTarget.Call("SUBSCRIBE", "__redis__:invalidate").Items.Count.ShouldBe(3);
         reader.Call("HELLO", "3");
         reader.Text("CLIENT", "TRACKING", "ON", "REDIRECT", id).ShouldBe("OK");
         reader.Call("CLIENT", "GETREDIR").Integer.ToString(CultureInfo.InvariantCulture).ShouldBe(id);
 
         reader.Call("GET", "k");
         writer.Call("SET", "k", "v");
-        RespValue message = told.ReadReply();
+        RespValue message = redirectTarget.ReadReply();
         (message.Kind, message.Items[0].Text, message.Items[1].Text, message.Items[2].Items.Single().Text)
             .ShouldBe((RespKind.Array, "message", "__redis__:invalidate", "k"));
         writer.Call("FLUSHALL");
-        told.ReadReply().Items[2].Kind.ShouldBe(RespKind.Null);
+        redirectTarget.ReadReply().Items[2].Kind.ShouldBe(RespKind.Null);
 
         reader.Call("GET", "k");
-        told.Dispose();
+        redirectTarget.Dispose();
         Wait.UntilHolds(() => writer.Text("CLIENT", "LIST")!.ShouldNotContain($"id={id} "));
         writer.Call("SET", "k", "w");
         reader.ReadReply().Items[0].Text.ShouldBe("tracking-redir-broken");

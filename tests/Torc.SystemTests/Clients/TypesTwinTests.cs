@@ -10,16 +10,16 @@ namespace Torc.SystemTests.Clients;
 [Collection(SharedClusterTests.Name)]
 public sealed class TypesTwinTests(SharedCluster shared)
 {
-    private const int Commands = 50_000, InPipeline = 25, Shown = 10;
+    private const int Commands = 50_000, PipelineDepth = 25, MismatchesMax = 10;
 
     /// <summary>The index of the idle time in an XPENDING entry.</summary>
-    private const int IdleAt = 2;
+    private const int IdleIndex = 2;
 
     /// <summary>
     /// Fields that describe Redis's internal stream layout. They are ignored, because Redis also counts blocks whose
     /// entries are all deleted.
     /// </summary>
-    private static readonly string?[] OfTree = ["radix-tree-keys", "radix-tree-nodes"];
+    private static readonly string?[] RadixTreeFields = ["radix-tree-keys", "radix-tree-nodes"];
 
     /// <summary>Redis 7.0 miscounts these after a deletion. Torc counts as Redis 8 does.</summary>
     private static readonly string?[] GroupCounters = ["entries-read", "lag"];
@@ -31,7 +31,7 @@ public sealed class TypesTwinTests(SharedCluster shared)
     [SystemTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public void Random_commands_are_answered_as_by_redis(int protocol)
+    public void Random_collection_commands_match_Redis(int protocol)
     {
         int seed = Random.Shared.Next();
         Compare(protocol, seed, new RandomTypeCommands(seed).Next);
@@ -40,7 +40,7 @@ public sealed class TypesTwinTests(SharedCluster shared)
     [SystemTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public void Random_commands_on_streams_are_answered_as_by_redis(int protocol)
+    public void Random_stream_commands_match_Redis(int protocol)
     {
         int seed = Random.Shared.Next();
         Compare(protocol, seed, new RandomStreamCommands(seed).Next);
@@ -49,7 +49,7 @@ public sealed class TypesTwinTests(SharedCluster shared)
     [SystemTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public void Random_commands_on_bits_are_answered_as_by_redis(int protocol)
+    public void Random_bitmap_commands_match_Redis(int protocol)
     {
         int seed = Random.Shared.Next();
         Compare(protocol, seed, new RandomBitCommands(seed).Next);
@@ -58,7 +58,7 @@ public sealed class TypesTwinTests(SharedCluster shared)
     [SystemTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public void Random_commands_on_hyperloglogs_are_answered_as_by_redis(int protocol)
+    public void Random_HyperLogLog_commands_match_Redis(int protocol)
     {
         int seed = Random.Shared.Next();
         Compare(protocol, seed, new RandomHyperLogLogCommands(seed).Next);
@@ -67,7 +67,7 @@ public sealed class TypesTwinTests(SharedCluster shared)
     [SystemTheory]
     [InlineData(2)]
     [InlineData(3)]
-    public void Random_commands_on_places_are_answered_as_by_redis(int protocol)
+    public void Random_geo_commands_match_Redis(int protocol)
     {
         int seed = Random.Shared.Next();
         Compare(protocol, seed, new RandomGeoCommands(seed).Next);
@@ -91,24 +91,24 @@ public sealed class TypesTwinTests(SharedCluster shared)
     private void Compare(int protocol, int seed, Func<string[]> next, RedisBuild build = RedisBuild.Debian)
     {
         using var redis = new RedisServer(build);
-        using RespClient right = redis.Connect();
+        using RespClient reference = redis.Connect();
         RespClient[] nodes = [.. shared.Cluster.Nodes.Select(static node => node.Connect())];
-        foreach (RespClient client in nodes.Append(right))
+        foreach (RespClient client in nodes.Append(reference))
             client.Call("HELLO", $"{protocol}").IsError.ShouldBeFalse();
         nodes[0].Text("FLUSHALL").ShouldBe("OK");
 
         var different = new List<string>();
-        for (int sent = 0; sent < Commands / 2 && different.Count < Shown; sent += InPipeline)
+        for (int sent = 0; sent < Commands / 2 && different.Count < MismatchesMax; sent += PipelineDepth)
         {
-            string[][] pipeline = [.. Enumerable.Range(0, InPipeline).Select(_ => next())];
-            string[] expected = Run(right, pipeline, build);
-            string[] came = Run(nodes[sent / InPipeline % nodes.Length], pipeline, build);
-            int first = Enumerable.Range(0, InPipeline).FirstOrDefault(at => came[at] != expected[at], -1);
+            string[][] pipeline = [.. Enumerable.Range(0, PipelineDepth).Select(_ => next())];
+            string[] expected = Run(reference, pipeline, build);
+            string[] actual = Run(nodes[sent / PipelineDepth % nodes.Length], pipeline, build);
+            int first = Enumerable.Range(0, PipelineDepth).FirstOrDefault(at => actual[at] != expected[at], -1);
             if (first < 0)
                 continue;
-            different.Add($"{string.Join(' ', pipeline[first])}: {came[first]}; redis: {expected[first]}");
+            different.Add($"{string.Join(' ', pipeline[first])}: {actual[first]}; redis: {expected[first]}");
             nodes[0].Text("FLUSHALL").ShouldBe("OK");
-            right.Text("FLUSHALL").ShouldBe("OK");
+            reference.Text("FLUSHALL").ShouldBe("OK");
         }
         Array.ForEach(nodes, static node => node.Dispose());
         different.ShouldBeEmpty($"seed {seed}");
@@ -128,9 +128,9 @@ public sealed class TypesTwinTests(SharedCluster shared)
         if (reply.IsError)
             return "an error";
         if (command[0] == "XPENDING" && command.Length > 3)
-            return string.Join(' ', reply.Items.Select(static entry => string.Join(',', entry.Items.Where(static (_, at) => at != IdleAt).Select(Plain))));
+            return string.Join(' ', reply.Items.Select(static entry => string.Join(',', entry.Items.Where(static (_, at) => at != IdleIndex).Select(Plain))));
         if (command[0] == "XINFO" && command[1] == "STREAM")
-            return Without(reply, OfTree);
+            return Without(reply, RadixTreeFields);
         if (command[0] == "XINFO" && command[1] == "GROUPS" && build == RedisBuild.Debian)
             return string.Join(';', reply.Items.Select(static group => Without(group, GroupCounters)));
         if (reply.Items.Count == 0 || !Unordered.Contains(command[0]))

@@ -19,7 +19,7 @@ public sealed class WebSessionTests(ITestOutputHelper output)
     private const int Visitors = 12, VisitsBefore = 40, VisitsAfter = 80;
 
     [SystemFact]
-    public async Task Sessions_go_on_when_a_node_is_killed()
+    public async Task Sessions_survive_when_a_node_is_killed()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         await using WebApplication application = await Start(cluster);
@@ -30,7 +30,7 @@ public sealed class WebSessionTests(ITestOutputHelper output)
         var visited = new CountdownEvent(Visitors);
         using var killed = new ManualResetEventSlim();
         Task<int>[] visitors = [.. Enumerable.Range(0, Visitors).Select(_ => Task.Run(() => Visit(address, visited, killed)))];
-        visited.Wait(Wait.Patience).ShouldBeTrue();
+        visited.Wait(Wait.Timeout).ShouldBeTrue();
         cluster[1].Kill();
         killed.Set();
         int[] refused = await Task.WhenAll(visitors);
@@ -48,25 +48,25 @@ public sealed class WebSessionTests(ITestOutputHelper output)
     private static async Task<int> Visit(Uri address, CountdownEvent visited, ManualResetEventSlim killed)
     {
         using var client = new HttpClient(new HttpClientHandler { CookieContainer = new CookieContainer() }) { BaseAddress = address };
-        int last = 0, refused = 0, unclear = 0;
+        int last = 0, refused = 0, indeterminate = 0;
         for (int visit = 0; visit < VisitsBefore + VisitsAfter; visit++)
         {
             if (visit == VisitsBefore)
             {
                 visited.Signal();
-                killed.Wait(Wait.Patience);
+                killed.Wait(Wait.Timeout);
             }
             using HttpResponseMessage answer = await client.GetAsync("/count");
             if (answer.StatusCode == HttpStatusCode.ServiceUnavailable)
             {
                 refused++;
-                unclear++;
+                indeterminate++;
                 await Task.Delay(50);
                 continue;
             }
             int count = int.Parse(await answer.Content.ReadAsStringAsync(), CultureInfo.InvariantCulture);
-            count.ShouldBeInRange(last + 1, last + 1 + unclear);
-            (last, unclear) = (count, 0);
+            count.ShouldBeInRange(last + 1, last + 1 + indeterminate);
+            (last, indeterminate) = (count, 0);
         }
         last.ShouldBeGreaterThanOrEqualTo(VisitsBefore + VisitsAfter - refused);
         refused.ShouldBeLessThan(VisitsAfter / 2, "the application continues with the remaining nodes");

@@ -12,7 +12,7 @@ public sealed class BenchTests(SharedCluster shared)
     private string Targets => string.Join(',', shared.Cluster.Nodes.Select(static node => $"127.0.0.1:{node.Port}"));
 
     [SystemFact]
-    public void It_writes_its_keys_and_measures_a_workload_on_all_nodes()
+    public void Bench_loads_its_keys_and_measures_a_workload_on_all_nodes()
     {
         JsonElement result = Bench("--workload=f", "--load", "--keys=2000", "--requests=10000", "--pipeline=4", "--connections=12", "--threads=2");
 
@@ -30,7 +30,7 @@ public sealed class BenchTests(SharedCluster shared)
     }
 
     [SystemFact]
-    public void A_rate_is_kept_over_the_run()
+    public void Bench_respects_the_requested_rate()
     {
         JsonElement result = Bench("--workload=mixed", "--keys=500", "--rate=2000", "--requests=1000", "--connections=10");
 
@@ -40,19 +40,19 @@ public sealed class BenchTests(SharedCluster shared)
     }
 
     [SystemFact]
-    public void It_says_so_when_nothing_succeeds()
+    public void Bench_reports_an_error_when_no_operation_succeeds()
     {
         using TorcProcess refused = TorcProcess.Start("bench", $"--targets=127.0.0.1:{shared.Cluster[0].HttpPort}", "--requests=100");
         refused.WaitForExit().ShouldBe(1);
         refused.Errors.ShouldContain("no operation succeeded");
 
-        using TorcProcess nobody = TorcProcess.Start("bench", "--targets=127.0.0.1:1");
-        nobody.WaitForExit().ShouldBe(1);
-        nobody.Errors.ShouldContain("no server answers at 127.0.0.1:1");
+        using TorcProcess unreachable = TorcProcess.Start("bench", "--targets=127.0.0.1:1");
+        unreachable.WaitForExit().ShouldBe(1);
+        unreachable.Errors.ShouldContain("no server answers at 127.0.0.1:1");
 
-        using TorcProcess mistaken = TorcProcess.Start("bench", "--workload=z");
-        mistaken.WaitForExit().ShouldBe(2);
-        mistaken.Errors.ShouldContain("--workload 'z' is unknown");
+        using TorcProcess badOption = TorcProcess.Start("bench", "--workload=z");
+        badOption.WaitForExit().ShouldBe(2);
+        badOption.Errors.ShouldContain("--workload 'z' is unknown");
     }
 
     private JsonElement Bench(params string[] arguments)

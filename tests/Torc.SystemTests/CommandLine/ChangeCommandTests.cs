@@ -8,21 +8,21 @@ namespace Torc.SystemTests.CommandLine;
 /// <summary>Tests the topology commands when the contacted node leaves, or the command is interrupted.</summary>
 public sealed class ChangeCommandTests
 {
-    private static readonly TimeSpan AtOnce = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(10);
 
     [SystemFact]
-    public void A_node_that_is_asked_to_leave_says_when_it_left_and_what_it_is_from_then_on()
+    public void A_leaving_node_reports_completion_and_then_reports_that_it_was_removed()
     {
         using TorcCluster cluster = TorcCluster.Start(4, "--partitions=16");
         TorcNode leaver = cluster[3];
 
-        Torc(ExitCode.Done, "rebalance", At(leaver)).Output.ShouldContain("The cluster is already balanced");
-        Torc(ExitCode.Done, "leave", "3", At(leaver)).Output.ShouldContain("Done: node 3 left.");
+        Torc(ExitCode.Done, "rebalance", AtOption(leaver)).Output.ShouldContain("The cluster is already balanced");
+        Torc(ExitCode.Done, "leave", "3", AtOption(leaver)).Output.ShouldContain("Done: node 3 left.");
 
         foreach (string command in (string[])["progress", "cancel"])
-            Torc(ExitCode.Failed, command, At(leaver)).Errors.ShouldStartWith("torc: this node was removed from the cluster");
+            Torc(ExitCode.Failed, command, AtOption(leaver)).Errors.ShouldStartWith("torc: this node was removed from the cluster");
         Torc(ExitCode.Failed, "repair", $"--node=127.0.0.1:{leaver.HttpPort}").Errors.ShouldContain("node 3 was removed from the cluster");
-        Torc(ExitCode.Done, "progress", At(cluster[0])).Output.ShouldContain("no change is in progress");
+        Torc(ExitCode.Done, "progress", AtOption(cluster[0])).Output.ShouldContain("no change is in progress");
         Torc(ExitCode.Usage, "repair", "x",
             $"--node=127.0.0.1:{cluster[0].HttpPort}").Errors.ShouldContain("'x' is not a partition number");
         Torc(ExitCode.Done, "progress",
@@ -32,7 +32,7 @@ public sealed class ChangeCommandTests
     }
 
     [SystemFact]
-    public void Ctrl_C_ends_the_watching_and_says_that_the_change_goes_on()
+    public void Ctrl_C_stops_watching_and_reports_that_the_change_continues()
     {
         using TorcCluster cluster = TorcCluster.Start(4, "--partitions=16");
         using RespClient client = cluster[0].Connect();
@@ -40,23 +40,23 @@ public sealed class ChangeCommandTests
 
         foreach (string[] command in (string[][])[["weight", "3", "300"], ["progress"]])
         {
-            using TorcProcess watching = TorcProcess.Start([.. command, At(cluster[0])]);
+            using TorcProcess watching = TorcProcess.Start([.. command, AtOption(cluster[0])]);
             Wait.Until("the change to be watched",
                 () => watching.Errors.Contains("Node 3 must receive replicas but is down", StringComparison.Ordinal),
                 null, () => watching.Output + watching.Errors);
             watching.Signal(Signals.Interrupt);
-            watching.WaitForExit(AtOnce).ShouldBe(ExitCode.Failed, watching.Output + watching.Errors);
+            watching.WaitForExit(ExitTimeout).ShouldBe(ExitCode.Failed, watching.Output + watching.Errors);
             watching.Output.ShouldContain("Stopped watching. The change continues in the background.");
             client.Call("TORC.CLUSTER", "STATUS")["changing"]!.Integer.ShouldBe(1);
         }
     }
 
-    private static string At(TorcNode node) => $"--at=127.0.0.1:{node.Port}";
+    private static string AtOption(TorcNode node) => $"--at=127.0.0.1:{node.Port}";
 
     private static (string Output, string Errors) Torc(int exitCode, params string[] arguments)
     {
         using TorcProcess process = TorcProcess.Start(arguments);
-        process.WaitForExit(Wait.Patience).ShouldBe(exitCode, process.Output + process.Errors);
+        process.WaitForExit(Wait.Timeout).ShouldBe(exitCode, process.Output + process.Errors);
         return (process.Output, process.Errors);
     }
 }

@@ -13,7 +13,7 @@ namespace Torc.SystemTests.CommandLine;
 public sealed class CliTests(SharedCluster shared)
 {
     [SystemFact]
-    public void Exit_codes_tell_an_error_from_a_server_that_is_not_there()
+    public void Exit_codes_distinguish_an_error_reply_from_an_unreachable_server()
     {
         int port = shared.Cluster[0].Port;
         Cli($"-p {port} set cli:one 1").ShouldBe((ExitCode.Done, "OK\n"));
@@ -26,7 +26,7 @@ public sealed class CliTests(SharedCluster shared)
     }
 
     [SystemFact]
-    public void Every_byte_goes_through_arguments_input_and_output()
+    public void Arguments_input_and_output_are_binary_safe()
     {
         int port = shared.Cluster[0].Port;
         const string bytes = "\\000\\377\\n\\303\\r"; // as printf writes them
@@ -44,10 +44,10 @@ public sealed class CliTests(SharedCluster shared)
     [InlineData("--no-raw -3")]
     [InlineData("--raw")]
     [InlineData("--raw -3")]
-    public void It_shows_what_redis_cli_shows(string options)
+    public void Output_matches_redis_cli(string options)
     {
         using var redis = new RedisServer();
-        using RespClient ready = redis.Connect();
+        using RespClient client = redis.Connect();
         using var root = new TemporaryDirectory();
         string[] lines =
         [
@@ -60,7 +60,7 @@ public sealed class CliTests(SharedCluster shared)
         File.WriteAllLines(root.Sub("commands"), lines);
 
         string theirs = Tool.Run("sh", "-c", $"redis-cli -p {redis.Port} {options} < {root.Sub("commands")}").Output;
-        ready.Text("FLUSHALL").ShouldBe("OK");
+        client.Text("FLUSHALL").ShouldBe("OK");
         string ours = Cli($"-p {redis.Port} {options} < {root.Sub("commands")}").Output;
 
         ours.ShouldBe(theirs);

@@ -11,7 +11,7 @@ public sealed class CompareTests
     private static readonly string Program = Path.GetFullPath(Path.Combine(Tool.Scripts, "..", "..", "..", "bench", "compare"));
 
     [SystemFact]
-    public void One_short_round_gives_every_figure_of_both_sides()
+    public void A_short_round_reports_every_measurement_for_both_servers()
     {
         JsonElement found = Compare("memory", "--rounds=1", "--seconds=0.05", "--quiet-wait=0");
 
@@ -30,7 +30,7 @@ public sealed class CompareTests
     }
 
     [SystemFact]
-    public void A_scenario_that_there_is_not_is_named() =>
+    public void An_unknown_scenario_is_reported() =>
         Tool.Run(Tool.Python, Program, "nonsense").Errors.ShouldContain("no scenario nonsense");
 
     private static JsonElement Compare(params string[] arguments)

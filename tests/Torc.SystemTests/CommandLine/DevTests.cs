@@ -13,10 +13,10 @@ namespace Torc.SystemTests.CommandLine;
 public sealed class DevTests(ITestOutputHelper output)
 {
     private const int Nodes = 3;
-    private static readonly TimeSpan NamedWithin = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(2);
 
     [SystemFact]
-    public void It_starts_shows_where_to_go_names_a_dead_node_and_stops_all()
+    public void Dev_prints_endpoints_reports_a_dead_node_and_stops_all_nodes_on_Ctrl_C()
     {
         using var root = new TemporaryDirectory();
         int port = FreePorts.Take(Nodes), peerPort = FreePorts.Take(Nodes), httpPort = FreePorts.Take(Nodes);
@@ -29,7 +29,7 @@ public sealed class DevTests(ITestOutputHelper output)
         Figures.Report(output, $"torc dev: {Nodes} nodes usable after {elapsed.Elapsed.TotalSeconds:0.0} s");
         int[] processes = [.. Enumerable.Range(0, Nodes).Select(node => ProcessOf(dev.Output, port + node))];
 
-        TypeWhatItNames(dev.Output).ShouldBe(["OK", "world"]);
+        RunSuggestedCommands(dev.Output).ShouldBe(["OK", "world"]);
         using TorcProcess second = TorcProcess.Start(
             "dev", $"--port={port - 1}", $"--peer-port={peerPort}", $"--http-port={httpPort}", $"--data={root.Sub("other")}");
         second.WaitForExit().ShouldBe(ExitCode.Usage, second.Output);
@@ -41,7 +41,7 @@ public sealed class DevTests(ITestOutputHelper output)
         Process.GetProcessById(processes[1]).Kill();
         Wait.Until("the dead node to be reported",
             () => dev.Output.Contains($"node 1 (process {processes[1]}) died", StringComparison.Ordinal),
-            NamedWithin, () => dev.Output);
+            ReportTimeout, () => dev.Output);
         Wait.UntilHolds(() => dev.Output.ShouldContain("2 of 3 nodes are still running"));
         string name = File.ReadAllText(Path.Combine(root.Sub("data"), "cluster-name")).Trim();
         Wait.UntilHolds(() => dev.Output.ShouldContain($"--cluster-name={name}", Case.Sensitive, "the command that brings it back"));
@@ -55,7 +55,7 @@ public sealed class DevTests(ITestOutputHelper output)
     }
 
     [SystemFact]
-    public void Another_port_is_named_for_one_that_is_taken_and_a_node_that_joins_comes_back_with_the_cluster()
+    public void Dev_skips_a_port_in_use_and_restarts_a_joined_node_with_the_cluster()
     {
         using var root = new TemporaryDirectory();
         int port = FreePorts.Take(Nodes + 2), peerPort = FreePorts.Take(Nodes + 2), httpPort = FreePorts.Take(Nodes + 2);
@@ -68,12 +68,12 @@ public sealed class DevTests(ITestOutputHelper output)
             using TorcProcess dev = Started("Ctrl-C stops all nodes.", ["dev", .. options]);
             dev.Output.ShouldContain(
                 $"port: {port + 1} is taken by another program, so the nodes use {port}, {port + 2}, {port + 3}");
-            TypeWhatItNames(dev.Output).ShouldBe(["OK", "world"]);
+            RunSuggestedCommands(dev.Output).ShouldBe(["OK", "world"]);
 
             using TorcProcess joiner = Started("Ctrl-C stops the nodes that were started here",
                 ["dev", "--join", .. options]);
             joiner.Output.ShouldContain("Done: no change is in progress.");
-            TypeWhatItNames(joiner.Output).ShouldBe(["OK", "world"]);
+            RunSuggestedCommands(joiner.Output).ShouldBe(["OK", "world"]);
             foreach (TorcProcess process in (TorcProcess[])[joiner, dev])
             {
                 process.Signal(Signals.Interrupt);
@@ -83,7 +83,7 @@ public sealed class DevTests(ITestOutputHelper output)
 
         using TorcProcess again = Started("Ctrl-C stops all nodes.", ["dev", .. options]);
         ProcessOf(again.Output, port + Nodes).ShouldBePositive();
-        TypeWhatItNames(again.Output).ShouldBe(["OK", "world"]);
+        RunSuggestedCommands(again.Output).ShouldBe(["OK", "world"]);
     }
 
     [SystemFact]
@@ -108,7 +108,7 @@ public sealed class DevTests(ITestOutputHelper output)
     }
 
     [SystemFact]
-    public void Its_nodes_stop_when_it_is_killed_itself()
+    public void The_nodes_stop_when_the_dev_process_is_killed()
     {
         using var root = new TemporaryDirectory();
         int port = FreePorts.Take(Nodes), peerPort = FreePorts.Take(Nodes), httpPort = FreePorts.Take(Nodes);
@@ -138,12 +138,12 @@ public sealed class DevTests(ITestOutputHelper output)
         return socket;
     }
 
-    private static TorcProcess Started(string sign, string[] arguments) => StartedIn(Environment.CurrentDirectory, sign, arguments);
+    private static TorcProcess Started(string readyText, string[] arguments) => StartedIn(Environment.CurrentDirectory, readyText, arguments);
 
-    private static TorcProcess StartedIn(string directory, string sign, string[] arguments)
+    private static TorcProcess StartedIn(string directory, string readyText, string[] arguments)
     {
-        TorcProcess process = TorcProcess.StartOther("dotnet", directory, [TorcProcess.Executable, .. arguments]);
-        Wait.Until(sign, () => process.HasExited || process.Output.Contains(sign, StringComparison.Ordinal), null, () => process.Output + process.Errors);
+        TorcProcess process = TorcProcess.StartProgram("dotnet", directory, [TorcProcess.Executable, .. arguments]);
+        Wait.Until(readyText, () => process.HasExited || process.Output.Contains(readyText, StringComparison.Ordinal), null, () => process.Output + process.Errors);
         process.HasExited.ShouldBeFalse(process.Output + process.Errors);
         return process;
     }
@@ -151,7 +151,7 @@ public sealed class DevTests(ITestOutputHelper output)
     /// <summary>
     /// Runs the example commands from the output verbatim in a shell, and returns the first line that each prints.
     /// </summary>
-    private static string[] TypeWhatItNames(string output) =>
+    private static string[] RunSuggestedCommands(string output) =>
         [.. output.Split('\n').Where(static line => line.Contains(" cli ", StringComparison.Ordinal))
             .Select(static line => Tool.Run("sh", "-c", line).ShouldSucceed().Output.Split('\n')[0])];
 

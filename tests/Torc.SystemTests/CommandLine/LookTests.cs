@@ -7,10 +7,10 @@ namespace Torc.SystemTests.CommandLine;
 
 /// <summary>Tests the commands and HTTP endpoints that show a cluster's state.</summary>
 [Collection(SharedClusterTests.Name)]
-public sealed class LookTests(SharedCluster shared)
+public sealed class ClusterInspectionTests(SharedCluster shared)
 {
     [SystemFact]
-    public void Status_tells_of_every_node_for_people_and_for_programs()
+    public void Status_lists_every_node_as_a_table_and_as_JSON()
     {
         using RespClient client = shared.Cluster[0].Connect();
         client.Text("SET", "look", "here").ShouldBe("OK");
@@ -37,7 +37,7 @@ public sealed class LookTests(SharedCluster shared)
     }
 
     [SystemFact]
-    public void Ring_tells_who_holds_what()
+    public void Ring_lists_the_replicas_of_every_partition()
     {
         JsonElement[] partitions = [.. Json("ring", "--json").GetProperty("partitions").EnumerateArray()];
 
@@ -47,7 +47,7 @@ public sealed class LookTests(SharedCluster shared)
     }
 
     [SystemFact]
-    public void The_http_door_answers_health_and_counts_commands()
+    public void The_HTTP_port_serves_health_checks_and_command_metrics()
     {
         TorcNode node = shared.Cluster[1];
         using RespClient client = node.Connect();

@@ -7,7 +7,7 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.CommandLine;
 
 /// <summary>Tests that a command-line error produces one line that describes the problem and its remedy.</summary>
-public sealed class MistakeTests
+public sealed class CommandLineErrorTests
 {
     [SystemTheory]
     [InlineData("serve --prot=7000", "Did you mean --port?")]
@@ -27,14 +27,14 @@ public sealed class MistakeTests
     [InlineData("config get -n 1 key", "Did you mean --db?")]
     [InlineData("leave 2 -p 1 --at=127.0.0.1:1", "Did you mean --node?")]
     [InlineData("status --timeout=soon", "number of seconds")]
-    public void A_mistake_is_named_in_one_line_with_what_to_do(
+    public void A_usage_error_is_reported_in_one_line_with_a_hint(
         string commandLine, string hint, int exitCode = ExitCode.Usage)
     {
         using var root = new TemporaryDirectory();
         string[] arguments = commandLine.Split(' ');
         string[] data = arguments[0] is "serve" or "dev" ? [$"--data={root.Sub("data")}"] : [];
 
-        OneLine(exitCode, [.. arguments, .. data]).ShouldContain(hint);
+        RunForErrorLine(exitCode, [.. arguments, .. data]).ShouldContain(hint);
 
         string[] made = Directory.Exists(root.Sub("data")) ? Directory.GetFileSystemEntries(root.Sub("data")) : [];
         made.Select(Path.GetFileName).ShouldBeSubsetOf(["LOCK"], "nothing is made for a node that does not start");
@@ -44,7 +44,7 @@ public sealed class MistakeTests
     [InlineData("port")]
     [InlineData("peer-port")]
     [InlineData("http-port")]
-    public void A_taken_port_is_named(string setting)
+    public void A_port_in_use_is_reported(string setting)
     {
         using var root = new TemporaryDirectory();
         int ports = FreePorts.Take(3);
@@ -53,8 +53,8 @@ public sealed class MistakeTests
         using var listener = new TcpListener(IPAddress.Loopback, taken);
         listener.Start();
 
-        string line = OneLine(ExitCode.Failed,
-            ["serve", $"--data={root.Sub("data")}", .. names.Select((name, place) => $"--{name}={ports + place}")]);
+        string line = RunForErrorLine(ExitCode.Failed,
+            ["serve", $"--data={root.Sub("data")}", .. names.Select((name, index) => $"--{name}={ports + index}")]);
 
         line.ShouldContain($"{setting} ");
         line.ShouldContain($"{taken} is in use");
@@ -64,28 +64,28 @@ public sealed class MistakeTests
     /// With <c>--bind=::</c>, HTTP listens on all IPv4 and IPv6 addresses, and the port is in use only for IPv4.
     /// </summary>
     [SystemFact]
-    public void A_port_that_is_taken_on_another_address_only_is_named()
+    public void A_port_in_use_on_only_one_address_family_is_reported()
     {
         using var root = new TemporaryDirectory();
         int ports = FreePorts.Take(3);
         using var listener = new TcpListener(IPAddress.Any, ports + 2);
         listener.Start();
 
-        OneLine(ExitCode.Failed, "serve", "--bind=::", "--advertise=127.0.0.1",
+        RunForErrorLine(ExitCode.Failed, "serve", "--bind=::", "--advertise=127.0.0.1",
             $"--data={root.Sub("data")}", $"--port={ports}", $"--peer-port={ports + 1}",
                 $"--http-port={ports + 2}")
             .ShouldContain($"{ports + 2} is in use");
     }
 
     [SystemFact]
-    public void Status_of_a_node_that_is_not_there_says_so()
+    public void Status_reports_an_unreachable_node()
     {
         int port = FreePorts.Take();
 
-        OneLine(ExitCode.Failed, "status", $"--node=127.0.0.1:{port}").ShouldContain($"no node answers at 127.0.0.1:{port}");
+        RunForErrorLine(ExitCode.Failed, "status", $"--node=127.0.0.1:{port}").ShouldContain($"no node answers at 127.0.0.1:{port}");
     }
 
-    private static string OneLine(int exitCode, params string[] arguments)
+    private static string RunForErrorLine(int exitCode, params string[] arguments)
     {
         using TorcProcess process = TorcProcess.Start(arguments);
         process.WaitForExit().ShouldBe(exitCode, process.Output + process.Errors);

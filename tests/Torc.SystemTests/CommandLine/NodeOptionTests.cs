@@ -26,11 +26,11 @@ public sealed class NodeOptionTests(SharedCluster shared)
     [InlineData("cli ping")]
     [InlineData("status")]
     [InlineData("progress")]
-    public void The_peer_port_is_explained(string command) =>
+    public void Connecting_to_the_peer_port_suggests_the_correct_ports(string command) =>
         Torc(command, Node.PeerPort).Errors.ShouldContain("Redis port or its HTTP port");
 
     [SystemFact]
-    public void The_HTTP_port_of_a_node_with_a_password_works_with_it_and_asks_for_it()
+    public void The_HTTP_port_of_a_protected_node_requires_and_accepts_the_password()
     {
         using TorcCluster cluster = TorcCluster.Start(1, "--requirepass=s3cret", "--http-auth=yes");
         int port = cluster[0].HttpPort;
@@ -73,7 +73,7 @@ public sealed class NodeOptionTests(SharedCluster shared)
     }
 
     [SystemFact]
-    public async Task A_member_that_is_up_but_does_not_answer_HTTP_is_listed_as_up_without_figures()
+    public async Task A_live_member_that_does_not_answer_HTTP_is_listed_as_up_without_statistics()
     {
         static string Listed(int id) => $$"""
             {"id":{{id}},"state":"down","peerAddress":"p","respAddress":"r","httpAddress":"h","dataCentre":"dc",

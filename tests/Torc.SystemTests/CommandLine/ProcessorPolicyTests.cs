@@ -6,14 +6,14 @@ namespace Torc.SystemTests.CommandLine;
 /// <summary>Tests that <c>--processor-policy</c> sets the Linux scheduling policy of a node's threads.</summary>
 public sealed class ProcessorPolicyTests
 {
-    private const int Other = 0;
-    private const int Batch = 3;
+    private const int SchedOther = 0;
+    private const int SchedBatch = 3;
 
     [SystemTheory]
-    [InlineData(Batch)]
-    [InlineData(Batch, "--processor-policy=batch")]
-    [InlineData(Other, "--processor-policy=normal")]
-    public void Threads_that_serve_run_under_it(int policy, params string[] options)
+    [InlineData(SchedBatch)]
+    [InlineData(SchedBatch, "--processor-policy=batch")]
+    [InlineData(SchedOther, "--processor-policy=normal")]
+    public void Server_threads_use_the_configured_scheduling_policy(int policy, params string[] options)
     {
         using TorcCluster cluster = TorcCluster.Start(1, options);
 

@@ -8,7 +8,7 @@ namespace Torc.SystemTests.CommandLine;
 public sealed class ReloadTests
 {
     [SystemFact]
-    public void What_can_change_changes_and_a_mistake_stops_nothing()
+    public void Reload_applies_live_settings_and_survives_an_invalid_file()
     {
         using var root = new TemporaryDirectory();
         string file = root.Sub("torc.conf");

@@ -32,7 +32,7 @@ public sealed class SqlCommandTests(SharedCluster shared)
     }
 
     [SystemFact]
-    public void Nothing_runs_without_the_login_that_was_asked_for()
+    public void No_statement_runs_if_the_login_fails()
     {
         ToolResult refused = Sql("", "--user", "nobody", "-a", "wrong", "SELECT 1");
 

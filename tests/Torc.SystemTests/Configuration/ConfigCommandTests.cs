@@ -13,7 +13,7 @@ public sealed class ConfigCommandTests(SharedCluster shared)
         using RespClient client = shared.Cluster[1].Connect();
         client.Call("SET", "cli:prod:Page", "size 10\nsort name");
 
-        Tool.RunWithInput("size 25\nsort name", "dotnet", Words("set", "cli:prod:Page", "-", "--note", "fewer [requests]"))
+        Tool.RunWithInput("size 25\nsort name", "dotnet", Arguments("set", "cli:prod:Page", "-", "--note", "fewer [requests]"))
             .ShouldSucceed().Output.ShouldBe("cli:prod:Page is at version 2.\n");
         Config("diff", "cli:prod:Page").ShouldBe("- size 10\n+ size 25\n");
         Config("delete", "cli:prod:Page").ShouldContain("version 3");
@@ -23,18 +23,18 @@ public sealed class ConfigCommandTests(SharedCluster shared)
 
         client.Call("HSET", "cli:test:Mail", "Host", "hub");
         Config("diff", "cli:test:", "cli:prod:").ShouldBe("- cli:test:Mail = (hash) \"Host\" \"hub\"\n+ cli:prod:Page = \"size 10\\nsort name\"\n");
-        Refusal("set", "cli:test:Mail", "x").ShouldContain("does not hold a string");
-        Refusal("rollback", "cli:prod:Page", "9").ShouldContain("has no version 9");
-        Refusal("get", "cli:none").ShouldContain("there is no key");
+        RunForError("set", "cli:test:Mail", "x").ShouldContain("does not hold a string");
+        RunForError("rollback", "cli:prod:Page", "9").ShouldContain("has no version 9");
+        RunForError("get", "cli:none").ShouldContain("there is no key");
         Config("set", "{cli:prod:Page}", "@alice").ShouldContain("version 1");
         client.Text("GET", "{cli:prod:Page}").ShouldBe("@alice");
         client.Call("DEL", "cli:prod:Page", "{cli:prod:Page}", "cli:test:Mail", "torc:history:{cli:prod:Page}",
             "torc:history::{cli:prod:Page}").Integer.ShouldBe(5);
     }
 
-    private string[] Words(params string[] words) => [TorcProcess.Executable, "config", .. words, $"--node=127.0.0.1:{shared.Cluster[0].Port}"];
+    private string[] Arguments(params string[] words) => [TorcProcess.Executable, "config", .. words, $"--node=127.0.0.1:{shared.Cluster[0].Port}"];
 
-    private string Config(params string[] words) => Tool.Run("dotnet", Words(words)).ShouldSucceed().Output;
+    private string Config(params string[] words) => Tool.Run("dotnet", Arguments(words)).ShouldSucceed().Output;
 
-    private string Refusal(params string[] words) => Tool.Run("dotnet", Words(words)) is { ExitCode: 1 } failed ? failed.Errors : "it was not refused";
+    private string RunForError(params string[] words) => Tool.Run("dotnet", Arguments(words)) is { ExitCode: 1 } failed ? failed.Errors : "it was not refused";
 }

@@ -17,7 +17,7 @@ namespace Torc.SystemTests.Configuration;
 public sealed class ProviderTests
 {
     [SystemFact]
-    public async Task A_program_follows_its_keys_and_keeps_them_while_no_node_answers()
+    public async Task Configuration_follows_key_changes_and_keeps_its_values_while_no_node_answers()
     {
         using TorcCluster cluster = TorcCluster.Start(1);
         Write(cluster[0], ["SET", "shop:Page", "\uFEFF{\"Size\": 10, \"Sort\": [\"name\", null], /* why */ }"],
@@ -28,7 +28,7 @@ public sealed class ProviderTests
             ["ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "~flags:*", "+torc.watch", "+@connection"]);
         string connection = $"127.0.0.1:{FreePorts.Take()},127.0.0.1:{cluster[0].Port},user=shop,password=secret";
         using var configuration = new ConfigurationManager();
-        configuration.AddTorc(connection, "shop:", Patient).AddTorcFeatureFlags(connection, "flags:", Patient);
+        configuration.AddTorc(connection, "shop:", UseLongStartTimeout).AddTorcFeatureFlags(connection, "flags:", UseLongStartTimeout);
         IServiceCollection services = new ServiceCollection().AddSingleton<IConfiguration>(configuration).AddLogging();
         services.AddFeatureManagement();
         await using ServiceProvider program = services.AddHealthChecks().AddTorc().Services.BuildServiceProvider();
@@ -76,7 +76,7 @@ public sealed class ProviderTests
     {
         using TorcCluster cluster = TorcCluster.Start(1);
         using var web = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new Uri($"http://127.0.0.1:{FreePorts.Take()}") };
-        using TorcProcess sample = TorcProcess.StartOther(
+        using TorcProcess sample = TorcProcess.StartProgram(
             "dotnet", AppContext.BaseDirectory,
             Checkout.Sub(
                 $"samples/Flags/bin/{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}/net10.0/Flags.dll"),
@@ -90,7 +90,7 @@ public sealed class ProviderTests
         Wait.Until("the flag is on", () => Get("/") == "Welcome. All is half price.\n");
     }
 
-    internal static void Patient(TorcConfigurationSource source) => source.StartTimeout = Wait.Patience;
+    internal static void UseLongStartTimeout(TorcConfigurationSource source) => source.StartTimeout = Wait.Timeout;
 
     private static void Write(TorcNode node, params string[][] commands)
     {

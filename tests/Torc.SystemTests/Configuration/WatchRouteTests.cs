@@ -11,12 +11,12 @@ namespace Torc.SystemTests.Configuration;
 /// <summary>Tests the server-sent events of <c>/v1/watch</c>, using .NET's SSE parser.</summary>
 public sealed class WatchRouteTests : IDisposable
 {
-    private readonly HttpClient _web = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Wait.Patience };
+    private readonly HttpClient _web = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Wait.Timeout };
 
     public void Dispose() => _web.Dispose();
 
     [SystemFact]
-    public void A_listener_gets_changes_and_goes_on_at_another_node()
+    public void A_listener_receives_changes_and_resumes_on_another_node()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         using RespClient client = cluster[2].Connect();
@@ -40,12 +40,12 @@ public sealed class WatchRouteTests : IDisposable
         Next(later).ShouldBe("0: c:a none ");
 
         second.Dispose();
-        using RespClient there = cluster[1].Connect();
-        Wait.Until("the listener's client is gone", () => !there.Text("CLIENT", "LIST")!.Contains("lib-name=watch", StringComparison.Ordinal));
+        using RespClient secondNodeClient = cluster[1].Connect();
+        Wait.Until("the listener's client is gone", () => !secondNodeClient.Text("CLIENT", "LIST")!.Contains("lib-name=watch", StringComparison.Ordinal));
     }
 
     [SystemFact]
-    public void Nobody_listens_whom_the_port_for_clients_would_keep_out()
+    public void The_watch_endpoint_enforces_the_same_access_control_as_the_Redis_port()
     {
         using TorcCluster cluster = TorcCluster.Start(1);
         using RespClient client = cluster[0].Connect();
@@ -56,8 +56,8 @@ public sealed class WatchRouteTests : IDisposable
             return (int)answer.StatusCode;
         }
 
-        static (string, string) Login(string words) => ("Authorization",
-            new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(words))).ToString());
+        static (string, string) Login(string credentials) => ("Authorization",
+            new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(credentials))).ToString());
 
         (Code("prefix=&db=3"), Code(""), Code("prefix=a&prefix=b"), Code("prefix=a&from=x"), Code("prefix=a&db=x")).ShouldBe((200, 400, 400, 400, 400));
         (Code("prefix=a", ("Host", "rebound.example")), Code("prefix=a", ("X-Forwarded-For", "192.0.2.1"))).ShouldBe((403, 403));
@@ -73,7 +73,7 @@ public sealed class WatchRouteTests : IDisposable
 
     private static string Next(IEnumerator<SseItem<string>> events)
     {
-        Task.Run(events.MoveNext).WaitAsync(Wait.Patience).Result.ShouldBeTrue();
+        Task.Run(events.MoveNext).WaitAsync(Wait.Timeout).Result.ShouldBeTrue();
         var data = JsonElement.Parse(events.Current.Data);
         return $"{data.GetProperty("reset")}: {string.Join(", ", data.GetProperty("changes").EnumerateArray()
             .Select(static change => string.Join(' ', change.EnumerateArray())).Order(StringComparer.Ordinal))}";

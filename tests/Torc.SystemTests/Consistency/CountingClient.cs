@@ -18,7 +18,7 @@ internal sealed class CountingClient(int number, TorcNode node, int seed, double
 {
     private const int BatchMax = 15;
     private const int SharedKeys = 20;
-    private static readonly long LateMax = Stopwatch.Frequency / 4;
+    private static readonly long LagMax = Stopwatch.Frequency / 4;
     private readonly Random _random = new(seed + number);
     private readonly List<Increment> _increments = [];
     private long _due;
@@ -48,17 +48,17 @@ internal sealed class CountingClient(int number, TorcNode node, int seed, double
         {
             _increments.AddRange(keys[answered..].Select(key => new Increment(key, sent, 0, 0)));
         }
-        Rest(keys.Length);
+        Throttle(keys.Length);
     }
 
     /// <summary>
     /// Sleeps until the next command is due. A client that has fallen behind continues immediately, but catches up by
-    /// at most <see cref="LateMax"/>.
+    /// at most <see cref="LagMax"/>.
     /// </summary>
-    private void Rest(int commands)
+    private void Throttle(int commands)
     {
         long now = Stopwatch.GetTimestamp();
-        _due = Math.Max(_due, now - LateMax) + (long)(commands / perSecond * Stopwatch.Frequency);
+        _due = Math.Max(_due, now - LagMax) + (long)(commands / perSecond * Stopwatch.Frequency);
         if (_due > now)
             Thread.Sleep(Stopwatch.GetElapsedTime(now, _due));
     }

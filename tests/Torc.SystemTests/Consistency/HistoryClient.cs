@@ -10,16 +10,16 @@ namespace Torc.SystemTests.Consistency;
 internal sealed class HistoryClient(TorcNode node, SharedHistory history, int seed) : NodeClient(node)
 {
     private const int PipelineMax = 3;
-    private const int RestMsMax = 10;
+    private const int PauseMsMax = 10;
     private readonly Random _random = new(seed);
     private RespClient? _connection;
-    private int _observer;
+    private int _connectionId;
 
     protected override void Send(RespClient connection)
     {
         if (connection != _connection)
-            (_connection, _observer) = (connection, history.NextObserver());
-        Operation[] operations = [.. Enumerable.Range(0, 1 + _random.Next(PipelineMax)).Select(_ => history.Begin(_observer, _random))];
+            (_connection, _connectionId) = (connection, history.NextObserver());
+        Operation[] operations = [.. Enumerable.Range(0, 1 + _random.Next(PipelineMax)).Select(_ => history.Begin(_connectionId, _random))];
         foreach (Operation operation in operations)
             connection.Append(CommandOf(operation));
         connection.Flush();
@@ -29,7 +29,7 @@ internal sealed class HistoryClient(TorcNode node, SharedHistory history, int se
             if (!ReplyReading.TryComplete(operation, reply, history.NowMicros))
                 Report($"{operation} was answered: {RespClient.TextOf(reply)}");
         }
-        Thread.Sleep(_random.Next(RestMsMax));
+        Thread.Sleep(_random.Next(PauseMsMax));
     }
 
     private static string[] CommandOf(Operation operation) => operation.Kind switch

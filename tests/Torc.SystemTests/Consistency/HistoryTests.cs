@@ -24,7 +24,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
     private static readonly TimeSpan Time = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? TimeSpan.FromMinutes(3) : TimeSpan.FromSeconds(8);
 
     [SystemFact]
-    public void All_commands_on_a_key_have_one_order_while_nodes_die_and_pause()
+    public void Histories_are_linearizable_while_nodes_are_killed_and_paused()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         Run(cluster, (fault, node, clients, random) =>
@@ -37,10 +37,10 @@ public sealed class HistoryTests(ITestOutputHelper output)
     }
 
     [SystemFact(Need.Network)]
-    public void All_commands_on_a_key_have_one_order_while_links_are_cut()
+    public void Histories_are_linearizable_while_links_are_cut()
     {
         using var network = new TestNetwork(3);
-        using TorcCluster cluster = TorcCluster.StartInNetwork(3, dataCentres: 1, "--durability=os");
+        using TorcCluster cluster = TorcCluster.StartInNetwork(3, dataCenters: 1, "--durability=os");
         Run(cluster, (fault, node, _, random) =>
         {
             if (fault % 2 == 0)
@@ -53,10 +53,10 @@ public sealed class HistoryTests(ITestOutputHelper output)
     }
 
     [SystemFact(Need.Network)]
-    public void So_have_SET_and_DEL_in_a_linearizable_keyspace_of_five_nodes_that_die_pause_and_lose_each_other()
+    public void SET_and_DEL_in_a_linearizable_database_stay_linearizable_under_faults_on_five_nodes()
     {
         using var network = new TestNetwork(5);
-        using TorcCluster cluster = TorcCluster.StartInNetwork(5, dataCentres: 1,
+        using TorcCluster cluster = TorcCluster.StartInNetwork(5, dataCenters: 1,
             "--durability=os", "--partitions=16", "--read-consistency=one", "--write-consistency=one");
         using (RespClient client = cluster[0].Connect())
             Wait.UntilHolds(() => client.Text("TORC.CLUSTER", "POLICY", "0", "linearizable").ShouldBe("OK"));

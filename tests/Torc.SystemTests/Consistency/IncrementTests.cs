@@ -18,10 +18,10 @@ public sealed class IncrementTests(ITestOutputHelper output)
     private static readonly TimeSpan BetweenKills = TimeSpan.FromSeconds(5);
 
     /// <summary>The time that the other nodes need to learn that a restarted node's replicas are in sync.</summary>
-    internal static readonly TimeSpan HeardOf = TimeSpan.FromSeconds(1);
+    internal static readonly TimeSpan GossipDelay = TimeSpan.FromSeconds(1);
 
     [SystemFact]
-    public void Each_increment_has_its_own_number_and_clients_of_living_nodes_see_no_error()
+    public void Each_INCR_returns_a_unique_value_and_clients_of_live_nodes_see_no_errors()
     {
         int seed = Environment.TickCount;
         using TorcCluster cluster = TorcCluster.Start(3);
@@ -33,10 +33,10 @@ public sealed class IncrementTests(ITestOutputHelper output)
             client.Start();
         try
         {
-            for (int kill = 0; kill < KillScale.Chosen.KillsOfCounters; kill++)
+            for (int kill = 0; kill < KillScale.Current.CounterTestKills; kill++)
             {
                 TimeSpan rest = BetweenKills * (kill + 0.5) - elapsed.Elapsed;
-                Thread.Sleep(rest > HeardOf ? rest : HeardOf);
+                Thread.Sleep(rest > GossipDelay ? rest : GossipDelay);
                 NodeClient.KillAndRestart(cluster[kill % cluster.Nodes.Length], clients);
             }
         }
@@ -48,7 +48,7 @@ public sealed class IncrementTests(ITestOutputHelper output)
         Increment[] all = [.. clients.SelectMany(static client => client.Increments)];
         Figures.Report(output, $"counters, seed {seed}: {all.Length} INCRs in {elapsed.Elapsed.TotalSeconds:0} s, "
             + $"{all.Count(static one => one.Answered == 0)} without an answer, "
-            + $"{KillScale.Chosen.KillsOfCounters} kills, the slowest answer after {Slowest(all).TotalMilliseconds:0} ms");
+            + $"{KillScale.Current.CounterTestKills} kills, the slowest answer after {Slowest(all).TotalMilliseconds:0} ms");
         clients.Select(static client => client.Problem).Where(static problem => problem is not null).ShouldBeEmpty($"seed {seed}");
         using RespClient reader = cluster[0].Connect();
         foreach (IGrouping<string, Increment> key in all.GroupBy(static one => one.Key))

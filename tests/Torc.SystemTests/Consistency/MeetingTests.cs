@@ -8,7 +8,7 @@ namespace Torc.SystemTests.Consistency;
 /// Tests that an acknowledged SET is never lost when it races with an INCR on another node. <c>TORC_NIGHTLY=1</c> runs
 /// a million races, and more while a node is killed repeatedly.
 /// </summary>
-public sealed class MeetingTests(ITestOutputHelper output)
+public sealed class WriteIncrementRaceTests(ITestOutputHelper output)
 {
     private const int UpMsMax = 500;
     // The number of races (a SET meeting an INCR) with all nodes up, and the number of kills afterward.
@@ -16,12 +16,12 @@ public sealed class MeetingTests(ITestOutputHelper output)
         Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? (1_000_000, 20) : (100_000, 1);
 
     [SystemFact]
-    public void A_write_that_meets_an_increment_is_there_before_it_or_after_it()
+    public void A_SET_that_races_with_an_INCR_is_ordered_before_or_after_it()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
-        Run("with all nodes up", cluster.Nodes, meetings => meetings.Count >= Scale.Meetings);
+        Run("with all nodes up", cluster.Nodes, races => races.Count >= Scale.Meetings);
         using var ended = new CancellationTokenSource();
-        Task kills = Task.Run(() => KillAgainAndAgain(cluster[2], ended.Token));
+        Task kills = Task.Run(() => KillRepeatedly(cluster[2], ended.Token));
         try
         {
             Run("while the third node dies and comes back", cluster.Nodes[..2], _ => kills.IsCompleted);
@@ -35,7 +35,7 @@ public sealed class MeetingTests(ITestOutputHelper output)
         kills.GetAwaiter().GetResult();
     }
 
-    private void KillAgainAndAgain(TorcNode node, CancellationToken ended)
+    private void KillRepeatedly(TorcNode node, CancellationToken ended)
     {
         for (int kill = 1; kill <= Scale.Kills && !ended.IsCancellationRequested; kill++)
         {
@@ -47,24 +47,24 @@ public sealed class MeetingTests(ITestOutputHelper output)
         }
     }
 
-    private void Run(string when, TorcNode[] nodes, Func<Meetings, bool> isEnough)
+    private void Run(string when, TorcNode[] nodes, Func<WriteIncrementRaces, bool> isEnough)
     {
         var elapsed = Stopwatch.StartNew();
-        using var meetings = new Meetings(when, nodes);
+        using var races = new WriteIncrementRaces(when, nodes);
         do
-            meetings.Run();
-        while (!isEnough(meetings));
-        Figures.Report(output, $"SET racing with INCR {when}: {meetings.Count} races in "
-            + $"{elapsed.Elapsed.TotalSeconds:0.0} s, the SET was first {meetings.WritesFirst} times, none lost, "
-            + $"{meetings.Untold} INCRs with an unknown outcome");
+            races.Run();
+        while (!isEnough(races));
+        Figures.Report(output, $"SET racing with INCR {when}: {races.Count} races in "
+            + $"{elapsed.Elapsed.TotalSeconds:0.0} s, the SET was first {races.WritesFirst} times, none lost, "
+            + $"{races.UnknownOutcomes} INCRs with an unknown outcome");
         if (nodes.Length < 3)
         {
-            meetings.Untold.ShouldBeLessThanOrEqualTo(
-                Scale.Kills * Meetings.Keys, "only INCRs in flight during a kill may have an unknown outcome");
+            races.UnknownOutcomes.ShouldBeLessThanOrEqualTo(
+                Scale.Kills * WriteIncrementRaces.Keys, "only INCRs in flight during a kill may have an unknown outcome");
             return; // This phase may last only a second, which is too short to require that both orders occur.
         }
-        meetings.Untold.ShouldBe(0);
-        meetings.WritesFirst.ShouldBeGreaterThan(0);
-        meetings.IncrementsFirst.ShouldBeGreaterThan(0);
+        races.UnknownOutcomes.ShouldBe(0);
+        races.WritesFirst.ShouldBeGreaterThan(0);
+        races.IncrementsFirst.ShouldBeGreaterThan(0);
     }
 }

@@ -9,7 +9,7 @@ namespace Torc.SystemTests.Consistency;
 /// Races a SET on one node against an INCR on another, for many keys. The INCR's reply shows which command ran first,
 /// and the final value must agree with that order.
 /// </summary>
-internal sealed class Meetings : IDisposable
+internal sealed class WriteIncrementRaces : IDisposable
 {
     internal const int Keys = 1_000;
 
@@ -27,7 +27,7 @@ internal sealed class Meetings : IDisposable
 
     /// <param name="name">The prefix of the keys.</param>
     /// <param name="nodes">The nodes to send commands to, which must stay up.</param>
-    internal Meetings(string name, IEnumerable<TorcNode> nodes)
+    internal WriteIncrementRaces(string name, IEnumerable<TorcNode> nodes)
     {
         _keys = [.. Enumerable.Range(0, Keys).Select(key => string.Create(CultureInfo.InvariantCulture, $"{name}:{key}"))];
         _clients = [.. nodes.Select(static node => node.Connect())];
@@ -41,7 +41,7 @@ internal sealed class Meetings : IDisposable
     /// The number of INCRs with an unknown outcome, because their coordinator died and the SET overwrote the evidence
     /// (see docs/reference/errors.md).
     /// </summary>
-    internal int Untold { get; private set; }
+    internal int UnknownOutcomes { get; private set; }
 
     internal int Count => _round * Keys;
 
@@ -83,7 +83,7 @@ internal sealed class Meetings : IDisposable
         string? value = RespClient.TextOf(reply);
         if (answer.StartsWith("TIMEOUT the command was retried", StringComparison.Ordinal) && (value == Text(written) || value == Text(written + 1)))
         {
-            Untold++;
+            UnknownOutcomes++;
             _values[key] = long.Parse(value, CultureInfo.InvariantCulture);
             return;
         }

@@ -12,7 +12,7 @@ namespace Torc.SystemTests.Consistency;
 internal sealed class SharedHistory(bool withPlainWrites)
 {
     private const int KeysAtOnce = 3;
-    private const int OperationsOfKey = 200;
+    private const int OperationsPerKey = 200;
 
     /// <summary>
     /// The operation mix. All values consist of digits, so INCR works until APPEND has made a value too long.
@@ -49,7 +49,7 @@ internal sealed class SharedHistory(bool withPlainWrites)
                 Id = id,
                 Observer = observer,
                 // The simulator's checker treats keys that begin with h, l, s or z as collections, so avoid those.
-                Key = string.Create(CultureInfo.InvariantCulture, $"order:{id / (KeysAtOnce * OperationsOfKey)}:{random.Next(KeysAtOnce)}"),
+                Key = string.Create(CultureInfo.InvariantCulture, $"order:{id / (KeysAtOnce * OperationsPerKey)}:{random.Next(KeysAtOnce)}"),
                 Kind = kind,
                 InvokedMicros = NowMicros,
                 Value = kind is OperationKind.Append or OperationKind.WriteIfAbsent or OperationKind.Write

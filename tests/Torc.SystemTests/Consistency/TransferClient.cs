@@ -22,7 +22,7 @@ internal sealed class TransferClient(int number, TorcNode node, int seed) : Node
 
     internal int Answered { get; private set; }
 
-    internal int Looks { get; private set; }
+    internal int Audits { get; private set; }
 
     internal static string AccountAt(int account) => string.Create(CultureInfo.InvariantCulture, $"{{bank}}account:{account}");
 
@@ -32,7 +32,7 @@ internal sealed class TransferClient(int number, TorcNode node, int seed) : Node
         connection.Append("MULTI");
         connection.Append(["MGET", .. Enumerable.Range(0, Accounts).Select(AccountAt)]);
         connection.Append("EXEC");
-        RespValue reply = LastOf(connection, 3);
+        RespValue reply = ReadLastReply(connection, 3);
         return RespClient.IsError(reply) || RespClient.IsError(reply.Items[0])
             ? null
             : reply.Items[0].Items.Sum(static balance => long.Parse(RespClient.TextOf(balance)!, CultureInfo.InvariantCulture));
@@ -42,7 +42,7 @@ internal sealed class TransferClient(int number, TorcNode node, int seed) : Node
     {
         Thread.Sleep(PauseMs);
         if (_random.Next(3) == 0)
-            Look(connection);
+            Audit(connection);
         else
             Transfer(connection);
     }
@@ -56,21 +56,21 @@ internal sealed class TransferClient(int number, TorcNode node, int seed) : Node
         connection.Append("INCR", Counter);
         connection.Append("EXEC");
         Sent++;
-        RespValue reply = LastOf(connection, 5);
+        RespValue reply = ReadLastReply(connection, 5);
         if (!RespClient.IsError(reply) && reply.Items.All(static one => one.Kind == RespKind.Integer))
             Answered++;
     }
 
-    private void Look(RespClient connection)
+    private void Audit(RespClient connection)
     {
         if (SumOf(connection) is not { } sum)
             return;
-        Looks++;
+        Audits++;
         if (sum != Accounts * Balance)
             Report($"the total balance is {sum}");
     }
 
-    private static RespValue LastOf(RespClient connection, int replies)
+    private static RespValue ReadLastReply(RespClient connection, int replies)
     {
         connection.Flush();
         for (; replies > 1; replies--)

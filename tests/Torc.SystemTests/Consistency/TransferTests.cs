@@ -18,7 +18,7 @@ public sealed class TransferTests(ITestOutputHelper output)
     [SystemTheory]
     [InlineData(1)]
     [InlineData(3)]
-    public void All_of_a_transfer_is_there_or_nothing(int nodes)
+    public void Transfers_are_atomic(int nodes)
     {
         int seed = Environment.TickCount;
         using TorcCluster cluster = TorcCluster.Start(nodes);
@@ -32,7 +32,7 @@ public sealed class TransferTests(ITestOutputHelper output)
             client.Start();
         try
         {
-            for (int kill = 0; kill < KillScale.Chosen.KillsOfCounters; kill++)
+            for (int kill = 0; kill < KillScale.Current.CounterTestKills; kill++)
             {
                 Thread.Sleep(BetweenKills);
                 NodeClient.KillAndRestart(cluster[kill % nodes], clients);
@@ -47,9 +47,9 @@ public sealed class TransferTests(ITestOutputHelper output)
         Figures.Report(output, $"transfers on {nodes} nodes, seed {seed}: "
             + $"{clients.Sum(static client => client.Sent)} sent, "
             + $"{clients.Sum(static client => client.Answered)} answered, "
-            + $"{clients.Sum(static client => client.Looks)} audits, {KillScale.Chosen.KillsOfCounters} kills");
+            + $"{clients.Sum(static client => client.Audits)} audits, {KillScale.Current.CounterTestKills} kills");
         clients.Select(static client => client.Problem).OfType<string>().ShouldBeEmpty($"seed {seed}");
-        clients.ShouldAllBe(static client => client.Answered > 0 && client.Looks > 0);
+        clients.ShouldAllBe(static client => client.Answered > 0 && client.Audits > 0);
         foreach (TorcNode node in cluster.Nodes)
         {
             using RespClient reader = node.Connect();

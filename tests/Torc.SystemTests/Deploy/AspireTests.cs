@@ -12,13 +12,13 @@ namespace Torc.SystemTests.Deploy;
 public sealed class AspireTests : IDisposable
 {
     private static readonly string AppHost = Checkout.Sub("samples/Aspire/AppHost");
-    private static readonly TimeSpan Starting = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
     private readonly TemporaryDirectory _root = new();
 
     public void Dispose() => _root.Dispose();
 
     [SystemFact]
-    public void The_sample_counts_in_Torc_from_run_to_run_and_is_published_with_a_container()
+    public void The_sample_keeps_its_counter_across_runs_and_publishes_Torc_as_a_container()
     {
         Assert.SkipUnless(Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1", "SKIPPED, NOT TESTED: the sample for Aspire runs with TORC_NIGHTLY=1");
         Tool.Compile("build", AppHost, "-c", "Release").ShouldSucceed();
@@ -30,7 +30,7 @@ public sealed class AspireTests : IDisposable
         Visit().ShouldBe("Visit 2\n");
 
         using TorcProcess publishing = Start("--operation", "publish", "--publisher", "manifest", "--output-path", _root.Sub("manifest.json"));
-        publishing.WaitForExit(Starting).ShouldBe(0, publishing.Output + publishing.Errors);
+        publishing.WaitForExit(StartTimeout).ShouldBe(0, publishing.Output + publishing.Errors);
         JsonElement store = JsonDocument.Parse(File.ReadAllText(_root.Sub("manifest.json"))).RootElement.GetProperty("resources").GetProperty("store");
         File.ReadAllText(Checkout.Sub("deploy/container/Dockerfile")).ShouldContain($" -t {store.GetProperty("image").GetString()} ");
         store.GetProperty("connectionString").GetString().ShouldBe("{store.bindings.tcp.host}:{store.bindings.tcp.port},password={store-password.value}");
@@ -47,18 +47,18 @@ public sealed class AspireTests : IDisposable
         try
         {
             ToolResult Get(string path) => Tool.Run("curl", "--silent", "--noproxy", "*", "--max-time", "20", $"http://localhost:{port}{path}");
-            Wait.Until("the counter to reach its store", () => host.HasExited || Get("/health").Output == "Healthy", Starting, () => host.Output + host.Errors);
+            Wait.Until("the counter to reach its store", () => host.HasExited || Get("/health").Output == "Healthy", StartTimeout, () => host.Output + host.Errors);
             host.HasExited.ShouldBeFalse(host.Output + host.Errors);
             return Get("/").ShouldSucceed().Output;
         }
         finally
         {
             if (!host.HasExited)
-                host.Stop(Starting);
+                host.Stop(StartTimeout);
         }
     }
 
-    private TorcProcess Start(params string[] arguments) => TorcProcess.StartOther("env", AppHost,
+    private TorcProcess Start(params string[] arguments) => TorcProcess.StartProgram("env", AppHost,
     [
         $"PATH={_root.Sub("bin")}", "ASPIRE_VERSION_CHECK_DISABLED=true", "ASPIRE_DASHBOARD_TELEMETRY_OPTOUT=true", "ASPIRE_ALLOW_UNSECURED_TRANSPORT=true",
         .. ((string[])["ASPNETCORE_URLS", "ASPIRE_DASHBOARD_OTLP_ENDPOINT_URL", "ASPIRE_RESOURCE_SERVICE_ENDPOINT_URL"])

@@ -20,7 +20,7 @@ public sealed class ContainerTests : IDisposable
     public void Dispose() => _root.Dispose();
 
     [SystemFact]
-    public void It_is_healthy_while_its_node_serves_with_a_password_and_with_TLS()
+    public void The_health_check_passes_while_the_node_serves_with_a_password_and_TLS()
     {
         string programs = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? Publish() : AppContext.BaseDirectory;
         Copy(Arguments("COPY").Last(), _root.Sub("image"));
@@ -38,10 +38,10 @@ public sealed class ContainerTests : IDisposable
             $"TORC_TLS_CERT_FILE={certificates.CertificateOf(0)}", $"TORC_TLS_KEY_FILE={certificates.KeyOf(0)}",
             $"TORC_TLS_CA_CERT_FILE={certificates.Authority}",
         ];
-        ToolResult Check() => Tool.Run("env", [.. variables, .. Words("HEALTHCHECK")]);
+        ToolResult Check() => Tool.Run("env", [.. variables, .. ExecArguments("HEALTHCHECK")]);
         Check().ExitCode.ShouldBe(1);
 
-        using TorcProcess container = TorcProcess.StartOther("env", _root.Path, [.. variables, .. Words("ENTRYPOINT"), .. Words("CMD"), "--stop-with-input"]);
+        using TorcProcess container = TorcProcess.StartProgram("env", _root.Path, [.. variables, .. ExecArguments("ENTRYPOINT"), .. ExecArguments("CMD"), "--stop-with-input"]);
         Wait.UntilHolds(() => node.Get("/readyz"));
         Check().ShouldSucceed().Output.ShouldBe("started\n");
         Tool.Run("env", [.. variables, "torc", "cli", "set", "contained", "1"]).ShouldSucceed().Output.ShouldBe("OK\n");
@@ -57,7 +57,7 @@ public sealed class ContainerTests : IDisposable
     private static IEnumerable<string> Arguments(string instruction) =>
         Lines.Where(line => line.StartsWith(instruction + " ", StringComparison.Ordinal)).Select(line => line[(instruction.Length + 1)..]);
 
-    private static string[] Words(string instruction)
+    private static string[] ExecArguments(string instruction)
     {
         string arguments = Arguments(instruction).Single();
         return JsonSerializer.Deserialize<string[]>(arguments[arguments.IndexOf('[', StringComparison.Ordinal)..])!;

@@ -22,7 +22,7 @@ public sealed class DebianTests(SingleFile single) : IDisposable
     public void Dispose() => _work.Dispose();
 
     [SystemFact]
-    public void Its_service_runs_within_what_its_unit_allows()
+    public void The_service_stays_within_the_sandbox_of_its_systemd_unit()
     {
         string[] build = [Checkout.Sub("deploy/debian/build"), "--architecture", "amd64", "--program", single.Program, "--output", _work.Path];
         string package = Tool.Run("env", ["DPKG_DEB_COMPRESSOR_TYPE=gzip", "DPKG_DEB_COMPRESSOR_LEVEL=1", .. build]).ShouldSucceed().Output.Trim();
@@ -41,12 +41,12 @@ public sealed class DebianTests(SingleFile single) : IDisposable
         string trace = RunService();
         string[] calls = [.. Regex.Matches(trace, @"(?m)^\d+ +(\w+)\(").Select(static call => call.Groups[1].Value).Distinct()];
         calls.ShouldContain("fdatasync");
-        calls.Except(CallsOf(Unit("SystemCallFilter"))).ShouldBeEmpty();
+        calls.Except(CallsOf(UnitSetting("SystemCallFilter"))).ShouldBeEmpty();
         Regex.Matches(trace, @"socket\((AF_\w+)").Select(static call => call.Groups[1].Value)
-            .Except(Unit("RestrictAddressFamilies").Split(' ')).ShouldBeEmpty();
-        string[] writable = [$"{Root}/var/lib/{Unit("StateDirectory")}", Unit("ReadWritePaths"), _work.Sub("tmp"), "/proc/self/", "/dev/shm/"];
+            .Except(UnitSetting("RestrictAddressFamilies").Split(' ')).ShouldBeEmpty();
+        string[] writable = [$"{Root}/var/lib/{UnitSetting("StateDirectory")}", UnitSetting("ReadWritePaths"), _work.Sub("tmp"), "/proc/self/", "/dev/shm/"];
         Regex.Matches(trace, @"open\w*\((?:AT_FDCWD, )?""(/[^""]*)"", O_(?:WRONLY|RDWR)").Select(static call => call.Groups[1].Value)
-            .Where(path => !writable.Any(place => path.StartsWith(place, StringComparison.Ordinal))).ShouldBeEmpty();
+            .Where(path => !writable.Any(directory => path.StartsWith(directory, StringComparison.Ordinal))).ShouldBeEmpty();
     }
 
     /// <summary>
@@ -102,13 +102,13 @@ public sealed class DebianTests(SingleFile single) : IDisposable
     /// <summary>Starts, uses, reloads and stops the service as systemd would. Returns the strace output.</summary>
     private string RunService()
     {
-        Directory.CreateDirectory($"{Root}/var/lib/{Unit("StateDirectory")}");
+        Directory.CreateDirectory($"{Root}/var/lib/{UnitSetting("StateDirectory")}");
         using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), "", []);
         string[] variables = [$"TMPDIR={Directory.CreateDirectory(_work.Sub("tmp")).FullName}",
             .. node.PortVariables.Select(static pair => $"{pair.Key}={pair.Value}")];
-        using TorcProcess traced = TorcProcess.StartOther("env", "/",
+        using TorcProcess traced = TorcProcess.StartProgram("env", "/",
             [.. variables, Tool.Find("strace"), "-f", "-o", _work.Sub("trace"),
-            .. Unit("ExecStart").Split(' '), "--stop-with-input"]);
+            .. UnitSetting("ExecStart").Split(' '), "--stop-with-input"]);
         Wait.Until("the service", () => node.TryGet("/readyz") is (HttpStatusCode.OK, _), TimeSpan.FromMinutes(2), () => traced.Errors);
         using RespClient client = node.Connect();
         client.Text("SET", "packed", "1").ShouldBe("OK");
@@ -118,7 +118,7 @@ public sealed class DebianTests(SingleFile single) : IDisposable
         string main = Regex.Match(client.Text("INFO", "server")!, @"process_id:(\d+)").Groups[1].Value;
 
         File.AppendAllText(Root + "/etc/torc/torc.conf", "timeout = 4321\n");
-        Tool.Run("env", $"MAINPID={main}", "sh", "-c", Unit("ExecReload")).ShouldSucceed();
+        Tool.Run("env", $"MAINPID={main}", "sh", "-c", UnitSetting("ExecReload")).ShouldSucceed();
         Wait.UntilHolds(() => client.Call("CONFIG", "GET", "timeout").Items[1].Text.ShouldBe("4321"));
 
         Tool.Run("sh", "-c", $"kill -TERM {main}").ShouldSucceed();
@@ -127,7 +127,7 @@ public sealed class DebianTests(SingleFile single) : IDisposable
         return File.ReadAllText(_work.Sub("trace"));
     }
 
-    private string Unit(string key) => File.ReadLines(Root + UnitPath).Single(line => line.StartsWith(key + "=", StringComparison.Ordinal))[(key.Length + 1)..];
+    private string UnitSetting(string key) => File.ReadLines(Root + UnitPath).Single(line => line.StartsWith(key + "=", StringComparison.Ordinal))[(key.Length + 1)..];
 
     private void MoveIntoRoot(string file, params string[] paths) =>
         File.WriteAllText(Root + file, paths.Aggregate(File.ReadAllText(Root + file),

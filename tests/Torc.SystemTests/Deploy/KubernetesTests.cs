@@ -23,7 +23,7 @@ public sealed class KubernetesTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [SystemFact]
-    public void The_objects_fit_together()
+    public void Selectors_ports_and_references_match_across_the_manifests()
     {
         Manifests manifests = Manifests.Render(Folder);
         JsonElement set = manifests.One("StatefulSet").GetProperty("spec"),
@@ -45,7 +45,7 @@ public sealed class KubernetesTests : IDisposable
         container.GetProperty("readinessProbe").GetProperty("httpGet").GetProperty("path").GetString().ShouldBe("/readyz");
         using var terminal = new PageTerminal();
         terminal.Alias(Folder, Checkout.Sub(Folder));
-        terminal.Take("kubernetes.md", "kubectl kustomize", varies: @"(?<=torc-settings-)\w{10}");
+        terminal.Verify("kubernetes.md", "kubectl kustomize", varies: @"(?<=torc-settings-)\w{10}");
     }
 
     /// <summary>
@@ -63,7 +63,7 @@ public sealed class KubernetesTests : IDisposable
     [InlineData("", 250, "3000/25")]
     [InlineData("maxmemory-policy = allkeys-lru\n# maxmemory = 1gb", 4000, "3000/")]
     [InlineData("MaxMemory 1gb\nprocessor-budget-percent=70", 250, "/")]
-    public void A_pod_derives_the_limits_that_its_settings_leave_open(string settings, int milliCpus, string limits) =>
+    public void A_pod_derives_the_limits_that_its_settings_do_not_specify(string settings, int milliCpus, string limits) =>
         Start("torc-0", settings, milliCpus, "echo $TORC_MAXMEMORY/$TORC_PROCESSOR_BUDGET_PERCENT").ShouldBe([limits]);
 
     [SystemTheory]
@@ -105,7 +105,7 @@ public sealed class KubernetesTests : IDisposable
 
     /// <summary>By default, Kubernetes starts each pod of a StatefulSet only after the previous pod is ready.</summary>
     [SystemFact]
-    public void Nodes_of_the_manifest_make_a_cluster_also_when_each_waits_for_the_one_before()
+    public void The_nodes_form_a_cluster_even_if_their_pods_start_one_at_a_time()
     {
         Manifests manifests = Manifests.Render(Folder);
         JsonElement set = manifests.One("StatefulSet").GetProperty("spec");
@@ -174,10 +174,10 @@ public sealed class KubernetesTests : IDisposable
 
     private static string OnLoopback(string argument, int[] ports)
     {
-        string here = argument;
+        string local = argument;
         for (int pod = 0; pod < ports.Length; pod++)
-            here = here.Replace($"torc-{pod}.torc-peers.default.svc:7379",
+            local = local.Replace($"torc-{pod}.torc-peers.default.svc:7379",
                 string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{ports[pod] + 1}"), StringComparison.Ordinal);
-        return Regex.Replace(here, @"^torc-\d\.torc-peers\.default\.svc$", "127.0.0.1");
+        return Regex.Replace(local, @"^torc-\d\.torc-peers\.default\.svc$", "127.0.0.1");
     }
 }

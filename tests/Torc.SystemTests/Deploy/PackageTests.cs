@@ -15,7 +15,7 @@ public sealed class PackageTests(SingleFile single)
     private static readonly string Project = Checkout.Sub("src/Torc.Server");
 
     [SystemFact]
-    public void The_tool_out_of_its_package_starts_a_cluster()
+    public void The_installed_dotnet_tool_starts_a_cluster()
     {
         using var root = new TemporaryDirectory();
         Tool.Run("dotnet", "pack", Project, "-c", "Release", "--no-build", "-o", root.Sub("package")).ShouldSucceed();
@@ -41,13 +41,13 @@ public sealed class PackageTests(SingleFile single)
     {
         int ports = FreePorts.Take(12);
         string home = Directory.CreateDirectory(root.Sub("home")).FullName;
-        using TorcProcess dev = TorcProcess.StartOther(program, home, "dev",
+        using TorcProcess dev = TorcProcess.StartProgram(program, home, "dev",
             $"--port={ports}", $"--peer-port={ports + 3}", $"--http-port={ports + 6}", $"--sql-port={ports + 9}");
         Wait.Until("the cluster",
             () => dev.HasExited || dev.Output.Contains("Ctrl-C stops all nodes.", StringComparison.Ordinal),
             null, () => dev.Output + dev.Errors);
-        string[] named = [.. dev.Output.Split('\n').Where(static line => line.Contains(" cli ", StringComparison.Ordinal))];
-        named.Select(static line => Tool.Run("sh", "-c", line).ShouldSucceed().Output).ShouldBe(["OK\n", "world\n"], dev.Output + dev.Errors);
+        string[] examples = [.. dev.Output.Split('\n').Where(static line => line.Contains(" cli ", StringComparison.Ordinal))];
+        examples.Select(static line => Tool.Run("sh", "-c", line).ShouldSucceed().Output).ShouldBe(["OK\n", "world\n"], dev.Output + dev.Errors);
         string psql = dev.Output.Split('\n').Single(static line => line.Contains(": psql ", StringComparison.Ordinal)).Split(": ")[1];
         Tool.Run("sh", "-c", psql + " -XAtc 'SELECT sum(n) FROM generate_series(1, 3) n'").ShouldSucceed().Output.ShouldBe("6\n");
         Directory.Exists(Path.Combine(home, "torc-data", "node-2")).ShouldBeTrue();

@@ -11,12 +11,12 @@ namespace Torc.SystemTests.Encryption;
 /// <summary>End-to-end tests of encryption at rest.</summary>
 public sealed class EncryptionTests : IDisposable
 {
-    private const string Telltale = "telltale";
+    private const string Canary = "telltale";
     private const int FormatOffset = 8;
 
     private readonly TemporaryDirectory _root = new();
     private readonly int _port = FreePorts.Take(TorcCluster.PortsPerNode);
-    private readonly KnownKeys _known = new(Telltale, 3_000, 1_000);
+    private readonly KnownKeys _known = new(Canary, 3_000, 1_000);
     private readonly string _first = RandomNumberGenerator.GetHexString(64), _second = RandomNumberGenerator.GetHexString(64);
 
     private string Data => _root.Sub("data");
@@ -28,14 +28,14 @@ public sealed class EncryptionTests : IDisposable
     public void Dispose() => _root.Dispose();
 
     [SystemFact]
-    public void A_node_goes_from_clear_to_one_key_to_another_and_back_and_keeps_its_data()
+    public void Data_survives_enabling_encryption_rotating_the_key_and_disabling_encryption()
     {
         Run([], node =>
         {
             _known.Write(node);
             WriteOtherKinds(node);
         });
-        FilesInClear().ShouldNotBeEmpty();
+        FilesWithPlaintext().ShouldNotBeEmpty();
 
         File.WriteAllLines(KeyFile, [_first]);
         Run([FileOption], node =>
@@ -45,12 +45,12 @@ public sealed class EncryptionTests : IDisposable
             WriteOtherKinds(node);
             node.Kill();
         });
-        FilesInClear().ShouldBeEmpty();
+        FilesWithPlaintext().ShouldBeEmpty();
         FormatOfDirectory().ShouldBe(Identity.EncryptedFormat);
 
         File.WriteAllLines(KeyFile, [_second, _first]);
         Run([$"--encryption-key-command=cat {KeyFile}"], WaitUntilRewritten);
-        FilesInClear().ShouldBeEmpty();
+        FilesWithPlaintext().ShouldBeEmpty();
 
         File.WriteAllLines(KeyFile, ["none", _second]);
         Run([FileOption], WaitUntilRewritten);
@@ -59,20 +59,20 @@ public sealed class EncryptionTests : IDisposable
             _known.Check(node);
             using RespClient client = node.Connect();
             client.Call("HLEN", "hash").Integer.ShouldBe(2_000);
-            client.Call("STRLEN", "long").Integer.ShouldBe(100_000 * Telltale.Length);
+            client.Call("STRLEN", "long").Integer.ShouldBe(100_000 * Canary.Length);
             node.Process.Errors.ShouldNotContain("damage");
         });
         FormatOfDirectory().ShouldBe(Identity.CurrentFormat);
     }
 
     [SystemFact]
-    public void Without_its_key_a_node_says_why_in_one_line_and_changes_nothing()
+    public void Without_its_key_a_node_exits_with_a_one_line_error_and_changes_no_files()
     {
         File.WriteAllLines(KeyFile, [_first]);
         Run([$"--encryption-key-command=echo {_first}"], node =>
         {
             using RespClient client = node.Connect();
-            client.Text("SET", Telltale, "value").ShouldBe("OK");
+            client.Text("SET", Canary, "value").ShouldBe("OK");
             client.Call("CONFIG", "GET", "encryption-key-command").Items[1].Text.ShouldBe("(set)");
             client.Text("CONFIG", "SET", "encryption-key-command", "true")!.ShouldContain("immutable");
             client.Text("CONFIG", "SET", "encryption-key-file", KeyFile)!.ShouldContain("immutable");
@@ -81,32 +81,32 @@ public sealed class EncryptionTests : IDisposable
         string before = Fingerprint();
         File.WriteAllLines(_root.Sub("other"), [_second]);
 
-        Refusal(ExitCode.Data).ShouldContain("but no key is configured");
-        Refusal(ExitCode.Data, $"--encryption-key-file={_root.Sub("other")}")
+        StartupError(ExitCode.Data).ShouldContain("but no key is configured");
+        StartupError(ExitCode.Data, $"--encryption-key-file={_root.Sub("other")}")
             .ShouldMatch("is encrypted with key [0-9a-f]{16}, but .*other has only [0-9a-f]{16}");
-        Refusal(ExitCode.Usage, $"--encryption-key-file={_root.Sub("missing")}").ShouldContain("does not exist");
-        Refusal(ExitCode.Failed, "--encryption-key-command=exit 7").ShouldContain("exited with status 7");
-        Refusal(ExitCode.Usage, FileOption, "--encryption-key-command=true").ShouldContain("both set");
+        StartupError(ExitCode.Usage, $"--encryption-key-file={_root.Sub("missing")}").ShouldContain("does not exist");
+        StartupError(ExitCode.Failed, "--encryption-key-command=exit 7").ShouldContain("exited with status 7");
+        StartupError(ExitCode.Usage, FileOption, "--encryption-key-command=true").ShouldContain("both set");
 
         Fingerprint().ShouldBe(before);
         string[] firstSegments = Directory.GetFiles(Data, "segment-0000000000000001.*", SearchOption.AllDirectories);
         Tool.Run("dotnet", TorcProcess.Executable, "inspect", firstSegments[0]).Errors.ShouldContain("but no key is configured");
         string.Concat(firstSegments.Select(segment =>
             Tool.Run("dotnet", TorcProcess.Executable, "inspect", segment, FileOption).ShouldSucceed().Output))
-            .ShouldContain(Telltale);
+            .ShouldContain(Canary);
     }
 
     /// <summary>Writes a hash that is logged as incremental edits, and a string that is stored in chunks.</summary>
     private static void WriteOtherKinds(TorcNode node)
     {
         using RespClient client = node.Connect();
-        string value = Telltale + Random.Shared.Next();
+        string value = Canary + Random.Shared.Next();
         for (int field = 0; field < 2_000; field++)
-            client.Append("HSET", "hash", $"{Telltale}{field}", value);
+            client.Append("HSET", "hash", $"{Canary}{field}", value);
         client.Flush();
         for (int field = 0; field < 2_000; field++)
             RespClient.IsError(client.ReadReply()).ShouldBeFalse();
-        client.Text("SET", "long", string.Concat(Enumerable.Repeat(Telltale, 100_000))).ShouldBe("OK");
+        client.Text("SET", "long", string.Concat(Enumerable.Repeat(Canary, 100_000))).ShouldBe("OK");
     }
 
     private void WaitUntilRewritten(TorcNode node)
@@ -130,7 +130,7 @@ public sealed class EncryptionTests : IDisposable
             node.StopCleanly();
     }
 
-    private string Refusal(int exitCode, params string[] options)
+    private string StartupError(int exitCode, params string[] options)
     {
         using TorcNode node = Node(options);
         node.Start();
@@ -145,9 +145,9 @@ public sealed class EncryptionTests : IDisposable
     /// <summary>
     /// Returns the files that contain a key name, a field name, or a fragment of any of 100 sampled values.
     /// </summary>
-    private List<string> FilesInClear()
+    private List<string> FilesWithPlaintext()
     {
-        byte[][] wanted = [.. Enumerable.Range(0, 100).Select(index => _known.Value(index * 30)[500..516]).Append(Telltale).Select(Encoding.ASCII.GetBytes)];
+        byte[][] wanted = [.. Enumerable.Range(0, 100).Select(index => _known.Value(index * 30)[500..516]).Append(Canary).Select(Encoding.ASCII.GetBytes)];
         return [.. Files().Where(file => File.ReadAllBytes(file) is var bytes && wanted.Any(text => bytes.AsSpan().IndexOf(text) >= 0))];
     }
 

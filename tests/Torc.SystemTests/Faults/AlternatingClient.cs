@@ -16,7 +16,7 @@ internal sealed class AlternatingClient : IDisposable
 {
     private const int PauseMs = 1;
     private readonly TorcNode[] _nodes;
-    private readonly Counting _counting;
+    private readonly TestCounterCommands _commands;
     private readonly RespClient?[] _clients;
     private readonly List<(string Key, bool IsAcknowledged)> _written = [];
     private readonly Thread _thread;
@@ -25,10 +25,10 @@ internal sealed class AlternatingClient : IDisposable
     private volatile Exception? _problem;
     private long _count;
 
-    internal AlternatingClient(TorcNode[] nodes, Counting counting)
+    internal AlternatingClient(TorcNode[] nodes, TestCounterCommands commands)
     {
         _nodes = nodes;
-        _counting = counting;
+        _commands = commands;
         _clients = new RespClient?[nodes.Length];
         _thread = new Thread(Run) { IsBackground = true, Name = "alternating client" };
         _thread.Start();
@@ -57,7 +57,7 @@ internal sealed class AlternatingClient : IDisposable
         foreach (TorcNode node in _nodes)
         {
             using RespClient client = node.Connect();
-            Number(client.Text(_counting.Read)).ShouldBeInRange(_count, _acknowledged + Unanswered, $"through node {node.Id}");
+            Number(client.Text(_commands.Read)).ShouldBeInRange(_count, _acknowledged + Unanswered, $"through node {node.Id}");
             foreach ((string key, bool isAcknowledged) in _written)
             {
                 string? value = client.Text("GET", key);
@@ -95,10 +95,10 @@ internal sealed class AlternatingClient : IDisposable
         if (_clients[node] is null && !TryConnect(_nodes[node], out _clients[node]))
             return;
         RespClient client = _clients[node]!;
-        if (TryCall(client, out RespValue? counted, _counting.Add))
+        if (TryCall(client, out RespValue? counted, _commands.Add))
         {
-            counted!.Kind.ShouldBe(RespKind.Integer, $"{_counting.Add[0]} through node {node}: {RespClient.TextOf(counted)}");
-            counted.Integer.ShouldBeInRange(_count + 1, _acknowledged + Unanswered + 1, $"{_counting.Add[0]} through node {node}");
+            counted!.Kind.ShouldBe(RespKind.Integer, $"{_commands.Add[0]} through node {node}: {RespClient.TextOf(counted)}");
+            counted.Integer.ShouldBeInRange(_count + 1, _acknowledged + Unanswered + 1, $"{_commands.Add[0]} through node {node}");
             _count = counted.Integer;
             _acknowledged++;
             string key = string.Create(CultureInfo.InvariantCulture, $"written:{_written.Count}");

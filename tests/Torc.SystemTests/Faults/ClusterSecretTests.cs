@@ -12,7 +12,7 @@ public sealed class ClusterSecretTests
     private const string Secret = "a-secret-for-this-test-only";
 
     [SystemFact]
-    public void Nodes_with_the_secret_serve_and_one_with_another_stays_out_and_says_why()
+    public void A_node_with_the_wrong_secret_is_rejected_and_logs_the_reason()
     {
         using TorcCluster cluster = TorcCluster.Start(3, $"--cluster-secret={Secret}");
         using (RespClient client = cluster[0].Connect())
@@ -35,21 +35,21 @@ public sealed class ClusterSecretTests
         cluster[2].Restart();
         using RespClient again = cluster[2].Connect();
         again.Text("GET", "secret:key").ShouldBe("value");
-        Change(cluster);
+        RotateSecret(cluster);
     }
 
     /// <summary>
     /// Rotates the secret as described in docs/operations/secrets.md. One node restarts with only the old secret during
     /// the rotation, and another with only the new secret afterward.
     /// </summary>
-    private static void Change(TorcCluster cluster)
+    private static void RotateSecret(TorcCluster cluster)
     {
         const string next = "the-next-secret-of-this-test";
         foreach (TorcNode node in cluster.Nodes[..2])
             Set(node, "cluster-secret", next, "cluster-secret-previous", Secret);
         cluster[2].Kill();
         cluster[2].Restart();
-        Serves(cluster[2]);
+        ShouldReachAllPeers(cluster[2]);
         foreach (string[] step in new[] { new[] { "cluster-secret", next, "cluster-secret-previous", Secret }, ["cluster-secret-previous", ""] })
         {
             foreach (TorcNode node in cluster.Nodes)
@@ -58,7 +58,7 @@ public sealed class ClusterSecretTests
         cluster[1].Kill();
         using TorcNode returned = WithSecret(cluster, 1, next);
         returned.Restart();
-        Serves(returned);
+        ShouldReachAllPeers(returned);
     }
 
     private static TorcNode WithSecret(TorcCluster cluster, int id, string secret)
@@ -74,7 +74,7 @@ public sealed class ClusterSecretTests
     }
 
     /// <summary>Asserts that the node is connected to both peers, by writing at consistency level ALL.</summary>
-    private static void Serves(TorcNode node)
+    private static void ShouldReachAllPeers(TorcNode node)
     {
         using RespClient client = node.Connect();
         client.Text("TORC.CONSISTENCY", "READ", "ALL", "WRITE", "ALL").ShouldBe("OK");

@@ -16,7 +16,7 @@ public sealed class DamagedSegmentTests
     [InlineData(true, false)]
     [InlineData(false, false)]
     [InlineData(false, true)]
-    public void Damage_in_sealed_and_active_segments_of_one_node_harms_no_read(bool stopCleanly, bool loseHints)
+    public void Corrupt_sealed_and_active_segments_on_one_node_do_not_affect_reads(bool stopCleanly, bool deleteHintFiles)
     {
         using TorcCluster cluster = TorcCluster.Start(3, $"--segment-bytes={SegmentBytes}", "--shards=1");
         var keys = new KnownKeys("damaged", 5_000, 1_000);
@@ -33,8 +33,8 @@ public sealed class DamagedSegmentTests
         Flip(sealedSegment, UsedBytes(sealedSegment) / 2);
         Flip(activeSegment, UsedBytes(activeSegment) / 2);
 
-        if (loseHints)
-            LoseHints(node);
+        if (deleteHintFiles)
+            DeleteHintFiles(node);
         foreach (string segment in new[] { sealedSegment, activeSegment })
             Inspect(segment).ShouldMatch(@"\d+ problems");
         node.Restart();
@@ -43,7 +43,7 @@ public sealed class DamagedSegmentTests
 
         // For a sealed segment, startup reads only the hint (index) file, so damaged records are reported when they are
         // first read.
-        string[] expected = loseHints
+        string[] expected = deleteHintFiles
             ? [$"{Path.GetFileName(sealedSegment)} at ", $"{Path.GetFileName(activeSegment)} at "]
             : ["damage"];
         foreach (string line in expected)
@@ -69,12 +69,12 @@ public sealed class DamagedSegmentTests
     private static void Flip(string file, int offset)
     {
         byte[] bytes = File.ReadAllBytes(file);
-        for (int place = offset; place < offset + FlippedBytes; place++)
-            bytes[place] ^= 0xFF;
+        for (int index = offset; index < offset + FlippedBytes; index++)
+            bytes[index] ^= 0xFF;
         File.WriteAllBytes(file, bytes);
     }
 
-    private static void LoseHints(TorcNode node)
+    private static void DeleteHintFiles(TorcNode node)
     {
         foreach (string hint in Directory.GetFiles(Path.Combine(node.Directory, "shard-00"), "hint-*.torc"))
             File.Delete(hint);

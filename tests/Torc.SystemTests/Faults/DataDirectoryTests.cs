@@ -16,10 +16,10 @@ public sealed class DataDirectoryTests
 {
     private const string SmallSegments = "--segment-bytes=1mb";
     private const int FormatOffset = 8;
-    private const uint FormatOfTheFuture = 99;
+    private const uint FutureFormat = 99;
 
     [SystemFact]
-    public void A_second_node_on_a_directory_in_use_refuses_and_disturbs_nobody()
+    public void A_second_node_refuses_a_directory_in_use_without_disturbing_the_first()
     {
         using var root = new TemporaryDirectory();
         using TorcNode first = Node(root.Sub("data"));
@@ -28,7 +28,7 @@ public sealed class DataDirectoryTests
         client.Text("SET", "k", "v").ShouldBe("OK");
 
         using TorcNode second = Node(root.Sub("data"));
-        Refusal(second).ShouldContain($"in use by process {first.Process.Id}");
+        StartupError(second).ShouldContain($"in use by process {first.Process.Id}");
 
         client.Text("GET", "k").ShouldBe("v");
         client.Text("SET", "k", "w").ShouldBe("OK");
@@ -44,7 +44,7 @@ public sealed class DataDirectoryTests
 
         int port = FreePorts.Take(TorcCluster.PortsPerNode);
         using TorcNode other = new(0, port, root.Sub("data"), [$"--first-nodes=127.0.0.1:{port + 1},127.0.0.1:{port + 2}"]);
-        Refusal(other).ShouldContain("belongs to another cluster");
+        StartupError(other).ShouldContain("belongs to another cluster");
 
         Fingerprint(root.Path).ShouldBe(before);
         owner.Restart();
@@ -60,19 +60,19 @@ public sealed class DataDirectoryTests
         WriteSomething(node);
         string file = Path.Combine(root.Sub("data"), IdentityFile.FileName);
         byte[] identity = File.ReadAllBytes(file);
-        BinaryPrimitives.WriteUInt32LittleEndian(identity.AsSpan(FormatOffset), FormatOfTheFuture);
+        BinaryPrimitives.WriteUInt32LittleEndian(identity.AsSpan(FormatOffset), FutureFormat);
         BinaryPrimitives.WriteUInt32LittleEndian(identity.AsSpan(identity.Length - sizeof(uint)),
             Crc32C.Compute(identity.AsSpan(0, identity.Length - sizeof(uint))));
         File.WriteAllBytes(file, identity);
         string before = Fingerprint(root.Path);
 
-        Refusal(node).ShouldContain($"format {FormatOfTheFuture}");
+        StartupError(node).ShouldContain($"format {FutureFormat}");
 
         Fingerprint(root.Path).ShouldBe(before);
     }
 
     [SystemFact]
-    public void A_member_whose_vote_was_deleted_does_not_start_until_it_is_put_back()
+    public void A_member_does_not_start_until_its_deleted_vote_file_is_restored()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         TorcNode node = cluster[1];
@@ -81,7 +81,7 @@ public sealed class DataDirectoryTests
         byte[] vote = File.ReadAllBytes(file);
         File.Delete(file);
 
-        Refusal(node).ShouldContain($"{file} is missing");
+        StartupError(node).ShouldContain($"{file} is missing");
 
         File.WriteAllBytes(file, vote);
         node.Restart();
@@ -97,13 +97,13 @@ public sealed class DataDirectoryTests
         string file = Directory.GetFiles(Path.Combine(root.Sub("data"), "shard-00"), "segment-*.torc").Order(StringComparer.Ordinal).First();
         byte[] bytes = File.ReadAllBytes(file);
         Span<byte> header = bytes.AsSpan(0, headerBytes);
-        BinaryPrimitives.WriteUInt32LittleEndian(header[FormatOffset..], FormatOfTheFuture);
+        BinaryPrimitives.WriteUInt32LittleEndian(header[FormatOffset..], FutureFormat);
         uint checksum = Crc32C.Compute(header[(checksumOffset + sizeof(uint))..], Crc32C.Compute(header[..checksumOffset]));
         BinaryPrimitives.WriteUInt32LittleEndian(header[checksumOffset..], checksum);
         File.WriteAllBytes(file, bytes);
         string before = Fingerprint(Path.Combine(root.Sub("data"), "shard-00"));
 
-        Refusal(node).ShouldContain("format");
+        StartupError(node).ShouldContain("format");
 
         Fingerprint(Path.Combine(root.Sub("data"), "shard-00")).ShouldBe(before);
     }
@@ -116,7 +116,7 @@ public sealed class DataDirectoryTests
         string before = Fingerprint(root.Path);
 
         using TorcNode node = Node(root.Path);
-        Refusal(node).ShouldContain("thesis.txt");
+        StartupError(node).ShouldContain("thesis.txt");
 
         Fingerprint(root.Path).ShouldBe(before);
     }
@@ -132,7 +132,7 @@ public sealed class DataDirectoryTests
     }
 
     /// <summary>Starts a node that must fail to start, and returns its one-line error.</summary>
-    private static string Refusal(TorcNode node)
+    private static string StartupError(TorcNode node)
     {
         node.Start();
         node.Process.WaitForExit().ShouldBe(ExitCode.Data, node.Process.Errors);

@@ -14,38 +14,38 @@ namespace Torc.SystemTests.Faults;
 public sealed class DescriptorLimitTests
 {
     private const int Limit = 1_024;
-    private const int Visitors = 2_000;
+    private const int ConnectionCount = 2_000;
 
     [SystemFact]
-    public void Too_many_connections_at_once_take_nothing_from_those_that_were_there()
+    public void A_connection_flood_does_not_affect_existing_clients()
     {
         using TorcCluster cluster = TorcCluster.Prepare(1, "--shards=1");
         TorcNode node = cluster[0];
         node.OpenFilesMax = Limit;
         node.Restart();
         node.Process.Errors.ShouldContain("maxclients is lowered");
-        using var polite = new PoliteClient(node);
+        using var existingClient = new PoliteClient(node);
         for (int round = 0; round < 3; round++)
         {
-            Socket[] visitors = Visit(node.Port);
-            string[] answers = [.. visitors.Select(Ask)];
+            Socket[] sockets = OpenConnections(node.Port);
+            string[] answers = [.. sockets.Select(Ping)];
             answers.Distinct().Order().ShouldBe(["+PONG\r\n", "-ERR max number of clients reached\r\n"]);
             node.TryGet("/readyz")!.Value.Item2.ShouldContain("no more clients are accepted");
-            Array.ForEach(visitors, static visitor => visitor.Dispose());
+            Array.ForEach(sockets, static socket => socket.Dispose());
             Wait.UntilHolds(() => ShouldServe(node));
         }
         foreach (int port in (int[])[node.PeerPort, node.HttpPort])
         {
-            Socket[] visitors = Visit(port);
+            Socket[] sockets = OpenConnections(port);
             ShouldServe(node);
             Wait.UntilHolds(() => node.TryGet("/readyz")!.Value.Item1.ShouldBe(HttpStatusCode.OK));
-            Array.ForEach(visitors, static visitor => visitor.Dispose());
+            Array.ForEach(sockets, static socket => socket.Dispose());
         }
-        polite.Finish();
+        existingClient.Finish();
     }
 
     [SystemFact]
-    public void A_limit_that_is_too_low_for_a_node_is_told_at_once()
+    public void A_file_limit_that_is_too_low_is_reported_at_startup()
     {
         using TorcCluster cluster = TorcCluster.Prepare(1);
         cluster[0].OpenFilesMax = 256;
@@ -60,26 +60,26 @@ public sealed class DescriptorLimitTests
         client.Text("SET", "after", "all").ShouldBe("OK");
     }
 
-    private static Socket[] Visit(int port) => [.. Enumerable.Range(0, Visitors).Select(_ =>
+    private static Socket[] OpenConnections(int port) => [.. Enumerable.Range(0, ConnectionCount).Select(_ =>
     {
-        var visitor = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = (int)Wait.Patience.TotalMilliseconds };
-        visitor.Connect(IPAddress.Loopback, port);
-        return visitor;
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = (int)Wait.Timeout.TotalMilliseconds };
+        socket.Connect(IPAddress.Loopback, port);
+        return socket;
     })];
 
     /// <summary>
     /// Sends PING and returns the reply. On a rejected connection the send may fail, but the error can still be read.
     /// </summary>
-    private static string Ask(Socket visitor)
+    private static string Ping(Socket socket)
     {
         try
         {
-            visitor.Send("PING\r\n"u8);
+            socket.Send("PING\r\n"u8);
         }
         catch (SocketException)
         {
         }
         byte[] answer = new byte[100];
-        return Encoding.ASCII.GetString(answer, 0, visitor.Receive(answer));
+        return Encoding.ASCII.GetString(answer, 0, socket.Receive(answer));
     }
 }

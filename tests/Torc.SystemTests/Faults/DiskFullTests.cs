@@ -17,7 +17,7 @@ public sealed class DiskFullTests
     private static readonly string Value = new('v', 8 << 10);
 
     [SystemFact(Need.Mount)]
-    public void Writes_are_refused_reads_go_on_and_room_heals_it()
+    public void A_full_disk_refuses_writes_serves_reads_and_recovers_when_space_is_freed()
     {
         using var disk = new TemporaryMount("32m");
         File.WriteAllBytes(disk.Sub("ballast"), new byte[BallastBytes]);
@@ -46,7 +46,7 @@ public sealed class DiskFullTests
     }
 
     [SystemFact(Need.Mount)]
-    public void Deleting_makes_room_when_nothing_else_does()
+    public void Deleting_keys_frees_space_on_a_full_disk()
     {
         using var disk = new TemporaryMount("24m");
         using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), disk.Sub("data"), ["--segment-bytes=1mb", "--shards=1"]);
@@ -62,7 +62,7 @@ public sealed class DiskFullTests
     }
 
     [SystemFact(Need.Mount)]
-    public void A_full_disk_takes_new_maps_and_votes_again_and_again()
+    public void Cluster_maps_and_votes_can_be_saved_repeatedly_on_a_full_disk()
     {
         using var disk = new TemporaryMount("24m");
         using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), disk.Sub("data"), ["--segment-bytes=1mb", "--shards=1"]);

@@ -13,7 +13,7 @@ namespace Torc.SystemTests.Faults;
 public sealed class FailedSyncTests
 {
     [SystemFact]
-    public void A_failed_sync_stops_the_node_with_one_clear_line_and_the_others_go_on()
+    public void A_failed_sync_stops_the_node_with_a_one_line_error_and_the_others_keep_serving()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         var before = new KnownKeys("before", 200, 100);
@@ -22,13 +22,13 @@ public sealed class FailedSyncTests
 
         using (Process tracer = FailSyncs(victim.Process.Id))
         {
-            WriteUntilGone(victim);
+            WriteExpectingFailure(victim);
             victim.Process.WaitForExit().ShouldBe(ExitCode.DiskFailed);
-            tracer.WaitForExit(Wait.Patience).ShouldBeTrue();
+            tracer.WaitForExit(Wait.Timeout).ShouldBeTrue();
         }
-        string[] said = [.. victim.Process.Errors.Split('\n').Where(static line => line.Contains("the disk failed", StringComparison.Ordinal))];
-        said.Length.ShouldBe(1, victim.Process.Errors);
-        said[0].ShouldContain("sync of");
+        string[] errorLines = [.. victim.Process.Errors.Split('\n').Where(static line => line.Contains("the disk failed", StringComparison.Ordinal))];
+        errorLines.Length.ShouldBe(1, victim.Process.Errors);
+        errorLines[0].ShouldContain("sync of");
         victim.Process.Errors.ShouldNotContain("   at ", Case.Sensitive, "a stack trace helps no one who has a broken disk");
 
         var during = new KnownKeys("during", 200, 100);
@@ -60,7 +60,7 @@ public sealed class FailedSyncTests
     /// Sends a write at ALL, which must not be acknowledged because this node's sync fails. The connection may close as
     /// the process exits.
     /// </summary>
-    private static void WriteUntilGone(TorcNode node)
+    private static void WriteExpectingFailure(TorcNode node)
     {
         try
         {

@@ -11,7 +11,7 @@ public sealed class FormationTests
     private const int Rounds = 3;
 
     [SystemFact]
-    public void Clients_that_ask_from_the_first_moment_on_are_told_to_wait_and_then_served()
+    public void Early_clients_get_retryable_errors_and_are_then_served()
     {
         for (int round = 0; round < Rounds; round++)
         {

@@ -31,9 +31,9 @@ public sealed class HostileClientTests(ITestOutputHelper output)
     [InlineData("POST /run HTTP/1.1\r\nHost: localhost\r\n\r\nFLUSHALL\r\n", "ERR Protocol error: possible cross protocol attack")]
     [InlineData("*1\r\n:1\r\n", "ERR Protocol error: expected '$', got ':'")]
     [InlineData("SET k \"unbalanced\r\n", "ERR Protocol error: unbalanced quotes")]
-    public void A_frame_that_makes_no_sense_is_answered_with_an_error_and_the_connection_ends(string frame, string error)
+    public void A_malformed_frame_gets_an_error_and_closes_the_connection(string frame, string error)
     {
-        Undisturbed(SmallNode("--proto-max-bulk-len=2mb"), node =>
+        RunBesidePoliteClient(SmallNode("--proto-max-bulk-len=2mb"), node =>
         {
             using RespClient hostile = node.Connect();
             hostile.Send(Encoding.ASCII.GetBytes(frame));
@@ -45,23 +45,23 @@ public sealed class HostileClientTests(ITestOutputHelper output)
     }
 
     [SystemFact]
-    public void A_client_that_does_not_read_is_ended_and_holds_a_bounded_amount_of_memory()
+    public void A_client_that_does_not_read_is_disconnected_and_uses_bounded_memory()
     {
-        Undisturbed(SmallNode("--client-output-buffer-limit=8mb", "--client-output-stall-seconds=2"), static node =>
+        RunBesidePoliteClient(SmallNode("--client-output-buffer-limit=8mb", "--client-output-stall-seconds=2"), static node =>
         {
             using RespClient writer = node.Connect();
             writer.Text("SET", "large", new string('x', 1 << 20)).ShouldBe("OK");
             using RespClient hostile = node.Connect();
-            SendUntilEnded(hostile, "GET", "large");
+            SendUntilDisconnected(hostile, "GET", "large");
             Wait.UntilHolds(() => node.Process.Errors.ShouldContain("closed:", Case.Sensitive));
         }, GrowthBytesMax + FirstReadsMax * (1L << 20));
     }
 
     [SystemFact]
-    public void Many_clients_that_announce_much_and_send_little_cost_little()
+    public void Clients_that_declare_large_requests_but_send_few_bytes_use_little_memory()
     {
         const int clients = 300;
-        Undisturbed(SmallNode(), static node =>
+        RunBesidePoliteClient(SmallNode(), static node =>
         {
             RespClient[] hostile = [.. Enumerable.Range(0, clients).Select(_ => node.Connect())];
             foreach (RespClient client in hostile)
@@ -75,9 +75,9 @@ public sealed class HostileClientTests(ITestOutputHelper output)
 
     /// <summary>The client writes all of a command before it reads, as redis-cli does.</summary>
     [SystemFact]
-    public void A_command_over_a_limit_is_refused_at_its_end_and_the_connection_goes_on()
+    public void An_oversized_command_is_refused_after_it_is_read_and_the_connection_stays_usable()
     {
-        Undisturbed(SmallNode("--client-query-buffer-limit=8mb", "--proto-max-bulk-len=2mb"), static node =>
+        RunBesidePoliteClient(SmallNode("--client-query-buffer-limit=8mb", "--proto-max-bulk-len=2mb"), static node =>
         {
             using RespClient client = node.Connect();
             string large = new('y', 1_000_000);
@@ -92,7 +92,7 @@ public sealed class HostileClientTests(ITestOutputHelper output)
     [SystemFact]
     public void A_client_that_reads_gets_all_of_its_replies_however_large_they_are_together()
     {
-        Undisturbed(SmallNode("--client-output-buffer-limit=8mb"), static node =>
+        RunBesidePoliteClient(SmallNode("--client-output-buffer-limit=8mb"), static node =>
         {
             const int commands = 3_000;
             using RespClient client = node.Connect();
@@ -107,7 +107,7 @@ public sealed class HostileClientTests(ITestOutputHelper output)
     }
 
     [SystemFact]
-    public void One_client_over_the_limit_is_refused_with_an_error_and_a_place_that_is_left_is_given_again()
+    public void A_client_over_maxclients_is_refused_until_another_disconnects()
     {
         using TorcCluster cluster = SmallNode("--maxclients=4");
         RespClient[] clients = [.. Enumerable.Range(0, 4).Select(_ => cluster[0].Connect())];
@@ -132,7 +132,7 @@ public sealed class HostileClientTests(ITestOutputHelper output)
     private static TorcCluster SmallNode(params string[] options) => TorcCluster.Start(1, ["--shards=1", "--log-level=debug", .. options]);
 
     /// <summary>Runs <paramref name="attack"/> on a node beside a polite client, and checks the node's memory and the client's replies.</summary>
-    private void Undisturbed(TorcCluster cluster, Action<TorcNode> attack, long growthBytesMax = GrowthBytesMax)
+    private void RunBesidePoliteClient(TorcCluster cluster, Action<TorcNode> attack, long growthBytesMax = GrowthBytesMax)
     {
         using (cluster)
         {
@@ -153,7 +153,7 @@ public sealed class HostileClientTests(ITestOutputHelper output)
         }
     }
 
-    private static void SendUntilEnded(RespClient client, params string[] command)
+    private static void SendUntilDisconnected(RespClient client, params string[] command)
     {
         const int commandsMax = 2_000;
         var elapsed = Stopwatch.StartNew();
@@ -162,7 +162,7 @@ public sealed class HostileClientTests(ITestOutputHelper output)
             for (int count = 0; count < commandsMax; count++)
                 client.Append(command);
             client.Flush();
-            while (elapsed.Elapsed < Wait.Patience)
+            while (elapsed.Elapsed < Wait.Timeout)
             {
                 Thread.Sleep(100);
                 client.Send("\r\n"u8);

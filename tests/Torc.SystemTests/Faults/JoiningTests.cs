@@ -12,7 +12,7 @@ namespace Torc.SystemTests.Faults;
 public sealed class JoiningTests
 {
     [SystemFact]
-    public void A_node_with_seeds_says_what_it_waits_for_and_is_a_candidate_of_the_member_that_it_reached()
+    public void A_node_with_seeds_reports_that_it_waits_to_join_and_becomes_a_join_candidate()
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--cluster-secret=joining-tests-secret", "--partitions=16");
         using TorcNode joiner = cluster.AddJoiner("--cluster-secret=joining-tests-secret");

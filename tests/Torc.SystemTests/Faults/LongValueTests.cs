@@ -12,7 +12,7 @@ public sealed class LongValueTests
     private const int Batches = 300, Batch = 1_000;
 
     [SystemFact]
-    public void A_node_that_was_killed_gets_them_and_has_them_after_all_were()
+    public void Large_values_reach_a_restarted_node_and_survive_a_kill_of_all_nodes()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         string text = new(new Random(1).GetItems("abcdefghijklmnopqrstuvwxyz".AsSpan(), 12 << 20));

@@ -18,7 +18,7 @@ public sealed class LostTailTests
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(false, false)]
-    public void A_replica_that_lost_the_end_of_its_log_does_not_count_beside_one_that_was_away(bool stopCleanly, bool cutOff)
+    public void A_replica_that_lost_its_log_tail_forms_no_quorum_with_a_stale_replica(bool stopCleanly, bool truncate)
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--shards=1", "--durability=always");
         new KnownKeys("before", 1_000, 100).Write(cluster[0]);
@@ -28,7 +28,7 @@ public sealed class LostTailTests
         Wait.UntilHolds(() => keys.Write(cluster[0]));
         Stop(cluster[0], stopCleanly);
         Stop(cluster[2], stopCleanly);
-        string lost = Lose(cluster[2], cutOff);
+        string lost = DestroyTail(cluster[2], truncate);
 
         cluster[2].Start();
         cluster[1].Start();
@@ -61,13 +61,13 @@ public sealed class LostTailTests
     }
 
     [SystemFact]
-    public void A_node_alone_tells_of_it_and_serves_what_is_left()
+    public void A_single_node_reports_a_lost_tail_and_serves_the_remaining_data()
     {
         using TorcCluster cluster = TorcCluster.Start(1, "--shards=1", "--durability=always");
         var keys = new KnownKeys("alone", 3_000, 100);
         keys.Write(cluster[0]);
         cluster[0].Kill();
-        string lost = Lose(cluster[0], cutOff: true);
+        string lost = DestroyTail(cluster[0], truncate: true);
         cluster[0].Restart();
         Wait.UntilHolds(() => cluster[0].Process.Errors.ShouldContain($"damaged data in shard 0, {lost} at offset "));
         using RespClient client = cluster[0].Connect();
@@ -104,14 +104,14 @@ public sealed class LostTailTests
     /// <summary>
     /// Truncates or zeroes the second half of the newest nonempty segment, and returns the file's name.
     /// </summary>
-    private static string Lose(TorcNode node, bool cutOff)
+    private static string DestroyTail(TorcNode node, bool truncate)
     {
         const int headerBytes = 64;
         string newest = Directory.GetFiles(Path.Combine(node.Directory, "shard-00"), "segment-*.torc")
             .Order(StringComparer.Ordinal).Last(static file => UsedBytes(file) > headerBytes);
         int used = UsedBytes(newest);
         using FileStream file = File.OpenWrite(newest);
-        if (cutOff)
+        if (truncate)
         {
             file.SetLength(used / 2);
         }

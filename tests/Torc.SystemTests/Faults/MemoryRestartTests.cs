@@ -11,7 +11,7 @@ namespace Torc.SystemTests.Faults;
 public sealed class MemoryRestartTests
 {
     private const int Keys = 40_000;
-    private const int KeysTogether = 1_000;
+    private const int KeysPerBatch = 1_000;
     private static readonly string Value = new('v', 1_000);
 
     [SystemFact]
@@ -33,12 +33,12 @@ public sealed class MemoryRestartTests
     {
         using RespClient client = node.Connect();
         var answers = new HashSet<string?>();
-        for (int first = 0; first < Keys; first += KeysTogether)
+        for (int first = 0; first < Keys; first += KeysPerBatch)
         {
-            for (int key = first; key < first + KeysTogether; key++)
+            for (int key = first; key < first + KeysPerBatch; key++)
                 client.Append(command($"key:{key}"));
             client.Flush();
-            for (int key = 0; key < KeysTogether; key++)
+            for (int key = 0; key < KeysPerBatch; key++)
                 answers.Add(RespClient.TextOf(client.ReadReply()));
         }
         return answers;

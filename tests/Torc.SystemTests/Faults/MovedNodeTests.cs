@@ -12,7 +12,7 @@ namespace Torc.SystemTests.Faults;
 public sealed class MovedNodeTests
 {
     [SystemFact]
-    public void A_node_alone_goes_on_at_another_address_and_names_it()
+    public void A_single_node_restarts_at_a_new_address_and_records_it_in_the_cluster_map()
     {
         using var root = new TemporaryDirectory();
         using TorcNode before = new(0, FreePorts.Take(TorcCluster.PortsPerNode), root.Sub("data"), ["--segment-bytes=1mb", "--shards=1"]);
@@ -26,38 +26,38 @@ public sealed class MovedNodeTests
         using RespClient other = after.Connect();
         other.Text("GET", "k").ShouldBe("v");
         other.Text("SET", "k", "w").ShouldBe("OK");
-        Wait.UntilHolds(() => PlaceIn(after, 0).ShouldBe($"localhost:{after.PeerPort}"));
+        Wait.UntilHolds(() => SavedAddress(after, 0).ShouldBe($"localhost:{after.PeerPort}"));
     }
 
     [SystemFact]
-    public void A_node_of_three_finds_the_others_from_another_address_and_they_find_it_there()
+    public void A_member_restarts_at_a_new_address_and_its_peers_learn_that_address()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         var keys = new KnownKeys("moved", 200, 100);
         keys.Write(cluster[0]);
         cluster[2].StopCleanly();
-        var meanwhile = new KnownKeys("meanwhile", 200, 100);
-        meanwhile.Write(cluster[0]);
+        var missed = new KnownKeys("meanwhile", 200, 100);
+        missed.Write(cluster[0]);
 
         // The original options are not needed, because the data directory has the cluster's configuration.
         using TorcNode moved = new(2, FreePorts.Take(TorcCluster.PortsPerNode), cluster[2].Directory, []);
         moved.Restart();
         foreach (TorcNode node in new[] { cluster[0], cluster[1], moved })
-            Wait.UntilHolds(() => PlaceIn(node, 2).ShouldBe($"127.0.0.1:{moved.PeerPort}"));
+            Wait.UntilHolds(() => SavedAddress(node, 2).ShouldBe($"127.0.0.1:{moved.PeerPort}"));
         cluster[1].Kill();
         cluster[0].Kill();
         // Node 0 can find the moved node only through its saved map, and is ready once the two form a quorum.
         cluster[0].Restart();
         keys.Check(moved);
-        meanwhile.Check(moved);
+        missed.Check(moved);
     }
 
     /// <summary>Returns a node's peer address according to the cluster map in the holder's data directory.</summary>
-    private static string PlaceIn(TorcNode holder, int of)
+    private static string SavedAddress(TorcNode holder, int nodeId)
     {
         Identity.TryDecode(File.ReadAllBytes(Path.Combine(holder.Directory, IdentityFile.FileName)),
             out Identity? identity, out string problem).ShouldBeTrue(problem);
         ClusterMap.TryDecode(identity!.Map.Span, out ClusterMap? map).ShouldBeTrue();
-        return map!.NodeOf((ushort)of)!.PeerAddress;
+        return map!.NodeOf((ushort)nodeId)!.PeerAddress;
     }
 }

@@ -9,16 +9,16 @@ namespace Torc.SystemTests.Faults;
 /// Replaces a node's data directory with an older copy, as a disk snapshot would. The node's replicas must not be
 /// trusted until they have caught up.
 /// </summary>
-public sealed class PutBackTests
+public sealed class DataDirectoryRollbackTests
 {
     private const int Keys = 3_000;
     private const int HeartbeatsMs = 1_000;
 
-    /// <param name="lonelyRuns">How many times the node is started and stopped before it can reach its peers.</param>
+    /// <param name="isolatedRuns">How many times the node is started and stopped before it can reach its peers.</param>
     [SystemTheory]
     [InlineData(0)]
     [InlineData(2)]
-    public void A_node_that_was_put_back_shows_nothing_old(int lonelyRuns)
+    public void A_node_whose_directory_was_rolled_back_serves_no_stale_data(int isolatedRuns)
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         new KnownKeys("key", Keys, 20).Write(cluster[0]);
@@ -41,8 +41,8 @@ public sealed class PutBackTests
         node.StopCleanly();
         Directory.Delete(node.Directory, recursive: true);
         DirectoryCopy.Make(backup.Path, node.Directory);
-        if (lonelyRuns > 0)
-            RunAlone(cluster, node, lonelyRuns);
+        if (isolatedRuns > 0)
+            RunAlone(cluster, node, isolatedRuns);
         node.Restart();
         using (RespClient client = node.Connect())
         {
@@ -56,9 +56,9 @@ public sealed class PutBackTests
         // The process's log output arrives with a short delay.
         Wait.UntilHolds(() => node.Process.Errors.ShouldContain("Was its data directory restored to an earlier state?"));
         using var terminal = new PageTerminal();
-        if (lonelyRuns == 0)
-            terminal.TakeLog("failures.md#a-disk-was-rolled-back-to-an-earlier-state", () => node.Process.Errors,
-                "restored to an earlier state", Varying.Numbers);
+        if (isolatedRuns == 0)
+            terminal.VerifyLog("failures.md#a-disk-was-rolled-back-to-an-earlier-state", () => node.Process.Errors,
+                "restored to an earlier state", VaryingOutput.Numbers);
         Wait.UntilHolds(() => node.Get("/v1/node").ShouldContain("\"incompletePartitions\": 0"));
     }
 

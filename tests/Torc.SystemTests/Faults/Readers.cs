@@ -38,7 +38,7 @@ internal sealed class Readers : IDisposable
     internal string? Problem => Volatile.Read(ref _problem);
 
     /// <summary>The number of reads that were answered without an error.</summary>
-    internal long Read => Interlocked.Read(ref _read);
+    internal long ReadCount => Interlocked.Read(ref _read);
 
     internal void Stop()
     {

@@ -16,12 +16,12 @@ public sealed class RepairTests(ITestOutputHelper output)
     private const int FlippedBits = 10_000;
 
     [SystemFact]
-    public void A_replica_wiped_between_restarts_is_whole_again_by_itself()
+    public void A_wiped_replica_catches_up_automatically()
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--durability=os");
         var keys = new KnownKeys("wiped", Keys, ValueBytes);
         keys.Write(cluster[0]);
-        Roots.WaitUntilEqual(cluster);
+        ClusterMerkleRoots.WaitUntilEqual(cluster);
         using var readers = new Readers(cluster, keys);
         foreach (TorcNode wiped in new[] { cluster[1], cluster[2] })
         {
@@ -29,24 +29,24 @@ public sealed class RepairTests(ITestOutputHelper output)
             Directory.Delete(wiped.Directory, recursive: true);
             var elapsed = Stopwatch.StartNew();
             wiped.Restart();
-            WaitUntilWhole(wiped);
+            WaitUntilInSync(wiped);
             Figures.Report(output, $"node {wiped.Id} wiped: in sync {elapsed.Elapsed.TotalSeconds:0.0} s "
-                + $"after its start, {Repaired(wiped)} rows fetched");
-            Repaired(wiped).ShouldBeGreaterThanOrEqualTo(Keys);
-            Roots.WaitUntilEqual(cluster);
+                + $"after its start, {RepairedRows(wiped)} rows fetched");
+            RepairedRows(wiped).ShouldBeGreaterThanOrEqualTo(Keys);
+            ClusterMerkleRoots.WaitUntilEqual(cluster);
         }
         readers.Stop();
         readers.Problem.ShouldBeNull();
-        readers.Read.ShouldBeGreaterThan(Keys);
+        readers.ReadCount.ShouldBeGreaterThan(Keys);
     }
 
     [SystemFact]
-    public void A_replica_with_flipped_bits_is_whole_again_by_itself()
+    public void A_replica_with_flipped_bits_is_repaired_automatically()
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--segment-bytes=1mb");
         var keys = new KnownKeys("flipped", Keys, ValueBytes);
         keys.Write(cluster[0]);
-        Roots.WaitUntilEqual(cluster);
+        ClusterMerkleRoots.WaitUntilEqual(cluster);
         using var readers = new Readers(cluster, keys);
         TorcNode damaged = cluster[1];
         damaged.StopCleanly();
@@ -54,14 +54,14 @@ public sealed class RepairTests(ITestOutputHelper output)
         var elapsed = Stopwatch.StartNew();
         damaged.Restart();
         WaitUntilRepaired(damaged);
-        Roots.WaitUntilEqual(cluster);
+        ClusterMerkleRoots.WaitUntilEqual(cluster);
         Figures.Report(output, $"{FlippedBits} bits flipped: in sync {elapsed.Elapsed.TotalSeconds:0.0} s "
-            + $"after its start, {Repaired(damaged)} rows fetched");
+            + $"after its start, {RepairedRows(damaged)} rows fetched");
         readers.Stop();
         readers.Problem.ShouldBeNull();
-        readers.Read.ShouldBeGreaterThan(Keys);
-        CheckEachAlone(cluster, damaged, keys);
-        CheckRidOfDamage(damaged, keys);
+        readers.ReadCount.ShouldBeGreaterThan(Keys);
+        CheckWithEachPeerDown(cluster, damaged, keys);
+        CheckDamageIsRemoved(damaged, keys);
     }
 
     /// <summary>
@@ -73,7 +73,7 @@ public sealed class RepairTests(ITestOutputHelper output)
         using TorcCluster cluster = TorcCluster.Start(3, "--segment-bytes=1mb", "--shards=1", "--resident-bytes-max=4mb");
         var keys = new KnownKeys("running", 2 * Keys, 2 * ValueBytes);
         keys.Write(cluster[0]);
-        Roots.WaitUntilEqual(cluster);
+        ClusterMerkleRoots.WaitUntilEqual(cluster);
         TorcNode damaged = cluster[1];
         using var readers = new Readers(cluster, keys);
         FlipBits(damaged, new Random(2));
@@ -81,23 +81,23 @@ public sealed class RepairTests(ITestOutputHelper output)
         readers.Stop();
         readers.Problem.ShouldBeNull();
         keys.Check(damaged);
-        WaitUntilWhole(damaged);
-        Roots.WaitUntilEqual(cluster);
-        CheckEachAlone(cluster, damaged, keys);
-        CheckRidOfDamage(damaged, keys);
+        WaitUntilInSync(damaged);
+        ClusterMerkleRoots.WaitUntilEqual(cluster);
+        CheckWithEachPeerDown(cluster, damaged, keys);
+        CheckDamageIsRemoved(damaged, keys);
     }
 
     /// <summary>
     /// Checks that every key can be read through the repaired node while each other node is down in turn.
     /// </summary>
-    private static void CheckEachAlone(TorcCluster cluster, TorcNode repaired, KnownKeys keys)
+    private static void CheckWithEachPeerDown(TorcCluster cluster, TorcNode repaired, KnownKeys keys)
     {
         foreach (TorcNode other in cluster.Nodes.Where(node => node != repaired))
         {
             other.Kill();
             keys.Check(repaired);
             other.Restart();
-            WaitUntilWhole(other);
+            WaitUntilInSync(other);
         }
     }
 
@@ -105,30 +105,30 @@ public sealed class RepairTests(ITestOutputHelper output)
     /// Checks that the damaged segments disappear. Their readable records have been copied, segments with unreadable
     /// live records are removed after one restart, and a second restart finds no damage.
     /// </summary>
-    private static void CheckRidOfDamage(TorcNode node, KnownKeys keys)
+    private static void CheckDamageIsRemoved(TorcNode node, KnownKeys keys)
     {
         node.StopCleanly();
         node.Restart();
-        WaitUntilWhole(node);
+        WaitUntilInSync(node);
         Wait.UntilHolds(() => node.Get("/metrics").ShouldNotMatch(@"(?m)^torc_segments_damaged(?:\{[^}]*\})? [1-9]"));
         keys.Check(node);
         node.StopCleanly();
         node.Restart();
-        WaitUntilWhole(node);
+        WaitUntilInSync(node);
         keys.Check(node);
         node.Process.Errors.ShouldNotContain("damaged data in");
     }
 
-    private static void WaitUntilWhole(TorcNode node) =>
+    private static void WaitUntilInSync(TorcNode node) =>
         Wait.UntilHolds(() => node.Get("/v1/node").ShouldContain("\"incompletePartitions\": 0"));
 
     private static void WaitUntilRepaired(TorcNode node)
     {
-        Wait.UntilHolds(() => Repaired(node).ShouldBeGreaterThan(0));
-        WaitUntilWhole(node);
+        Wait.UntilHolds(() => RepairedRows(node).ShouldBeGreaterThan(0));
+        WaitUntilInSync(node);
     }
 
-    private static long Repaired(TorcNode node)
+    private static long RepairedRows(TorcNode node)
     {
         using RespClient client = node.Connect();
         string line = client.Text("INFO", "repair")!.Split("\r\n")

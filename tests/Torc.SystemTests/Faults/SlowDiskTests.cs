@@ -17,69 +17,69 @@ public sealed class SlowDiskTests(ITestOutputHelper output)
     /// <summary>Less than the delay, so that any request that waits for the slow disk exceeds it.</summary>
     private static readonly TimeSpan LatencyMax = TimeSpan.FromMilliseconds(DelayMs * 0.75);
 
-    private static readonly TimeSpan Noticing = TimeSpan.FromSeconds(6);
-    private static readonly TimeSpan Measuring = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan DetectionTime = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan MeasurementTime = TimeSpan.FromSeconds(4);
 
     [SystemTheory]
     [InlineData(0)]
     [InlineData(2)]
-    public void Its_delay_is_on_nobodys_way(int slow)
+    public void Requests_do_not_wait_for_one_slow_disk(int slow)
     {
         using TorcCluster cluster = TorcCluster.Start(3);
-        Load(cluster, Measuring);
-        TimeSpan before = Percentile99(Load(cluster, Measuring));
-        TimeSpan with;
+        Load(cluster, MeasurementTime);
+        TimeSpan before = Percentile99(Load(cluster, MeasurementTime));
+        TimeSpan withDelay;
         Process tracer = DelaySyncs(cluster[slow].Process.Id);
         try
         {
-            Load(cluster, Noticing);
-            with = Percentile99(Load(cluster, Measuring));
+            Load(cluster, DetectionTime);
+            withDelay = Percentile99(Load(cluster, MeasurementTime));
         }
         finally
         {
             // strace detaches from the node when it exits.
             Signals.Send(tracer.Id, Signals.Terminate);
-            tracer.WaitForExit(Wait.Patience).ShouldBeTrue();
+            tracer.WaitForExit(Wait.Timeout).ShouldBeTrue();
             tracer.Dispose();
         }
         Figures.Report(output, $"syncs of node {slow} of three take {DelayMs} ms longer: "
             + "p99 of SET, GET and INCR at quorum, over clients of all nodes, "
-            + $"{before.TotalMilliseconds:0.0} ms before and {with.TotalMilliseconds:0.0} ms with it");
-        with.ShouldBeLessThan(LatencyMax);
+            + $"{before.TotalMilliseconds:0.0} ms before and {withDelay.TotalMilliseconds:0.0} ms with it");
+        withDelay.ShouldBeLessThan(LatencyMax);
         using var terminal = new PageTerminal();
-        terminal.TakeLog("failures.md#a-disk-is-slow", () => cluster[slow].Process.Errors, "the disk is slow");
+        terminal.VerifyLog("failures.md#a-disk-is-slow", () => cluster[slow].Process.Errors, "the disk is slow");
     }
 
     /// <summary>Runs one client per node without pipelining, and returns the latency of every command.</summary>
     private static TimeSpan[] Load(TorcCluster cluster, TimeSpan duration)
     {
-        TimeSpan[][] taken = new TimeSpan[cluster.Nodes.Length][];
-        Parallel.For(0, cluster.Nodes.Length, number => taken[number] = Load(cluster[number], duration));
-        return [.. taken.SelectMany(static each => each)];
+        TimeSpan[][] latencies = new TimeSpan[cluster.Nodes.Length][];
+        Parallel.For(0, cluster.Nodes.Length, number => latencies[number] = Load(cluster[number], duration));
+        return [.. latencies.SelectMany(static each => each)];
     }
 
     private static TimeSpan[] Load(TorcNode node, TimeSpan duration)
     {
-        var taken = new List<TimeSpan>();
+        var latencies = new List<TimeSpan>();
         var random = new Random(node.Id);
         using RespClient client = node.Connect();
-        var whole = Stopwatch.StartNew();
-        while (whole.Elapsed < duration)
+        var total = Stopwatch.StartNew();
+        while (total.Elapsed < duration)
         {
             string key = $"slow:{random.Next(1_000)}";
             string[] command = random.Next(3) switch { 0 => ["SET", key, "1"], 1 => ["GET", key], _ => ["INCR", $"{key}:count"] };
-            var one = Stopwatch.StartNew();
+            var timer = Stopwatch.StartNew();
             RespValue reply = client.Call(command);
-            taken.Add(one.Elapsed);
+            latencies.Add(timer.Elapsed);
             RespClient.IsError(reply).ShouldBeFalse(RespClient.TextOf(reply));
         }
-        return [.. taken];
+        return [.. latencies];
     }
 
-    private static TimeSpan Percentile99(TimeSpan[] taken)
+    private static TimeSpan Percentile99(TimeSpan[] latencies)
     {
-        Array.Sort(taken);
-        return taken[taken.Length * 99 / 100];
+        Array.Sort(latencies);
+        return latencies[latencies.Length * 99 / 100];
     }
 
     /// <summary>Attaches strace to every thread of a process so that each sync returns late.</summary>

@@ -9,12 +9,12 @@ namespace Torc.SystemTests.Faults;
 /// Simulates a cloned machine: two processes run with copies of one data directory. One of them must stop serving and
 /// log the reason.
 /// </summary>
-public sealed class TwinTests
+public sealed class ClonedMachineTests
 {
     private const int Keys = 2_000;
 
     [SystemFact]
-    public void Of_two_processes_with_copies_of_one_directory_one_gives_way_and_nothing_is_lost()
+    public void A_cloned_node_replaces_the_original_without_losing_data()
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--partitions=16", "--sloppy-quorum=off");
         using TorcNode original = cluster.AddJoiner("--partitions=16");
@@ -26,24 +26,24 @@ public sealed class TwinTests
         original.WaitUntilReady();
         Write(client, "old");
 
-        using TorcNode twin = cluster.AddJoiner("--partitions=16");
-        DirectoryCopy.Make(original.Directory, twin.Directory);
+        using TorcNode clone = cluster.AddJoiner("--partitions=16");
+        DirectoryCopy.Make(original.Directory, clone.Directory);
         Write(client, "new");
-        twin.Start();
+        clone.Start();
 
         Wait.Until("the original to give way",
             () => original.TryGet("/readyz") is (HttpStatusCode.ServiceUnavailable, string text)
             && text.Contains("another process with a copy", StringComparison.Ordinal),
             null, () => original.Process.Errors);
-        twin.WaitUntilReady();
+        clone.WaitUntilReady();
         using (RespClient refused = original.Connect())
             refused.Text("GET", "key:1").ShouldNotBeNull().ShouldStartWith("UNAVAILABLE another process runs with a copy of this node's data directory");
         Wait.UntilHolds(() => original.Process.Errors.Split("is running twice, so").Length.ShouldBe(2, "logged once"));
         original.Get("/v1/node").ShouldContain("\"state\": \"replaced\"");
-        using RespClient other = twin.Connect();
+        using RespClient other = clone.Connect();
         for (int key = 0; key < Keys; key++)
             other.Text("GET", $"key:{key}").ShouldBe("new");
-        twin.Process.Errors.ShouldNotContain("is running twice, so");
+        clone.Process.Errors.ShouldNotContain("is running twice, so");
     }
 
     private static void Write(RespClient client, string value)

@@ -19,43 +19,43 @@ public sealed class WipedNodeTests
         TorcNode wiped = cluster[2];
         wiped.Kill();
         Directory.Delete(wiped.Directory, recursive: true);
-        var meanwhile = new KnownKeys("meanwhile", 500, 100);
-        meanwhile.Write(cluster[1]);
+        var missed = new KnownKeys("meanwhile", 500, 100);
+        missed.Write(cluster[1]);
         using (RespClient client = cluster[0].Connect())
             client.Text("DEL", keys.Key(0)).ShouldBe("1");
         using (RespClient client = cluster[0].Connect())
             client.Text("SET", keys.Key(0), keys.Value(0)).ShouldBe("OK");
 
-        RefuseStranger(wiped);
+        ShouldRejectForeignNode(wiped);
         wiped.Restart();
         foreach (TorcNode node in new[] { wiped, cluster[0], cluster[1] })
         {
             keys.Check(node);
-            meanwhile.Check(node);
+            missed.Check(node);
         }
 
         // After catching up, the wiped node and one other node form a quorum that has every key.
         Wait.UntilHolds(() => wiped.Get("/v1/node").ShouldContain("\"incompletePartitions\": 0"));
         cluster[0].Kill();
         keys.Check(wiped);
-        meanwhile.Check(wiped);
+        missed.Check(wiped);
     }
 
     /// <summary>
     /// Checks that an empty node with the same addresses but another cluster name is not mistaken for the wiped node.
     /// </summary>
-    private static void RefuseStranger(TorcNode place)
+    private static void ShouldRejectForeignNode(TorcNode wiped)
     {
         using var root = new TemporaryDirectory();
-        using TorcNode stranger = new(place.Id, place.Port, root.Sub("data"),
-            [.. place.Arguments.Where(static argument => argument.StartsWith("--first-nodes", StringComparison.Ordinal)),
+        using TorcNode foreign = new(wiped.Id, wiped.Port, root.Sub("data"),
+            [.. wiped.Arguments.Where(static argument => argument.StartsWith("--first-nodes", StringComparison.Ordinal)),
             "--cluster-name=other"]);
-        stranger.Start();
+        foreign.Start();
         Wait.Until("the foreign node to be refused",
-            () => stranger.Process.Errors.Contains(
+            () => foreign.Process.Errors.Contains(
                 "or cluster name, and is a member of a cluster", StringComparison.Ordinal),
-            null, () => stranger.Process.Errors);
-        stranger.Get("/v1/node").ShouldContain("\"state\": \"forming\"");
-        stranger.StopCleanly();
+            null, () => foreign.Process.Errors);
+        foreign.Get("/v1/node").ShouldContain("\"state\": \"forming\"");
+        foreign.StopCleanly();
     }
 }

@@ -26,7 +26,7 @@ public sealed class WrongClockTests
         """;
 
     [SystemFact]
-    public void A_node_an_hour_ahead_says_so_and_keeps_what_has_half_an_hour_to_live()
+    public void A_node_one_hour_ahead_reports_the_skew_and_keeps_a_key_with_a_30_minute_TTL()
     {
         using var root = new TemporaryDirectory();
         string library = root.Sub("clock.so");
@@ -35,7 +35,7 @@ public sealed class WrongClockTests
         TorcNode wrong = cluster[1];
         cluster[0].Start();
         cluster[2].Start();
-        using TorcProcess process = TorcProcess.StartOther("env", root.Path,
+        using TorcProcess process = TorcProcess.StartProgram("env", root.Path,
             [$"LD_PRELOAD={library}", "dotnet", TorcProcess.Executable, "serve", "--stop-with-input", .. wrong.Arguments]);
 
         Wait.UntilHolds(() => (wrong.TryGet("/readyz")?.Item2 ?? process.Errors).ShouldStartWith("ready, but its clock is 3600.0 s ahead of the other nodes'"));

@@ -11,7 +11,7 @@ public sealed class FeedCommandTests
     private const string Stream = "__feed__:users:0";
 
     [SystemFact]
-    public void A_follower_resumes_from_its_checkpoint_but_not_in_a_later_feed()
+    public void A_follower_resumes_from_its_checkpoint_unless_the_feed_was_recreated()
     {
         using TorcCluster cluster = TorcCluster.Start(1);
         using var directory = new TemporaryDirectory();

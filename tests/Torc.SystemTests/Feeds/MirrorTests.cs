@@ -82,7 +82,7 @@ public sealed class MirrorTests
         Wait.Until("the mirror to advance", () => !Query(postgres, Positions).SetEquals(before));
     }
 
-    private static TorcProcess StartMirror(PostgresServer postgres, TorcCluster cluster) => TorcProcess.StartOther(
+    private static TorcProcess StartMirror(PostgresServer postgres, TorcCluster cluster) => TorcProcess.StartProgram(
         Tool.Python, Checkout.Sub("samples/Mirror"),
         [
             "mirror.py", "users", $"postgresql://{PostgresServer.User}@127.0.0.1:{postgres.Port}/postgres",

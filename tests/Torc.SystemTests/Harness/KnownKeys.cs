@@ -23,15 +23,15 @@ internal sealed class KnownKeys(string prefix, int count, int valueBytes)
         var random = new Random(index);
         return string.Create(valueBytes, random, static (letters, source) =>
         {
-            for (int place = 0; place < letters.Length; place++)
-                letters[place] = (char)source.Next('a', 'z' + 1);
+            for (int position = 0; position < letters.Length; position++)
+                letters[position] = (char)source.Next('a', 'z' + 1);
         });
     }
 
     /// <summary>Writes all keys, and asserts that each write is acknowledged.</summary>
-    internal void Write(TorcNode through)
+    internal void Write(TorcNode node)
     {
-        using RespClient client = through.Connect();
+        using RespClient client = node.Connect();
         for (int first = 0; first < count; first += KeysPerBatch)
         {
             int end = Math.Min(first + KeysPerBatch, count);
@@ -46,9 +46,9 @@ internal sealed class KnownKeys(string prefix, int count, int valueBytes)
     /// <summary>
     /// Reads and verifies all keys. An error reply is retried, but nil or a wrong value fails immediately.
     /// </summary>
-    internal void Check(TorcNode through)
+    internal void Check(TorcNode node)
     {
-        using RespClient client = through.Connect();
+        using RespClient client = node.Connect();
         for (int first = 0; first < count; first += KeysPerBatch)
         {
             int end = Math.Min(first + KeysPerBatch, count);
@@ -60,7 +60,7 @@ internal sealed class KnownKeys(string prefix, int count, int valueBytes)
             {
                 RespValue reply = replies[index - first];
                 string? value = RespClient.IsError(reply) ? Read(client, index) : RespClient.TextOf(reply);
-                value.ShouldBe(Value(index), $"{Key(index)} through node {through.Id}");
+                value.ShouldBe(Value(index), $"{Key(index)} through node {node.Id}");
             }
         }
     }

@@ -5,7 +5,7 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Harness;
 
 /// <summary>Compares the Merkle roots that the nodes of a cluster report.</summary>
-internal static class Roots
+internal static class ClusterMerkleRoots
 {
     /// <summary>Waits until all replicas of each partition report the same root.</summary>
     internal static void WaitUntilEqual(TorcCluster cluster, int replicas = 3) => Wait.UntilHolds(() =>

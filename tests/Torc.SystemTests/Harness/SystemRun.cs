@@ -29,7 +29,7 @@ internal static class SystemRun
 {
     internal const string Variable = "TORC_SYSTEM_TESTS";
 
-    private const string NotAsked =
+    private const string NotEnabled =
         "SKIPPED, NOT TESTED: real processes and real clients. Run .ci/setup once, then TORC_SYSTEM_TESTS=1 dotnet test -c Release tests/Torc.SystemTests";
 
     private const string NoMount = "SKIPPED, NOT TESTED: needs the right to mount a tmpfs (root with CAP_SYS_ADMIN)";
@@ -39,13 +39,13 @@ internal static class SystemRun
     private static readonly Lazy<string?> NetworkObstacle = new(TestNetwork.FindObstacle);
     private static readonly Lazy<bool> CanMount = new(TryMount);
 
-    internal static bool IsAsked => Environment.GetEnvironmentVariable(Variable) == "1";
+    internal static bool IsEnabled => Environment.GetEnvironmentVariable(Variable) == "1";
 
     /// <summary>Returns the reason to skip a test, or null if the test should run.</summary>
     internal static string? ReasonToSkip(Need need)
     {
-        if (!IsAsked)
-            return NotAsked;
+        if (!IsEnabled)
+            return NotEnabled;
         if (need == Need.Network)
             return NetworkObstacle.Value is { } obstacle ? NoNetwork + obstacle : null;
         return need == Need.Mount && !CanMount.Value ? NoMount : null;

@@ -8,26 +8,26 @@ namespace Torc.SystemTests.Harness;
 /// </summary>
 internal static class Wait
 {
-    internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    internal static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
     private const int PollMs = 20;
-    private const int RestMsMax = 2_000;
+    private const int BackoffMsMax = 2_000;
 
-    internal static void Until(string what, Func<bool> condition, TimeSpan? patience = null, Func<string>? details = null)
+    internal static void Until(string description, Func<bool> condition, TimeSpan? timeout = null, Func<string>? details = null)
     {
-        TimeSpan limit = patience ?? Patience;
+        TimeSpan limit = timeout ?? Timeout;
         var elapsed = Stopwatch.StartNew();
         while (!condition())
         {
             if (elapsed.Elapsed > limit)
-                throw new TimeoutException($"after {limit.TotalSeconds} s still waiting for: {what}{Environment.NewLine}{details?.Invoke()}");
+                throw new TimeoutException($"after {limit.TotalSeconds} s still waiting for: {description}{Environment.NewLine}{details?.Invoke()}");
             Thread.Sleep(PollMs);
         }
     }
 
     /// <summary>Retries an assertion until it passes. After the timeout, its last failure propagates.</summary>
-    internal static void UntilHolds(Action assertion, TimeSpan? patience = null)
+    internal static void UntilHolds(Action assertion, TimeSpan? timeout = null)
     {
-        TimeSpan limit = patience ?? Patience;
+        TimeSpan limit = timeout ?? Timeout;
         var elapsed = Stopwatch.StartNew();
         while (true)
         {
@@ -41,7 +41,7 @@ internal static class Wait
             {
                 // Sleep three times as long as the assertion took, so that an expensive check leaves most of the CPU to
                 // the nodes.
-                Thread.Sleep((int)Math.Clamp(3 * (elapsed.Elapsed - begun).TotalMilliseconds, PollMs, RestMsMax));
+                Thread.Sleep((int)Math.Clamp(3 * (elapsed.Elapsed - begun).TotalMilliseconds, PollMs, BackoffMsMax));
             }
         }
     }

@@ -12,8 +12,8 @@ namespace Torc.SystemTests.Kills;
 /// </summary>
 internal sealed class ChangingCluster : IDisposable
 {
-    private const int Copies = 3;
-    private static readonly TimeSpan CandidatePatience = TimeSpan.FromSeconds(60);
+    private const int ReplicationFactor = 3;
+    private static readonly TimeSpan MembershipTimeout = TimeSpan.FromSeconds(60);
     private readonly TemporaryDirectory _root = new();
     private readonly List<TorcNode> _all = [];
     private readonly Random _random;
@@ -47,7 +47,7 @@ internal sealed class ChangingCluster : IDisposable
 
     internal int Kills { get; private set; }
 
-    internal TorcNode[] Stayers => [_all[0], _all[1]];
+    internal TorcNode[] StableNodes => [_all[0], _all[1]];
 
     internal IEnumerable<TorcNode> Running => _all.Where(static node => node.IsRunning);
 
@@ -58,56 +58,56 @@ internal sealed class ChangingCluster : IDisposable
     {
         for (int started = 0; started < count; started++)
             StartCandidate();
-        Ask("JOIN");
+        RequestChange("JOIN");
     }
 
     /// <summary>Kills a random member while partitions are moving. <see cref="IsSettled"/> restarts it.</summary>
     internal void KillDuringChange()
     {
-        TorcNode[] candidates = [.. Running.Except(Stayers)];
-        Wait.Until("a partition to move", () => Status("moves-begun").Integer > 0, CandidatePatience, Describe);
+        TorcNode[] candidates = [.. Running.Except(StableNodes)];
+        Wait.Until("a partition to move", () => Status("moves-begun").Integer > 0, MembershipTimeout, Describe);
         _killed = candidates[_random.Next(candidates.Length)];
         KillUntilSeenDown(_killed);
     }
 
-    internal void KillAndRemove(TorcNode node) => Ask("REMOVE", $"{KillUntilSeenDown(node)}");
+    internal void KillAndRemove(TorcNode node) => RequestChange("REMOVE", $"{KillUntilSeenDown(node)}");
 
     /// <summary>
     /// Requests a random topology change, possibly kills a member during it, and returns a description.
     /// </summary>
-    internal string ChangeSomething(int nodesLeast, int nodesMost)
+    internal string StartRandomChange(int nodesMin, int nodesMax)
     {
         // A node killed during the previous change may still be starting, and two nodes must not be down at once.
         AwaitAllUp();
         List<(long Id, TorcNode Node)> members = Members();
-        List<(long Id, TorcNode Node)> goers = [.. members.Where(member => !Stayers.Contains(member.Node))];
-        (long id, TorcNode node) = goers[_random.Next(goers.Count)];
-        string told;
+        List<(long Id, TorcNode Node)> removable = [.. members.Where(member => !StableNodes.Contains(member.Node))];
+        (long id, TorcNode node) = removable[_random.Next(removable.Count)];
+        string description;
         switch (_random.Next(4))
         {
-            case 0 when members.Count < nodesMost:
-                told = $"join {StartCandidate().PeerPort}";
-                Ask("JOIN");
+            case 0 when members.Count < nodesMax:
+                description = $"join {StartCandidate().PeerPort}";
+                RequestChange("JOIN");
                 break;
-            case 1 when members.Count > nodesLeast:
-                told = $"leave {id}";
-                Ask("LEAVE", $"{id}");
+            case 1 when members.Count > nodesMin:
+                description = $"leave {id}";
+                RequestChange("LEAVE", $"{id}");
                 break;
-            case 2 when members.Count > nodesLeast:
-                told = $"remove {id}, killed before";
+            case 2 when members.Count > nodesMin:
+                description = $"remove {id}, killed before";
                 KillAndRemove(node);
-                return told;
+                return description;
             case 3:
-                told = $"weight of {id}";
-                Ask("WEIGHT", $"{id}", $"{_random.Next(1, 4)}");
+                description = $"weight of {id}";
+                RequestChange("WEIGHT", $"{id}", $"{_random.Next(1, 4)}");
                 break;
             default:
                 TorcNode fresh = StartCandidate();
-                told = $"replace {id} by {fresh.PeerPort}";
-                Ask("REPLACE", $"{id}");
+                description = $"replace {id} by {fresh.PeerPort}";
+                RequestChange("REPLACE", $"{id}");
                 break;
         }
-        return _random.Next(2) == 0 ? told : told + KillOne(goers);
+        return _random.Next(2) == 0 ? description : description + KillOne(removable);
     }
 
     /// <summary>
@@ -137,7 +137,7 @@ internal sealed class ChangingCluster : IDisposable
         + Environment.NewLine + string.Join(Environment.NewLine, Running.Select(static node => node.Process.Errors));
 
     /// <summary>Waits until every partition has three replicas with the same Merkle root.</summary>
-    internal void AssertReplicasAgree(TimeSpan patience) => Wait.UntilHolds(
+    internal void AssertReplicasAgree(TimeSpan timeout) => Wait.UntilHolds(
         () =>
         {
             var roots = new Dictionary<long, List<string>>();
@@ -152,10 +152,10 @@ internal sealed class ChangingCluster : IDisposable
                 }
             }
             roots.Count.ShouldBe(_partitions);
-            roots.Where(static partition => partition.Value.Count != Copies || partition.Value.Distinct().Count() != 1)
+            roots.Where(static partition => partition.Value.Count != ReplicationFactor || partition.Value.Distinct().Count() != 1)
                 .Select(static partition => $"partition {partition.Key}: {string.Join(' ', partition.Value)}").ShouldBeEmpty();
         },
-        patience);
+        timeout);
 
     public void Dispose()
     {
@@ -165,12 +165,12 @@ internal sealed class ChangingCluster : IDisposable
         _root.Dispose();
     }
 
-    private RespClient Client => _client ??= Stayers[0].Connect();
+    private RespClient Client => _client ??= StableNodes[0].Connect();
 
-    private string KillOne(List<(long Id, TorcNode Node)> goers)
+    private string KillOne(List<(long Id, TorcNode Node)> removable)
     {
         Thread.Sleep(_random.Next(0, 1_000));
-        (long id, TorcNode node) = goers[_random.Next(goers.Count)];
+        (long id, TorcNode node) = removable[_random.Next(removable.Count)];
         if (!node.IsRunning)
             return "";
         node.Kill();
@@ -196,17 +196,17 @@ internal sealed class ChangingCluster : IDisposable
         node.Start();
         Wait.Until($"127.0.0.1:{node.PeerPort} to ask to join",
             () => Status("candidates").Items.Any(candidate => PortOf(candidate.Text) == node.PeerPort),
-            CandidatePatience, () => node.Process.Errors);
+            MembershipTimeout, () => node.Process.Errors);
         return node;
     }
 
-    private TorcNode Add(int port, string how)
+    private TorcNode Add(int port, string bootstrapOption)
     {
         string directory = _root.Sub(string.Create(CultureInfo.InvariantCulture, $"node-{_all.Count}"));
         string partitions = string.Create(CultureInfo.InvariantCulture, $"--partitions={_partitions}");
         // The load checks that reads are fresh, which only strict quorums guarantee.
         var node = new TorcNode(
-            _all.Count, port, directory, [how, "--segment-bytes=4mb", "--sloppy-quorum=off", partitions, .. _options]);
+            _all.Count, port, directory, [bootstrapOption, "--segment-bytes=4mb", "--sloppy-quorum=off", partitions, .. _options]);
         _all.Add(node);
         return node;
     }
@@ -217,24 +217,24 @@ internal sealed class ChangingCluster : IDisposable
     private void AwaitSeen(long id, string state) => Wait.Until(
         $"node {id} to be seen {state}",
         () => Status("nodes").Items.Any(listed => listed.Items[0].Integer == id && listed.Items[3].Text == state),
-        CandidatePatience);
+        MembershipTimeout);
 
     /// <summary>Waits until both stable nodes, which serve the clients, see all members as up.</summary>
     private void AwaitAllUp()
     {
-        foreach (TorcNode node in Stayers)
+        foreach (TorcNode node in StableNodes)
         {
             using RespClient client = node.Connect();
             Wait.Until(
                 $"all members to be seen up by node {node.Id}",
-                () => client.Call("TORC.CLUSTER", "STATUS")["nodes"]!.Items.All(static listed => listed.Items[3].Text == "up"), CandidatePatience);
+                () => client.Call("TORC.CLUSTER", "STATUS")["nodes"]!.Items.All(static listed => listed.Items[3].Text == "up"), MembershipTimeout);
         }
     }
 
-    private RespValue Status(string what) => Client.Call("TORC.CLUSTER", "STATUS")[what]!;
+    private RespValue Status(string name) => Client.Call("TORC.CLUSTER", "STATUS")[name]!;
 
     /// <summary>Requests a topology change, and waits until the cluster has agreed on it.</summary>
-    internal void Ask(params string[] change)
+    internal void RequestChange(params string[] change)
     {
         RespValue plan = Client.Call(["TORC.CLUSTER", .. change]);
         RespClient.IsError(plan).ShouldBeFalse($"TORC.CLUSTER {string.Join(' ', change)}: {RespClient.TextOf(plan)}");

@@ -13,8 +13,8 @@ public sealed class HintKillTests(ITestOutputHelper output)
 {
     private const int WorkersPerNode = 1;
     private const int WritesBefore = 1_000;
-    private const int WritesMeanwhile = 4_000;
-    private static readonly TimeSpan LoadPatience = TimeSpan.FromMinutes(1);
+    private const int WritesDuringOutage = 4_000;
+    private static readonly TimeSpan LoadTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>Detection is fast, because a killed process's connections close immediately.</summary>
     private static readonly TimeSpan DetectionTime = TimeSpan.FromSeconds(1);
@@ -22,32 +22,32 @@ public sealed class HintKillTests(ITestOutputHelper output)
     [SystemTheory]
     [InlineData(3, 1)]
     [InlineData(5, 2)]
-    public void Writes_go_on_without_an_error_and_those_who_come_back_get_all(int nodes, int kills)
+    public void Writes_continue_without_errors_and_restarted_nodes_catch_up(int nodes, int kills)
     {
         int seed = Environment.TickCount;
         using TorcCluster cluster = TorcCluster.Start(nodes);
-        TorcNode[] lost = cluster.Nodes[^kills..], left = cluster.Nodes[..^kills];
+        TorcNode[] lost = cluster.Nodes[^kills..], survivors = cluster.Nodes[..^kills];
         var totals = new LoadTotals();
-        LoadWorker[] workers = [.. Enumerable.Range(0, WorkersPerNode * left.Length)
-            .Select(number => new LoadWorker(number, left[number % left.Length], totals, seed))];
+        LoadWorker[] workers = [.. Enumerable.Range(0, WorkersPerNode * survivors.Length)
+            .Select(number => new LoadWorker(number, survivors[number % survivors.Length], totals, seed))];
         (long Refused, long Unknown) atLoss;
-        long kept;
+        long hintBytes;
         foreach (LoadWorker worker in workers)
             worker.Start();
         try
         {
-            totals.WaitForMore(WritesBefore, LoadPatience);
+            totals.WaitForMore(WritesBefore, LoadTimeout);
             Parallel.ForEach(lost, static node => node.Kill());
             Thread.Sleep(DetectionTime);
             atLoss = (totals.Refused, totals.Unknown);
-            totals.WaitForMore(WritesMeanwhile, LoadPatience);
+            totals.WaitForMore(WritesDuringOutage, LoadTimeout);
             (totals.Refused, totals.Unknown).ShouldBe(atLoss, $"seed {seed}: errors while {kills} of {nodes} nodes were down");
-            kept = left.Sum(HintBytes);
-            totals.MayReadOldValues = kept > 0;
+            hintBytes = survivors.Sum(HintBytes);
+            totals.MayReadOldValues = hintBytes > 0;
             foreach (TorcNode node in lost)
                 node.Start();
             cluster.WaitUntilReady();
-            totals.WaitForMore(WritesBefore, LoadPatience);
+            totals.WaitForMore(WritesBefore, LoadTimeout);
         }
         finally
         {
@@ -56,15 +56,15 @@ public sealed class HintKillTests(ITestOutputHelper output)
         }
         totals.Problem.ShouldBeNull($"seed {seed}");
         (totals.Refused, totals.Unknown).ShouldBe(atLoss, $"seed {seed}: errors while nodes came back");
-        (kept > 0).ShouldBe(nodes > 3, "hints need a fallback node that is not a replica");
+        (hintBytes > 0).ShouldBe(nodes > 3, "hints need a fallback node that is not a replica");
         Wait.Until("every hint to be delivered", () => cluster.Nodes.Sum(HintBytes) == 0);
         foreach (TorcNode node in cluster.Nodes)
-            Wait.UntilHolds(() => ReadBack.Through(node, workers, level: "ONE").Problems.ShouldBeEmpty($"seed {seed}"), LoadPatience);
+            Wait.UntilHolds(() => ReadBack.Through(node, workers, level: "ONE").Problems.ShouldBeEmpty($"seed {seed}"), LoadTimeout);
         foreach (TorcNode node in cluster.Nodes)
             ReadBack.Through(node, workers).Problems.ShouldBeEmpty($"seed {seed}");
         Figures.Report(output, $"kill of {kills} of {nodes} nodes, seed {seed}: "
             + $"{totals.Acknowledged} writes acknowledged, at the kill {atLoss.Refused} refused and "
-            + $"{atLoss.Unknown} unknown, afterwards none; {kept} bytes of hints were kept, and delivered");
+            + $"{atLoss.Unknown} unknown, afterwards none; {hintBytes} bytes of hints were kept, and delivered");
     }
 
     /// <summary>Returns the size of the hints that a node stores for hinted handoff, according to INFO.</summary>

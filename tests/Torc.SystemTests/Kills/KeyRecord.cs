@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Torc.SystemTests.Kills;
 
 /// <summary>The outcome of a write, as its client saw it.</summary>
-internal enum WriteEnd
+internal enum LoadWriteOutcome
 {
     Acknowledged,
 
@@ -23,41 +23,41 @@ internal struct KeyRecord
     private const int WritesMax = 3;
     private byte _sent;
     private byte _acknowledged;
-    private byte _open;
+    private byte _pending;
 
     internal readonly bool IsAcknowledged => _acknowledged > 0;
 
     /// <summary>Whether a write is in flight or had an unknown outcome.</summary>
-    internal readonly bool IsOpen => _open > 0;
+    internal readonly bool IsPending => _pending > 0;
 
-    internal readonly bool MayBeWritten => _sent < WritesMax && !IsOpen;
+    internal readonly bool MayBeWritten => _sent < WritesMax && !IsPending;
 
     /// <summary>Records the start of a write, and returns its number.</summary>
     internal int Begin()
     {
         _sent++;
-        _open = _sent;
+        _pending = _sent;
         return _sent;
     }
 
-    internal void Finish(WriteEnd end)
+    internal void Finish(LoadWriteOutcome outcome)
     {
-        if (end == WriteEnd.Acknowledged)
-            _acknowledged = _open;
-        if (end != WriteEnd.Unknown)
-            _open = 0;
+        if (outcome == LoadWriteOutcome.Acknowledged)
+            _acknowledged = _pending;
+        if (outcome != LoadWriteOutcome.Unknown)
+            _pending = 0;
     }
 
     /// <summary>
     /// Returns null if <paramref name="value"/> (null for nil) is a valid result of a read, and otherwise describes the
     /// violation.
     /// </summary>
-    internal readonly string? Problem(string key, string? value)
+    internal readonly string? Validate(string key, string? value)
     {
         bool isAcknowledged = _acknowledged > 0 ? value == Value(key, _acknowledged) : value is null;
-        if (isAcknowledged || (IsOpen && value == Value(key, _open)))
+        if (isAcknowledged || (IsPending && value == Value(key, _pending)))
             return null;
-        return string.Create(CultureInfo.InvariantCulture, $"{key} is {value ?? "nil"}; acknowledged write {_acknowledged}, open write {_open}, sent {_sent}");
+        return string.Create(CultureInfo.InvariantCulture, $"{key} is {value ?? "nil"}; acknowledged write {_acknowledged}, open write {_pending}, sent {_sent}");
     }
 
     /// <summary>A value that no other write has.</summary>

@@ -14,7 +14,7 @@ public sealed class KillTests(ITestOutputHelper output)
     private const int WorkersPerNode = 4;
     private const int UpMsMax = 700;
     private const int DownMsMax = 700;
-    private static readonly TimeSpan WritesPatience = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan WritesTimeout = TimeSpan.FromMinutes(10);
 
     /// <summary>With two of three nodes up, some client's writes are acknowledged at least this often.</summary>
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(10);
@@ -22,7 +22,7 @@ public sealed class KillTests(ITestOutputHelper output)
     [SystemFact]
     public void No_acknowledged_write_is_lost_by_kills_of_one_node_and_of_all()
     {
-        KillScale scale = KillScale.Chosen;
+        KillScale scale = KillScale.Current;
         int seed = Environment.TickCount;
         var elapsed = Stopwatch.StartNew();
         using TorcCluster cluster = TorcCluster.Start(3);
@@ -35,7 +35,7 @@ public sealed class KillTests(ITestOutputHelper output)
 
         Figures.Report(output, $"kill test, seed {seed}: {totals.Acknowledged} writes acknowledged, {totals.Unknown} unknown, {totals.Refused} refused, "
             + $"{totals.Reads} reads under load, {scale.SingleKills} kills of one node, "
-            + $"{scale.KillsOfAll} of all three, longest pause with one node down {pause.TotalMilliseconds:0} ms, "
+            + $"{scale.ClusterKills} of all three, longest pause with one node down {pause.TotalMilliseconds:0} ms, "
             + $"{loaded.TotalSeconds:0} s of load, {elapsed.Elapsed.TotalSeconds:0} s in all, lost={readBack.Max(static node => node.Wrong)}");
         totals.Problem.ShouldBeNull($"seed {seed}");
         readBack.SelectMany(static node => node.Problems).ShouldBeEmpty($"seed {seed}");
@@ -56,8 +56,8 @@ public sealed class KillTests(ITestOutputHelper output)
         {
             KillOneByOne(cluster, scale.SingleKills, random, totals);
             TimeSpan pause = totals.TakeLongestPause();
-            KillAllAtOnce(cluster, scale.KillsOfAll, random, totals);
-            Wait.Until($"{scale.Writes} acknowledged writes", () => totals.Acknowledged >= scale.Writes || totals.Problem is not null, WritesPatience);
+            KillAllAtOnce(cluster, scale.ClusterKills, random, totals);
+            Wait.Until($"{scale.Writes} acknowledged writes", () => totals.Acknowledged >= scale.Writes || totals.Problem is not null, WritesTimeout);
             return pause;
         }
         finally

@@ -49,10 +49,10 @@ internal sealed class LoadTotals
     /// <summary>
     /// Waits until the given number of additional writes is acknowledged, or a worker gets a wrong reply.
     /// </summary>
-    internal void WaitForMore(int writes, TimeSpan patience)
+    internal void WaitForMore(int writes, TimeSpan timeout)
     {
         long until = Acknowledged + writes;
-        Wait.Until($"{writes} acknowledged writes", () => Acknowledged >= until || Problem is not null, patience);
+        Wait.Until($"{writes} acknowledged writes", () => Acknowledged >= until || Problem is not null, timeout);
     }
 
     internal void Report(string problem) => Interlocked.CompareExchange(ref _problem, problem, null);

@@ -46,7 +46,7 @@ internal sealed class LoadWorker
     internal int NewKeysMax { get; init; } = KeysMax;
 
     /// <summary>The pause between batches.</summary>
-    internal int RestMs { get; init; }
+    internal int BatchPauseMs { get; init; }
 
     internal int Keys { get; private set; }
 
@@ -64,7 +64,7 @@ internal sealed class LoadWorker
     /// Returns null if <paramref name="value"/> is a valid result of reading the key, and otherwise describes the
     /// violation.
     /// </summary>
-    internal string? Problem(int index, string? value) => _records[index].Problem(Key(index), value);
+    internal string? Validate(int index, string? value) => _records[index].Validate(Key(index), value);
 
     private void Run()
     {
@@ -112,7 +112,7 @@ internal sealed class LoadWorker
     private void RunBatch(RespClient client)
     {
         int oldKeys = Keys;
-        HashSet<int> reads = Pick(oldKeys, ReadsPerBatch, static record => record is { IsAcknowledged: true, IsOpen: false });
+        HashSet<int> reads = Pick(oldKeys, ReadsPerBatch, static record => record is { IsAcknowledged: true, IsPending: false });
         foreach (int index in reads)
             client.Append("GET", Key(index));
         _batch.Clear();
@@ -128,10 +128,10 @@ internal sealed class LoadWorker
                 readsDone += CheckRead(index, client.ReadReply()) ? 1 : 0;
             foreach (int index in _batch)
             {
-                WriteEnd end = EndOf(client.ReadReply());
-                _records[index].Finish(end);
-                acknowledged += end == WriteEnd.Acknowledged ? 1 : 0;
-                refused += end == WriteEnd.Refused ? 1 : 0;
+                LoadWriteOutcome outcome = OutcomeOf(client.ReadReply());
+                _records[index].Finish(outcome);
+                acknowledged += outcome == LoadWriteOutcome.Acknowledged ? 1 : 0;
+                refused += outcome == LoadWriteOutcome.Refused ? 1 : 0;
             }
         }
         finally
@@ -139,8 +139,8 @@ internal sealed class LoadWorker
             // A write that got no reply stays pending in its key's record.
             _totals.AddBatch(acknowledged, refused, _batch.Count - acknowledged - refused, readsDone);
         }
-        if (acknowledged == 0 || RestMs > 0)
-            Thread.Sleep(Math.Max(RestMs, acknowledged == 0 ? PauseMs : 0));
+        if (acknowledged == 0 || BatchPauseMs > 0)
+            Thread.Sleep(Math.Max(BatchPauseMs, acknowledged == 0 ? PauseMs : 0));
     }
 
     private void AppendWrite(RespClient client, int index)
@@ -159,13 +159,13 @@ internal sealed class LoadWorker
     }
 
     /// <summary>Picks up to <paramref name="count"/> distinct random keys that match the predicate.</summary>
-    private HashSet<int> Pick(int keys, int count, Func<KeyRecord, bool> suits)
+    private HashSet<int> Pick(int keys, int count, Func<KeyRecord, bool> predicate)
     {
         var picked = new HashSet<int>();
         for (int tries = 0; keys > 0 && tries < count; tries++)
         {
             int index = _random.Next(keys);
-            if (suits(_records[index]))
+            if (predicate(_records[index]))
                 picked.Add(index);
         }
         return picked;
@@ -176,20 +176,20 @@ internal sealed class LoadWorker
     {
         if (RespClient.IsError(reply))
             return false;
-        if (Problem(index, RespClient.TextOf(reply)) is { } problem && !_totals.MayReadOldValues)
+        if (Validate(index, RespClient.TextOf(reply)) is { } problem && !_totals.MayReadOldValues)
             _totals.Report($"read under load through node {_node.Id}: {problem}");
         return true;
     }
 
-    private WriteEnd EndOf(RespValue reply)
+    private LoadWriteOutcome OutcomeOf(RespValue reply)
     {
         string text = RespClient.TextOf(reply) ?? "";
         if (!RespClient.IsError(reply) && text == "OK")
-            return WriteEnd.Acknowledged;
+            return LoadWriteOutcome.Acknowledged;
         if (Array.Exists(Refusals, word => text.StartsWith(word, StringComparison.Ordinal)))
-            return WriteEnd.Refused;
+            return LoadWriteOutcome.Refused;
         if (!text.StartsWith("TIMEOUT", StringComparison.Ordinal))
             _totals.Report($"node {_node.Id} answered a SET with: {text}");
-        return WriteEnd.Unknown;
+        return LoadWriteOutcome.Unknown;
     }
 }

@@ -28,11 +28,11 @@ public sealed class MapReduceKillTests(ITestOutputHelper output)
     private static readonly (int Rows, string Delay) Scale = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? (1_000_000, "0") : (20_000, "10000");
 
     [SystemFact]
-    public void A_node_that_is_killed_meanwhile_changes_nothing_and_cancel_and_limits_work()
+    public void Map_reduce_survives_a_node_kill_and_honors_cancellation_and_limits()
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--write-timeout-ms=20000", "--peer-down-ms=20000"); // a busy machine must not fail the writes
         using RespClient client = cluster[0].Connect(), other = cluster[0].Connect();
-        string expected = Sell(client);
+        string expected = WriteSales(client);
         var elapsed = Stopwatch.StartNew();
         Begin(client, Script, "ARGS", Scale.Delay);
         Wait.Until("some partitions are mapped", () => Running(other) is [var run] && run["partitions_done"]!.Integer >= 16);
@@ -43,10 +43,10 @@ public sealed class MapReduceKillTests(ITestOutputHelper output)
         Wait.Until("the run has ended", () => Running(other).Count == 0, TimeSpan.FromMinutes(5));
         client.ReadReply().ToString().ShouldBe(expected);
         Figures.Report(output, $"map-reduce over {Scale.Rows} rows, a node killed after {done} of 1,024 partitions: {elapsed.Elapsed.TotalSeconds:0.0} s");
-        EndEndlessRuns(cluster[0], client, other);
+        CheckCancellationAndLimits(cluster[0], client, other);
     }
 
-    private static void EndEndlessRuns(TorcNode node, RespClient client, RespClient other)
+    private static void CheckCancellationAndLimits(TorcNode node, RespClient client, RespClient other)
     {
         const string Endless = "return {map = function() while true do end end}";
         Begin(client, Endless, "NAME", "endless");
@@ -77,7 +77,7 @@ public sealed class MapReduceKillTests(ITestOutputHelper output)
     private static IReadOnlyList<RespValue> Running(RespClient client) => client.Call("TORC.MAPREDUCE", "STATUS").Items;
 
     /// <summary>Writes sales as hashes, JSON and strings, and returns the script's expected reply.</summary>
-    private static string Sell(RespClient client)
+    private static string WriteSales(RespClient client)
     {
         var random = new Random(22);
         var totals = new SortedDictionary<string, (long Count, long Sum)>(StringComparer.Ordinal);

@@ -16,7 +16,7 @@ public sealed class ProcessKillTests(ITestOutputHelper output)
     [SystemTheory]
     [InlineData("everysec")]
     [InlineData("os")]
-    public void A_killed_process_takes_nothing_along_that_it_acknowledged(string durability)
+    public void A_killed_process_loses_no_acknowledged_writes(string durability)
     {
         int seed = Environment.TickCount;
         var random = new Random(seed);

@@ -31,9 +31,9 @@ internal static class ReadBack
             {
                 int[] indexes = [.. Enumerable.Range(first, Math.Min(KeysPerBatch, worker.Keys - first))];
                 string?[] values = Read(client, [.. indexes.Select(worker.Key)]);
-                for (int place = 0; place < indexes.Length; place++)
+                for (int position = 0; position < indexes.Length; position++)
                 {
-                    if (worker.Problem(indexes[place], values[place]) is not { } problem)
+                    if (worker.Validate(indexes[position], values[position]) is not { } problem)
                         continue;
                     Interlocked.Increment(ref wrong);
                     lock (problems)

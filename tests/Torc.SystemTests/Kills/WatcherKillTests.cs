@@ -20,7 +20,7 @@ public sealed class WatcherKillTests(ITestOutputHelper output)
     private const int Keys = 50;
 
     [SystemFact]
-    public void A_program_misses_no_latest_value_and_never_loses_a_key()
+    public void An_application_always_gets_the_latest_values_and_never_loses_a_key()
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--durability=os");
         var random = new SeededRandom(1);
@@ -29,30 +29,30 @@ public sealed class WatcherKillTests(ITestOutputHelper output)
         ConcurrentQueue<string> gaps = [];
         Write(cluster[0], "Steady", "there");
         using var configuration = (ConfigurationRoot)new ConfigurationBuilder()
-            .AddTorc(cluster.HostsAndPorts.Replace(' ', ','), "shop:", ProviderTests.Patient).Build();
+            .AddTorc(cluster.HostsAndPorts.Replace(' ', ','), "shop:", ProviderTests.UseLongStartTimeout).Build();
         using IDisposable reloads = ChangeToken.OnChange(configuration.GetReloadToken, () =>
         {
             if (configuration["Steady"] is null)
                 gaps.Enqueue("a reload lacked a key that was there all the time");
         });
 
-        for (int kill = 0; kill < KillScale.Chosen.KillsOfWatched; kill++)
+        for (int kill = 0; kill < KillScale.Current.WatcherTestKills; kill++)
         {
             TorcNode? watched = null;
             Wait.Until("the program has one node", () => (watched = cluster.Nodes.Where(HasWatcher).ToArray() is [var only] ? only : null) is not null);
             TorcNode other = cluster[(watched!.Id + 1 + random.Below(2)) % 3];
-            quietMs.Add(TimeOfFlag(other, $"before {kill}"));
+            quietMs.Add(MeasurePropagation(other, $"before {kill}"));
             Change(other);
             watched.Kill();
             Change(other);
-            afterKillMs.Add(TimeOfFlag(other, $"after {kill}"));
+            afterKillMs.Add(MeasurePropagation(other, $"after {kill}"));
             watched.Restart();
             cluster.WaitUntilReady();
         }
 
         gaps.ShouldBeEmpty();
-        Figures.Report(output, $"median and maximum time for a changed flag to reach an application: {Told(quietMs)}; "
-            + $"right after each of {afterKillMs.Count} kills of its node: {Told(afterKillMs)}");
+        Figures.Report(output, $"median and maximum time for a changed flag to reach an application: {MedianAndMax(quietMs)}; "
+            + $"right after each of {afterKillMs.Count} kills of its node: {MedianAndMax(afterKillMs)}");
 
         void Write(TorcNode node, string name, string? value)
         {
@@ -69,7 +69,7 @@ public sealed class WatcherKillTests(ITestOutputHelper output)
 
         // Wait for all values, because a watcher's update is not a snapshot: a key that was written just before the
         // flag may arrive in the next update.
-        double TimeOfFlag(TorcNode node, string value)
+        double MeasurePropagation(TorcNode node, string value)
         {
             Write(node, "Flag", value);
             var since = Stopwatch.StartNew();
@@ -84,5 +84,5 @@ public sealed class WatcherKillTests(ITestOutputHelper output)
         return client.Text("CLIENT", "LIST")!.Contains("cmd=torc.watch", StringComparison.Ordinal);
     }
 
-    private static string Told(List<double> ms) => $"{ms.Order().ElementAt(ms.Count / 2):0} and {ms.Max():0} ms";
+    private static string MedianAndMax(List<double> ms) => $"{ms.Order().ElementAt(ms.Count / 2):0} and {ms.Max():0} ms";
 }

@@ -88,7 +88,7 @@ public sealed class ChartTests
     }
 
     [SystemFact]
-    public void The_chart_and_the_manifests_have_the_same_guards()
+    public void The_chart_and_the_manifests_have_the_same_admission_policies()
     {
         static IEnumerable<string> Policies(Manifests manifests) => manifests.Objects
             .Where(static one => one.GetProperty("kind").ValueEquals("ValidatingAdmissionPolicy"))

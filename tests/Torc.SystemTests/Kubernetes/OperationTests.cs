@@ -52,24 +52,24 @@ public sealed class OperationTests : IDisposable
         _cluster.Get("networkpolicy/torc", ".spec.ingress[1].ports[*].port").ShouldBe("16379 8379 6379 5432");
 
         _cluster.WriteKeys();
-        _cluster.Follow("Backing up and restoring");
+        _cluster.FollowGuide("Backing up and restoring");
         _cluster.Command(0, "set key1 overwritten");
-        _cluster.Follow("Backing up and restoring", block: 1).ShouldContain("Verified");
+        _cluster.FollowGuide("Backing up and restoring", block: 1).ShouldContain("Verified");
         _cluster.ShouldHaveKeys();
 
         string password = _cluster.Run("kubectl exec torc-0 -- printenv TORC_REQUIREPASS");
         string oldLogin = $"kubectl exec torc-0 -- env REDISCLI_AUTH={password} torc cli get key1";
         string oldSecret = _cluster.Get("secret/torc", ".data.cluster-secret");
-        _cluster.Follow("Rotating the secrets");
+        _cluster.FollowGuide("Rotating the secrets");
         _cluster.Run(oldLogin).ShouldBe("1");
-        _cluster.Follow("Rotating the secrets", block: 1);
+        _cluster.FollowGuide("Rotating the secrets", block: 1);
         _cluster.Try(oldLogin).Errors.ShouldContain("WRONGPASS");
         _cluster.Get("secret/torc", ".data.cluster-secret").ShouldNotBe(oldSecret);
         _cluster.ShouldHaveKeys();
     }
 
     [SystemFact(Need.Network)]
-    public void The_autoscaler_adds_and_removes_a_pod_that_upgrades_and_larger_volumes_leave_alone()
+    public void An_autoscaled_pod_survives_upgrades_and_volume_resizing_until_it_is_scaled_down()
     {
         const string values = """
             autoscaling: {enabled: true}
@@ -83,15 +83,15 @@ public sealed class OperationTests : IDisposable
         _cluster.AwaitReady(4);
         string pods = _cluster.Get("pods", ".items[*].metadata.uid");
 
-        _cluster.Follow("Upgrading and changing settings");
+        _cluster.FollowGuide("Upgrading and changing settings");
         _cluster.Get("statefulset/torc", ".spec.replicas").ShouldBe("4");
         const string upgrade = "helm upgrade torc deploy/helm/torc --values my-values.yaml --set";
         _cluster.Try($"{upgrade} autoscaling.enabled=false").Errors.ShouldContain("would stop torc-3");
         _cluster.Try($"{upgrade} replicationFactor=2").Errors.ShouldContain("replicationFactor must stay 3");
-        _cluster.Choose(values + "\nstorage: {size: 50Gi}");
+        _cluster.WriteValues(values + "\nstorage: {size: 50Gi}");
         _cluster.Try("helm upgrade torc deploy/helm/torc --values my-values.yaml").Errors
             .ShouldContain("storage.size cannot change from 20Gi to 50Gi");
-        _cluster.Follow("Enlarging the volumes");
+        _cluster.FollowGuide("Enlarging the volumes");
         _cluster.Get("pvc", ".items[*].status.capacity.storage").ShouldBe("50Gi 50Gi 50Gi 50Gi");
         _cluster.Get("pods", ".items[*].metadata.uid").ShouldBe(pods);
 
@@ -115,11 +115,11 @@ public sealed class OperationTests : IDisposable
         string machine = _cluster.MachineOf(2);
 
         _cluster.Run($"kubectl label node {machine} power=off");
-        AwaitFinding($"the pod torc-2 is assigned to the machine {machine}");
+        AwaitLogMessage($"the pod torc-2 is assigned to the machine {machine}");
         _cluster.Run($"kubectl cordon {machine}; kubectl delete pod torc-2 --force");
-        AwaitFinding("the pod torc-2 is pending, but its volume is not lost");
+        AwaitLogMessage("the pod torc-2 is pending, but its volume is not lost");
         _cluster.Run($"kubectl get node {machine} -o yaml > node.yaml; kubectl delete node {machine}");
-        AwaitFinding("no machine can mount data-torc-2");
+        AwaitLogMessage("no machine can mount data-torc-2");
         _cluster.Uid("pvc/data-torc-2").ShouldBeOneOf(claims.Split(' '));
         _cluster.Run($"""
             kubectl create -f node.yaml
@@ -133,13 +133,13 @@ public sealed class OperationTests : IDisposable
             kubectl delete node {_cluster.MachineOf(1)}
             kubectl delete pod torc-1 --force --ignore-not-found
             """);
-        AwaitFinding("the pod torc-1 is pending, but its volume is not lost");
+        AwaitLogMessage("the pod torc-1 is pending, but its volume is not lost");
         _cluster.Run("kubectl uncordon -l kubernetes.io/hostname");
         _cluster.AwaitReady(3);
         _cluster.Get("pvc", ".items[*].metadata.uid").ShouldBe(claims);
 
-        _cluster.Follow("Replacing a dead machine");
-        AwaitFinding("Deleted the claim and the pod torc-2");
+        _cluster.FollowGuide("Replacing a dead machine");
+        AwaitLogMessage("Deleted the claim and the pod torc-2");
         _cluster.AwaitReady(3);
         _cluster.Get("pvc", ".items[*].metadata.uid").Split(' ').Except(claims.Split(' '))
             .ShouldBe([_cluster.Uid("pvc/data-torc-2")]);
@@ -153,9 +153,9 @@ public sealed class OperationTests : IDisposable
         _cluster.WriteKeys();
         string machine = _cluster.MachineOf(2);
 
-        _cluster.Follow("Replacing a dead machine");
+        _cluster.FollowGuide("Replacing a dead machine");
         _cluster.Await("a pending pod", () => _cluster.Get("pod/torc-2", ".status.phase") == "Pending");
-        _cluster.Follow("Replacing a dead machine", block: 1);
+        _cluster.FollowGuide("Replacing a dead machine", block: 1);
 
         ShouldHaveRebuiltLastPod(machine);
     }
@@ -213,7 +213,7 @@ public sealed class OperationTests : IDisposable
         _cluster.ShouldHaveKeys(pod: 2);
     }
 
-    private void AwaitFinding(string text) => _cluster.Await(text, () => _cluster.Logs().Contains(text));
+    private void AwaitLogMessage(string text) => _cluster.Await(text, () => _cluster.Logs().Contains(text));
 
     /// <summary>Creates a claim for a network volume, which has no node affinity.</summary>
     private void CreateClaim(string name, string mode) => _cluster.Run($$"""

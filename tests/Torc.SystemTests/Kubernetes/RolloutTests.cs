@@ -21,9 +21,9 @@ public sealed class RolloutTests : IDisposable
         _cluster.Install("settings: {partitions: 8}");
         _cluster.WriteKeys();
 
-        _cluster.Choose("settings: {partitions: 8, slowlog-max-len: 77}");
+        _cluster.WriteValues("settings: {partitions: 8, slowlog-max-len: 77}");
         RollOutWithPodDown("helm upgrade torc deploy/helm/torc --values my-values.yaml");
-        _cluster.Follow("Upgrading and changing settings");
+        _cluster.FollowGuide("Upgrading and changing settings");
 
         _cluster.Setting(0, "slowlog-max-len").ShouldBe("77");
         _cluster.Run("kubectl delete pod torc-0 torc-1 torc-2");
@@ -54,7 +54,7 @@ public sealed class RolloutTests : IDisposable
         Thread.Sleep(3 * PolicyRefreshInterval); // nothing shows when the API server has dropped a policy
         _cluster.Run("kubectl apply -f deploy/kubernetes/rollout-guard.yaml");
         RollOutWithPodDown("kubectl apply -k deploy/kubernetes");
-        _cluster.Follow("Without Helm");
+        _cluster.FollowGuide("Without Helm");
 
         _cluster.ShouldHaveKeys();
         _cluster.Run("kubectl exec torc-0 -- printenv DOTNET_PROCESSOR_COUNT").ShouldBe("1");
@@ -94,7 +94,7 @@ public sealed class RolloutTests : IDisposable
         _cluster.Await("the controller to see the change", () =>
             _cluster.Get("statefulset/torc", ".status.observedGeneration") == "2");
         PodUids().ShouldBe(before);
-        _cluster.Follow("Replacing pods without the guard");
+        _cluster.FollowGuide("Replacing pods without the guard");
 
         _cluster.Await("three new pods", () => PodUids().Except(before).Count() == 3);
         _cluster.AwaitReady(3);

@@ -65,7 +65,7 @@ public sealed class ScaleDownTests : IDisposable
         _cluster.Run($"{Upgrade} --dry-run=server; {Scale} --dry-run=server");
         string withNewSetting = SyncWith("settings.slowlog-max-len=77");
         ShouldBeRefused(withNewSetting);
-        _cluster.Follow("The scale guard");
+        _cluster.FollowGuide("The scale guard");
         _cluster.Run($"{withNewSetting} --dry-run=server");
         _cluster.Run(Upgrade);
         _cluster.Await("the last pod to end", () => _cluster.Uid("pod/torc-3") == "");

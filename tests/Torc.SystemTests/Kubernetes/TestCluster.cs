@@ -12,7 +12,7 @@ internal sealed class TestCluster : IDisposable
 {
     private const int Keys = 50;
     private const int LogLinesShown = 12;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(6);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(6);
     private readonly TemporaryDirectory _directory = new();
     private readonly TorcProcess _process;
 
@@ -21,14 +21,14 @@ internal sealed class TestCluster : IDisposable
     {
         string script = Checkout.Sub("tests/Torc.SystemTests/Kubernetes/cluster/main.py");
         _ = Tool.Find("kube-apiserver");
-        _process = TorcProcess.StartOther("env", _directory.Path,
+        _process = TorcProcess.StartProgram("env", _directory.Path,
             $"PATH={Tool.SearchPath}", Tool.Python, "-B", script, _directory.Path, AppContext.BaseDirectory);
         try
         {
-            Wait.Until("the control plane", () => _process.HasExited || _process.Output.Length > 0, Patience);
+            Wait.Until("the control plane", () => _process.HasExited || _process.Output.Length > 0, WaitTimeout);
             _process.HasExited.ShouldBeFalse(_process.Errors);
             Run($"cp -r '{Checkout.Sub("deploy")}' .");
-            Follow("Installing");
+            FollowGuide("Installing");
         }
         catch
         {
@@ -44,13 +44,13 @@ internal sealed class TestCluster : IDisposable
     }
 
     /// <summary>Writes <c>my-values.yaml</c>.</summary>
-    internal void Choose(string values) =>
+    internal void WriteValues(string values) =>
         File.WriteAllText(_directory.Sub("my-values.yaml"), $"image: {{repository: registry.example/torc}}\n{values}");
 
     internal void Install(string values)
     {
-        Choose(values);
-        Follow("Installing", block: 1);
+        WriteValues(values);
+        FollowGuide("Installing", block: 1);
     }
 
     /// <summary>Raises the chart's replica count by one, and admits the new pod.</summary>
@@ -62,7 +62,7 @@ internal sealed class TestCluster : IDisposable
     }
 
     /// <summary>Runs one <c>sh</c> block of a section of the guide, as it is written there.</summary>
-    internal string Follow(string heading, int block = 0)
+    internal string FollowGuide(string heading, int block = 0)
     {
         string page = File.ReadAllText(Checkout.Sub("docs/operations/kubernetes.md"));
         string section = Regex.Match(page, $@"(?ms)^#+ {heading}\n.*?(?=^##|\z)").Value;
@@ -77,7 +77,7 @@ internal sealed class TestCluster : IDisposable
         return result.Output.Trim();
     }
 
-    internal ToolResult Try(string script) => Tool.RunWithin(2 * Patience, "", "env",
+    internal ToolResult Try(string script) => Tool.RunWithin(2 * WaitTimeout, "", "env",
     [
         "-C", _directory.Path, $"PATH={_directory.Sub("bin")}:{Tool.SearchPath}", "KUBECONFIG=/dev/null",
         "bash", "-e", "-o", "pipefail", "-c", script,
@@ -115,7 +115,7 @@ internal sealed class TestCluster : IDisposable
         _process.HasExited.ShouldBeFalse(_process.Errors);
         Thread.Sleep(TimeSpan.FromSeconds(1)); // Poll slowly, because each check starts a process.
         return condition();
-    }, Patience, Describe);
+    }, WaitTimeout, Describe);
 
     /// <summary>A redis-cli for a pod's node. It starts much faster than <c>torc cli</c>.</summary>
     private static string Client(int pod) =>

@@ -20,8 +20,8 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
         using Process memcached = Process.Start(Tool.Find("memcached"), ["-l", "127.0.0.1", "-p", $"{port}", "-U", "0", "-t", "1", "-u", "nobody"]);
         try
         {
-            using MemcachedTwin real = new(new MemcachedClient(MemcachedClient.Connect(port))), torc = new(shared.Connect(0));
-            torc.BeginAnew();
+            using NormalizingMemcachedClient real = new(new MemcachedClient(MemcachedClient.Connect(port))), torc = new(shared.Connect(0));
+            torc.Reset();
             var requests = new RandomMemcachedRequests(seed: 21);
             // For each request: its key, and a "request -> reply" line for failure messages.
             var history = new List<(string Key, string Told)>();
@@ -30,14 +30,14 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
             {
                 (string key, string lines) = requests.Next();
                 string expected = real.Call(key, lines), got = torc.Call(key, lines);
-                history.Add((key, $"{Cut(lines)} -> {Cut(expected)}"));
+                history.Add((key, $"{Abbreviate(lines)} -> {Abbreviate(expected)}"));
                 if (got == expected)
                     continue;
                 differences.Add(
                     $"{string.Join('\n', history.Where(one => one.Key == key).TakeLast(5).Select(static one => one.Told))}"
-                    + $"\nbut request {step} got {Cut(got)}");
-                real.BeginAnew();
-                torc.BeginAnew();
+                    + $"\nbut request {step} got {Abbreviate(got)}");
+                real.Reset();
+                torc.Reset();
             }
             Assert.True(differences.Count == 0, string.Join("\n\n", differences));
         }
@@ -48,7 +48,7 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
         }
 
         // The test runner drops a result whose message contains a NUL character.
-        static string Cut(string text) => text[..Math.Min(text.Length, 100)].Replace("\r\n", "|").Replace('\0', '?');
+        static string Abbreviate(string text) => text[..Math.Min(text.Length, 100)].Replace("\r\n", "|").Replace('\0', '?');
     }
 
     [SystemTheory]
@@ -60,7 +60,7 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
             .ShouldSucceed().Output.Trim().ShouldBe("ok");
 
     [SystemFact]
-    public void The_tools_of_libmemcached_find_a_memcached()
+    public void The_libmemcached_tools_work()
     {
         Tool.Run("memccapable", "-t", "30", "-h", "127.0.0.1", "-p", $"{shared.PortOf(1)}").ShouldSucceed().Output
             .ShouldContain("All tests passed");
@@ -87,7 +87,7 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
     }
 
     [SystemFact]
-    public void Passwords_limits_and_restarts_are_those_of_all_clients()
+    public void Passwords_limits_and_persistence_also_apply_to_memcached_clients()
     {
         using var root = new TemporaryDirectory();
         int port = FreePorts.Take();
@@ -115,7 +115,7 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
     }
 
     [SystemFact]
-    public void TLS_is_as_for_all_clients_and_a_certificate_logs_in()
+    public void TLS_and_certificate_login_also_apply_to_memcached_clients()
     {
         using var root = new TemporaryDirectory();
         using var files = new CertificateSet();

@@ -8,31 +8,31 @@ namespace Torc.SystemTests.Memcached;
 /// so they are numbered in order of first appearance, which still checks that they change on the same requests. TTLs
 /// are rounded up to thousands of seconds.
 /// </summary>
-internal sealed class MemcachedTwin(MemcachedClient client) : IDisposable
+internal sealed class NormalizingMemcachedClient(MemcachedClient client) : IDisposable
 {
     private static readonly Regex Cas = new(@"(?<=VALUE (?<key>\S+) \d+ \d+ )\d+|(?<=(?:^|\|)(?:VA|HD)[^|]* c)\d+", RegexOptions.CultureInvariant);
     private static readonly Regex Ttl = new(@"(?<= t)\d+", RegexOptions.CultureInvariant);
 
-    private readonly Dictionary<string, int> _told = [];
-    private readonly Dictionary<string, string> _lastOfKey = [];
+    private readonly Dictionary<string, int> _casOrdinals = [];
+    private readonly Dictionary<string, string> _lastCasByKey = [];
 
     internal string Call(string key, string lines)
     {
-        string reply = client.Call(lines.Replace(RandomMemcachedRequests.CasMark, _lastOfKey.GetValueOrDefault(key, "987654321")));
+        string reply = client.Call(lines.Replace(RandomMemcachedRequests.CasPlaceholder, _lastCasByKey.GetValueOrDefault(key, "987654321")));
         reply = Cas.Replace(reply, cas =>
         {
-            _lastOfKey[cas.Groups["key"] is { Success: true } named ? named.Value : key] = cas.Value;
-            _told.TryAdd(cas.Value, _told.Count);
-            return $"#{_told[cas.Value]}";
+            _lastCasByKey[cas.Groups["key"] is { Success: true } named ? named.Value : key] = cas.Value;
+            _casOrdinals.TryAdd(cas.Value, _casOrdinals.Count);
+            return $"#{_casOrdinals[cas.Value]}";
         });
         return Ttl.Replace(reply, static ttl => $"{(long.Parse(ttl.Value, CultureInfo.InvariantCulture) + 999) / 1000}k");
     }
 
-    internal void BeginAnew()
+    internal void Reset()
     {
         client.Call("flush_all").ShouldBe("OK");
-        _told.Clear();
-        _lastOfKey.Clear();
+        _casOrdinals.Clear();
+        _lastCasByKey.Clear();
     }
 
     public void Dispose() => client.Dispose();

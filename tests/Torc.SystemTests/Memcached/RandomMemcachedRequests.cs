@@ -4,12 +4,12 @@ namespace Torc.SystemTests.Memcached;
 
 /// <summary>
 /// Generates random text and meta protocol requests on a few keys, some of them malformed. It avoids the known
-/// differences listed in docs/operations/memcached.md. <see cref="CasMark"/> is a placeholder for the CAS value that
+/// differences listed in docs/operations/memcached.md. <see cref="CasPlaceholder"/> is a placeholder for the CAS value that
 /// the server last returned for the key.
 /// </summary>
 internal sealed class RandomMemcachedRequests(int seed)
 {
-    internal const string CasMark = "<cas>";
+    internal const string CasPlaceholder = "<cas>";
 
     private static readonly string[] Malformed =
     [
@@ -30,21 +30,21 @@ internal sealed class RandomMemcachedRequests(int seed)
     {
         string key = $"key{_random.Next(6)}", value = Pick("", "5", "100", "18446744073709551615", "text", "7 days", "+3", "-3", "ÿ\0", new string('v', 5_000));
         string quiet = _random.Next(8) == 0 ? " noreply" : "";
-        string storing = $"{key} {Pick("0", "1", "4294967295")} {Time()} {value.Length}";
+        string storeArguments = $"{key} {Pick("0", "1", "4294967295")} {Expiry()} {value.Length}";
         return (key, _random.Next(200) == 0 ? Pick("flush_all", "flush_all 0", "flush_all noreply") : _random.Next(16) switch
         {
-            0 or 1 => $"{Pick("set", "set", "add", "replace", "append", "prepend")} {storing}{quiet}\r\n{value}",
-            2 => $"cas {storing} {Cas()}{quiet}\r\n{value}",
+            0 or 1 => $"{Pick("set", "set", "add", "replace", "append", "prepend")} {storeArguments}{quiet}\r\n{value}",
+            2 => $"cas {storeArguments} {Cas()}{quiet}\r\n{value}",
             3 => $"{Pick("get", "gets")} {key} none key{_random.Next(6)}",
-            4 => $"{Pick("gat", "gats")} {Time()} none {key}",
-            5 => $"touch {key} {Time()}{quiet}",
-            6 => $"{Pick("incr", "decr")} {key} {Pick("0", "1", "96", "18446744073709551615")}{quiet}{AfterCount(key)}",
+            4 => $"{Pick("gat", "gats")} {Expiry()} none {key}",
+            5 => $"touch {key} {Expiry()}{quiet}",
+            6 => $"{Pick("incr", "decr")} {key} {Pick("0", "1", "96", "18446744073709551615")}{quiet}{AfterArithmetic(key)}",
             7 => $"delete {key}{Pick("", " 0")}{quiet}",
-            8 or 9 => $"mg {Named(key)}{Some("R5000")}{Some($"T{LiveTime()}")}{Shuffled("v", "c", "f", "s", "t", "k", "q", "u", "Oab")}",
-            10 or 11 => $"ms {Named(key, $" {value.Length}")}{Shuffled(
-                $"T{Time()}", "F77", $"C{Cas()}", $"M{Pick("S", "E", "R", "A", "P")}", "c", "k", "q", "O1")}\r\n{value}",
-            12 => $"md {Named(key)}{Shuffled($"C{Cas()}", Pick("I", $"I T{LiveTime()}"), "k", "q", "O2")}",
-            13 => $"ma {key}{Some("N1000")}{Shuffled("J40", "D12", $"M{Pick("I", "+", "D", "-")}", $"C{Cas()}", "v", "c", "t", "k", "O3")}{AfterCount(key)}",
+            8 or 9 => $"mg {MetaKey(key)}{MaybeFlag("R5000")}{MaybeFlag($"T{Ttl()}")}{Shuffled("v", "c", "f", "s", "t", "k", "q", "u", "Oab")}",
+            10 or 11 => $"ms {MetaKey(key, $" {value.Length}")}{Shuffled(
+                $"T{Expiry()}", "F77", $"C{Cas()}", $"M{Pick("S", "E", "R", "A", "P")}", "c", "k", "q", "O1")}\r\n{value}",
+            12 => $"md {MetaKey(key)}{Shuffled($"C{Cas()}", Pick("I", $"I T{Ttl()}"), "k", "q", "O2")}",
+            13 => $"ma {key}{MaybeFlag("N1000")}{Shuffled("J40", "D12", $"M{Pick("I", "+", "D", "-")}", $"C{Cas()}", "v", "c", "t", "k", "O3")}{AfterArithmetic(key)}",
             14 => Pick($"gets {key}", $"mg {key} N1000{Shuffled("v", "c", "t", "k", "q")}"),
             _ => Pick(Malformed).Replace(" K", $" {key}"),
         });
@@ -54,28 +54,28 @@ internal sealed class RandomMemcachedRequests(int seed)
     /// Returns the requests that follow an increment or decrement. memcached pads a number that became shorter, so they
     /// read only the item's metadata and then replace its value.
     /// </summary>
-    private string AfterCount(string key) => $"\r\nmg {key} f t c\r\nreplace {key} 3 {LiveTime()} 2\r\n{_random.Next(10, 100)}";
+    private string AfterArithmetic(string key) => $"\r\nmg {key} f t c\r\nreplace {key} 3 {Ttl()} 2\r\n{_random.Next(10, 100)}";
 
     private string Pick(params string[] choices) => choices[_random.Next(choices.Length)];
 
-    private string Time() => _random.Next(12) == 0 ? Pick("-1", "2592001") : LiveTime();
+    private string Expiry() => _random.Next(12) == 0 ? Pick("-1", "2592001") : Ttl();
 
     /// <summary>
     /// Returns a TTL in whole thousands of seconds, so that the time that passes during a test can be rounded away.
     /// </summary>
-    private string LiveTime() => Pick("0", "0", "1000", "9000", "2592000");
+    private string Ttl() => Pick("0", "0", "1000", "9000", "2592000");
 
-    private string Cas() => _random.Next(5) == 0 ? "123456789" : CasMark;
+    private string Cas() => _random.Next(5) == 0 ? "123456789" : CasPlaceholder;
 
     /// <summary>
     /// Returns the key, or occasionally a different, Base64-encoded key. The two forms never name the same item,
     /// because memcached returns a key in the encoding with which the item was created.
     /// </summary>
-    private string Named(string key, string behind = "") => _random.Next(6) == 0
-        ? $"{Convert.ToBase64String(Encoding.ASCII.GetBytes("\0 " + key))}{behind} b"
-        : key + behind;
+    private string MetaKey(string key, string suffix = "") => _random.Next(6) == 0
+        ? $"{Convert.ToBase64String(Encoding.ASCII.GetBytes("\0 " + key))}{suffix} b"
+        : key + suffix;
 
-    private string Some(string flag) => _random.Next(4) == 0 ? " " + flag : "";
+    private string MaybeFlag(string flag) => _random.Next(4) == 0 ? " " + flag : "";
 
     private string Shuffled(params string[] flags)
     {

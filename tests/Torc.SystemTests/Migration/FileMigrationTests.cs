@@ -83,7 +83,7 @@ public sealed class FileMigrationTests : IDisposable
     }
 
     [SystemFact]
-    public void Existing_keys_change_only_when_asked_and_verification_names_each_difference()
+    public void Existing_keys_are_replaced_only_on_request_and_verification_reports_each_difference()
     {
         string file = _folder.Sub("keys.csv");
         File.WriteAllText(file, "key,value\nnew,1\nvalue,1\nttl,1\ntype,1\n");
@@ -126,7 +126,7 @@ public sealed class FileMigrationTests : IDisposable
     }
 
     [SystemFact]
-    public void Keys_cannot_leave_until_a_killed_import_is_finished()
+    public void Migrate_is_refused_until_an_interrupted_import_is_finished()
     {
         using var source = new RedisServer(Transfer.SourceOptions);
         using RespClient admin = source.Connect(), client = Node.Connect();
@@ -143,41 +143,41 @@ public sealed class FileMigrationTests : IDisposable
     public void Migrate_deletes_only_the_keys_that_the_target_accepted()
     {
         using var target = new RedisServer("--requirepass", "secret");
-        using RespClient there = target.Connect(), here = Node.Connect();
-        there.Text("AUTH", "secret");
-        there.Text("SET", "taken", "theirs");
-        here.Text("SET", "taken", "ours");
-        here.Text("SET", "free", "1", "EX", "9000");
+        using RespClient redis = target.Connect(), torc = Node.Connect();
+        redis.Text("AUTH", "secret");
+        redis.Text("SET", "taken", "theirs");
+        torc.Text("SET", "taken", "ours");
+        torc.Text("SET", "free", "1", "EX", "9000");
 
         Migrate("KEYS", "free").ShouldContain("NOAUTH");
         Migrate("AUTH", "secret", "KEYS", "absent").ShouldBe("NOKEY");
         Migrate("AUTH", "secret", "KEYS", "taken", "free").ShouldContain("BUSYKEY");
-        here.Call("KEYS", "*").Items.ShouldHaveSingleItem().Text.ShouldBe("taken");
-        there.Call("TTL", "free").Integer.ShouldBeInRange(1, 9_000);
+        torc.Call("KEYS", "*").Items.ShouldHaveSingleItem().Text.ShouldBe("taken");
+        redis.Call("TTL", "free").Integer.ShouldBeInRange(1, 9_000);
         Migrate("COPY", "REPLACE", "AUTH2", "default", "secret", "KEYS", "taken").ShouldBe("OK");
-        there.Text("GET", "taken").ShouldBe("ours");
+        redis.Text("GET", "taken").ShouldBe("ours");
         target.Kill();
         Migrate("KEYS", "taken").ShouldStartWith("IOERR");
-        here.Text("GET", "taken").ShouldBe("ours");
+        torc.Text("GET", "taken").ShouldBe("ours");
 
         string Migrate(params string[] options) =>
-            here.Call(["MIGRATE", "127.0.0.1", $"{target.Port}", "", "0", "20000", .. options]).Text;
+            torc.Call(["MIGRATE", "127.0.0.1", $"{target.Port}", "", "0", "20000", .. options]).Text;
     }
 
     [SystemFact]
     public void Migrate_keeps_a_write_that_arrives_during_the_transfer()
     {
         using var target = new RedisServer();
-        using RespClient there = target.Connect(), mover = Node.Connect(), writer = Node.Connect();
+        using RespClient redis = target.Connect(), mover = Node.Connect(), writer = Node.Connect();
         writer.Text("SET", "count", "1");
-        there.Text("CLIENT", "PAUSE", "60000", "WRITE");
+        redis.Text("CLIENT", "PAUSE", "60000", "WRITE");
         mover.Append("MIGRATE", "127.0.0.1", $"{target.Port}", "count", "0", "60000");
         mover.Flush();
-        Wait.UntilHolds(() => there.Text("INFO", "clients")!.ShouldContain("blocked_clients:1"));
+        Wait.UntilHolds(() => redis.Text("INFO", "clients")!.ShouldContain("blocked_clients:1"));
         writer.Text("INCR", "count").ShouldBe("2");
-        there.Text("CLIENT", "UNPAUSE");
+        redis.Text("CLIENT", "UNPAUSE");
 
         mover.ReadReply().Text.ShouldBe("OK");
-        (there.Text("GET", "count"), writer.Text("GET", "count")).ShouldBe(("2", null));
+        (redis.Text("GET", "count"), writer.Text("GET", "count")).ShouldBe(("2", null));
     }
 }

@@ -9,12 +9,12 @@ namespace Torc.SystemTests.Migration;
 /// Tests which sources an import accepts, and how it affects the source, backups and <c>torc status</c>.
 /// </summary>
 [Trait(Nightly.Trait, Nightly.Migration)]
-public sealed class ImportSurroundingsTests : IDisposable
+public sealed class ImportIntegrationTests : IDisposable
 {
     private readonly TemporaryDirectory _folder = new();
     private readonly TorcCluster _cluster;
 
-    public ImportSurroundingsTests() => _cluster = TorcCluster.Start(
+    public ImportIntegrationTests() => _cluster = TorcCluster.Start(
         1, "--durability=os", "--partitions=16", $"--backup-place={Directory.CreateDirectory(Backups).FullName}");
 
     private string Backups => _folder.Sub("backups");
@@ -164,7 +164,7 @@ public sealed class ImportSurroundingsTests : IDisposable
 
         import.HasExited.ShouldBeFalse(import.Errors);
         client.Text("CLIENT", "UNPAUSE");
-        Transfer.End(import, 0).ShouldBe("Imported 1,000 keys.\n");
+        Transfer.AwaitExit(import, 0).ShouldBe("Imported 1,000 keys.\n");
     }
 
     [SystemTheory]

@@ -43,7 +43,7 @@ public sealed class IncompleteImportTests : IDisposable
     }
 
     [SystemFact]
-    public void Evictions_on_another_node_stop_a_live_import_for_good()
+    public void Evictions_on_another_node_stop_a_live_import_permanently()
     {
         using TorcCluster cluster = TorcCluster.Start(2, id => id == 0 ? Small : Cache, "--replication-factor=2");
         using TorcProcess import = Follow(_source.Port, cluster[0]);
@@ -52,7 +52,7 @@ public sealed class IncompleteImportTests : IDisposable
         if (!import.HasExited)
             import.Stop();
 
-        Transfer.End(import, 1).ShouldMatch("(?s)evicted .* Raise maxmemory.*cannot resume");
+        Transfer.AwaitExit(import, 1).ShouldMatch("(?s)evicted .* Raise maxmemory.*cannot resume");
         Transfer.Run(cluster[0], 1, "import", Url, "--follow").ShouldContain("Add --flush");
     }
 
@@ -71,7 +71,7 @@ public sealed class IncompleteImportTests : IDisposable
     }
 
     [SystemFact]
-    public void A_replica_can_be_cut_over_from_only_while_it_has_its_primary()
+    public void Cutover_from_a_replica_requires_its_link_to_the_primary()
     {
         using TorcCluster cluster = TorcCluster.Start(1, Small);
         using RedisServer replica = StartReplica(_source);
@@ -92,7 +92,7 @@ public sealed class IncompleteImportTests : IDisposable
     }
 
     [SystemFact]
-    public void A_broken_link_further_up_a_chain_of_replicas_fails_the_cut_over_and_a_single_copy()
+    public void A_broken_upstream_replication_link_fails_a_cutover_and_a_one_time_import()
     {
         using TorcCluster cluster = TorcCluster.Start(1, Small);
         using RedisServer middle = StartReplica(_source), last = StartReplica(middle);
@@ -108,12 +108,12 @@ public sealed class IncompleteImportTests : IDisposable
         Transfer.AwaitMessage(copy, "waiting for a heartbeat");
         admin.Text("CONFIG", "SET", "repl-timeout", "1");
 
-        Transfer.End(import, 1).ShouldContain("may lack recent writes");
-        Transfer.End(copy, 1).ShouldContain("may lack recent writes");
+        Transfer.AwaitExit(import, 1).ShouldContain("may lack recent writes");
+        Transfer.AwaitExit(copy, 1).ShouldContain("may lack recent writes");
     }
 
     [SystemFact]
-    public void A_client_that_still_writes_fails_the_cut_over_and_a_single_copy()
+    public void Ongoing_writes_to_the_source_fail_a_cutover_and_a_one_time_import()
     {
         using TorcCluster cluster = TorcCluster.Start(1, Small);
         using (var load = new SourceWorkload([_source.Port], seed: 5))
@@ -132,7 +132,7 @@ public sealed class IncompleteImportTests : IDisposable
     }
 
     [SystemFact]
-    public void Keys_that_expire_during_the_cut_over_are_no_writes()
+    public void Keys_that_expire_during_the_cutover_do_not_count_as_writes()
     {
         using TorcCluster cluster = TorcCluster.Start(1, Small);
         using RedisServer replica = StartReplica(_source);
@@ -146,7 +146,7 @@ public sealed class IncompleteImportTests : IDisposable
     }
 
     [SystemFact]
-    public void A_second_copy_reports_its_own_keys_and_the_deleted_ones()
+    public void A_second_full_sync_reports_the_keys_that_it_imported_and_deleted()
     {
         using TorcCluster cluster = TorcCluster.Start(1, Small);
         _redis.Text("DEBUG", "POPULATE", "1000");
@@ -211,7 +211,7 @@ public sealed class IncompleteImportTests : IDisposable
     private static string RefusedCutOver(TorcProcess import)
     {
         import.Stop();
-        string output = Transfer.End(import, 1);
+        string output = Transfer.AwaitExit(import, 1);
         output.ShouldNotContain(Complete);
         return output;
     }

@@ -65,7 +65,7 @@ public sealed class LiveMigrationTests
         using TorcCluster cluster = TorcCluster.Start(1, "--storage=memory");
         using TorcProcess import = Transfer.Follow(source.Ports.First(), cluster[0]);
         source.Join();
-        Transfer.End(import, 1).ShouldContain("moving hash slots");
+        Transfer.AwaitExit(import, 1).ShouldContain("moving hash slots");
     }
 
     [SystemFact]
@@ -94,7 +94,7 @@ public sealed class LiveMigrationTests
     }
 
     [SystemFact]
-    public void An_import_that_was_killed_during_a_swap_starts_over_but_a_flushed_one_does_not()
+    public void An_import_killed_during_a_swap_starts_over_but_not_after_the_user_flushed_the_target()
     {
         using var source = new RedisServer(Transfer.SourceOptions);
         using TorcCluster cluster = TorcCluster.Start(1, "--storage=memory", "--partitions=16");

@@ -7,7 +7,7 @@ namespace Torc.SystemTests.Migration;
 
 /// <summary>
 /// Runs the commands of docs/operations/migrating.md, from the first import to the export back to Redis.
-/// <see cref="PageTerminal.Take"/> compares each command's output with the page.
+/// <see cref="PageTerminal.Verify"/> compares each command's output with the page.
 /// </summary>
 public sealed class MigrationPageTests
 {
@@ -22,12 +22,12 @@ public sealed class MigrationPageTests
         redis.Text("EVAL", "for i = 1, 1000 do redis.call('set', 'key:' .. i, i, 'ex', 9000) end", "0");
         terminal.Run("redis-cli -p 7000 --rdb dump.rdb");
 
-        terminal.Take("migrating.md", "torc import dump.rdb");
-        terminal.Take("migrating.md", "torc import dump.rdb --verify");
+        terminal.Verify("migrating.md", "torc import dump.rdb");
+        terminal.Verify("migrating.md", "torc import dump.rdb --verify");
         TorcProcess import = terminal.Start("migrating.md", "torc import redis:", "following", @"lag \d+");
         redis.Text("RPUSH", "late", "arrival");
         Transfer.CutOver(import).ShouldMatch("(?s)no differences.*The import is complete");
-        terminal.Take("migrating.md", "torc export");
+        terminal.Verify("migrating.md", "torc export");
 
         Transfer.ShouldLoad(RedisBuild.Debian, $"{terminal.Folder}/back.rdb", ServerContents.Of(source.Port));
     }

@@ -16,7 +16,7 @@ internal static class Transfer
     internal static string Run(TorcNode node, int exitCode, params string[] arguments)
     {
         using TorcProcess process = TorcProcess.Start([.. arguments, $"--node=127.0.0.1:{node.Port}"]);
-        return End(process, exitCode);
+        return AwaitExit(process, exitCode);
     }
 
     /// <summary>Starts <c>torc import --follow --verify</c>, and waits for the initial copy.</summary>
@@ -47,10 +47,10 @@ internal static class Transfer
     {
         import.HasExited.ShouldBeFalse(import.Errors);
         import.Stop(TimeSpan.FromMinutes(2));
-        return End(import, exitCode: 0);
+        return AwaitExit(import, exitCode: 0);
     }
 
-    internal static string End(TorcProcess process, int exitCode)
+    internal static string AwaitExit(TorcProcess process, int exitCode)
     {
         process.WaitForExit(TimeSpan.FromMinutes(2)).ShouldBe(exitCode, process.Output + process.Errors);
         return process.Output + process.Errors;

@@ -54,7 +54,7 @@ public sealed class DiagnosticsTests
     }
 
     [SystemFact]
-    public void A_join_refuses_no_peer_and_a_refused_connection_is_logged_with_its_address()
+    public void A_join_logs_no_handshake_errors_and_a_rejected_connection_is_logged_with_its_address()
     {
         using TorcCluster cluster = TorcCluster.Start(1, Partitions, Secret);
         using TorcNode joiner = cluster.AddJoiner(Partitions, Secret);

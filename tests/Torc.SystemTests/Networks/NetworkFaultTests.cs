@@ -14,7 +14,7 @@ public sealed class NetworkFaultTests(ITestOutputHelper output)
     private const int WritesAfter = 300;
     private const int PausedNode = 1;
     private static readonly TimeSpan FaultTime = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan LoadPatience = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(40);
 
     [SystemFact(Need.Network)]
     public void One_direction_of_one_link_is_cut() => RunInNetwork(3, static network => network.CutOneWay(0, 1));
@@ -26,8 +26,8 @@ public sealed class NetworkFaultTests(ITestOutputHelper output)
     public void Packets_are_lost_everywhere() => RunInNetwork(3, static network => network.DropSome(percent: 5));
 
     [SystemFact(Need.Network)]
-    public void A_data_centre_is_cut_off() => RunInNetwork(
-        6, static network => network.CutBetween([0, 2, 4], [1, 3, 5]), dataCentres: 2, "--read-consistency=local_quorum", "--write-consistency=local_quorum");
+    public void A_data_center_is_cut_off() => RunInNetwork(
+        6, static network => network.CutBetween([0, 2, 4], [1, 3, 5]), dataCenters: 2, "--read-consistency=local_quorum", "--write-consistency=local_quorum");
 
     [SystemFact]
     public void A_process_pauses()
@@ -44,10 +44,10 @@ public sealed class NetworkFaultTests(ITestOutputHelper output)
         }
     }
 
-    private void RunInNetwork(int nodes, Action<TestNetwork> fault, int dataCentres = 1, params string[] options)
+    private void RunInNetwork(int nodes, Action<TestNetwork> fault, int dataCenters = 1, params string[] options)
     {
         using var network = new TestNetwork(nodes);
-        using TorcCluster cluster = TorcCluster.StartInNetwork(nodes, dataCentres, options);
+        using TorcCluster cluster = TorcCluster.StartInNetwork(nodes, dataCenters, options);
         Run(cluster, () => fault(network), network.Heal);
     }
 
@@ -56,19 +56,19 @@ public sealed class NetworkFaultTests(ITestOutputHelper output)
         int seed = Environment.TickCount;
         var totals = new LoadTotals();
         LoadWorker[] workers = [.. cluster.Nodes.Select(node => new LoadWorker(node.Id, node, totals, seed))];
-        long before, meanwhile;
+        long before, duringFault;
         foreach (LoadWorker worker in workers)
             worker.Start();
         try
         {
-            totals.WaitForMore(WritesBefore, LoadPatience);
+            totals.WaitForMore(WritesBefore, LoadTimeout);
             before = totals.Acknowledged;
             fault();
             Thread.Sleep(FaultTime);
-            totals.WaitForMore(1, LoadPatience);
-            meanwhile = totals.Acknowledged - before;
+            totals.WaitForMore(1, LoadTimeout);
+            duringFault = totals.Acknowledged - before;
             heal();
-            totals.WaitForMore(WritesAfter, LoadPatience);
+            totals.WaitForMore(WritesAfter, LoadTimeout);
         }
         finally
         {
@@ -82,8 +82,8 @@ public sealed class NetworkFaultTests(ITestOutputHelper output)
         // Check one node at a time. Client requests have priority over repair, so reading through all nodes at once
         // would delay the catch-up.
         foreach (TorcNode node in cluster.Nodes)
-            Wait.UntilHolds(() => ReadBack.Through(node, workers, level: "ONE").Problems.ShouldBeEmpty($"seed {seed}"), LoadPatience);
+            Wait.UntilHolds(() => ReadBack.Through(node, workers, level: "ONE").Problems.ShouldBeEmpty($"seed {seed}"), LoadTimeout);
         Figures.Report(output, $"network fault, seed {seed}: {totals.Acknowledged} writes acknowledged, "
-            + $"{meanwhile} of them during the fault, {totals.Refused} refused, {totals.Unknown} unknown, none lost");
+            + $"{duringFault} of them during the fault, {totals.Refused} refused, {totals.Unknown} unknown, none lost");
     }
 }

@@ -14,8 +14,8 @@ internal sealed class TestNetwork : IDisposable
     private const string Prefix = "torctest";
     private const int SubnetsMax = 250;
     private const string Chain = "in";
-    private static readonly int Process = Environment.ProcessId;
-    private static readonly string Bridge = string.Create(CultureInfo.InvariantCulture, $"tb{Process}");
+    private static readonly int Pid = Environment.ProcessId;
+    private static readonly string Bridge = string.Create(CultureInfo.InvariantCulture, $"tb{Pid}");
     private readonly int _nodes;
 
     internal TestNetwork(int nodes)
@@ -37,7 +37,7 @@ internal sealed class TestNetwork : IDisposable
         }
     }
 
-    internal static string NamespaceOf(int node) => string.Create(CultureInfo.InvariantCulture, $"{Prefix}-{Process}-{node}");
+    internal static string NamespaceOf(int node) => string.Create(CultureInfo.InvariantCulture, $"{Prefix}-{Pid}-{node}");
 
     internal static string AddressOf(int node) => Address(node + 1);
 
@@ -86,11 +86,11 @@ internal sealed class TestNetwork : IDisposable
             Nft(node, $"flush chain inet faults {Chain}");
     }
 
-    public void Dispose() => Remove(Process);
+    public void Dispose() => Remove(Pid);
 
     private static void AddHost(int node)
     {
-        string name = NamespaceOf(node), outside = string.Create(CultureInfo.InvariantCulture, $"tv{Process}-{node}");
+        string name = NamespaceOf(node), outside = string.Create(CultureInfo.InvariantCulture, $"tv{Pid}-{node}");
         Ip($"netns add {name}");
         Ip($"link add {outside} type veth peer name eth0 netns {name}");
         Ip($"link set {outside} master {Bridge} up");
@@ -101,7 +101,7 @@ internal sealed class TestNetwork : IDisposable
         Nft(node, $"add chain inet faults {Chain} {{ type filter hook input priority 0 ; }}");
     }
 
-    private static string Address(int host) => string.Create(CultureInfo.InvariantCulture, $"10.213.{Process % SubnetsMax}.{host}");
+    private static string Address(int host) => string.Create(CultureInfo.InvariantCulture, $"10.213.{Pid % SubnetsMax}.{host}");
 
     private static void RemoveLeftovers()
     {
@@ -109,27 +109,27 @@ internal sealed class TestNetwork : IDisposable
             .Where(static parts => parts.Length == 3).Select(static parts => parts[1]);
         IEnumerable<string> ofLinks = Links().Where(static name => name.StartsWith("tv", StringComparison.Ordinal))
             .Select(static name => name[2..].Split('-')[0]);
-        int[] makers = [.. ofNamespaces.Concat(ofLinks)
-            .Select(static text => int.TryParse(text, CultureInfo.InvariantCulture, out int maker) ? maker : 0).Where(static maker => maker > 0).Distinct()];
-        foreach (int maker in makers)
+        int[] ownerPids = [.. ofNamespaces.Concat(ofLinks)
+            .Select(static text => int.TryParse(text, CultureInfo.InvariantCulture, out int ownerPid) ? ownerPid : 0).Where(static ownerPid => ownerPid > 0).Distinct()];
+        foreach (int ownerPid in ownerPids)
         {
-            if (maker == Process || !Directory.Exists($"/proc/{maker}"))
-                Remove(maker);
+            if (ownerPid == Pid || !Directory.Exists($"/proc/{ownerPid}"))
+                Remove(ownerPid);
         }
     }
 
-    private static void Remove(int maker)
+    private static void Remove(int ownerPid)
     {
-        string own = string.Create(CultureInfo.InvariantCulture, $"{Prefix}-{maker}-");
+        string own = string.Create(CultureInfo.InvariantCulture, $"{Prefix}-{ownerPid}-");
 
         // Delete the links explicitly, because a connection that is still closing keeps its namespace and the
         // namespace's links alive.
-        string links = string.Create(CultureInfo.InvariantCulture, $"tv{maker}-");
+        string links = string.Create(CultureInfo.InvariantCulture, $"tv{ownerPid}-");
         foreach (string name in Links().Where(name => name.StartsWith(links, StringComparison.Ordinal)))
             Tool.Run("ip", "link", "del", name);
         foreach (string name in Namespaces().Where(name => name.StartsWith(own, StringComparison.Ordinal)))
             Tool.Run("ip", "netns", "del", name);
-        Tool.Run("ip", "link", "del", string.Create(CultureInfo.InvariantCulture, $"tb{maker}"));
+        Tool.Run("ip", "link", "del", string.Create(CultureInfo.InvariantCulture, $"tb{ownerPid}"));
     }
 
     private static string[] Links() => [.. Directory.EnumerateFileSystemEntries("/sys/class/net").Select(static path => Path.GetFileName(path))];

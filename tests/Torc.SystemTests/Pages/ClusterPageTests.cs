@@ -4,7 +4,7 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Pages;
 
 /// <summary>
-/// Verifies the cluster examples in <c>docs/operations</c>. <see cref="PageTerminal.Take"/> runs a command from a page,
+/// Verifies the cluster examples in <c>docs/operations</c>. <see cref="PageTerminal.Verify"/> runs a command from a page,
 /// and compares its output with the page.
 /// </summary>
 public sealed class ClusterPageTests
@@ -12,34 +12,34 @@ public sealed class ClusterPageTests
     private const int Keys = 1_000;
 
     /// <summary>Matches the process ID and epoch columns of the node table, which vary between runs.</summary>
-    private const string Processes = @"(?<=:83\d\d +)\d+ +\d+";
+    private const string PidAndEpoch = @"(?<=:83\d\d +)\d+ +\d+";
 
     [SystemFact]
-    public void A_cluster_is_looked_at_and_loses_its_nodes()
+    public void Status_and_node_failure_examples_match_the_manual()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         using var terminal = new PageTerminal(cluster.Nodes);
         new KnownKeys("user", Keys, 100).Write(cluster[0]);
 
-        terminal.Take("running.md", "torc status", until: "(?s)(up [^\n]* 1,000 .*){3}", varies: Processes);
-        terminal.Take("running.md", "torc ring");
-        terminal.Take("failures.md", "torc repair", varies: @"(?<=^ +\d .*)" + Varying.Numbers);
-        terminal.Take("cluster-clients.md", "redis-cli --cluster check");
-        terminal.Take("monitoring.md", "curl -s http://127.0.0.1:8379/readyz");
-        terminal.Take("monitoring.md", "curl -s http://127.0.0.1:8379/metrics");
+        terminal.Verify("running.md", "torc status", until: "(?s)(up [^\n]* 1,000 .*){3}", varies: PidAndEpoch);
+        terminal.Verify("running.md", "torc ring");
+        terminal.Verify("failures.md", "torc repair", varies: @"(?<=^ +\d .*)" + VaryingOutput.Numbers);
+        terminal.Verify("cluster-clients.md", "redis-cli --cluster check");
+        terminal.Verify("monitoring.md", "curl -s http://127.0.0.1:8379/readyz");
+        terminal.Verify("monitoring.md", "curl -s http://127.0.0.1:8379/metrics");
 
         cluster[2].Kill();
-        terminal.Take("failures.md", "torc status", until: "down", varies: Processes);
-        terminal.Take("dashboard.md", "torc status", until: "Node 2 is down");
+        terminal.Verify("failures.md", "torc status", until: "down", varies: PidAndEpoch);
+        terminal.Verify("dashboard.md", "torc status", until: "Node 2 is down");
         cluster[1].Kill();
-        terminal.Take("failures.md", "torc cli set", exitCode: 1, until: "UNAVAILABLE");
-        terminal.Take("changing.md", "torc remove 1 2", exitCode: 1);
-        terminal.Take("changing.md", "torc recover-voters");
-        terminal.Take("changing.md", "torc remove 2 1");
+        terminal.Verify("failures.md", "torc cli set", exitCode: 1, until: "UNAVAILABLE");
+        terminal.Verify("changing.md", "torc remove 1 2", exitCode: 1);
+        terminal.Verify("changing.md", "torc recover-voters");
+        terminal.Verify("changing.md", "torc remove 2 1");
     }
 
     [SystemFact]
-    public void A_cluster_is_changed()
+    public void Topology_change_examples_match_the_manual()
     {
         const string Partitions = "--partitions=16";
         using TorcCluster cluster = TorcCluster.Start(3, Partitions);
@@ -47,31 +47,31 @@ public sealed class ClusterPageTests
         using var terminal = new PageTerminal(cluster.Nodes);
         new KnownKeys("user", Keys, 100).Write(cluster[0]);
 
-        StartWaiting(terminal, third, 3);
-        terminal.Take("changing.md", "torc join");
-        terminal.Take("sizing.md", "torc ring");
-        terminal.Take("changing.md", "torc weight");
-        terminal.Take("changing.md", "torc keyspace");
+        StartCandidate(terminal, third, 3);
+        terminal.Verify("changing.md", "torc join");
+        terminal.Verify("sizing.md", "torc ring");
+        terminal.Verify("changing.md", "torc weight");
+        terminal.Verify("changing.md", "torc keyspace");
         third.Kill();
         terminal.Run("torc cli torc.cluster weight 3 200");
         Wait.UntilHolds(() => terminal.Run("torc cli torc.cluster status").ShouldContain("Node 3 must receive replicas but is down"));
-        terminal.Take("changing.md", "torc cancel");
-        terminal.Take("changing.md", "torc progress");
-        StartWaiting(terminal, fourth, 4);
-        terminal.Take("changing.md", "torc replace");
-        terminal.Take("changing.md", "torc leave");
+        terminal.Verify("changing.md", "torc cancel");
+        terminal.Verify("changing.md", "torc progress");
+        StartCandidate(terminal, fourth, 4);
+        terminal.Verify("changing.md", "torc replace");
+        terminal.Verify("changing.md", "torc leave");
 
         terminal.Run("torc copies dc1:3");
-        StartWaiting(terminal, fifth, 5);
+        StartCandidate(terminal, fifth, 5);
         terminal.Run("torc join");
-        terminal.Take("data-centres.md", "torc copies");
+        terminal.Verify("data-centres.md", "torc copies");
         fifth.Kill();
         Wait.UntilHolds(() => terminal.Run("torc cli set user:1 ada"));
-        terminal.Take("data-centres.md#monitoring-replication-lag", "torc status", until: @"\d s ");
+        terminal.Verify("data-centres.md#monitoring-replication-lag", "torc status", until: @"\d s ");
     }
 
     [SystemFact]
-    public void Torc_dev_starts_one()
+    public void The_torc_dev_example_matches_the_manual()
     {
         using var terminal = new PageTerminal();
         terminal.ExportDevPorts(3);
@@ -79,7 +79,7 @@ public sealed class ClusterPageTests
         terminal.Start("running.md", "torc dev", until: "Ctrl-C stops all nodes", varies: @"(?<= )\d+\b");
     }
 
-    private static void StartWaiting(PageTerminal terminal, TorcNode joiner, int number)
+    private static void StartCandidate(PageTerminal terminal, TorcNode joiner, int number)
     {
         terminal.Add(joiner, number);
         joiner.Start();

@@ -5,13 +5,13 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Pages;
 
 /// <summary>
-/// Verifies the single-node examples in <c>docs/operations</c>. <see cref="PageTerminal.Take"/> runs a command from a
+/// Verifies the single-node examples in <c>docs/operations</c>. <see cref="PageTerminal.Verify"/> runs a command from a
 /// page, and compares its output with the page.
 /// </summary>
 public sealed class NodePageTests
 {
     [SystemFact]
-    public void Clients_are_served_and_then_have_to_log_in()
+    public void Client_and_authentication_examples_match_the_manual()
     {
         using var root = new TemporaryDirectory();
         int memcached = FreePorts.Take();
@@ -19,36 +19,36 @@ public sealed class NodePageTests
         using var terminal = new PageTerminal(cluster.Nodes);
         terminal.Alias("11211", $"{memcached}");
 
-        terminal.Take("cli.md", "torc cli --node");
-        terminal.Take("cli.md", "torc cli hset");
-        terminal.Take("cli.md", "torc cli --json");
-        terminal.Take("cli.md", "torc cli incr", ExitCode.Failed);
+        terminal.Verify("cli.md", "torc cli --node");
+        terminal.Verify("cli.md", "torc cli hset");
+        terminal.Verify("cli.md", "torc cli --json");
+        terminal.Verify("cli.md", "torc cli incr", ExitCode.Failed);
         terminal.Run("""torc sql "CREATE TABLE sales (id int PRIMARY KEY, shop text, price int); INSERT INTO sales VALUES (1, 'north', 12), (2, 'south', 7), (3, 'north', 30)" """);
-        terminal.Take("cli.md", "torc sql");
-        terminal.Take("memcached.md", "torc cli");
-        terminal.Take("memcached.md", "memccat");
-        terminal.Take("running.md", "torc bench", varies: Varying.Numbers);
-        terminal.Take("cache.md", "torc cli config");
-        terminal.Take("cache.md", "torc cli info", varies: "(?<=used_memory_human:).*");
+        terminal.Verify("cli.md", "torc sql");
+        terminal.Verify("memcached.md", "torc cli");
+        terminal.Verify("memcached.md", "memccat");
+        terminal.Verify("running.md", "torc bench", varies: VaryingOutput.Numbers);
+        terminal.Verify("cache.md", "torc cli config");
+        terminal.Verify("cache.md", "torc cli info", varies: "(?<=used_memory_human:).*");
 
         terminal.Run("torc cli config set requirepass O");
-        terminal.Take("secrets.md", "REDISCLI_AUTH=O torc cli config");
-        terminal.Take("secrets.md", "REDISCLI_AUTH=O torc cli ping");
-        terminal.Take("secrets.md", "REDISCLI_AUTH=N");
-        terminal.Take("secrets.md", "REDISCLI_AUTH=O torc cli dbsize", ExitCode.Failed);
+        terminal.Verify("secrets.md", "REDISCLI_AUTH=O torc cli config");
+        terminal.Verify("secrets.md", "REDISCLI_AUTH=O torc cli ping");
+        terminal.Verify("secrets.md", "REDISCLI_AUTH=N");
+        terminal.Verify("secrets.md", "REDISCLI_AUTH=O torc cli dbsize", ExitCode.Failed);
         terminal.Run("REDISCLI_AUTH=N torc cli config set requirepass ''");
 
-        terminal.Take("users.md", "torc cli acl setuser root");
-        terminal.Take("users.md", "torc cli acl setuser shop");
-        terminal.Take("users.md", "torc cli acl setuser default");
-        terminal.Take("users.md", "REDISCLI_AUTH=OTHER-PASSWORD", ExitCode.Failed);
-        terminal.Take("users.md", "REDISCLI_AUTH=LONG-PASSWORD");
-        terminal.Take("users.md", "curl", varies: Varying.Numbers);
-        terminal.TakeLog("users.md", () => File.ReadAllText(root.Sub("audit")), "bank:1", Varying.Numbers);
+        terminal.Verify("users.md", "torc cli acl setuser root");
+        terminal.Verify("users.md", "torc cli acl setuser shop");
+        terminal.Verify("users.md", "torc cli acl setuser default");
+        terminal.Verify("users.md", "REDISCLI_AUTH=OTHER-PASSWORD", ExitCode.Failed);
+        terminal.Verify("users.md", "REDISCLI_AUTH=LONG-PASSWORD");
+        terminal.Verify("users.md", "curl", varies: VaryingOutput.Numbers);
+        terminal.VerifyLog("users.md", () => File.ReadAllText(root.Sub("audit")), "bank:1", VaryingOutput.Numbers);
     }
 
     [SystemFact]
-    public void A_node_has_a_key_and_a_certificate()
+    public void Encryption_and_TLS_examples_match_the_manual()
     {
         using TorcCluster cluster = TorcCluster.Prepare(1, "--shards=1");
         using var terminal = new PageTerminal(cluster.Nodes);
@@ -60,24 +60,24 @@ public sealed class NodePageTests
         node.RestartWith($"--encryption-key-file={keys}");
         terminal.Run("torc cli set user:1 ada");
 
-        terminal.Take("encryption.md", "torc cli info");
-        terminal.Take("tls.md", "torc certificates");
+        terminal.Verify("encryption.md", "torc cli info");
+        terminal.Verify("tls.md", "torc certificates");
         string files = $"tls-cert-file {certificates}/node-db1.example.org.crt "
             + $"tls-key-file {certificates}/node-db1.example.org.key tls-ca-cert-file {certificates}/ca.crt";
         terminal.Run($"torc cli config set {files} tls-mode required");
-        terminal.Take("tls.md", "torc status", until: "required");
-        terminal.Take("tls.md", "torc cli", ExitCode.NoConnection);
+        terminal.Verify("tls.md", "torc status", until: "required");
+        terminal.Verify("tls.md", "torc cli", ExitCode.NoConnection);
 
         node.StopCleanly();
-        terminal.Take("encryption.md", "torc inspect", varies: Varying.Numbers);
-        terminal.Take("running.md", "torc settings --maxmemory");
-        terminal.Take("running.md", "torc settings --durability", ExitCode.Usage);
+        terminal.Verify("encryption.md", "torc inspect", varies: VaryingOutput.Numbers);
+        terminal.Verify("running.md", "torc settings --maxmemory");
+        terminal.Verify("running.md", "torc settings --durability", ExitCode.Usage);
         terminal.ExportPortsOf(node);
-        terminal.Take("encryption.md", "torc serve", ExitCode.Data);
+        terminal.Verify("encryption.md", "torc serve", ExitCode.Data);
     }
 
     [SystemFact]
-    public void Damage_is_told()
+    public void The_log_message_for_damaged_data_matches_the_manual()
     {
         using TorcCluster cluster = TorcCluster.Start(1, "--shards=1");
         using var terminal = new PageTerminal(cluster.Nodes);
@@ -89,6 +89,6 @@ public sealed class NodePageTests
         File.WriteAllBytes(segment, bytes);
         cluster[0].Start();
 
-        terminal.TakeLog("failures.md#a-disk-is-damaged", () => cluster[0].Process.Errors, "damaged data in shard", Varying.Numbers);
+        terminal.VerifyLog("failures.md#a-disk-is-damaged", () => cluster[0].Process.Errors, "damaged data in shard", VaryingOutput.Numbers);
     }
 }

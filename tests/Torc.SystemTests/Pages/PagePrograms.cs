@@ -13,14 +13,14 @@ namespace Torc.SystemTests.Pages;
 /// </summary>
 internal static class PagePrograms
 {
-    private const string Readable = """[ -n "$PAGE_PIPED" ] || set -- --no-raw "$@" """;
+    private const string AddNoRaw = """[ -n "$PAGE_PIPED" ] || set -- --no-raw "$@" """;
 
     internal static void WriteTo(string folder)
     {
         var root = (Command)typeof(TorcCommands).GetMethod("Make", BindingFlags.NonPublic | BindingFlags.Static)!.Invoke(null, null)!;
         Write(folder, "torc", $"""
             case " $* " in
-                " cli "*) shift; {Readable}; set -- cli --node "127.0.0.1:$PAGE_PORT" "$@" ;;
+                " cli "*) shift; {AddNoRaw}; set -- cli --node "127.0.0.1:$PAGE_PORT" "$@" ;;
                 *" --node"[\ =]* | *" --targets"[\ =]*) ;;
                 " serve "*) set -- "$@" --stop-with-input ;;
                 {string.Join('\n', Cases(root, " "))}
@@ -28,7 +28,7 @@ internal static class PagePrograms
             exec dotnet '{TorcProcess.Executable}' "$@"
             """);
         Write(folder, "redis-cli", $"""
-            {Readable}
+            {AddNoRaw}
             exec '{Tool.Find("redis-cli")}' -p "$PAGE_PORT" "$@"
             """);
     }

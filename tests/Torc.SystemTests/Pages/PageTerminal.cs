@@ -7,7 +7,7 @@ namespace Torc.SystemTests.Pages;
 
 /// <summary>
 /// Runs the commands from a page of <c>docs/operations</c> in a shell, and compares their output with the page,
-/// ignoring the parts that <see cref="Varying"/> masks. With TORC_REWRITE_GOLDEN=1, it writes the output into the page
+/// ignoring the parts that <see cref="VaryingOutput"/> masks. With TORC_REWRITE_GOLDEN=1, it writes the output into the page
 /// instead.
 /// In the pages, node i has the ports 6379 + i, 7379 + i, 8379 + i and 16379 + i, and its data is in
 /// <c>/home/me/torc-data/node-i</c>.
@@ -16,7 +16,7 @@ internal sealed class PageTerminal : IDisposable
 {
     private const string Home = "/home/me";
     private readonly TemporaryDirectory _root = new();
-    private readonly Dictionary<string, string> _realOf = [];
+    private readonly Dictionary<string, string> _aliases = [];
     private readonly List<TorcProcess> _started = [];
 
     /// <param name="nodes">The nodes that the page refers to. Commands go to the first node by default.</param>
@@ -77,28 +77,28 @@ internal sealed class PageTerminal : IDisposable
     /// Maps a port, path or other word in the page to its real value, for both commands and output. If two words map to
     /// the same value, output uses the later word.
     /// </summary>
-    internal void Alias(string shown, string real) => _realOf[shown] = real;
+    internal void Alias(string shown, string real) => _aliases[shown] = real;
 
     /// <summary>
     /// Runs a command from a page, and checks its output against the page. Returns the unmodified output.
     /// </summary>
-    /// <param name="place"><c>page.md</c> or <c>page.md#section</c>.</param>
+    /// <param name="location"><c>page.md</c> or <c>page.md#section</c>.</param>
     /// <param name="command">The beginning of the command, which identifies it in the page.</param>
     /// <param name="until">
     /// If set, the command is retried until its output matches both this pattern and the page.
     /// </param>
     /// <param name="varies">A pattern for additional text that varies between runs.</param>
-    internal string Take(string place, string command, int exitCode = 0, string? until = null, string? varies = null)
+    internal string Verify(string location, string command, int exitCode = 0, string? until = null, string? varies = null)
     {
-        string line = new OperatorPage(Checkout.Root, place).Find(place, command).Command, output = "";
+        string line = new OperatorPage(Checkout.Root, location).Find(location, command).Command, output = "";
         Wait.UntilHolds(
             () =>
             {
                 output = Run(line, exitCode);
                 output.ShouldMatch(until ?? "");
-                Hold(place, command, output, varies);
+                CompareWithPage(location, command, output, varies);
             },
-            until is null ? TimeSpan.Zero : Wait.Patience);
+            until is null ? TimeSpan.Zero : Wait.Timeout);
         return output;
     }
 
@@ -106,21 +106,21 @@ internal sealed class PageTerminal : IDisposable
     /// Starts a long-running command, and checks its output up to the line that matches <paramref name="until"/>. The
     /// process is stopped when the terminal is disposed.
     /// </summary>
-    internal TorcProcess Start(string place, string command, string until, string? varies = null)
+    internal TorcProcess Start(string location, string command, string until, string? varies = null)
     {
-        TorcProcess process = Shell("exec " + new OperatorPage(Checkout.Root, place).Find(place, command).Command);
+        TorcProcess process = Shell("exec " + new OperatorPage(Checkout.Root, location).Find(location, command).Command);
         _started.Add(process);
         Wait.Until($"'{until}' from {command}", () => process.HasExited || Regex.IsMatch(process.Output, until), TimeSpan.FromMinutes(2), () => process.Output);
         process.Output.ShouldMatch(until);
-        Hold(place, command, Regex.Match(process.Output, $@"\A(?s:.*?)(?:{until}).*").Value, varies);
+        CompareWithPage(location, command, Regex.Match(process.Output, $@"\A(?s:.*?)(?:{until}).*").Value, varies);
         return process;
     }
 
     /// <summary>Waits for a log line that matches <paramref name="line"/>, and checks it against the page.</summary>
-    internal void TakeLog(string place, Func<string> log, string line, string? varies = null)
+    internal void VerifyLog(string location, Func<string> log, string line, string? varies = null)
     {
         Wait.UntilHolds(() => log().ShouldMatch(line));
-        Hold(place, "", Regex.Match(log(), $".*(?:{line}).*").Value, varies);
+        CompareWithPage(location, "", Regex.Match(log(), $".*(?:{line}).*").Value, varies);
     }
 
     /// <summary>Runs a command line without comparing its output with a page.</summary>
@@ -144,28 +144,28 @@ internal sealed class PageTerminal : IDisposable
         _root.Dispose();
     }
 
-    private TorcProcess Shell(string line) => TorcProcess.StartOther("env", Folder,
+    private TorcProcess Shell(string line) => TorcProcess.StartProgram("env", Folder,
     [
         $"PATH={_root.Sub("bin")}:{Tool.SearchPath}", $"PAGE_PORT={Port}",
         $"PAGE_PIPED={(Regex.IsMatch(line, " [|>] ") ? "1" : "")}", "no_proxy=*", "TERM=dumb", "KUBECONFIG=/dev/null",
         .. Variables.Select(static pair => $"{pair.Key}={pair.Value}"),
-        "bash", "-o", "pipefail", "-c", "exec 2>&1; " + Translate(line, _realOf, keepsColumns: false),
+        "bash", "-o", "pipefail", "-c", "exec 2>&1; " + Translate(line, _aliases, keepsColumns: false),
     ]);
 
-    private void Hold(string place, string command, string output, string? varies)
+    private void CompareWithPage(string location, string command, string output, string? varies)
     {
-        var page = new OperatorPage(Checkout.Root, place);
-        Shown shown = page.Find(place, command);
-        Dictionary<string, string> shownOf = _realOf.Reverse().DistinctBy(static pair => pair.Value)
+        var page = new OperatorPage(Checkout.Root, location);
+        OutputSample shown = page.Find(location, command);
+        Dictionary<string, string> reverseAliases = _aliases.Reverse().DistinctBy(static pair => pair.Value)
             .ToDictionary(static pair => pair.Value, static pair => pair.Key);
-        shownOf[$"dotnet {TorcProcess.Executable}"] = "torc";
-        string[] lines = [.. Regex.Matches(Translate(output, shownOf, keepsColumns: true), @"(?m)^.*\S").Select(static line => line.Value)];
+        reverseAliases[$"dotnet {TorcProcess.Executable}"] = "torc";
+        string[] lines = [.. Regex.Matches(Translate(output, reverseAliases, keepsColumns: true), @"(?m)^.*\S").Select(static line => line.Value)];
         lines = [.. lines.Where(line => ProgressLines is null || !Regex.IsMatch(line, ProgressLines))];
         if (Environment.GetEnvironmentVariable("TORC_REWRITE_GOLDEN") == "1")
             page.Rewrite(shown, lines);
         else
-            Varying.Mask(lines, varies).ShouldBe(Varying.Mask(page.Lines[shown.Start..shown.End], varies),
-                $"{place}: the output of '{shown.Command}' has changed. "
+            VaryingOutput.Mask(lines, varies).ShouldBe(VaryingOutput.Mask(page.Lines[shown.Start..shown.End], varies),
+                $"{location}: the output of '{shown.Command}' has changed. "
                 + $"TORC_REWRITE_GOLDEN=1 writes it into the page:\n{output}");
     }
 

@@ -5,7 +5,7 @@ namespace Torc.SystemTests.Pages;
 
 /// <summary>
 /// Verifies the manual's examples of reusing a Redis configuration file and Sentinel clients.
-/// <see cref="PageTerminal.Take"/> runs a command from a page, and compares its output with the page.
+/// <see cref="PageTerminal.Verify"/> runs a command from a page, and compares its output with the page.
 /// </summary>
 public sealed class RedisSetupPageTests
 {
@@ -16,14 +16,14 @@ public sealed class RedisSetupPageTests
         File.WriteAllLines(
             Path.Combine(terminal.Folder, "redis.conf"),
             ["bind 127.0.0.1 -::1", "appendonly yes", "hz 10", "rename-command FLUSHALL \"\""]);
-        terminal.Take("redis-conf.md", "torc settings");
+        terminal.Verify("redis-conf.md", "torc settings");
 
         int port = FreePorts.Take();
         using var cluster = TorcCluster.Start(1, $"--config={terminal.Folder}/torc.conf", $"--sentinel-port={port}");
         terminal.Add(cluster[0]);
         terminal.Alias("26379", $"{port}");
 
-        terminal.Take("sentinel.md", "torc cli", until: "127");
+        terminal.Verify("sentinel.md", "torc cli", until: "127");
         using var client = cluster[0].Connect();
         client.Call("FLUSHALL").Text.ShouldStartWith("NOPERM");
     }

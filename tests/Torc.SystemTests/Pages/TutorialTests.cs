@@ -24,7 +24,7 @@ public sealed class TutorialTests
     public void Sessions_survive_a_killed_node_and_the_node_catches_up()
     {
         var page = new OperatorPage(Checkout.Root, Page);
-        Shown[] steps = [.. page.AllShown];
+        OutputSample[] steps = [.. page.Samples];
         int kill = IndexOf(steps, "kill -9 ");
         int restart = IndexOf(steps, "torc serve ");
         using var terminal = new PageTerminal();
@@ -48,17 +48,17 @@ public sealed class TutorialTests
     }
 
     /// <summary>Repeats <c>torc status</c> until every live node has the three sessions. Other commands run once.</summary>
-    private static void Follow(PageTerminal terminal, Shown[] steps, int nodesUp)
+    private static void Follow(PageTerminal terminal, OutputSample[] steps, int nodesUp)
     {
         string settled = $@"(?s)(?:up [^\n]* 3 +[\d.]+ \w*B.*){{{nodesUp}}}";
-        foreach (Shown step in steps)
+        foreach (OutputSample step in steps)
         {
             bool isStatus = step.Command.StartsWith("torc status", StringComparison.Ordinal);
-            terminal.Take($"{Page}#{step.Section}", step.Command, until: isStatus ? settled : null, varies: Varies);
+            terminal.Verify($"{Page}#{step.Section}", step.Command, until: isStatus ? settled : null, varies: Varies);
         }
     }
 
-    private static int IndexOf(Shown[] steps, string beginning)
+    private static int IndexOf(OutputSample[] steps, string beginning)
     {
         int index = Array.FindIndex(steps, step => step.Command.StartsWith(beginning, StringComparison.Ordinal));
         index.ShouldBePositive($"the tutorial has no command that begins with '{beginning}'");

@@ -18,8 +18,8 @@ public sealed class ConflictReportTests
     [SystemFact]
     public void A_lost_write_is_reported_and_the_winner_is_restored()
     {
-        using var place = new TemporaryDirectory();
-        using TorcCluster cluster = StartSites($"--backup-place={place.Path}");
+        using var destination = new TemporaryDirectory();
+        using TorcCluster cluster = StartSites($"--backup-place={destination.Path}");
         Run(cluster[0], "keyspace", "--db", "0", "--policy", "active-active").ShouldSucceed();
         Run(cluster[0], "conflicts").ShouldSucceed().Output.ShouldStartWith("No node has recorded a conflict");
 
@@ -39,7 +39,7 @@ public sealed class ConflictReportTests
 
         cluster[0].Await(cluster[0].Backup("TAKE").Text);
         using TorcCluster target = StartSites();
-        new RestoreProgram(place.Path).Prove(target[0]);
+        new RestoreProgram(destination.Path).RunVerified(target[0]);
         target[0].Kill();
         Call(target[1], "HGET", "user:1", "name").ShouldBe("bob");
         Call(target[1], "HSET", "user:1", "city", "paris").ShouldBe("1");

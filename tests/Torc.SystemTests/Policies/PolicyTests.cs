@@ -16,23 +16,23 @@ public sealed class PolicyTests(ITestOutputHelper output)
     private const int Clients = 50, Increments = 10_000;
 
     [SystemFact]
-    public void Registers_and_siblings_serve_a_crowd_outlive_a_node_and_are_restored()
+    public void Linearizable_and_siblings_databases_handle_contention_a_node_failure_and_a_restore()
     {
-        using var place = new TemporaryDirectory();
-        using TorcCluster cluster = TorcCluster.Start(3, "--partitions=16", "--durability=os", $"--backup-place={place.Path}");
-        Keyspace(cluster[0], "1", "--policy",
+        using var destination = new TemporaryDirectory();
+        using TorcCluster cluster = TorcCluster.Start(3, "--partitions=16", "--durability=os", $"--backup-place={destination.Path}");
+        RunKeyspaceCommand(cluster[0], "1", "--policy",
             "linearizable").ShouldSucceed().Output.ShouldBe("Database 1 has the conflict policy linearizable.\n");
-        Keyspace(cluster[1], "2", "--policy", "siblings").ShouldSucceed();
+        RunKeyspaceCommand(cluster[1], "2", "--policy", "siblings").ShouldSucceed();
 
         Tool.Run(Tool.Python, "-B", Checkout.Sub("samples/Recipes/recipes.py"), $"redis://127.0.0.1:{cluster[2].Port}/1").ShouldSucceed().Output
             .ShouldBe(File.ReadAllText(Checkout.Sub("docs/guides/recipes.md")).Split("redis://localhost:6379/1\n")[1].Split("```")[0]);
-        Keyspace(cluster[2], "1", "--policy", "lww").Errors.ShouldContain("only an empty database can change its policy");
-        CountInCrowd(cluster);
+        RunKeyspaceCommand(cluster[2], "1", "--policy", "lww").Errors.ShouldContain("only an empty database can change its policy");
+        IncrementConcurrently(cluster);
 
         using RespClient client = Connect(cluster[0], "2");
         (client.Text("TORC.PUT", "cart", "milk"), client.Text("TORC.PUT", "cart", "eggs"), client.Text("TORC.PUT", "single", "tea")).ShouldBe(("1", "2", "1"));
         cluster[0].Await(cluster[0].Backup("TAKE").Text);
-        Restore(place.Path);
+        Restore(destination.Path);
 
         cluster[2].Kill();
         client.Text("SELECT", "1").ShouldBe("OK");
@@ -41,7 +41,7 @@ public sealed class PolicyTests(ITestOutputHelper output)
         client.Text("GET", "counter").ShouldBe($"{Increments + Clients}");
     }
 
-    private static ToolResult Keyspace(TorcNode node, params string[] words) =>
+    private static ToolResult RunKeyspaceCommand(TorcNode node, params string[] words) =>
         Tool.Run("dotnet", [TorcProcess.Executable, "keyspace", .. words, $"--at=127.0.0.1:{node.Port}"]);
 
     private static RespClient Connect(TorcNode node, string keyspace)
@@ -51,10 +51,10 @@ public sealed class PolicyTests(ITestOutputHelper output)
         return client;
     }
 
-    private static void Restore(string place)
+    private static void Restore(string destination)
     {
         using TorcCluster single = TorcCluster.Start(1, "--partitions=8", "--durability=os");
-        new RestoreProgram(place).Prove(single[0]);
+        new RestoreProgram(destination).RunVerified(single[0]);
 
         using RespClient client = Connect(single[0], "2");
         client.Text("TORC.CLUSTER", "POLICY", "1").ShouldBe("linearizable");
@@ -67,25 +67,25 @@ public sealed class PolicyTests(ITestOutputHelper output)
     /// <summary>
     /// All clients increment one counter until it reaches the target. No client may starve, whichever node it uses.
     /// </summary>
-    private void CountInCrowd(TorcCluster cluster)
+    private void IncrementConcurrently(TorcCluster cluster)
     {
         using var start = new Barrier(Clients);
-        int[] turns = [.. Enumerable.Range(0, Clients)
+        int[] increments = [.. Enumerable.Range(0, Clients)
             .Select(number => Task.Factory.StartNew(
             () => Count(cluster[number % 3], start), TaskCreationOptions.LongRunning))
             .ToArray().Select(static task => task.Result)];
-        Figures.Report(output, $"{Clients} clients on one key: each made {turns.Min()} to {turns.Max()} increments");
-        turns.Sum().ShouldBe(Increments);
-        turns.Min().ShouldBeGreaterThan(Increments / Clients / 10);
+        Figures.Report(output, $"{Clients} clients on one key: each made {increments.Min()} to {increments.Max()} increments");
+        increments.Sum().ShouldBe(Increments);
+        increments.Min().ShouldBeGreaterThan(Increments / Clients / 10);
     }
 
     private static int Count(TorcNode node, Barrier start)
     {
         using RespClient client = Connect(node, "1");
-        start.SignalAndWait(Wait.Patience).ShouldBeTrue();
-        int turns = 0;
+        start.SignalAndWait(Wait.Timeout).ShouldBeTrue();
+        int increments = 0;
         while (client.Call("INCR", "counter") is { Kind: RespKind.Integer, Integer: <= Increments })
-            turns++;
-        return turns;
+            increments++;
+        return increments;
     }
 }

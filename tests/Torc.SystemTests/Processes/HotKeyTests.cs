@@ -11,17 +11,17 @@ public sealed class HotKeyTests
     private const int Pairs = 50;
 
     [SystemFact]
-    public async Task A_hot_counter_is_found_and_tamed_and_gives_each_number_once()
+    public async Task A_hot_counter_is_detected_and_coalesced_and_returns_each_value_once()
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--durability=os");
         using var terminal = new PageTerminal(cluster.Nodes);
-        using var ended = new CancellationTokenSource(4 * Wait.Patience);
+        using var ended = new CancellationTokenSource(4 * Wait.Timeout);
         Task<List<long>>[] clients = StartClients(cluster, pipelineOrder: "key", ended.Token);
         try
         {
             foreach (TorcNode node in cluster.Nodes)
                 Wait.UntilHolds(() => node.Get("/metrics").ShouldMatch(@"\ntorc_hot_requests_spared_total\{kind=""increment""\} [1-9]"));
-            terminal.Take("hot-keys.md", "torc hotkeys", until: "yes", varies: Varying.Numbers);
+            terminal.Verify("hot-keys.md", "torc hotkeys", until: "yes", varies: VaryingOutput.Numbers);
         }
         finally
         {
@@ -32,10 +32,10 @@ public sealed class HotKeyTests
     }
 
     [SystemFact]
-    public async Task A_hot_counter_in_ordered_pipelines_is_found_and_gives_each_number_once()
+    public async Task A_hot_counter_in_ordered_pipelines_is_detected_and_returns_each_value_once()
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--durability=os");
-        using var ended = new CancellationTokenSource(4 * Wait.Patience);
+        using var ended = new CancellationTokenSource(4 * Wait.Timeout);
         Task<List<long>>[] clients = StartClients(cluster, pipelineOrder: "bulk", ended.Token);
         try
         {
@@ -67,7 +67,7 @@ public sealed class HotKeyTests
 
     private static async Task ShouldHaveEachNumberOnce(Task<List<long>>[] clients)
     {
-        long[] numbers = [.. (await Task.WhenAll(clients)).SelectMany(static told => told).Order()];
+        long[] numbers = [.. (await Task.WhenAll(clients)).SelectMany(static replies => replies).Order()];
         numbers.SequenceEqual(Enumerable.Range(1, numbers.Length).Select(static number => (long)number)).ShouldBeTrue();
     }
 

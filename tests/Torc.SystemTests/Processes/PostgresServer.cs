@@ -38,7 +38,7 @@ internal sealed class PostgresServer : IDisposable
     public void Dispose()
     {
         Signals.Send(_process.Id, Signals.Interrupt);
-        if (!_process.WaitForExit(Wait.Patience))
+        if (!_process.WaitForExit(Wait.Timeout))
             _process.Kill(entireProcessTree: true);
         _process.Dispose();
         _directory.Dispose();

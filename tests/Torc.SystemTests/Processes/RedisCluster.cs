@@ -10,7 +10,7 @@ internal sealed class RedisCluster : IDisposable
     private const int Masters = 3;
 
     // The length of a CLUSTER SLOTS entry that has a replica: first slot, last slot, master and replica.
-    private const int FieldsOfReplicated = 4;
+    private const int SlotEntryLength = 4;
 
     // Long enough for a busy machine, and short enough that a test can wait for a replica to take over.
     private const int NodeTimeoutMs = 2_000;
@@ -30,7 +30,7 @@ internal sealed class RedisCluster : IDisposable
             // Wait for the replicas, because they are listed only after they have received data, and some clients treat
             // a cluster without replicas differently.
             WaitUntilAllKnow("the replicas", static client => client.Call("CLUSTER", "SLOTS").Items
-                .Count(static slots => slots.Items.Count == FieldsOfReplicated) == Masters);
+                .Count(static slots => slots.Items.Count == SlotEntryLength) == Masters);
         }
         catch
         {

@@ -45,33 +45,33 @@ internal sealed class TorcCluster : IDisposable
         new(count, optionsOfNode, options);
 
     /// <summary>Starts the nodes with the same options, and waits until all are ready.</summary>
-    internal static TorcCluster Start(int count, params string[] options) => Started(Prepare(count, options));
+    internal static TorcCluster Start(int count, params string[] options) => StartPrepared(Prepare(count, options));
 
     /// <summary>Starts the nodes with additional per-node options, and waits until all are ready.</summary>
     internal static TorcCluster Start(int count, Func<int, string[]> optionsOfNode, params string[] options) =>
-        Started(new TorcCluster(count, optionsOfNode, options));
+        StartPrepared(new TorcCluster(count, optionsOfNode, options));
 
     /// <summary>
     /// Starts nodes that are assigned to the data centers in round-robin order, with three replicas per data center.
     /// </summary>
-    internal static TorcCluster StartDataCentres(int dataCentres, int count, params string[] options) =>
-        StartDataCentres(dataCentres, count, inNetwork: false, options);
+    internal static TorcCluster StartDataCenters(int dataCenters, int count, params string[] options) =>
+        StartDataCenters(dataCenters, count, inNetwork: false, options);
 
     /// <summary>
     /// Starts a cluster with three replicas per data center, and each node in its own <see cref="TestNetwork"/>
     /// namespace.
     /// </summary>
-    internal static TorcCluster StartInNetwork(int count, int dataCentres, params string[] options) =>
-        StartDataCentres(dataCentres, count, inNetwork: true, options);
+    internal static TorcCluster StartInNetwork(int count, int dataCenters, params string[] options) =>
+        StartDataCenters(dataCenters, count, inNetwork: true, options);
 
-    private static TorcCluster StartDataCentres(int dataCentres, int count, bool inNetwork, string[] options) => Started(new TorcCluster(
+    private static TorcCluster StartDataCenters(int dataCenters, int count, bool inNetwork, string[] options) => StartPrepared(new TorcCluster(
         count,
-        id => [string.Create(CultureInfo.InvariantCulture, $"--dc=dc{id % dataCentres + 1}")],
-        [string.Create(CultureInfo.InvariantCulture, $"--replication-factor={3 * dataCentres}"), .. options],
+        id => [string.Create(CultureInfo.InvariantCulture, $"--dc=dc{id % dataCenters + 1}")],
+        [string.Create(CultureInfo.InvariantCulture, $"--replication-factor={3 * dataCenters}"), .. options],
         inNetwork));
 
     /// <summary>Starts a prepared cluster, and disposes of it if that fails.</summary>
-    internal static TorcCluster Started(TorcCluster cluster)
+    internal static TorcCluster StartPrepared(TorcCluster cluster)
     {
         try
         {

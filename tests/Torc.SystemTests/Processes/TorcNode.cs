@@ -8,7 +8,7 @@ namespace Torc.SystemTests.Processes;
 /// <summary>One node of a test: its addresses, its data directory, and the process that runs it now, if any.</summary>
 internal sealed class TorcNode : IDisposable
 {
-    private static readonly TimeSpan ReadyPatience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan ReadyTimeout = TimeSpan.FromMinutes(2);
     private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(5) };
     private IReadOnlyList<string> _arguments;
     private TorcProcess? _process;
@@ -90,16 +90,16 @@ internal sealed class TorcNode : IDisposable
     }
 
     /// <summary>Removes an option, starts the node, and waits until it is ready.</summary>
-    internal void RestartWithout(string without)
+    internal void RestartWithout(string option)
     {
-        _arguments = [.. _arguments.Where(argument => argument != without)];
+        _arguments = [.. _arguments.Where(argument => argument != option)];
         Restart();
     }
 
     /// <summary>Adds an option, starts the node, and waits until it is ready.</summary>
-    internal void RestartWith(string with)
+    internal void RestartWith(string option)
     {
-        _arguments = [.. _arguments, with];
+        _arguments = [.. _arguments, option];
         Restart();
     }
 
@@ -117,7 +117,7 @@ internal sealed class TorcNode : IDisposable
     /// </summary>
     internal void WaitUntilReady()
     {
-        Wait.Until($"node {Id} to be ready", () => Process.HasExited || TryGet("/readyz") is (HttpStatusCode.OK, _), ReadyPatience, () => Process.Errors);
+        Wait.Until($"node {Id} to be ready", () => Process.HasExited || TryGet("/readyz") is (HttpStatusCode.OK, _), ReadyTimeout, () => Process.Errors);
         Process.HasExited.ShouldBeFalse($"node {Id} ended:{Environment.NewLine}{Process.Errors}");
     }
 

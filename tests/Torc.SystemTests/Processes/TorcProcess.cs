@@ -12,7 +12,7 @@ namespace Torc.SystemTests.Processes;
 internal sealed class TorcProcess : IDisposable
 {
     private const int OutputCharactersMax = 4 << 20;
-    private const string OwnVariables = "TORC_";
+    private const string VariablePrefix = "TORC_";
     /// <summary>The path of <c>torc.dll</c>, to be run with <c>dotnet</c>.</summary>
     internal static readonly string Executable = Path.Combine(AppContext.BaseDirectory, "torc.dll");
     private readonly Process _process;
@@ -23,8 +23,8 @@ internal sealed class TorcProcess : IDisposable
     {
         _process = process;
         Id = process.Id;
-        _process.OutputDataReceived += (_, line) => Keep(_output, line.Data);
-        _process.ErrorDataReceived += (_, line) => Keep(_errors, line.Data);
+        _process.OutputDataReceived += (_, line) => Capture(_output, line.Data);
+        _process.ErrorDataReceived += (_, line) => Capture(_errors, line.Data);
         _process.BeginOutputReadLine();
         _process.BeginErrorReadLine();
     }
@@ -42,14 +42,14 @@ internal sealed class TorcProcess : IDisposable
     /// <summary>
     /// Starts torc with any arguments. Unlike with <see cref="Serve"/>, it does not exit when the test process dies.
     /// </summary>
-    internal static TorcProcess Start(params IEnumerable<string> arguments) => StartIn([], Executable, arguments);
+    internal static TorcProcess Start(params IEnumerable<string> arguments) => StartWrapped([], Executable, arguments);
 
     /// <summary>Starts any program in the given working directory.</summary>
-    internal static TorcProcess StartOther(string program, string directory, params IEnumerable<string> arguments) => Start([program, .. arguments], directory);
+    internal static TorcProcess StartProgram(string program, string directory, params IEnumerable<string> arguments) => Start([program, .. arguments], directory);
 
     /// <summary>Starts torc through wrapper commands, such as <c>env</c> or <c>prlimit</c>, that exec it.</summary>
-    private static TorcProcess StartIn(IEnumerable<string> surroundings, string executable, IEnumerable<string> arguments) =>
-        Start([.. surroundings, "dotnet", executable, .. arguments], Environment.CurrentDirectory);
+    private static TorcProcess StartWrapped(IEnumerable<string> wrappers, string executable, IEnumerable<string> arguments) =>
+        Start([.. wrappers, "dotnet", executable, .. arguments], Environment.CurrentDirectory);
 
     private static TorcProcess Start(string[] commandLine, string directory)
     {
@@ -60,7 +60,7 @@ internal sealed class TorcProcess : IDisposable
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        foreach (string variable in start.Environment.Keys.Where(static name => name.StartsWith(OwnVariables, StringComparison.Ordinal)).ToArray())
+        foreach (string variable in start.Environment.Keys.Where(static name => name.StartsWith(VariablePrefix, StringComparison.Ordinal)).ToArray())
             start.Environment.Remove(variable);
         start.Environment["PWD"] = directory; // A shell would set this too.
         return new TorcProcess(Process.Start(start)!);
@@ -74,7 +74,7 @@ internal sealed class TorcProcess : IDisposable
     /// <param name="variables">Additional environment variables, as NAME=VALUE.</param>
     internal static TorcProcess Serve(
         IEnumerable<string> arguments, string? networkNamespace = null, int openFilesMax = 0, string? executable = null,
-        string[]? variables = null) => StartIn(
+        string[]? variables = null) => StartWrapped(
         [
             .. networkNamespace is null ? (string[])[] : ["ip", "netns", "exec", networkNamespace],
             .. openFilesMax == 0 ? (string[])[] : ["prlimit", string.Create(CultureInfo.InvariantCulture, $"--nofile={openFilesMax}")],
@@ -93,9 +93,9 @@ internal sealed class TorcProcess : IDisposable
     internal void Signal(int signal) => Signals.Send(Id, signal);
 
     /// <summary>Waits for the process to exit, and returns its exit code.</summary>
-    internal int WaitForExit(TimeSpan? patience = null)
+    internal int WaitForExit(TimeSpan? timeout = null)
     {
-        TimeSpan limit = patience ?? Wait.Patience;
+        TimeSpan limit = timeout ?? Wait.Timeout;
         if (!_process.WaitForExit(limit))
             throw new TimeoutException($"torc (process {Id}) did not end in {limit.TotalSeconds} s:{Environment.NewLine}{Output}{Errors}");
         _process.WaitForExit(); // Only the overload without a timeout waits for the remaining output.
@@ -103,10 +103,10 @@ internal sealed class TorcProcess : IDisposable
     }
 
     /// <summary>Sends SIGTERM, waits for the process to exit, and returns its exit code.</summary>
-    internal int Stop(TimeSpan? patience = null)
+    internal int Stop(TimeSpan? timeout = null)
     {
         Signal(Signals.Terminate);
-        return WaitForExit(patience);
+        return WaitForExit(timeout);
     }
 
     public void Dispose()
@@ -116,7 +116,7 @@ internal sealed class TorcProcess : IDisposable
         _process.Dispose();
     }
 
-    private static void Keep(StringBuilder to, string? line)
+    private static void Capture(StringBuilder to, string? line)
     {
         if (line is null)
             return;

@@ -17,8 +17,8 @@ public sealed class ActiveActiveRestoreTests
     [SystemFact]
     public void The_default_levels_are_restored_and_a_cluster_that_lacks_the_policy_keeps_its_data()
     {
-        using var place = new TemporaryDirectory();
-        using TorcCluster source = TorcCluster.Start(1, [$"--backup-place={place.Path}", .. BackupClient.Quick]);
+        using var destination = new TemporaryDirectory();
+        using TorcCluster source = TorcCluster.Start(1, [$"--backup-place={destination.Path}", .. BackupClient.FastOptions]);
         using TorcCluster older = TorcCluster.Start(1, "--partitions=4", "--storage=memory", "--level-max=7");
         using RespClient client = source[0].Connect(), olderClient = older[0].Connect();
         client.Text("TORC.CLUSTER", "POLICY", "0", "active-active").ShouldBe("OK");
@@ -27,9 +27,9 @@ public sealed class ActiveActiveRestoreTests
         source[0].Await(source[0].Backup("TAKE").Text);
         client.Text("TORC.CLUSTER", "POLICY", "0", "lww").ShouldBe("OK");
         olderClient.Text("SET", "kept", "1").ShouldBe("OK");
-        var restore = new RestoreProgram(place.Path, "--replace");
+        var restore = new RestoreProgram(destination.Path, "--replace");
 
-        restore.Prove(source[0]);
+        restore.RunVerified(source[0]);
         string refusal = restore.Run(older[0], exitCode: 1);
 
         (LevelsOf(client), olderClient.Text("GET", "kept")).ShouldBe((Levels, "1"));

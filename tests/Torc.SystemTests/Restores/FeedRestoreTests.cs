@@ -16,10 +16,10 @@ public sealed class FeedRestoreTests
     private static readonly string[] ReadGroup = ["XREADGROUP", "GROUP", "sync", "worker", "STREAMS", Stream, ">"];
 
     [SystemFact]
-    public void A_restored_feed_starts_again_and_tells_its_consumers()
+    public void A_restored_feed_restarts_and_reports_a_gap_to_its_consumers()
     {
-        using var place = new TemporaryDirectory();
-        using TorcCluster source = TorcCluster.Start(1, [$"--backup-place={place.Path}", .. BackupClient.Quick]);
+        using var destination = new TemporaryDirectory();
+        using TorcCluster source = TorcCluster.Start(1, [$"--backup-place={destination.Path}", .. BackupClient.FastOptions]);
         using TorcCluster older = TorcCluster.Start(1, "--partitions=4", "--storage=memory", "--level-max=7");
         using RespClient client = source[0].Connect(), olderClient = older[0].Connect();
         client.Text("TORC.FEED", "CREATE", "users", "PREFIX", "user:", "SNAPSHOT", "MAXAGE", "600").ShouldBe("OK");
@@ -31,9 +31,9 @@ public sealed class FeedRestoreTests
         client.Text("SET", "user:2", "undone").ShouldBe("OK");
         WaitForEntries(client, "user:1 set", "user:2 set");
         string position = client.Call(ReadGroup).Items[0].Items[1].Items[^1].Items[0].Text;
-        var restore = new RestoreProgram(place.Path);
+        var restore = new RestoreProgram(destination.Path);
 
-        restore.Prove(source[0], "--replace").ShouldContain("Feed users starts again with a new snapshot");
+        restore.RunVerified(source[0], "--replace").ShouldContain("Feed users starts again with a new snapshot");
 
         client.Call("TORC.FEED", "LIST").Items.Single().Text.ShouldBe("users");
         client.Call("TORC.FEED", "INFO", "users")["max-age"]!.Integer.ShouldBe(600);
@@ -43,12 +43,12 @@ public sealed class FeedRestoreTests
         client.Call("XPENDING", Stream, "sync").Items[0].Integer.ShouldBe(0);
         client.Text("XGROUP", "SETID", Stream, "sync", "0").ShouldBe("OK");
         Describe(client.Call(ReadGroup).Items[0].Items[1]).ShouldBe(["user:1 snapshot"]);
-        restore.Prove(source[0], "--check");
+        restore.RunVerified(source[0], "--check");
 
-        restore.Prove(source[0], "--db=0", "--into=5").ShouldContain("Feed users is not restored");
+        restore.RunVerified(source[0], "--db=0", "--into=5").ShouldContain("Feed users is not restored");
         client.Text("SET", "user:3", "new").ShouldBe("OK");
         WaitForEntries(client, "user:1 snapshot", "user:3 set");
-        restore.Prove(older[0]).ShouldContain("Feed users is not restored, because the cluster is below level 9");
+        restore.RunVerified(older[0]).ShouldContain("Feed users is not restored, because the cluster is below level 9");
         olderClient.Call("KEYS", "*").Items.Single().Text.ShouldBe("user:1");
     }
 

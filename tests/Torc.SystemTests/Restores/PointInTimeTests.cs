@@ -17,11 +17,11 @@ public sealed class PointInTimeTests(ITestOutputHelper output)
     private static readonly (int Moments, int WritesInPhase) Scale = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? (50, 8_000) : (6, 1_000);
 
     [SystemFact]
-    public void It_has_what_was_acknowledged_before_and_nothing_that_was_sent_after()
+    public void A_restore_has_all_earlier_acknowledged_writes_and_no_later_writes()
     {
-        using var place = new TemporaryDirectory();
+        using var destination = new TemporaryDirectory();
         using TorcCluster source = TorcCluster.Start(3, "--partitions=16", "--segment-bytes=1mb", "--durability=everysec",
-            $"--backup-place={place.Path}", "--backup-archive-interval-ms=200");
+            $"--backup-place={destination.Path}", "--backup-archive-interval-ms=200");
         using TorcCluster target = TorcCluster.Start(1, "--partitions=4", "--storage=memory");
         using RespClient restored = target[0].Connect();
         source[0].Backup("ARCHIVE", "ON");
@@ -31,38 +31,38 @@ public sealed class PointInTimeTests(ITestOutputHelper output)
         AwaitArchive(source[0], phases[^1]);
         source.KillAll();
 
-        int seed = Random.Shared.Next(), sharp = 0;
+        int seed = Random.Shared.Next(), exactReads = 0;
         var random = new Random(seed);
         for (int number = 0; number < Scale.Moments; number++)
         {
             int phase = number % (phases.Length - 1);
-            long[] edges = [.. Edges(writers, isOfSending: number % 2 == 0).Where(ms => ms >= phases[phase] && ms < phases[phase + 1])];
-            long momentMs = number % 5 == 4 ? random.NextInt64(phases[phase], phases[phase + 1]) : edges[random.Next(edges.Length)];
-            string said = new RestoreProgram(place.Path).Prove(target[0], "--replace", $"--moment={momentMs}");
-            sharp += Check(restored, writers, momentMs, $"moment {momentMs} in phase {phase}, seed {seed}\n{said}");
+            long[] boundaries = [.. BoundaryTimes(writers, useSendTimes: number % 2 == 0).Where(ms => ms >= phases[phase] && ms < phases[phase + 1])];
+            long timeMs = number % 5 == 4 ? random.NextInt64(phases[phase], phases[phase + 1]) : boundaries[random.Next(boundaries.Length)];
+            string restoreOutput = new RestoreProgram(destination.Path).RunVerified(target[0], "--replace", $"--moment={timeMs}");
+            exactReads += Check(restored, writers, timeMs, $"moment {timeMs} in phase {phase}, seed {seed}\n{restoreOutput}");
         }
         Figures.Report(output, $"{Scale.Moments} points in time among "
             + $"{writers.Sum(static writer => writer.Acknowledged)} acknowledged writes in "
-            + $"{phases[^1] - phases[0]} ms; {sharp} reads had only one valid result");
-        sharp.ShouldBeGreaterThan(10 * Scale.Moments);
+            + $"{phases[^1] - phases[0]} ms; {exactReads} reads had only one valid result");
+        exactReads.ShouldBeGreaterThan(10 * Scale.Moments);
 
-        new RestoreProgram(place.Path).Prove(target[0], "--replace", "--moment=latest");
+        new RestoreProgram(destination.Path).RunVerified(target[0], "--replace", "--moment=latest");
         Check(restored, writers, phases[^1], "the latest moment");
 
         using var terminal = new PageTerminal(target[0]);
-        terminal.Alias("/mnt/backups", place.Path);
+        terminal.Alias("/mnt/backups", destination.Path);
         terminal.Alias("2026-12-26T06:00:00.250Z", DateTimeOffset.FromUnixTimeMilliseconds(phases[^1])
             .ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture));
-        terminal.Take("restore.md#point-in-time-restore", "torc restore", varies: Varying.Numbers);
+        terminal.Verify("restore.md#point-in-time-restore", "torc restore", varies: VaryingOutput.Numbers);
     }
 
     /// <summary>
     /// Returns the times that expose an error of one millisecond, however slow the load is: the last time that must
     /// exclude a write, or the first that must include it.
     /// </summary>
-    private static IEnumerable<long> Edges(TimedWriter[] writers, bool isOfSending) => writers
-        .SelectMany(static writer => writer.Subjects).SelectMany(static subject => subject.Writes)
-        .Where(static write => write.AcknowledgedMs != long.MaxValue).Select(write => isOfSending ? write.SentMs : write.AcknowledgedMs + 1);
+    private static IEnumerable<long> BoundaryTimes(TimedWriter[] writers, bool useSendTimes) => writers
+        .SelectMany(static writer => writer.Sequences).SelectMany(static sequence => sequence.Writes)
+        .Where(static write => write.AcknowledgedMs != long.MaxValue).Select(write => useSendTimes ? write.SentMs : write.AcknowledgedMs + 1);
 
     /// <summary>Waits until every node's archive has reached a time.</summary>
     private static void AwaitArchive(TorcNode node, long wallMs) =>
@@ -97,7 +97,7 @@ public sealed class PointInTimeTests(ITestOutputHelper output)
         void RunPhase()
         {
             for (int done = Acknowledged(), goal = done + Scale.WritesInPhase; done < goal; done = Acknowledged())
-                Wait.Until("more writes to be acknowledged", () => Acknowledged() > done + 100, BackupClient.Patience);
+                Wait.Until("more writes to be acknowledged", () => Acknowledged() > done + 100, BackupClient.WaitTimeout);
             phases.Add(TimedWriter.NowMs);
         }
     }
@@ -105,28 +105,28 @@ public sealed class PointInTimeTests(ITestOutputHelper output)
     /// <returns>
     /// The number of reads that had only one valid result, because no write of their keys was in flight at that time.
     /// </returns>
-    private static int Check(RespClient restored, TimedWriter[] writers, long momentMs, string context)
+    private static int Check(RespClient restored, TimedWriter[] writers, long timeMs, string context)
     {
-        int sharp = 0;
-        foreach (Subject subject in writers.SelectMany(static writer => writer.Subjects))
+        int exactReads = 0;
+        foreach (TimedWriteSequence sequence in writers.SelectMany(static writer => writer.Sequences))
         {
-            (int least, int most) = Bounds(subject.Writes, momentMs);
-            foreach ((string read, Func<int, string> after) in subject.Views)
+            (int least, int most) = Bounds(sequence.Writes, timeMs);
+            foreach ((string read, Func<int, string> after) in sequence.Checks)
             {
                 restored.Call(read.Split(' ')).ToString().ShouldBeOneOf(
                     [.. Enumerable.Range(least, most - least + 1).Select(after)],
                     $"{read} after {least} to {most} steps; {context}");
-                sharp += least == most ? 1 : 0;
+                exactReads += least == most ? 1 : 0;
             }
         }
-        (int counted, int sent) = Bounds([.. writers.SelectMany(static writer => writer.Increments)], momentMs);
+        (int counted, int sent) = Bounds([.. writers.SelectMany(static writer => writer.Increments)], timeMs);
         int.Parse(restored.Text("GET", TimedWriter.Shared) ?? "0").ShouldBeInRange(counted, sent, context);
-        return sharp;
+        return exactReads;
     }
 
     /// <summary>
     /// Counts the writes that were acknowledged, and those that were sent, before the start of the given millisecond.
     /// </summary>
-    private static (int Acknowledged, int Sent) Bounds(List<TimedWrite> writes, long momentMs) =>
-        (writes.Count(write => write.AcknowledgedMs < momentMs), writes.Count(write => write.SentMs < momentMs));
+    private static (int Acknowledged, int Sent) Bounds(List<TimedWrite> writes, long timeMs) =>
+        (writes.Count(write => write.AcknowledgedMs < timeMs), writes.Count(write => write.SentMs < timeMs));
 }

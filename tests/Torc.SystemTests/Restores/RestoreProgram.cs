@@ -8,20 +8,20 @@ namespace Torc.SystemTests.Restores;
 /// a process takes longer than the restore. Redirecting the console is safe, since the tests run one at a time. The
 /// tests of the manual's examples use real processes instead.
 /// </summary>
-internal sealed class RestoreProgram(string place, params string[] always)
+internal sealed class RestoreProgram(string destination, params string[] commonOptions)
 {
     /// <summary>Runs a restore, checks its exit code, and returns its output, except for tables.</summary>
-    internal string Run(TorcNode into, int exitCode, params string[] options)
+    internal string Run(TorcNode target, int exitCode, params string[] options)
     {
-        (TextWriter output, TextWriter errors, var said) = (Console.Out, Console.Error, new StringWriter());
-        Console.SetOut(said);
+        (TextWriter output, TextWriter errors, var captured) = (Console.Out, Console.Error, new StringWriter());
+        Console.SetOut(captured);
         Console.SetError(Console.Out);
         try
         {
             Task.Run(() => TorcCommands.Run(
-                ["restore", place, $"--node=127.0.0.1:{into.Port}", .. always, .. options]))
-                .GetAwaiter().GetResult().ShouldBe(exitCode, said.ToString());
-            return said.ToString();
+                ["restore", destination, $"--node=127.0.0.1:{target.Port}", .. commonOptions, .. options]))
+                .GetAwaiter().GetResult().ShouldBe(exitCode, captured.ToString());
+            return captured.ToString();
         }
         finally
         {
@@ -31,10 +31,10 @@ internal sealed class RestoreProgram(string place, params string[] always)
     }
 
     /// <summary>Runs a restore that must succeed and pass its verification. Returns the output.</summary>
-    internal string Prove(TorcNode into, params string[] options)
+    internal string RunVerified(TorcNode target, params string[] options)
     {
-        string said = Run(into, exitCode: 0, options);
-        said.ShouldContain("Verified: all ");
-        return said;
+        string captured = Run(target, exitCode: 0, options);
+        captured.ShouldContain("Verified: all ");
+        return captured;
     }
 }

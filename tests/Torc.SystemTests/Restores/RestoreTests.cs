@@ -8,31 +8,31 @@ using Torc.SystemTests.Wire;
 namespace Torc.SystemTests.Restores;
 
 /// <summary>
-/// Tests <c>torc restore</c> with a backup of real nodes. <see cref="PageTerminal.Take"/> runs a command from the
+/// Tests <c>torc restore</c> with a backup of real nodes. <see cref="PageTerminal.Verify"/> runs a command from the
 /// manual, and compares its output with the page.
 /// </summary>
 public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<BackedUpCluster>
 {
-    private const string Ids = @"\d{8}T\d{6}\.\d+Z";
+    private const string IdPattern = @"\d{8}T\d{6}\.\d+Z";
 
     private readonly string[] _expected = backedUp.Expected;
 
     [SystemFact]
-    public void Three_nodes_go_into_one_as_the_page_shows()
+    public void A_three_node_backup_restores_into_one_node_as_documented()
     {
-        TorcNode node = backedUp.Emptied();
-        using PageTerminal terminal = Terminal(node, backedUp.Place);
+        TorcNode node = backedUp.ResetTarget();
+        using PageTerminal terminal = Terminal(node, backedUp.Destination);
         using RespClient client = node.Connect();
 
-        terminal.Take("restore.md#restoring-into-an-empty-cluster", "torc restore", varies: Ids + "|(?<=1 script).*");
-        BackedUpCluster.Look(node).ShouldBe(_expected);
-        backedUp.ItemOfSingle.ShouldBe(backedUp.ExpectedItem);
+        terminal.Verify("restore.md#restoring-into-an-empty-cluster", "torc restore", varies: IdPattern + "|(?<=1 script).*");
+        BackedUpCluster.ReadAll(node).ShouldBe(_expected);
+        backedUp.TargetItem.ShouldBe(backedUp.ExpectedItem);
         backedUp.ExpectedItem.ShouldContain("item 4711 5");
         client.Call("ACL", "GETUSER", "shop").IsNull.ShouldBeTrue();
 
         client.Call("SET", "user:7", "changed");
-        terminal.Take("restore.md#how-a-restore-is-verified", "torc restore", exitCode: 1, varies: Ids);
-        terminal.Take("restore.md#restoring-one-database", "torc restore", varies: Ids);
+        terminal.Verify("restore.md#how-a-restore-is-verified", "torc restore", exitCode: 1, varies: IdPattern);
+        terminal.Verify("restore.md#restoring-one-database", "torc restore", varies: IdPattern);
         client.Text("GET", "user:7").ShouldBe("changed");
         client.Call("SELECT", "9");
         (client.Text("DBSIZE"), client.Text("GET", "other")).ShouldBe(("1", "3"));
@@ -44,20 +44,20 @@ public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<Backe
     {
         using TorcCluster target = TorcCluster.Start(3, "--partitions=2048", "--durability=os", "--segment-bytes=16mb");
 
-        backedUp.Restore.Prove(target[0], "--users").ShouldMatch("all 6,?144 replicas of 2,?048 partitions");
+        backedUp.Restore.RunVerified(target[0], "--users").ShouldMatch("all 6,?144 replicas of 2,?048 partitions");
 
-        BackedUpCluster.Look(target[1]).ShouldBe(_expected);
+        BackedUpCluster.ReadAll(target[1]).ShouldBe(_expected);
     }
 
     [SystemFact]
-    public void Three_nodes_go_into_five_with_their_users()
+    public void A_three_node_backup_restores_into_five_nodes_with_its_users()
     {
         Assert.SkipUnless(Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1", "SKIPPED, NOT TESTED: five more nodes run with TORC_NIGHTLY=1");
         using TorcCluster five = TorcCluster.Start(5, "--partitions=64", "--replication-factor=2", "--durability=os", "--segment-bytes=16mb");
 
-        backedUp.Restore.Prove(five[3], "--users").ShouldContain("all 128 replicas of 64 partitions");
+        backedUp.Restore.RunVerified(five[3], "--users").ShouldContain("all 128 replicas of 64 partitions");
 
-        BackedUpCluster.Look(five[0]).ShouldBe(_expected);
+        BackedUpCluster.ReadAll(five[0]).ShouldBe(_expected);
         using RespClient restored = five[1].Connect(), source = backedUp.Source[0].Connect();
         restored.Call("ACL", "LIST").ToString().ShouldBe(source.Call("ACL", "LIST").ToString());
         restored.Text("AUTH", "shop", "secret").ShouldBe("OK");
@@ -78,7 +78,7 @@ public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<Backe
     }
 
     [SystemFact]
-    public void The_same_cluster_is_replaced_only_when_that_is_asked_for_and_allowed()
+    public void Replacing_existing_data_requires_the_replace_option_and_permission()
     {
         TorcNode node = backedUp.Source[2];
         using RespClient client = node.Connect();
@@ -94,27 +94,27 @@ public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<Backe
             .ShouldContain("user careful may not run these on all keys: flushall");
         client.Text("GET", "later").ShouldBe("1");
         client.Call("ACL", "DELUSER", "careful");
-        backedUp.Restore.Prove(node, "--replace", "--users");
+        backedUp.Restore.RunVerified(node, "--replace", "--users");
 
         client.Call("ACL", "LIST").ToString().ShouldBe(users);
-        BackedUpCluster.Look(backedUp.Source[0]).ShouldBe(_expected);
+        BackedUpCluster.ReadAll(backedUp.Source[0]).ShouldBe(_expected);
         client.Call("FT._LIST").Items.Select(static name => name.Text).ShouldBe(["books", "sales"], ignoreOrder: true);
     }
 
     [SystemFact]
-    public void Other_replicas_make_up_for_damage_as_long_as_they_suffice()
+    public void A_damaged_backup_restores_as_long_as_enough_replicas_are_intact()
     {
         using var copy = new TemporaryDirectory();
-        DirectoryCopy.Make(backedUp.Place, copy.Sub("backups"));
+        DirectoryCopy.Make(backedUp.Destination, copy.Sub("backups"));
         string[] nodes = [.. Directory.GetDirectories(copy.Sub("backups"), "pieces", SearchOption.AllDirectories).Order()];
         RestoreProgram restore = backedUp.ProgramFor(copy.Sub("backups"));
-        TorcNode node = backedUp.Emptied();
+        TorcNode node = backedUp.ResetTarget();
         using PageTerminal terminal = Terminal(node, copy.Sub("backups"));
 
         File.Delete(LargestIn(nodes[0]));
-        terminal.Take("restore.md#damaged-backups", "torc restore", exitCode: 1, varies: Ids + @"|shard .*");
-        restore.Prove(node).ShouldContain("The other replicas make up for that.");
-        BackedUpCluster.Look(node).ShouldBe(_expected);
+        terminal.Verify("restore.md#damaged-backups", "torc restore", exitCode: 1, varies: IdPattern + @"|shard .*");
+        restore.RunVerified(node).ShouldContain("The other replicas make up for that.");
+        BackedUpCluster.ReadAll(node).ShouldBe(_expected);
 
         foreach (string piece in Directory.GetFiles(nodes[1]))
         {
@@ -123,14 +123,14 @@ public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<Backe
             File.WriteAllBytes(piece, bytes);
         }
         restore.Run(node, exitCode: 1, "--replace").ShouldMatch("(?s)is damaged.* partitions may lack acknowledged writes.*Nothing was changed");
-        restore.Prove(node, "--replace", "--accept-loss");
-        BackedUpCluster.Look(node).ShouldBe(_expected);
+        restore.RunVerified(node, "--replace", "--accept-loss");
+        BackedUpCluster.ReadAll(node).ShouldBe(_expected);
     }
 
     [SystemFact]
-    public void One_that_was_interrupted_goes_on()
+    public void An_interrupted_restore_resumes()
     {
-        TorcNode node = backedUp.Emptied();
+        TorcNode node = backedUp.ResetTarget();
         using RespClient client = node.Connect();
         client.Call("CONFIG", "SET", "proto-max-bulk-len", "1mb", "client-query-buffer-limit", "1mb").IsError.ShouldBeFalse();
         client.Call("SET", "precious", "1");
@@ -147,9 +147,9 @@ public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<Backe
         backedUp.Restore.Run(node, exitCode: 0, [.. options, "--plan"]);
         Directory.Exists(download).ShouldBeTrue(interrupted);
 
-        backedUp.Restore.Prove(node, options).ShouldContain("This restore was interrupted.");
+        backedUp.Restore.RunVerified(node, options).ShouldContain("This restore was interrupted.");
         Directory.Exists(download).ShouldBeFalse();
-        BackedUpCluster.Look(node).ShouldBe(_expected);
+        BackedUpCluster.ReadAll(node).ShouldBe(_expected);
 
         // Simulate a restore that stopped halfway, after 8 of 16 partitions.
         client.Call("TORC.RESTORE", "NOTE", $"{string.Join(' ', options)}|8");
@@ -157,20 +157,20 @@ public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<Backe
         client.Call(["DEL", .. keys.Items.Select(static key => key.Text)
             .Where(key => client.Call("CLUSTER", "KEYSLOT", key).Integer >= 8192)])
             .Integer.ShouldBeGreaterThan(400);
-        backedUp.Restore.Prove(node).ShouldContain("It resumes after 8 of 16 partitions.");
+        backedUp.Restore.RunVerified(node).ShouldContain("It resumes after 8 of 16 partitions.");
         client.Text("TORC.RESTORE", "NOTE").ShouldBe("");
     }
 
     [SystemFact]
-    public void Without_the_key_nothing_is_read() =>
-        new RestoreProgram(backedUp.Place).Run(backedUp.Single, exitCode: 3, "--replace").ShouldContain("the backup is encrypted with key");
+    public void An_encrypted_backup_cannot_be_restored_without_its_key() =>
+        new RestoreProgram(backedUp.Destination).Run(backedUp.Target, exitCode: 3, "--replace").ShouldContain("the backup is encrypted with key");
 
     private static string LargestIn(string folder) => new DirectoryInfo(folder).GetFiles().MaxBy(static file => file.Length)!.FullName;
 
-    private PageTerminal Terminal(TorcNode node, string place)
+    private PageTerminal Terminal(TorcNode node, string destination)
     {
         var terminal = new PageTerminal(node) { Variables = { ["TORC_ENCRYPTION_KEY_FILE"] = backedUp.KeyFile } };
-        terminal.Alias("/mnt/backups", place);
+        terminal.Alias("/mnt/backups", destination);
         return terminal;
     }
 }

@@ -15,10 +15,10 @@ internal readonly record struct TimedWrite(long SentMs, long AcknowledgedMs);
 /// A sequence of writes (steps) by one client to the same keys. It ends at the first step with an unknown outcome.
 /// </summary>
 /// <param name="Step">Returns the commands of a step, numbered from 1.</param>
-/// <param name="Views">
+/// <param name="Checks">
 /// Read commands, each with a function that gives its expected reply after a number of steps.
 /// </param>
-internal sealed record Subject(Func<int, string[]> Step, params (string Read, Func<int, string> After)[] Views)
+internal sealed record TimedWriteSequence(Func<int, string[]> Step, params (string Read, Func<int, string> After)[] Checks)
 {
     internal List<TimedWrite> Writes { get; } = [];
 }
@@ -48,7 +48,7 @@ internal sealed class TimedWriter
     internal int Acknowledged => Volatile.Read(ref _acknowledged);
 
     /// <summary>The recorded sequences. Read this and <see cref="Increments"/> only after <see cref="Stop"/>.</summary>
-    internal List<Subject> Subjects { get; } = [];
+    internal List<TimedWriteSequence> Sequences { get; } = [];
 
     internal List<TimedWrite> Increments { get; } = [];
 
@@ -60,7 +60,7 @@ internal sealed class TimedWriter
 
     private static string Quoted(int steps) => steps == 0 ? "(nil)" : $"\"{steps}\"";
 
-    private static Subject Make(int kind, string key) => kind switch
+    private static TimedWriteSequence Make(int kind, string key) => kind switch
     {
         0 => new(step => [step % 3 == 0 ? $"DEL {key}" : $"SET {key} {step}"], ($"GET {key}", static steps => Quoted(steps % 3 == 0 ? 0 : steps))),
         1 => new(_ => [$"INCR {key}"], ($"GET {key}", Quoted)),
@@ -75,23 +75,23 @@ internal sealed class TimedWriter
     /// Creates a sequence of hash updates. The size selects the storage path: a small hash is logged as deltas, and a
     /// large hash is split into pages.
     /// </summary>
-    private static Subject Hash(string key, int fields, int valueBytes) => new(
+    private static TimedWriteSequence Hash(string key, int fields, int valueBytes) => new(
         step => [$"HSET {key} field{(step - 1) % fields} {$"{step}".PadRight(valueBytes, '.')}"],
         ($"HVALS {key}", steps => $"[{string.Join(", ", Enumerable.Range(1, Math.Min(steps, fields))
             .Select(first => $"\"{$"{steps - ((steps - first) % fields)}".PadRight(valueBytes, '.')}\""))}]"));
 
     private void Run()
     {
-        var subjects = new Subject?[6];
+        var sequences = new TimedWriteSequence?[6];
         using RespClient client = _node.Connect();
         for (bool isConnected = true; isConnected && !_isStopped;)
         {
-            for (int kind = 0; kind < subjects.Length && isConnected; kind++)
+            for (int kind = 0; kind < sequences.Length && isConnected; kind++)
             {
-                if (subjects[kind] is not { } subject)
-                    Subjects.Add(subjects[kind] = subject = Make(kind, $"{_name}:{Subjects.Count}"));
-                if (!TryWrite(client, subject.Step(subject.Writes.Count + 1), subject.Writes, ref isConnected))
-                    subjects[kind] = null;
+                if (sequences[kind] is not { } sequence)
+                    Sequences.Add(sequences[kind] = sequence = Make(kind, $"{_name}:{Sequences.Count}"));
+                if (!TryWrite(client, sequence.Step(sequence.Writes.Count + 1), sequence.Writes, ref isConnected))
+                    sequences[kind] = null;
             }
             if (isConnected)
                 TryWrite(client, [$"INCR {Shared}"], Increments, ref isConnected);

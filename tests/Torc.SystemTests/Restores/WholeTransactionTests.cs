@@ -19,8 +19,8 @@ public sealed class WholeTransactionTests(ITestOutputHelper output)
     [SystemFact]
     public void No_restore_splits_a_transaction()
     {
-        using var place = new TemporaryDirectory();
-        (long fromMs, long toMs) = Record(place.Path);
+        using var destination = new TemporaryDirectory();
+        (long fromMs, long toMs) = Record(destination.Path);
         for (int count = IsNightly ? 200 : 5; count > 0; count--)
             _sources.Add($"--moment={Random.Shared.NextInt64(fromMs, toMs)}");
 
@@ -30,14 +30,14 @@ public sealed class WholeTransactionTests(ITestOutputHelper output)
         HashSet<long> states = [];
         foreach (string source in _sources)
         {
-            string said = new RestoreProgram(place.Path).Prove(target[0], "--replace", source);
+            string restoreOutput = new RestoreProgram(destination.Path).RunVerified(target[0], "--replace", source);
             long[] balances = [.. client.Call(["MGET", .. TransferLoad.Accounts]).Items
                 .Select(static value => long.Parse(RespClient.TextOf(value) ?? "0"))];
             states.Add(balances.Sum(Math.Abs));
             if (balances.Sum() != 0)
                 split.Add(source);
-            if (said.Contains("Warning", StringComparison.Ordinal))
-                warned.Add(said);
+            if (restoreOutput.Contains("Warning", StringComparison.Ordinal))
+                warned.Add(restoreOutput);
         }
 
         Figures.Report(output, $"{_sources.Count} restores, {states.Count} different states, {split.Count} split");
@@ -46,14 +46,14 @@ public sealed class WholeTransactionTests(ITestOutputHelper output)
         states.Count.ShouldBeGreaterThan(_sources.Count / 4);
     }
 
-    private static TorcCluster StartSkewed(string place)
+    private static TorcCluster StartSkewed(string destination)
     {
         string library = Directory.GetDirectories("/usr/lib")
             .Select(static folder => Path.Combine(folder, "faketime", "libfaketimeMT.so.1"))
             .FirstOrDefault(File.Exists).ShouldNotBeNull("libfaketime is missing; run .ci/setup");
         TorcCluster cluster = TorcCluster.Prepare(
             SkewSeconds.Length,
-            [$"--backup-place={place}", "--durability=everysec", "--sloppy-quorum=off", .. BackupClient.Quick]);
+            [$"--backup-place={destination}", "--durability=everysec", "--sloppy-quorum=off", .. BackupClient.FastOptions]);
         foreach ((TorcNode node, string skew) in cluster.Nodes.Zip(SkewSeconds))
         {
             node.Variables =
@@ -62,7 +62,7 @@ public sealed class WholeTransactionTests(ITestOutputHelper output)
                 "FAKETIME_FORCE_MONOTONIC_FIX=0",
             ];
         }
-        return TorcCluster.Started(cluster);
+        return TorcCluster.StartPrepared(cluster);
     }
 
     /// <summary>
@@ -75,9 +75,9 @@ public sealed class WholeTransactionTests(ITestOutputHelper output)
         return cluster.Nodes.Max(static node => node.Status("archived_until_ms").Integer);
     }
 
-    private (long FromMs, long ToMs) Record(string place)
+    private (long FromMs, long ToMs) Record(string destination)
     {
-        using TorcCluster cluster = StartSkewed(place);
+        using TorcCluster cluster = StartSkewed(destination);
         cluster[0].Backup("ARCHIVE", "ON");
         Array.ForEach(cluster.Nodes, static node => node.Set("backup-archive-interval-ms", "500"));
         using var load = new TransferLoad(cluster.Nodes);

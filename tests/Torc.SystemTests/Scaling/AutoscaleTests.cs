@@ -11,42 +11,42 @@ namespace Torc.SystemTests.Scaling;
 public sealed class AutoscaleTests
 {
     private const int NodesMax = 4;
-    private static readonly TimeSpan ChangePatience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromMinutes(3);
 
     /// <summary>
     /// Runs the commands of docs/operations/scaling.md, and compares their output with the page. The nodes' CPU budget
     /// is so small that one client exhausts it on any machine.
     /// </summary>
     [SystemFact]
-    public async Task Torc_dev_auto_grows_under_load_and_shrinks_without_and_no_write_is_lost()
+    public async Task Torc_dev_auto_grows_under_load_and_shrinks_when_idle_without_losing_writes()
     {
         using PageTerminal terminal = TerminalForDev();
         TorcProcess dev = terminal.Start("scaling.md", "torc dev --auto", until: "shows why", varies: @"(?<= )\d+\b");
         using var client = new RespClient(terminal.Port);
         client.Text("TORC.AUTOSCALE", "COOL-DOWN", "3").ShouldBe("OK");
-        terminal.Take("scaling.md", "torc autoscale bounds");
-        terminal.Take("scaling.md", "torc autoscale suggest");
+        terminal.Verify("scaling.md", "torc autoscale bounds");
+        terminal.Verify("scaling.md", "torc autoscale suggest");
 
-        using var enough = new CancellationTokenSource();
-        Task<List<int>> load = Task.Factory.StartNew(() => Write(terminal.Port, enough.Token), TaskCreationOptions.LongRunning);
+        using var stop = new CancellationTokenSource();
+        Task<List<int>> load = Task.Factory.StartNew(() => Write(terminal.Port, stop.Token), TaskCreationOptions.LongRunning);
         try
         {
-            Wait.Until("a suggestion", () => Reason(client).EndsWith("Would add 1 node.", StringComparison.Ordinal), ChangePatience, () => Reason(client));
-            terminal.Take("scaling.md", "torc autoscale | sed", until: "Would add 1 node", varies: Varying.Numbers);
+            Wait.Until("a suggestion", () => Reason(client).EndsWith("Would add 1 node.", StringComparison.Ordinal), ChangeTimeout, () => Reason(client));
+            terminal.Verify("scaling.md", "torc autoscale | sed", until: "Would add 1 node", varies: VaryingOutput.Numbers);
             client.Text("TORC.AUTOSCALE", "ON").ShouldBe("OK");
-            Wait.Until("a fourth member", () => HasAtRest(client, NodesMax), ChangePatience, () => Reason(client) + dev.Output);
+            Wait.Until("a fourth member", () => IsSettledAt(client, NodesMax), ChangeTimeout, () => Reason(client) + dev.Output);
         }
         finally
         {
-            await enough.CancelAsync();
+            await stop.CancelAsync();
         }
         string added = Regex.Match(dev.Output, @"node 3 was started .* process (\d+)").Groups[1].Value;
         File.ReadAllText($"/proc/{added}/maps").ShouldNotContain("KubernetesClient");
 
         Wait.Until("the node to be released", () => dev.Output.Contains("node 3 has left", StringComparison.Ordinal),
-            ChangePatience, () => Reason(client) + dev.Output);
-        terminal.Take("scaling.md", "torc autoscale | grep", until: "Released", varies: @"(?<=Z  ).*(?= Decided)");
-        HasAtRest(client, 3).ShouldBeTrue();
+            ChangeTimeout, () => Reason(client) + dev.Output);
+        terminal.Verify("scaling.md", "torc autoscale | grep", until: "Released", varies: @"(?<=Z  ).*(?= Decided)");
+        IsSettledAt(client, 3).ShouldBeTrue();
         Directory.Exists($"/proc/{added}").ShouldBeFalse();
         Directory.GetDirectories(terminal.Folder, "node-*", SearchOption.AllDirectories).Length.ShouldBe(3);
         List<int> written = await load;
@@ -82,12 +82,12 @@ public sealed class AutoscaleTests
     }
 
     /// <summary>Writes new keys until canceled, and returns the numbers of the acknowledged keys.</summary>
-    private static List<int> Write(int port, CancellationToken enough)
+    private static List<int> Write(int port, CancellationToken stop)
     {
         const int keysMax = 1_000_000;
         using var client = new RespClient(port);
         var written = new List<int>();
-        for (int key = 0; key < keysMax && !enough.IsCancellationRequested; key++)
+        for (int key = 0; key < keysMax && !stop.IsCancellationRequested; key++)
         {
             if (!client.Call("SET", $"key:{key}", "value").IsError)
                 written.Add(key);
@@ -97,6 +97,6 @@ public sealed class AutoscaleTests
 
     private static string Reason(RespClient client) => client.Call("TORC.AUTOSCALE", "STATUS")["reason"]!.Text;
 
-    private static bool HasAtRest(RespClient client, int nodes) =>
+    private static bool IsSettledAt(RespClient client, int nodes) =>
         client.Call("TORC.CLUSTER", "STATUS") is var status && status["nodes"]!.Items.Count == nodes && status["changing"]!.Integer == 0;
 }

@@ -19,7 +19,7 @@ public sealed class GrowthTests(ITestOutputHelper output)
     private const int PartitionsPerNodeMin = 4;
     private const int WritesBetweenChanges = 100;
     private static readonly string[] SmallNode = ["--shards=1", "--event-loops=1"];
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(3);
 
     private static readonly int NodesAtEnd =
         int.Parse(Environment.GetEnvironmentVariable("TORC_GROWTH_NODES") ?? "30", CultureInfo.InvariantCulture);
@@ -33,13 +33,13 @@ public sealed class GrowthTests(ITestOutputHelper output)
         int partitions = (int)BitOperations.RoundUpToPowerOf2((uint)(NodesAtEnd * PartitionsPerNodeMin));
         using var cluster = new ChangingCluster(NodesAtStart, _seed, partitions, SmallNode);
         LoadWorker[] workers =
-            [.. cluster.Stayers.Select(node => new LoadWorker(node.Id, node, _totals, _seed) { RestMs = 800 })];
+            [.. cluster.StableNodes.Select(node => new LoadWorker(node.Id, node, _totals, _seed) { BatchPauseMs = 800 })];
         Array.ForEach(workers, static worker => worker.Start());
         try
         {
             Grow(cluster);
             cluster.PartitionsToRebalance.ShouldBePositive();
-            cluster.Ask("REBALANCE");
+            cluster.RequestChange("REBALANCE");
             cluster.KillDuringChange();
             Settle(cluster, "the rebalance");
             cluster.PartitionsToRebalance.ShouldBe(0);
@@ -55,20 +55,20 @@ public sealed class GrowthTests(ITestOutputHelper output)
         _totals.Problem.ShouldBeNull($"seed {_seed}");
         foreach (TorcNode node in new[] { cluster.Running.First(), cluster.Running.Last() })
             ReadBack.Through(node, workers).Problems.ShouldBeEmpty($"seed {_seed}");
-        cluster.AssertReplicasAgree(Patience);
+        cluster.AssertReplicasAgree(WaitTimeout);
         Figures.Report(output, $"growth to {NodesAtEnd} nodes with {cluster.Kills} kills, seed {_seed}: "
             + $"{_totals.Acknowledged} writes acknowledged, {_totals.Refused} refused, {_totals.Unknown} unknown");
     }
 
     [SystemFact]
-    public void The_manual_shows_a_rebalance()
+    public void The_rebalance_example_matches_the_manual()
     {
         using var cluster = new ChangingCluster(5, _seed, partitions: 32, SmallNode);
-        new KnownKeys("user", 1_000, 100).Write(cluster.Stayers[0]);
+        new KnownKeys("user", 1_000, 100).Write(cluster.StableNodes[0]);
         cluster.Join(1);
-        Wait.Until("the end of the join", cluster.IsSettled, Patience, cluster.Describe);
+        Wait.Until("the end of the join", cluster.IsSettled, WaitTimeout, cluster.Describe);
         using var terminal = new PageTerminal(cluster.Running);
-        terminal.Take("changing.md", "torc rebalance");
+        terminal.Verify("changing.md", "torc rebalance");
     }
 
     private void Grow(ChangingCluster cluster)
@@ -87,10 +87,10 @@ public sealed class GrowthTests(ITestOutputHelper output)
 
     private void Settle(ChangingCluster cluster, string change)
     {
-        Wait.Until($"the end of {change} (seed {_seed})", cluster.IsSettled, Patience, cluster.Describe);
+        Wait.Until($"the end of {change} (seed {_seed})", cluster.IsSettled, WaitTimeout, cluster.Describe);
         foreach (TorcNode node in cluster.Running)
             node.WaitUntilReady();
-        _totals.WaitForMore(WritesBetweenChanges, Patience);
+        _totals.WaitForMore(WritesBetweenChanges, WaitTimeout);
         _totals.Problem.ShouldBeNull($"{change} (seed {_seed})");
         output.WriteLine($"finished {change}: {_totals.Acknowledged} writes acknowledged");
     }

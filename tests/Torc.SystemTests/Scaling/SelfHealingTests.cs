@@ -26,14 +26,14 @@ public sealed class SelfHealingTests
 
         cluster[0].Kill();
         using var terminal = new PageTerminal(cluster[1]);
-        terminal.Take("self-healing.md", "torc status", until: "too few nodes");
+        terminal.Verify("self-healing.md", "torc status", until: "too few nodes");
         using TorcNode spare = cluster.AddJoiner(options);
         spare.Start();
         AwaitStatus(cluster[1], "has not confirmed that the machine is gone");
         File.WriteAllText(Path.Combine(inventory.Path, $"{cluster[0].PeerPort}"), "gone\n");
         AwaitStatus(cluster[1], "All 3 nodes are up");
 
-        terminal.TakeLog("self-healing.md", () => cluster[1].Process.Errors, "node 0 is gone");
+        terminal.VerifyLog("self-healing.md", () => cluster[1].Process.Errors, "node 0 is gone");
         cluster[1].Kill();
         cluster[2].Kill();
         using RespClient alone = spare.Connect();

@@ -67,8 +67,8 @@ public sealed class NRedisStackTests(SharedCluster shared) : IDisposable
             .Sum(static row => row.GetLong("price")).ShouldBe(21);
 
         Wait.Until("the index is built, so that its figures are complete", () => search[1].Info(index).Indexing == 0);
-        InfoResult about = search[1].Info(index);
-        (about.IndexName, about.NumDocs, about.Attributes.Length).ShouldBe((index, 3, 4));
+        InfoResult info = search[1].Info(index);
+        (info.IndexName, info.NumDocs, info.Attributes.Length).ShouldBe((index, 3, 4));
         search[2].TagVals(index, "kind").Select(static value => value.ToString()).ShouldBe(["black", "white"], ignoreOrder: true);
         search[0].SpellCheck(index, "budz")["budz"].Keys.ShouldContain("buds");
         search[1].ProfileOnSearch(index, new Query("buds")).Item1.TotalResults.ShouldBe(1);
@@ -78,7 +78,7 @@ public sealed class NRedisStackTests(SharedCluster shared) : IDisposable
     [SystemTheory]
     [InlineData(RedisProtocol.Resp2)]
     [InlineData(RedisProtocol.Resp3)]
-    public void The_nearest_hashes_and_the_best_words_are_found(RedisProtocol protocol)
+    public void Vector_search_and_suggestions_work(RedisProtocol protocol)
     {
         string index = $"net:cups:{protocol}";
         IDatabase[] nodes = Connect(protocol);
@@ -105,7 +105,7 @@ public sealed class NRedisStackTests(SharedCluster shared) : IDisposable
         foreach (TorcNode node in shared.Cluster.Nodes)
             _connections.Add(ConnectionMultiplexer.Connect($"127.0.0.1:{node.Port}",
                 options => (options.Protocol, options.SyncTimeout) =
-                (protocol, (int)Wait.Patience.TotalMilliseconds)));
+                (protocol, (int)Wait.Timeout.TotalMilliseconds)));
         _connections.ShouldAllBe(connection => connection.GetServers()[0].Protocol == protocol);
         return [.. _connections.Select(static connection => connection.GetDatabase())];
     }

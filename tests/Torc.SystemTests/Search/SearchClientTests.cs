@@ -28,20 +28,20 @@ public sealed class SearchClientTests(SharedCluster shared)
         Tool.Run("node", [Path.Combine(Tool.Scripts, "node", "search.js"), check, .. Ports]).ShouldSucceed().Output.Trim().ShouldBe("ok");
 
     [SystemFact]
-    public void The_readme_finds_the_sessions_of_a_user()
+    public void The_README_search_example_finds_the_sessions_of_a_user()
     {
         string page = File.ReadAllText(Path.Combine(Tool.Scripts, "..", "..", "..", "README.md"));
         string[] lines = Regex.Match(page, "```\n(FT.CREATE sessions .*?)\n```", RegexOptions.Singleline).Groups[1].Value.Split('\n');
         lines.Length.ShouldBe(5);
 
-        string[] replies = [.. lines.Select((line, place) => Type(line, place))];
+        string[] replies = [.. lines.Select((line, index) => RunInCli(line, index))];
 
         replies[..4].ShouldAllBe(static reply => reply == "OK");
         replies[4].Split('\n').ShouldBe(["2", "sess:a1", "sess:c3"], ignoreOrder: true);
-        Type("FT.DROPINDEX sessions DD", 0).ShouldBe("OK");
+        RunInCli("FT.DROPINDEX sessions DD", 0).ShouldBe("OK");
     }
 
-    private string Type(string line, int node) =>
+    private string RunInCli(string line, int node) =>
         Tool.RunWithInput(line + "\n", "redis-cli", "-p", $"{shared.Cluster[node % 3].Port}")
         .ShouldSucceed().Output.Trim();
 }

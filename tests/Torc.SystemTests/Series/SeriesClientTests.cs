@@ -23,7 +23,7 @@ public sealed class SeriesClientTests(SharedCluster shared)
     public void NRedisStack_works(RedisProtocol protocol)
     {
         using var connection = ConnectionMultiplexer.Connect($"127.0.0.1:{shared.Cluster[1].Port}",
-            options => (options.Protocol, options.SyncTimeout) = (protocol, (int)Wait.Patience.TotalMilliseconds));
+            options => (options.Protocol, options.SyncTimeout) = (protocol, (int)Wait.Timeout.TotalMilliseconds));
         TimeSeriesCommands series = connection.GetDatabase().TS();
         List<TimeSeriesLabel> labels = [new("net", "room"), new("room", "hall")];
         var rule = new TimeSeriesRule("net:sums", 1_000, TsAggregation.Sum);
@@ -47,8 +47,8 @@ public sealed class SeriesClientTests(SharedCluster shared)
             found => found.labels.ShouldBe([labels[1]]), static found => found.values.ShouldBe([new(100, 1.5)]));
         series.MRevRange("-", "+", ["net=room"], groupbyTuple: ("room", TsReduce.Max)).Single().ShouldSatisfyAllConditions(
             static found => found.key.ShouldBe("room=hall"), static found => found.values.Count.ShouldBe(4));
-        TimeSeriesInformation about = series.Info("net:hall", debug: true);
-        (about.TotalSamples, about.DuplicatePolicy, about.Rules!.Single(), about.Labels!.Count,
+        TimeSeriesInformation info = series.Info("net:hall", debug: true);
+        (info.TotalSamples, info.DuplicatePolicy, info.Rules!.Single(), info.Labels!.Count,
             series.Info("net:sums").SourceKey).ShouldBe((4, TsDuplicatePolicy.MAX, rule, 2, "net:hall"));
         series.Del("net:hall", 0, 999).ShouldBe(2);
         series.DeleteRule("net:hall", "net:sums").ShouldBeTrue();

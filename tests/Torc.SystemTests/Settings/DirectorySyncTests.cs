@@ -40,7 +40,7 @@ public sealed class DirectorySyncTests : IDisposable
         client.Text("CONFIG", "REWRITE").ShouldBe("OK");
         client.Text("ACL", "SAVE").ShouldBe("OK");
         cluster[0].Process.Kill();
-        tracer.WaitForExit(Wait.Patience).ShouldBeTrue();
+        tracer.WaitForExit(Wait.Timeout).ShouldBeTrue();
 
         ShouldBeDurable(config);
         ShouldBeDurable(users);

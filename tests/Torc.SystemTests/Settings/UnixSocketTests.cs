@@ -55,7 +55,7 @@ public sealed class UnixSocketTests : IDisposable
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
         {
-            ReceiveTimeout = (int)Wait.Patience.TotalMilliseconds,
+            ReceiveTimeout = (int)Wait.Timeout.TotalMilliseconds,
         };
         socket.Connect(new UnixDomainSocketEndPoint(SocketPath));
         socket.Send(command);

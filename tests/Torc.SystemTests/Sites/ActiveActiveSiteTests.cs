@@ -16,12 +16,12 @@ public sealed class ActiveActiveSiteTests(ITestOutputHelper output)
     private const CommandKinds ServedAlone = CommandKinds.All & ~CommandKinds.QueuesAndTransactions;
 
     [SystemFact]
-    public void Each_site_serves_sessions_without_the_other_and_the_queue_waits()
+    public void An_isolated_site_serves_sessions_but_not_queues()
     {
         using var cluster = new SiteCluster("east:3,west:3", output);
         cluster.StartAll();
         using PageTerminal terminal = cluster.OpenTerminal();
-        terminal.Take(Guide, "torc keyspace");
+        terminal.Verify(Guide, "torc keyspace");
         using var application = new SiteApplication(cluster, hasStickySessions: true);
         application.ShouldServeEverything(cluster.Sites);
 
@@ -29,14 +29,14 @@ public sealed class ActiveActiveSiteTests(ITestOutputHelper output)
         cluster.CutOff(cluster.Sites[1]);
         Parallel.ForEach(cluster.Sites, static site => site.ShouldServeOnly(ServedAlone));
         application.ShouldServeSessions(cluster.Sites);
-        terminal.Take(Guide, "redis-cli -p 6379 hset");
-        terminal.Take(Guide, "redis-cli -p 6382 hset");
+        terminal.Verify(Guide, "redis-cli -p 6379 hset");
+        terminal.Verify(Guide, "redis-cli -p 6382 hset");
         cluster.Heal();
         application.ShouldServeEverything(cluster.Sites);
         foreach (TorcNode node in cluster.Nodes)
-            Wait.UntilHolds(() => ReadOwnCopy(node, "user:1").ShouldBe(["city", "paris"]), SiteCluster.Patience);
-        terminal.Take(Guide, "redis-cli -p 6379 hgetall");
-        terminal.Take(Guide, "torc conflicts", until: "user:1");
+            Wait.UntilHolds(() => ReadLocalReplica(node, "user:1").ShouldBe(["city", "paris"]), SiteCluster.WaitTimeout);
+        terminal.Verify(Guide, "redis-cli -p 6379 hgetall");
+        terminal.Verify(Guide, "torc conflicts", until: "user:1");
 
         foreach (Site lost in cluster.Sites)
         {
@@ -56,7 +56,7 @@ public sealed class ActiveActiveSiteTests(ITestOutputHelper output)
         cluster.Sites[0].ShouldServeOnly(CommandKinds.All);
     }
 
-    private static string[] ReadOwnCopy(TorcNode node, string key)
+    private static string[] ReadLocalReplica(TorcNode node, string key)
     {
         using RespClient client = node.Connect();
         client.Text("TORC.CONSISTENCY", "READ", "LOCAL_ONE").ShouldBe("OK");

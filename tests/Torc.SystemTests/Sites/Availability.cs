@@ -48,7 +48,7 @@ internal static class Availability
     internal static void ShouldServeOnly(this Site site, CommandKinds served) => Parallel.ForEach(site.Nodes, node =>
     {
         foreach ((CommandKinds kind, string commands) in Probes)
-            Wait.UntilHolds(() => Check(node, commands, served.HasFlag(kind)), SiteCluster.Patience);
+            Wait.UntilHolds(() => Check(node, commands, served.HasFlag(kind)), SiteCluster.WaitTimeout);
     });
 
     internal static void ShouldServeEverything(this SiteApplication application, params Site[] sites)
@@ -65,7 +65,7 @@ internal static class Availability
                 $"node {node.Id} to learn that it was declared lost",
                 () => node.TryGet("/readyz") is (HttpStatusCode.ServiceUnavailable, string reason)
                     && reason.Contains("declared lost", StringComparison.Ordinal),
-                SiteCluster.Patience);
+                SiteCluster.WaitTimeout);
             foreach ((_, string commands) in Probes)
                 FirstError(node, commands).ShouldNotBeNull(commands).ShouldContain("declared lost");
         }

@@ -41,17 +41,17 @@ public sealed class FailoverSiteTests(ITestOutputHelper output) : IDisposable
         _cluster.Kill(West);
         East.ShouldServeOnly(CommandKinds.LocalStrings);
         SiteCluster.WaitUntilAllowed(East, "FAILOVER", West);
-        terminal.Take(Guide, "redis-cli lpush");
-        terminal.Take(Guide, "torc status | grep -A 2 'Data center'", until: "torc failover --lost west");
-        terminal.Take(Guide, "torc failover");
+        terminal.Verify(Guide, "redis-cli lpush");
+        terminal.Verify(Guide, "torc status | grep -A 2 'Data center'", until: "torc failover --lost west");
+        terminal.Verify(Guide, "torc failover");
         application.ShouldServeEverything(East);
 
         _cluster.Start(West);
         West.ShouldBeFenced();
-        terminal.Take(Guide, "redis-cli -p 6382 get");
+        terminal.Verify(Guide, "redis-cli -p 6382 get");
 
         RestartEmpty(West, survivor: East);
-        terminal.Take(Guide, "torc failback", varies: @"(?<=:)738[234]"); // the nodes ask to join in any order
+        terminal.Verify(Guide, "torc failback", varies: @"(?<=:)738[234]"); // the nodes ask to join in any order
         application.ShouldServeEverything(East, West);
     }
 

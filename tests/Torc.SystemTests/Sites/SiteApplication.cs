@@ -38,7 +38,7 @@ internal sealed class SiteApplication(SiteCluster cluster, bool hasStickySession
     {
         Ask("stop").ShouldBe("ok");
         string ports = string.Join(' ', cluster.Nodes.Select(static node => node.Port));
-        Wait.UntilHolds(() => Ask($"compare {ports}").ShouldBe("ok"), SiteCluster.Patience);
+        Wait.UntilHolds(() => Ask($"compare {ports}").ShouldBe("ok"), SiteCluster.WaitTimeout);
         Ask("violations").ShouldBeEmpty();
         Progress[] totals = [.. cluster.Sites.Select(ProgressIn)];
         Figures.Report(output, $"{cluster.Nodes.Length} nodes in {totals.Length} sites kept all of "
@@ -53,14 +53,14 @@ internal sealed class SiteApplication(SiteCluster cluster, bool hasStickySession
         Progress[] Gains() => [.. sites.Zip(before, (site, earlier) => ProgressIn(site).Since(earlier))];
         Wait.Until(
             $"progress in {string.Join(" and ", sites.Select(static site => site.Name))}", () => isEnough(Gains()),
-            SiteCluster.Patience, () => $"{string.Join('\n', Gains().AsEnumerable())}\n{Ask("violations")}");
+            SiteCluster.WaitTimeout, () => $"{string.Join('\n', Gains().AsEnumerable())}\n{Ask("violations")}");
         Ask("violations").ShouldBeEmpty();
     }
 
     private Progress ProgressIn(Site site) =>
         JsonSerializer.Deserialize<Progress>(Ask($"progress {site.Name}"), JsonSerializerOptions.Web)!;
 
-    private string Ask(string request) => _script.Ask(request, SiteCluster.Patience);
+    private string Ask(string request) => _script.Ask(request, SiteCluster.WaitTimeout);
 
     private sealed record Progress(int Visits, int Added, int Completed, string LastError)
     {

@@ -16,7 +16,7 @@ internal sealed record Site(string Name, TorcNode[] Nodes);
 /// </summary>
 internal sealed class SiteCluster : IDisposable
 {
-    internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    internal static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(90);
     private const string Proxy = "bench/Torc.DelayProxy/bin/Release/net10.0/Torc.DelayProxy.dll";
     private const int OneWayMicros = 30_000;
     private readonly TorcCluster _cluster;
@@ -59,7 +59,7 @@ internal sealed class SiteCluster : IDisposable
     {
         using RespClient client = survivor.Nodes[0].Connect();
         RespValue Plan() => client.Call("TORC.CLUSTER", "PLAN", change, lost.Name);
-        Wait.Until($"a plan for {change} {lost.Name}", () => !RespClient.IsError(Plan()), Patience, () => $"{Plan()}");
+        Wait.Until($"a plan for {change} {lost.Name}", () => !RespClient.IsError(Plan()), WaitTimeout, () => $"{Plan()}");
     }
 
     internal PageTerminal OpenTerminal()
@@ -72,7 +72,7 @@ internal sealed class SiteCluster : IDisposable
 
     internal void StartAll()
     {
-        _proxy.Ask($"{OneWayMicros}", Patience);
+        _proxy.Ask($"{OneWayMicros}", WaitTimeout);
         foreach (Site site in Sites)
             Start(site);
         WaitUntilReady();
@@ -86,7 +86,7 @@ internal sealed class SiteCluster : IDisposable
         foreach (TorcNode node in site.Nodes)
         {
             node.Start();
-            _proxy.Ask($"place {node.Process.Id} {site.Name}", Patience);
+            _proxy.Ask($"place {node.Process.Id} {site.Name}", WaitTimeout);
         }
     }
 
@@ -101,13 +101,13 @@ internal sealed class SiteCluster : IDisposable
     {
         Log($"cutting off {site.Name}");
         BeforeOutage?.Invoke();
-        _proxy.Ask($"cut {site.Name}", Patience);
+        _proxy.Ask($"cut {site.Name}", WaitTimeout);
     }
 
     internal void Heal()
     {
         Log("ending the cut");
-        _proxy.Ask("heal", Patience);
+        _proxy.Ask("heal", WaitTimeout);
     }
 
     public void Dispose()

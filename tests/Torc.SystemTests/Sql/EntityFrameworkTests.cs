@@ -19,54 +19,54 @@ public sealed class EntityFrameworkTests(SqlCluster shared)
     {
         (string city, string start, int[] ids, List<string> items) = ("Oslo", "an_", [2, 5, 77], ["tea", "cup"]);
 
-        Same((customers, _) => customers.Where(c => c.City == city && c.Active).OrderBy(c => c.Id).Select(c => c.Name));
-        Same((customers, _) => customers.Where(c => c.City != "Rome").OrderBy(c => c.Id).Select(c => new { c.Id, City = c.City ?? "none", c.Name.Length }));
-        Same((customers, _) => customers.Where(c => ids.Contains(c.Id)).OrderBy(c => c.Id).Select(c => new { c.Name, c.Joined, c.Active }));
-        Same((customers, _) => customers
+        Compare((customers, _) => customers.Where(c => c.City == city && c.Active).OrderBy(c => c.Id).Select(c => c.Name));
+        Compare((customers, _) => customers.Where(c => c.City != "Rome").OrderBy(c => c.Id).Select(c => new { c.Id, City = c.City ?? "none", c.Name.Length }));
+        Compare((customers, _) => customers.Where(c => ids.Contains(c.Id)).OrderBy(c => c.Id).Select(c => new { c.Name, c.Joined, c.Active }));
+        Compare((customers, _) => customers
             .Where(c => c.Name.StartsWith("An") || c.Name.Contains("%") || c.Name.EndsWith("ë"))
             .OrderBy(c => c.Id).Select(c => c.Name.ToUpper()));
-        Same((customers, _) => customers.Where(c => c.Name.StartsWith(start) || c.Name.ToLower() == "bea")
+        Compare((customers, _) => customers.Where(c => c.Name.StartsWith(start) || c.Name.ToLower() == "bea")
             .OrderBy(c => c.Id).Select(c => c.Name.Substring(1, 2) + c.Id));
-        Same((_, purchases) => purchases.Where(p => items.Contains(p.Item) && p.Total > 40.25m).OrderBy(p => p.Id));
-        Same((customers, _) => customers.Single(c => c.Id == ids[0]).Name);
+        Compare((_, purchases) => purchases.Where(p => items.Contains(p.Item) && p.Total > 40.25m).OrderBy(p => p.Id));
+        Compare((customers, _) => customers.Single(c => c.Id == ids[0]).Name);
     }
 
     [SystemFact]
-    public void Pages_counts_and_groups_are_right()
+    public void Paging_counts_and_grouping_are_correct()
     {
-        Same((_, purchases) => purchases.OrderByDescending(p => p.Total).Skip(3).Take(4));
-        Same((_, purchases) => new[]
+        Compare((_, purchases) => purchases.OrderByDescending(p => p.Total).Skip(3).Take(4));
+        Compare((_, purchases) => new[]
         {
             purchases.Count(),
             purchases.Count(p => p.Item == "tea"),
             purchases.LongCount(p => p.Total < 0),
             purchases.Select(p => p.Item).Distinct().Count()
         });
-        Same((_, purchases) => new[] { purchases.Any(), purchases.Any(p => p.Item == "saucer"), purchases.All(p => p.Total > 1) });
-        Same((_, purchases) => new { Sum = purchases.Sum(p => p.Total), Mean = purchases.Average(p => p.CustomerId), Last = purchases.Max(p => p.At) });
-        Same((_, purchases) => purchases.GroupBy(p => p.Item).Where(g => g.Count() > 1)
+        Compare((_, purchases) => new[] { purchases.Any(), purchases.Any(p => p.Item == "saucer"), purchases.All(p => p.Total > 1) });
+        Compare((_, purchases) => new { Sum = purchases.Sum(p => p.Total), Mean = purchases.Average(p => p.CustomerId), Last = purchases.Max(p => p.At) });
+        Compare((_, purchases) => purchases.GroupBy(p => p.Item).Where(g => g.Count() > 1)
             .Select(g => new { g.Key, Count = g.Count(), Sum = g.Sum(p => p.Total), Least = g.Min(p => p.Id) })
             .OrderBy(g => g.Key));
     }
 
     [SystemFact]
-    public void Related_rows_come_along()
+    public void Includes_and_joins_load_related_rows()
     {
-        Same((customers, _) => customers.Include(c => c.Purchases.OrderBy(p => p.Id)).OrderBy(c => c.Id));
-        Same((customers, _) => customers.Include(c => c.Purchases.OrderBy(p => p.Id)).AsSplitQuery().OrderBy(c => c.Id).Skip(1).Take(2));
-        Same((customers, _) => customers.Where(c => c.Purchases.Any(p => p.Item == "cup")).OrderBy(c => c.Id)
+        Compare((customers, _) => customers.Include(c => c.Purchases.OrderBy(p => p.Id)).OrderBy(c => c.Id));
+        Compare((customers, _) => customers.Include(c => c.Purchases.OrderBy(p => p.Id)).AsSplitQuery().OrderBy(c => c.Id).Skip(1).Take(2));
+        Compare((customers, _) => customers.Where(c => c.Purchases.Any(p => p.Item == "cup")).OrderBy(c => c.Id)
             .Select(c => new { c.Name, c.Purchases.Count, Spent = c.Purchases.Sum(p => p.Total) }));
-        Same((customers, _) => customers.OrderBy(c => c.Id).Select(c => c.Purchases.OrderByDescending(p => p.At).FirstOrDefault()));
-        Same((customers, purchases) => purchases.Join(customers, p => p.CustomerId, c => c.Id, (p, c) => new { p.Id, c.City }).OrderBy(row => row.Id));
+        Compare((customers, _) => customers.OrderBy(c => c.Id).Select(c => c.Purchases.OrderByDescending(p => p.At).FirstOrDefault()));
+        Compare((customers, purchases) => purchases.Join(customers, p => p.CustomerId, c => c.Id, (p, c) => new { p.Id, c.City }).OrderBy(row => row.Id));
     }
 
     [SystemFact]
-    public void Times_are_compared_and_taken_apart()
+    public void Date_comparisons_and_date_parts_are_correct()
     {
-        DateTime since = Shop.Opening.AddDays(10);
+        DateTime since = Shop.OpeningDate.AddDays(10);
 
-        Same((_, purchases) => purchases.Where(p => p.At >= since && p.At < since.AddDays(6)).OrderBy(p => p.At).Select(p => p.At));
-        Same((_, purchases) => purchases.OrderBy(p => p.Id).Select(p => new
+        Compare((_, purchases) => purchases.Where(p => p.At >= since && p.At < since.AddDays(6)).OrderBy(p => p.At).Select(p => p.At));
+        Compare((_, purchases) => purchases.OrderBy(p => p.Id).Select(p => new
         {
             p.At.Year,
             p.At.Month,
@@ -77,18 +77,18 @@ public sealed class EntityFrameworkTests(SqlCluster shared)
             Later = p.At.AddDays(2),
             Age = p.At - since
         }));
-        Same((_, purchases) => purchases.GroupBy(p => p.At.Date).Select(g => new { g.Key, Count = g.Count() }).OrderBy(g => g.Key));
-        Same((customers, _) => customers.Count(c => c.Joined < DateTime.UtcNow.AddDays(-1) && c.Joined.Year == 2025));
+        Compare((_, purchases) => purchases.GroupBy(p => p.At.Date).Select(g => new { g.Key, Count = g.Count() }).OrderBy(g => g.Key));
+        Compare((customers, _) => customers.Count(c => c.Joined < DateTime.UtcNow.AddDays(-1) && c.Joined.Year == 2025));
     }
 
-    private static string Shown(object result) => JsonSerializer.Serialize(result is IQueryable rows ? Enumerable.Cast<object>(rows).ToList() : result);
+    private static string ToJson(object result) => JsonSerializer.Serialize(result is IQueryable rows ? Enumerable.Cast<object>(rows).ToList() : result);
 
-    private void Same(Func<IQueryable<Customer>, IQueryable<Purchase>, object> query)
+    private void Compare(Func<IQueryable<Customer>, IQueryable<Purchase>, object> query)
     {
         using var shop = new Shop(shared.ConnectionString(_queries++ % 3));
 
-        string got = Shown(query(shop.Set<Customer>(), shop.Set<Purchase>()));
+        string got = ToJson(query(shop.Set<Customer>(), shop.Set<Purchase>()));
 
-        got.ShouldBe(Shown(query(Shop.Known.AsQueryable(), Shop.Known.SelectMany(static customer => customer.Purchases).AsQueryable())), $"query {_queries}");
+        got.ShouldBe(ToJson(query(Shop.SeedCustomers.AsQueryable(), Shop.SeedCustomers.SelectMany(static customer => customer.Purchases).AsQueryable())), $"query {_queries}");
     }
 }

@@ -19,12 +19,12 @@ public sealed class NpgsqlTests(SqlCluster shared)
             ("boolean", true), ("real", 1.5f), ("double precision", 0.1), ("numeric(12,3)", -12345.678m),
             ("text", "grüße 🙂"), ("uuid", Guid.Parse("a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11")),
             ("bytea", new byte[] { 0, 255, 39 }), ("date", new DateOnly(1999, 12, 31)),
-            ("timestamp", new DateTime(2026, 2, 3, 4, 5, 6, 7, 8)), ("timestamptz", Shop.Opening),
+            ("timestamp", new DateTime(2026, 2, 3, 4, 5, 6, 7, 8)), ("timestamptz", Shop.OpeningDate),
             ("interval", new TimeSpan(1, 2, 3, 4)), ("text[]", new[] { "a,b", "" }), ("integer[]", new[] { 1, 2 }),
         ];
         using NpgsqlConnection writer = shared.Open(0), reader = shared.Open(1);
-        writer.Execute($"CREATE TABLE typed ({string.Join(", ", columns.Select(static (column, place) => $"c{place} {column.Type}"))})");
-        using var insert = new NpgsqlCommand($"INSERT INTO typed VALUES ({string.Join(", ", columns.Select(static (_, place) => $"${place + 1}"))})", writer);
+        writer.Execute($"CREATE TABLE typed ({string.Join(", ", columns.Select(static (column, index) => $"c{index} {column.Type}"))})");
+        using var insert = new NpgsqlCommand($"INSERT INTO typed VALUES ({string.Join(", ", columns.Select(static (_, index) => $"${index + 1}"))})", writer);
         insert.Parameters.AddRange(columns.Select(static column => new NpgsqlParameter { Value = column.Value }).ToArray());
 
         insert.ExecuteNonQuery().ShouldBe(1);
@@ -32,8 +32,8 @@ public sealed class NpgsqlTests(SqlCluster shared)
         using var select = new NpgsqlCommand("SELECT * FROM typed", reader);
         using NpgsqlDataReader rows = select.ExecuteReader();
         rows.Read().ShouldBeTrue();
-        foreach ((int place, (_, object value)) in columns.Index())
-            Assert.Equal(value, rows.GetValue(place));
+        foreach ((int index, (_, object value)) in columns.Index())
+            Assert.Equal(value, rows.GetValue(index));
         rows.Read().ShouldBeFalse();
     }
 
@@ -46,30 +46,30 @@ public sealed class NpgsqlTests(SqlCluster shared)
         connection.QuerySingle<int>("INSERT INTO notes (body) VALUES (@body) RETURNING id", new { body = "one" }).ShouldBe(1);
         connection.Execute("INSERT INTO notes (body, stars) VALUES (@body, @stars)",
             new[] { new { body = "two", stars = 5 }, new { body = "three", stars = 1 } }).ShouldBe(2);
-        using (NpgsqlTransaction undone = connection.BeginTransaction())
+        using (NpgsqlTransaction rolledBack = connection.BeginTransaction())
         {
             connection.Execute("DELETE FROM notes WHERE stars < @stars", new { stars = 4 }).ShouldBe(2);
             (Count(connection), Count(other)).ShouldBe((1, 3));
-            undone.Rollback();
+            rolledBack.Rollback();
         }
-        using (NpgsqlTransaction kept = connection.BeginTransaction())
+        using (NpgsqlTransaction committed = connection.BeginTransaction())
         {
             connection.Execute("UPDATE notes SET stars = stars + 1 WHERE body = ANY(@bodies)", new { bodies = new List<string> { "one", "two" } }).ShouldBe(2);
-            kept.Commit();
+            committed.Commit();
         }
 
         other.Query<(string, int)>("SELECT body, stars FROM notes ORDER BY id").ShouldBe([("one", 4), ("two", 6), ("three", 1)]);
         using SqlMapper.GridReader both = other.QueryMultiple(
             "SELECT * FROM purchases WHERE customerid = @id ORDER BY id; SELECT name FROM customers WHERE id = @id",
             new { id = 4 });
-        both.Read<Purchase>().ShouldBe(Shop.Known[3].Purchases);
+        both.Read<Purchase>().ShouldBe(Shop.SeedCustomers[3].Purchases);
         both.ReadSingle<string>().ShouldBe("an_n");
 
         static int Count(NpgsqlConnection connection) => connection.ExecuteScalar<int>("SELECT count(*) FROM notes");
     }
 
     [SystemFact]
-    public void An_error_has_its_code_and_place_and_the_connection_goes_on()
+    public void An_error_has_a_code_and_a_position_and_leaves_the_connection_usable()
     {
         using NpgsqlConnection connection = shared.Open(1);
         using var prepared = new NpgsqlCommand("SELECT name FROM customers WHERE id = $1", connection) { Parameters = { new NpgsqlParameter { Value = 3 } } };
@@ -91,7 +91,7 @@ public sealed class NpgsqlTests(SqlCluster shared)
     [SystemTheory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_connection_comes_out_of_the_pool_without_its_settings(bool prepares)
+    public void A_pooled_connection_has_its_settings_reset(bool prepares)
     {
         using var source = NpgsqlDataSource.Create(shared.ConnectionString(0));
         int first;
@@ -110,7 +110,7 @@ public sealed class NpgsqlTests(SqlCluster shared)
     }
 
     [SystemFact]
-    public void A_user_sees_the_tables_that_the_rules_allow()
+    public void A_user_sees_only_the_tables_that_the_ACL_allows()
     {
         using RespClient client = shared.Cluster[0].Connect();
         client.Text("ACL", "SETUSER", "clerk", "on", ">secret", "%R~purchases:*", "+@all", "-@admin").ShouldBe("OK");

@@ -36,7 +36,7 @@ public sealed class PsqlTests(SqlCluster shared)
     [InlineData(@"\l", "torc|default|UTF8|C|C||libc|")]
     [InlineData(@"\du", "default||{}")]
     [InlineData(@"\dv \df \ds \dx \echo none", "none")]
-    public void The_commands_that_list_work(string command, string line) => shared.Psql(2, command, "-At").Split('\n').ShouldContain(line);
+    public void Backslash_commands_list_catalog_objects(string command, string line) => shared.Psql(2, command, "-At").Split('\n').ShouldContain(line);
 
     [SystemTheory]
     [InlineData("text", "", "1\ttab\\there\t1.50\n2\t\\N\t\\N\n3\tback\\\\slash\\nline\t-2.00\n")]
@@ -44,20 +44,20 @@ public sealed class PsqlTests(SqlCluster shared)
     public void A_file_is_copied_in_at_one_node_and_out_at_another(string format, string options, string rows)
     {
         using var directory = new TemporaryDirectory();
-        (string given, string taken) = (Path.Combine(directory.Path, "in"), Path.Combine(directory.Path, "out"));
-        File.WriteAllText(given, rows);
+        (string inputFile, string outputFile) = (Path.Combine(directory.Path, "in"), Path.Combine(directory.Path, "out"));
+        File.WriteAllText(inputFile, rows);
 
         shared.Psql(0, $"CREATE TABLE copied_{format} (id integer PRIMARY KEY, body text, price numeric(6,2));\n"
-            + $"\\copy copied_{format} from '{given}' {options}").ShouldBe("CREATE TABLE\nCOPY 3\n");
-        shared.Psql(1, $"\\copy (SELECT * FROM copied_{format} ORDER BY id) to '{taken}' {options}").ShouldBe("COPY 3\n");
+            + $"\\copy copied_{format} from '{inputFile}' {options}").ShouldBe("CREATE TABLE\nCOPY 3\n");
+        shared.Psql(1, $"\\copy (SELECT * FROM copied_{format} ORDER BY id) to '{outputFile}' {options}").ShouldBe("COPY 3\n");
 
-        File.ReadAllText(taken).ShouldBe(rows);
+        File.ReadAllText(outputFile).ShouldBe(rows);
         shared.Psql(2, $"\\copy copied_{format} (id) to stdout").Split('\n').ShouldBe(["1", "2", "3", ""], ignoreOrder: true);
         shared.Psql(2, $"SELECT id FROM copied_{format} WHERE body IS NULL", "-At").ShouldBe("2\n");
     }
 
     [SystemFact]
-    public void Queries_of_the_kind_that_dashboards_and_their_drivers_send_are_answered() => shared.Psql(
+    public void Catalog_queries_from_dashboards_and_drivers_work() => shared.Psql(
         0,
         """
         SELECT table_name FROM information_schema.tables WHERE table_name LIKE 'cus%' AND quote_ident(table_schema) IN (
@@ -75,7 +75,7 @@ public sealed class PsqlTests(SqlCluster shared)
             .ShouldBe("1\n2\n3\n4\n5\n6\n");
 
     [SystemFact]
-    public void A_mistake_is_pointed_at() =>
+    public void An_error_shows_its_position_in_the_statement() =>
         shared.TryPsql(0, "SELECT id FROM customer;").Errors.ShouldContain(
             "relation \"customer\" does not exist\nLINE 1: SELECT id FROM customer;\n                       ^");
 
@@ -85,6 +85,6 @@ public sealed class PsqlTests(SqlCluster shared)
         .ShouldSucceed().Output.Trim().ShouldBe("ok");
 
     [SystemFact]
-    public void Pg_of_node_works() => Tool.Run("node", [Path.Combine(Tool.Scripts, "node", "sql.js"), .. shared.Ports])
+    public void Node_postgres_works() => Tool.Run("node", [Path.Combine(Tool.Scripts, "node", "sql.js"), .. shared.Ports])
         .ShouldSucceed().Output.Trim().ShouldBe("ok");
 }

@@ -44,12 +44,12 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
     private readonly RespClient _admin = shared.Node.Connect();
 
     [SystemFact]
-    public void TLS_is_that_of_all_clients()
+    public void The_client_TLS_settings_apply_to_the_SQL_port()
     {
         Psql("sslmode=prefer", "\\conninfo").ShouldContain("SSL connection");
         Psql($"sslmode=verify-ca sslrootcert={shared.Certificates.Authority}", "SELECT 1").ShouldBe("1");
         Psql("sslmode=disable", "SELECT 1").ShouldBe("1");
-        using (With("tls-auth-clients", "yes"))
+        using (WithSetting("tls-auth-clients", "yes"))
         {
             Psql("sslmode=require", "SELECT 1").ShouldContain("this port requires a client certificate");
             Psql($"sslmode=require sslcert={shared.Certificates.ClientCertificate} sslkey={shared.Certificates.ClientKey}", "SELECT 1").ShouldBe("1");
@@ -57,7 +57,7 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
     }
 
     [SystemFact]
-    public void A_node_refuses_plain_clients_or_TLS_as_its_mode_says_and_tells_when_it_stops()
+    public void A_node_enforces_its_TLS_mode_and_notifies_clients_of_a_shutdown()
     {
         int port = FreePorts.Take();
         using TorcCluster cluster = TorcCluster.Start(1, [$"--sql-port={port}", "--storage=memory",
@@ -77,7 +77,7 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
     }
 
     [SystemFact]
-    public void A_user_has_its_password_and_its_rights_at_both_doors()
+    public void Passwords_and_ACLs_apply_to_both_SQL_entry_points()
     {
         Psql("", "CREATE TABLE open (id int PRIMARY KEY); CREATE TABLE shut (id int PRIMARY KEY); "
             + "INSERT INTO open VALUES (1); INSERT INTO shut VALUES (2)").ShouldEndWith("INSERT 0 1");
@@ -88,8 +88,8 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
         Psql("user=ann password=other", "SELECT 1").ShouldContain("password authentication failed");
         using NpgsqlConnection ann = Open("Username=ann;Password=word");
         Scalar(ann, "SELECT id FROM open").ShouldBe(1);
-        Code(ann, "SELECT id FROM shut").ShouldBeOneOf("42501", "42P01");
-        Code(ann, "INSERT INTO open VALUES (3)").ShouldBe("42501");
+        ErrorCode(ann, "SELECT id FROM shut").ShouldBeOneOf("42501", "42P01");
+        ErrorCode(ann, "INSERT INTO open VALUES (3)").ShouldBe("42501");
         using RespClient client = shared.Node.Connect();
         Value(client, "SELECT id FROM shut").ShouldBe("2");
         client.Text("AUTH", "ann", "word").ShouldBe("OK");
@@ -97,28 +97,28 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
         client.Text("TORC.SQL", "DELETE FROM open").ShouldStartWith("NOPERM");
 
         _admin.Text("ACL", "SETUSER", "ann", "-torc.sql").ShouldBe("OK");
-        Code(ann, "SELECT 1").ShouldBe("42501");
+        ErrorCode(ann, "SELECT 1").ShouldBe("42501");
         Psql("user=ann password=word", "SELECT 1").ShouldContain("may not run SQL");
         _admin.Text("ACL", "DELUSER", "ann").ShouldBe("1");
         Wait.UntilHolds(() => _admin.Text("CLIENT", "LIST")!.ShouldNotContain("user=ann"));
     }
 
     [SystemFact]
-    public async Task A_statement_ends_by_a_cancel_with_its_key_by_UNBLOCK_and_by_KILL()
+    public async Task A_statement_is_stopped_by_a_valid_cancel_request_CLIENT_UNBLOCK_or_CLIENT_KILL()
     {
         using NpgsqlConnection connection = Open();
         using var command = new NpgsqlCommand(Endless, connection);
         async Task<string?> EndedBy(Action<string> end)
         {
             Task running = command.ExecuteScalarAsync();
-            end(Running());
+            end(AwaitRunning());
             return (await Record.ExceptionAsync(() => running))?.GetBaseException().Message;
         }
 
         (await EndedBy(_ => command.Cancel())).ShouldStartWith("57014");
         (await EndedBy(id =>
         {
-            Raw($"0000001004D2162E{connection.ProcessID:X8}00000000").ShouldBeEmpty();
+            SendRaw($"0000001004D2162E{connection.ProcessID:X8}00000000").ShouldBeEmpty();
             _admin.Text("CLIENT", "UNBLOCK", id).ShouldBe("1", "a cancel with another key has not ended it");
         })).ShouldStartWith("57014");
         Scalar(connection, "SELECT 1").ShouldBe(1);
@@ -127,19 +127,19 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
     }
 
     [SystemFact]
-    public void A_client_that_goes_away_ends_its_statement()
+    public void A_disconnect_cancels_the_running_statement()
     {
         using (var client = new RespClient(shared.Port))
         {
             client.Send([.. Convert.FromHexString(Startup), (byte)'Q', 0, 0, 0, (byte)(Endless.Length + 5), .. Encoding.ASCII.GetBytes(Endless), 0]);
-            Running();
+            AwaitRunning();
         }
         WaitForNoSql();
         using (RespClient client = shared.Node.Connect())
         {
             client.Append("TORC.SQL", Endless);
             client.Flush();
-            Running();
+            AwaitRunning();
         }
         WaitForNoSql();
     }
@@ -156,7 +156,7 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
         client.Append("EXISTS", "notes:1", "notes:2");
         client.Flush();
 
-        _admin.Text("CLIENT", "UNBLOCK", Running()).ShouldBe("1");
+        _admin.Text("CLIENT", "UNBLOCK", AwaitRunning()).ShouldBe("1");
 
         calls.Select(_ => client.ReadReply())
             .Select(static reply => reply.IsError ? reply.Text[^6..^1] : reply["done"]!.Text).ToArray()
@@ -165,24 +165,24 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
     }
 
     [SystemFact]
-    public void Limits_are_told_by_their_settings()
+    public void Connection_time_and_memory_limits_are_enforced()
     {
         WaitForNoSql();
         using NpgsqlConnection connection = Open();
-        using (With("sql-connections-max", "1"))
+        using (WithSetting("sql-connections-max", "1"))
         {
             Should.Throw<PostgresException>(() => Open()).SqlState.ShouldBe("53300");
             _admin.Text("TORC.SQL", "SELECT 1").ShouldStartWith("BUSY");
         }
-        using (With("sql-timeout-ms", "50"))
+        using (WithSetting("sql-timeout-ms", "50"))
             _admin.Text("TORC.SQL", Endless)!.ShouldMatch("^TIMEOUT .*sql-timeout-ms");
-        using (With("sql-memory-max", "8mb"))
+        using (WithSetting("sql-memory-max", "8mb"))
             Psql("", "SELECT repeat('x', 10000) || n FROM generate_series(1, 10000) n ORDER BY 1").ShouldContain("sql-memory-max");
         Scalar(connection, "SELECT 1").ShouldBe(1);
     }
 
     [SystemFact]
-    public void A_COPY_that_fails_names_its_line_and_the_connection_goes_on()
+    public void A_failed_COPY_reports_its_line_and_leaves_the_connection_usable()
     {
         Psql("", "CREATE TABLE loaded (id int PRIMARY KEY);\nCOPY loaded FROM STDIN;\n1\nx\n3\n\\.\n"
             + "COPY loaded FROM STDIN;\n4\n\\.\nSELECT max(id) FROM loaded").ShouldMatch("(?s)COPY 1\n4\n.*line 2");
@@ -194,7 +194,7 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
     [InlineData("000000090003000000", "C28000")]
     [InlineData("0000000804D21630" + Startup + "3F00000004", "^NR.*C08P01")]
     [InlineData(Startup + "517FFFFFFF", "C54000")]
-    public void What_is_not_the_protocol_is_told_so_and_closed(string sent, string answer) => Raw(sent).ShouldMatch("(?s)" + answer);
+    public void A_protocol_violation_gets_an_error_and_closes_the_connection(string sent, string answer) => SendRaw(sent).ShouldMatch("(?s)" + answer);
 
     public void Dispose() => _admin.Dispose();
 
@@ -204,7 +204,7 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
         return command.ExecuteScalar();
     }
 
-    private static string Code(NpgsqlConnection connection, string text) => Should.Throw<PostgresException>(() => Scalar(connection, text)).SqlState;
+    private static string ErrorCode(NpgsqlConnection connection, string text) => Should.Throw<PostgresException>(() => Scalar(connection, text)).SqlState;
 
     private static string? Value(RespClient client, string text) => RespClient.TextOf(client.Call("TORC.SQL", text)["rows"]!.Items[0].Items[0]);
 
@@ -223,16 +223,16 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
     }
 
     /// <summary>Sends raw bytes, and returns everything that the node sends before it closes the connection.</summary>
-    private string Raw(string hexadecimal)
+    private string SendRaw(string hexadecimal)
     {
-        using var client = new TcpClient("127.0.0.1", shared.Port) { ReceiveTimeout = (int)Wait.Patience.TotalMilliseconds };
+        using var client = new TcpClient("127.0.0.1", shared.Port) { ReceiveTimeout = (int)Wait.Timeout.TotalMilliseconds };
         client.GetStream().Write(Convert.FromHexString(hexadecimal));
         using var reader = new StreamReader(client.GetStream(), Encoding.Latin1);
         return reader.ReadToEnd();
     }
 
     /// <summary>Waits until the endless statement is running, and returns its client's ID.</summary>
-    private string Running()
+    private string AwaitRunning()
     {
         RespValue? found = null;
         Wait.Until("the statement", () => (found = _admin.Call("TORC.QUERIES").Items
@@ -244,14 +244,14 @@ public sealed class SqlPortTests(SqlNode shared) : IClassFixture<SqlNode>, IDisp
         () => _admin.Call("TORC.QUERIES").Items.Count == 0
         && !_admin.Text("CLIENT", "LIST")!.Contains("lib-name=sql", StringComparison.Ordinal));
 
-    private Changed With(string name, string value)
+    private SqlSettingOverride WithSetting(string name, string value)
     {
-        var changed = new Changed(_admin, name, _admin.Call("CONFIG", "GET", name)[name]!.Text);
+        var changed = new SqlSettingOverride(_admin, name, _admin.Call("CONFIG", "GET", name)[name]!.Text);
         _admin.Text("CONFIG", "SET", name, value).ShouldBe("OK");
         return changed;
     }
 
-    private sealed record Changed(RespClient Admin, string Name, string Before) : IDisposable
+    private sealed record SqlSettingOverride(RespClient Admin, string Name, string Before) : IDisposable
     {
         public void Dispose() => Admin.Text("CONFIG", "SET", Name, Before).ShouldBe("OK");
     }

@@ -31,20 +31,20 @@ internal sealed partial class RandomSql(int seed, Dictionary<string, string[]> r
     internal IEnumerable<string> Statements(int rounds) =>
     [
         .. Tables.Select(table => $"INSERT INTO {table.Name} VALUES " +
-            $"{string.Join(", ", Enumerable.Range(1, table.Rows).Select(id => Draw($"({id}, {{row}})")))}"),
-        .. Enumerable.Range(0, rounds).SelectMany(static _ => SqlGrammar.Queries.Concat(SqlGrammar.Changes)).Concat(SqlGrammar.Mistakes).Select(Draw),
+            $"{string.Join(", ", Enumerable.Range(1, table.Rows).Select(id => Generate($"({id}, {{row}})")))}"),
+        .. Enumerable.Range(0, rounds).SelectMany(static _ => SqlGrammar.Queries.Concat(SqlGrammar.Writes)).Concat(SqlGrammar.InvalidStatements).Select(Generate),
         .. Tables.Select(static table => $"SELECT * FROM {table.Name}"),
     ];
 
-    internal string Draw(string form) => Expand(form, "a", 0);
+    internal string Generate(string template) => Expand(template, "a", 0);
 
-    private string Expand(string form, string aliases, int depth)
+    private string Expand(string template, string aliases, int depth)
     {
-        while (InnermostChoice().Match(form) is { Success: true } choice)
-            form = new StringBuilder(form).Remove(choice.Index, choice.Length).Insert(choice.Index, One(choice.Groups[1].Value.Split(';'))).ToString();
-        return Place().Replace(form, place => place.Value == "§" ? $"{aliases[_random.Next(aliases.Length)]}"
-            : place.Groups["null"].Success && _random.Next(7) == 0 ? "NULL"
-            : Rule(place.Groups["rule"].Value, place.Groups["aliases"].Success ? place.Groups["aliases"].Value : aliases, depth));
+        while (InnermostChoice().Match(template) is { Success: true } choice)
+            template = new StringBuilder(template).Remove(choice.Index, choice.Length).Insert(choice.Index, Pick(choice.Groups[1].Value.Split(';'))).ToString();
+        return Placeholder().Replace(template, match => match.Value == "§" ? $"{aliases[_random.Next(aliases.Length)]}"
+            : match.Groups["null"].Success && _random.Next(7) == 0 ? "NULL"
+            : Rule(match.Groups["rule"].Value, match.Groups["aliases"].Success ? match.Groups["aliases"].Value : aliases, depth));
     }
 
     private string Rule(string name, string aliases, int depth)
@@ -52,14 +52,14 @@ internal sealed partial class RandomSql(int seed, Dictionary<string, string[]> r
         bool isExpression = rules.ContainsKey($"{name}.");
         if (isExpression && (depth >= DepthMax || _random.Next(10) < 1 + (4 * depth)))
             name += depth > 0 && _random.Next(5) == 0 ? "=" : ".";
-        return Expand(One(rules[name]), aliases, isExpression ? depth + 1 : depth);
+        return Expand(Pick(rules[name]), aliases, isExpression ? depth + 1 : depth);
     }
 
-    private string One(string[] forms) => forms[_random.Next(forms.Length)];
+    private string Pick(string[] choices) => choices[_random.Next(choices.Length)];
 
     [GeneratedRegex("«([^«»]*)»")]
     private static partial Regex InnermostChoice();
 
     [GeneratedRegex(@"§|\{(?<rule>[a-z]+=?)(?<null>\?)?(:(?<aliases>[a-c]+))?\}")]
-    private static partial Regex Place();
+    private static partial Regex Placeholder();
 }

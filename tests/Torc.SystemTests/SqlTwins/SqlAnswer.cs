@@ -51,12 +51,12 @@ internal sealed record SqlAnswer(string Head, List<object?[]> Rows, string? Erro
         List<object?[]> surplus = [.. Rows], missing = [];
         foreach (object?[] row in expected.Rows)
         {
-            int place = surplus.FindIndex(0, isOrdered ? Math.Min(1, surplus.Count) : surplus.Count,
-                own => own.Zip(row, AreEqual).All(static isEqual => isEqual));
-            if (place < 0)
+            int index = surplus.FindIndex(0, isOrdered ? Math.Min(1, surplus.Count) : surplus.Count,
+                actual => actual.Zip(row, AreEqual).All(static isEqual => isEqual));
+            if (index < 0)
                 missing.Add(row);
             else
-                surplus.RemoveAt(place);
+                surplus.RemoveAt(index);
         }
         return surplus.Count + missing.Count == 0 ? null : $"{surplus.Count} rows such as {First(surplus)}, expected {missing.Count} such as {First(missing)}";
     }
@@ -65,8 +65,8 @@ internal sealed record SqlAnswer(string Head, List<object?[]> Rows, string? Erro
         ? Convert.ToDouble(reader.GetValue(column), CultureInfo.InvariantCulture)
         : reader.GetValue(column) switch { DateTime time => time.ToString("O"), var value => value };
 
-    private static bool AreEqual(object? own, object? other) => Equals(own, other)
-        || (own is double one && other is double two && Math.Abs(one - two) <= Tolerance * Math.Abs(two));
+    private static bool AreEqual(object? actual, object? other) => Equals(actual, other)
+        || (actual is double one && other is double two && Math.Abs(one - two) <= Tolerance * Math.Abs(two));
 
     private static string First(List<object?[]> rows) =>
         $"[{rows.Select(static row => string.Join('|', row.Select(static value => value ?? "NULL")))

@@ -58,7 +58,7 @@ internal static class SqlGrammar
         """);
 
     /// <summary>Write statements. Each affects only a few rows, so that later queries still return results.</summary>
-    internal static readonly string[] Changes = Lines("""
+    internal static readonly string[] Writes = Lines("""
         INSERT INTO {table} VALUES («;200 + ;400 + »{key}, {row}), (600 + {key}, {row})
         INSERT INTO {table} (id, name) VALUES ({key}, {text=}) ON CONFLICT «DO NOTHING;(id) DO UPDATE SET name = excluded.name || '!'» RETURNING *
         INSERT INTO shops (id, grp, name) SELECT id + 20 * {k}, a.grp, {text} FROM docs a WHERE id < 4 ON CONFLICT DO NOTHING
@@ -69,7 +69,7 @@ internal static class SqlGrammar
         DELETE FROM {table} WHERE id = {key}
         """);
 
-    internal static readonly string[] Mistakes = Lines("""
+    internal static readonly string[] InvalidStatements = Lines("""
         SELECT FROM WHERE
         SELECT 'open
         SELECT * FROM nowhere

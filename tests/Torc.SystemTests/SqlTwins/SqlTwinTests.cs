@@ -13,18 +13,18 @@ public sealed class SqlTwinTests
     private const int Rounds = 8, QueriesWithRowsMin = 300, DifferencesShownMax = 100;
 
     [SystemFact]
-    public void Statements_give_what_PostgreSQL_gives()
+    public void Random_statements_match_PostgreSQL()
     {
         int seed = int.TryParse(Environment.GetEnvironmentVariable("TORC_SQL_SEED"), out int given) ? given : 1;
         int first = FreePorts.Take(3);
         using TorcCluster cluster = TorcCluster.Start(3, id => [$"--sql-port={first + id}"], "--durability=os");
         using var postgres = new PostgresServer();
-        using NpgsqlConnection twin = Connect(postgres.Port, PostgresServer.User), one = Connect(first), two = Connect(first + 1), three = Connect(first + 2);
+        using NpgsqlConnection reference = Connect(postgres.Port, PostgresServer.User), one = Connect(first), two = Connect(first + 1), three = Connect(first + 2);
         NpgsqlConnection[] nodes = [one, two, three];
         foreach ((string own, string other) in RandomSql.Definitions(isTorc: true).Zip(RandomSql.Definitions(isTorc: false)))
         {
             SqlAnswer.Of(one, own, isText: true).Error.ShouldBeNull();
-            SqlAnswer.Of(twin, other, isText: true).Error.ShouldBeNull();
+            SqlAnswer.Of(reference, other, isText: true).Error.ShouldBeNull();
         }
         Wait.Until("all nodes to know the tables",
             () => nodes.All(static node =>
@@ -35,7 +35,7 @@ public sealed class SqlTwinTests
         foreach ((int number, string statement) in new RandomSql(seed, SqlGrammar.Rules).Statements(Rounds).Index())
         {
             bool isText = number % 2 == 0;
-            SqlAnswer expected = SqlAnswer.Of(twin, statement, isText);
+            SqlAnswer expected = SqlAnswer.Of(reference, statement, isText);
             withRows += expected.Rows.Count > 0 && expected.Head.EndsWith("-1 changed", StringComparison.Ordinal) ? 1 : 0;
             if (SqlAnswer.Of(nodes[number % nodes.Length], statement, isText).DifferenceTo(
                 expected, statement.EndsWith(SqlGrammar.Ordered, StringComparison.Ordinal)) is { } difference)

@@ -28,17 +28,17 @@ public sealed class ValueTwinTests(ITestOutputHelper output)
         int port = FreePorts.Take();
         using TorcCluster cluster = TorcCluster.Start(1, _ => [$"--sql-port={port}"], "--durability=os");
         using var postgres = new PostgresServer();
-        using NpgsqlConnection twin = SqlTwinTests.Connect(postgres.Port, PostgresServer.User),
+        using NpgsqlConnection reference = SqlTwinTests.Connect(postgres.Port, PostgresServer.User),
             torc = SqlTwinTests.Connect(port);
         var random = new RandomSql(seed, ValueGrammar.Rules);
-        Fill(torc, twin, random);
+        Fill(torc, reference, random);
         List<string> differences = [], refusals = [];
         int answered = 0;
 
         for (int left = expressions; left > 0; left--)
         {
-            string statement = random.Draw("{statement}");
-            SqlAnswer expected = SqlAnswer.Exact(twin, statement), actual = SqlAnswer.Exact(torc, statement);
+            string statement = random.Generate("{statement}");
+            SqlAnswer expected = SqlAnswer.Exact(reference, statement), actual = SqlAnswer.Exact(torc, statement);
             if (actual.Head == "XX000" || actual.Error is null)
             {
                 if (actual.DifferenceTo(expected, isOrdered: true) is { } difference)
@@ -63,18 +63,18 @@ public sealed class ValueTwinTests(ITestOutputHelper output)
     /// Inserts the same random rows into both servers. A row that Torc refuses, for example for a time beyond the year
     /// 9999, is generated again.
     /// </summary>
-    private static void Fill(NpgsqlConnection torc, NpgsqlConnection twin, RandomSql random)
+    private static void Fill(NpgsqlConnection torc, NpgsqlConnection reference, RandomSql random)
     {
-        foreach (NpgsqlConnection server in new[] { torc, twin })
+        foreach (NpgsqlConnection server in new[] { torc, reference })
             SqlAnswer.Exact(server, $"CREATE TABLE vals ({ValueGrammar.Columns})").Error.ShouldBeNull();
         for (int id = 1, attempts = 1; id <= ValueGrammar.Rows; attempts++)
         {
-            string insert = random.Draw($"INSERT INTO vals VALUES ({id}, {ValueGrammar.Row})");
+            string insert = random.Generate($"INSERT INTO vals VALUES ({id}, {ValueGrammar.Row})");
             string? refusal = SqlAnswer.Exact(torc, insert).Error;
             attempts.ShouldBeLessThan(3 * ValueGrammar.Rows, refusal);
             if (refusal is not null)
                 continue;
-            SqlAnswer.Exact(twin, insert).Error.ShouldBeNull(insert);
+            SqlAnswer.Exact(reference, insert).Error.ShouldBeNull(insert);
             id++;
         }
     }

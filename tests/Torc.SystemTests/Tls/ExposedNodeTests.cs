@@ -9,7 +9,7 @@ namespace Torc.SystemTests.Tls;
 public sealed class ExposedNodeTests
 {
     [SystemFact(Need.Network)]
-    public void It_says_that_it_is_open_and_protected_mode_keeps_others_out_until_it_has_a_password()
+    public void An_exposed_node_warns_and_protected_mode_rejects_remote_clients_until_a_password_is_set()
     {
         const string warning = "without a password or certificate";
         using var network = new TestNetwork(1);
@@ -23,10 +23,10 @@ public sealed class ExposedNodeTests
         node.Restart();
         Wait.UntilHolds(() => node.Process.Errors.ShouldContain(warning));
         CertificateSet.RunTorc("status", $"--node={node.Host}:{node.HttpPort}").ShouldSucceed().Output.ShouldMatch($"{warning}.*requirepass = ");
-        using (RespClient stranger = node.Connect())
+        using (RespClient remote = node.Connect())
         {
-            stranger.Text("SET", "key", "value").ShouldStartWith("DENIED Torc is running in protected mode");
-            stranger.IsClosedByNode().ShouldBeTrue();
+            remote.Text("SET", "key", "value").ShouldStartWith("DENIED Torc is running in protected mode");
+            remote.IsClosedByNode().ShouldBeTrue();
         }
 
         Tool.Run("ip", "netns", "exec", node.NetworkNamespace, "redis-cli", "-p", $"{node.Port}",

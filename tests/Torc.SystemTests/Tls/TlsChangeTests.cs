@@ -26,7 +26,7 @@ public sealed class TlsChangeTests : IDisposable
     }
 
     [SystemFact]
-    public void A_cluster_goes_from_plain_to_TLS_and_to_another_authority_without_a_refused_request()
+    public void A_cluster_enables_TLS_and_rotates_its_CA_without_a_failed_request()
     {
         using CertificateSet first = new(), second = new();
         using TorcCluster cluster = TorcCluster.Start(3, "--partitions=16", "--durability=os");
@@ -37,12 +37,12 @@ public sealed class TlsChangeTests : IDisposable
 
         foreach (TorcNode node in cluster.Nodes)
             Set(node, "tls-clients", "required");
-        GoOn();
+        AwaitProgress();
         foreach (PoliteClient client in _clients.Values)
             client.Finish();
-        string[] asking = ["cli", "-p", $"{cluster[0].Port}", "exists", "polite:1"];
-        CertificateSet.RunTorc([asking[0], "--cacert", second.Authority, .. asking[1..]]).ShouldSucceed().Output.Trim().ShouldBe("1");
-        CertificateSet.RunTorc([asking[0], "--cacert", first.Authority, .. asking[1..]]).ExitCode.ShouldBe(ExitCode.NoConnection);
+        string[] command = ["cli", "-p", $"{cluster[0].Port}", "exists", "polite:1"];
+        CertificateSet.RunTorc([command[0], "--cacert", second.Authority, .. command[1..]]).ShouldSucceed().Output.Trim().ShouldBe("1");
+        CertificateSet.RunTorc([command[0], "--cacert", first.Authority, .. command[1..]]).ExitCode.ShouldBe(ExitCode.NoConnection);
     }
 
     private void ChangeToTls(TorcCluster cluster, CertificateSet set)
@@ -61,7 +61,7 @@ public sealed class TlsChangeTests : IDisposable
         foreach (TorcNode node in cluster.Nodes)
         {
             Set(node, "tls-peers", "required");
-            GoOn();
+            AwaitProgress();
         }
     }
 
@@ -96,24 +96,24 @@ public sealed class TlsChangeTests : IDisposable
         node.StopCleanly();
         start();
         _clients[node.Id] = new PoliteClient(node, $"polite:{node.Id}");
-        GoOn();
+        AwaitProgress();
     }
 
     private void Replace(TorcNode node, params (string Kind, string Text)[] files)
     {
-        int before = Readings();
+        int before = ReloadCount();
         foreach ((string kind, string text) in files)
         {
             File.WriteAllText(FileOf(node, "new"), text);
             File.Move(FileOf(node, "new"), FileOf(node, kind), overwrite: true);
         }
-        Wait.Until($"node {node.Id} to read its files", () => Readings() > before, null, () => node.Process.Errors);
-        GoOn();
+        Wait.Until($"node {node.Id} to read its files", () => ReloadCount() > before, null, () => node.Process.Errors);
+        AwaitProgress();
 
-        int Readings() => Regex.Count(node.Process.Errors, "TLS for clients");
+        int ReloadCount() => Regex.Count(node.Process.Errors, "TLS for clients");
     }
 
-    private void GoOn()
+    private void AwaitProgress()
     {
         foreach (PoliteClient client in _clients.Values)
             client.WaitForRounds(RoundsBetween);

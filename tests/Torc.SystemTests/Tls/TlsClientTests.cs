@@ -56,7 +56,7 @@ public sealed class TlsClientTests(TlsCluster shared) : IClassFixture<TlsCluster
     private string[] ScriptArguments => [Files.Authority, Files.ClientCertificate, Files.ClientKey, $"{First.Port}", $"{First.ClusterPort}"];
 
     [SystemFact]
-    public void Redis_cli_is_served_on_both_ports_and_told_what_it_lacks()
+    public void Redis_cli_works_on_both_ports_and_gets_clear_errors_without_TLS_or_a_certificate()
     {
         RedisCli([.. Files.ClientOptions, "-p", $"{First.Port}", "set", "cli", "value"]).ShouldBe("OK");
         foreach (TorcNode node in shared.Cluster.Nodes)
@@ -93,7 +93,7 @@ public sealed class TlsClientTests(TlsCluster shared) : IClassFixture<TlsCluster
     }
 
     [SystemFact]
-    public void The_commands_of_torc_speak_it()
+    public void Torc_commands_support_TLS()
     {
         string clients = $"127.0.0.1:{First.Port}";
         RunTorc(["cli", .. Files.ClientOptions, "-p", $"{First.HttpPort}", "echo", "hello"]).ShouldSucceed().Output.Trim().ShouldBe("hello");
@@ -109,17 +109,17 @@ public sealed class TlsClientTests(TlsCluster shared) : IClassFixture<TlsCluster
     }
 
     [SystemFact]
-    public void A_certificate_logs_its_user_in_and_status_reaches_all_nodes_by_that_or_by_a_password()
+    public void A_certificate_authenticates_its_user_and_status_accepts_a_certificate_or_a_password()
     {
         string[] asNode = ["--tls", "--cacert", Files.Authority, "--cert", Files.CertificateOf(1), "--key", Files.KeyOf(1)];
-        Ask(First, asNode, "acl", "setuser", ClientName, "on", ">word", "~invoice:*", "+@read", "+info", "+acl|whoami").ShouldBe("OK");
-        Ask(First, Files.ClientOptions, "acl", "whoami").ShouldBe("default");
+        RunCli(First, asNode, "acl", "setuser", ClientName, "on", ">word", "~invoice:*", "+@read", "+info", "+acl|whoami").ShouldBe("OK");
+        RunCli(First, Files.ClientOptions, "acl", "whoami").ShouldBe("default");
         Configure("CN", "yes", "word");
         try
         {
-            Wait.UntilHolds(() => Ask(Second, Files.ClientOptions, "acl", "whoami").ShouldBe(ClientName));
-            Ask(Second, Files.ClientOptions, "get", "other").ShouldStartWith("NOPERM");
-            Ask(Second, asNode, "ping").ShouldStartWith("NOAUTH", Case.Sensitive, "no user has the name of that certificate");
+            Wait.UntilHolds(() => RunCli(Second, Files.ClientOptions, "acl", "whoami").ShouldBe(ClientName));
+            RunCli(Second, Files.ClientOptions, "get", "other").ShouldStartWith("NOPERM");
+            RunCli(Second, asNode, "ping").ShouldStartWith("NOAUTH", Case.Sensitive, "no user has the name of that certificate");
             AllAreUp(Files.ClientOptions);
             AllAreUp(["--cacert", Files.Authority, "--user", ClientName, "--password", "word"]);
         }
@@ -131,7 +131,7 @@ public sealed class TlsClientTests(TlsCluster shared) : IClassFixture<TlsCluster
         void Configure(string user, string overHttp, string password)
         {
             foreach (TorcNode node in shared.Cluster.Nodes)
-                Ask(node, [.. asNode, "-a", "word"], "config", "set", "tls-auth-clients-user", user,
+                RunCli(node, [.. asNode, "-a", "word"], "config", "set", "tls-auth-clients-user", user,
                     "http-auth", overHttp, "requirepass", password).ShouldBe("OK");
         }
 
@@ -140,12 +140,12 @@ public sealed class TlsClientTests(TlsCluster shared) : IClassFixture<TlsCluster
                 .ShouldSucceed().Output).GetProperty("nodes").EnumerateArray()
                 .Select(static node => node.GetProperty("state").GetString()).ShouldBe(["up", "up"]));
 
-        static string Ask(TorcNode node, string[] options, params string[] command) =>
+        static string RunCli(TorcNode node, string[] options, params string[] command) =>
             Tool.Run("redis-cli", [.. options, "-p", $"{node.Port}", .. command]).Output.Trim();
     }
 
     [SystemFact]
-    public void Torc_dev_makes_its_own_certificates_and_names_commands_that_work()
+    public void Torc_dev_generates_certificates_and_prints_working_example_commands()
     {
         using var root = new TemporaryDirectory();
         int port = FreePorts.Take(TorcCluster.PortsPerNode);
@@ -165,7 +165,7 @@ public sealed class TlsClientTests(TlsCluster shared) : IClassFixture<TlsCluster
     }
 
     [SystemFact]
-    public void A_command_that_is_not_let_in_names_the_cause_in_one_line()
+    public void A_TLS_failure_is_explained_in_one_line()
     {
         First.TryGet("/readyz").ShouldNotBeNull().Item1.ShouldBe(HttpStatusCode.Forbidden);
         Fails(ExitCode.NoConnection, "requires TLS", "cli", "-p", $"{First.Port}", "ping");

@@ -15,13 +15,13 @@ namespace Torc.SystemTests.Upgrades;
 public sealed class FirstReleaseTests
 {
     private const int Keys = 200;
-    private const long DeadlineMs = 4_102_444_800_000;
+    private const long ExpiryMs = 4_102_444_800_000;
     private static readonly string Archive = Path.Combine(AppContext.BaseDirectory, "testdata", "c23edd0.tar.gz");
 
     [SystemTheory]
     [InlineData("alone")]
     [InlineData("three-0", "three-1", "three-2")]
-    public void What_was_stored_is_all_there(params string[] directories)
+    public void All_data_from_the_first_release_is_readable(params string[] directories)
     {
         using var root = new TemporaryDirectory();
         using (var unpacked = new GZipStream(File.OpenRead(Archive), CompressionMode.Decompress))
@@ -50,7 +50,7 @@ public sealed class FirstReleaseTests
         {
             string name = $"key:{key}";
             client.Text("GET", name).ShouldBe(ValueOf(key), name);
-            client.Text("PEXPIRETIME", name).ShouldBe(ValueOf(key) is null ? "-2" : key % 10 == 3 ? $"{DeadlineMs + key}" : "-1", name);
+            client.Text("PEXPIRETIME", name).ShouldBe(ValueOf(key) is null ? "-2" : key % 10 == 3 ? $"{ExpiryMs + key}" : "-1", name);
         }
         client.Text("SELECT", "1").ShouldBe("OK");
         client.Text("GET", "other").ShouldBe("database");

@@ -47,7 +47,7 @@ internal sealed class Fixture : IDisposable
         TorcCluster cluster = TorcCluster.Prepare(3, static id => [$"--rack=rack{id + 1}"], options);
         foreach (TorcNode node in cluster.Nodes)
             DirectoryCopy.Make(Sub($"{folder}/node-{node.Id}"), node.Directory);
-        return TorcCluster.Started(cluster);
+        return TorcCluster.StartPrepared(cluster);
     }
 
     public void Dispose() => _root.Dispose();

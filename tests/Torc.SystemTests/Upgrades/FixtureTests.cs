@@ -98,7 +98,7 @@ public sealed class FixtureTests
     {
         using var fixture = new Fixture(name);
         using TorcCluster cluster = TorcCluster.Start(1);
-        new RestoreProgram(fixture.Sub("backup")).Prove(cluster[0], "--users");
+        new RestoreProgram(fixture.Sub("backup")).RunVerified(cluster[0], "--users");
         JsonElement[] records = [.. fixture.Expected.GetProperty("clean").EnumerateArray()];
         RecordedReplies.Check(cluster[0], records.Where(static record => !ReadsSiblings(record)));
 

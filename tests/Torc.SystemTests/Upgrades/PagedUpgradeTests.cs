@@ -16,10 +16,10 @@ public sealed class PagedUpgradeTests(ITestOutputHelper output)
     /// <summary>Each collection exceeds 4 MB, the size above which a value is stored in chunks.</summary>
     private const int Elements = 25_000, ElementBytes = 200, Samples = 700_000;
 
-    private const int BatchElements = 1_000, CountsBetween = 20;
+    private const int BatchElements = 1_000, IncrementsPerStep = 20;
 
     /// <summary>Counters inside the large collections, which background clients increment and verify.</summary>
-    private static readonly Counting[] Loads =
+    private static readonly TestCounterCommands[] Loads =
     [
         new(["HINCRBY", "hash", "count", "1"], ["HGET", "hash", "count"]),
         new(Script("tonumber(redis.call('zincrby', KEYS[1], 1, 'count'))", "zset"), ["ZSCORE", "zset", "count"]),
@@ -76,7 +76,7 @@ public sealed class PagedUpgradeTests(ITestOutputHelper output)
     private static double Sample(int time) => time * 2_654_435_761L % 1_000_003 / 7.0;
 
     private static void WaitForMore(AlternatingClient[] clients) =>
-        Array.ForEach(clients, static client => client.WaitForMore(CountsBetween));
+        Array.ForEach(clients, static client => client.WaitForMore(IncrementsPerStep));
 
     private static void Fill(TorcNode node)
     {
@@ -118,7 +118,7 @@ public sealed class PagedUpgradeTests(ITestOutputHelper output)
         {
             Array.ForEach(reads, read => client.Call(read.Split(' ')));
             return Info(node, "torc_paged_bytes") >= bytesMin;
-        }, 2 * Wait.Patience, () => client.Text("INFO", "memory")!);
+        }, 2 * Wait.Timeout, () => client.Text("INFO", "memory")!);
     }
 
     private static void CheckElements(TorcNode node)

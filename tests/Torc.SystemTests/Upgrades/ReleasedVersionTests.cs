@@ -14,11 +14,11 @@ namespace Torc.SystemTests.Upgrades;
 /// </summary>
 public sealed class ReleasedVersionTests(ITestOutputHelper output)
 {
-    private const int CountsBetween = 100;
-    private const int CountsOfEach = 300;
+    private const int IncrementsPerStep = 100;
+    private const int IncrementsPerClient = 300;
 
     [SystemFact]
-    public void Its_nodes_are_replaced_one_by_one_and_nothing_is_lost_or_refused()
+    public void A_rolling_upgrade_from_the_first_release_loses_and_refuses_no_writes()
     {
         ReleasedBuild released = ReleasedBuild.First;
         using TorcCluster cluster = TorcCluster.Prepare(3);
@@ -27,24 +27,24 @@ public sealed class ReleasedVersionTests(ITestOutputHelper output)
         cluster.StartAll();
         var before = new KnownKeys("before", 1_000, 50);
         before.Write(cluster[0]);
-        using (var client = new AlternatingClient(cluster.Nodes, Counting.ByIncrement))
+        using (var client = new AlternatingClient(cluster.Nodes, TestCounterCommands.ByIncrement))
         {
-            client.WaitForMore(CountsBetween);
+            client.WaitForMore(IncrementsPerStep);
             foreach (TorcNode node in cluster.Nodes)
             {
                 Array.ForEach(cluster.Nodes, static node => node.Level.ShouldBe(ReleasedBuild.First.Level, $"node {node.Id}"));
                 node.StopCleanly();
-                client.WaitForMore(CountsBetween);
+                client.WaitForMore(IncrementsPerStep);
                 node.Released = null;
                 node.Restart();
-                client.WaitForMore(CountsBetween);
+                client.WaitForMore(IncrementsPerStep);
                 if (node != cluster.Nodes[^1])
                     RefusesCollections(node);
                 if (node == cluster.Nodes[0])
-                    GoBack(node, released);
+                    DowngradeAndUpgrade(node, released);
             }
             Array.ForEach(cluster.Nodes, static node => Wait.Until($"node {node.Id} to reach the newest level", () => node.Level == ClusterLevel.Newest));
-            client.WaitForMore(CountsBetween);
+            client.WaitForMore(IncrementsPerStep);
             Wait.UntilHolds(client.Finish);
             Figures.Report(output, $"three nodes upgraded from the first release: {client.Acknowledged} increments "
                 + $"acknowledged, {client.Unanswered} unanswered by a stopping node");
@@ -82,16 +82,16 @@ public sealed class ReleasedVersionTests(ITestOutputHelper output)
     /// Downgrades a node and upgrades it again. Until the cluster level rises, the old release must be able to read the
     /// new version's files, including partially updated large values.
     /// </summary>
-    private static void GoBack(TorcNode node, ReleasedBuild released)
+    private static void DowngradeAndUpgrade(TorcNode node, ReleasedBuild released)
     {
         string value = new('v', 2_000);
         using (RespClient client = node.Connect())
         {
             client.Text("SET", "large", value).ShouldBe("OK");
-            for (int place = 0; place < 20; place++)
+            for (int index = 0; index < 20; index++)
             {
-                client.Call("SETRANGE", "large", $"{place * 100}", "changed").Integer.ShouldBe(value.Length);
-                value = value.Remove(place * 100, 7).Insert(place * 100, "changed");
+                client.Call("SETRANGE", "large", $"{index * 100}", "changed").Integer.ShouldBe(value.Length);
+                value = value.Remove(index * 100, 7).Insert(index * 100, "changed");
             }
         }
         node.StopCleanly();
@@ -116,7 +116,7 @@ public sealed class ReleasedVersionTests(ITestOutputHelper output)
         cluster[0].StopCleanly();
         cluster[0].Restart();
         Task.WaitAll(clients);
-        numbers.Order(StringComparer.Ordinal).ShouldBe(Enumerable.Range(1, CountsOfEach * others.Length)
+        numbers.Order(StringComparer.Ordinal).ShouldBe(Enumerable.Range(1, IncrementsPerClient * others.Length)
             .Select(static number => $"{number}").Order(StringComparer.Ordinal));
 
         using RespClient one = cluster[0].Connect(), other = cluster[1].Connect();
@@ -124,10 +124,10 @@ public sealed class ReleasedVersionTests(ITestOutputHelper output)
         other.Text("TORC.REQUEST", "once", "INCR", "named").ShouldBe("1");
     }
 
-    private static void Count(TorcNode through, ConcurrentBag<string?> numbers)
+    private static void Count(TorcNode node, ConcurrentBag<string?> numbers)
     {
-        using RespClient client = through.Connect();
-        for (int count = 0; count < CountsOfEach; count++)
+        using RespClient client = node.Connect();
+        for (int count = 0; count < IncrementsPerClient; count++)
         {
             numbers.Add(client.Text("INCR", "exact"));
             Thread.Sleep(2);

@@ -12,33 +12,33 @@ namespace Torc.SystemTests.Upgrades;
 /// </summary>
 public sealed class RollingUpgradeTests(ITestOutputHelper output)
 {
-    private const string Older = "--level-max=2";
+    private const string LevelCap = "--level-max=2";
     private const int Newest = ClusterLevel.Newest;
-    private const int Stops = 3; // The fourth node stays up to serve the clients.
-    private const int WritesBetween = 1_000;
-    private const int RestMs = 2;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private const int RestartsUnderLoad = 3; // The fourth node stays up to serve the clients.
+    private const int WritesPerStep = 1_000;
+    private const int BatchPauseMs = 2;
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(1);
 
     [SystemFact]
-    public void Nothing_is_lost_or_refused_and_what_is_new_waits_for_the_last_node()
+    public void No_write_is_lost_or_refused_and_the_level_rises_only_after_the_last_node()
     {
         int seed = Environment.TickCount;
-        using TorcCluster cluster = TorcCluster.Start(4, Older);
+        using TorcCluster cluster = TorcCluster.Start(4, LevelCap);
         cluster[0].Level.ShouldBe(2);
-        TorcNode stays = cluster[3];
+        TorcNode clientNode = cluster[3];
         // Reads may be stale until the hints for a restarted node have been delivered.
         var totals = new LoadTotals { MayReadOldValues = true };
-        LoadWorker[] workers = [.. Enumerable.Range(0, 2).Select(number => new LoadWorker(number, stays, totals, seed) { RestMs = RestMs })];
+        LoadWorker[] workers = [.. Enumerable.Range(0, 2).Select(number => new LoadWorker(number, clientNode, totals, seed) { BatchPauseMs = BatchPauseMs })];
         foreach (LoadWorker worker in workers)
             worker.Start();
         try
         {
-            totals.WaitForMore(WritesBetween, Patience);
-            foreach (TorcNode node in cluster.Nodes[..Stops])
+            totals.WaitForMore(WritesPerStep, WaitTimeout);
+            foreach (TorcNode node in cluster.Nodes[..RestartsUnderLoad])
             {
                 node.StopCleanly();
-                node.RestartWithout(Older);
-                totals.WaitForMore(WritesBetween, Patience);
+                node.RestartWithout(LevelCap);
+                totals.WaitForMore(WritesPerStep, WaitTimeout);
                 node.Level.ShouldBe(2, "node 3 is still capped");
             }
         }
@@ -50,16 +50,16 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         totals.Problem.ShouldBeNull($"seed {seed}");
         totals.Refused.ShouldBe(0, $"seed {seed}");
         totals.Unknown.ShouldBe(0, $"a stopping node first finishes the requests that it coordinates, seed {seed}");
-        stays.StopCleanly();
-        stays.RestartWithout(Older);
+        clientNode.StopCleanly();
+        clientNode.RestartWithout(LevelCap);
         foreach (TorcNode node in cluster.Nodes)
             Wait.Until($"node {node.Id} to be at level {Newest}", () => node.Level == Newest);
-        Wait.UntilHolds(() => ReadBack.Through(cluster[0], workers).Problems.ShouldBeEmpty($"seed {seed}"), Patience);
+        Wait.UntilHolds(() => ReadBack.Through(cluster[0], workers).Problems.ShouldBeEmpty($"seed {seed}"), WaitTimeout);
         Figures.Report(output, $"rolling upgrade of four nodes, seed {seed}: {totals.Acknowledged} writes acknowledged, none refused, none unknown");
 
         // An existing member keeps the cluster's level despite --level-max. Only a joining node must allow that level.
         cluster[1].StopCleanly();
-        cluster[1].RestartWith(Older);
+        cluster[1].RestartWith(LevelCap);
         cluster[1].Level.ShouldBe(Newest);
     }
 }

@@ -12,7 +12,7 @@ public sealed class ShardCountTests(ITestOutputHelper output)
     private static readonly KnownKeys Earlier = new("earlier", 2_000, 1_000), Later = new("later", 500, 100);
 
     [SystemFact]
-    public void More_event_loops_add_shards_within_maxmemory_although_the_node_is_killed_meanwhile()
+    public void Resharding_for_more_event_loops_stays_within_maxmemory_and_survives_a_kill()
     {
         const long Limit = 250 << 20;
         var keys = new KnownKeys("key", 60_000, 8_000);
@@ -36,7 +36,7 @@ public sealed class ShardCountTests(ITestOutputHelper output)
     }
 
     [SystemFact]
-    public void SIGTERM_cancels_the_change_and_the_next_start_repeats_it()
+    public void SIGTERM_cancels_resharding_and_the_next_start_repeats_it()
     {
         var keys = new KnownKeys("key", 20_000, 8_000);
         using TorcCluster cluster = TorcCluster.Start(1, "--durability=os", "--shards=1");
@@ -58,7 +58,7 @@ public sealed class ShardCountTests(ITestOutputHelper output)
     [SystemFact]
     public void A_node_keeps_its_shards_if_it_would_have_to_delete_a_foreign_file()
     {
-        using TorcCluster cluster = TorcCluster.Start(1, BackupClient.Quick);
+        using TorcCluster cluster = TorcCluster.Start(1, BackupClient.FastOptions);
         Later.Write(cluster[0]);
         string notes = Path.Combine(cluster[0].Directory, "shard-01", "notes.txt");
         File.WriteAllText(notes, "keep");
@@ -70,10 +70,10 @@ public sealed class ShardCountTests(ITestOutputHelper output)
     }
 
     [SystemFact]
-    public void The_archive_is_restored_from_before_and_after_a_change()
+    public void Points_in_time_before_and_after_resharding_can_be_restored()
     {
-        using var place = new TemporaryDirectory();
-        using TorcCluster cluster = TorcCluster.Start(1, [.. BackupClient.Quick, $"--backup-place={place.Path}"]);
+        using var destination = new TemporaryDirectory();
+        using TorcCluster cluster = TorcCluster.Start(1, [.. BackupClient.FastOptions, $"--backup-place={destination.Path}"]);
         using TorcCluster target = TorcCluster.Start(1, "--storage=memory");
         TorcNode node = cluster[0];
         node.Backup("ARCHIVE", "ON");
@@ -82,8 +82,8 @@ public sealed class ShardCountTests(ITestOutputHelper output)
         RestartWithShards(node, 3).ShouldBe("3");
         long afterMs = WriteAndArchive(node, Later);
 
-        target[0].RestoreAndCheck([place.Path, $"--moment={beforeMs}"], Earlier);
-        target[0].RestoreAndCheck([place.Path, $"--moment={afterMs}"], Earlier, Later);
+        target[0].RestoreAndCheck([destination.Path, $"--moment={beforeMs}"], Earlier);
+        target[0].RestoreAndCheck([destination.Path, $"--moment={afterMs}"], Earlier, Later);
     }
 
     [SystemFact]

@@ -15,16 +15,16 @@ public sealed class UpgradeUnderLoadTests(ITestOutputHelper output)
     /// The increments to wait for at each step. Fewer are required alongside the transaction workload, which slows them
     /// down considerably.
     /// </summary>
-    private const int CountsBetween = 50, CountsBesideTransactions = 6;
+    private const int IncrementsPerStep = 50, IncrementsWithTransactions = 6;
 
     private const string CountBoth = "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])";
 
     /// <summary>
     /// Counters implemented with a string, with collections, and with scripts on one partition and on two.
     /// </summary>
-    private static readonly Counting[] Loads =
+    private static readonly TestCounterCommands[] Loads =
     [
-        Counting.ByIncrement,
+        TestCounterCommands.ByIncrement,
         new(["HINCRBY", "hash", "count", "1"], ["HGET", "hash", "count"]),
         new(["RPUSH", "list", "element"], ["LLEN", "list"]),
         new(["EVAL", CountBoth, "2", "{tag}a", "{tag}b"], ["GET", "{tag}a"]),
@@ -58,7 +58,7 @@ public sealed class UpgradeUnderLoadTests(ITestOutputHelper output)
         TorcCluster cluster = TorcCluster.Prepare(3, options);
         foreach (TorcNode node in cluster.Nodes)
             node.Released = release;
-        return TorcCluster.Started(cluster);
+        return TorcCluster.StartPrepared(cluster);
     }
 
     private void Upgrade(TorcCluster cluster, Workload? transactions)
@@ -99,7 +99,7 @@ public sealed class UpgradeUnderLoadTests(ITestOutputHelper output)
     {
         string state = stopped is null ? "all nodes are up" : $"node {stopped.Id} is stopped";
         output.WriteLine($"{_clock.Elapsed.TotalSeconds:0.0} s: {state}");
-        int counts = transactions is null ? CountsBetween : CountsBesideTransactions;
+        int counts = transactions is null ? IncrementsPerStep : IncrementsWithTransactions;
         Array.ForEach(clients, client => client.WaitForMore(counts));
         transactions?.WaitForProgress(except: stopped);
     }

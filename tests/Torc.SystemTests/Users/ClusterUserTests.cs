@@ -17,7 +17,7 @@ public sealed class ClusterUserTests
     private const string Password = "hunter2";
 
     [SystemFact]
-    public void Users_reach_every_node_and_outlive_a_kill_of_all()
+    public void Users_are_replicated_and_survive_a_kill_of_all_nodes()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         using (RespClient admin = cluster[0].Connect())
@@ -40,8 +40,8 @@ public sealed class ClusterUserTests
             + "for e in r.acl_log(100) if e['object'] == 'bank:1'], nodes[0].get('shop:1'))";
         Tool.Run(Tool.Python, "-c", script).ShouldSucceed().Output.Trim().ShouldBe("['~shop:*'] ['shop'] apples");
 
-        using RespClient stranger = cluster[2].Connect(), idle = cluster[2].Connect(), root = cluster[0].Connect();
-        stranger.Text("GET", "shop:1").ShouldStartWith("NOAUTH");
+        using RespClient anonymous = cluster[2].Connect(), idle = cluster[2].Connect(), root = cluster[0].Connect();
+        anonymous.Text("GET", "shop:1").ShouldStartWith("NOAUTH");
         idle.Text("AUTH", "shop", Password).ShouldBe("OK");
         root.Text("AUTH", "root", Password).ShouldBe("OK");
         root.Text("ACL", "DELUSER", "shop").ShouldBe("1");
@@ -49,7 +49,7 @@ public sealed class ClusterUserTests
     }
 
     [SystemFact]
-    public void A_file_of_users_guards_http_and_the_audit_tells_of_it()
+    public void An_ACL_file_protects_HTTP_and_denials_appear_in_the_audit_log()
     {
         using var root = new TemporaryDirectory();
         (string users, string audit) = (root.Sub("users.acl"), root.Sub("audit.jsonl"));
@@ -82,7 +82,7 @@ public sealed class ClusterUserTests
     }
 
     [SystemFact]
-    public void A_password_alone_leaves_http_open_until_it_is_told_otherwise()
+    public void Requirepass_leaves_HTTP_open_until_http_auth_is_enabled()
     {
         using TorcCluster cluster = TorcCluster.Start(1, $"--requirepass={Password}");
         using RespClient client = cluster[0].Connect();
@@ -99,7 +99,7 @@ public sealed class ClusterUserTests
     [InlineData("--aclfile", "none.acl", "does not exist")]
     [InlineData("--aclfile", "wrong.acl", "wrong.acl:2: Error in rule 2: Syntax error")]
     [InlineData("--audit-log", "none/audit", "cannot be written")]
-    public void A_file_with_a_mistake_is_named(string option, string file, string told)
+    public void An_invalid_ACL_or_audit_file_is_reported_at_startup(string option, string file, string expectedError)
     {
         using var root = new TemporaryDirectory();
         File.WriteAllText(root.Sub("wrong.acl"), $"user ada on\nuser bob on {Password}\n");
@@ -107,7 +107,7 @@ public sealed class ClusterUserTests
         cluster[0].Start();
 
         cluster[0].Process.WaitForExit().ShouldNotBe(0);
-        cluster[0].Process.Errors.ShouldContain(told);
+        cluster[0].Process.Errors.ShouldContain(expectedError);
         cluster[0].Process.Errors.ShouldNotContain(Password);
     }
 

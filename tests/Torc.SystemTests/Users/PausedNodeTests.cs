@@ -16,11 +16,11 @@ public sealed class PausedNodeTests
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--storage=memory", "--partitions=8");
         TorcNode paused = cluster[2];
-        using RespClient admin = cluster[0].Connect(), deleted = paused.Connect(), patient = paused.Connect();
+        using RespClient admin = cluster[0].Connect(), deleted = paused.Connect(), waiting = paused.Connect();
         admin.Text("ACL", "SETUSER", "ada", "on", ">secret", "~*", "+@all").ShouldBe("OK");
         admin.Text("ACL", "SETUSER", "bob", "on", ">secret", "~*", "+@all").ShouldBe("OK");
         deleted.Text("AUTH", "ada", "secret").ShouldBe("OK");
-        patient.Text("PING").ShouldBe("PONG");
+        waiting.Text("PING").ShouldBe("PONG");
 
         Pause(paused);
         admin.Text("ACL", "DELUSER", "ada").ShouldBe("1"); // Answered once the paused node counts as down.
@@ -28,19 +28,19 @@ public sealed class PausedNodeTests
         admin.Text("ACL", "SETUSER", "default", ">secret").ShouldBe("OK");
         Send(deleted, "INCR", "by-deleted");
         Send(deleted, "ACL", "SETUSER", "ada", "on", ">secret", "~*", "+@all");
-        Send(patient, "ACL", "WHOAMI");
-        using RespClient disabled = paused.Connect(), stranger = paused.Connect();
+        Send(waiting, "ACL", "WHOAMI");
+        using RespClient disabled = paused.Connect(), anonymous = paused.Connect();
         Send(disabled, "AUTH", "bob", "secret");
-        Send(stranger, "INCR", "by-stranger");
+        Send(anonymous, "INCR", "by-stranger");
         using TcpClient browser = PostToDashboard(paused, """{"command":["SLOWLOG","GET"]}""");
         paused.Process.Signal(Signals.Continue);
 
         disabled.ReadReply().Text.ShouldStartWith("WRONGPASS");
-        stranger.ReadReply().Text.ShouldStartWith("NOAUTH");
+        anonymous.ReadReply().Text.ShouldStartWith("NOAUTH");
         using var response = new StreamReader(browser.GetStream());
         response.ReadLine().ShouldBe("HTTP/1.1 401 Unauthorized");
         deleted.IsClosedByNode().ShouldBeTrue();
-        patient.ReadReply().Text.ShouldBe("default");
+        waiting.ReadReply().Text.ShouldBe("default");
         admin.Text("EXISTS", "by-deleted", "by-stranger").ShouldBe("0");
         admin.Call("ACL", "USERS").Items.Select(static user => user.Text).ShouldBe(["bob", "default"]);
     }
@@ -52,17 +52,17 @@ public sealed class PausedNodeTests
         using TorcCluster cluster = TorcCluster.Start(
             1, "--storage=memory", "--partitions=8", $"--memcached-port={ports}", $"--sql-port={ports + 1}");
         TorcNode node = cluster[0];
-        using RespClient patient = node.Connect(), gone = node.Connect(), idle = node.Connect();
-        gone.Text("PING").ShouldBe("PONG");
+        using RespClient waiting = node.Connect(), disconnected = node.Connect(), idle = node.Connect();
+        disconnected.Text("PING").ShouldBe("PONG");
         idle.Text("PING").ShouldBe("PONG");
         using NpgsqlConnection sql = OpenSql(ports + 1);
         using (var create = new NpgsqlCommand("CREATE TABLE t (id int PRIMARY KEY, n int)", sql))
             create.ExecuteNonQuery();
 
         Pause(node);
-        Send(patient, "INCR", "by-patient");
-        Send(gone, "INCR", "by-gone");
-        gone.Socket.Close();
+        Send(waiting, "INCR", "by-patient");
+        Send(disconnected, "INCR", "by-gone");
+        disconnected.Socket.Close();
         using (RespClient neverAccepted = node.Connect())
             Send(neverAccepted, "INCR", "by-never-accepted");
         using (var memcached = new MemcachedClient(MemcachedClient.Connect(ports)))
@@ -71,8 +71,8 @@ public sealed class PausedNodeTests
             Should.Throw<NpgsqlException>(() => insert.ExecuteNonQuery()); // It times out and disconnects.
         node.Process.Signal(Signals.Continue);
 
-        patient.ReadReply().Integer.ShouldBe(1);
-        Wait.UntilHolds(() => patient.Text("INFO", "clients")!.ShouldContain("connected_clients:2\r"));
+        waiting.ReadReply().Integer.ShouldBe(1);
+        Wait.UntilHolds(() => waiting.Text("INFO", "clients")!.ShouldContain("connected_clients:2\r"));
         using RespClient fresh = node.Connect();
         foreach (RespClient halfClosing in (RespClient[])[idle, fresh])
         {
@@ -80,7 +80,7 @@ public sealed class PausedNodeTests
             halfClosing.Socket.Shutdown(SocketShutdown.Send);
             halfClosing.ReadReply().Text.ShouldBe("OK");
         }
-        patient.Call("KEYS", "*").Items.Select(static key => key.Text).Order().ShouldBe(["after", "by-patient"]);
+        waiting.Call("KEYS", "*").Items.Select(static key => key.Text).Order().ShouldBe(["after", "by-patient"]);
     }
 
     /// <summary>

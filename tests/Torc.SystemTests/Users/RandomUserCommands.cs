@@ -14,7 +14,7 @@ internal sealed class RandomUserCommands(int seed, string[] users, (string Name,
     private static readonly string[] Categories =
         "keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin fast slow blocking dangerous connection transaction scripting all".Split(' ');
 
-    private static readonly string[] Mistakes =
+    private static readonly string[] InvalidRules =
     [
         "+nothing", "-@none", "%X~a", "%~a", "%RR~a", "~a b", "&a b", "#abc", "(+get", "(on)", "word", "+get|",
         "+config|get|a", "+config|none", "-get|a", "+", "(~a (~b))"
@@ -23,7 +23,7 @@ internal sealed class RandomUserCommands(int seed, string[] users, (string Name,
     /// <summary>
     /// Argument templates for commands whose key positions or access depend on their arguments. K stands for a key.
     /// </summary>
-    private static readonly Dictionary<string, string> Shapes = new()
+    private static readonly Dictionary<string, string> Templates = new()
     {
         ["eval evalsha eval_ro evalsha_ro fcall fcall_ro"] = "s 2 K K a",
         ["zunionstore zinterstore zdiffstore"] = "K 2 K K",
@@ -55,25 +55,25 @@ internal sealed class RandomUserCommands(int seed, string[] users, (string Name,
     {
         (string name, int arity) = Pick(commands);
         string[] words = name.Split('|');
-        if (Shapes.FirstOrDefault(shape => shape.Key.Split(' ').Contains(name)).Value?.Split(' ') is not { } shape)
+        if (Templates.FirstOrDefault(template => template.Key.Split(' ').Contains(name)).Value?.Split(' ') is not { } template)
             return [.. words, .. Enumerable.Range(0, Math.Max(Math.Abs(arity) - words.Length, 0) + (arity < 0 ? 2 * _random.Next(2) : 0)).Select(_ => Name())];
-        int length = _random.Next(2) > 0 ? shape.Length : name switch { "set" => 2, "bitfield" => 4, "sort" => 4, _ => shape.Length };
-        return [name, .. shape.Take(length).Select(word => word == "K" ? Name() : word)];
+        int length = _random.Next(2) > 0 ? template.Length : name switch { "set" => 2, "bitfield" => 4, "sort" => 4, _ => template.Length };
+        return [name, .. template.Take(length).Select(word => word == "K" ? Name() : word)];
     }
 
     private string[] Rule() => _random.Next(100) switch
     {
-        < 3 => [Pick(Mistakes)],
+        < 3 => [Pick(InvalidRules)],
         < 13 => [Pick("on", "ON", "on", "off", "nopass", "resetpass", "", "sanitize-payload")],
         < 23 => [Pick(">", ">", ">", "<") + Password()],
         < 26 => [Pick("#", "#", "!") + Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(Password())))],
         < 30 => [Pick("reset", "clearselectors", "clearselectors")],
-        < 34 => [$"({Right()} {Right()} {Right()})"],
-        < 38 => ["(" + Right(), Right(), Right() + ")"],
-        _ => [Right()],
+        < 34 => [$"({Permission()} {Permission()} {Permission()})"],
+        < 38 => ["(" + Permission(), Permission(), Permission() + ")"],
+        _ => [Permission()],
     };
 
-    private string Right() => _random.Next(100) switch
+    private string Permission() => _random.Next(100) switch
     {
         < 20 => Pick("~", "~", "%R~", "%W~", "%rw~") + Pattern(),
         < 30 => Pick("allkeys", "resetkeys", "resetkeys", "resetkeys", "allchannels", "resetchannels", "resetchannels"),

@@ -9,58 +9,58 @@ namespace Torc.SystemTests.Users;
 /// <summary>
 /// Sends the same ACL and AUTH commands to Torc and to Debian's redis-server, and requires identical replies.
 /// </summary>
-public sealed class UserTwinTests
+public sealed class AclDifferentialTests
 {
-    private const int Clients = 8, CallsOfEach = 1_250;
+    private const int Clients = 8, CallsPerClient = 1_250;
 
     [SystemFact]
-    public void Ten_thousand_random_calls_are_answered_as_by_redis()
+    public void Ten_thousand_random_ACL_commands_get_the_same_replies_as_from_Redis()
     {
         int seed = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? Random.Shared.Next(1 << 30) : 1;
         using var redis = new RedisServer();
         using TorcCluster cluster = TorcCluster.Start(1, "--durability=os");
-        using RespClient ofRedis = redis.Connect(), ofTorc = cluster[0].Connect();
+        using RespClient redisAdmin = redis.Connect(), torcAdmin = cluster[0].Connect();
         // DEBUG is left out because Torc, unlike Redis, describes its forms as subcommands.
-        (string Name, int Arity)[] commands = [.. CommandsOf(ofRedis).Intersect(CommandsOf(ofTorc))
+        (string Name, int Arity)[] commands = [.. CommandsOf(redisAdmin).Intersect(CommandsOf(torcAdmin))
             .Where(static command => command.Name != "debug").Order()];
-        var different = new ConcurrentQueue<string>();
+        var mismatches = new ConcurrentQueue<string>();
         var replies = new ConcurrentDictionary<string, int>();
 
         Thread[] clients = [.. Enumerable.Range(0, Clients).Select(client => new Thread(() =>
         {
             var calls = new RandomUserCommands(seed + client, [$"ada{client}", $"bob{client}"], commands);
-            using RespClient right = redis.Connect(), own = cluster[0].Connect();
-            for (int sent = 0; sent < CallsOfEach && different.IsEmpty; sent++)
+            using RespClient redisClient = redis.Connect(), torcClient = cluster[0].Connect();
+            for (int sent = 0; sent < CallsPerClient && mismatches.IsEmpty; sent++)
             {
                 string[] call = calls.Next();
-                (string expected, string came) = (Reply(right, call), Reply(own, call));
+                (string expected, string actual) = (Reply(redisClient, call), Reply(torcClient, call));
                 replies.AddOrUpdate(
                     $"{call[0]} {expected.Split(' ')[0]} {(expected[0] == 'B' ? expected.Split(' ')[^1] : "")}".Trim(),
                     1, static (_, times) => times + 1);
-                if (came != expected)
-                    different.Enqueue(
-                        $"{string.Join(' ', call)}: {came}; redis: {expected}; "
-                        + $"{string.Join("; ", own.Call("ACL", "LIST").Items.Select(static line => line.Text).Where(line => line.Contains(call[2])))}");
+                if (actual != expected)
+                    mismatches.Enqueue(
+                        $"{string.Join(' ', call)}: {actual}; redis: {expected}; "
+                        + $"{string.Join("; ", torcClient.Call("ACL", "LIST").Items.Select(static line => line.Text).Where(line => line.Contains(call[2])))}");
             }
         }))];
         Array.ForEach(clients, static client => client.Start());
         Array.ForEach(clients, static client => client.Join());
 
-        different.ShouldBeEmpty($"seed {seed}");
+        mismatches.ShouldBeEmpty($"seed {seed}");
         replies.Count.ShouldBe(7, string.Join(", ", replies));
         replies.Values.ShouldAllBe(static times => times > 50, string.Join(", ", replies));
     }
 
     [SystemFact]
-    public void A_rule_may_name_every_command_of_redis()
+    public void ACL_rules_accept_every_Redis_command_name()
     {
         using var redis = new RedisServer();
         using TorcCluster cluster = TorcCluster.Start(1);
-        using RespClient right = redis.Connect(), own = cluster[0].Connect();
+        using RespClient redisClient = redis.Connect(), torcClient = cluster[0].Connect();
 
-        own.Text(["ACL", "SETUSER", "ada", .. CommandsOf(right).Select(static command => "-" + command.Name)]).ShouldBe("OK");
-        own.Call("ACL", "CAT").Items.Select(static item => item.Text).ShouldBe(
-            [.. right.Call("ACL", "CAT").Items.Select(static item => item.Text),
+        torcClient.Text(["ACL", "SETUSER", "ada", .. CommandsOf(redisClient).Select(static command => "-" + command.Name)]).ShouldBe("OK");
+        torcClient.Call("ACL", "CAT").Items.Select(static item => item.Text).ShouldBe(
+            [.. redisClient.Call("ACL", "CAT").Items.Select(static item => item.Text),
             "json", "search", "timeseries", "bloom"]);
     }
 

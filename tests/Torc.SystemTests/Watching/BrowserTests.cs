@@ -9,7 +9,7 @@ namespace Torc.SystemTests.Watching;
 public sealed class BrowserTests
 {
     [SystemFact]
-    public void An_operator_looks_logs_in_joins_repairs_lets_a_node_leave_and_sees_one_die()
+    public void An_operator_logs_in_and_runs_a_join_a_repair_and_a_leave_and_then_sees_a_node_fail()
     {
         using var directory = new TemporaryDirectory();
         File.WriteAllLines(directory.Sub("users"), ["user default off", "user root on >pässword ~* &* +@all", "user viewer on >looking +info"]);

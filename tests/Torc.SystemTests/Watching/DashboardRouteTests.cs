@@ -12,48 +12,48 @@ namespace Torc.SystemTests.Watching;
 public sealed class DashboardRouteTests : IDisposable
 {
     private const string Repair = """{"command":["TORC.REPAIR","START"]}""", SlowLog = """{"command":["SLOWLOG","GET"],"onAllNodes":true}""";
-    private static readonly (string, string) Mark = ("Torc-Dashboard", "1");
+    private static readonly (string, string) DashboardHeader = ("Torc-Dashboard", "1");
     private readonly HttpClient _client = new(new SocketsHttpHandler { UseProxy = false });
 
     public void Dispose() => _client.Dispose();
 
     [SystemFact]
-    public void Only_the_own_page_of_a_visitor_with_the_right_has_a_command_run()
+    public void Commands_run_only_from_the_dashboard_page_and_for_an_authorized_user()
     {
         using TorcCluster cluster = TorcCluster.Start(1);
         _client.BaseAddress = new Uri($"http://127.0.0.1:{cluster[0].HttpPort}");
         using RespClient client = cluster[0].Connect();
 
         Post(Repair).ShouldBe((403, "Commands are accepted only from the dashboard's own page.\n"));
-        Post(Repair, Mark, ("Origin", "http://other.example")).Code.ShouldBe(403);
-        Post(Repair, Mark, ("Host", "rebound.example"), ("Origin", "http://rebound.example")).Text.ShouldContain("does not recognize as its own");
-        Post(Repair, Mark, ("Host", "rebound.example"), Login("default:anything")).Text.ShouldContain("does not recognize as its own");
-        Post(Repair, Mark, ("X-Forwarded-For", "192.0.2.1")).Text.ShouldContain("only from the node's own machine");
+        Post(Repair, DashboardHeader, ("Origin", "http://other.example")).Code.ShouldBe(403);
+        Post(Repair, DashboardHeader, ("Host", "rebound.example"), ("Origin", "http://rebound.example")).Text.ShouldContain("does not recognize as its own");
+        Post(Repair, DashboardHeader, ("Host", "rebound.example"), Login("default:anything")).Text.ShouldContain("does not recognize as its own");
+        Post(Repair, DashboardHeader, ("X-Forwarded-For", "192.0.2.1")).Text.ShouldContain("only from the node's own machine");
         using HttpResponseMessage preflight = _client.Send(new HttpRequestMessage(HttpMethod.Options, "/dashboard/run"));
         (preflight.StatusCode, preflight.Headers.Contains("Access-Control-Allow-Origin")).ShouldBe((HttpStatusCode.MethodNotAllowed, false));
-        string[] unsound =
+        string[] invalid =
         [
             "", "null", "{", "{}", """{"command":[]}""", """{"command":["SLOWLOG",null]}""",
             """{"command":["FLUSHALL"]}""", """{"command":["SLOWLOG","RESET"]}""",
             """{"command":["TORC.CLUSTER","JOIN"],"onAllNodes":true}""",
             $$"""{"command":["SLOWLOG","GET","{{new string('1', 70_000)}}"]}"""
         ];
-        unsound.ShouldAllBe(body => Post(body, Mark).Code == 400);
+        invalid.ShouldAllBe(body => Post(body, DashboardHeader).Code == 400);
         client.Text("INFO", "commandstats")!.ShouldNotMatch("repair|flushall|slowlog");
-        Post(Repair, Mark).ShouldBe((200, """[{"node":0,"reply":"OK"}]"""));
+        Post(Repair, DashboardHeader).ShouldBe((200, """[{"node":0,"reply":"OK"}]"""));
 
         // With a password set, the status stays public. The slow log needs a login, because it shows keys and values.
         client.Text("CONFIG", "SET", "requirepass", "long-password").ShouldBe("OK");
         JsonElement.Parse(cluster[0].Get("/v1/status")).GetProperty("verdict").GetProperty("headline").GetString().ShouldBe("All is well");
-        (Post(SlowLog, Mark).Code, Post(SlowLog, Mark, Login("default:wrong")).Code,
-            Post(SlowLog, Mark, Login("nobody:long-password")).Code).ShouldBe((401, 401, 401));
-        Post(SlowLog, Mark, ("Host", "torc.example"), ("X-Forwarded-For", "192.0.2.1"),
+        (Post(SlowLog, DashboardHeader).Code, Post(SlowLog, DashboardHeader, Login("default:wrong")).Code,
+            Post(SlowLog, DashboardHeader, Login("nobody:long-password")).Code).ShouldBe((401, 401, 401));
+        Post(SlowLog, DashboardHeader, ("Host", "torc.example"), ("X-Forwarded-For", "192.0.2.1"),
             Login("default:long-password"))
             .Text.ShouldStartWith("""[{"node":0,"reply":[""");
         client.Text("ACL", "SETUSER", "viewer", "on", ">other-password", "+info").ShouldBe("OK");
-        Post(Repair, Mark, Login("viewer:other-password")).Text.ShouldStartWith("""[{"node":0,"error":"NOPERM""");
+        Post(Repair, DashboardHeader, Login("viewer:other-password")).Text.ShouldStartWith("""[{"node":0,"error":"NOPERM""");
         client.Text("CONFIG", "SET", "dashboard-commands", "off").ShouldBe("OK");
-        Post(SlowLog, Mark, Login("default:long-password")).Code.ShouldBe(403);
+        Post(SlowLog, DashboardHeader, Login("default:long-password")).Code.ShouldBe(403);
 
         File.ReadAllText($"/proc/{cluster[0].Process.Id}/maps")
             .ShouldNotContain("OpenTelemetry", customMessage: "a node without a collector has loaded the library");
@@ -69,28 +69,28 @@ public sealed class DashboardRouteTests : IDisposable
         string get = Data("GET other");
 
         PostData(get).Code.ShouldBe(403);
-        PostData(get, Mark, ("Origin", "http://other.example")).Code.ShouldBe(403);
-        PostData(get, Mark, ("Host", "rebound.example")).Code.ShouldBe(403);
+        PostData(get, DashboardHeader, ("Origin", "http://other.example")).Code.ShouldBe(403);
+        PostData(get, DashboardHeader, ("Host", "rebound.example")).Code.ShouldBe(403);
         client.Text("CONFIG", "SET", "dashboard-commands", "any").ShouldBe("OK");
-        PostData(get, Mark, ("X-Forwarded-For", "192.0.2.1")).Text.ShouldContain("dashboard-data = any");
+        PostData(get, DashboardHeader, ("X-Forwarded-For", "192.0.2.1")).Text.ShouldContain("dashboard-data = any");
         string[] invalid =
         [
             "", "{}", """{"commands":[[]]}""", """{"commands":[null]}""", """{"commands":[[null]]}""",
             """{"commands":[["not base64"]]}""", """{"commands":[["UElORw=="]],"conditions":[{}]}""",
         ];
-        invalid.ShouldAllBe(body => PostData(body, Mark).Code == 400);
-        PostData(Data("FLUSHALL"), Mark).Text.ShouldContain("unconfirmed");
-        PostData(Data("SET app:1 new", expected: "stale"), Mark).Text.ShouldContain("changed");
+        invalid.ShouldAllBe(body => PostData(body, DashboardHeader).Code == 400);
+        PostData(Data("FLUSHALL"), DashboardHeader).Text.ShouldContain("unconfirmed");
+        PostData(Data("SET app:1 new", expected: "stale"), DashboardHeader).Text.ShouldContain("changed");
         client.Text("GET", "app:1").ShouldBe("old");
 
         // This user may not run MULTI, and the command must not run outside the transaction instead.
         client.Text("ACL", "SETUSER", "app", "on", ">app-password", "~app:*", "+get", "+set", "+watch").ShouldBe("OK");
         client.Text("CONFIG", "SET", "requirepass", "long-password").ShouldBe("OK");
-        PostData(get, Mark).Code.ShouldBe(401);
-        PostData(Data("SET app:1 new", expected: "old"), Mark, Login("app:app-password")).Text.ShouldContain("NOPERM");
+        PostData(get, DashboardHeader).Code.ShouldBe(401);
+        PostData(Data("SET app:1 new", expected: "old"), DashboardHeader, Login("app:app-password")).Text.ShouldContain("NOPERM");
         client.Text("GET", "app:1").ShouldBe("old");
-        FirstReply(PostData(get, Mark, Login("app:app-password")).Text).ShouldStartWith("NOPERM");
-        FirstReply(PostData(Data("SET app:1 new", "old"), Mark, Login("default:long-password")).Text).ShouldBe("OK");
+        FirstReply(PostData(get, DashboardHeader, Login("app:app-password")).Text).ShouldStartWith("NOPERM");
+        FirstReply(PostData(Data("SET app:1 new", "old"), DashboardHeader, Login("default:long-password")).Text).ShouldBe("OK");
         client.Text("GET", "app:1").ShouldBe("new");
 
         static string FirstReply(string answer) => Encoding.UTF8.GetString(
@@ -110,7 +110,7 @@ public sealed class DashboardRouteTests : IDisposable
     }
 
     [SystemFact]
-    public void A_certificate_logs_its_user_in_unless_it_is_a_node_s()
+    public void A_client_certificate_logs_its_user_in_but_a_node_certificate_does_not()
     {
         using var files = new CertificateSet();
         using var directory = new TemporaryDirectory();
@@ -127,11 +127,11 @@ public sealed class DashboardRouteTests : IDisposable
         LogIn("--cert", files.CertificateOf(1), "--key", files.KeyOf(1)).ShouldBe("Log in first.\n");
         LogIn("--user", "db1:long-password").ShouldContain("requires a client certificate");
 
-        string LogIn(params string[] proof) =>
+        string LogIn(params string[] credentials) =>
             Tool.Run(
                 "curl",
                 ["-sS", "--noproxy", "*", "-X", "POST", "-H", "Torc-Dashboard: 1", "--cacert", files.Authority,
-                .. proof, $"https://127.0.0.1:{cluster[0].HttpPort}/dashboard/login"])
+                .. credentials, $"https://127.0.0.1:{cluster[0].HttpPort}/dashboard/login"])
                 .ShouldSucceed().Output;
     }
 
@@ -164,8 +164,8 @@ public sealed class DashboardRouteTests : IDisposable
         using RespClient client = cluster[0].Connect();
         client.Text("CONFIG", "SET", "dashboard-commands", "any").ShouldBe("OK");
 
-        Wait.UntilHolds(() => Post(SlowLog, Mark).Text.ShouldContain("""{"node":1,"reply":["""));
-        string remote = Post(SlowLog, Mark, ("X-Forwarded-For", "192.0.2.1")).Text;
+        Wait.UntilHolds(() => Post(SlowLog, DashboardHeader).Text.ShouldContain("""{"node":1,"reply":["""));
+        string remote = Post(SlowLog, DashboardHeader, ("X-Forwarded-For", "192.0.2.1")).Text;
         remote.ShouldContain("""{"node":0,"reply":[""");
         remote.ShouldContain("Without a password, commands are accepted only from the node");
     }

@@ -17,21 +17,21 @@ public sealed class DeployedRulesTests
     private static string Dashboard => File.ReadAllText($"{Deploy}/grafana/torc.json");
 
     [SystemFact]
-    public void Prometheus_takes_the_rules_and_each_fires_when_it_should()
+    public void Prometheus_accepts_the_rules_and_each_alert_fires_when_expected()
     {
         Tool.Run("promtool", "check", "config", $"{Deploy}/prometheus/prometheus.yml").ShouldSucceed();
         Tool.Run("promtool", "test", "rules", $"{Deploy}/prometheus/alerts.test.yml").ShouldSucceed();
-        Found(File.ReadAllText($"{Deploy}/prometheus/alerts.test.yml"), "alertname=\"(\\w+)\"").ShouldBe(Found(Alerts, @"alert: (\w+)"));
+        Captures(File.ReadAllText($"{Deploy}/prometheus/alerts.test.yml"), "alertname=\"(\\w+)\"").ShouldBe(Captures(Alerts, @"alert: (\w+)"));
     }
 
     [SystemFact]
-    public void Prometheus_can_read_each_query_of_Grafana()
+    public void Prometheus_can_parse_every_Grafana_query()
     {
         var rules = JsonElement.Parse(Dashboard).GetProperty("panels").EnumerateArray().Where(static panel => panel.GetProperty("type").GetString() != "row")
             .SelectMany(static panel => panel.GetProperty("targets").EnumerateArray())
-            .Select(static (target, place) => new
+            .Select(static (target, index) => new
             {
-                record = $"query{place}",
+                record = $"query{index}",
                 expr = target.GetProperty("expr").GetString()!
                     .Replace("$__rate_interval", "1m", StringComparison.Ordinal)
             }).ToArray();
@@ -41,7 +41,7 @@ public sealed class DeployedRulesTests
     }
 
     [SystemFact]
-    public void A_node_has_every_metric_that_they_name()
+    public void A_node_exports_every_metric_that_the_alerts_and_the_dashboard_use()
     {
         using var certificates = new CertificateSet();
         using var backups = new TemporaryDirectory();
@@ -52,14 +52,14 @@ public sealed class DeployedRulesTests
         Wait.Until("the node to have measured its load", () => (page = cluster[0].Get("/metrics")).Contains("torc_load_share{", StringComparison.Ordinal));
 
         // Metrics per peer or per data center have no samples on a single node, so read the TYPE lines too.
-        string[] known = [.. Found(page, @"(?m)^# TYPE (\w+) (?:gauge|counter)"), .. Found(page, @"(?m)^(\w+)")];
-        string[] named = Found(Alerts + Dashboard, @"\b((?:torc|process|dotnet)_\w+)");
+        string[] known = [.. Captures(page, @"(?m)^# TYPE (\w+) (?:gauge|counter)"), .. Captures(page, @"(?m)^(\w+)")];
+        string[] named = Captures(Alerts + Dashboard, @"\b((?:torc|process|dotnet)_\w+)");
         named.Length.ShouldBeGreaterThan(20);
         named.Except(known).ShouldBeEmpty();
-        Found(Alerts, "(torc_\\w+\\{\\w+=\"\\w+\")").ShouldAllBe(series => page.Contains(series));
+        Captures(Alerts, "(torc_\\w+\\{\\w+=\"\\w+\")").ShouldAllBe(series => page.Contains(series));
         Tool.RunWithInput(page, "promtool", "check", "metrics").Errors.ShouldNotContain("error");
     }
 
-    private static string[] Found(string text, string pattern) =>
+    private static string[] Captures(string text, string pattern) =>
         [.. Regex.Matches(text, pattern).Select(static match => match.Groups[1].Value).Distinct().Order()];
 }

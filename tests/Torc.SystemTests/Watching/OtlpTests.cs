@@ -12,9 +12,9 @@ public sealed class OtlpTests
     /// configured by environment variables and exports over gRPC.
     /// </summary>
     [SystemFact]
-    public async Task A_collector_gets_what_metrics_has_and_traces_without_keys_values_or_passwords()
+    public async Task A_collector_receives_all_metrics_and_traces_without_keys_values_or_passwords()
     {
-        await using StandInCollector http = new(isGrpc: false), grpc = new(isGrpc: true);
+        await using FakeOtlpCollector http = new(isGrpc: false), grpc = new(isGrpc: true);
         await Task.WhenAll(http.Start(), grpc.Start());
         using TorcCluster cluster = TorcCluster.Prepare(
             1, "--partitions=8", $"--otlp-endpoint={http.Address}", "--otlp-headers=x-key=secret-of-collector",
@@ -39,7 +39,7 @@ public sealed class OtlpTests
         http.Spans.Single(static span => span.Name == "SET").Attributes.ShouldContainKeyAndValue("db.operation.name", "SET");
         http.Spans.Single(static span => span.Name == "AUTH").Attributes.ShouldContainKeyAndValue("error.type", "WRONGPASS");
         (http.Resource["service.name"], http.Resource["service.instance.id"]).ShouldBe(("torc", $"127.0.0.1:{cluster[0].HttpPort}"));
-        Wait.UntilHolds(() => ShouldHaveThePageOf(cluster[0], http));
+        Wait.UntilHolds(() => ShouldMatchMetricsPage(cluster[0], http));
 
         using (RespClient other = joiner.Connect())
             other.Call("GET", "secret-key");
@@ -64,16 +64,16 @@ public sealed class OtlpTests
         cluster[0].Process.Errors.ShouldNotContain("secret");
     }
 
-    private static void ShouldHaveThePageOf(TorcNode node, StandInCollector collector)
+    private static void ShouldMatchMetricsPage(TorcNode node, FakeOtlpCollector collector)
     {
         CollectedPoint[] points = collector.Points;
         string page = node.Get("/metrics");
         points.Select(static point => Series(point.Name, point.Attributes.Select(static label => $"{label.Key}=\"{label.Value}\""))).Order()
             .ShouldBe(Regex.Matches(page, @"^(\w+)(?:\{(.*)\})? ", RegexOptions.Multiline)
                 .Select(static line => Series(line.Groups[1].Value, line.Groups[2].Value.Split(','))).Order());
-        (Of("torc_commands_total", "ok"), Of("torc_command_seconds_count", "set"), Of("torc_keys", null)).ShouldBe((("counter", 1), ("sum", 1), ("gauge", 1)));
+        (FindPoint("torc_commands_total", "ok"), FindPoint("torc_command_seconds_count", "set"), FindPoint("torc_keys", null)).ShouldBe((("counter", 1), ("sum", 1), ("gauge", 1)));
 
-        (string, double) Of(string name, string? label) => points
+        (string, double) FindPoint(string name, string? label) => points
             .Where(point => point.Name == name
             && (label is null || (point.Attributes.ContainsValue(label) && point.Attributes["command"] == "set")))
             .Select(static point => (point.Type, point.Value)).ShouldHaveSingleItem();

@@ -18,13 +18,13 @@ internal sealed record CollectedPoint(string Name, string Type, Dictionary<strin
 /// An OTLP collector that listens on loopback, over HTTP or gRPC. The field numbers come from version 1 of
 /// opentelemetry-proto.
 /// </summary>
-internal sealed class StandInCollector : IAsyncDisposable
+internal sealed class FakeOtlpCollector : IAsyncDisposable
 {
-    private const int GrpcHeadBytes = 5;
+    private const int GrpcHeaderBytes = 5;
     private readonly WebApplication _web;
     private readonly bool _isGrpc;
 
-    internal StandInCollector(bool isGrpc)
+    internal FakeOtlpCollector(bool isGrpc)
     {
         _isGrpc = isGrpc;
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -32,7 +32,7 @@ internal sealed class StandInCollector : IAsyncDisposable
             IPAddress.Loopback, Port,
             options => options.Protocols = isGrpc ? HttpProtocols.Http2 : HttpProtocols.Http1));
         _web = builder.Build();
-        _web.Run(Take);
+        _web.Run(HandleRequest);
     }
 
     internal int Port { get; } = FreePorts.Take();
@@ -53,14 +53,14 @@ internal sealed class StandInCollector : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _web.DisposeAsync();
 
-    private async Task Take(HttpContext context)
+    private async Task HandleRequest(HttpContext context)
     {
         using var body = new MemoryStream();
         await context.Request.Body.CopyToAsync(body);
         Requests.Enqueue((context.Request.Headers["X-Key"].ToString(), Encoding.Latin1.GetString(body.ToArray())));
-        ProtobufMessage ofResource = new ProtobufMessage(body.ToArray().AsSpan(_isGrpc ? GrpcHeadBytes : 0)).All(1).Single();
-        Resource = Attributes(ofResource.All(1).Single(), 1);
-        IEnumerable<ProtobufMessage> items = ofResource.All(2).SelectMany(static ofScope => ofScope.All(2));
+        ProtobufMessage resourceData = new ProtobufMessage(body.ToArray().AsSpan(_isGrpc ? GrpcHeaderBytes : 0)).All(1).Single();
+        Resource = Attributes(resourceData.All(1).Single(), 1);
+        IEnumerable<ProtobufMessage> items = resourceData.All(2).SelectMany(static scope => scope.All(2));
         string path = context.Request.Path;
         if (path == (_isGrpc ? "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export" : "/v1/metrics"))
             Points = [.. items.SelectMany(PointsOf)];
@@ -72,7 +72,7 @@ internal sealed class StandInCollector : IAsyncDisposable
         if (!_isGrpc)
             return;
         context.Response.AppendTrailer("grpc-status", "0");
-        await context.Response.Body.WriteAsync(new byte[GrpcHeadBytes]);
+        await context.Response.Body.WriteAsync(new byte[GrpcHeaderBytes]);
     }
 
     private static IEnumerable<CollectedPoint> PointsOf(ProtobufMessage metric)

@@ -158,5 +158,5 @@ internal sealed class RespClient : IDisposable
         _output.Dispose();
     }
 
-    private void Line(char mark, int number) => _output.Write(Encoding.ASCII.GetBytes($"{mark}{number}\r\n"));
+    private void Line(char prefix, int number) => _output.Write(Encoding.ASCII.GetBytes($"{prefix}{number}\r\n"));
 }

@@ -25,7 +25,7 @@ internal static class CodeBlocks
                     break;
                 case '{':
                     string header = code[headerStart..at].Trim();
-                    int headerLine = line - header.Count(one => one == '\n') - (code[headerStart..at].TrimEnd(' ').EndsWith('\n') ? 1 : 0);
+                    int headerLine = line - header.Count(character => character == '\n') - (code[headerStart..at].TrimEnd(' ').EndsWith('\n') ? 1 : 0);
                     bool isInType = open.Count == 0 || open.Peek().IsType;
                     open.Push((isInType && TypeHeader.IsMatch(header), header, headerLine));
                     headerStart = at + 1;

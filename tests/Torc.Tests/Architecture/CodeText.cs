@@ -28,11 +28,11 @@ internal sealed class CodeText
 
     private void Step()
     {
-        if (Sees("//"))
+        if (IsAt("//"))
             Skip(_source.IndexOf('\n', _at) is >= 0 and int end ? end : _source.Length);
-        else if (Sees("/*"))
+        else if (IsAt("/*"))
             Skip(_source.IndexOf("*/", _at + 2, StringComparison.Ordinal) + 2);
-        else if (Sees("'"))
+        else if (IsAt("'"))
             SkipCharacter();
         else if (!TrySkipString())
             _at++;
@@ -79,26 +79,26 @@ internal sealed class CodeText
         Skip(end);
     }
 
-    private void SkipQuoted(bool hasHoles, bool isVerbatim)
+    private void SkipQuoted(bool isInterpolated, bool isVerbatim)
     {
         Skip(_at + 1);
-        while (_source[_at] != '"' || (isVerbatim && Sees("\"\"")))
+        while (_source[_at] != '"' || (isVerbatim && IsAt("\"\"")))
         {
-            if (isVerbatim && Sees("\"\""))
+            if (isVerbatim && IsAt("\"\""))
                 Skip(_at + 2);
             else if (!isVerbatim && _source[_at] == '\\')
                 Skip(_at + 2);
-            else if (hasHoles && (Sees("{{") || Sees("}}")))
+            else if (isInterpolated && (IsAt("{{") || IsAt("}}")))
                 Skip(_at + 2);
-            else if (hasHoles && _source[_at] == '{')
-                SkipHole();
+            else if (isInterpolated && _source[_at] == '{')
+                SkipInterpolation();
             else
                 Skip(_at + 1);
         }
         Skip(_at + 1);
     }
 
-    private void SkipHole()
+    private void SkipInterpolation()
     {
         int depth = 0;
         do
@@ -111,7 +111,7 @@ internal sealed class CodeText
         } while (depth > 0);
     }
 
-    private bool Sees(string token) => string.CompareOrdinal(_source, _at, token, 0, token.Length) == 0;
+    private bool IsAt(string token) => string.CompareOrdinal(_source, _at, token, 0, token.Length) == 0;
 
     private void Skip(int end)
     {

@@ -14,7 +14,7 @@ public sealed class FrozenErrorsTests
         ErrorKinds.KeyLocked.ShouldBe("BUSY another unit of commands holds the key");
         ErrorKinds.ValueTooLarge.ShouldBe("ERR the value is too large");
         ItemChanges.NotNumberError.ShouldBe("ERR the value is no number of 64 bits without a sign");
-        RowScan.TooMuch.ShouldBe("ERR the rows are too many for one reply");
+        RowScan.TooLargeError.ShouldBe("ERR the rows are too many for one reply");
         SeriesErrors.NoKey.ShouldBe("ERR TSDB: the key does not exist");
     }
 }

@@ -105,9 +105,9 @@ public sealed partial class FrozenNamesTests(ServingNode node) : IClassFixture<S
             .SelectMany(static line => DocumentedCode().Matches(line.Split(" | ")[0]))
             .Select(static code => code.Groups[1].Value);
         IEnumerable<string> sent = CodeInLiteral().Matches(Source.Value).Select(static code => code.Groups[1].Value);
-        IEnumerable<string> ofSql = SqlState().Matches(SourceUnder("src/Torc.Sql/"))
+        IEnumerable<string> sqlStates = SqlState().Matches(SourceUnder("src/Torc.Sql/"))
             .Select(static state => $"SQLSTATE {state.Groups[1].Value}");
-        Verify("error-codes", documented.Union(Frozen("error-codes")).Intersect(sent).Concat(ofSql));
+        Verify("error-codes", documented.Union(Frozen("error-codes")).Intersect(sent).Concat(sqlStates));
     }
 
     [Theory]

@@ -9,7 +9,7 @@ namespace Torc.Tests.Architecture;
 public sealed class FrozenNumbersTests
 {
     [Fact]
-    public void Versions_and_places_keep_their_shape()
+    public void Version_layout_slot_count_and_replica_limit_are_unchanged()
     {
         Version.CounterBits.ShouldBe(16);
         Version.StampMax.ShouldBe(0x7FFF_FFFF_FFFF_FFFFUL);

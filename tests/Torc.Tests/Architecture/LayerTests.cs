@@ -111,20 +111,20 @@ public sealed class LayerTests
 
     [Theory]
     [MemberData(nameof(LayerNames))]
-    public void Every_layer_below_Server_bans_the_same(string layer) =>
+    public void Every_layer_below_Server_bans_the_same_symbols(string layer) =>
         Banned(layer).Order().ShouldBe(Banned("Torc.Base").Order());
 
     [Fact]
-    public void Folders_of_Core_know_only_what_they_build_on() => WrongEdges("Torc.Core", CoreFolders).ShouldBeEmpty();
+    public void Folders_of_Core_have_only_the_allowed_dependencies() => WrongEdges("Torc.Core", CoreFolders).ShouldBeEmpty();
 
     [Fact]
-    public void Folders_of_Scripts_know_only_what_they_build_on() => WrongEdges("Torc.Scripts", ScriptFolders).ShouldBeEmpty();
+    public void Folders_of_Scripts_have_only_the_allowed_dependencies() => WrongEdges("Torc.Scripts", ScriptFolders).ShouldBeEmpty();
 
     [Fact]
-    public void Folders_of_Search_know_only_what_they_build_on() => WrongEdges("Torc.Search", SearchFolders).ShouldBeEmpty();
+    public void Folders_of_Search_have_only_the_allowed_dependencies() => WrongEdges("Torc.Search", SearchFolders).ShouldBeEmpty();
 
     [Fact]
-    public void Folders_of_Sql_know_only_what_they_build_on() => WrongEdges("Torc.Sql", SqlFolders).ShouldBeEmpty();
+    public void Folders_of_Sql_have_only_the_allowed_dependencies() => WrongEdges("Torc.Sql", SqlFolders).ShouldBeEmpty();
 
     private static List<string> WrongEdges(string layer, Dictionary<string, string[]> folders)
     {

@@ -16,8 +16,8 @@ public sealed class PrecompilationTests
     [Theory]
     [InlineData(typeof(ShardStore), "Torc.Storage")]
     [InlineData(typeof(Shard), "Torc.Node.Replication")]
-    public void The_request_path_has_no_built_in_128_bit_integers(Type ofAssembly, string prefix) =>
-        ofAssembly.Assembly.GetTypes()
+    public void The_request_path_has_no_built_in_128_bit_integers(Type typeInAssembly, string prefix) =>
+        typeInAssembly.Assembly.GetTypes()
             .Where(type => type.FullName!.StartsWith(prefix, StringComparison.Ordinal))
             .Where(static type => TypesUsedBy(type).Intersect([typeof(UInt128), typeof(Int128)]).Any())
             .ShouldBeEmpty();

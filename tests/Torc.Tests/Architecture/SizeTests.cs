@@ -21,7 +21,7 @@ public sealed class SizeTests
     }
 
     [Fact]
-    public void Members_are_found_whatever_their_literals_hold()
+    public void Braces_in_literals_and_comments_do_not_affect_member_detection()
     {
         const string Source = """"
             namespace A;

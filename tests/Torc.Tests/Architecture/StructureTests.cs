@@ -11,7 +11,7 @@ public sealed class StructureTests
     private static readonly string[] Generators = ["[LibraryImport", "[LoggerMessage", "[GeneratedRegex", "[JsonSerializable"];
 
     [Fact]
-    public void Folder_is_namespace()
+    public void Namespaces_match_folders()
     {
         var wrong = new List<string>();
         foreach (string path in Repository.CodeFiles)
@@ -31,7 +31,7 @@ public sealed class StructureTests
             .ShouldAllBe(path => path.EndsWith("/Program.cs") || path.EndsWith("/GlobalUsings.cs") || path.EndsWith("/AssemblyInfo.cs"));
 
     [Fact]
-    public void Types_are_whole_unless_a_generator_writes_the_rest()
+    public void Types_are_partial_only_for_source_generators()
     {
         var seen = new Dictionary<string, string>();
         foreach (string path in Repository.CodeFiles)
@@ -47,7 +47,7 @@ public sealed class StructureTests
     }
 
     [Fact]
-    public void Links_in_documents_lead_somewhere()
+    public void Documents_have_no_broken_links()
     {
         string[] documents = [.. Directory.EnumerateFiles(Repository.Root, "*.md")
             .Concat(Directory.Exists(Path.Combine(Repository.Root, "docs"))
@@ -58,14 +58,14 @@ public sealed class StructureTests
         {
             foreach (Match link in Regex.Matches(File.ReadAllText(document), @"\]\(([^)#\s]*)(?:#([^)]*))?\)"))
             {
-                if (!LeadsSomewhere(document, link.Groups[1].Value, link.Groups[2].Value))
+                if (!TargetExists(document, link.Groups[1].Value, link.Groups[2].Value))
                     broken.Add($"{Path.GetRelativePath(Repository.Root, document)}: {link.Value}");
             }
         }
         broken.ShouldBeEmpty();
     }
 
-    private static bool LeadsSomewhere(string document, string target, string anchor)
+    private static bool TargetExists(string document, string target, string anchor)
     {
         if (target.Contains("://") || target.StartsWith("mailto:", StringComparison.Ordinal))
             return true;

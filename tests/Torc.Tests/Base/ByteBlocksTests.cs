@@ -8,34 +8,34 @@ public sealed class ByteBlocksTests
     [Theory]
     [InlineData(1UL)]
     [InlineData(2UL)]
-    public void Bytes_leave_in_the_order_in_which_they_came(ulong seed)
+    public void Bytes_are_read_in_the_order_in_which_they_were_written(ulong seed)
     {
         const int rounds = 2_000, bytesMax = 200_000;
         var random = new SeededRandom(seed);
         using var blocks = new ByteBlocks();
-        var twin = new Queue<byte>();
+        var model = new Queue<byte>();
         byte next = 0;
         for (int round = 0; round < rounds; round++)
         {
             byte[] bytes = new byte[random.Chance(0.9) ? random.Below(3_000) : random.Below(bytesMax)];
             foreach (ref byte each in bytes.AsSpan())
-                twin.Enqueue(each = next++);
+                model.Enqueue(each = next++);
             blocks.Write(bytes);
             var taken = new ArrayBufferWriter<byte>();
             int wanted = random.Below(random.Chance(0.5) ? 5_000 : bytesMax);
-            blocks.MoveTo(taken, wanted).ShouldBe(Math.Min(wanted, twin.Count), $"seed {seed}, round {round}");
+            blocks.MoveTo(taken, wanted).ShouldBe(Math.Min(wanted, model.Count), $"seed {seed}, round {round}");
             foreach (byte each in taken.WrittenSpan)
             {
-                if (each != twin.Dequeue())
+                if (each != model.Dequeue())
                     throw new InvalidOperationException($"seed {seed}, round {round}: a byte is out of order");
             }
-            blocks.Length.ShouldBe(twin.Count);
+            blocks.Length.ShouldBe(model.Count);
         }
     }
 
     /// <summary>Uses the round that allocated least, because concurrent tests share the buffer pool.</summary>
     [Fact]
-    public void Megabytes_that_come_and_go_make_no_garbage()
+    public void Writing_and_draining_megabytes_reuses_pooled_buffers()
     {
         byte[] bytes = [.. Enumerable.Range(0, 12 << 20).Select(static at => (byte)(at % 251))];
         using var blocks = new ByteBlocks();
@@ -54,7 +54,7 @@ public sealed class ByteBlocksTests
     }
 
     [Fact]
-    public void What_was_forgotten_is_gone_and_it_is_usable_again()
+    public void Dispose_discards_the_contents_and_leaves_the_buffer_usable()
     {
         using var blocks = new ByteBlocks();
         blocks.Write(new byte[1 << 20]);

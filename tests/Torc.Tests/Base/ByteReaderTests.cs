@@ -20,7 +20,7 @@ public sealed class ByteReaderTests
     }
 
     [Fact]
-    public void Every_truncation_fails_for_good_and_never_throws()
+    public void Truncated_input_fails_the_reader_permanently_without_throwing()
     {
         using ByteWriter writer = Sample();
         for (int length = 0; length < writer.Length - 1; length++)
@@ -62,7 +62,7 @@ public sealed class ByteReaderTests
     }
 
     [Fact]
-    public void Bytes_left_over_are_not_complete()
+    public void The_reader_is_not_complete_while_bytes_remain()
     {
         var reader = new ByteReader([1, 2]);
         reader.ReadByte();

@@ -29,7 +29,7 @@ public sealed class ByteWriterTests
     }
 
     [Fact]
-    public void Reaching_past_the_written_bytes_is_a_bug()
+    public void Access_beyond_the_written_bytes_violates_an_invariant()
     {
         using var writer = new ByteWriter();
         writer.WriteByte(1);

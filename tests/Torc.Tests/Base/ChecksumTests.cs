@@ -8,7 +8,7 @@ public sealed class ChecksumTests
     private static readonly byte[] Digits = Encoding.ASCII.GetBytes("123456789");
 
     [Fact]
-    public void Crc16_is_the_one_of_Redis_Cluster()
+    public void Crc16_matches_Redis_Cluster()
     {
         Crc16.Compute(Digits).ShouldBe((ushort)0x31C3);
         Crc16.Compute([]).ShouldBe((ushort)0);
@@ -30,7 +30,7 @@ public sealed class ChecksumTests
     }
 
     [Fact]
-    public void Crc32C_has_the_vectors_of_RFC_3720()
+    public void Crc32C_matches_the_test_vectors_of_RFC_3720()
     {
         Crc32C.Compute(Digits).ShouldBe(0xE3069283u);
         Crc32C.Compute(new byte[32]).ShouldBe(0x8A9136AAu);
@@ -40,11 +40,11 @@ public sealed class ChecksumTests
     }
 
     [Fact]
-    public void Crc32C_continues_at_every_cut()
+    public void Crc32C_can_be_computed_incrementally_from_any_split_point()
     {
         byte[] bytes = [.. Enumerable.Range(0, 40).Select(value => (byte)(value * 7))];
-        uint whole = Crc32C.Compute(bytes);
+        uint expected = Crc32C.Compute(bytes);
         for (int cut = 0; cut <= bytes.Length; cut++)
-            Crc32C.Compute(bytes.AsSpan(cut), Crc32C.Compute(bytes.AsSpan(0, cut))).ShouldBe(whole, $"cut at {cut}");
+            Crc32C.Compute(bytes.AsSpan(cut), Crc32C.Compute(bytes.AsSpan(0, cut))).ShouldBe(expected, $"cut at {cut}");
     }
 }

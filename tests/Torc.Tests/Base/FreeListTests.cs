@@ -8,65 +8,65 @@ public class FreeListTests
     private const int Items = 5_000;
 
     [Fact]
-    public void What_is_rented_and_never_returned_is_left_to_the_collector()
+    public void An_item_that_is_never_returned_can_be_garbage_collected()
     {
-        WeakReference lost = RentAndLose();
+        WeakReference lost = RentAndLeak();
 
         GC.Collect();
 
         lost.IsAlive.ShouldBeFalse();
 
         [MethodImpl(MethodImplOptions.NoInlining)]
-        static WeakReference RentAndLose()
+        static WeakReference RentAndLeak()
         {
-            FreeList<Lost>.Return(new Lost());
-            return new WeakReference(FreeList<Lost>.Rent());
+            FreeList<LeakedItem>.Return(new LeakedItem());
+            return new WeakReference(FreeList<LeakedItem>.Rent());
         }
     }
 
     [Fact]
-    public void What_was_returned_last_is_rented_first_and_nothing_is_rented_twice()
+    public void Items_are_rented_in_LIFO_order_and_never_twice()
     {
         OnThread(() =>
         {
-            var first = new Kept();
-            var second = new Kept();
-            FreeList<Kept>.Return(first);
-            FreeList<Kept>.Return(second);
-            FreeList<Kept>.Rent().ShouldBeSameAs(second);
-            FreeList<Kept>.Rent().ShouldBeSameAs(first);
-            var rented = new HashSet<Kept>(ReferenceEqualityComparer.Instance);
+            var first = new ReusedItem();
+            var second = new ReusedItem();
+            FreeList<ReusedItem>.Return(first);
+            FreeList<ReusedItem>.Return(second);
+            FreeList<ReusedItem>.Rent().ShouldBeSameAs(second);
+            FreeList<ReusedItem>.Rent().ShouldBeSameAs(first);
+            var rented = new HashSet<ReusedItem>(ReferenceEqualityComparer.Instance);
             for (int i = 0; i < Items; i++)
-                rented.Add(FreeList<Kept>.Rent()).ShouldBeTrue();
-            foreach (Kept kept in rented)
-                FreeList<Kept>.Return(kept);
-            var again = new HashSet<Kept>(ReferenceEqualityComparer.Instance);
+                rented.Add(FreeList<ReusedItem>.Rent()).ShouldBeTrue();
+            foreach (ReusedItem item in rented)
+                FreeList<ReusedItem>.Return(item);
+            var again = new HashSet<ReusedItem>(ReferenceEqualityComparer.Instance);
             for (int i = 0; i < Items; i++)
-                again.Add(FreeList<Kept>.Rent()).ShouldBeTrue();
+                again.Add(FreeList<ReusedItem>.Rent()).ShouldBeTrue();
             again.Count(rented.Contains).ShouldBe(Items);
         });
     }
 
     [Fact]
-    public void What_one_thread_returns_another_rents()
+    public void Items_returned_on_one_thread_can_be_rented_on_another()
     {
-        var passed = new HashSet<Passed>(ReferenceEqualityComparer.Instance);
+        var passed = new HashSet<CrossThreadItem>(ReferenceEqualityComparer.Instance);
         OnThread(() =>
         {
             for (int i = 0; i < Items; i++)
             {
-                var item = new Passed();
+                var item = new CrossThreadItem();
                 passed.Add(item);
-                FreeList<Passed>.Return(item);
+                FreeList<CrossThreadItem>.Return(item);
             }
         });
-        int known = 0;
+        int reused = 0;
         OnThread(() =>
         {
             for (int i = 0; i < Items; i++)
-                known += passed.Contains(FreeList<Passed>.Rent()) ? 1 : 0;
+                reused += passed.Contains(FreeList<CrossThreadItem>.Rent()) ? 1 : 0;
         });
-        known.ShouldBeGreaterThan(Items / 2);
+        reused.ShouldBeGreaterThan(Items / 2);
     }
 
     private static void OnThread(Action action)
@@ -89,9 +89,9 @@ public class FreeListTests
             throw new InvalidOperationException("The thread failed.", error);
     }
 
-    private sealed class Kept;
+    private sealed class ReusedItem;
 
-    private sealed class Lost;
+    private sealed class LeakedItem;
 
-    private sealed class Passed;
+    private sealed class CrossThreadItem;
 }

@@ -13,7 +13,7 @@ public sealed class FrugalPoolTests
         new FrugalPool().Rent(length).Length.ShouldBeInRange(length, length + (length / 8));
 
     [Fact]
-    public void The_two_longest_arrays_of_a_size_class_are_rented_again_once()
+    public void The_pool_keeps_only_the_two_longest_arrays_of_a_size_class()
     {
         var pool = new FrugalPool();
         byte[][] arrays = [pool.Rent(1_100_000), pool.Rent(1_900_000), pool.Rent(1_500_000)];

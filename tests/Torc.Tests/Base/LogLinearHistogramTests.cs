@@ -5,7 +5,7 @@ namespace Torc.Tests.Base;
 public sealed class LogLinearHistogramTests
 {
     [Fact]
-    public void Buckets_follow_each_other_without_gaps_and_are_narrow()
+    public void Buckets_are_contiguous_and_narrow()
     {
         long value = 0;
         for (int bucket = 0; value <= LogLinearHistogram.ValueMax; bucket++)
@@ -22,7 +22,7 @@ public sealed class LogLinearHistogramTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Percentiles_are_those_of_the_sorted_values_but_for_a_256th(ulong seed)
+    public void Percentiles_are_accurate_to_one_part_in_256(ulong seed)
     {
         var random = new SeededRandom(seed);
         var histogram = new LogLinearHistogram();
@@ -34,17 +34,17 @@ public sealed class LogLinearHistogramTests
             histogram.Add(value);
         }
         values.Sort();
-        foreach (double share in (double[])[0, 0.01, 0.25, 0.5, 0.9, 0.99, 0.999, 0.9999, 1])
+        foreach (double quantile in (double[])[0, 0.01, 0.25, 0.5, 0.9, 0.99, 0.999, 0.9999, 1])
         {
-            long truth = values[Math.Max(0, (int)Math.Ceiling(share * values.Count) - 1)];
-            histogram.Percentile(share).ShouldBeInRange(truth, truth + truth / 256, $"share {share}, seed {seed}");
+            long exact = values[Math.Max(0, (int)Math.Ceiling(quantile * values.Count) - 1)];
+            histogram.Percentile(quantile).ShouldBeInRange(exact, exact + exact / 256, $"share {quantile}, seed {seed}");
         }
         histogram.Max.ShouldBe(values[^1]);
         histogram.Mean.ShouldBe(values.Average(), values.Average() * 1e-9);
     }
 
     [Fact]
-    public void Histograms_added_up_are_one_of_all_values()
+    public void Merging_histograms_equals_recording_all_values_in_one()
     {
         var random = new SeededRandom(4);
         LogLinearHistogram one = new(), other = new(), all = new();
@@ -57,12 +57,12 @@ public sealed class LogLinearHistogramTests
         one.Add(other);
         one.Count.ShouldBe(all.Count);
         one.Max.ShouldBe(all.Max);
-        foreach (double share in (double[])[0.1, 0.5, 0.9, 0.99, 1])
-            one.Percentile(share).ShouldBe(all.Percentile(share));
+        foreach (double quantile in (double[])[0.1, 0.5, 0.9, 0.99, 1])
+            one.Percentile(quantile).ShouldBe(all.Percentile(quantile));
     }
 
     [Fact]
-    public void What_is_out_of_range_counts_at_its_end()
+    public void Values_out_of_range_are_clamped()
     {
         var histogram = new LogLinearHistogram();
         histogram.Percentile(0.5).ShouldBe(0);

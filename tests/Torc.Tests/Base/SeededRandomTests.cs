@@ -43,7 +43,7 @@ public sealed class SeededRandomTests
     }
 
     [Fact]
-    public void An_empty_range_is_a_bug()
+    public void An_empty_range_violates_an_invariant()
     {
         Should.Throw<InvariantException>(() => new SeededRandom(1).Below(0));
         Should.Throw<InvariantException>(() => new SeededRandom(1).Between(3, 3));

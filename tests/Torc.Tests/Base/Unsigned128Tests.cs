@@ -8,7 +8,7 @@ public sealed class Unsigned128Tests
     private static readonly ulong[] Halves = [0, 1, 2, long.MaxValue, 1UL << 63, ulong.MaxValue - 1, ulong.MaxValue];
 
     [Fact]
-    public void It_compares_adds_and_encodes_like_the_built_in_type()
+    public void Comparison_addition_and_encoding_match_UInt128()
     {
         UInt128[] numbers = [.. Halves.SelectMany(_ => Halves, static (high, low) => new UInt128(high, low))];
         byte[] bytes = new byte[16];

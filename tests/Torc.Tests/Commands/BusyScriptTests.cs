@@ -30,7 +30,7 @@ public sealed class BusyScriptTests
     [Theory]
     [InlineData(0)]
     [InlineData(1_000)]
-    public void Other_clients_are_served_without_a_threshold_and_before_it(int thresholdMs)
+    public void Other_clients_are_served_if_the_busy_threshold_is_unset_or_not_yet_reached(int thresholdMs)
     {
         Start(thresholdMs, "EVAL", Endless, "0");
         Ask("PING").ShouldBe("+PONG");
@@ -66,7 +66,7 @@ public sealed class BusyScriptTests
     }
 
     [Fact]
-    public void The_node_recovers_when_the_client_of_the_script_leaves()
+    public void The_node_recovers_when_the_client_of_the_script_disconnects()
     {
         Start(thresholdMs: 10, "EVAL", Endless, "0");
         Ask("PING").ShouldStartWith(Busy);

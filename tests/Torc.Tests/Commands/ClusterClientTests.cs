@@ -19,7 +19,7 @@ public class ClusterClientTests
     [InlineData(true, -1)]
     [InlineData(false, 2)]
     [InlineData(true, 0)]
-    public void Everything_that_is_said_describes_one_cluster_without_replicas_and_dead_nodes(bool isOfCluster, int killed)
+    public void All_CLUSTER_subcommands_describe_the_same_topology_without_replicas_or_dead_nodes(bool usesClusterPort, int killed)
     {
         var cluster = new LoopCluster(4);
         if (killed >= 0)
@@ -29,7 +29,7 @@ public class ClusterClientTests
         foreach (int asked in up)
         {
             LoopNode node = cluster[asked];
-            node.Reconnect(isOfCluster);
+            node.Reconnect(usesClusterPort);
             string[] slots = [.. Ask(node, "CLUSTER", "SLOTS").Items.Select(static range =>
             {
                 range.Items.Count.ShouldBe(3, "first, last, master");
@@ -60,7 +60,7 @@ public class ClusterClientTests
     }
 
     [Fact]
-    public void The_masters_together_have_each_key_once_and_a_plain_client_sees_all_through_any_node()
+    public void Each_key_is_listed_by_one_master_and_a_standalone_client_sees_all_keys_on_any_node()
     {
         var cluster = new LoopCluster(3);
         for (int i = 0; i < 200; i++)
@@ -74,7 +74,7 @@ public class ClusterClientTests
             LoopNode node = cluster[i];
             node.Call("DBSIZE").ShouldBe(":200");
             node.Call("INFO", "keyspace").ShouldContain("db0:keys=200");
-            node.Reconnect(isOfCluster: true);
+            node.Reconnect(isClusterClient: true);
             string[] own = [.. Ask(node, "KEYS", "*").Items.Select(static key => key.Text)];
             own.ShouldNotBeEmpty();
             own.ShouldContain(Ask(node, "RANDOMKEY").Text);
@@ -104,14 +104,14 @@ public class ClusterClientTests
     /// therefore considers itself the master of node 0's slots.
     /// </summary>
     [Fact]
-    public void Flushall_through_all_masters_leaves_nothing_also_while_they_disagree()
+    public void FLUSHALL_on_all_masters_deletes_every_key_even_while_they_disagree_about_slots()
     {
         var cluster = new LoopCluster(3);
         for (int i = 0; i < 200; i++)
             cluster[0].Call("SET", $"key:{i}", "v");
         for (int node = 0; node < 3; node++)
         {
-            cluster[node].Reconnect(isOfCluster: true);
+            cluster[node].Reconnect(isClusterClient: true);
             cluster[node].Call("DBSIZE");
         }
         cluster.Elapse(SettleMs);
@@ -127,13 +127,13 @@ public class ClusterClientTests
     }
 
     [Fact]
-    public void Flushall_leaves_the_keyspaces_that_the_port_does_not_show()
+    public void FLUSHALL_on_the_cluster_port_flushes_only_database_0()
     {
         var cluster = new LoopCluster(1);
         cluster[0].Call("SET", "key", "v");
         cluster[0].Call("SELECT", "3");
         cluster[0].Call("SET", "key", "v");
-        cluster[0].Reconnect(isOfCluster: true);
+        cluster[0].Reconnect(isClusterClient: true);
         cluster[0].Call("INFO", "keyspace").ShouldNotContain("db3");
         cluster[0].Call("FLUSHALL").ShouldBe("+OK");
         cluster[0].Reconnect();
@@ -143,10 +143,10 @@ public class ClusterClientTests
     }
 
     [Fact]
-    public void A_key_of_another_master_is_answered_moved_and_keys_of_several_slots_are_served()
+    public void A_key_of_another_master_gets_MOVED_but_cross_slot_commands_are_served()
     {
         var cluster = new LoopCluster(3);
-        cluster[0].Reconnect(isOfCluster: true);
+        cluster[0].Reconnect(isClusterClient: true);
         string[] others = [.. Enumerable.Range(0, 100).Select(static i => $"{{{i}}}").Where(key => MasterOf(cluster[0], key) != 0)];
         string key = others[0];
         cluster[0].Call("SET", key, "v").ShouldBe("+OK", "no redirects until the topology has settled");
@@ -156,7 +156,7 @@ public class ClusterClientTests
         cluster[0].Call("SET", key, "w").ShouldBe(moved);
         cluster[0].Call("MGET", key, key + "b").ShouldBe(moved);
         cluster[0].Call("RENAME", key, key + "b").ShouldBe(moved);
-        cluster[0].CallTogether("PING", $"GET {key}", "PING").ShouldBe($"+PONG {moved} +PONG");
+        cluster[0].CallPipelined("PING", $"GET {key}", "PING").ShouldBe($"+PONG {moved} +PONG");
         string other = others.First(candidate => Slots.Of(Encoding.ASCII.GetBytes(candidate)) != Slots.Of(Encoding.ASCII.GetBytes(key)));
         cluster[0].Call("MGET", key, other).ShouldBe("*2 $1 v $-1");
         cluster[0].Reconnect();
@@ -165,7 +165,7 @@ public class ClusterClientTests
 
     /// <summary>While a link is broken in only one direction, the nodes disagree about which nodes are up.</summary>
     [Fact]
-    public void Nodes_that_disagree_send_no_client_in_circles()
+    public void Nodes_that_disagree_cause_no_redirect_loops()
     {
         const ulong seed = 20_261_220;
         var random = new Torc.Base.SeededRandom(seed);
@@ -179,7 +179,7 @@ public class ClusterClientTests
             cluster.Elapse(random.Below(4_000));
             for (int node = 0; node < nodes; node++)
             {
-                cluster[node].Reconnect(isOfCluster: true);
+                cluster[node].Reconnect(isClusterClient: true);
                 cluster[node].Call("GET", "first");
             }
             cluster.Elapse(random.Below(2 * SettleMs));
@@ -200,24 +200,24 @@ public class ClusterClientTests
     }
 
     [Fact]
-    public void What_was_not_applied_is_said_so_that_clients_send_it_again()
+    public void UNAVAILABLE_becomes_CLUSTERDOWN_on_the_cluster_port_so_that_clients_retry()
     {
         var cluster = new LoopCluster(3);
         cluster.Kill(1);
         cluster.Kill(2);
         cluster[0].Call("SET", "key", "v").ShouldStartWith("-UNAVAILABLE the write needs");
-        cluster[0].Reconnect(isOfCluster: true);
+        cluster[0].Reconnect(isClusterClient: true);
         cluster[0].Call("SET", "key", "v").ShouldStartWith("-CLUSTERDOWN the write needs");
         cluster[0].Call("GET", "key").ShouldStartWith("-CLUSTERDOWN the read needs");
         cluster[0].Call("MSET", "a", "1", "b", "2").ShouldStartWith("-CLUSTERDOWN");
-        cluster[0].CallTogether("PING", "GET key", "GET other", "PING").ShouldMatch(@"^\+PONG -CLUSTERDOWN .* -CLUSTERDOWN .* \+PONG$");
+        cluster[0].CallPipelined("PING", "GET key", "GET other", "PING").ShouldMatch(@"^\+PONG -CLUSTERDOWN .* -CLUSTERDOWN .* \+PONG$");
     }
 
     [Fact]
     public void A_write_whose_outcome_is_unknown_stays_a_timeout()
     {
         var cluster = new LoopCluster(3, sloppy: false);
-        cluster[0].Reconnect(isOfCluster: true);
+        cluster[0].Reconnect(isClusterClient: true);
         string key = Enumerable.Range(0, 100).Select(static i => $"{i}").First(key => MasterOf(cluster[0], key) == 0);
         cluster.Cut(0, 1);
         cluster.Cut(0, 2);
@@ -229,22 +229,22 @@ public class ClusterClientTests
     [Theory]
     [InlineData(true, "cluster_enabled:1")]
     [InlineData(false, "cluster_enabled:0")]
-    public void Only_the_ordinary_port_can_deny_being_a_cluster(bool reports, string line)
+    public void Only_the_ordinary_port_can_report_cluster_mode_as_disabled(bool reports, string line)
     {
         LoopNode node = new LoopCluster(1, options: new() { ReportsClusterEnabled = reports })[0];
         node.Call("INFO", "cluster").ShouldContain(line);
-        node.Reconnect(isOfCluster: true);
+        node.Reconnect(isClusterClient: true);
         node.Call("INFO", "cluster").ShouldContain("cluster_enabled:1");
     }
 
     [Fact]
-    public void The_port_for_cluster_clients_has_one_database_and_says_cluster()
+    public void The_cluster_port_has_one_database_and_reports_cluster_mode()
     {
         var cluster = new LoopCluster(1);
         cluster[0].Call("INFO", "server").ShouldContain("redis_mode:standalone");
         cluster[0].Call("HELLO").ShouldContain("$4 mode $10 standalone");
         cluster[0].Call("SELECT", "1").ShouldBe("+OK");
-        cluster[0].Reconnect(isOfCluster: true);
+        cluster[0].Reconnect(isClusterClient: true);
         cluster[0].Call("INFO", "server").ShouldContain("redis_mode:cluster");
         cluster[0].Call("INFO", "server").ShouldContain("tcp_port:16379");
         cluster[0].Call("INFO", "cluster").ShouldContain("cluster_enabled:1");
@@ -261,14 +261,14 @@ public class ClusterClientTests
     /// then send commands round-robin to every node that it discovers.
     /// </summary>
     [Fact]
-    public void Who_was_told_of_several_databases_is_shown_one_server()
+    public void A_client_that_has_seen_several_databases_in_CONFIG_GET_is_shown_a_single_server()
     {
-        var cluster = new LoopCluster(3, surroundings: new ScriptedHost(null));
-        cluster[1].Reconnect(isOfCluster: true);
+        var cluster = new LoopCluster(3, nodeHost: new ScriptedHost(null));
+        cluster[1].Reconnect(isClusterClient: true);
         cluster[1].Call("CONFIG", "GET", "databases").ShouldBe("*2 $9 databases $1 1");
         Ask(cluster[1], "CLUSTER", "SHARDS").Items.Count.ShouldBe(3);
 
-        cluster[1].Reconnect(isOfCluster: false);
+        cluster[1].Reconnect(isClusterClient: false);
         cluster[1].Call("CONFIG", "GET", "databases").ShouldBe("*2 $9 databases $2 16");
         string name = Ask(cluster[1], "CLUSTER", "MYID").Text;
         Ask(cluster[1], "CLUSTER", "NODES").Text.ShouldMatch($"^{name} 127.0.0.1:6380@[0-9]+ myself,master - 0 0 [0-9]+ connected 0-16383\n$");
@@ -278,9 +278,9 @@ public class ClusterClientTests
     }
 
     [Fact]
-    public void Each_data_centre_names_its_own_masters()
+    public void Each_data_center_lists_only_its_own_nodes_as_masters()
     {
-        var cluster = new LoopCluster(6, dataCentres: 2);
+        var cluster = new LoopCluster(6, dataCenters: 2);
         for (int node = 0; node < 6; node++)
         {
             long[] ports = [.. Ask(cluster[node], "CLUSTER", "SLOTS").Items.Select(static range => range.Items[2].Items[1].Integer).Distinct().Order()];
@@ -297,20 +297,20 @@ public class ClusterClientTests
     [InlineData("[::1]", "[::1]:16379", "::1")]
     [InlineData("fd00::7", "[fd00::7]:16379", "fd00::7")]
     [InlineData("db1.example", "10.0.0.5:16379", "db1.example")]
-    public void A_host_is_told_as_redis_does(string host, string connectedTo, string told)
+    public void Hosts_are_reported_as_in_Redis(string host, string connectedTo, string expected)
     {
         var cluster = new LoopCluster(1, host: host);
-        cluster[0].Reconnect(isOfCluster: true, connectedTo);
-        Ask(cluster[0], "CLUSTER", "SLOTS").Items[0].Items[2].Items[0].Text.ShouldBe(told);
-        Ask(cluster[0], "CLUSTER", "SHARDS").Items[0].Items[3].Items[0].Items[5].Text.ShouldBe(told);
-        Ask(cluster[0], "CLUSTER", "NODES").Text.ShouldContain($" {told}:16379@7001 myself,master ");
+        cluster[0].Reconnect(isClusterClient: true, connectedTo);
+        Ask(cluster[0], "CLUSTER", "SLOTS").Items[0].Items[2].Items[0].Text.ShouldBe(expected);
+        Ask(cluster[0], "CLUSTER", "SHARDS").Items[0].Items[3].Items[0].Items[5].Text.ShouldBe(expected);
+        Ask(cluster[0], "CLUSTER", "NODES").Text.ShouldContain($" {expected}:16379@7001 myself,master ");
     }
 
     [Fact]
-    public void A_node_without_a_port_for_cluster_clients_is_listed_with_its_port()
+    public void A_node_without_a_cluster_port_is_listed_with_its_ordinary_port()
     {
         var cluster = new LoopCluster(3);
-        cluster[0].Node.ClusterPorts.Hear(2, 0); // 0 means no cluster port, as in Torc's first release
+        cluster[0].Node.ClusterPorts.Set(2, 0); // 0 means no cluster port, as in Torc's first release
         cluster.Elapse(200);
         Ask(cluster[0], "CLUSTER", "NODES").Text.ShouldContain("127.0.0.1:6381@7003 master");
     }

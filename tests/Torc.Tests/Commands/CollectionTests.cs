@@ -10,9 +10,9 @@ namespace Torc.Tests.Commands;
 public sealed class CollectionTests
 {
     [Fact]
-    public void They_are_refused_while_some_member_may_not_know_them()
+    public void Collection_commands_are_refused_below_cluster_level_5()
     {
-        var cluster = new LoopCluster(3, levelMax: ClusterLevel.ExactChanges);
+        var cluster = new LoopCluster(3, levelMax: ClusterLevel.AtomicUpdates);
 
         cluster[0].Call("HSET", "h", "a", "1").ShouldStartWith("-ERR 'hset' requires cluster level 5, but the cluster is at level 4");
         cluster[0].Call("SMEMBERS", "s").ShouldStartWith("-ERR 'smembers' requires cluster level 5");
@@ -22,9 +22,9 @@ public sealed class CollectionTests
     }
 
     [Fact]
-    public void Changes_in_two_data_centres_lose_nothing_whatever_the_level()
+    public void Updates_from_two_data_centers_are_not_lost_even_at_LOCAL_ONE()
     {
-        var cluster = new LoopCluster(6, dataCentres: 2);
+        var cluster = new LoopCluster(6, dataCenters: 2);
         foreach (int node in new[] { 0, 1 })
             cluster[node].Call("TORC.CONSISTENCY", "READ", "LOCAL_ONE", "WRITE", "LOCAL_ONE").ShouldBe("+OK");
 
@@ -35,9 +35,9 @@ public sealed class CollectionTests
     }
 
     [Fact]
-    public void Consumers_in_two_data_centres_share_a_stream_whatever_the_level()
+    public void Consumers_in_two_data_centers_share_a_stream_even_at_LOCAL_ONE()
     {
-        var cluster = new LoopCluster(6, dataCentres: 2);
+        var cluster = new LoopCluster(6, dataCenters: 2);
         foreach (int node in new[] { 0, 1 })
             cluster[node].Call("TORC.CONSISTENCY", "READ", "LOCAL_ONE", "WRITE", "LOCAL_ONE").ShouldBe("+OK");
         cluster[0].Call("XGROUP", "CREATE", "s", "g", "0", "MKSTREAM").ShouldBe("+OK");
@@ -51,7 +51,7 @@ public sealed class CollectionTests
     }
 
     [Fact]
-    public void A_hash_whose_fields_have_ended_is_forgotten()
+    public void A_hash_is_deleted_when_all_its_fields_have_expired()
     {
         var cluster = new LoopCluster(3);
         cluster[0].Call("HSETEX", "h", "PX", "500", "FIELDS", "1", "a", "1").ShouldBe(":1");
@@ -64,7 +64,7 @@ public sealed class CollectionTests
     }
 
     [Fact]
-    public void An_expiry_that_was_prolonged_keeps_every_element()
+    public void Extending_a_TTL_keeps_every_element()
     {
         var cluster = new LoopCluster(3);
         cluster[0].Call("RPUSH", "session", "a", "b").ShouldBe(":2");
@@ -77,13 +77,13 @@ public sealed class CollectionTests
     }
 
     [Fact]
-    public void A_collection_that_outgrows_its_row_is_refused_and_stays_as_it_was()
+    public void A_write_that_would_exceed_the_size_limit_is_refused_and_changes_nothing()
     {
         var cluster = new LoopCluster(1);
-        string part = new('x', 100_000);
+        string element = new('x', 100_000);
         int pushed = 0;
         string reply;
-        while ((reply = cluster[0].Call("RPUSH", "l", part)).StartsWith(':'))
+        while ((reply = cluster[0].Call("RPUSH", "l", element)).StartsWith(':'))
             pushed++;
 
         reply.ShouldStartWith("-ERR the value is too large: the limit for a key and its value or elements is ");

@@ -11,7 +11,7 @@ public sealed class CommandsPageTests
     private static readonly CommandTable Table = CommandFamilies.CreateTable();
 
     [Fact]
-    public void The_page_says_what_the_descriptions_say()
+    public void The_command_reference_matches_the_command_specs()
     {
         string path = Path.Combine(Repository.Root, "docs", "reference", "commands.md");
         string page = Page();
@@ -22,11 +22,11 @@ public sealed class CommandsPageTests
 
     private static string Page()
     {
-        Dictionary<string, string[]> ofRedis = File.ReadLines(Path.Combine(Repository.Root, "tests", "Torc.Tests", "testdata", "redis-commands.txt"))
+        Dictionary<string, string[]> redisGroups = File.ReadLines(Path.Combine(Repository.Root, "tests", "Torc.Tests", "testdata", "redis-commands.txt"))
             .Where(static line => line[0] != '#').Select(static line => line.Split(": "))
             .ToDictionary(static line => line[0], static line => line[1].Split(' '));
         CommandSpec[] all = [.. Table.All.Where(static spec => !spec.Has(CommandFlags.Internal))];
-        string[] known = [.. ofRedis.Values.SelectMany(static names => names)];
+        string[] known = [.. redisGroups.Values.SelectMany(static names => names)];
         var page = new StringBuilder();
         page.Append(
             """
@@ -39,12 +39,12 @@ public sealed class CommandsPageTests
             explains which version Torc implements and which it reports.
 
             """);
-        foreach ((string group, string[] names) in ofRedis)
+        foreach ((string group, string[] names) in redisGroups)
         {
-            CommandSpec[] there = [.. all.Where(spec => names.Contains(spec.Name))];
-            string[] missing = [.. names.Where(name => !there.Any(spec => spec.Name == name))];
+            CommandSpec[] supported = [.. all.Where(spec => names.Contains(spec.Name))];
+            string[] missing = [.. names.Where(name => !supported.Any(spec => spec.Name == name))];
             page.Append($"\n## {char.ToUpperInvariant(group[0])}{group[1..].Replace('-', ' ')}\n");
-            Add(page, there);
+            Add(page, supported);
             if (missing.Length > 0)
                 page.Append($"\nNot supported: {string.Join(", ", missing.Select(static name => $"`{name.ToUpperInvariant()}`"))}.\n");
         }
@@ -58,7 +58,7 @@ public sealed class CommandsPageTests
         if (specs.Length > 0)
             page.Append("\n| Command | Description |\n| --- | --- |\n");
         foreach (CommandSpec spec in specs.SelectMany(static spec => spec.Subcommands.Count > 0
-            ? spec.Subcommands.Where(static one => !one.Name.EndsWith("|help", StringComparison.Ordinal))
+            ? spec.Subcommands.Where(static subcommand => !subcommand.Name.EndsWith("|help", StringComparison.Ordinal))
             : [spec]))
             page.Append(
                 $"| `{$"{spec.Name.ToUpperInvariant().Replace('|', ' ')} {spec.Syntax}".TrimEnd().Replace("|", "\\|")}`"

@@ -25,21 +25,21 @@ internal static class Conversation
         string[] lines = text.Split('\n');
         string? password = lines.FirstOrDefault(line => line.StartsWith(PasswordDirective, StringComparison.Ordinal))?[PasswordDirective.Length..];
         NodeOptions? options = lines.Contains("@compatibility valkey") ? new() { Dialect = Dialect.Valkey } : null;
-        var cluster = new LoopCluster(nodes, surroundings: new ScriptedHost(password), options: options);
+        var cluster = new LoopCluster(nodes, nodeHost: new ScriptedHost(password), options: options);
         LoopNode node = cluster[nodes - 1];
-        var told = new StringBuilder();
+        var transcript = new StringBuilder();
         foreach (string line in lines)
         {
             bool isKept = line.Length == 0 || line[0] is '#' or '@' or '>';
             if (!isKept)
                 continue;
-            told.Append(line).Append('\n');
+            transcript.Append(line).Append('\n');
             if (line.StartsWith("@elapse ", StringComparison.Ordinal))
                 cluster.Elapse(int.Parse(line.AsSpan(8), CultureInfo.InvariantCulture));
             if (line.StartsWith("> ", StringComparison.Ordinal))
-                Show(node.CallForBytes(Arguments(line[2..])), told);
+                AppendReply(node.CallForBytes(Arguments(line[2..])), transcript);
         }
-        return told.ToString().TrimEnd('\n') + "\n";
+        return transcript.ToString().TrimEnd('\n') + "\n";
     }
 
     private static byte[][] Arguments(string line)
@@ -76,7 +76,7 @@ internal static class Conversation
         _ => ((byte)text[0], 1),
     };
 
-    private static void Show(byte[] reply, StringBuilder to)
+    private static void AppendReply(byte[] reply, StringBuilder to)
     {
         ReadOnlySpan<byte> rest = reply;
         var reader = new RespReplyReader();
@@ -84,17 +84,17 @@ internal static class Conversation
         {
             ReplyOutcome outcome = reader.Read(ref rest, out RespValue? value, out RespError? error);
             outcome.ShouldBe(ReplyOutcome.Reply, error?.Message ?? "the reply is incomplete");
-            Show(value!, "", to);
+            AppendReply(value!, "", to);
         }
         if (reply.Length == 0)
             to.Append("(no reply)\n");
     }
 
-    private static void Show(RespValue value, string indent, StringBuilder to)
+    private static void AppendReply(RespValue value, string indent, StringBuilder to)
     {
         to.Append(indent).Append(Line(value)).Append('\n');
         foreach (RespValue item in value.Items)
-            Show(item, indent + "  ", to);
+            AppendReply(item, indent + "  ", to);
     }
 
     private static string Line(RespValue value) => value.Kind switch

@@ -28,29 +28,29 @@ public class ConversationTests
 
     [Theory]
     [MemberData(nameof(Conversations))]
-    public void Replies_are_as_written(string name, int nodes)
+    public void Replies_match_the_golden_file(string name, int nodes)
     {
         string path = Path.Combine(Folder(), name + ".txt");
         string expected = File.ReadAllText(path);
-        string told = Conversation.Run(expected, nodes);
+        string actual = Conversation.Run(expected, nodes);
         if (Environment.GetEnvironmentVariable("TORC_REWRITE_GOLDEN") == "1" && nodes == 1)
-            File.WriteAllText(path, told);
+            File.WriteAllText(path, actual);
         else
-            FirstDifference(expected.Split('\n'), told.Split('\n')).ShouldBeNull();
+            FirstDifference(expected.Split('\n'), actual.Split('\n')).ShouldBeNull();
     }
 
     /// <summary>
     /// Describes the first line that differs and the command before it, or returns null if the texts are equal.
     /// </summary>
-    private static string? FirstDifference(string[] expected, string[] told)
+    private static string? FirstDifference(string[] expected, string[] actual)
     {
         string command = "";
-        for (int line = 0; line < Math.Max(expected.Length, told.Length); line++)
+        for (int line = 0; line < Math.Max(expected.Length, actual.Length); line++)
         {
-            string wanted = line < expected.Length ? expected[line] : "(end)", came = line < told.Length ? told[line] : "(end)";
-            if (wanted != came)
-                return $"line {line + 1}, after {command}: expected {wanted}, got {came}";
-            command = wanted.StartsWith('>') ? wanted : command;
+            string expectedLine = line < expected.Length ? expected[line] : "(end)", actualLine = line < actual.Length ? actual[line] : "(end)";
+            if (expectedLine != actualLine)
+                return $"line {line + 1}, after {command}: expected {expectedLine}, got {actualLine}";
+            command = expectedLine.StartsWith('>') ? expectedLine : command;
         }
         return null;
     }

@@ -23,10 +23,10 @@ public sealed class DataTypeSettingsTests
     [Fact]
     public void A_HyperLogLog_becomes_dense_above_the_limit()
     {
-        _node.CallTogether("PFADD a 1", "PFADD b 2", "PFADD c 3", "PFDEBUG ENCODING a").ShouldEndWith("+sparse");
-        _node.CallTogether("PFMERGE all a b c", "PFDEBUG ENCODING all").ShouldEndWith("+dense");
+        _node.CallPipelined("PFADD a 1", "PFADD b 2", "PFADD c 3", "PFDEBUG ENCODING a").ShouldEndWith("+sparse");
+        _node.CallPipelined("PFMERGE all a b c", "PFDEBUG ENCODING all").ShouldEndWith("+dense");
         _node.Call("EVAL", "return redis.call('pfadd', KEYS[1], 4, 5, 6)", "1", "a").ShouldBe(":1");
-        _node.CallTogether("PFDEBUG ENCODING a", "PFCOUNT a").ShouldBe("+dense :4");
+        _node.CallPipelined("PFDEBUG ENCODING a", "PFCOUNT a").ShouldBe("+dense :4");
     }
 
     [Fact]
@@ -41,7 +41,7 @@ public sealed class DataTypeSettingsTests
     [Fact]
     public void A_stream_adopts_the_idempotency_limits()
     {
-        _node.CallTogether("XADD s IDMP p 1 * f v", "XADD s IDMP p 2 * f v", "XADD s IDMP p 1 * f v", "XLEN s")
+        _node.CallPipelined("XADD s IDMP p 1 * f v", "XADD s IDMP p 2 * f v", "XADD s IDMP p 1 * f v", "XLEN s")
             .ShouldEndWith(":3");
         _node.Call("XINFO", "STREAM", "s").ShouldContain("idmp-duration :7 $12 idmp-maxsize :1 ");
     }

@@ -11,7 +11,7 @@ public sealed class DataTypesTests
             .ShouldBe([RowKind.None, RowKind.Counter, RowKind.Sibling]);
 
     [Fact]
-    public void No_two_types_claim_the_same_name_or_dump()
+    public void Type_names_and_RDB_type_codes_are_unique()
     {
         DataTypes.All.Select(static type => type.Name.ToLowerInvariant()).ShouldBeUnique();
         DataTypes.All.SelectMany(static type => type.DumpTypes).ShouldBeUnique();

@@ -14,7 +14,7 @@ public sealed class DebugTests
         + "restart the server.")]
     [InlineData(DebugAccess.Local, "-mine")]
     [InlineData(DebugAccess.Yes, "-mine")]
-    public void Who_may_send_it_is_a_setting(DebugAccess access, string reply) =>
+    public void A_setting_controls_access_to_DEBUG(DebugAccess access, string reply) =>
         Node(access).Call("DEBUG", "ERROR", "mine").ShouldBe(reply);
 
     [Theory]
@@ -31,7 +31,7 @@ public sealed class DebugTests
     [InlineData("TRUE", ":1", "#t")]
     [InlineData("false", ":0", "#f")]
     [InlineData("bignum", "$37 1234567999999999999999999999999999999", "(1234567999999999999999999999999999999")]
-    public void Values_of_the_protocol_are_those_of_Redis(string type, string inResp2, string inResp3)
+    public void DEBUG_PROTOCOL_replies_match_Redis(string type, string inResp2, string inResp3)
     {
         LoopNode node = Node(DebugAccess.Yes);
         node.Call("DEBUG", "PROTOCOL", type).ShouldBe(inResp2);
@@ -40,24 +40,24 @@ public sealed class DebugTests
     }
 
     [Fact]
-    public void Sleep_holds_its_own_reply_and_what_comes_behind()
+    public void DEBUG_SLEEP_delays_its_own_reply_and_later_commands()
     {
         var cluster = new LoopCluster(1, options: new NodeOptions { DebugAccess = DebugAccess.Yes });
-        cluster[0].CallTogether("PING", "DEBUG SLEEP 0.5", "PING").ShouldBe("+PONG");
+        cluster[0].CallPipelined("PING", "DEBUG SLEEP 0.5", "PING").ShouldBe("+PONG");
         cluster.Elapse(400);
         cluster[0].TakeOutput().ShouldBe("");
         cluster.Elapse(200);
         cluster[0].TakeOutput().ShouldBe("+OK +PONG");
-        cluster[0].CallTogether("CLIENT PAUSE 100000 WRITE", "DEBUG SLEEP 0.1").ShouldBe(
+        cluster[0].CallPipelined("CLIENT PAUSE 100000 WRITE", "DEBUG SLEEP 0.1").ShouldBe(
             "+OK -ERR DEBUG SLEEP cannot run during a CLIENT PAUSE of writes; "
             + "wait for the pause to end, or send CLIENT UNPAUSE");
     }
 
     [Fact]
-    public void Expired_keys_stay_in_the_store_while_that_is_asked_for()
+    public void Expired_keys_stay_in_the_store_while_active_expiry_is_disabled()
     {
         var cluster = new LoopCluster(1, options: new NodeOptions { DebugAccess = DebugAccess.Yes });
-        cluster[0].CallTogether("DEBUG SET-ACTIVE-EXPIRE 0", "SET k v PX 10").ShouldBe("+OK +OK");
+        cluster[0].CallPipelined("DEBUG SET-ACTIVE-EXPIRE 0", "SET k v PX 10").ShouldBe("+OK +OK");
         cluster.Elapse(2_000);
         cluster[0].LiveRecords().ShouldBe(1);
         cluster[0].Call("DEBUG", "SET-ACTIVE-EXPIRE", "1").ShouldBe("+OK");
@@ -68,7 +68,7 @@ public sealed class DebugTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void An_object_is_told_in_the_form_that_clients_parse(int nodes)
+    public void DEBUG_OBJECT_uses_the_format_that_clients_parse(int nodes)
     {
         var cluster = new LoopCluster(nodes, options: new NodeOptions { DebugAccess = DebugAccess.Yes });
         LoopNode node = cluster[nodes - 1];

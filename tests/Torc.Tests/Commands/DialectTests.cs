@@ -17,18 +17,18 @@ public sealed class DialectTests
     [InlineData("HGETEX k PXAT 1 FIELDS 2 a b", "hdel del", "hexpired del", 0, 2)]
     [InlineData("HSETEX k EX 0 FIELDS 2 a 1 c 1", "hset hdel", "hset hexpire hexpired", 0, 2)]
     [InlineData("HSETEX k FNX EX 0 FIELDS 1 a 1", "", "", 0, 0)]
-    public void A_past_TTL_follows_the_node_of_the_client(
+    public void Events_for_an_expiry_time_in_the_past_follow_the_dialect_of_the_node_that_the_client_uses(
         string command, string redisEvents, string valkeyEvents, int expiredKeys, int expiredFields)
     {
         KeyEventLetters.TryParse("KA", out KeyEventKinds kinds).ShouldBeTrue();
         var cluster = new LoopCluster(4, options: new NodeOptions { KeyEvents = kinds });
-        int outsider = OutsiderOf(cluster, "k"), replica = (outsider + 1) % 4, listener = (outsider + 2) % 4;
-        SpeakValkey(cluster[outsider]);
+        int nonReplica = NonReplicaOf(cluster, "k"), replica = (nonReplica + 1) % 4, listener = (nonReplica + 2) % 4;
+        UseValkeyDialect(cluster[nonReplica]);
         cluster[listener].Call("SUBSCRIBE", "__keyspace@0__:k");
 
         EventsThrough(replica).ShouldBe(redisEvents);
-        EventsThrough(outsider).ShouldBe(valkeyEvents);
-        SpeakValkey(cluster[replica]);
+        EventsThrough(nonReplica).ShouldBe(valkeyEvents);
+        UseValkeyDialect(cluster[replica]);
         EventsThrough(replica).ShouldBe(valkeyEvents);
 
         Enumerable.Range(0, 4).Sum(node => cluster[node].Node.Keys.Expired).ShouldBe(2 * expiredKeys);
@@ -36,32 +36,32 @@ public sealed class DialectTests
 
         string EventsThrough(int node)
         {
-            cluster[node].CallTogether("HSET k a 1 b 2");
+            cluster[node].CallPipelined("HSET k a 1 b 2");
             cluster[listener].TakeOutput();
-            cluster[node].CallTogether(command);
+            cluster[node].CallPipelined(command);
             string[] words = cluster[listener].TakeOutput().Split(' ');
             return string.Join(' ', words.Where((_, at) => at >= 2 && words[at - 2] == "__keyspace@0__:k"));
         }
     }
 
     [Fact]
-    public void An_older_cluster_level_gets_neither_the_flag_nor_arguments_that_it_would_misread()
+    public void An_older_cluster_level_forwards_neither_the_dialect_flag_nor_Valkey_only_arguments()
     {
         var cluster = new LoopCluster(4, levelMax: ClusterLevel.Collections);
-        LoopNode node = cluster[OutsiderOf(cluster, "k")];
-        SpeakValkey(node);
-        node.CallTogether("GEOADD k 13 38 a");
+        LoopNode node = cluster[NonReplicaOf(cluster, "k")];
+        UseValkeyDialect(node);
+        node.CallPipelined("GEOADD k 13 38 a");
 
-        node.CallTogether("GEOSEARCH k FROMMEMBER b BYRADIUS 1 km").ShouldContain("could not decode");
-        node.CallTogether("BITCOUNT s 1").ShouldContain("requires cluster level 7");
-        node.CallTogether("HEXPIRE h 1 XX GT FIELDS 1 a").ShouldContain("requires cluster level 7");
+        node.CallPipelined("GEOSEARCH k FROMMEMBER b BYRADIUS 1 km").ShouldContain("could not decode");
+        node.CallPipelined("BITCOUNT s 1").ShouldContain("requires cluster level 7");
+        node.CallPipelined("HEXPIRE h 1 XX GT FIELDS 1 a").ShouldContain("requires cluster level 7");
     }
 
     [Fact]
     public void An_inline_argument_continues_after_its_closing_quote()
     {
         var cluster = new LoopCluster(1);
-        SpeakValkey(cluster[0]);
+        UseValkeyDialect(cluster[0]);
 
         cluster[0].Receive("ECHO \"a \"b'c'\r\nECHO 'a'\"b\r\n"u8);
         cluster.Run();
@@ -97,13 +97,13 @@ public sealed class DialectTests
     {
         var cluster = new LoopCluster(nodes);
         LoopNode node = cluster[0];
-        node.CallTogether("SET s v EX 100", "HSET plain a 1", "EXPIRE plain 100");
+        node.CallPipelined("SET s v EX 100", "HSET plain a 1", "EXPIRE plain 100");
         foreach (string key in (string[])["persisted", "replaced", "deleted", "expired"])
-            node.CallTogether($"HSET {key} a 1 b 2", $"HEXPIRE {key} 1 FIELDS 1 a");
+            node.CallPipelined($"HSET {key} a 1 b 2", $"HEXPIRE {key} 1 FIELDS 1 a");
         node.Call("INFO", "keyspace").ShouldContain(",subexpiry=4");
 
-        node.CallTogether("HPERSIST persisted FIELDS 1 a", "SET replaced v", "DEL deleted");
-        SpeakValkey(node);
+        node.CallPipelined("HPERSIST persisted FIELDS 1 a", "SET replaced v", "DEL deleted");
+        UseValkeyDialect(node);
         node.Call("INFO", "keyspace").ShouldContain(",keys_with_volatile_items=1");
 
         cluster.Elapse(1_500);
@@ -114,15 +114,15 @@ public sealed class DialectTests
     public void An_older_cluster_level_stores_no_flag_for_field_TTLs()
     {
         LoopNode node = new LoopCluster(1, levelMax: ClusterLevel.Collections)[0];
-        node.CallTogether("HSET h a 1", "HEXPIRE h 100 FIELDS 1 a").ShouldBe(":1 *1 :1");
+        node.CallPipelined("HSET h a 1", "HEXPIRE h 100 FIELDS 1 a").ShouldBe(":1 *1 :1");
 
         node.Call("INFO", "keyspace").ShouldContain(",subexpiry=0");
     }
 
     /// <summary>The one node of four that has no replica of the key, and so forwards every command.</summary>
-    private static int OutsiderOf(LoopCluster cluster, string key) =>
+    private static int NonReplicaOf(LoopCluster cluster, string key) =>
         Enumerable.Range(0, 4).Single(node => !cluster[0].ReplicasOf(key).Contains(cluster[node].Node.View.Self));
 
-    private static void SpeakValkey(LoopNode node) => node.Node.Configure(
+    private static void UseValkeyDialect(LoopNode node) => node.Node.Configure(
         node.Node.Options with { Dialect = Dialect.Valkey }, node.Node.Limits with { JoinsQuotedText = true });
 }

@@ -14,7 +14,7 @@ public sealed class GlobPatternTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void It_agrees_with_a_naive_matcher(int seed)
+    public void Matching_agrees_with_a_naive_implementation(int seed)
     {
         var random = new Random(seed);
         int matches = 0;

@@ -10,7 +10,7 @@ public sealed class IntrospectionTests
 {
     private readonly ScriptedHost _host = new(password: null);
 
-    private LoopNode Node => field ??= new LoopCluster(1, surroundings: _host)[0];
+    private LoopNode Node => field ??= new LoopCluster(1, nodeHost: _host)[0];
 
     [Theory]
     [InlineData("MAXAGE 20", "id=7")]
@@ -25,7 +25,7 @@ public sealed class IntrospectionTests
     [InlineData("NOT-CAPA r SKIPME yes", "id=7")]
     public void Filters_select_clients(string filters, string ids)
     {
-        string[] words = Node.CallTogether("CLIENT LIST " + filters).Split(' ', '\n');
+        string[] words = Node.CallPipelined("CLIENT LIST " + filters).Split(' ', '\n');
 
         words[0].ShouldStartWith("$");
         string.Join(' ', words.Where(static word => word.StartsWith("id=", StringComparison.Ordinal))).ShouldBe(ids);
@@ -42,14 +42,14 @@ public sealed class IntrospectionTests
     [InlineData("ID 7 NAME")]
     public void An_invalid_filter_disconnects_nobody(string filters)
     {
-        Node.CallTogether("CLIENT KILL " + filters).ShouldStartWith("-ERR");
+        Node.CallPipelined("CLIENT KILL " + filters).ShouldStartWith("-ERR");
         _host.Killed.ShouldBeEmpty();
     }
 
     [Fact]
     public void A_session_reports_its_capabilities_and_its_watched_and_awaited_keys()
     {
-        Node.CallTogether("CLIENT CAPA future redirect", "WATCH a b a", "BLPOP c d c 0").ShouldBe("+OK +OK");
+        Node.CallPipelined("CLIENT CAPA future redirect", "WATCH a b a", "BLPOP c d c 0").ShouldBe("+OK +OK");
 
         Node.Session.FollowsRedirects.ShouldBeTrue();
         Node.Session.WatchedKeyCount.ShouldBe(2);
@@ -61,12 +61,12 @@ public sealed class IntrospectionTests
     {
         var options = new NodeOptions { LargeRequestFromBytes = 500, LargeReplyFromBytes = 500 };
         LoopNode node = new LoopCluster(1, options: options)[0];
-        node.CallTogether("SET small v", "GET small", "SET k " + new string('x', 500), "GET k");
+        node.CallPipelined("SET small v", "GET small", "SET k " + new string('x', 500), "GET k");
 
-        node.CallTogether("COMMANDLOG GET -1 LARGE-REQUEST").ShouldMatch(@"^\*1 .* :504 \*3 \$3 SET \$1 k ");
-        node.CallTogether("COMMANDLOG RESET LARGE-REQUEST", "COMMANDLOG LEN LARGE-REQUEST").ShouldBe("+OK :0");
-        node.CallTogether("COMMANDLOG GET -1 LARGE-REPLY").ShouldMatch(@"^\*1 .* :508 \*2 \$3 GET \$1 k ");
-        node.CallTogether("COMMANDLOG LEN other").ShouldStartWith("-ERR type should be");
+        node.CallPipelined("COMMANDLOG GET -1 LARGE-REQUEST").ShouldMatch(@"^\*1 .* :504 \*3 \$3 SET \$1 k ");
+        node.CallPipelined("COMMANDLOG RESET LARGE-REQUEST", "COMMANDLOG LEN LARGE-REQUEST").ShouldBe("+OK :0");
+        node.CallPipelined("COMMANDLOG GET -1 LARGE-REPLY").ShouldMatch(@"^\*1 .* :508 \*2 \$3 GET \$1 k ");
+        node.CallPipelined("COMMANDLOG LEN other").ShouldStartWith("-ERR type should be");
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed class IntrospectionTests
     }
 
     [Fact]
-    public void Only_members_have_a_list_of_replicas()
+    public void CLUSTER_REPLICAS_accepts_only_known_nodes()
     {
         Node.Call("CLUSTER", "REPLICAS", Node.Call("CLUSTER", "MYID").Split(' ')[1]).ShouldBe("*0");
         Node.Call("CLUSTER", "REPLICAS", "other").ShouldBe("-ERR Unknown node other");
@@ -89,14 +89,14 @@ public sealed class IntrospectionTests
     {
         var cluster = new LoopCluster(3);
         string[] keys = [.. Enumerable.Range(0, 60).Select(static i => $"key{{{i / 3}}}{i}")];
-        cluster[0].CallTogether([.. keys.Select(static key => $"SET {key} v")]);
+        cluster[0].CallPipelined([.. keys.Select(static key => $"SET {key} v")]);
         for (int node = 0; node < 3; node++)
-            cluster[node].Reconnect(isOfCluster: true);
+            cluster[node].Reconnect(isClusterClient: true);
 
         Scan(cluster, "COUNT 5").ShouldBe(keys, ignoreOrder: true);
         Scan(cluster, $"COUNT 2 SLOT {Slots.Of("0"u8)}").ShouldBe(keys[..3], ignoreOrder: true);
-        cluster[0].CallTogether("CLUSTERSCAN 0 SLOT 16384").ShouldStartWith("-ERR Invalid");
-        cluster[0].CallTogether("SCAN 0 SLOT 1").ShouldBe("-ERR syntax error");
+        cluster[0].CallPipelined("CLUSTERSCAN 0 SLOT 16384").ShouldStartWith("-ERR Invalid");
+        cluster[0].CallPipelined("SCAN 0 SLOT 1").ShouldBe("-ERR syntax error");
     }
 
     private static List<string> Scan(LoopCluster cluster, string options)
@@ -105,7 +105,7 @@ public sealed class IntrospectionTests
         string cursor = "0";
         for (int call = 0; call == 0 || cursor != "0"; call++)
         {
-            string[] reply = cluster[call % 3].CallTogether($"CLUSTERSCAN {cursor} {options}").Split(' ');
+            string[] reply = cluster[call % 3].CallPipelined($"CLUSTERSCAN {cursor} {options}").Split(' ');
             reply[0].ShouldBe("*2");
             cursor = reply[2];
             keys.AddRange(reply.Where(static word => word.StartsWith('k')));

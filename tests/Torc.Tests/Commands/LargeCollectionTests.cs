@@ -28,34 +28,34 @@ public sealed class LargeCollectionTests
     [InlineData(1, StorageMode.Log, 6, true)]
     [InlineData(3, StorageMode.Memory, 7, true)]
     [InlineData(3, StorageMode.Log, 8, true)]
-    public void Every_command_answers_as_it_does_on_a_small_one(int nodes, StorageMode mode, int seed, bool ofStrings)
+    public void Large_and_small_representations_give_the_same_replies(int nodes, StorageMode mode, int seed, bool usesStrings)
     {
         var random = new SeededRandom((ulong)seed);
         LoopCluster large = Make(nodes, mode, new LargeCollections(rowBytesMin: 300)), small = Make(nodes, mode, null);
         for (int step = 0; step < 2_400; step++)
         {
-            string[] command = (ofStrings ? DrawOfString(random) : Draw(random, grows: step / 400 % 2 == 0)).Split(' ');
+            string[] command = (usesStrings ? RandomStringCommand(random) : RandomCommand(random, grows: step / 400 % 2 == 0)).Split(' ');
             int at = random.Below(nodes);
-            string expected = small[at].CallPatiently(command);
-            large[at].CallPatiently(command).ShouldBe(expected, $"step {step}: {string.Join(' ', command)}");
+            string expected = small[at].CallAndWait(command);
+            large[at].CallAndWait(command).ShouldBe(expected, $"step {step}: {string.Join(' ', command)}");
         }
-        large[0].CallPatiently(ofStrings ? ["SETBIT", "a", "90000", "1"] : ["ZADD", "z", "1", "last"]).ShouldNotBeEmpty();
-        large[0].CallPatiently("SETBIT", "a", "2", "1").ShouldNotBeEmpty();
+        large[0].CallAndWait(usesStrings ? ["SETBIT", "a", "90000", "1"] : ["ZADD", "z", "1", "last"]).ShouldNotBeEmpty();
+        large[0].CallAndWait("SETBIT", "a", "2", "1").ShouldNotBeEmpty();
         large[0].Node.Shards[0].Store.Statistics.LargeRows.ShouldBeGreaterThan(0);
     }
 
     [Theory]
     [InlineData(1, StorageMode.Memory)]
     [InlineData(3, StorageMode.Log)]
-    public void So_does_every_command_of_streams(int nodes, StorageMode mode)
+    public void Large_and_small_stream_representations_give_the_same_replies(int nodes, StorageMode mode)
     {
         var random = new SeededRandom((ulong)nodes);
         LoopCluster large = Make(nodes, mode, new LargeCollections(rowBytesMin: 300)), small = Make(nodes, mode, null);
         for (int step = 0; step < 3_000; step++)
         {
-            string[] command = DrawOfStream(random, step).Split(' ');
+            string[] command = RandomStreamCommand(random, step).Split(' ');
             int at = random.Below(nodes);
-            large[at].CallPatiently(command).ShouldBe(small[at].CallPatiently(command), $"step {step}: {string.Join(' ', command)}");
+            large[at].CallAndWait(command).ShouldBe(small[at].CallAndWait(command), $"step {step}: {string.Join(' ', command)}");
         }
         large[0].Node.Shards[0].Store.Statistics.LargeRows.ShouldBe(1);
     }
@@ -64,23 +64,23 @@ public sealed class LargeCollectionTests
     /// Returns a random stream command. Entry IDs are step numbers, and no reply contains a time, because times could
     /// differ between the two clusters.
     /// </summary>
-    internal static string DrawOfStream(SeededRandom random, int step)
+    internal static string RandomStreamCommand(SeededRandom random, int step)
     {
         int recent = Math.Max(step - random.Below(300), 0);
-        string group = $"g{random.Below(2)}", run = string.Join(' ', Enumerable.Range(Math.Max(step - random.Below(40), 0), 1 + random.Below(25)));
+        string group = $"g{random.Below(2)}", ids = string.Join(' ', Enumerable.Range(Math.Max(step - random.Below(40), 0), 1 + random.Below(25)));
         string entry = $"{step + 1} {(random.Chance(0.1) ? "other" : "f")} {new string('v', 1 + random.Below(random.Chance(0.05) ? 5_000 : 300))}";
         return random.Below(30) switch
         {
             < 14 => $"XADD x {entry}",
             14 => $"XADD x MAXLEN {(random.Chance(0.5) ? "~" : "=")} {random.Below(150)} {entry}",
             15 => $"XTRIM x MINID {recent}",
-            16 => $"XDEL x {recent} {run}",
+            16 => $"XDEL x {recent} {ids}",
             17 => $"XRANGE x {recent} + COUNT 30",
             18 => $"XREVRANGE x {recent + 50} {recent}",
             19 => $"XREAD COUNT 3 STREAMS x {recent}",
             20 => random.Chance(0.8) ? $"XGROUP CREATE x {group} {recent}" : $"XGROUP DESTROY x {group}",
             < 24 => $"XREADGROUP GROUP {group} c{random.Below(3)} COUNT 5 STREAMS x {(random.Chance(0.8) ? ">" : "0")}",
-            24 => $"XACK x {group} {run}",
+            24 => $"XACK x {group} {ids}",
             25 => $"XAUTOCLAIM x {group} c0 0 {recent} COUNT 4",
             26 => $"XPENDING x {group}",
             27 => "XINFO STREAM x",
@@ -99,17 +99,17 @@ public sealed class LargeCollectionTests
             options: new NodeOptions { ChunkedRowBytesMin = 1_200, ChunkBytes = 512 },
             storage: new StorageOptions { SegmentBytes = 1 << 18, Mode = mode, LargeRows = rows });
 
-    internal static string Draw(SeededRandom random, bool grows)
+    internal static string RandomCommand(SeededRandom random, bool grows)
     {
-        string Some(string prefix, int most = 4) => string.Join(' ', Enumerable.Range(0, 1 + random.Below(most)).Select(_ => $"{prefix}{random.Below(400)}"));
+        string RandomNames(string prefix, int countMax = 4) => string.Join(' ', Enumerable.Range(0, 1 + random.Below(countMax)).Select(_ => $"{prefix}{random.Below(400)}"));
         string Pairs(Func<string> value) => string.Join(' ', Enumerable.Range(0, 1 + random.Below(5)).Select(_ => value()));
         int a = random.Below(300), b = a + random.Below(30);
         return random.Below(grows ? 40 : 52) switch
         {
             < 7 => $"HSET h {Pairs(() => $"f{random.Below(400)} value{random.Below(10_000)}")}",
-            < 13 => $"SADD s {Some("m", 6)}",
+            < 13 => $"SADD s {RandomNames("m", 6)}",
             < 20 => $"ZADD z {Pairs(() => $"{random.Below(40) / 4.0} m{random.Below(400)}")}",
-            < 24 => $"{(random.Chance(0.5) ? "LPUSH" : "RPUSH")} l {Some("e", 6)}",
+            < 24 => $"{(random.Chance(0.5) ? "LPUSH" : "RPUSH")} l {RandomNames("e", 6)}",
             24 => $"ZADD z {random.Below(3) switch { 0 => "GT CH", 1 => "XX", _ => "INCR" }} {random.Below(9)} m{random.Below(400)}",
             25 => $"ZINCRBY z {random.Below(9) - 4} m{random.Below(400)}",
             26 => $"HINCRBY h n{random.Below(3)} {random.Below(100)}",
@@ -131,9 +131,9 @@ public sealed class LargeCollectionTests
             37 => $"ZCOUNT z {a % 10} {b % 12}",
             38 => $"HSETNX h f{a} once",
             39 => Reads[random.Below(Reads.Length)],
-            < 42 => $"HDEL h {Some("f", 30)}",
-            < 44 => $"SREM s {Some("m", 30)}",
-            < 46 => $"ZREM z {Some("m", 30)}",
+            < 42 => $"HDEL h {RandomNames("f", 30)}",
+            < 44 => $"SREM s {RandomNames("m", 30)}",
+            < 46 => $"ZREM z {RandomNames("m", 30)}",
             < 48 => $"{(random.Chance(0.5) ? "LPOP" : "RPOP")} l {1 + random.Below(20)}",
             48 => $"{(random.Chance(0.5) ? "ZPOPMIN" : "ZPOPMAX")} z {random.Below(5)}",
             49 => $"ZREMRANGEBYRANK z {a} {b}",
@@ -142,7 +142,7 @@ public sealed class LargeCollectionTests
         };
     }
 
-    internal static string DrawOfString(SeededRandom random)
+    internal static string RandomStringCommand(SeededRandom random)
     {
         string key = random.Chance(0.7) ? "a" : "b";
         int at = random.Below(15_000), length = random.Chance(0.1) ? 9_000 : random.Below(40);

@@ -11,7 +11,7 @@ namespace Torc.Tests.Commands;
 public sealed class LocalScriptTests
 {
     private static readonly int[] Near = [0, 2, 4], Far = [1, 3, 5];
-    private readonly LoopCluster _cluster = new(nodes: 6, dataCentres: 2);
+    private readonly LoopCluster _cluster = new(nodes: 6, dataCenters: 2);
     private readonly string _hash;
 
     public LocalScriptTests()
@@ -25,14 +25,14 @@ public sealed class LocalScriptTests
     [Theory]
     [InlineData("QUORUM")]
     [InlineData("ONE")]
-    public void A_lookup_at_any_other_level_needs_a_majority(string level)
+    public void A_lookup_at_a_non_local_consistency_level_needs_a_majority(string level)
     {
         Array.ForEach(Far, _cluster.Kill);
         _cluster.Elapse(500);
         ReadAt(0, level);
 
         foreach (string command in new[] { "FCALL get 0", "FUNCTION LIST", $"EVALSHA {_hash} 0" })
-            _cluster[0].CallTogether(command).ShouldStartWith("-UNAVAILABLE");
+            _cluster[0].CallPipelined(command).ShouldStartWith("-UNAVAILABLE");
     }
 
     [Theory]
@@ -40,7 +40,7 @@ public sealed class LocalScriptTests
     [InlineData(true, "-ERR Function not found")]
     public void A_client_at_quorum_sees_a_change_that_its_data_center_has_missed(bool isDeleted, string reply)
     {
-        var cluster = new LoopCluster(nodes: 3, dataCentres: 3, factor: 3);
+        var cluster = new LoopCluster(nodes: 3, dataCenters: 3, factor: 3);
         int writer = cluster[0].ReplicasOf("functions")[0], stale = (writer + 1) % 3, other = (writer + 2) % 3;
         cluster[writer].Call("FUNCTION", "LOAD", Library(1)).ShouldBe("$3 lib");
         cluster[stale].Call("FCALL", "get", "0").ShouldBe(":1");
@@ -59,21 +59,21 @@ public sealed class LocalScriptTests
     }
 
     [Fact]
-    public void A_local_read_does_not_bring_old_code_back_for_a_transaction_at_quorum()
+    public void A_stale_local_lookup_does_not_make_a_QUORUM_transaction_run_old_code()
     {
-        ScriptStore.TakeFunctions(_cluster[1].Node.Scripts, "$-1\r\n"u8).Libraries.ShouldBeEmpty();
+        ScriptStore.CacheFunctions(_cluster[1].Node.Scripts, "$-1\r\n"u8).Libraries.ShouldBeEmpty();
         ReadAt(1, "QUORUM");
 
-        _cluster[1].CallTogether("MULTI", "FCALL get 0", "EXEC").ShouldBe("+OK +QUEUED *1 :1");
+        _cluster[1].CallPipelined("MULTI", "FCALL get 0", "EXEC").ShouldBe("+OK +QUEUED *1 :1");
     }
 
     [Fact]
     public void A_lookup_sends_nothing_to_the_other_data_center()
     {
         _cluster.Elapse(500);
-        long before = _cluster.BytesAcross;
+        long before = _cluster.CrossSiteBytes;
         ShouldFindAll(0);
-        _cluster.BytesAcross.ShouldBe(before);
+        _cluster.CrossSiteBytes.ShouldBe(before);
     }
 
     [Theory]
@@ -87,7 +87,7 @@ public sealed class LocalScriptTests
     }
 
     [Fact]
-    public void A_change_waits_for_a_quorum_in_each_data_center()
+    public void Loading_a_function_waits_for_a_quorum_in_each_data_center_whose_nodes_are_up()
     {
         int coordinator = _cluster[0].ReplicasOf("functions")[0];
         int[] slow = [.. (Near.Contains(coordinator) ? Near : Far).Where(node => node != coordinator)];
@@ -105,7 +105,7 @@ public sealed class LocalScriptTests
     }
 
     [Fact]
-    public void A_change_needs_only_a_majority()
+    public void Changing_functions_or_scripts_needs_only_a_majority_when_nodes_are_down()
     {
         _cluster.Kill(3);
         _cluster.Kill(5);

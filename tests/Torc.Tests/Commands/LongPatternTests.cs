@@ -15,7 +15,7 @@ public sealed class LongPatternTests
     [InlineData("ZSCAN", "k", "0", "MATCH")]
     [InlineData("PUBSUB", "CHANNELS")]
     [InlineData("PSUBSCRIBE", "news.*")]
-    public void A_search_for_more_than_the_limit_is_refused(params string[] command)
+    public void A_pattern_with_too_many_characters_between_two_stars_is_refused(params string[] command)
     {
         _node.Call([.. command, $"*{new string('?', 16_385)}*"]).ShouldStartWith(
             "-ERR the pattern has 16385 characters between two stars, and the limit is 16384");

@@ -16,7 +16,7 @@ public sealed class NewerScriptFeatureTests
     [InlineData("return server.call('ping')", "+PONG")]
     [InlineData("return redis.call('wait', 5, 0)", ":1")]
     [InlineData(MarkArrays + "return cjson.encode(cjson.decode('[[],{},[1]]'))", "$11 [[],{},[1]]")]
-    public void A_script_returns(string script, string reply) => _cluster[0].Call("EVAL", script, "0").ShouldBe(reply);
+    public void A_script_returns_the_expected_reply(string script, string reply) => _cluster[0].Call("EVAL", script, "0").ShouldBe(reply);
 
     [Fact]
     public void Marking_arrays_does_not_affect_the_next_script()
@@ -32,7 +32,7 @@ public sealed class NewerScriptFeatureTests
     [InlineData("ZADD k 1 x", "'bzpopmin', 'k', 0", "*3 $1 k $1 x $1 1")]
     public void A_blocking_pop_in_a_script_does_not_wait(string fill, string call, string reply)
     {
-        _cluster[1].CallTogether(fill).ShouldBe(":1");
+        _cluster[1].CallPipelined(fill).ShouldBe(":1");
 
         _cluster[0].Call("EVAL", $"return redis.call({call})", "0").ShouldBe(reply);
         _cluster[0].Call("EVAL", $"return redis.call({call})", "0").ShouldBe("$-1");

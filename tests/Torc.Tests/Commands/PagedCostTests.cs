@@ -34,9 +34,9 @@ public sealed class PagedCostTests
         Start(nodes);
         Fill("SADD set", static i => $" {Name(i)}");
         Fill("ZADD zset", static i => $" {i} {Name(i)}");
-        Both($"SADD few {Name(7)} absent");
-        Both($"ZADD zfew 0.5 {Name(7)} 2 {Name(7_000)} 3 absent");
-        Both("SET text value");
+        RunOnBoth($"SADD few {Name(7)} absent");
+        RunOnBoth($"ZADD zfew 0.5 {Name(7)} 2 {Name(7_000)} 3 absent");
+        RunOnBoth("SET text value");
 
         CheckCheap(
             "SINTER set few", "SINTER few set set", "SINTERCARD 2 set few", "SDIFF few set", "SINTER set missing",
@@ -51,7 +51,7 @@ public sealed class PagedCostTests
     }
 
     [Fact]
-    public void Lexicographic_ranges_are_found_by_a_search()
+    public void Lexicographic_ranges_are_found_without_a_full_scan()
     {
         Start(nodes: 1);
         Fill("ZADD z", static i => $" 3 {Name(i)}");
@@ -61,8 +61,8 @@ public sealed class PagedCostTests
             CheckCheap($"ZLEXCOUNT z {min} {max}", $"ZREVRANGEBYLEX z {max} {min} LIMIT 1 2");
         CheckCheap($"ZREMRANGEBYLEX z ({Name(7_000)} [{Name(7_003)}", "ZRANGEBYLEX z [06999 (07006");
 
-        Both("ZADD z 4 00000");
-        Both("ZLEXCOUNT z [07000 (07010");
+        RunOnBoth("ZADD z 4 00000");
+        RunOnBoth("ZLEXCOUNT z [07000 (07010");
     }
 
     [Fact]
@@ -101,14 +101,14 @@ public sealed class PagedCostTests
         Fill("SADD set", static i => $" {Name(i)}");
         Fill("RPUSH filler", static i => $" {Name(i)}{new string('y', 200)}");
         _paged.Elapse(15_000);
-        Both("SCARD set");
+        RunOnBoth("SCARD set");
         _paged[0].Disks[0].IsCached = static () => false;
         _paged.ShardOf(0).Paging.Cache.EndTurn(bytesMax: 0);
         long faults = _paged.ShardOf(0).Paging.Faults;
         Queue<(int Shard, ColdRead Read)> reads = _paged[0].HeldReads = [];
 
         _paged[0].Call(command.Split(' ')).ShouldBe("");
-        while (!_paged[0].IsAtRest && reads.TryDequeue(out (int Shard, ColdRead Read) held))
+        while (!_paged[0].IsIdle && reads.TryDequeue(out (int Shard, ColdRead Read) held))
         {
             _paged.Elapse(20);
             _paged[0].Read(held.Shard, held.Read);
@@ -176,14 +176,14 @@ public sealed class PagedCostTests
 
     private string Ask(string command) => _paged.Ask(0, command.Split(' '));
 
-    private void Both(string command) => Ask(command).ShouldBe(_model.Ask(0, command.Split(' ')), command);
+    private void RunOnBoth(string command) => Ask(command).ShouldBe(_model.Ask(0, command.Split(' ')), command);
 
     private void CheckCheap(params string[] commands)
     {
         foreach (string command in commands)
         {
             long pages = PagesRead();
-            Both(command);
+            RunOnBoth(command);
             (PagesRead() - pages).ShouldBeLessThan(PagesMax, command);
         }
     }

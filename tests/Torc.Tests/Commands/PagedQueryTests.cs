@@ -53,7 +53,7 @@ public sealed class PagedQueryTests
     [InlineData("series")]
     [InlineData("map-reduce")]
     [InlineData("watch")]
-    public void A_query_names_an_unreadable_value_and_works_again_when_the_disk_does(string query)
+    public void A_query_reports_an_unreadable_value_and_succeeds_after_the_disk_recovers(string query)
     {
         Start(query, nodes: 1);
         FailReads(0);
@@ -70,7 +70,7 @@ public sealed class PagedQueryTests
     [InlineData("documents")]
     [InlineData("series")]
     [InlineData("map-reduce")]
-    public void Other_replicas_supply_the_pages_that_one_cannot_read(string query)
+    public void Other_replicas_supply_pages_that_the_local_replica_cannot_read(string query)
     {
         Start(query, nodes: 3);
         FailReads(0);
@@ -197,8 +197,8 @@ public sealed class PagedQueryTests
     private void FillHash(string key, int number, int fields = Fields)
     {
         _cluster.Ask(0, $"HSET {key} t red n {number}").ShouldBe(":2");
-        foreach (int[] some in Enumerable.Range(0, fields).Chunk(20))
-            _cluster.Ask(0, $"HSET {key}{string.Concat(some.Select(i => $" field{i} value-of-{i}"))}").ShouldBe(":20");
+        foreach (int[] batch in Enumerable.Range(0, fields).Chunk(20))
+            _cluster.Ask(0, $"HSET {key}{string.Concat(batch.Select(i => $" field{i} value-of-{i}"))}").ShouldBe(":20");
     }
 
     private void FillSeries(string key)

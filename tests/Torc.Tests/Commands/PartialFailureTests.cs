@@ -9,7 +9,7 @@ namespace Torc.Tests.Commands;
 public class PartialFailureTests
 {
     [Fact]
-    public void A_refused_mset_says_so()
+    public void Multi_key_commands_report_UNAVAILABLE_without_a_quorum()
     {
         var cluster = new LoopCluster(3);
         cluster.Kill(1);
@@ -29,7 +29,7 @@ public class PartialFailureTests
     /// the write.
     /// </summary>
     [Fact]
-    public void A_write_that_may_have_happened_for_one_key_was_not_refused()
+    public void MSET_reports_TIMEOUT_if_one_of_its_keys_may_have_been_written()
     {
         var cluster = new LoopCluster(6, partitions: 64, sloppy: false);
         string[] keys = [.. Enumerable.Range(0, 500).Select(static i => $"{i}")];
@@ -40,13 +40,13 @@ public class PartialFailureTests
         for (int node = 1; node < 4; node++)
             cluster.Cut(0, node);
         cluster[0].Call("TORC.CONSISTENCY", "WRITE", "TWO").ShouldBe("+OK"); // at QUORUM, MSET is a transaction
-        cluster[0].CallPatiently("MSET", lost, "v", refused, "v").ShouldBe("");
+        cluster[0].CallAndWait("MSET", lost, "v", refused, "v").ShouldBe("");
         cluster.Elapse(2_500);
         cluster[0].TakeOutput().ShouldStartWith("-TIMEOUT");
     }
 
     [Fact]
-    public void Two_of_three_are_enough()
+    public void Multi_key_commands_work_with_two_of_three_replicas()
     {
         var cluster = new LoopCluster(3);
         cluster.Kill(1);
@@ -57,7 +57,7 @@ public class PartialFailureTests
     }
 
     [Fact]
-    public void A_rename_moves_a_source_that_was_written_meanwhile_again()
+    public void RENAME_does_not_lose_a_concurrent_write_to_its_source()
     {
         var cluster = new LoopCluster(3);
         cluster[0].Call("SET", "source", "old").ShouldBe("+OK");

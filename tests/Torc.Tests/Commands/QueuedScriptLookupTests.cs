@@ -29,7 +29,7 @@ public sealed class QueuedScriptLookupTests
     }
 
     [Fact]
-    public void Each_part_of_a_split_transaction_reads_its_own_code()
+    public void Calls_after_FUNCTION_FLUSH_in_a_transaction_look_up_their_code_again()
     {
         LoadFunction(1);
 
@@ -59,7 +59,7 @@ public sealed class QueuedScriptLookupTests
 
     private string Exec(params string[] commands)
     {
-        _cluster[1].CallTogether(["MULTI", .. commands]).ShouldEndWith("+QUEUED");
+        _cluster[1].CallPipelined(["MULTI", .. commands]).ShouldEndWith("+QUEUED");
         return _cluster[1].Call("EXEC");
     }
 }

@@ -17,7 +17,7 @@ public sealed class Redis8OptionsTests
     ];
 
     [Fact]
-    public void They_are_refused_alone_in_scripts_and_in_transactions()
+    public void Below_level_7_new_options_are_refused_directly_in_scripts_and_in_transactions()
     {
         const string refusal = "requires cluster level 7";
         LoopNode node = new LoopCluster(3, levelMax: ClusterLevel.Collections)[0];

@@ -29,7 +29,7 @@ internal sealed class ScriptedHost(string? password) : INodeHost
     public StorageDescription Storage { get; } = new("memory", "always", 5, 6, 700, 800, 900, 4, 0, 7, 0, false, 0)
     {
         Paging = Paged,
-        RemoteDataCentres = [new("dc2", 1_234_567, 89)],
+        RemoteDataCenters = [new("dc2", 1_234_567, 89)],
     };
 
     public IReadOnlyList<ClientDescription> Clients { get; } =
@@ -49,9 +49,9 @@ internal sealed class ScriptedHost(string? password) : INodeHost
     public IReadOnlyDictionary<string, string> Configuration => _configuration;
 
     /// <summary>Accepts any value for a known setting. <c>requirepass</c> sets the password.</summary>
-    public string? Configure(IReadOnlyList<KeyValuePair<string, string>> wishes)
+    public string? Configure(IReadOnlyList<KeyValuePair<string, string>> changes)
     {
-        foreach ((string name, string value) in wishes)
+        foreach ((string name, string value) in changes)
         {
             if (name == "requirepass")
                 Passwords = value.Length == 0 ? [] : [Encoding.UTF8.GetBytes(value)];
@@ -79,18 +79,18 @@ internal sealed class ScriptedHost(string? password) : INodeHost
         return true;
     }
 
-    public string? Stopped { get; private set; }
+    public string? StopReason { get; private set; }
 
-    public void Stop(string why) => Stopped = why;
+    public void Stop(string reason) => StopReason = reason;
 
-    public List<OperatorRequest> ChangesAsked { get; } = [];
+    public List<OperatorRequest> RequestedChanges { get; } = [];
 
-    public long LastChangeRequested => ChangesAsked.Count;
+    public long LastChangeRequested => RequestedChanges.Count;
 
     public long RequestChange(OperatorRequest wish)
     {
-        ChangesAsked.Add(wish);
-        return ChangesAsked.Count;
+        RequestedChanges.Add(wish);
+        return RequestedChanges.Count;
     }
 
     public void ResetStatistics()

@@ -50,7 +50,7 @@ public sealed class SentinelTests
     }
 
     [Fact]
-    public void A_node_that_is_cut_off_does_not_attract_clients()
+    public void An_isolated_node_announces_no_master()
     {
         LoopNode node = Connect(2);
         Ask(node, "SUBSCRIBE +switch-master");
@@ -112,7 +112,7 @@ public sealed class SentinelTests
 
     private string Address(int id) => $"127.0.0.1 {_cluster[id].Node.Identity.Self.RespPort}";
 
-    private static string Ask(LoopNode node, string command) => Words(node.CallPatiently(command.Split(' ')));
+    private static string Ask(LoopNode node, string command) => Words(node.CallAndWait(command.Split(' ')));
 
     /// <summary>Removes the headers of arrays and strings from a reply.</summary>
     private static string Words(string reply) => string.Join(' ', reply

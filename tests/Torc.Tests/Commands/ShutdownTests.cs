@@ -4,7 +4,7 @@ namespace Torc.Tests.Commands;
 
 public sealed class ShutdownTests
 {
-    private readonly ScriptedHost _process = new(password: null);
+    private readonly ScriptedHost _host = new(password: null);
 
     /// <summary>The errors match redis-server 7.0, which also sends no reply to a successful SHUTDOWN.</summary>
     [Theory]
@@ -15,9 +15,9 @@ public sealed class ShutdownTests
     [InlineData("SHUTDOWN ABORT NOW", "-ERR syntax error", null)]
     [InlineData("SHUTDOWN soon", "-ERR syntax error", null)]
     [InlineData("SHUTDOWN ABORT", "-ERR No shutdown in progress.", null)]
-    public void The_process_is_asked_to_stop(string command, string reply, string? asked)
+    public void The_process_is_asked_to_stop(string command, string reply, string? stopReason)
     {
-        new LoopCluster(1, surroundings: _process)[0].Call(command.Split(' ')).ShouldBe(reply);
-        _process.Stopped.ShouldBe(asked);
+        new LoopCluster(1, nodeHost: _host)[0].Call(command.Split(' ')).ShouldBe(reply);
+        _host.StopReason.ShouldBe(stopReason);
     }
 }

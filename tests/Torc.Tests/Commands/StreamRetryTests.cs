@@ -51,7 +51,7 @@ public sealed class StreamRetryTests
     }
 
     [Fact]
-    public void Replayed_commands_keep_the_decisions_of_their_source()
+    public void XADD_REPLAY_keeps_the_deduplication_decisions_of_the_source_server()
     {
         string first = $"{_cluster.WallMs}-1", second = $"{_cluster.WallMs}-2";
         Call(0, $"XADD s REPLAY IDMP p i {first} f v").ShouldEndWith(first);

@@ -15,10 +15,10 @@ public sealed class WaitTests
     [InlineData("log", "everysec", "ALL", "*2 :0 :0")]
     [InlineData("log", "os", "ALL", "*2 :0 :0")]
     [InlineData("memory", "always", "ALL", "-ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.")]
-    public void Only_logs_that_are_sure_count(string storage, string durability, string level, string reply)
+    public void WAITAOF_counts_only_replicas_that_are_guaranteed_to_have_synced(string storage, string durability, string level, string reply)
     {
-        var process = new TestHost();
-        var cluster = new LoopCluster(3, surroundings: new TestHost { Storage = process.Storage with { Mode = storage, Durability = durability } });
-        cluster[0].CallTogether($"TORC.CONSISTENCY WRITE {level}", "SET k v", "WAITAOF 1 2 0").ShouldBe("+OK +OK " + reply);
+        var host = new TestHost();
+        var cluster = new LoopCluster(3, nodeHost: new TestHost { Storage = host.Storage with { Mode = storage, Durability = durability } });
+        cluster[0].CallPipelined($"TORC.CONSISTENCY WRITE {level}", "SET k v", "WAITAOF 1 2 0").ShouldBe("+OK +OK " + reply);
     }
 }

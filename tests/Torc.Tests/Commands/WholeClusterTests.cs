@@ -29,8 +29,8 @@ public class WholeClusterTests
         do
         {
             // Successive calls of the same scan go to different nodes.
-            LoopNode asked = cluster[calls++ % nodes];
-            RespValue reply = Parse(asked.CallForBytes(Bytes("SCAN", cursor, "COUNT", count.ToString(CultureInfo.InvariantCulture))));
+            LoopNode node = cluster[calls++ % nodes];
+            RespValue reply = Parse(node.CallForBytes(Bytes("SCAN", cursor, "COUNT", count.ToString(CultureInfo.InvariantCulture))));
             reply.IsError.ShouldBeFalse(reply.ToString());
             cursor = reply.Items[0].Text;
             seen.AddRange(reply.Items[1].Items.Select(key => key.Text));
@@ -44,7 +44,7 @@ public class WholeClusterTests
     }
 
     [Fact]
-    public void Scan_finds_what_was_there_all_the_time_while_keys_come_and_go()
+    public void Scan_returns_every_stable_key_while_other_keys_are_added_and_deleted()
     {
         const ulong seed = 20_261_123;
         var random = new SeededRandom(seed);
@@ -66,7 +66,7 @@ public class WholeClusterTests
     }
 
     [Fact]
-    public void Keys_and_size_count_each_key_once_with_three_copies_of_it()
+    public void KEYS_and_DBSIZE_count_each_key_once_despite_three_replicas()
     {
         var cluster = new LoopCluster(3);
         for (int i = 0; i < 100; i++)
@@ -83,7 +83,7 @@ public class WholeClusterTests
     }
 
     [Fact]
-    public void Every_key_may_be_the_random_one()
+    public void RANDOMKEY_can_return_every_key()
     {
         var cluster = new LoopCluster(3);
         string[] keys = [.. Enumerable.Range(0, 10).Select(i => $"key:{i}")];

@@ -42,11 +42,11 @@ public class AllocationTests
         Repeat(cluster, gets);
         cluster.Run(gets).ShouldBe(KeysPerBatch * "$22\r\na value of some length\r\n".Length);
 
-        Allocations.Least(() => Repeat(cluster, sets)).ShouldBe(0, "bytes for SETs");
-        Allocations.Least(() => Repeat(cluster, gets)).ShouldBe(0, "bytes for GETs");
+        Allocations.MinBytes(() => Repeat(cluster, sets)).ShouldBe(0, "bytes for SETs");
+        Allocations.MinBytes(() => Repeat(cluster, gets)).ShouldBe(0, "bytes for GETs");
         byte[] loneSet = sets[..(sets.Length / KeysPerBatch)], loneGet = gets[..(gets.Length / KeysPerBatch)];
-        Allocations.Least(() => Repeat(cluster, loneSet)).ShouldBe(0, "bytes for lone SETs");
-        Allocations.Least(() => Repeat(cluster, loneGet)).ShouldBe(0, "bytes for lone GETs");
+        Allocations.MinBytes(() => Repeat(cluster, loneSet)).ShouldBe(0, "bytes for lone SETs");
+        Allocations.MinBytes(() => Repeat(cluster, loneGet)).ShouldBe(0, "bytes for lone GETs");
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public class AllocationTests
         byte[] sets = Batch(static key => ["SET", $"key:{key}", new string('v', 125 + key)]);
         cluster.Run(sets);
 
-        Allocations.Least(() => cluster.Run(sets)).ShouldBe(0);
+        Allocations.MinBytes(() => cluster.Run(sets)).ShouldBe(0);
         cluster.Session.Node.Metrics.SlowLog.Length.ShouldBe(5);
     }
 
@@ -66,16 +66,16 @@ public class AllocationTests
     /// it to its other replicas.
     /// </summary>
     [Fact]
-    public void Nor_do_sets_that_are_relayed()
+    public void Relayed_sets_allocate_nothing()
     {
-        var cluster = new SteadyCluster(6, dataCentres: 2);
+        var cluster = new SteadyCluster(6, dataCenters: 2);
         byte[] sets = Batch(static key => ["SET", $"key:{key}", "a value of some length"]);
         Repeat(cluster, sets);
-        Allocations.Least(() => Repeat(cluster, sets)).ShouldBe(0, "bytes for SETs");
+        Allocations.MinBytes(() => Repeat(cluster, sets)).ShouldBe(0, "bytes for SETs");
     }
 
     [Fact]
-    public void Nor_do_they_on_hot_keys()
+    public void Sets_and_gets_on_hot_keys_allocate_nothing()
     {
         var cluster = new SteadyCluster(3);
         cluster.Session.PipelineOrder = PipelineOrder.Key;
@@ -86,10 +86,10 @@ public class AllocationTests
         Repeat(cluster, sets);
         byte[] both = [.. gets, .. sets, .. gets];
         Repeat(cluster, both);
-        long spared = cluster.SparedReads;
+        long coalescedBefore = cluster.CoalescedReads;
 
-        Allocations.Least(() => Repeat(cluster, both)).ShouldBe(0);
-        (cluster.SparedReads - spared).ShouldBeGreaterThan(Rounds * KeysPerBatch);
+        Allocations.MinBytes(() => Repeat(cluster, both)).ShouldBe(0);
+        (cluster.CoalescedReads - coalescedBefore).ShouldBeGreaterThan(Rounds * KeysPerBatch);
     }
 
     private static void Repeat(SteadyCluster cluster, byte[] pipeline)
@@ -114,17 +114,17 @@ public class AllocationTests
     {
         private readonly SteadyNode[] _nodes;
 
-        public SteadyCluster(int nodes, int dataCentres = 1)
+        public SteadyCluster(int nodes, int dataCenters = 1)
         {
             List<string> addresses = [.. Enumerable.Range(0, nodes).Select(static i => $"n:{7001 + i}")];
             var settings = new FormationSettings(
-                addresses, 8, Math.Min(nodes, 3 * dataCentres),
+                addresses, 8, Math.Min(nodes, 3 * dataCenters),
                 [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax)
                     .Select(static id => new KeyspaceSettings(
                     (byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum))]);
             CommandTable commands = CommandFamilies.CreateTable();
             _nodes = [.. Enumerable.Range(0, nodes).Select(i => new SteadyNode(
-                i, addresses[i], dataCentres == 1 ? "" : $"dc{i % dataCentres}", settings, commands))];
+                i, addresses[i], dataCenters == 1 ? "" : $"dc{i % dataCenters}", settings, commands))];
             foreach (SteadyNode node in _nodes)
                 node.Control(control => control.Start(Now, node.Outbox));
             foreach (SteadyNode node in _nodes)
@@ -144,7 +144,7 @@ public class AllocationTests
 
         public Session Session => _nodes[0].Session;
 
-        public long SparedReads => _nodes[0].Node.HotKeys.Coalescing.Reads;
+        public long CoalescedReads => _nodes[0].Node.HotKeys.Coalescing.Reads;
 
         public void Elapse(int ticks)
         {
@@ -153,7 +153,7 @@ public class AllocationTests
                 Now = new Instant(Now.MonotonicMicros + 20_000, Now.WallMs + 20);
                 foreach (SteadyNode node in _nodes)
                     node.Tick(Now);
-                Carry();
+                DeliverMessages();
             }
         }
 
@@ -169,13 +169,13 @@ public class AllocationTests
             foreach (Request request in first.Requests)
                 first.Node.Shards[0].Execute(request);
             first.End(Now);
-            Carry();
-            int answered = first.Session.Output.Length;
+            DeliverMessages();
+            int replyBytes = first.Session.Output.Length;
             first.Session.Output.Clear();
-            return answered;
+            return replyBytes;
         }
 
-        private void Carry()
+        private void DeliverMessages()
         {
             for (bool moved = true; moved;)
             {
@@ -200,11 +200,11 @@ public class AllocationTests
     {
         private ClusterView _view;
 
-        public SteadyNode(int index, string address, string dataCentre, FormationSettings settings, CommandTable commands)
+        public SteadyNode(int index, string address, string dataCenter, FormationSettings settings, CommandTable commands)
         {
             Index = index;
             Sent = [.. settings.FirstNodes.Select(static _ => new ByteWriter())];
-            var self = new NodeInfo((ushort)index, address, "n", 6379, 8379, dataCentre, "", 1, (ulong)(100 + index));
+            var self = new NodeInfo((ushort)index, address, "n", 6379, 8379, dataCenter, "", 1, (ulong)(100 + index));
             Node = new TorcNode(
                 new NodeIdentity(self, (ulong)(100 + index) << 16 | 1, null, 1), settings,
                 new NodeOptions(), RespLimits.Default, new TestHost(), commands);
@@ -231,11 +231,11 @@ public class AllocationTests
 
         public ByteWriter Spare { get; set; } = new();
 
-        public void Control(Action<ControlPlane> turn)
+        public void Control(Action<ControlPlane> action)
         {
-            turn(Node.Control);
+            action(Node.Control);
             ClusterMap? map = Outbox.MapToPersist;
-            Perform(default);
+            FlushOutbox(default);
             if (map is not null)
                 Control(control => control.OnMapPersisted(map, new Instant(1_000_000, 1_800_000_000_000), Outbox));
         }
@@ -254,7 +254,7 @@ public class AllocationTests
         public void End(Instant now)
         {
             Node.Shards[0].EndTurn();
-            Perform(now);
+            FlushOutbox(now);
         }
 
         public void Receive(ushort from, ReadOnlySpan<byte> frames, Instant now)
@@ -292,7 +292,7 @@ public class AllocationTests
                 rest = rest[Session.Deliver(Outbox.ReplyBytes.Written, rest, now)..];
         }
 
-        private void Perform(Instant now)
+        private void FlushOutbox(Instant now)
         {
             for (int i = 0; i < Outbox.ImmediateNodes.Count; i++)
                 Sent[Outbox.ImmediateNodes[i]].Write(Outbox.ImmediateFrames(Outbox.ImmediateNodes[i]));

@@ -13,7 +13,7 @@ namespace Torc.Tests.Node;
 public class FrozenNumbersTests
 {
     [Fact]
-    public void Peer_messages()
+    public void Peer_messages_keep_their_numbers()
     {
         Enum.GetValues<PeerMessageKind>().Select(kind => $"{(byte)kind} {kind}").ShouldBe(
         [
@@ -41,7 +41,7 @@ public class FrozenNumbersTests
     }
 
     [Fact]
-    public void Answers()
+    public void Reply_statuses_keep_their_numbers()
     {
         Enum.GetValues<WriteStatus>().Select(status => $"{(byte)status} {status}")
             .ShouldBe(["0 Applied", "1 Superseded", "2 Refused", "3 Promised", "4 NeedsWhole", "5 Overlooked"]);
@@ -51,7 +51,7 @@ public class FrozenNumbersTests
     }
 
     [Fact]
-    public void Claims()
+    public void Key_claim_codes_keep_their_numbers()
     {
         Enum.GetValues<Claimants>().Select(claimant => $"{(byte)claimant} {claimant}")
             .ShouldBe(["0 None", "1 Group", "2 Hold", "4 Writes", "8 Watch", "15 All"]);
@@ -60,7 +60,7 @@ public class FrozenNumbersTests
     }
 
     [Fact]
-    public void Jobs()
+    public void Scatter_gather_codes_keep_their_numbers()
     {
         ((int)CommandKind.ShardTask).ShouldBe(12);
         Enum.GetValues<TaskPurpose>().Select(purpose => $"{(byte)purpose} {purpose}").ShouldBe(
@@ -72,15 +72,15 @@ public class FrozenNumbersTests
     }
 
     [Fact]
-    public void Topics() =>
+    public void Pubsub_topic_kinds_keep_their_numbers() =>
         Enum.GetValues<TopicKind>().Select(kind => $"{(byte)kind} {kind}").ShouldBe(["0 Channel", "1 Pattern", "2 ShardChannel", "3 KeyEvents"]);
 
     [Fact]
-    public void Keyspaces()
+    public void Internal_keyspaces_keep_their_numbers()
     {
         KeyspaceSettings.UserKeyspacesMax.ShouldBe(16);
         KeyspaceSettings.NodesId.ShouldBe((byte)251);
-        KeyspaceSettings.PartsId.ShouldBe((byte)252);
+        KeyspaceSettings.ChunksId.ShouldBe((byte)252);
         KeyspaceSettings.HintsId.ShouldBe((byte)253);
         KeyspaceSettings.SystemId.ShouldBe((byte)254);
         KeyspaceSettings.LocalId.ShouldBe((byte)255);

@@ -35,36 +35,36 @@ internal sealed class LoopCluster
     /// <param name="partitions">The number of partitions, or null to leave the setting out.</param>
     /// <param name="shards">The number of shards on each node.</param>
     /// <param name="commands">The command table. Defaults to the production commands.</param>
-    /// <param name="surroundings">The host services that commands such as <c>INFO</c> use.</param>
-    /// <param name="dataCentres">The number of data centers. Nodes are assigned to them round-robin.</param>
+    /// <param name="nodeHost">The host services that commands such as <c>INFO</c> use.</param>
+    /// <param name="dataCenters">The number of data centers. Nodes are assigned to them round-robin.</param>
     /// <param name="sloppy">Whether hints count toward write quorums.</param>
     /// <param name="options">The options of every node, or null for the defaults.</param>
     /// <param name="levelMax">The cluster level (feature version).</param>
     /// <param name="storage">The storage options of each shard, which has its own simulated disk.</param>
     /// <param name="host">The host name that all nodes advertise to clients.</param>
-    /// <param name="copies">The number of replicas of each key in each data center.</param>
+    /// <param name="replicas">The number of replicas of each key in each data center.</param>
     /// <param name="order">The pipeline order of all databases.</param>
-    /// <param name="factor">Overrides <paramref name="copies"/>.</param>
+    /// <param name="factor">Overrides <paramref name="replicas"/>.</param>
     public LoopCluster(
-        int nodes, int? partitions = 8, int shards = 2, CommandTable? commands = null, INodeHost? surroundings = null,
-        int dataCentres = 1, bool sloppy = true, NodeOptions? options = null, byte levelMax = ClusterLevel.Newest,
-        StorageOptions? storage = null, string host = "127.0.0.1", int copies = 3,
+        int nodes, int? partitions = 8, int shards = 2, CommandTable? commands = null, INodeHost? nodeHost = null,
+        int dataCenters = 1, bool sloppy = true, NodeOptions? options = null, byte levelMax = ClusterLevel.Newest,
+        StorageOptions? storage = null, string host = "127.0.0.1", int replicas = 3,
         PipelineOrder order = PipelineOrder.Bulk, ReplicationFactor? factor = null)
     {
         _factor = factor;
         _order = order;
         Host = host;
-        Copies = copies;
+        Replicas = replicas;
         LevelMax = levelMax;
         Storage = storage ?? new StorageOptions { SegmentBytes = 1 << 20, Mode = StorageMode.Memory };
         Sloppy = sloppy;
         Options = options ?? new NodeOptions();
-        DataCentres = dataCentres;
+        DataCenters = dataCenters;
         _addresses = [.. Enumerable.Range(0, nodes).Select(i => $"127.0.0.1:{7001 + i}")];
         PartitionsSetting = partitions;
         ShardCount = shards;
         Commands = commands ?? CommandFamilies.CreateTable();
-        Surroundings = surroundings ?? new TestHost();
+        NodeHost = nodeHost ?? new TestHost();
         for (int i = 0; i < nodes; i++)
             _nodes.Add(new LoopNode(this, i, birth: (ulong)(100 + i), map: null));
         for (int from = 0; from < nodes; from++)
@@ -90,21 +90,21 @@ internal sealed class LoopCluster
     public static NodeOptions TwoRounds { get; } = new() { OneRoundBytesMax = 0 };
 
     public string Host { get; }
-    public int Copies { get; }
+    public int Replicas { get; }
     public CommandTable Commands { get; }
-    public INodeHost Surroundings { get; }
+    public INodeHost NodeHost { get; }
     public int Partitions => _nodes[0].Node.PartitionCount;
     /// <summary>The partition count for nodes that start from now on. Null leaves the setting out.</summary>
     public int? PartitionsSetting { get; set; }
     /// <summary>The number of shards for nodes that start from now on.</summary>
     public int ShardCount { get; set; }
-    public int DataCentres { get; }
+    public int DataCenters { get; }
     public bool Sloppy { get; }
     public NodeOptions Options { get; }
     public byte LevelMax { get; }
     public StorageOptions Storage { get; }
     /// <summary>The number of bytes sent between data centers.</summary>
-    public long BytesAcross { get; private set; }
+    public long CrossSiteBytes { get; private set; }
 
     /// <summary>If set, frames between sites reach their links only as <see cref="Elapse"/> lets time pass.</summary>
     public SiteDistances? Distances { get; init; }
@@ -123,7 +123,7 @@ internal sealed class LoopCluster
     public LoopNode this[int index] => _nodes[index];
 
     public FormationSettings Settings => new(
-        _addresses, PartitionsSetting, _factor ?? Copies * DataCentres,
+        _addresses, PartitionsSetting, _factor ?? Replicas * DataCenters,
         [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id =>
             new KeyspaceSettings((byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum, Sloppy)
             {
@@ -133,7 +133,7 @@ internal sealed class LoopCluster
 
     /// <summary>Returns the startup settings of a node that joins the cluster through a seed.</summary>
     public FormationSettings SettingsOfJoiner(int partitions) =>
-        new([], partitions == 0 ? PartitionsSetting : partitions, Copies, []) { Seeds = [_addresses[0]] };
+        new([], partitions == 0 ? PartitionsSetting : partitions, Replicas, []) { Seeds = [_addresses[0]] };
 
     public string AddressOf(int node) => _moved.GetValueOrDefault(node) ?? (node < _addresses.Count ? _addresses[node] : $"127.0.0.1:{7001 + node}");
 
@@ -159,7 +159,7 @@ internal sealed class LoopCluster
         if (!_links.Remove((at, other)))
             return;
         _links.Remove((other, at));
-        ushort back = NumberOf(other, at);
+        ushort back = LinkNumberOf(other, at);
         _nodes[at].LinkDown(number);
         _nodes[other].LinkDown(back);
         _guests.Remove((at, other));
@@ -168,7 +168,7 @@ internal sealed class LoopCluster
 
     public bool AreLinked(int from, int to) => _links.ContainsKey((from, to));
 
-    private ushort NumberOf(int at, int of) => _guests.Contains((at, of)) ? (ushort)(GuestLinks.First + of) : (ushort)of;
+    private ushort LinkNumberOf(int at, int of) => _guests.Contains((at, of)) ? (ushort)(GuestLinks.First + of) : (ushort)of;
 
     private static int IndexOf(ushort number) => GuestLinks.IsGuest(number) ? number - GuestLinks.First : number;
 
@@ -236,7 +236,7 @@ internal sealed class LoopCluster
     public void Send(int from, ushort to, ReadOnlySpan<byte> frames)
     {
         BytesSent += frames.Length;
-        BytesAcross += from % DataCentres != IndexOf(to) % DataCentres ? frames.Length : 0;
+        CrossSiteBytes += from % DataCenters != IndexOf(to) % DataCenters ? frames.Length : 0;
         if (!_links.TryGetValue((from, IndexOf(to)), out Queue<byte[]>? link))
             return;
         if (Distances?.OneWayMicros(from, IndexOf(to)) is > 0 and long delayMicros)
@@ -257,7 +257,7 @@ internal sealed class LoopCluster
     {
         bool moved = false;
         foreach ((int from, int to) in _links.Keys.ToArray())
-            moved |= Carry(from, to);
+            moved |= Deliver(from, to);
         return moved;
     }
 
@@ -269,16 +269,16 @@ internal sealed class LoopCluster
         foreach (((int from, int to), int count) in _links.Select(link => (link.Key, link.Value.Count)).ToArray())
         {
             for (int frame = 0; frame < count; frame++)
-                Carry(from, to);
+                Deliver(from, to);
         }
     }
 
     /// <summary>Delivers the first frame of one link. Returns false if the link is empty or blocked.</summary>
-    public bool Carry(int from, int to)
+    public bool Deliver(int from, int to)
     {
         if (to == Paused || _cut.Contains((from, to)) || !_links.TryGetValue((from, to), out Queue<byte[]>? link) || !link.TryDequeue(out byte[]? frames))
             return false;
-        _nodes[to].Receive(NumberOf(to, from), frames);
+        _nodes[to].Receive(LinkNumberOf(to, from), frames);
         return true;
     }
 
@@ -307,7 +307,7 @@ internal sealed class LoopCluster
         foreach (((int from, int to), int frames) in links)
         {
             for (int frame = 0; frame < frames; frame++)
-                Carry(from, to);
+                Deliver(from, to);
         }
         foreach (LoopNode node in _nodes.Where(node => WallMs % 20 == 0 && node.Index != Paused))
             node.Tick();
@@ -325,8 +325,8 @@ internal sealed class LoopCluster
     private void LinkUp(int from, int to)
     {
         _links[(from, to)] = new Queue<byte[]>();
-        ushort number = NumberOf(from, to);
-        _nodes[from].Node.ClusterPorts.Hear(number, _nodes[to].Node.Identity.ClusterPort);
+        ushort number = LinkNumberOf(from, to);
+        _nodes[from].Node.ClusterPorts.Set(number, _nodes[to].Node.Identity.ClusterPort);
         _nodes[from].Node.SentinelPeers[number] = _nodes[to].Node.Identity.Sentinel;
         _nodes[from].LinkUp(number);
     }

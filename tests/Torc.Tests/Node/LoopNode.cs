@@ -30,7 +30,7 @@ internal sealed class LoopNode
 
     private readonly LoopCluster _cluster;
     private readonly Queue<byte[]> _ownFrames = new();
-    private List<(ushort Node, byte[] Frames)>? _framesBehindDisk;
+    private List<(ushort Node, byte[] Frames)>? _framesAwaitingSync;
     private bool _isDeliveringOwnFrames;
     private readonly Outbox _outbox = new();
     private readonly List<Request> _requests = [];
@@ -40,14 +40,14 @@ internal sealed class LoopNode
     private Session? _other;
     private ReadOnlySequence<byte> _input = ReadOnlySequence<byte>.Empty;
 
-    public LoopNode(LoopCluster cluster, int index, ulong birth, ClusterMap? map, int? joinsWith = null, CrashableDisk[]? disks = null, ushort starts = 1)
+    public LoopNode(LoopCluster cluster, int index, ulong birth, ClusterMap? map, int? joinerPartitions = null, CrashableDisk[]? disks = null, ushort starts = 1)
     {
         _cluster = cluster;
         Index = index;
         Starts = starts;
         var info = new NodeInfo(
-            joinsWith is not null ? NodeInfo.NoId : (ushort)index, cluster.AddressOf(index), cluster.Host,
-            6379 + index, 8379 + index, cluster.DataCentres == 1 ? "" : $"dc{index % cluster.DataCentres}",
+            joinerPartitions is not null ? NodeInfo.NoId : (ushort)index, cluster.AddressOf(index), cluster.Host,
+            6379 + index, 8379 + index, cluster.DataCenters == 1 ? "" : $"dc{index % cluster.DataCenters}",
             "", 1, birth);
         var identity = new NodeIdentity(info, birth << 16 | starts, map, cluster.ShardCount)
         {
@@ -56,8 +56,8 @@ internal sealed class LoopNode
         };
         Disks = disks ?? [.. Enumerable.Range(0, cluster.ShardCount).Select(static _ => new CrashableDisk())];
         Node = new TorcNode(
-            identity, joinsWith is { } partitions ? cluster.SettingsOfJoiner(partitions) : cluster.Settings,
-            cluster.Options, RespLimits.Default, cluster.Surroundings, cluster.Commands);
+            identity, joinerPartitions is { } partitions ? cluster.SettingsOfJoiner(partitions) : cluster.Settings,
+            cluster.Options, RespLimits.Default, cluster.NodeHost, cluster.Commands);
         Node.ShardLocks = new SimulatedShardLocks(new SeededRandom(0), busyOneIn: 0);
         for (int shard = 0; shard < cluster.ShardCount; shard++)
         {
@@ -107,15 +107,15 @@ internal sealed class LoopNode
     /// <summary>
     /// Pipelines commands whose arguments are separated by spaces, delivers all frames, and returns the replies.
     /// </summary>
-    public string CallTogether(params string[] commands)
+    public string CallPipelined(params string[] commands)
     {
-        SendTogether(commands);
+        SendPipelined(commands);
         _cluster.Run();
         return TakeOutput();
     }
 
     /// <summary>Pipelines commands, without delivering frames or taking replies.</summary>
-    public void SendTogether(params string[] commands)
+    public void SendPipelined(params string[] commands)
     {
         using var bytes = new ByteWriter();
         foreach (string command in commands)
@@ -155,16 +155,16 @@ internal sealed class LoopNode
     /// <summary>
     /// Closes the main client's session and opens a new one. Late replies for the old session are dropped.
     /// </summary>
-    /// <param name="isOfCluster">Whether to connect to the port for Redis Cluster clients.</param>
+    /// <param name="isClusterClient">Whether to connect to the port for Redis Cluster clients.</param>
     /// <param name="localAddress">The server address that the client connects to.</param>
-    public void Reconnect(bool isOfCluster = false, string localAddress = "127.0.0.1:2")
+    public void Reconnect(bool isClusterClient = false, string localAddress = "127.0.0.1:2")
     {
         _input = ReadOnlySequence<byte>.Empty;
         _session.Close();
         Dispatch();
         _session.Dispose();
         DispatchToBroker(_session);
-        _session = Node.OpenSession(_session.Id + 1, "127.0.0.1:1", localAddress, isOfCluster);
+        _session = Node.OpenSession(_session.Id + 1, "127.0.0.1:1", localAddress, isClusterClient);
         _input = ReadOnlySequence<byte>.Empty;
     }
 
@@ -172,7 +172,7 @@ internal sealed class LoopNode
     public int DeliveredBytesMax { get; private set; }
 
     /// <summary>How often other nodes asked this one for a row or its digest.</summary>
-    public int TimesAsked { get; private set; }
+    public int ReadsReceived { get; private set; }
 
     public int ForwardsReceived { get; private set; }
 
@@ -193,7 +193,7 @@ internal sealed class LoopNode
     /// Like <see cref="Call"/>, but lets 300 ms pass if there is no reply yet, so that the node can skip an
     /// unresponsive replica.
     /// </summary>
-    public string CallPatiently(params string[] command)
+    public string CallAndWait(params string[] command)
     {
         string reply = Call(command);
         if (reply.Length > 0)
@@ -221,7 +221,7 @@ internal sealed class LoopNode
     public long CommandsReceived => _session.CommandsReceived;
 
     /// <summary>Whether all commands of the main client have been answered.</summary>
-    public bool IsAtRest => _session.Outstanding == 0 && _input.IsEmpty;
+    public bool IsIdle => _session.Outstanding == 0 && _input.IsEmpty;
 
     /// <summary>Whether the connection will close after its last reply.</summary>
     public bool IsClosing => _session.CloseAfterOutput;
@@ -261,7 +261,7 @@ internal sealed class LoopNode
         ClusterMap? map = _outbox.MapToPersist;
         Vote? vote = _outbox.VoteToPersist;
         ushort[] ending = [.. _outbox.LinksToClose];
-        Perform();
+        PerformEffects();
         Array.ForEach(ending, number => _cluster.EndLink(Index, number));
         if (vote is not null)
             ControlTurn((control, outbox) => control.OnVoteSaved(vote, Now, outbox));
@@ -287,7 +287,7 @@ internal sealed class LoopNode
         Node.Broker.BeginTurn(Now, _outbox);
         turn(Node.Broker);
         Node.Broker.EndTurn();
-        Perform();
+        PerformEffects();
     }
 
     public void ShardTurn(int index, Action<Shard> turn)
@@ -296,7 +296,7 @@ internal sealed class LoopNode
         shard.BeginTurn(Now, _outbox);
         turn(shard);
         shard.EndTurn();
-        Perform(shard);
+        PerformEffects(shard);
     }
 
     /// <summary>Writes the logs to their disks, without the other work of a tick.</summary>
@@ -310,12 +310,12 @@ internal sealed class LoopNode
     {
         ControlTurn((control, outbox) => control.Tick(Now, outbox));
         BrokerTurn(static broker => broker.Tick());
-        if (Node.Pause.IsOver(Now))
+        if (Node.Pause.ShouldResume(Now))
             Dispatch();
         for (int shard = 0; shard < Node.Shards.Count; shard++)
         {
             ShardTurn(shard, turn => turn.Tick());
-            if (_framesBehindDisk is not null)
+            if (_framesAwaitingSync is not null)
                 continue;
             if (_cluster.Storage.Mode == StorageMode.Log)
                 WorkOnDisk(Node.Shards[shard].Store, Disks[shard]);
@@ -344,7 +344,7 @@ internal sealed class LoopNode
     {
         HeartbeatsReceived += message.Kind == PeerMessageKind.Heartbeat ? 1 : 0;
         ForwardsReceived += message.Kind == PeerMessageKind.Forward ? 1 : 0;
-        TimesAsked += message.Kind == PeerMessageKind.Read ? 1 : 0;
+        ReadsReceived += message.Kind == PeerMessageKind.Read ? 1 : 0;
         if (message.Partition == PeerFrame.ControlPartition)
         {
             Node.Control.OnPeerMessage(from, message, Now, _outbox);
@@ -358,7 +358,7 @@ internal sealed class LoopNode
             Node.Broker.BeginTurn(Now, _outbox);
             Node.Broker.OnPeerMessage(from, message);
             Node.Broker.EndTurn();
-            Perform();
+            PerformEffects();
             return;
         }
         Shard shard = Node.Shards[Node.ShardOf(message.Partition)];
@@ -368,7 +368,7 @@ internal sealed class LoopNode
         else
             Interceptor.Deliver(shard, from, message);
         shard.EndTurn();
-        Perform(shard);
+        PerformEffects(shard);
     }
 
     private void Send(ushort node, ReadOnlySpan<byte> frames)
@@ -381,19 +381,19 @@ internal sealed class LoopNode
     }
 
     /// <summary>Nothing is synced from now on, so the frames that wait for the log stay here.</summary>
-    public void HangDisks() => _framesBehindDisk = [];
+    public void HangDisks() => _framesAwaitingSync = [];
 
     public void ResumeDisks()
     {
-        _framesBehindDisk!.ForEach(held => Send(held.Node, held.Frames));
-        _framesBehindDisk = null;
+        _framesAwaitingSync!.ForEach(held => Send(held.Node, held.Frames));
+        _framesAwaitingSync = null;
         DeliverOwnFrames();
     }
 
-    /// <summary>Frames between the node's own shards wait for <see cref="CarryOwnFrame"/>.</summary>
+    /// <summary>Frames between the node's own shards wait for <see cref="DeliverOneOwnFrame"/>.</summary>
     public bool HoldsOwnFrames { get; set; }
 
-    public bool CarryOwnFrame()
+    public bool DeliverOneOwnFrame()
     {
         if (_ownFrames.TryDequeue(out byte[]? frames))
             Receive((ushort)Index, frames);
@@ -451,14 +451,14 @@ internal sealed class LoopNode
         if (session.Broker is not { HasDispatched: true } calls)
             return;
         var requests = new List<Request>();
-        Subscriber? left = calls.Take(requests);
+        Subscriber? departed = calls.Take(requests);
         byte[] events = calls.KeyEvents?.Written.ToArray() ?? [];
         calls.KeyEvents?.Clear();
         BrokerTurn(broker =>
         {
             broker.OnKeyEvents(events);
-            if (left is not null)
-                broker.Leave(left);
+            if (departed is not null)
+                broker.Leave(departed);
             requests.ForEach(broker.Execute);
         });
     }
@@ -491,17 +491,17 @@ internal sealed class LoopNode
     /// Performs the effects that a turn wrote to the outbox: frames, replies, notifications and, for a shard, disk
     /// reads.
     /// </summary>
-    private void Perform(Shard? shard = null)
+    private void PerformEffects(Shard? shard = null)
     {
         ColdRead[] reads = [.. _outbox.ColdReads];
         foreach (ushort node in _outbox.ImmediateNodes)
             Send(node, _outbox.ImmediateFrames(node));
         foreach (ushort node in _outbox.GatedNodes)
         {
-            if (_framesBehindDisk is null)
+            if (_framesAwaitingSync is null)
                 Send(node, _outbox.GatedFrames(node));
             else
-                _framesBehindDisk.Add((node, _outbox.GatedFrames(node).ToArray()));
+                _framesAwaitingSync.Add((node, _outbox.GatedFrames(node).ToArray()));
         }
         SessionReply[] replies = [.. _outbox.Replies, .. _outbox.ReadyReplies];
         Delivery[] deliveries = [.. _outbox.Deliveries];
@@ -515,7 +515,7 @@ internal sealed class LoopNode
             replies = HoldLogReplies(replies, bytes);
         for (ReadOnlySpan<SessionReply> rest = replies; !rest.IsEmpty;)
         {
-            int count = SessionReply.OfOneSession(rest);
+            int count = SessionReply.CountSameSession(rest);
             if (rest[0].Request.Session is { } session && (session == _session || _others.Contains(session)))
             {
                 int before = session.Output.Length;
@@ -550,8 +550,8 @@ internal sealed class LoopNode
     /// <summary>Queues the replies that report a transaction as logged, and returns the other replies.</summary>
     private SessionReply[] HoldLogReplies(SessionReply[] replies, byte[] bytes)
     {
-        static bool IsOfLog(SessionReply reply) => reply.Request.Spec?.Name == LockCommands.Logged;
-        foreach (SessionReply reply in replies.Where(IsOfLog))
+        static bool IsLogReply(SessionReply reply) => reply.Request.Spec?.Name == HoldCommands.Logged;
+        foreach (SessionReply reply in replies.Where(IsLogReply))
         {
             HeldLogReplies!.Enqueue(() =>
             {
@@ -559,7 +559,7 @@ internal sealed class LoopNode
                 Dispatch();
             });
         }
-        return Array.FindAll(replies, static reply => !IsOfLog(reply));
+        return Array.FindAll(replies, static reply => !IsLogReply(reply));
     }
 
     /// <summary>

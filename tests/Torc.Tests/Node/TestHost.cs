@@ -26,7 +26,7 @@ internal sealed class TestHost : INodeHost
 
     public IReadOnlyDictionary<string, string> Configuration { get; } = new Dictionary<string, string>();
 
-    public string? Configure(IReadOnlyList<KeyValuePair<string, string>> wishes) => "no settings here";
+    public string? Configure(IReadOnlyList<KeyValuePair<string, string>> changes) => "no settings here";
 
     public string? RewriteConfiguration() => "no settings here";
 
@@ -39,17 +39,17 @@ internal sealed class TestHost : INodeHost
     public bool Kill(long clientId) => false;
 
     /// <summary>The cluster changes that commands have requested. A request's ID is its index here plus one.</summary>
-    public List<OperatorRequest> ChangesAsked { get; } = [];
+    public List<OperatorRequest> RequestedChanges { get; } = [];
 
-    public long LastChangeRequested => ChangesAsked.Count;
+    public long LastChangeRequested => RequestedChanges.Count;
 
     public long RequestChange(OperatorRequest wish)
     {
-        ChangesAsked.Add(wish);
-        return ChangesAsked.Count;
+        RequestedChanges.Add(wish);
+        return RequestedChanges.Count;
     }
 
-    public void Stop(string why)
+    public void Stop(string reason)
     {
     }
 

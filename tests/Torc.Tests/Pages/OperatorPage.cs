@@ -7,7 +7,7 @@ namespace Torc.Tests.Pages;
 /// <param name="Command">The command after the <c>$ </c> prompt, or empty for log output.</param>
 /// <param name="Start">The index of the first line of the output.</param>
 /// <param name="End">The index of the first line after the output.</param>
-internal sealed record Shown(string Section, string Command, int Start, int End);
+internal sealed record OutputSample(string Section, string Command, int Start, int End);
 
 /// <summary>
 /// A parsed page of <c>docs/operations</c>. A code block marked <c>console</c> has commands after a <c>$ </c> prompt,
@@ -20,12 +20,12 @@ internal sealed class OperatorPage
     internal const string Fence = "```";
     internal const string Prompt = "$ ";
     private readonly string _path;
-    private readonly List<Shown> _shown = [];
+    private readonly List<OutputSample> _samples = [];
     private readonly List<int> _unmarked = [];
 
-    internal OperatorPage(string checkout, string place)
+    internal OperatorPage(string checkout, string location)
     {
-        _path = Path.Combine(checkout, "docs", "operations", place.Split('#')[0]);
+        _path = Path.Combine(checkout, "docs", "operations", location.Split('#')[0]);
         Lines = File.ReadAllLines(_path);
         string section = "";
         for (int line = 0; line < Lines.Length; line++)
@@ -41,7 +41,7 @@ internal sealed class OperatorPage
 
     internal string[] Lines { get; }
 
-    internal IReadOnlyList<Shown> AllShown => _shown;
+    internal IReadOnlyList<OutputSample> Samples => _samples;
 
     /// <summary>
     /// The indexes of lines that look like output but that no test can check: a block without a language, a prompt
@@ -50,23 +50,23 @@ internal sealed class OperatorPage
     internal IReadOnlyList<int> Unmarked => _unmarked;
 
     /// <summary>
-    /// Finds the sample at a location whose command equals <paramref name="beginning"/>, or else the only one that
+    /// Finds the sample at a location whose command equals <paramref name="prefix"/>, or else the only one that
     /// starts with it. An empty prefix selects the log sample.
     /// </summary>
-    internal Shown Find(string place, string beginning)
+    internal OutputSample Find(string location, string prefix)
     {
-        Shown[] here = [.. _shown.Where(shown => place.Split('#') is not [_, string section] || shown.Section == section)];
-        Shown[] found = [.. here.Where(shown => shown.Command == beginning)];
-        if (found.Length == 0 && beginning.Length > 0)
-            found = [.. here.Where(shown => shown.Command.StartsWith(beginning, StringComparison.Ordinal))];
-        return found is [Shown only]
+        OutputSample[] here = [.. _samples.Where(sample => location.Split('#') is not [_, string section] || sample.Section == section)];
+        OutputSample[] found = [.. here.Where(sample => sample.Command == prefix)];
+        if (found.Length == 0 && prefix.Length > 0)
+            found = [.. here.Where(sample => sample.Command.StartsWith(prefix, StringComparison.Ordinal))];
+        return found is [OutputSample only]
             ? only
             : throw new InvalidOperationException(
-                $"{place} has {found.Length} of '{(beginning.Length > 0 ? Prompt + beginning : Fence + "log")}', "
+                $"{location} has {found.Length} of '{(prefix.Length > 0 ? Prompt + prefix : Fence + "log")}', "
                 + "but a test needs exactly one; use page.md#section to choose between duplicates");
     }
 
-    internal void Rewrite(Shown shown, IEnumerable<string> output) => File.WriteAllLines(_path, [.. Lines[..shown.Start], .. output, .. Lines[shown.End..]]);
+    internal void Rewrite(OutputSample sample, IEnumerable<string> output) => File.WriteAllLines(_path, [.. Lines[..sample.Start], .. output, .. Lines[sample.End..]]);
 
     /// <summary>Parses a code block, and returns the index of its closing fence.</summary>
     private int ReadBlock(string section, int opening)
@@ -77,9 +77,9 @@ internal sealed class OperatorPage
         int[] prompts = [.. Enumerable.Range(opening, closing - opening).Where(line => Lines[line].StartsWith(Prompt, StringComparison.Ordinal))];
         string kind = Lines[opening][Fence.Length..];
         if (kind == "log")
-            _shown.Add(new Shown(section, "", opening + 1, closing));
+            _samples.Add(new OutputSample(section, "", opening + 1, closing));
         else if (kind == "console" && prompts.FirstOrDefault() == opening + 1)
-            _shown.AddRange(prompts.Select((line, i) => new Shown(
+            _samples.AddRange(prompts.Select((line, i) => new OutputSample(
                 section, Lines[line][Prompt.Length..], line + 1,
                 prompts.ElementAtOrDefault(i + 1) is > 0 and int next ? next : closing)));
         else if (kind is "" or "text" or "console" || prompts.Length > 0)

@@ -30,7 +30,7 @@ public sealed class HostileScriptTests
     [InlineData("local s = string.rep('1', 4e6) while not tonumber(s) do end")]
     [InlineData("local t = {} for i = 1, 1e5 do t[i] = i end for i = 1, 1e5 do t[i] = nil end while not next(t) do end")]
     [InlineData("local t = {} for i = 0, 4e4 do t[string.char(i % 256, i / 256) .. string.rep('x', 98)] = i end while true do local x = t['x'] end")]
-    public void Without_end(string script) => ShouldFail(script, "took too many steps", "not enough memory");
+    public void An_infinite_loop_hits_a_limit(string script) => ShouldFail(script, "took too many steps", "not enough memory");
 
     [Theory]
     [InlineData("local function f() return 1 + f() end f()")]
@@ -50,7 +50,7 @@ public sealed class HostileScriptTests
     [InlineData("local function f() coroutine.wrap(f)() end f()")]
     [InlineData("local function f() local ok, e = xpcall(f, f) if not ok then error(e, 0) end end f()")]
     [InlineData("local m = {} for i = 1, 200 do m = setmetatable({}, {__index = m}) end return m.x")]
-    public void Recursion_without_end(string script) => ShouldFail(script, "stack overflow", "not enough memory", "loop in gettable", "took too many steps");
+    public void Infinite_recursion_hits_a_limit(string script) => ShouldFail(script, "stack overflow", "not enough memory", "loop in gettable", "took too many steps");
 
     [Theory]
     [InlineData("return string.rep('x', 1e10)")]
@@ -78,14 +78,14 @@ public sealed class HostileScriptTests
     [InlineData("local t = {1} for i = 1, 100 do t = {t, t} end return cjson.encode(t)")]
     [InlineData("local t = {} for i = 1, 1e4 do t[i] = loadstring('return function() return \"' .. string.rep('x', 1e5) .. i .. '\" end')() end")]
     [InlineData("return loadstring('return {' ..  string.rep('1,', 5e6) .. '}')()")]
-    public void Gigantic_values(string script) => ShouldFail(script, "not enough memory", "took too many steps", "stack overflow", "table overflow");
+    public void Huge_values_hit_a_limit(string script) => ShouldFail(script, "not enough memory", "took too many steps", "stack overflow", "table overflow");
 
     [Theory]
     [InlineData("return string.find(string.rep('x', 30), string.rep('x?', 30) .. string.rep('x', 30))")]
     [InlineData("return string.find(string.rep('a', 1e5), string.rep('.-', 20) .. 'b')")]
     [InlineData("return string.rep('a', 1e5):match('(.*)(.*)(.*)(.*)b')")]
     [InlineData("return string.find(string.rep('(', 1e5), '%b()' .. string.rep('.*', 5) .. 'x')")]
-    public void Patterns_that_backtrack_for_ever(string script) => ShouldFail(script, "pattern too complex", "took too many steps");
+    public void Catastrophic_pattern_backtracking_hits_a_limit(string script) => ShouldFail(script, "pattern too complex", "took too many steps");
 
     [Theory]
     [InlineData("return ", "(", "x", ")")]
@@ -97,7 +97,7 @@ public sealed class HostileScriptTests
     [InlineData("return ", "function() return ", "1", " end")]
     [InlineData("return ", "f(", "", ")")]
     [InlineData("", "do ", "", "end ")]
-    public void Source_that_nests_without_end(string start, string open, string middle, string close)
+    public void Deeply_nested_source_is_rejected(string start, string open, string middle, string close)
     {
         using ScriptPlayer player = Player();
         player.Play(start + Repeat(open) + middle + Repeat(close)).ShouldContain("chunk has too many syntax levels");
@@ -108,14 +108,14 @@ public sealed class HostileScriptTests
     [InlineData("return x", "()", "")]
     [InlineData("return 1", " + x", "")]
     [InlineData("if KEYS then ", "elseif x then ", " end return 1")]
-    public void Source_that_goes_on_without_end(string start, string part, string end)
+    public void Very_long_expression_and_branch_chains_do_not_crash_the_compiler(string start, string part, string end)
     {
         using ScriptPlayer player = Player();
         player.Play(start + Repeat(part) + end).ShouldMatch("chunk has too many syntax levels|nonexistent global variable|:1");
     }
 
     [Fact]
-    public void Data_that_nests_without_end()
+    public void Deeply_nested_data_is_rejected()
     {
         ShouldFail("cjson.decode_max_depth(1e9) return cjson.decode(string.rep('[', 1e6))", "nested");
         ShouldFail("cjson.encode_max_depth(1e9) local t = {} t[1] = t return cjson.encode(t)", "excessive nesting", "not enough memory");
@@ -123,7 +123,7 @@ public sealed class HostileScriptTests
     }
 
     [Fact]
-    public void Memory_that_a_script_lets_go_of_counts_for_nothing()
+    public void Unreachable_memory_does_not_count_toward_the_limit()
     {
         using ScriptPlayer player = Player();
         player.Play("local n = 0 for i = 1, 100 do local s = string.rep('x', 1e6) n = n + #s end return n").ShouldBe(":100000000\\r\\n");
@@ -131,7 +131,7 @@ public sealed class HostileScriptTests
     }
 
     [Fact]
-    public void A_script_pauses_so_that_others_get_their_turn()
+    public void A_long_script_pauses_so_that_other_scripts_can_run()
     {
         CompiledScript.TryCompile("local n = 0 for i = 1, 1000000 do n = n + i end return n"u8, out CompiledScript? script, out _).ShouldBeTrue();
         using var slow = new ScriptMachine(Limits);
@@ -147,7 +147,7 @@ public sealed class HostileScriptTests
     }
 
     [Fact]
-    public void A_host_ends_a_script_that_cannot_be_caught()
+    public void Pcall_cannot_catch_a_kill_by_the_host()
     {
         CompiledScript.TryCompile("while true do pcall(redis.call, 'x') end"u8, out CompiledScript? script, out _).ShouldBeTrue();
         using var machine = new ScriptMachine(Limits);

@@ -7,13 +7,13 @@ namespace Torc.Tests.Scripts;
 public sealed class LuaTableTests
 {
     [Fact]
-    public void A_table_holds_what_a_dictionary_holds()
+    public void A_table_behaves_like_a_dictionary()
     {
         for (ulong seed = 1; seed <= 50; seed++)
         {
             var random = new SeededRandom(seed);
             var table = new LuaTable(new Heap(), random.Below(10), random.Below(10));
-            var twin = new Dictionary<string, (LuaValue Key, double Value)>();
+            var model = new Dictionary<string, (LuaValue Key, double Value)>();
             for (int step = 0; step < 2000; step++)
             {
                 LuaValue key = RandomKey(random);
@@ -21,19 +21,19 @@ public sealed class LuaTableTests
                 if (random.Chance(0.3))
                 {
                     table.Set(key, default);
-                    twin.Remove(name);
+                    model.Remove(name);
                 }
                 else
                 {
                     table.Set(key, step);
-                    twin[name] = (key, step);
+                    model[name] = (key, step);
                 }
             }
             int listed = 0;
             for (LuaValue key = default; table.Next(key, out key, out LuaValue value); listed++)
                 LuaValue.RawEquals(table.Get(key), value).ShouldBeTrue();
-            listed.ShouldBe(twin.Count, $"seed {seed}");
-            foreach ((LuaValue key, double value) in twin.Values)
+            listed.ShouldBe(model.Count, $"seed {seed}");
+            foreach ((LuaValue key, double value) in model.Values)
                 table.Get(key).Number.ShouldBe(value, $"seed {seed}");
             int length = table.Length();
             (length == 0 || !table[length].IsNil).ShouldBeTrue($"seed {seed}");

@@ -64,17 +64,17 @@ internal sealed class RealRedis : IDisposable
         int start = reply.Count;
         while (reply.Count < start + 2 || reply[^1] != '\n')
             reply.Add((byte)_stream.ReadByte());
-        char mark = (char)reply[start];
-        if (!"$=*~%>".Contains(mark))
+        char typeByte = (char)reply[start];
+        if (!"$=*~%>".Contains(typeByte))
             return;
         int count = int.Parse(Encoding.ASCII.GetString([.. reply[(start + 1)..^2]]), null);
-        if (mark is '$' or '=')
+        if (typeByte is '$' or '=')
         {
             for (int left = count < 0 ? 0 : count + 2; left > 0; left--)
                 reply.Add((byte)_stream.ReadByte());
             return;
         }
-        for (int left = mark == '%' ? count * 2 : count; left > 0; left--)
+        for (int left = typeByte == '%' ? count * 2 : count; left > 0; left--)
             ReadReply(reply);
     }
 }

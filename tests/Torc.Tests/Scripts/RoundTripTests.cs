@@ -24,17 +24,17 @@ public sealed class RoundTripTests
     [Theory]
     [InlineData("cjson.decode(cjson.encode(v))", false)]
     [InlineData("cmsgpack.unpack(cmsgpack.pack(v))", true)]
-    public void Values_survive(string trip, bool isExact)
+    public void Values_round_trip(string roundTrip, bool isExact)
     {
         for (ulong seed = 1; seed <= 100; seed++)
         {
             string value = RandomValue(new SeededRandom(seed), isExact, 3);
-            _player.Play($"{Compare}local v = {value} return same(v, {trip})").ShouldBe(":1\\r\\n", $"seed {seed}: {value}");
+            _player.Play($"{Compare}local v = {value} return same(v, {roundTrip})").ShouldBe(":1\\r\\n", $"seed {seed}: {value}");
         }
     }
 
     [Fact]
-    public void Quoted_texts_survive()
+    public void Quoted_strings_round_trip()
     {
         for (ulong seed = 1; seed <= 100; seed++)
         {
@@ -44,7 +44,7 @@ public sealed class RoundTripTests
     }
 
     [Fact]
-    public void Structs_survive()
+    public void Structs_round_trip()
     {
         for (ulong seed = 1; seed <= 300; seed++)
         {
@@ -97,6 +97,6 @@ public sealed class RoundTripTests
     {
         byte[] bytes = new byte[random.Below(random.Chance(0.1) ? 300 : 10)];
         random.Fill(bytes);
-        return $"'{string.Concat(bytes.Select(one => $"\\{one:000}"))}'";
+        return $"'{string.Concat(bytes.Select(b => $"\\{b:000}"))}'";
     }
 }

@@ -68,15 +68,15 @@ internal sealed class ScriptCase
     public static string Escape(ReadOnlySpan<byte> bytes)
     {
         var text = new StringBuilder();
-        foreach (byte one in bytes)
+        foreach (byte value in bytes)
         {
-            text.Append(one switch
+            text.Append(value switch
             {
                 (byte)'\r' => "\\r",
                 (byte)'\n' => "\\n",
                 (byte)'\\' => "\\\\",
-                >= 32 and < 127 => ((char)one).ToString(),
-                _ => $"\\x{one:x2}",
+                >= 32 and < 127 => ((char)value).ToString(),
+                _ => $"\\x{value:x2}",
             });
         }
         return text.ToString();

@@ -19,7 +19,7 @@ public sealed class ScriptMachineTests
     });
 
     [Fact]
-    public void Arguments_of_commands_are_exact()
+    public void Command_arguments_keep_their_exact_bytes_and_precision()
     {
         _player.Play("return redis.call('SET', 'a\\0\\255\\r\\n', 3, 1e9, 1e17, 0.1, -0, 1/3, 2^70, -1.5)");
         _commands.ShouldBe(["SET a\\x00\\xff\\r\\n 3 1000000000 100000000000000000 0.1 0 0.3333333333333333 1180591620717411300000 -1.5"]);
@@ -34,7 +34,7 @@ public sealed class ScriptMachineTests
     }
 
     [Fact]
-    public void A_script_asks_for_permission()
+    public void Acl_check_cmd_asks_the_host()
     {
         CompiledScript.TryCompile("return redis.acl_check_cmd('GET', 'x')"u8, out CompiledScript? script, out _).ShouldBeTrue();
         using var machine = new ScriptMachine(new ScriptLimits());
@@ -51,7 +51,7 @@ public sealed class ScriptMachineTests
     }
 
     [Fact]
-    public void Nothing_of_a_script_is_left_for_the_next()
+    public void No_state_leaks_from_one_script_to_the_next()
     {
         _player.Play("cjson.encode_number_precision(3) math.randomseed(9) getmetatable('').x = 1").ShouldContain("readonly table");
         _player.Play("return cjson.encode(1 / 3)").ShouldBe("$16\\r\\n0.33333333333333\\r\\n");
@@ -62,12 +62,12 @@ public sealed class ScriptMachineTests
     }
 
     [Fact]
-    public void Numbers_are_drawn_as_Redis_draws_them() =>
+    public void Math_random_gives_the_same_numbers_as_in_Redis() =>
         _player.Play("math.randomseed(0) return {tostring(math.random()), tostring(math.random())}")
             .ShouldBe("*2\\r\\n$16\\r\\n0.17082803611217\\r\\n$16\\r\\n0.74990198051087\\r\\n");
 
     [Fact]
-    public void Scripts_see_the_version_that_INFO_tells() =>
+    public void Scripts_see_the_version_that_INFO_reports() =>
         _player.Play("return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}").ShouldBe($"*2\\r\\n$5\\r\\n{RedisVersion.Text}\\r\\n:{0x00070200}\\r\\n");
 
     [Fact]
@@ -80,7 +80,7 @@ public sealed class ScriptMachineTests
     }
 
     [Fact]
-    public void A_library_tells_its_functions()
+    public void A_library_lists_its_functions()
     {
         byte[] source = """
             #!lua name=mylib

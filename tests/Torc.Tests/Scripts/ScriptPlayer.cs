@@ -17,10 +17,10 @@ internal sealed class ScriptPlayer(CommandHost host, ScriptLimits? limits = null
     public void Dispose() => Machine.Dispose();
 
     /// <summary>Runs a script, and returns its escaped RESP reply.</summary>
-    public string Play(ScriptCase one)
+    public string Play(ScriptCase scriptCase)
     {
-        byte[] source = Encoding.Latin1.GetBytes(one.Source);
-        switch (one.Kind)
+        byte[] source = Encoding.Latin1.GetBytes(scriptCase.Source);
+        switch (scriptCase.Kind)
         {
             case "L":
                 if (!FunctionLibrary.TryLoad(source, Machine, out FunctionLibrary? library, out string? problem))
@@ -29,23 +29,23 @@ internal sealed class ScriptPlayer(CommandHost host, ScriptLimits? limits = null
                     _functions[function.Name] = library;
                 return $"${library.Name.Length}\\r\\n{library.Name}\\r\\n";
             case "F":
-                return Finish(Machine.Start(_functions[one.Source], one.Source, Arguments(one)));
+                return Finish(Machine.Start(_functions[scriptCase.Source], scriptCase.Source, Arguments(scriptCase)));
             default:
                 return CompiledScript.TryCompile(source, out CompiledScript? script, out string? error)
-                    ? Finish(Machine.Start(script, Arguments(one)))
+                    ? Finish(Machine.Start(script, Arguments(scriptCase)))
                     : $"-{ScriptCase.Escape(Encoding.Latin1.GetBytes(error))}\\r\\n";
         }
     }
 
     public string Play(string source, string arguments = "0") => Play(new ScriptCase { Kind = "", Source = source, Arguments = arguments });
 
-    private static ScriptArguments Arguments(ScriptCase one)
+    private static ScriptArguments Arguments(ScriptCase scriptCase)
     {
-        string[] words = one.Arguments.Split(' ');
+        string[] words = scriptCase.Arguments.Split(' ');
         var command = new CommandBuffer();
-        foreach (string word in (string[])["EVAL", one.Source, .. words])
+        foreach (string word in (string[])["EVAL", scriptCase.Source, .. words])
             command.Add(Encoding.Latin1.GetBytes(word));
-        return new ScriptArguments(command, 3, int.Parse(words[0], null), one.Kind == "3" ? RespProtocol.Resp3 : RespProtocol.Resp2);
+        return new ScriptArguments(command, 3, int.Parse(words[0], null), scriptCase.Kind == "3" ? RespProtocol.Resp3 : RespProtocol.Resp2);
     }
 
     private string Finish(ScriptStep step)

@@ -26,7 +26,7 @@ public sealed class ScriptTableTests
         string path = Path.Combine(Folder, $"{table}.txt");
         if (Environment.GetEnvironmentVariable("TORC_REWRITE_GOLDEN") == "redis")
             Rewrite(path);
-        var wrong = new List<string>();
+        var mismatches = new List<string>();
         Queue<(string Command, string Reply)> commands = new();
         using var player = new ScriptPlayer((command, _) =>
         {
@@ -34,14 +34,14 @@ public sealed class ScriptTableTests
             Show(command).ShouldBe(expected);
             return ScriptCase.Unescape(reply);
         });
-        foreach (ScriptCase one in ScriptCase.Read(path))
+        foreach (ScriptCase scriptCase in ScriptCase.Read(path))
         {
-            commands = new(one.Commands);
-            string reply = player.Play(one);
-            if (reply != one.Reply || commands.Count > 0)
-                wrong.Add($"{one.Source}\n  Redis: {one.Reply}\n  here:  {reply}");
+            commands = new(scriptCase.Commands);
+            string reply = player.Play(scriptCase);
+            if (reply != scriptCase.Reply || commands.Count > 0)
+                mismatches.Add($"{scriptCase.Source}\n  Redis: {scriptCase.Reply}\n  here:  {reply}");
         }
-        wrong.ShouldBeEmpty();
+        mismatches.ShouldBeEmpty();
     }
 
     private static void Rewrite(string path)
@@ -59,17 +59,17 @@ public sealed class ScriptTableTests
             current!.Commands.Add((Show(command), ScriptCase.Escape(reply)));
             return reply;
         });
-        foreach (ScriptCase one in ScriptCase.Read(path))
+        foreach (ScriptCase scriptCase in ScriptCase.Read(path))
         {
-            current = one;
-            one.Commands.Clear();
-            redis.Ask("HELLO", one.Kind == "3" ? "3" : "2");
+            current = scriptCase;
+            scriptCase.Commands.Clear();
+            redis.Ask("HELLO", scriptCase.Kind == "3" ? "3" : "2");
             redis.Ask("FLUSHALL");
-            string[] start = one.Kind switch { "L" => ["FUNCTION", "LOAD", "REPLACE", one.Source], "F" => ["FCALL", one.Source], _ => ["EVAL", one.Source] };
-            one.Reply = ScriptCase.Escape(redis.Ask(one.Kind == "L" ? start : [.. start, .. one.Arguments.Split(' ')]));
+            string[] start = scriptCase.Kind switch { "L" => ["FUNCTION", "LOAD", "REPLACE", scriptCase.Source], "F" => ["FCALL", scriptCase.Source], _ => ["EVAL", scriptCase.Source] };
+            scriptCase.Reply = ScriptCase.Escape(redis.Ask(scriptCase.Kind == "L" ? start : [.. start, .. scriptCase.Arguments.Split(' ')]));
             redis.Ask("FLUSHALL");
-            player.Play(one); // sends the script's commands to Redis one by one, to record their replies
-            text.Append(one.Write());
+            player.Play(scriptCase); // sends the script's commands to Redis one by one, to record their replies
+            text.Append(scriptCase.Write());
         }
         File.WriteAllText(path, text.ToString(), Encoding.Latin1);
     }

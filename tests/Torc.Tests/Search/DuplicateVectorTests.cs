@@ -28,22 +28,22 @@ public sealed class DuplicateVectorTests
     {
         _dimensions = dimensions;
         SplitIndex index = NewIndex(metric);
-        float[] original = kind == Copy.Zero ? new float[_dimensions] : Draw();
+        float[] original = kind == Copy.Zero ? new float[_dimensions] : RandomVector();
         for (int key = 0; key < Copies; key++)
         {
             float scale = kind == Copy.Scaled ? 1 + (float)_random.Unit() : 1;
             float jitter = kind == Copy.Jittered ? 1e-7f : 0;
             Put(index, $"copy{key}", [.. original.Select(x => (x * scale) + (jitter * (float)_random.Unit()))]);
         }
-        float[][] others = [.. Enumerable.Range(0, Others).Select(_ => Draw())];
+        float[][] others = [.. Enumerable.Range(0, Others).Select(_ => RandomVector())];
         for (int key = 0; key < Others; key++)
             Put(index, $"k{key}", others[key]);
-        index.Settle();
+        index.FinishMaintenance();
         Lost().ShouldBeEmpty();
 
         for (int key = 0; key < Copies; key++)
             index.Delete($"copy{key}");
-        index.Settle();
+        index.FinishMaintenance();
         Lost().ShouldBeEmpty();
 
         IEnumerable<int> Lost() =>
@@ -54,11 +54,11 @@ public sealed class DuplicateVectorTests
     public void Every_copy_is_found_while_copies_are_added_changed_and_deleted()
     {
         SplitIndex index = NewIndex("L2");
-        float[][] shared = [Draw(), Draw(), Draw()];
+        float[][] shared = [RandomVector(), RandomVector(), RandomVector()];
         Dictionary<string, (int Vector, int Group)> model = [];
         for (int key = 0; key < Others; key++)
-            Put(index, $"k{key}", Draw());
-        index.Settle();
+            Put(index, $"k{key}", RandomVector());
+        index.FinishMaintenance();
         for (int step = 0; step < 200; step++)
         {
             string key = $"copy{_random.Below(40)}";
@@ -68,7 +68,7 @@ public sealed class DuplicateVectorTests
             else
                 Put(index, key, shared[model[key].Vector], model[key].Group);
             if (_random.Chance(0.3))
-                index.Settle();
+                index.FinishMaintenance();
 
             int asked = _random.Below(shared.Length);
             bool filters = _random.Chance(0.5);
@@ -92,7 +92,7 @@ public sealed class DuplicateVectorTests
         index.Keys($"{filter}=>[KNN {count} @v $v]", "PARAMS", 2, "v", Bytes(vector), "LIMIT", 0, 100);
 
     /// <summary>Returns a random unit vector, which is its own nearest neighbor in every metric.</summary>
-    private float[] Draw()
+    private float[] RandomVector()
     {
         float[] vector = [.. Enumerable.Range(0, _dimensions).Select(_ => (float)_random.Unit() - 0.5f)];
         float length = MathF.Sqrt(vector.Sum(static x => x * x));

@@ -35,7 +35,7 @@ public sealed class HostileQueryTests
     [InlineData("$other")]
     [InlineData("the")]
     [InlineData("")]
-    public void A_parameter_is_never_syntax(string value)
+    public void A_parameter_value_is_never_parsed_as_query_syntax(string value)
     {
         object[] parameters = ["PARAMS", 4, "p", value, "other", "bob"];
         _index.Keys(["@g:{$p}", .. parameters]).ShouldBeEmpty();
@@ -50,7 +50,7 @@ public sealed class HostileQueryTests
     [InlineData("word|", 100_000, "at most 16384 clauses")]
     [InlineData("x", 2_000_000, "limited to 1048576 bytes")]
     [InlineData("$long ", 1000, "limited to 1048576 bytes")]
-    public void What_is_too_deep_or_too_long_is_refused(string piece, int times, string error) =>
+    public void A_query_that_is_nested_too_deeply_or_is_too_long_is_refused(string piece, int times, string error) =>
         _index.Search(string.Concat(Enumerable.Repeat(piece, times)), "PARAMS", 2, "long", new string('x', 10_000)).Text.ShouldContain(error);
 
     [Fact]
@@ -63,14 +63,14 @@ public sealed class HostileQueryTests
     }
 
     [Fact]
-    public void Each_limit_ends_a_run_with_its_name()
+    public void Exceeding_a_limit_fails_the_query_with_the_name_of_the_setting()
     {
         for (int key = 0; key < 60; key++)
             _index.Hash($"k{key}", "g", $"g{key}", "big", new string('x', 1000));
         _index.Limits = new SearchLimits { DocumentsReadMax = 10 };
         _index.Search("*").Text.ShouldContain("more than 10 documents (search-documents-max)");
         _index.Keys("@g:{ada}").ShouldBe(["mine"]);
-        _index.Ask(SplitIndex.Line("FT.INFO i"))["num_docs"]!.Integer.ShouldBe(62);
+        _index.Execute(SplitIndex.Line("FT.INFO i"))["num_docs"]!.Integer.ShouldBe(62);
         _index.Limits = new SearchLimits { MemoryBytesMax = 5000 };
         _index.Search("*").Text.ShouldContain("(search-memory-max)");
         _index.Keys("*").Length.ShouldBe(10);
@@ -80,7 +80,7 @@ public sealed class HostileQueryTests
         // Only the merged result exceeds the limit, because no single shard has 11 matches.
         _index.Search("@g:{g1*}", "LIMIT", 0, 11).Text.ShouldContain("(search-results-max)");
         _index.Search("*=>[KNN 11 @v $v]", "PARAMS", 2, "v", "ab").Text.ShouldContain("(search-results-max)");
-        _index.Ask(SplitIndex.Line("FT.TAGVALS i g")).Text.ShouldContain("(search-results-max)");
+        _index.Execute(SplitIndex.Line("FT.TAGVALS i g")).Text.ShouldContain("(search-results-max)");
     }
 
     [Fact]
@@ -102,13 +102,13 @@ public sealed class HostileQueryTests
         int answered = 0;
         for (int round = 0; round < 4000; round++)
         {
-            byte[] query = round % 2 == 0 ? Encoding.UTF8.GetBytes(string.Concat(Some(pieces, 7))) : "hello | sec*"u8.ToArray();
+            byte[] query = round % 2 == 0 ? Encoding.UTF8.GetBytes(string.Concat(PickSeveral(pieces, 7))) : "hello | sec*"u8.ToArray();
             if (round % 10 == 0 && query.Length > 0)
                 query[_random.Below(query.Length)] = (byte)(0x80 + _random.Below(0x80));
             CommandBuffer command = SplitIndex.Command(
                 ["FT.PROFILE", "i", "SEARCH", "QUERY", query, "PARAMS", 2, "v", "ab",
-                .. round % 2 == 0 ? [] : Some(words, 4)]);
-            RespValue reply = _index.Ask(command, round % 4 < 2 ? RespProtocol.Resp2 : RespProtocol.Resp3);
+                .. round % 2 == 0 ? [] : PickSeveral(words, 4)]);
+            RespValue reply = _index.Execute(command, round % 4 < 2 ? RespProtocol.Resp2 : RespProtocol.Resp3);
             Assert.True(!reply.IsError || reply.Text.StartsWith("ERR "));
             answered += reply.IsError ? 0 : 1;
         }
@@ -131,7 +131,7 @@ public sealed class HostileQueryTests
         {
             CommandBuffer create = SplitIndex.Command(
                 "FT.CREATE", "i", "ON", round % 2 == 0 ? "STRING" : "JSON",
-                "SCHEMA", "$" + string.Concat(Some(steps, 5)), "TAG");
+                "SCHEMA", "$" + string.Concat(PickSeveral(steps, 5)), "TAG");
             if (!IndexDefinition.TryParse(create, out IndexDefinition? definition, out _))
                 continue;
             var part = new IndexPart(definition, 0);
@@ -143,19 +143,19 @@ public sealed class HostileQueryTests
     [Theory]
     [InlineData("FT.SEARCH i 'hello|secret' WITHSCORES")]
     [InlineData("FT.SEARCH i * SORTBY g WITHSORTKEYS")]
-    public void A_partial_or_a_definition_that_is_cut_short_is_none(string line)
+    public void A_truncated_partial_result_or_index_definition_fails_to_decode(string line)
     {
-        SearchQuery.TryParse(_index.Definition, SplitIndex.Line(line), _index.Limits, out IndexQuery? question, out _).ShouldBeTrue();
+        SearchQuery.TryParse(_index.Definition, SplitIndex.Line(line), _index.Limits, out IndexQuery? query, out _).ShouldBeTrue();
         using var encoded = new ByteWriter();
-        _index.Gather(question, out _)!.Encode(encoded);
-        question.Decode(encoded.Written).ShouldNotBeNull();
-        Enumerable.Range(0, encoded.Length).Count(length => question.Decode(encoded.Written[..length]) is not null).ShouldBe(0);
+        _index.Gather(query, out _)!.Encode(encoded);
+        query.Decode(encoded.Written).ShouldNotBeNull();
+        Enumerable.Range(0, encoded.Length).Count(length => query.Decode(encoded.Written[..length]) is not null).ShouldBe(0);
         byte[] definition = _index.Definition.Encode();
         Enumerable.Range(0, definition.Length).Count(length => IndexDefinition.Decode(definition.AsSpan(0, length)) is not null).ShouldBe(0);
     }
 
     [Fact]
-    public void A_costly_query_over_long_documents_is_cut_into_steps_of_one_document()
+    public void A_costly_query_over_long_documents_yields_after_each_document()
     {
         for (int key = 0; key < 30; key++)
             _index.Hash($"k{key}", "t", string.Concat(Enumerable.Repeat("one two three ", 200)) + (key % 2 == 0 ? "two" : ""));
@@ -169,7 +169,7 @@ public sealed class HostileQueryTests
     }
 
     [Fact]
-    public void A_document_with_too_many_words_is_left_out_and_leaves_nothing_behind()
+    public void A_document_with_too_many_words_is_not_indexed_and_leaks_no_memory()
     {
         long bytes = _index.Parts.Sum(part => part.Bytes);
         _index.Hash("long", "t", string.Concat(Enumerable.Repeat("words ", 100_001))).ShouldBeFalse();
@@ -177,5 +177,5 @@ public sealed class HostileQueryTests
         _index.Parts.Sum(part => part.Bytes).ShouldBe(bytes);
     }
 
-    private string[] Some(string[] pieces, int most) => [.. Enumerable.Range(0, 1 + _random.Below(most)).Select(_ => pieces[_random.Below(pieces.Length)])];
+    private string[] PickSeveral(string[] pieces, int maxCount) => [.. Enumerable.Range(0, 1 + _random.Below(maxCount)).Select(_ => pieces[_random.Below(pieces.Length)])];
 }

@@ -13,7 +13,7 @@ internal sealed record Item(
     (double Longitude, double Latitude)[] Places);
 
 /// <summary>A query's text, and the equivalent predicate on the reference model.</summary>
-internal sealed record Condition(string Text, Func<Item, bool> Holds);
+internal sealed record Condition(string Text, Func<Item, bool> Matches);
 
 /// <summary>
 /// Generates random documents and queries. Each document is stored both in a search index and in a naive reference
@@ -46,11 +46,11 @@ internal sealed class Items(ulong seed, bool isJson)
 
     public void Put(string key)
     {
-        int most = isJson ? 3 : 1;
+        int maxCount = isJson ? 3 : 1;
         Item item = All[key] = new Item(
             key, ++_written, Random.Chance(0.1) ? Index.NowMs + Random.Below(300) : 0,
-            Some(3, () => Pick(Tags)), Some(most, () => (Random.Below(80) - 20) / 2.0),
-            Some(4, () => Pick(Words)), Some(9, () => Pick(Words)), Some(most, () => (Random.Below(100) / 10.0, 45 + Random.Below(100) / 10.0)));
+            RandomArray(3, () => Pick(Tags)), RandomArray(maxCount, () => (Random.Below(80) - 20) / 2.0),
+            RandomArray(4, () => Pick(Words)), RandomArray(9, () => Pick(Words)), RandomArray(maxCount, () => (Random.Below(100) / 10.0, 45 + Random.Below(100) / 10.0)));
         string title = Prose(item.Title), body = Prose(item.Body);
         string[] places = [.. item.Places.Select(place => FormattableString.Invariant($"{place.Longitude},{place.Latitude}"))];
         (string Name, object? Value)[] pairs =
@@ -83,17 +83,17 @@ internal sealed class Items(ulong seed, bool isJson)
         Condition first = Query(depth - 1), second = Query(depth - 1), third = Leaf();
         return Random.Below(6) switch
         {
-            0 => new($"({first.Text} {second.Text})", item => first.Holds(item) && second.Holds(item)),
-            1 or 2 => new($"({first.Text}|{second.Text})", item => first.Holds(item) || second.Holds(item)),
-            3 => new($"({first.Text} {second.Text} | {third.Text})", item => (first.Holds(item) && second.Holds(item)) || third.Holds(item)),
-            4 => new($"({first.Text} ~{second.Text})", first.Holds),
-            _ => new($"-{first.Text}", item => !first.Holds(item)),
+            0 => new($"({first.Text} {second.Text})", item => first.Matches(item) && second.Matches(item)),
+            1 or 2 => new($"({first.Text}|{second.Text})", item => first.Matches(item) || second.Matches(item)),
+            3 => new($"({first.Text} {second.Text} | {third.Text})", item => (first.Matches(item) && second.Matches(item)) || third.Matches(item)),
+            4 => new($"({first.Text} ~{second.Text})", first.Matches),
+            _ => new($"-{first.Text}", item => !first.Matches(item)),
         };
     }
 
-    private static int Edits(string x, string y) => x.Length == 0 || y.Length == 0
+    private static int EditDistance(string x, string y) => x.Length == 0 || y.Length == 0
         ? x.Length + y.Length
-        : x[0] == y[0] ? Edits(x[1..], y[1..]) : 1 + Math.Min(Edits(x[1..], y[1..]), Math.Min(Edits(x[1..], y), Edits(x, y[1..])));
+        : x[0] == y[0] ? EditDistance(x[1..], y[1..]) : 1 + Math.Min(EditDistance(x[1..], y[1..]), Math.Min(EditDistance(x[1..], y), EditDistance(x, y[1..])));
 
     private static double Kilometers((double Longitude, double Latitude) from, (double Longitude, double Latitude) to)
     {
@@ -104,13 +104,13 @@ internal sealed class Items(ulong seed, bool isJson)
         return 6372.797560856 * Math.Acos(Math.Min(1, Math.Sin(a) * Math.Sin(b) + Math.Cos(a) * Math.Cos(b) * Math.Cos(between)));
     }
 
-    private static bool AreKin(string x, string y) => Array.Exists(Families, family => family.Contains(x) && family.Contains(y));
+    private static bool HaveSameStem(string x, string y) => Array.Exists(Families, family => family.Contains(x) && family.Contains(y));
 
     private static string Number(double value) => value.ToString(CultureInfo.InvariantCulture);
 
     private T Pick<T>(T[] values) => values[Random.Below(values.Length)];
 
-    private T[] Some<T>(int most, Func<T> make) => [.. Enumerable.Range(0, Random.Below(most + 1)).Select(_ => make())];
+    private T[] RandomArray<T>(int maxCount, Func<T> make) => [.. Enumerable.Range(0, Random.Below(maxCount + 1)).Select(_ => make())];
 
     private string Prose(string[] words)
     {
@@ -124,8 +124,8 @@ internal sealed class Items(ulong seed, bool isJson)
     {
         double low = Random.Below(40) - 10, high = low + Random.Below(20);
         string tag = Pick(Tags), other = Pick(Tags);
-        (double, double) centre = (Random.Below(10), 45 + Random.Below(10));
-        bool Has(Item item, Func<string, bool> fits) => item.Tags.Any(found => fits(found.ToLowerInvariant()));
+        (double, double) center = (Random.Below(10), 45 + Random.Below(10));
+        bool Has(Item item, Func<string, bool> matches) => item.Tags.Any(found => matches(found.ToLowerInvariant()));
         return Random.Below(16) switch
         {
             0 or 1 => new(
@@ -139,13 +139,13 @@ internal sealed class Items(ulong seed, bool isJson)
             5 => Random.Chance(0.5)
                 ? new($"@price!={Number(low)}", item => item.Prices.Any(price => price != low))
                 : new($"@price<={Number(low)}", item => item.Prices.Any(price => price <= low)),
-            6 => new($"@place:[{centre.Item1} {centre.Item2} 333 km]", item => item.Places.Any(place => Kilometers(place, centre) <= 333)),
+            6 => new($"@place:[{center.Item1} {center.Item2} 333 km]", item => item.Places.Any(place => Kilometers(place, center) <= 333)),
             7 => Random.Chance(0.5) ? new("ismissing(@tags)", item => item.Tags.Length == 0) : new("ismissing(@price)", item => item.Prices.Length == 0),
-            _ => OfWords(),
+            _ => TextCondition(),
         };
     }
 
-    private Condition OfWords()
+    private Condition TextCondition()
     {
         (string field, Func<Item, string[][]> texts) = Pick<(string, Func<Item, string[][]>)>(
             [("", item => [item.Title, item.Body]), ("@title:", item => [item.Title]), ("@body:", item => [item.Body]),
@@ -153,30 +153,30 @@ internal sealed class Items(ulong seed, bool isJson)
         string word = Pick(Words), next = Pick(Words), part = word[..2];
         int slop = Random.Below(3);
         bool isInOrder = Random.Chance(0.5);
-        Condition Any(string text, Func<string, bool> fits)
+        Condition Any(string text, Func<string, bool> matches)
         {
-            HashSet<string> fitting = [.. Words.Where(fits)];
-            return new(field + text, item => texts(item).Any(found => found.Any(fitting.Contains)));
+            HashSet<string> matching = [.. Words.Where(matches)];
+            return new(field + text, item => texts(item).Any(found => found.Any(matching.Contains)));
         }
         string[][] Parts(Item item, bool joins) => joins ? [[.. texts(item).SelectMany(words => words)]] : texts(item);
-        Condition Pair(string text, bool joinsFields, Func<string[], int, int, bool> fits) => new(
+        Condition Pair(string text, bool joinsFields, Func<string[], int, int, bool> matches) => new(
             field + text, item => Parts(item, joinsFields)
                 .Any(found => Enumerable.Range(0, found.Length * found.Length)
-                .Any(both => fits(found, both / found.Length, both % found.Length))));
+                .Any(both => matches(found, both / found.Length, both % found.Length))));
         return Random.Below(9) switch
         {
             0 => Any($"{part}*", found => found.StartsWith(part, StringComparison.Ordinal)),
             1 => Any($"*{word[^2..]}", found => found.EndsWith(word[^2..], StringComparison.Ordinal)),
             2 => Any($"*{word[1]}*", found => found.Contains(word[1])),
             3 => Any($"w'?{word[1]}*{word[^1]}'", found => Regex.IsMatch(found, $"^.{word[1]}.*{word[^1]}$")),
-            4 when word.Length < 6 => Any($"%{word}%", found => found.Length < 7 && Edits(word, found) <= 1),
+            4 when word.Length < 6 => Any($"%{word}%", found => found.Length < 7 && EditDistance(word, found) <= 1),
             5 => Pair($"\"{word} the {next}\"", false, (found, first, second) => second == first + 1 && found[first] == word && found[second] == next),
-            6 when !AreKin(word, next) => Pair(
+            6 when !HaveSameStem(word, next) => Pair(
                 $"({word} {next})=>{{$slop: {slop}; $inorder: {isInOrder}}}",
                 true,
                 (found, first, second) => Math.Abs(second - first) <= slop + 1 && (second > first || !isInOrder)
-                    && AreKin(found[first], word) && AreKin(found[second], next)),
-            _ => Any(word.ToUpperInvariant(), found => AreKin(found, word)),
+                    && HaveSameStem(found[first], word) && HaveSameStem(found[second], next)),
+            _ => Any(word.ToUpperInvariant(), found => HaveSameStem(found, word)),
         };
     }
 }

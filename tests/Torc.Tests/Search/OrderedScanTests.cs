@@ -25,18 +25,18 @@ public sealed class OrderedScanTests : IDocumentSource
     }
 
     [Theory]
-    [InlineData(1UL, 0.0, Reading.Integer)]
-    [InlineData(2UL, 0.001, Reading.Integer)]
-    [InlineData(3UL, 0.002, Reading.Real)]
-    [InlineData(4UL, 0.002, Reading.Time)]
-    [InlineData(5UL, 0.002, Reading.Text)]
-    [InlineData(6UL, 0.002, Reading.Number)]
-    [InlineData(7UL, 0.002, Reading.Decimal)]
-    public void The_first_rows_are_those_of_a_full_sort(ulong seed, double oddShare, Reading reading)
+    [InlineData(1UL, 0.0, ReadType.Integer)]
+    [InlineData(2UL, 0.001, ReadType.Integer)]
+    [InlineData(3UL, 0.002, ReadType.Real)]
+    [InlineData(4UL, 0.002, ReadType.Time)]
+    [InlineData(5UL, 0.002, ReadType.Text)]
+    [InlineData(6UL, 0.002, ReadType.Number)]
+    [InlineData(7UL, 0.002, ReadType.Decimal)]
+    public void The_first_rows_match_those_of_a_full_sort(ulong seed, double edgeCaseRate, ReadType reading)
     {
         var random = new SeededRandom(seed);
-        string?[] odd = [null, "", "2.5", "1e300", "-1e300", "1970-01-01T00:00:01Z", "9007199254740993"];
-        string? Draw() => random.Chance(oddShare) ? odd[random.Below(odd.Length)] : $"{random.Between(-9_000, 9_000)}";
+        string?[] edgeCases = [null, "", "2.5", "1e300", "-1e300", "1970-01-01T00:00:01Z", "9007199254740993"];
+        string? Draw() => random.Chance(edgeCaseRate) ? edgeCases[random.Below(edgeCases.Length)] : $"{random.Between(-9_000, 9_000)}";
         for (int key = 0; key < Documents; key++)
             Put(key, Draw());
         for (int round = 0; round < 30; round++)
@@ -79,7 +79,7 @@ public sealed class OrderedScanTests : IDocumentSource
             Put(key, $"{distinctValues + key}");
         for (int key = 0; key < Documents; key++)
             Put(key, $"{random.Below(distinctValues)}");
-        RowScan scan = ScanOf(Reading.Integer, new RowOrder(1, IsDescending: true, AreNullsFirst: true), 10);
+        RowScan scan = ScanOf(ReadType.Integer, new RowOrder(1, IsDescending: true, AreNullsFirst: true), 10);
         Run(scan, out _);
 
         Run(scan, out long read).Count.ShouldBe(10);
@@ -91,7 +91,7 @@ public sealed class OrderedScanTests : IDocumentSource
     {
         for (int key = 0; key < Documents; key++)
             Put(key, "1");
-        RowScan scan = ScanOf(Reading.Integer, new RowOrder(0, IsDescending: false, AreNullsFirst: false), 3);
+        RowScan scan = ScanOf(ReadType.Integer, new RowOrder(0, IsDescending: false, AreNullsFirst: false), 3);
 
         Run(scan with { Filters = [new(0, Comparison.Greater, [Cell.Of(3_000L).Encode()])] }, out long read)
             .Select(KeyOf).Order().ShouldBe([3_001, 3_002, 3_003]);
@@ -104,7 +104,7 @@ public sealed class OrderedScanTests : IDocumentSource
         var random = new SeededRandom(6);
         for (int key = 0; key < Documents; key++)
             Put(key, $"{key * 7_919 % Documents}");
-        RowScan scan = ScanOf(Reading.Integer, new RowOrder(1, IsDescending: false, AreNullsFirst: false), 50);
+        RowScan scan = ScanOf(ReadType.Integer, new RowOrder(1, IsDescending: false, AreNullsFirst: false), 50);
         void Change()
         {
             int odd = 1 + (2 * random.Below(Documents / 2));
@@ -129,12 +129,12 @@ public sealed class OrderedScanTests : IDocumentSource
 
     private static Document DocumentOf(string? value) => SplitIndex.Pairs(value is null ? "other" : "n", value ?? "");
 
-    private static RowScan ScanOf(Reading reading, RowOrder by, int limit) =>
-        new([new(Origin.Key, Reading.Integer), new(Origin.Field, reading, "n")], 2) { Order = [by], Limit = limit };
+    private static RowScan ScanOf(ReadType reading, RowOrder by, int limit) =>
+        new([new(Origin.Key, ReadType.Integer), new(Origin.Field, reading, "n")], 2) { Order = [by], Limit = limit };
 
     private static int KeyOf(byte[][] row) => (int)Cell.At(row[0]).Integer;
 
-    private static byte[] CellOf(string? stored, Reading reading) => stored is null ? default(Cell).Encode()
+    private static byte[] CellOf(string? stored, ReadType reading) => stored is null ? default(Cell).Encode()
         : StoredValues.Read(Encoding.UTF8.GetBytes(stored), new RowColumn(Origin.Field, reading)).Encode();
 
     /// <summary>
@@ -169,7 +169,7 @@ public sealed class OrderedScanTests : IDocumentSource
     private List<byte[][]> Run(RowScan scan, out long read, Action? betweenSteps = null)
     {
         var scope = new RunScope(PartitionSet.All, 1, SearchLimits.Default);
-        PartRun run = new RowsQuery(_part.Definition, scan).Start(_part, scope);
+        QueryRun run = new RowsQuery(_part.Definition, scan).Start(_part, scope);
         while (run.Step(this, work: 100) == StepOutcome.More)
             betweenSteps?.Invoke();
         (run.Error, run.IsOrdered).ShouldBe((null, true));

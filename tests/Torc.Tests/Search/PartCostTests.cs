@@ -17,7 +17,7 @@ public sealed class PartCostTests
     private readonly SplitIndex _index = new("FT.CREATE i SCHEMA user TAG amount NUMERIC");
 
     [Fact]
-    public void A_document_takes_few_bytes_and_a_query_by_tag_one_short_step()
+    public void A_document_uses_little_memory_and_a_tag_query_finishes_in_one_step()
     {
         IndexPart part = _index.Parts[0];
         for (int key = 0; key < Keys; key++)
@@ -26,21 +26,21 @@ public sealed class PartCostTests
                 SplitIndex.Pairs("user", $"u{key % (Keys / 10)}", "amount", key));
         (part.Bytes / Keys).ShouldBeLessThan(130);
 
-        PartRun Start(string query)
+        QueryRun Start(string query)
         {
             SearchQuery.TryParse(
                 part.Definition, SplitIndex.Command("FT.SEARCH", "i", query, "NOCONTENT"), _index.Limits,
-                out IndexQuery? question, out _).ShouldBeTrue();
-            return question.Start(part, _index.Scope(_ => true));
+                out IndexQuery? parsed, out _).ShouldBeTrue();
+            return parsed.Start(part, _index.Scope(_ => true));
         }
-        PartRun byTag = Start("@user:{u7} @amount:[0 inf]");
+        QueryRun byTag = Start("@user:{u7} @amount:[0 inf]");
         byTag.Step(_index, 1000).ShouldBe(StepOutcome.Done);
         byTag.Matched.ShouldBe(10);
         Start("@amount:[0 inf]").Step(_index, 1000).ShouldBe(StepOutcome.More);
     }
 
     [Fact]
-    public void Keys_are_approached_without_allocation_whether_they_are_there_or_not()
+    public void Prefetching_existing_and_missing_keys_allocates_nothing()
     {
         IndexPart part = _index.Parts[0];
         byte[][] keys = [[], .. Enumerable.Range(1, 1_199).Select(key => Encoding.UTF8.GetBytes($"session:{key}"))];
@@ -50,16 +50,16 @@ public sealed class PartCostTests
         part.Remove(keys[1]).ShouldBeTrue();
         part.RemovePartition(3);
         (int, long) before = (part.Count, part.Bytes);
-        var approaches = new KeyPrefetcher();
+        var prefetcher = new KeyPrefetcher();
 
-        Allocations.Least(() =>
+        Allocations.MinBytes(() =>
         {
             for (int key = 0; key < keys.Length; key++)
             {
-                approaches.Add(part, keys[key]);
-                approaches.Add(_index.Parts[1], keys[key]);
+                prefetcher.Add(part, keys[key]);
+                prefetcher.Add(_index.Parts[1], keys[key]);
                 if (key % 150 == 149)
-                    approaches.Finish();
+                    prefetcher.Finish();
             }
         }).ShouldBe(0);
         (part.Count, part.Bytes).ShouldBe(before);
@@ -76,7 +76,7 @@ public sealed class PartCostTests
             ? Encoding.UTF8.GetBytes($$"""{"user":"U{{number}}","amount":{{number}}.5,"note":"running cats {{number}}"}""")
             : SplitIndex.Pairs("user", $"U{number}", "amount", number + 0.5, "note", $"running cats {number}").Bytes.ToArray())];
         int writes = 0;
-        Allocations.Least(() =>
+        Allocations.MinBytes(() =>
         {
             for (int end = writes + 500; writes < end; writes++)
                 Assert.True(part.Put(

@@ -25,7 +25,7 @@ public sealed class ReplyTests
     [InlineData("syntax")]
     [InlineData("languages")]
     [InlineData("vamana")]
-    public void Replies_are_as_they_were_read(string name)
+    public void Replies_match_the_golden_file(string name)
     {
         string path = Path.Combine(Repository.Root, "tests", "Torc.Tests", "testdata", "search", name + ".txt");
         var conversation = new StringBuilder();
@@ -33,7 +33,7 @@ public sealed class ReplyTests
         {
             conversation.Append(line).Append('\n');
             if (line.Split("> ", 2) is ["" or "3", string command]
-                && Answer(SplitIndex.Line(command), line[0] == '3' ? RespProtocol.Resp3 : RespProtocol.Resp2)
+                && Execute(SplitIndex.Line(command), line[0] == '3' ? RespProtocol.Resp3 : RespProtocol.Resp2)
                 is { } reply)
                 conversation.Append("< ")
                     .Append(Regex.Replace(reply, "(?<=(_mb|_avg)\", )(\"[^\"]*\"|\\(double\\) [^,]*)", "…")
@@ -46,7 +46,7 @@ public sealed class ReplyTests
     }
 
     [Fact]
-    public void The_bytes_of_a_definition_are_frozen()
+    public void The_encoding_of_an_index_definition_is_frozen()
     {
         new SplitIndex("FT.CREATE i SCHEMA t TEXT").Definition
             .TryUpdateSynonyms(SplitIndex.Line("FT.SYNUPDATE i g A"), out IndexDefinition? definition, out _)
@@ -57,7 +57,7 @@ public sealed class ReplyTests
     }
 
     [Fact]
-    public void A_score_is_BM25_over_all_parts()
+    public void Scores_are_BM25_with_statistics_from_all_shards()
     {
         var index = new SplitIndex("FT.CREATE i SCHEMA t TEXT");
         string[] texts = ["fox fox dog", "dog", "dog cat bird fish fox", "cat", "bird bird"];
@@ -68,12 +68,12 @@ public sealed class ReplyTests
         double Score(double frequency, double length) =>
             Math.Log(1 + (10 - 4 + 0.5) / (4 + 0.5)) * frequency * 2.2
             / (frequency + 1.2 * (0.25 + 0.75 * length / 2.4));
-        RespValue reply = index.Ask(SplitIndex.Line("FT.SEARCH i fox WITHSCORES"), RespProtocol.Resp3);
+        RespValue reply = index.Execute(SplitIndex.Line("FT.SEARCH i fox WITHSCORES"), RespProtocol.Resp3);
         reply["results"]!.Items.Select(hit => hit["score"]!.Double).ToArray().ShouldBe([Score(2, 3), Score(1, 5)], 1e-9);
     }
 
     [Fact]
-    public void Every_language_stems_words_of_any_letters()
+    public void Every_stemmer_accepts_words_in_any_alphabet()
     {
         const string Alphabet = "aeinrstyklmuäöéışияыթ'";
         var random = new SeededRandom(1);
@@ -92,7 +92,7 @@ public sealed class ReplyTests
     /// <summary>
     /// Runs a command and returns its reply as text, or null for a successful write or schema change.
     /// </summary>
-    private string? Answer(CommandBuffer command, RespProtocol protocol)
+    private string? Execute(CommandBuffer command, RespProtocol protocol)
     {
         object[] words = [.. Enumerable.Range(0, command.Count).Select(index => command[index].ToArray())];
         string Word(int index) => Encoding.UTF8.GetString(command[index]);
@@ -123,7 +123,7 @@ public sealed class ReplyTests
             case "FT.EXPLAIN" or "FT.EXPLAINCLI":
                 return SplitIndex.Parse(to => Explanation.Write(_index!.Definition, command, to, protocol, Word(0) == "FT.EXPLAINCLI")).ToString();
             default:
-                return _index!.Ask(command, protocol).ToString();
+                return _index!.Execute(command, protocol).ToString();
         }
     }
 }

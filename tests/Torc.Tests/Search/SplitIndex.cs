@@ -40,7 +40,7 @@ internal sealed class SplitIndex : IDocumentSource
 
     public SearchLimits Limits { get; set; } = SearchLimits.Default;
 
-    public int StepWork { get; set; } = PartRun.StepWork;
+    public int StepWork { get; set; } = QueryRun.StepWork;
 
     public Action? BetweenSteps { get; set; }
 
@@ -105,16 +105,16 @@ internal sealed class SplitIndex : IDocumentSource
             _rows.Keys.ToList().ForEach(key => Index(key));
     }
 
-    public void Settle()
+    public void FinishMaintenance()
     {
         foreach (IndexPart part in Parts)
         {
             while (part.NeedsUpkeep)
-                part.Upkeep(PartRun.StepWork);
+                part.Upkeep(QueryRun.StepWork);
         }
     }
 
-    public RespValue Search(params object[] words) => Ask(Command(["FT.SEARCH", "i", .. words]));
+    public RespValue Search(params object[] words) => Execute(Command(["FT.SEARCH", "i", .. words]));
 
     /// <summary>Runs a search and returns the matching keys in result order.</summary>
     public string[] Keys(params object[] words)
@@ -124,22 +124,22 @@ internal sealed class SplitIndex : IDocumentSource
         return [.. reply.Items.Skip(1).Select(key => key.Text)];
     }
 
-    public RespValue Ask(CommandBuffer command, RespProtocol protocol = RespProtocol.Resp2) => Parse(to =>
+    public RespValue Execute(CommandBuffer command, RespProtocol protocol = RespProtocol.Resp2) => Parse(to =>
     {
         string name = Encoding.UTF8.GetString(command[0]);
-        IndexQuery? question = new InfoQuery(Definition);
+        IndexQuery? query = new InfoQuery(Definition);
         string? error = null;
         _ = name switch
         {
             "FT.INFO" => true,
-            "FT.TAGVALS" => TagValuesQuery.TryParse(Definition, command, Limits, out question, out error),
-            "FT.SPELLCHECK" => SpellingQuery.TryParse(Definition, command, Limits, out question, out error),
-            _ => SearchQuery.TryParse(Definition, command, Limits, out question, out error),
+            "FT.TAGVALS" => TagValuesQuery.TryParse(Definition, command, Limits, out query, out error),
+            "FT.SPELLCHECK" => SpellingQuery.TryParse(Definition, command, Limits, out query, out error),
+            _ => SearchQuery.TryParse(Definition, command, Limits, out query, out error),
         };
-        if (question is null || Gather(question, out error) is not { } merged)
+        if (query is null || Gather(query, out error) is not { } merged)
             to.Error(error!);
         else if (name == "FT.PROFILE")
-            Profile.Write(to, protocol, question, merged, 1.5);
+            Profile.Write(to, protocol, query, merged, 1.5);
         else
             merged.WriteReply(to, protocol);
     });
@@ -148,31 +148,31 @@ internal sealed class SplitIndex : IDocumentSource
     /// Runs the query on every part and merges the partial results. Each result is encoded and decoded first, as if it
     /// were sent between nodes.
     /// </summary>
-    public Partial? Gather(IndexQuery question, out string? error)
+    public Partial? Gather(IndexQuery query, out string? error)
     {
-        Partial merged = question.NewPartial();
+        Partial merged = query.NewPartial();
         for (int index = 0; index < Parts.Length; index++)
         {
-            PartRun run = Finish(question.Start(Parts[index], Scope(partition => partition % Parts.Length == index)));
+            QueryRun run = Finish(query.Start(Parts[index], Scope(partition => partition % Parts.Length == index)));
             if ((error = run.Error) is not null)
                 return null;
             using var encoded = new ByteWriter();
             run.Result.Encode(encoded);
-            merged.Merge(question.Decode(encoded.Written).ShouldNotBeNull());
+            merged.Merge(query.Decode(encoded.Written).ShouldNotBeNull());
         }
         error = null;
         return merged;
     }
 
-    public RunScope Scope(Func<int, bool> takes)
+    public RunScope Scope(Func<int, bool> includes)
     {
         var partitions = new PartitionSet();
-        foreach (int partition in Enumerable.Range(0, Partitions).Where(takes))
+        foreach (int partition in Enumerable.Range(0, Partitions).Where(includes))
             partitions.Add(partition);
         return new RunScope(partitions, NowMs, Limits);
     }
 
-    public PartRun Finish(PartRun run)
+    public QueryRun Finish(QueryRun run)
     {
         for (int steps = 0; run.Step(this, StepWork) is StepOutcome.More or StepOutcome.Waiting; steps++)
         {
@@ -187,7 +187,7 @@ internal sealed class SplitIndex : IDocumentSource
     {
         document = default;
         if (IsOnDisk?.Invoke() == true)
-            return DocumentRead.NotNow;
+            return DocumentRead.Pending;
         if (!_rows.TryGetValue(Encoding.UTF8.GetString(key), out (byte[] Bytes, long, ulong) row))
             return DocumentRead.Missing;
         document = Definition.IsJson ? Document.OfJson(row.Bytes) : Document.OfPairs(row.Bytes);
@@ -201,12 +201,12 @@ internal sealed class SplitIndex : IDocumentSource
         (byte[] bytes, long expiresAtMs, ulong version) = _rows[key];
         int partition = PartitionOf(key);
         bool isIndexed = Definition.Covers(Encoding.UTF8.GetBytes(key));
-        for (int copy = 0; copy < 2 && isIndexed; copy++)
+        for (int replica = 0; replica < 2 && isIndexed; replica++)
         {
             Document document = Definition.IsJson ? Document.OfJson(bytes) : Document.OfPairs(bytes);
-            isIndexed = Parts[(partition + copy) % Parts.Length].Put(
+            isIndexed = Parts[(partition + replica) % Parts.Length].Put(
                 partition, Encoding.UTF8.GetBytes(key), new DocumentVersion(version, 0), expiresAtMs, document)
-                || copy == 0;
+                || replica == 0;
         }
         return isIndexed;
     }

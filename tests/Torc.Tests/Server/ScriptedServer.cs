@@ -11,7 +11,7 @@ namespace Torc.Tests.Server;
 /// </summary>
 internal sealed class ScriptedServer
 {
-    private readonly List<string> _heard = [];
+    private readonly List<string> _requests = [];
 
     /// <param name="connections">The replies for each connection. An empty reply closes the connection.</param>
     public ScriptedServer(params string[][] connections)
@@ -21,9 +21,9 @@ internal sealed class ScriptedServer
         Address = new HostAndPort("127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port);
         Served = Task.Run(async () =>
         {
-            using TcpListener door = listener;
-            foreach (string[] answers in connections)
-                await Serve(door, answers);
+            using TcpListener ownedListener = listener;
+            foreach (string[] replies in connections)
+                await Serve(ownedListener, replies);
         });
     }
 
@@ -34,19 +34,19 @@ internal sealed class ScriptedServer
     /// <summary>
     /// The requests that the server received. The list is complete when <see cref="Served"/> has completed.
     /// </summary>
-    public IReadOnlyList<string> Heard => _heard;
+    public IReadOnlyList<string> Requests => _requests;
 
-    private async Task Serve(TcpListener door, string[] answers)
+    private async Task Serve(TcpListener listener, string[] replies)
     {
-        using TcpClient client = await door.AcceptTcpClientAsync();
-        byte[] question = new byte[4096];
-        foreach (string answer in answers)
+        using TcpClient client = await listener.AcceptTcpClientAsync();
+        byte[] request = new byte[4096];
+        foreach (string reply in replies)
         {
-            int length = await client.GetStream().ReadAtLeastAsync(question, 1, throwOnEndOfStream: false);
-            _heard.Add(Encoding.Latin1.GetString(question, 0, length));
-            if (answer.Length == 0)
+            int length = await client.GetStream().ReadAtLeastAsync(request, 1, throwOnEndOfStream: false);
+            _requests.Add(Encoding.Latin1.GetString(request, 0, length));
+            if (reply.Length == 0)
                 return;
-            await client.GetStream().WriteAsync(Encoding.Latin1.GetBytes(answer));
+            await client.GetStream().WriteAsync(Encoding.Latin1.GetBytes(reply));
         }
     }
 }

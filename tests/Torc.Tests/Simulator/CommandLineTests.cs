@@ -7,7 +7,7 @@ namespace Torc.Tests.Simulator;
 public class CommandLineTests
 {
     [Fact]
-    public void Options_are_understood()
+    public void Valid_options_are_parsed()
     {
         CommandLine line = CommandLine.TryParse(["--seeds", "3..9", "--minutes", "0.5", "--defect", "lyingdisk", "--verbose"], out _)!;
         line.ShouldBe(new CommandLine { FirstSeed = 3, LastSeed = 9, Minutes = 0.5, Defect = Defect.LyingDisk, Provoked = Defect.LyingDisk, Verbose = true });
@@ -23,7 +23,7 @@ public class CommandLineTests
     [InlineData("--defect", "none-such")]
     [InlineData("--seed")]
     [InlineData("--fast", "1")]
-    public void Nonsense_is_refused(params string[] arguments)
+    public void Invalid_options_are_refused(params string[] arguments)
     {
         CommandLine.TryParse(arguments, out string problem).ShouldBeNull();
         problem.ShouldContain(arguments[0]);

@@ -7,22 +7,22 @@ namespace Torc.Tests.Sql;
 /// <summary>The parts of the catalog that JDBC, SQLAlchemy and pgcli need. The nightly tests run those tools.</summary>
 public sealed class CatalogTests : IDisposable
 {
-    private const string OfSearch = "FROM pg_index WHERE NOT indisprimary";
+    private const string FromSearchIndex = "FROM pg_index WHERE NOT indisprimary";
 
     private readonly LoopSql _sql = new(new IndexedCluster(1));
 
     public CatalogTests() => _sql.Run("CREATE TABLE t (id int PRIMARY KEY, a text, b int)");
 
     [Theory]
-    [InlineData($"SELECT indkey, indoption::text, indkey[0], array_upper(indkey, 1) {OfSearch}", "2 3|0 0|2|1")]
-    [InlineData($"SELECT unnest(indkey), generate_subscripts(indkey, 1) {OfSearch}", "2|0;3|1")]
+    [InlineData($"SELECT indkey, indoption::text, indkey[0], array_upper(indkey, 1) {FromSearchIndex}", "2 3|0 0|2|1")]
+    [InlineData($"SELECT unnest(indkey), generate_subscripts(indkey, 1) {FromSearchIndex}", "2|0;3|1")]
     [InlineData("SELECT unnest(ARRAY['a']), generate_subscripts(ARRAY[7, 8], 1)", "a|1;∅|2")]
-    [InlineData($"SELECT (k).x, (k).n FROM (SELECT _pg_expandarray(indkey) k {OfSearch}) i", "2|1;3|2")]
+    [InlineData($"SELECT (k).x, (k).n FROM (SELECT _pg_expandarray(indkey) k {FromSearchIndex}) i", "2|1;3|2")]
     [InlineData("SELECT count(*) FROM pg_index JOIN pg_opclass o ON o.oid = indclass[0] AND opcdefault", "2")]
     [InlineData("SELECT word FROM pg_catalog.pg_get_keywords() WHERE word LIKE 'sel%'", "select")]
     [InlineData("SELECT 'trigger'::regtype, 'trigger'::regtype::oid", "trigger|2279")]
     [InlineData("SELECT current_setting('default_table_access_method')", "heap")]
-    public void A_query_of_a_tool_is_answered(string query, string rows) =>
+    public void Catalog_queries_from_client_tools_are_answered(string query, string rows) =>
         _sql.Run(query).ShouldBe(rows, _sql.Error?.Message);
 
     [Fact]
@@ -30,7 +30,7 @@ public sealed class CatalogTests : IDisposable
         _sql.Run("SELECT relname FROM pg_class WHERE oid = $1::regclass", "public.t").ShouldBe("t");
 
     [Fact]
-    public void A_result_column_names_the_table_column_that_it_shows()
+    public void A_result_column_reports_its_source_table_and_column()
     {
         long oid = long.Parse(_sql.Run("SELECT 't'::regclass::oid"));
         Prepared prepared = _sql.Session.Prepare(StatementParser.Parse("SELECT b AS c, b + 1, * FROM t")[0], []);

@@ -20,11 +20,11 @@ public sealed class ChangeTests : IDisposable
     private LoopNode Redis => _cluster[2];
 
     [Fact]
-    public void Rows_are_keys_and_what_is_no_column_stays()
+    public void SQL_writes_preserve_extra_hash_fields_TTLs_and_unrelated_keys()
     {
-        Redis.CallTogether("HGET t:2 n", "HSET t:1 note kept", "EXPIRE t:1 100", "HSET t:1:cart name no", "SET t:9 foreign").ShouldBe("$1 5 :1 :1 :1 +OK");
+        Redis.CallPipelined("HGET t:2 n", "HSET t:1 note kept", "EXPIRE t:1 100", "HSET t:1:cart name no", "SET t:9 foreign").ShouldBe("$1 5 :1 :1 :1 +OK");
         _sql.Run("UPDATE t SET n = NULL, name = name || 'x' WHERE id = $1 RETURNING *", "1").ShouldBe("1|ax|∅");
-        Redis.CallTogether("HMGET t:1 name n note", "PERSIST t:1").ShouldBe("*3 $2 ax $-1 $4 kept :1");
+        Redis.CallPipelined("HMGET t:1 name n note", "PERSIST t:1").ShouldBe("*3 $2 ax $-1 $4 kept :1");
         _sql.Run("INSERT INTO t VALUES (9, 'c')").ShouldBe("23505");
         _sql.Run("UPDATE t SET id = 3 WHERE id = 2; DELETE FROM t WHERE n IS NULL RETURNING name").ShouldBe("ax");
         Redis.Call("EXISTS", "t:1", "t:2", "t:3").ShouldBe(":1");
@@ -50,7 +50,7 @@ public sealed class ChangeTests : IDisposable
     }
 
     [Fact]
-    public void A_conflict_of_keys_is_passed_over_or_becomes_an_update()
+    public void ON_CONFLICT_skips_or_updates_a_duplicate_key()
     {
         _sql.Run("INSERT INTO t VALUES (1, 'x', 1), (3, 'c', DEFAULT), (3, 'd', 0) ON CONFLICT DO NOTHING").ShouldBe("INSERT 0 1");
         _sql.Run("INSERT INTO t AS old VALUES (1, 'x', 1), (2, 'y', 0), (4, 'z', 4) "
@@ -68,21 +68,21 @@ public sealed class ChangeTests : IDisposable
     [InlineData("EXEC", 2)]
     [InlineData("WATCH", 2_500)]
     [InlineData("EXEC", 2_500)]
-    public void No_update_is_lost_or_made_twice(string before, int rows)
+    public void No_update_is_lost_or_applied_twice(string before, int rows)
     {
         _sql.Run($"INSERT INTO t (name) SELECT 'c' FROM generate_series(3, {rows})").ShouldBe($"INSERT 0 {rows - 2}", _sql.Error?.Message);
         int added = 0;
         _sql.BeforeCall = sent =>
         {
             if (added < 4 && sent.Contains($"\n{before}\r", StringComparison.Ordinal) && sent.Contains("\nt:2\r", StringComparison.Ordinal))
-                Redis.CallPatiently("HINCRBY", "t:2", "n", "100").ShouldBe($":{5 + (100 * ++added)}");
+                Redis.CallAndWait("HINCRBY", "t:2", "n", "100").ShouldBe($":{5 + (100 * ++added)}");
         };
         _sql.Run("UPDATE t SET n = n + 1").ShouldBe($"UPDATE {rows}", _sql.Error?.Message);
         _other.Run("SELECT n, count(*) FROM t GROUP BY n ORDER BY n").ShouldBe($"6|{rows - 1};406|1");
     }
 
     [Fact]
-    public void A_transaction_shows_to_others_when_it_commits()
+    public void A_transaction_becomes_visible_to_others_when_it_commits()
     {
         _sql.Run("BEGIN; UPDATE t SET n = n - 1 WHERE id = 1; SAVEPOINT s; DELETE FROM t; SELECT nope").ShouldBe("42703");
         _sql.Run("SELECT 1").ShouldBe("25P02");
@@ -99,7 +99,7 @@ public sealed class ChangeTests : IDisposable
     [InlineData("INSERT INTO t VALUES (7, 'c')", "INSERT INTO t VALUES (7, 'd')", "40001")]
     [InlineData("SELECT * FROM t ORDER BY id LIMIT 1 FOR UPDATE", "DELETE FROM t WHERE id = 1", "40001")]
     [InlineData("SELECT * FROM t WHERE id = 1", "DELETE FROM t WHERE id = 1", "COMMIT")]
-    public void A_commit_fails_whole_when_a_row_that_it_stands_on_has_changed(string own, string other, string outcome)
+    public void A_commit_fails_atomically_if_a_row_that_it_wrote_or_locked_has_changed(string own, string other, string outcome)
     {
         _sql.Run($"BEGIN; {own}; UPDATE t SET name = 'new' WHERE id = 2").ShouldBe("UPDATE 1", _sql.Error?.Message);
         _other.Run(other).ShouldEndWith(" 1");
@@ -125,7 +125,7 @@ public sealed class ChangeTests : IDisposable
         _sql.Run("SAVEPOINT s; DROP TABLE t; ROLLBACK TO s; COMMIT").ShouldBe("COMMIT", _sql.Error?.Message);
         _other.Run("SELECT * FROM t").ShouldBe("2|d|5");
         _sql.Run("BEGIN; DROP TABLE t; COMMIT").ShouldBe("COMMIT", _sql.Error?.Message);
-        Redis.CallTogether("DBSIZE", "FT._LIST").ShouldBe(":0 *0");
+        Redis.CallPipelined("DBSIZE", "FT._LIST").ShouldBe(":0 *0");
     }
 
     [Theory]
@@ -133,23 +133,23 @@ public sealed class ChangeTests : IDisposable
     [InlineData("SELECT 1", "7\tx\n7\ty\n")]
     [InlineData("SELECT 1", "7\tx\n9\ty\n")]
     [InlineData("BEGIN", "7\tx\n1\ty\n")]
-    public void Copy_refuses_a_key_that_is_taken(string before, string lines)
+    public void COPY_refuses_a_duplicate_key(string before, string lines)
     {
         Redis.Call("SET", "t:9", "foreign");
-        using var talk = new PostgresTalk { Store = _sql };
-        talk.Query($"{before}; COPY t (id, name) FROM STDIN");
-        talk.Say(PostgresTalk.Message('d', Encoding.UTF8.GetBytes(lines)), PostgresTalk.Message('c'))
+        using var client = new PostgresTestClient { Store = _sql };
+        client.Query($"{before}; COPY t (id, name) FROM STDIN");
+        client.Exchange(PostgresTestClient.Message('d', Encoding.UTF8.GetBytes(lines)), PostgresTestClient.Message('c'))
             .ShouldStartWith("E(23505)");
         _other.Run("SELECT id, name FROM t ORDER BY id").ShouldBe("1|a;2|b");
     }
 
     [Fact]
-    public void Documents_of_json_keep_what_is_not_written()
+    public void Updating_a_JSON_document_preserves_its_other_members_and_its_TTL()
     {
         _cluster.Call(2, "FT.CREATE", "sessions", "ON", "STRING", "PREFIX", "1", "s:", "SCHEMA", "$.user.name", "AS", "name", "TAG").ShouldBe("+OK");
         Redis.Call("SET", "s:a", """{"user":{"name":"ada","id":12345678901234567890},"<":1.0}""", "EX", "100").ShouldBe("+OK");
         _sql.Run("UPDATE sessions SET name = $1 WHERE name = 'ada'", "o'\"").ShouldBe("UPDATE 1", _sql.Error?.Message);
-        Redis.CallTogether("GET s:a", "PERSIST s:a").ShouldEndWith("""{"user":{"name":"o'\"","id":12345678901234567890},"<":1.0} :1""");
+        Redis.CallPipelined("GET s:a", "PERSIST s:a").ShouldEndWith("""{"user":{"name":"o'\"","id":12345678901234567890},"<":1.0} :1""");
     }
 
     public void Dispose()

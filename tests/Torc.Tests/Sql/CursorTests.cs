@@ -2,7 +2,7 @@ using Torc.Sql;
 using Torc.Sql.Sqlite;
 using Torc.Tests.Commands.Indexes;
 using Torc.Tests.Sql.Wire;
-using static Torc.Tests.Sql.Wire.PostgresTalk;
+using static Torc.Tests.Sql.Wire.PostgresTestClient;
 
 namespace Torc.Tests.Sql;
 
@@ -169,19 +169,19 @@ public sealed class CursorTests : IDisposable
     [Fact]
     public void A_suspended_portal_sees_neither_a_later_copy_nor_rows_that_are_rolled_back()
     {
-        using var talk = new PostgresTalk { Store = _sql };
-        string Open(string portal) => talk.Say(
+        using var client = new PostgresTestClient { Store = _sql };
+        string Open(string portal) => client.Exchange(
             Message('P', "", "SELECT 0 UNION ALL SELECT count(*) FROM t", (short)0),
             Message('B', portal, "", (short)0, (short)0, (short)0), Message('E', portal, 1), Message('S'));
-        string Finish(string portal) => talk.Say(Message('E', portal, 0), Message('S'));
+        string Finish(string portal) => client.Exchange(Message('E', portal, 0), Message('S'));
 
-        talk.Query("BEGIN");
+        client.Query("BEGIN");
         Open("early").ShouldBe("1 2 D(0) s Z(T)");
-        talk.Query("SAVEPOINT s; COPY t FROM STDIN");
-        talk.Say(Message('d', "10\n"u8.ToArray()), Message('c')).ShouldBe("C(COPY 1) Z(T)");
+        client.Query("SAVEPOINT s; COPY t FROM STDIN");
+        client.Exchange(Message('d', "10\n"u8.ToArray()), Message('c')).ShouldBe("C(COPY 1) Z(T)");
         Finish("early").ShouldStartWith("D(9) C");
         Open("late");
-        talk.Query("ROLLBACK TO s");
+        client.Query("ROLLBACK TO s");
         Finish("late").ShouldBe("E(34000) Z(E)");
     }
 

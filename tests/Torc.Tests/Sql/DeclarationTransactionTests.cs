@@ -58,7 +58,7 @@ public sealed class DeclarationTransactionTests : IDisposable
     }
 
     [Fact]
-    public void A_conflict_of_rows_leaves_the_declarations_unchanged()
+    public void A_row_conflict_leaves_the_schema_unchanged()
     {
         _sql.Run($"BEGIN; {Create}; {Replace}");
         _other.Run("UPDATE t SET name = 'c' WHERE id = 1");
@@ -70,7 +70,7 @@ public sealed class DeclarationTransactionTests : IDisposable
     [Theory]
     [InlineData("CREATE TABLE u (n int)", "CREATE TABLE u (m int)")]
     [InlineData("ALTER TABLE t ADD COLUMN n int", "ALTER TABLE t ADD COLUMN n text")]
-    public void A_concurrent_declaration_makes_the_commit_fail_before_it_writes(string own, string other)
+    public void Concurrent_DDL_makes_the_commit_fail_before_it_writes(string own, string other)
     {
         _sql.Run($"BEGIN; {own}; INSERT INTO t VALUES (9, 'x')").ShouldBe("INSERT 0 1");
         _other.Run(other);
@@ -79,7 +79,7 @@ public sealed class DeclarationTransactionTests : IDisposable
     }
 
     [Fact]
-    public void A_commit_with_an_unknown_outcome_warns_about_its_declarations()
+    public void A_commit_with_an_unknown_outcome_warns_about_its_schema_changes()
     {
         _sql.Run($"BEGIN; {Create}; {Replace}");
         _sql.BeforeCall = static commands =>
@@ -132,6 +132,6 @@ public sealed class DeclarationTransactionTests : IDisposable
     {
         sql.Run(Columns).ShouldBe("t|id;t|name");
         sql.Run("SELECT * FROM t ORDER BY id").ShouldBe("1|a;2|b");
-        _cluster[1].CallTogether("DBSIZE", "GET t:#serial").ShouldBe(":3 $1 2");
+        _cluster[1].CallPipelined("DBSIZE", "GET t:#serial").ShouldBe(":3 $1 2");
     }
 }

@@ -41,7 +41,7 @@ public sealed class ExpressionTests : IDisposable
     [InlineData("bool_and(u = u) FROM (SELECT gen_random_uuid() u FROM generate_series(1, 9)) x", "t")]
     [InlineData("* FROM (WITH x AS (SELECT random() r FROM generate_series(1, 99)) SELECT bool_and(r < 0.5) FROM x WHERE r < 0.5) y", "t")]
     [InlineData("count(CASE (random() * 2)::int WHEN 0 THEN 1 WHEN 1 THEN 1 WHEN 2 THEN 1 END) FROM generate_series(1, 99)", "99")]
-    public void Gives_what_PostgreSQL_gives(string query, string rows) => _sql.ShouldAnswer(rows, "SELECT " + query);
+    public void Results_match_PostgreSQL(string query, string rows) => _sql.ShouldAnswer(rows, "SELECT " + query);
 
     [Theory]
     [InlineData("SELECT 1 +", "42601", 11)]
@@ -68,7 +68,7 @@ public sealed class ExpressionTests : IDisposable
     [InlineData("CREATE TABLE t (a int UNIQUE)", "0A000", 23)]
     [InlineData("CREATE TABLE t (a int DEFAULT (SELECT 1))", "0A000", 31)]
     [InlineData("COPY t FROM '/etc/passwd'", "0A000", 13)]
-    public void A_mistake_has_its_code_and_position(string text, string code, int position) =>
+    public void An_error_has_the_right_SQLSTATE_and_position(string text, string code, int position) =>
         (_sql.Run(text), _sql.Error!.PositionIn(text)).ShouldBe((code, position));
 
     [Theory]
@@ -79,16 +79,16 @@ public sealed class ExpressionTests : IDisposable
     [InlineData("(SELECT ", "1", ")")]
     [InlineData("", "1", " UNION SELECT 1")]
     [InlineData("CASE WHEN true THEN ", "1", " END")]
-    public void Nesting_without_end_is_refused(string before, string inner, string behind) =>
-        _sql.Run($"SELECT {string.Concat(Enumerable.Repeat(before, 20_000))}{inner}{string.Concat(Enumerable.Repeat(behind, 20_000))}").ShouldBe("54001");
+    public void Excessive_nesting_is_refused(string before, string inner, string after) =>
+        _sql.Run($"SELECT {string.Concat(Enumerable.Repeat(before, 20_000))}{inner}{string.Concat(Enumerable.Repeat(after, 20_000))}").ShouldBe("54001");
 
     [Fact]
-    public void So_is_a_chain_of_tables_without_end() =>
+    public void An_excessively_long_chain_of_CTEs_is_refused() =>
         _sql.Run($"WITH t0 AS (SELECT 1 x){string.Concat(Enumerable.Range(0, 8_000).Select(static n => $", t{n + 1} AS (SELECT x FROM t{n})"))} TABLE t8000")
             .ShouldBe("54001");
 
     [Fact]
-    public void A_long_list_of_conditions_is_no_nesting() =>
+    public void A_long_list_of_conditions_does_not_count_as_nesting() =>
         _sql.Run("SELECT " + string.Join(" OR ", Enumerable.Range(0, 3_000).Select(static n => $"{n} = 2999")))
         .ShouldBe("t");
 
@@ -96,11 +96,11 @@ public sealed class ExpressionTests : IDisposable
     [InlineData("SELECT $1 + 1, $2 || 'a', $3 > now()", "int4 text timestamptz")]
     [InlineData("SELECT 1 WHERE $1 IS NULL OR 2.5 = $1 LIMIT $2", "numeric int8")]
     [InlineData("SELECT 1 = ANY($1), $2", "_int4 text")]
-    public void Parameters_get_their_types_from_where_they_stand(string text, string types) =>
+    public void Parameter_types_are_inferred_from_context(string text, string types) =>
         string.Join(' ', _sql.Session.Prepare(Torc.Sql.Syntax.StatementParser.Parse(text)[0], []).Parameters.Select(static type => type.Name)).ShouldBe(types);
 
     [Fact]
-    public void A_statement_without_end_meets_its_time_or_a_cancel()
+    public void An_endless_statement_is_stopped_by_the_timeout_or_a_cancel_request()
     {
         const string Endless = "WITH RECURSIVE t(n) AS (SELECT 1 UNION ALL SELECT n FROM t) SELECT count(*) FROM t";
         _sql.Run($"SET statement_timeout = 1; {Endless}").ShouldBe("57014");
@@ -117,7 +117,7 @@ public sealed class ExpressionTests : IDisposable
         _sql.Run($"SET statement_timeout = 1; SELECT regexp_match('aaaa', {pattern})").ShouldBe(code);
 
     [Fact]
-    public void The_time_limit_is_checked_after_each_function_of_a_long_numeric()
+    public void The_time_limit_is_checked_after_each_function_call_on_a_numeric_with_many_digits()
     {
         // The test's clock advances by a microsecond each time that it is read.
         _sql.Run("SET statement_timeout = 1");

@@ -20,7 +20,7 @@ internal sealed class LoopSql : ISqlHost, IDisposable
     private readonly IndexedCluster _cluster;
     private readonly LoopNode _node;
     private readonly SeededRandom _random;
-    private long _looks;
+    private long _clockReads;
 
     public LoopSql(IndexedCluster cluster, int node = 0)
     {
@@ -38,7 +38,7 @@ internal sealed class LoopSql : ISqlHost, IDisposable
 
     public long WallMicros => _cluster.Loop.WallMs * 1_000;
 
-    public long MonotonicMicros => _cluster.Loop.Now.MonotonicMicros + _looks++;
+    public long MonotonicMicros => _cluster.Loop.Now.MonotonicMicros + _clockReads++;
 
     public bool IsCancelled { get; set; }
 
@@ -101,7 +101,7 @@ internal sealed class LoopSql : ISqlHost, IDisposable
         {
             waits.ShouldBeLessThan(5_000);
             _cluster.Loop.Run();
-            _cluster.PassOnWishes(_node.Index);
+            _cluster.SubmitClusterRequests(_node.Index);
             ReadOnlySpan<byte> bytes = _node.TakeOutputBytes();
             BytesReceived += bytes.Length;
             if (bytes.IsEmpty)

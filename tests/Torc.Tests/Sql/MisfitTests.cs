@@ -16,9 +16,9 @@ public sealed class MisfitTests : IDisposable
     [InlineData("DELETE FROM dev WHERE site = 'x'")]
     [InlineData("TRUNCATE dev")]
     [InlineData("DROP TABLE dev")]
-    public void A_row_with_a_misfit_is_read_with_a_null_and_can_be_deleted(string deletion)
+    public void A_misfit_is_read_as_NULL_and_its_row_can_be_deleted(string deletion)
     {
-        Devices();
+        CreateDevices();
         _sql.Run("SELECT * FROM dev ORDER BY id").ShouldBe("a|5|x;b|∅|x;c|∅|x");
         _sql.Run("SELECT count(*), sum(temp) FROM dev WHERE site = 'x'").ShouldBe("3|5");
         _sql.Run(deletion);
@@ -34,18 +34,18 @@ public sealed class MisfitTests : IDisposable
     [InlineData("UPDATE dev SET temp = temp")]
     [InlineData("INSERT INTO dev SELECT id || '2', temp FROM dev")]
     [InlineData("INSERT INTO dev VALUES ('c', 1) ON CONFLICT (id) DO UPDATE SET temp = dev.temp + 1")]
-    public void A_change_that_depends_on_a_misfit_is_refused(string change)
+    public void A_write_that_depends_on_a_misfit_is_refused(string change)
     {
-        Devices();
+        CreateDevices();
         _sql.Run(change).ShouldBe("22P02");
         _sql.Error!.Message.ShouldMatch("field \"temp\" of key \"dev:[bc]\"");
-        _cluster[0].CallTogether("DBSIZE", "HGET dev:c temp").ShouldBe(":3 $3 2.5");
+        _cluster[0].CallPipelined("DBSIZE", "HGET dev:c temp").ShouldBe(":3 $3 2.5");
     }
 
     [Fact]
     public void A_misfit_can_be_repaired()
     {
-        Devices();
+        CreateDevices();
         _sql.Run("UPDATE dev SET temp = temp + 1 WHERE temp > 0").ShouldBe("UPDATE 1");
         _sql.Run("UPDATE dev SET site = 'y' WHERE id = 'c' RETURNING *").ShouldBe("c|∅|y");
         _sql.Run("UPDATE dev SET temp = 0 WHERE _document ->> 'temp' IN ('', '2.5')").ShouldBe("UPDATE 2");
@@ -72,7 +72,7 @@ public sealed class MisfitTests : IDisposable
     }
 
     [Fact]
-    public void A_scan_reads_json_of_another_type_as_a_lookup_by_key_does()
+    public void Scans_and_key_lookups_convert_mistyped_JSON_values_in_the_same_way()
     {
         _sql.Run("CREATE TABLE j (id int PRIMARY KEY, n int, t text) WITH (type = 'json')");
         Redis("""JSON.SET j:1 $ {"n":"12","t":{"a":1}}""", """JSON.SET j:2 $ {"n":[3,4]}""");
@@ -85,7 +85,7 @@ public sealed class MisfitTests : IDisposable
     [InlineData("HSET ord:1 zip 12345 city a", "HSET ord:x zip SW1A city b")]
     [InlineData("HSET ord:1 zip 12345 city a", "HSET ord:x zip 01234 city b")]
     [InlineData("""SET ord:1 {"zip":12345,"city":"a"}""", """SET ord:x {"zip":"1234","city":"b"}""")]
-    public void A_value_that_contradicts_a_guessed_type_is_an_error(string sampled, string later)
+    public void A_value_that_contradicts_an_inferred_type_is_an_error(string sampled, string later)
     {
         Redis(sampled);
         _sql.Run("SELECT pg_typeof(zip) FROM ord").ShouldBe("numeric");
@@ -102,7 +102,7 @@ public sealed class MisfitTests : IDisposable
     [InlineData("hash", "HSET dev:a temp 5", "HSET dev:b temp n/a")]
     [InlineData("json", """JSON.SET dev:a $ {"temp":5}""", """JSON.SET dev:b $ {"temp":"n/a"}""")]
     [InlineData("string", """SET dev:a {"temp":5}""", """SET dev:b {"temp":[1,2]}""")]
-    public void Below_level_7_a_misfit_is_checked_too(string type, string fit, string misfit)
+    public void Misfits_are_also_detected_below_cluster_level_7(string type, string fit, string misfit)
     {
         var older = new IndexedCluster(1, levelMax: ClusterLevel.CheckedScans - 1);
         using var sql = new LoopSql(older);
@@ -132,7 +132,7 @@ public sealed class MisfitTests : IDisposable
     [InlineData("SELECT count(DISTINCT version) FROM app")]
     [InlineData("SELECT count(*) OVER (PARTITION BY version) FROM app")]
     [InlineData("SELECT version FROM app UNION SELECT version FROM app")]
-    public void Two_spellings_of_a_guessed_number_are_not_taken_for_equal(string statement, params string[] parameters)
+    public void Equality_on_an_inferred_numeric_column_is_refused_if_trailing_zeros_are_ambiguous(string statement, params string[] parameters)
     {
         Redis("HSET app:old version 1.1", "HSET app:new version 1.10", "HSET app:next version 2");
         _sql.Run(statement, parameters).ShouldBe("42P18");
@@ -147,14 +147,14 @@ public sealed class MisfitTests : IDisposable
     [InlineData("SELECT count(*) FROM pay a JOIN pay b USING (amount)", "10")]
     [InlineData("SELECT count(*) FROM pay WHERE amount = '10'", "3")]
     [InlineData("DELETE FROM pay WHERE amount = $1", "DELETE 3", "10.0")]
-    public void All_spellings_of_a_whole_number_are_equal(string statement, string result, params string[] parameters)
+    public void Whole_numbers_are_equal_regardless_of_trailing_zeros(string statement, string result, params string[] parameters)
     {
         Redis("HSET pay:a amount 10", "HSET pay:b amount 10.0", "HSET pay:c amount 10.00", "HSET pay:d amount 2.5");
         _sql.Run(statement, parameters).ShouldBe(result);
     }
 
     [Fact]
-    public void Amounts_with_fixed_decimal_places_are_found_by_any_spelling_but_not_changed_by_it()
+    public void A_text_parameter_matches_a_decimal_by_value_in_SELECT_but_must_be_exact_in_DELETE()
     {
         Redis("HSET item:1 price 9.90", "HSET item:2 price 12.00");
         _sql.Run("SELECT key FROM item WHERE price = $1", "9.9").ShouldBe("1");
@@ -168,7 +168,7 @@ public sealed class MisfitTests : IDisposable
     private void Redis(params string[] commands) =>
         Array.ForEach(commands, command => _cluster.Ask(1, command).ShouldNotStartWith("-"));
 
-    private void Devices()
+    private void CreateDevices()
     {
         _sql.Run("CREATE TABLE dev (id text PRIMARY KEY, temp int, site text)").ShouldBe("CREATE TABLE");
         Redis("HSET dev:a temp 5 site x", "HSET dev:b temp 9 site x", "HSET dev:c temp 2.5 site x");

@@ -28,7 +28,7 @@ public sealed class RegexSyntaxTests : IDisposable
     [InlineData("ab", "(a){0}b", "a<b>")]
     [InlineData("a]-\\^", @"[]\\^-]", @"a<]><-><\><^>")]
     [InlineData("1٣a", @"[\D]", "1<٣><a>")]
-    public void PostgreSQL_syntax_has_its_meaning(string text, string pattern, string marked) =>
+    public void Patterns_match_as_in_PostgreSQL(string text, string pattern, string marked) =>
         _sql.ShouldAnswer(marked, MarkMatches, text, pattern);
 
     /// <summary>
@@ -49,7 +49,7 @@ public sealed class RegexSyntaxTests : IDisposable
     [Theory]
     [InlineData(@"regexp_replace(E'a\nb', '^', '>', 'gn'), regexp_like('ab', 'a b', 'x')", ">a\n>b|t")]
     [InlineData("regexp_match('b', '(a){0}(b)'), regexp_match('ab', '(?<x>a)(?<y>b)')", "{NULL,b}|{a,b}")]
-    public void Functions_take_options_and_number_groups(string expressions, string expected) =>
+    public void Functions_accept_flags_and_return_capture_groups(string expressions, string expected) =>
         _sql.ShouldAnswer(expected, "SELECT " + expressions);
 
     [Theory]

@@ -17,7 +17,7 @@ public sealed class SeriesTableTests : IDisposable
     public void Dispose() => _sql.Dispose();
 
     [Fact]
-    public void A_series_is_a_table_and_so_are_those_of_a_prefix()
+    public void One_time_series_or_all_series_with_a_prefix_can_be_queried_as_a_table()
     {
         Redis("HSET device:1 owner ada", "HSET device:2 owner bob");
 
@@ -51,7 +51,7 @@ public sealed class SeriesTableTests : IDisposable
     public void Conditions_choose_the_right_samples(string condition, string count) => _sql.Run($"SELECT count(*) FROM temp WHERE {condition}").ShouldBe(count);
 
     [Fact]
-    public void Only_what_is_asked_for_is_read_of_a_long_series()
+    public void Only_the_requested_samples_of_a_long_series_are_read()
     {
         for (int batch = 0; batch < 25; batch++)
             Redis($"TS.MADD {string.Join(' ', Enumerable.Range(100 + (batch * 1_000), 1_000).Select(static second => $"temp:1 {second * 1_000} {second}"))}");

@@ -35,7 +35,7 @@ public sealed class StoredValueTests
     }
 
     [Fact]
-    public void Below_the_cluster_level_no_shard_is_asked_for_decimals()
+    public void Decimals_are_not_pushed_down_to_shards_at_an_older_cluster_level()
     {
         using var sql = new LoopSql(new IndexedCluster(3, levelMax: ClusterLevel.Indexes));
         sql.Run("CREATE TABLE t (id int PRIMARY KEY, amount numeric); INSERT INTO t VALUES (1, 0.10), (2, 5)");
@@ -44,9 +44,9 @@ public sealed class StoredValueTests
 
         sql.Run("SELECT sum(amount) FROM t WHERE amount < 1").ShouldBe("0.10");
 
-        static string Column(Reading reading) => $"{(char)Origin.Field}{(char)reading}";
+        static string Column(ReadType reading) => $"{(char)Origin.Field}{(char)reading}";
         string scan = calls.Single(static call => call.Contains("INDEX\r\n", StringComparison.Ordinal));
-        scan.Contains(Column(Reading.Decimal), StringComparison.Ordinal).ShouldBeFalse();
+        scan.Contains(Column(ReadType.Decimal), StringComparison.Ordinal).ShouldBeFalse();
     }
 
     [Theory]
@@ -108,7 +108,7 @@ public sealed class StoredValueTests
     }
 
     [Fact]
-    public void Below_the_cluster_level_an_interval_is_stored_as_earlier_releases_read_it()
+    public void Intervals_are_stored_in_the_old_format_at_an_older_cluster_level()
     {
         var cluster = new IndexedCluster(1, levelMax: ClusterLevel.Indexes);
         using var sql = new LoopSql(cluster);
@@ -117,7 +117,7 @@ public sealed class StoredValueTests
         sql.Run("INSERT INTO t (id, term) VALUES (1, '1 month')").ShouldBe("0A000");
         sql.Run("INSERT INTO t (id, terms) VALUES (1, '{1 month}')").ShouldBe("0A000");
         sql.Run("INSERT INTO t VALUES (1, '36 hours', '{36 hours}')").ShouldBe("INSERT 0 1");
-        cluster[0].CallTogether("HGET t:1 term", "HGET t:1 terms").ShouldBe("$12 129600000000 $14 [129600000000]");
+        cluster[0].CallPipelined("HGET t:1 term", "HGET t:1 terms").ShouldBe("$12 129600000000 $14 [129600000000]");
     }
 
     [Fact]

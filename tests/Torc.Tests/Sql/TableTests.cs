@@ -18,7 +18,7 @@ public sealed class TableTests : IDisposable
     public TableTests() => _sql = new LoopSql(_cluster);
 
     [Fact]
-    public void A_prefix_has_the_columns_of_its_documents()
+    public void A_key_prefix_is_a_table_with_columns_inferred_from_its_documents()
     {
         Redis("HSET user:1 name ada age 36 zip 01234", "HSET user:2 name bob age 4.5", "SET user:3 other", "SET flag:dark on",
             """SET sess:a {"user":"ada","cart":[1],"ok":true}""", """JSON.SET doc:1 $ {"a-b":{"c":1}}""");
@@ -51,7 +51,7 @@ public sealed class TableTests : IDisposable
     [InlineData("hash")]
     [InlineData("json")]
     [InlineData("string")]
-    public void Each_type_comes_back_as_it_was_written(string kind)
+    public void Every_column_type_survives_a_round_trip(string kind)
     {
         _sql.Run($"CREATE TABLE t (a text, id bigint PRIMARY KEY, \"b c\" numeric(8, 2), d float8, e bool, "
             + $"f timestamptz, g date NOINDEX, h jsonb, i int[], j uuid, k interval) WITH (type = '{kind}')")
@@ -82,7 +82,7 @@ public sealed class TableTests : IDisposable
     [InlineData("SELECT id FROM {0} ORDER BY price NULLS FIRST, id DESC LIMIT 70")]
     [InlineData("SELECT id, (SELECT max(price) FROM {0} WHERE shop = shops.id) FROM shops ORDER BY 1")]
     [InlineData("SELECT id FROM {0} WHERE id IN (3, 3.0, 4.5, 9999) ORDER BY 1")]
-    public void What_the_shards_do_changes_no_answer(string query)
+    public void Pushdown_does_not_change_the_result(string query)
     {
         Fill();
         string plain = _sql.Run(string.Format(query, "(SELECT * FROM sales UNION ALL SELECT * FROM sales WHERE false) sales"));
@@ -104,7 +104,7 @@ public sealed class TableTests : IDisposable
         + "Aggregated where the rows are: sum(price), count(price) by shop")]
     [InlineData("SELECT * FROM sales ORDER BY price DESC LIMIT 10", "sales: all rows of index sales (rows read: 600);  First 10 of each shard by price DESC")]
     [InlineData("DELETE FROM sales WHERE price = 3", "sales: index sales on price")]
-    public void Explain_says_what_served(string query, string plan)
+    public void EXPLAIN_shows_the_access_path(string query, string plan)
     {
         Fill();
         _sql.Run("EXPLAIN " + query).ShouldStartWith(plan);
@@ -132,7 +132,7 @@ public sealed class TableTests : IDisposable
     }
 
     [Fact]
-    public void A_sum_moves_no_rows_and_a_join_asks_for_few()
+    public void A_sum_transfers_no_rows_and_a_join_needs_few_round_trips()
     {
         Fill();
         (long bytes, int calls) = (_sql.BytesReceived, _sql.Calls);
@@ -144,7 +144,7 @@ public sealed class TableTests : IDisposable
     }
 
     [Fact]
-    public void Rows_come_in_pieces_when_one_reply_cannot_hold_them()
+    public void Rows_are_fetched_in_batches_if_they_do_not_fit_in_one_reply()
     {
         var options = new CommandOptions { Search = new() { Limits = new() { MemoryBytesMax = 4_000 } } };
         var small = new IndexedCluster(1, partitions: 64, options: new() { Families = options });
@@ -155,7 +155,7 @@ public sealed class TableTests : IDisposable
     }
 
     [Fact]
-    public void Rows_that_hardly_share_groups_have_the_same_sums()
+    public void Aggregates_are_correct_when_almost_every_row_is_its_own_group()
     {
         const int Rows = 18_000;
         var one = new IndexedCluster(1, partitions: 1, shards: 1);
@@ -172,14 +172,14 @@ public sealed class TableTests : IDisposable
         var three = new IndexedCluster(3, partitions: 1, shards: 1);
         three.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
         three.Fill(4_200);
-        using var sql = new LoopSql(three, three.LeaveOneBehind("HSET d:7 n 9999", "DEL d:4199"));
+        using var sql = new LoopSql(three, three.MakeStaleReplica("HSET d:7 n 9999", "DEL d:4199"));
 
         sql.Run("SELECT key FROM i ORDER BY n DESC LIMIT 2").ShouldBe("7;4198", sql.Error?.Message);
         sql.Session.RowsRead.ShouldBeLessThan(200);
     }
 
     [Fact]
-    public void Limits_are_named()
+    public void Exceeding_a_limit_gives_an_error_with_the_name_of_the_setting()
     {
         Fill();
         _sql.Limits = new() { RowsReadMax = Sales - 1 };
@@ -189,7 +189,7 @@ public sealed class TableTests : IDisposable
     }
 
     [Fact]
-    public void A_node_that_stops_answering_changes_no_sum()
+    public void An_unresponsive_node_does_not_change_an_aggregate()
     {
         Fill();
         string before = _sql.Run("SELECT sum(price), count(*) FROM \"sales:\"");
@@ -229,14 +229,14 @@ public sealed class TableTests : IDisposable
     }
 
     [Fact]
-    public void Bytes_that_are_no_scan_are_refused()
+    public void A_corrupted_scan_request_gets_a_result_or_an_error_reply()
     {
         Redis("FT.CREATE i PREFIX 1 k SCHEMA n NUMERIC t TAG", "HSET k1 n 1 t a");
-        byte[] scan = new RowScan([new(default, Reading.Number, "n"), new(default, default, "t")], 1)
+        byte[] scan = new RowScan([new(default, ReadType.Number, "n"), new(default, default, "t")], 1)
         {
             Kind = DocumentKind.Hash,
             Filters = [new(0, Comparison.Less, [Cell.Of(5L).Encode()])],
-            Sums = [new(Summing.Sum, 1)],
+            Aggregates = [new(AggregateKind.Sum, 1)],
             Order = [new(0, true, true)],
         }.Encode();
         string[] replies = [.. Enumerable.Range(0, scan.Length * 4).Select(n =>

@@ -33,7 +33,7 @@ public sealed class UnicodeTests : IDisposable
     [Theory]
     [InlineData("")]
     [InlineData("a")]
-    public void An_error_message_shortens_a_value_between_characters(string start)
+    public void An_error_message_truncates_a_value_at_a_character_boundary(string start)
     {
         _sql.Run($"SELECT ('{start}' || repeat('😀', 5000))::int").ShouldBe("22P02");
         _sql.Error!.Message.EndsWith("😀…\"", StringComparison.Ordinal).ShouldBeTrue();

@@ -79,7 +79,7 @@ public sealed class ValueTests : IDisposable
     [InlineData("SELECT random()::numeric r FROM generate_series(1, 30) ORDER BY r")]
     [InlineData("SELECT random() r FROM generate_series(1, 30) GROUP BY r ORDER BY r")]
     [InlineData("SELECT DISTINCT ON (r) random() r FROM generate_series(1, 30) ORDER BY r")]
-    public void The_value_that_is_sorted_is_the_one_that_is_shown(string query)
+    public void ORDER_BY_sorts_by_the_same_random_values_that_it_returns(string query)
     {
         double[] values = [.. _sql.Run(query).Split(';').Select(double.Parse)];
 

@@ -5,30 +5,30 @@ namespace Torc.Tests.Sql;
 /// <summary>An expression with a volatile function, such as <c>random()</c>, has one value for each row.</summary>
 public sealed class VolatileTests : IDisposable
 {
-    private const string Die = "floor(random() * 4)", Rows = "FROM generate_series(1, 400) g";
+    private const string DiceRoll = "floor(random() * 4)", Rows = "FROM generate_series(1, 400) g";
 
     private readonly LoopSql _sql = new(new IndexedCluster(1, partitions: 4));
 
     [Theory]
-    [InlineData($"{Die} AS k {Rows} GROUP BY 1 ORDER BY 1", "0;1;2;3")]
-    [InlineData($"{Die} AS k {Rows} GROUP BY k ORDER BY k DESC", "3;2;1;0")]
-    [InlineData($"{Die} + 1 {Rows} GROUP BY {Die} HAVING {Die} > 0 ORDER BY {Die}", "2;3;4")]
-    [InlineData($"({Die} + g % 2 * 4)::int {Rows} GROUP BY 1 ORDER BY 1", "0;1;2;3;4;5;6;7")]
-    [InlineData($"({Die} / 10)::numeric(3, 2) {Rows} GROUP BY 1 ORDER BY 1", "0.00;0.10;0.20;0.30")]
-    [InlineData($"nullif({Die}, 1) / 10 {Rows} GROUP BY 1 ORDER BY 1", "0;0.2;0.3;∅")]
-    [InlineData($"{Die}::text::bytea {Rows} GROUP BY 1 ORDER BY 1", @"\x30;\x31;\x32;\x33")]
-    [InlineData($"{Die}, rank() OVER (ORDER BY {Die}) {Rows} GROUP BY 1 ORDER BY 1", "0|1;1|2;2|3;3|4")]
-    [InlineData($"count(DISTINCT a * 4 + b), sum(n) FROM (SELECT {Die} a, {Die} b, count(*) n {Rows} GROUP BY 1, 2) t",
+    [InlineData($"{DiceRoll} AS k {Rows} GROUP BY 1 ORDER BY 1", "0;1;2;3")]
+    [InlineData($"{DiceRoll} AS k {Rows} GROUP BY k ORDER BY k DESC", "3;2;1;0")]
+    [InlineData($"{DiceRoll} + 1 {Rows} GROUP BY {DiceRoll} HAVING {DiceRoll} > 0 ORDER BY {DiceRoll}", "2;3;4")]
+    [InlineData($"({DiceRoll} + g % 2 * 4)::int {Rows} GROUP BY 1 ORDER BY 1", "0;1;2;3;4;5;6;7")]
+    [InlineData($"({DiceRoll} / 10)::numeric(3, 2) {Rows} GROUP BY 1 ORDER BY 1", "0.00;0.10;0.20;0.30")]
+    [InlineData($"nullif({DiceRoll}, 1) / 10 {Rows} GROUP BY 1 ORDER BY 1", "0;0.2;0.3;∅")]
+    [InlineData($"{DiceRoll}::text::bytea {Rows} GROUP BY 1 ORDER BY 1", @"\x30;\x31;\x32;\x33")]
+    [InlineData($"{DiceRoll}, rank() OVER (ORDER BY {DiceRoll}) {Rows} GROUP BY 1 ORDER BY 1", "0|1;1|2;2|3;3|4")]
+    [InlineData($"count(DISTINCT a * 4 + b), sum(n) FROM (SELECT {DiceRoll} a, {DiceRoll} b, count(*) n {Rows} GROUP BY 1, 2) t",
         "16|400")]
-    [InlineData($"count(DISTINCT k) FROM (SELECT {Die} k {Rows} GROUP BY {Die}, random()) t", "4")]
-    [InlineData($"(SELECT {Die} + g * 0) {Rows} GROUP BY 1 ORDER BY 1", "0;1;2;3")]
+    [InlineData($"count(DISTINCT k) FROM (SELECT {DiceRoll} k {Rows} GROUP BY {DiceRoll}, random()) t", "4")]
+    [InlineData($"(SELECT {DiceRoll} + g * 0) {Rows} GROUP BY 1 ORDER BY 1", "0;1;2;3")]
     [InlineData("random() < 1, count(*) GROUP BY 1", "t|1")]
-    [InlineData($"DISTINCT {Die} {Rows} ORDER BY 1", "0;1;2;3")]
-    [InlineData($"DISTINCT ON (1) {Die} {Rows} ORDER BY 1", "0;1;2;3")]
+    [InlineData($"DISTINCT {DiceRoll} {Rows} ORDER BY 1", "0;1;2;3")]
+    [InlineData($"DISTINCT ON (1) {DiceRoll} {Rows} ORDER BY 1", "0;1;2;3")]
     [InlineData($"avg(CASE WHEN random() < 0.5 THEN 7 END) = 7 {Rows}", "t")]
     [InlineData($"avg(7) FILTER (WHERE random() < 0.5) = 7 {Rows}", "t")]
     [InlineData($"avg(7 / (g % 2) + 0 * random()) FILTER (WHERE g % 2 = 1) {Rows}", "7")]
-    public void The_value_that_is_shown_is_the_value_that_was_used(string query, string rows) =>
+    public void Grouping_filtering_and_output_use_the_same_volatile_value(string query, string rows) =>
         _sql.Run("SELECT " + query).ShouldBe(rows, _sql.Error?.Message);
 
     [Fact]
@@ -39,15 +39,15 @@ public sealed class VolatileTests : IDisposable
         foreach (string source in sources)
         {
             _sql.Run($"SELECT string_agg(k::text, '' ORDER BY k), sum(n) "
-                + $"FROM (SELECT {Die} k, sum(t.n) n FROM {source} WHERE t.n = 1 GROUP BY 1) s")
+                + $"FROM (SELECT {DiceRoll} k, sum(t.n) n FROM {source} WHERE t.n = 1 GROUP BY 1) s")
                 .ShouldBe("0123|400", source);
         }
     }
 
     [Fact]
-    public void Rows_are_sorted_by_the_value_that_is_shown()
+    public void Rows_are_sorted_by_the_returned_value()
     {
-        string[] shown = _sql.Run($"SELECT {Die} {Rows} ORDER BY 1").Split(';');
+        string[] shown = _sql.Run($"SELECT {DiceRoll} {Rows} ORDER BY 1").Split(';');
 
         shown.Length.ShouldBe(400);
         shown.ShouldBeInOrder();

@@ -22,40 +22,40 @@ public sealed class ColdReadTests : IDisposable
     [InlineData(200)]
     [InlineData(2_000)]
     [InlineData(5_000)]
-    public void What_the_system_has_in_memory_is_read_at_once(int rowBytes)
+    public void A_record_in_the_page_cache_is_read_without_blocking(int rowBytes)
     {
-        ColdRead read = ReadOfFirst(rowBytes);
-        read.TryRunAtOnce().ShouldBeTrue();
-        RowOfFirst(read).ShouldBe(new string('r', rowBytes));
+        ColdRead read = PrepareColdRead(rowBytes);
+        read.TryRunInline().ShouldBeTrue();
+        ResultOf(read).ShouldBe(new string('r', rowBytes));
     }
 
     [Fact]
-    public void A_record_that_cannot_be_had_at_once_is_read_later()
+    public void A_failed_nonblocking_read_falls_back_to_a_blocking_read()
     {
-        ColdRead read = ReadOfFirst(rowBytes: 200);
+        ColdRead read = PrepareColdRead(rowBytes: 200);
         _disk.FailNextReads(1);
-        read.TryRunAtOnce().ShouldBeFalse();
+        read.TryRunInline().ShouldBeFalse();
         read.Run(_disk);
-        RowOfFirst(read).ShouldBe(new string('r', 200));
+        ResultOf(read).ShouldBe(new string('r', 200));
     }
 
     [Fact]
-    public void A_large_record_is_read_later()
+    public void A_large_record_always_needs_a_blocking_read()
     {
         UseSegmentsOf(256 << 10);
-        ColdRead read = ReadOfFirst(rowBytes: 70_000);
-        read.TryRunAtOnce().ShouldBeFalse();
+        ColdRead read = PrepareColdRead(rowBytes: 70_000);
+        read.TryRunInline().ShouldBeFalse();
         read.Run(_disk);
-        RowOfFirst(read).ShouldBe(new string('r', 70_000));
+        ResultOf(read).ShouldBe(new string('r', 70_000));
     }
 
     [Fact]
-    public void A_read_that_is_looked_at_twice_counts_once()
+    public void A_cold_read_whose_result_is_used_twice_is_counted_once()
     {
-        ColdRead read = ReadOfFirst(rowBytes: 200);
-        read.TryRunAtOnce().ShouldBeTrue();
-        RowOfFirst(read);
-        RowOfFirst(read);
+        ColdRead read = PrepareColdRead(rowBytes: 200);
+        read.TryRunInline().ShouldBeTrue();
+        ResultOf(read);
+        ResultOf(read);
         _harness.Store.Statistics.ColdReadsTotal.ShouldBe(1);
     }
 
@@ -65,7 +65,7 @@ public sealed class ColdReadTests : IDisposable
         UseSegmentsOf(2 << 20);
         for (int key = 0; key < 2_000; key++)
             _harness.Put(new Name(0, 0, $"key{key}"), new Row(RecordFlags.None, 1, new string('r', 8_000)));
-        _harness.Settle();
+        _harness.RunUntilIdle();
 
         for (int read = 0; read < 1_000; read++)
             _harness.Get(new Name(0, 0, $"key{read % 500}")).ShouldNotBeNull();
@@ -87,16 +87,16 @@ public sealed class ColdReadTests : IDisposable
         _harness = new StoreHarness(_disk, StoreHarness.Small(bytes) with { ResidentBytesMax = 4L * bytes });
     }
 
-    private ColdRead ReadOfFirst(int rowBytes)
+    private ColdRead PrepareColdRead(int rowBytes)
     {
         for (int step = 0; step < Keys; step++)
             _harness.Put(new Name(0, 0, "key" + step), new Row(RecordFlags.None, 1, new string('r', rowBytes)));
-        _harness.Settle();
+        _harness.RunUntilIdle();
         _harness.Store.Find(new RecordKey(0, 0, "key0"u8), null, out _, out ColdRead? cold).ShouldBe(FindOutcome.Cold);
         return cold!;
     }
 
-    private string RowOfFirst(ColdRead read)
+    private string ResultOf(ColdRead read)
     {
         _harness.Store.Find(new RecordKey(0, 0, "key0"u8), read, out RecordView view, out _).ShouldBe(FindOutcome.Found);
         return StoreHarness.Text(view.Row);

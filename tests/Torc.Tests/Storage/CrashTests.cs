@@ -15,7 +15,7 @@ public class CrashTests
     [InlineData(4096, CrashMode.KeepPrefix)]
     [InlineData(512, CrashMode.KeepSubset)]
     [InlineData(4096, CrashMode.KeepSubset)]
-    public void At_every_change_of_the_disk_nothing_durable_is_lost_and_nothing_unwritten_appears(int sectorBytes, CrashMode mode)
+    public void A_crash_at_any_disk_operation_loses_no_durable_write_and_invents_no_data(int sectorBytes, CrashMode mode)
     {
         var random = new SeededRandom(7);
         var disk = new CrashableDisk();
@@ -37,30 +37,30 @@ public class CrashTests
             var name = new Name(0, (ushort)random.Below(2), "key" + random.Below(step % 3 == 0 ? 25 : 2));
             var row = new Row(RecordFlags.None, (UInt128)step, "row " + step + new string('y', 100 + random.Below(300)));
             harness.Put(name, row);
-            model.Did(harness.Store.AppendedOffset, rows => rows[name] = row);
+            model.Record(harness.Store.AppendedOffset, rows => rows[name] = row);
             if (step % 20 == 19)
             {
                 harness.Forget(name);
-                model.Did(harness.Store.AppendedOffset, rows => rows.Remove(name));
+                model.Record(harness.Store.AppendedOffset, rows => rows.Remove(name));
             }
             if (step == 70)
             {
                 harness.Drop(0, 1);
-                model.Did(harness.Store.AppendedOffset, rows => PrefixModel.Drop(rows, 0, 1));
+                model.Record(harness.Store.AppendedOffset, rows => PrefixModel.Drop(rows, 0, 1));
             }
             if (step % 3 == 0)
                 harness.Flush();
             if (step % 5 == 0)
                 harness.Maintain(3);
         }
-        harness.Settle();
+        harness.RunUntilIdle();
         harness.Store.Statistics.EditsTotal.ShouldBeGreaterThan(10);
         harness.CloseClean();
         images.ShouldBeGreaterThan(500);
     }
 
     [Fact]
-    public void Every_sector_subset_of_one_flush_group_gives_a_prefix()
+    public void Any_subset_of_the_sectors_of_one_flush_recovers_to_a_prefix_of_the_writes()
     {
         var disk = new CrashableDisk();
         var harness = new StoreHarness(disk, StoreHarness.Small(8192));
@@ -70,7 +70,7 @@ public class CrashTests
             var name = new Name(0, 0, "key" + (step % 12));
             var row = new Row(RecordFlags.None, (UInt128)step, "row " + step + new string('z', 90));
             harness.Put(name, row);
-            model.Did(harness.Store.AppendedOffset, rows => rows[name] = row);
+            model.Record(harness.Store.AppendedOffset, rows => rows[name] = row);
             if (step == 9)
                 harness.Flush();
         }
@@ -91,7 +91,7 @@ public class CrashTests
     }
 
     [Fact]
-    public void A_clean_stop_is_found_only_when_everything_before_it_is_there()
+    public void A_clean_shutdown_is_reported_only_if_all_earlier_writes_survived()
     {
         var disk = new CrashableDisk();
         var harness = new StoreHarness(disk, StoreHarness.Small(8192));
@@ -126,7 +126,7 @@ public class CrashTests
     }
 
     [Fact]
-    public void A_crash_in_recovery_itself_changes_nothing()
+    public void A_crash_during_recovery_loses_no_durable_write()
     {
         var random = new SeededRandom(3);
         for (int seed = 0; seed < 20; seed++)
@@ -139,7 +139,7 @@ public class CrashTests
                 var name = new Name(0, 0, "key" + random.Below(25));
                 var row = new Row(RecordFlags.None, (UInt128)step, new string('y', random.Below(200)));
                 harness.Put(name, row);
-                model.Did(harness.Store.AppendedOffset, rows => rows[name] = row);
+                model.Record(harness.Store.AppendedOffset, rows => rows[name] = row);
                 if (random.Chance(0.2))
                     harness.Flush();
             }
@@ -152,7 +152,7 @@ public class CrashTests
     }
 
     [Fact]
-    public void A_failed_sync_is_thrown_and_never_counts_as_durable()
+    public void A_failed_sync_throws_and_does_not_advance_the_durable_offset()
     {
         var disk = new CrashableDisk();
         using var harness = new StoreHarness(disk, StoreHarness.Small());
@@ -164,10 +164,10 @@ public class CrashTests
         harness.Store.DurableOffset.ShouldBe(durable);
     }
 
-    private static void CheckImage(CrashableDisk image, StoreHarness original, PrefixModel model, string what)
+    private static void CheckImage(CrashableDisk image, StoreHarness original, PrefixModel model, string context)
     {
         using var recovered = new StoreHarness(image, original.Options);
-        recovered.Report.Damages.ShouldBeEmpty(what);
-        model.IsPossible(recovered.ScanAll(1, 2, 100)).ShouldBeTrue(what);
+        recovered.Report.Damages.ShouldBeEmpty(context);
+        model.IsPossible(recovered.ScanAll(1, 2, 100)).ShouldBeTrue(context);
     }
 }

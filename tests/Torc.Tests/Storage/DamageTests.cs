@@ -17,7 +17,7 @@ public class DamageTests
     private readonly Dictionary<Name, List<Row>> _history = [];
 
     [Fact]
-    public void A_flipped_bit_anywhere_is_never_a_wrong_value_and_never_a_silent_loss()
+    public void A_flipped_bit_never_causes_a_wrong_value_or_a_silent_loss()
     {
         StorageOptions options = Fill();
         var random = new SeededRandom(11);
@@ -40,7 +40,7 @@ public class DamageTests
     }
 
     [Fact]
-    public void A_flipped_bit_in_a_row_or_its_edits_is_never_a_wrong_value_and_never_a_silent_loss()
+    public void A_flipped_bit_in_a_row_or_its_edit_records_never_causes_a_wrong_value_or_a_silent_loss()
     {
         StorageOptions options = FillWithEdits();
         var random = new SeededRandom(12);
@@ -58,7 +58,7 @@ public class DamageTests
     }
 
     [Fact]
-    public void An_unreadable_sector_is_never_not_found()
+    public void An_unreadable_sector_never_silently_hides_a_key()
     {
         StorageOptions options = Fill();
         foreach (DiskFileInfo file in _disk.List().Where(file => file.Name.StartsWith("segment", StringComparison.Ordinal)))
@@ -73,7 +73,7 @@ public class DamageTests
     }
 
     [Fact]
-    public void Damage_found_on_reading_is_healed_by_a_put()
+    public void Corruption_found_by_a_read_is_repaired_by_overwriting_the_key()
     {
         StorageOptions options = Fill();
         var random = new SeededRandom(5);
@@ -88,7 +88,7 @@ public class DamageTests
         sawDamage.ShouldBeTrue();
         harness.TryPut(unreadable[0], new Row(RecordFlags.None, 99_999, "repaired")).ShouldBe(PutOutcome.Done);
         harness.Get(unreadable[0])!.Bytes.ShouldBe("repaired");
-        harness.Settle();
+        harness.RunUntilIdle();
         harness.CloseClean();
         harness.Open();
         harness.Get(unreadable[0])!.Bytes.ShouldBe("repaired");
@@ -98,7 +98,7 @@ public class DamageTests
     }
 
     [Fact]
-    public void A_flush_group_names_the_one_before_it()
+    public void A_later_flush_proves_that_a_corrupt_earlier_flush_was_durable()
     {
         var harness = new StoreHarness(_disk, StoreHarness.Small());
         for (int group = 0; group < 2; group++)
@@ -116,7 +116,7 @@ public class DamageTests
     [Theory]
     [InlineData(0, false)]
     [InlineData(5_000, true)]
-    public void An_idle_log_names_its_last_group_even_where_nothing_says_how_far_it_came(long idleMs, bool isReported)
+    public void An_idle_log_marks_its_last_flush_as_durable_even_without_the_high_water_mark_file(long idleMs, bool isReported)
     {
         var harness = new StoreHarness(_disk, StoreHarness.Small());
         harness.Put(new Name(0, 0, "a"), new Row(RecordFlags.None, 1, new string('a', 300)));
@@ -149,45 +149,45 @@ public class DamageTests
         harness.Report.Damages[0].Offset.ShouldBe(64);
         harness.Report.CleanStop.ShouldBeTrue();
         harness.Report.LogProvedComplete.ShouldBeFalse();
-        harness.Settle();
+        harness.RunUntilIdle();
         harness.Store.Statistics.SegmentsDamaged.ShouldBe(1);
     }
 
-    private static (int Damaged, int Reported) CheckRead(StoreHarness harness, Name name, List<Row> history, string what)
+    private static (int Damaged, int Reported) CheckRead(StoreHarness harness, Name name, List<Row> history, string context)
     {
         FindOutcome outcome = harness.Find(name, out Row? row);
         bool isReported = harness.Report.Damages.Count > 0;
         switch (outcome)
         {
             case FindOutcome.Found:
-                history.ShouldContain(row!, what);
+                history.ShouldContain(row!, context);
                 if (row != history[^1])
-                    isReported.ShouldBeTrue($"{what}: {name} is silently an older value");
+                    isReported.ShouldBeTrue($"{context}: {name} is silently an older value");
                 return (0, isReported ? 1 : 0);
             case FindOutcome.Damaged:
                 return (1, 0);
             default:
-                isReported.ShouldBeTrue($"{what}: {name} is silently lost");
+                isReported.ShouldBeTrue($"{context}: {name} is silently lost");
                 return (0, 1);
         }
     }
 
-    private (int Damaged, int Reported) CheckAll(CrashableDisk disk, StorageOptions options, string what)
+    private (int Damaged, int Reported) CheckAll(CrashableDisk disk, StorageOptions options, string context)
     {
         if (ShardStore.Open(disk, options, new Instant(5, 5), out ShardStore? store, out RecoveryReport report) != OpenOutcome.Opened)
-            throw new InvalidOperationException($"{what}: {report.Refusal}");
+            throw new InvalidOperationException($"{context}: {report.Refusal}");
         store!.Dispose();
         int damaged = 0, reported = 0;
         using var harness = new StoreHarness(Copy(disk), options);
         foreach ((Name name, List<Row> history) in _history)
         {
-            (int reads, int reports) = CheckRead(harness, name, history, what);
+            (int reads, int reports) = CheckRead(harness, name, history, context);
             damaged += reads;
             reported += reports;
         }
-        harness.Settle();
+        harness.RunUntilIdle();
         foreach ((Name name, List<Row> history) in _history)
-            CheckRead(harness, name, history, what + ", settled");
+            CheckRead(harness, name, history, context + ", settled");
         return (damaged, reported);
     }
 
@@ -235,7 +235,7 @@ public class DamageTests
             if (step % 4 == 0)
                 harness.Flush();
         }
-        harness.Settle();
+        harness.RunUntilIdle();
         harness.CloseClean();
         return options;
     }

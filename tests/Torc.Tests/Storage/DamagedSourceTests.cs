@@ -15,7 +15,7 @@ public class DamagedSourceTests
     private const int KeysOfFirstSegment = 24;
 
     [Fact]
-    public void A_source_found_damaged_by_warming_up_between_two_steps_is_kept()
+    public void A_segment_found_corrupt_during_warm_up_between_compaction_steps_is_kept()
     {
         var disk = new CrashableDisk();
         StorageOptions options = StoreHarness.Small() with { CompactionLiveRatioMax = 0 };
@@ -31,7 +31,7 @@ public class DamagedSourceTests
             }
             // This seals the segments and writes their hint files, which the next start trusts without reading the
             // values.
-            writer.Settle();
+            writer.RunUntilIdle();
             writer.CloseClean();
         }
         FlipBitsOfRow(disk, KeysOfFirstSegment - 1);
@@ -62,7 +62,7 @@ public class DamagedSourceTests
     /// removed, so compacting such records repeatedly would free nothing.
     /// </summary>
     [Fact]
-    public void Forgets_that_a_damaged_segment_holds_back_do_not_keep_compaction_busy()
+    public void Delete_records_pinned_by_a_corrupt_segment_do_not_cause_endless_compaction()
     {
         var disk = new CrashableDisk();
         using (var writer = new StoreHarness(disk, StoreHarness.Small()))
@@ -80,10 +80,10 @@ public class DamagedSourceTests
             harness.Put(NameOf(key), RowOf(key, round: 1));
             harness.Forget(NameOf(key));
         }
-        harness.Settle();
+        harness.RunUntilIdle();
         long copied = harness.Store.Statistics.CompactedBytesTotal;
         harness.Put(NameOf(200), RowOf(200, round: 1));
-        harness.Settle();
+        harness.RunUntilIdle();
         (harness.Store.Statistics.CompactedBytesTotal - copied).ShouldBeLessThan(4 * harness.Options.SegmentBytes);
     }
 

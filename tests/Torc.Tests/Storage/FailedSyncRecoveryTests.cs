@@ -35,7 +35,7 @@ public sealed class FailedSyncRecoveryTests
     }
 
     [Fact]
-    public void A_stop_is_not_clean_if_the_sync_of_its_mark_failed()
+    public void A_shutdown_is_not_clean_if_syncing_its_marker_failed()
     {
         using var harness = new StoreHarness(_disk, StoreHarness.Small(SegmentBytes));
         WriteDurably(harness, 12);
@@ -69,7 +69,7 @@ public sealed class FailedSyncRecoveryTests
         report.Damages.ShouldBeEmpty();
         SortedDictionary<Name, Row> recovered = harness.ScanAll(1, 1, 100);
         _model.IsPossible(recovered).ShouldBeTrue();
-        _model.Adopt(recovered);
+        _model.ResetTo(recovered);
         WriteDurably(harness, 5);
 
         _disk.Crash(new SeededRandom(1), new CrashOptions { Mode = CrashMode.DropUnsynced });
@@ -80,12 +80,12 @@ public sealed class FailedSyncRecoveryTests
         return report;
     }
 
-    private IDisk Disk(bool isEncrypted) => isEncrypted ? _disk.Under(1) : _disk;
+    private IDisk Disk(bool isEncrypted) => isEncrypted ? _disk.EncryptedWith(1) : _disk;
 
     private void WriteDurably(StoreHarness harness, int rows)
     {
         Write(harness, rows);
-        harness.Settle();
+        harness.RunUntilIdle();
         _model.BecameDurable(harness.Store.DurableOffset);
     }
 
@@ -96,7 +96,7 @@ public sealed class FailedSyncRecoveryTests
             var name = new Name(0, 0, $"key{++_written}");
             var row = new Row(RecordFlags.None, (UInt128)_written, new string('v', 400));
             harness.Put(name, row);
-            _model.Did(harness.Store.AppendedOffset, all => all[name] = row);
+            _model.Record(harness.Store.AppendedOffset, all => all[name] = row);
             harness.Maintain();
         }
     }

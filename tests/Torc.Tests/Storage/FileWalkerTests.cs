@@ -16,7 +16,7 @@ public sealed class FileWalkerTests
     [InlineData(64)]
     [InlineData(1_000)]
     [InlineData(1 << 20)]
-    public void A_walk_through_a_window_finds_the_same_records_and_damage_as_one_in_memory(int windowBytes)
+    public void Reading_a_file_through_a_buffer_finds_the_same_records_and_corruption_as_in_memory(int windowBytes)
     {
         for (ulong seed = 1; seed <= 100; seed++)
         {

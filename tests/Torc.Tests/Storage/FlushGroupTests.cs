@@ -17,7 +17,7 @@ public class FlushGroupTests
     private int _puts;
 
     [Fact]
-    public void A_write_makes_written_and_a_sync_makes_durable()
+    public void A_write_advances_the_written_offset_and_a_sync_advances_the_durable_offset()
     {
         using StoreHarness harness = Open(Durability.EverySecond);
         ShardStore store = harness.Store;
@@ -25,70 +25,70 @@ public class FlushGroupTests
         long written = store.WrittenOffset, durable = store.DurableOffset;
         written.ShouldBeLessThan(store.AppendedOffset);
 
-        End(store, Begun(store.BeginWrite()));
+        Complete(store, Require(store.BeginWrite()));
         store.WrittenOffset.ShouldBe(store.AppendedOffset);
         store.DurableOffset.ShouldBe(durable);
         store.BeginWrite().ShouldBeNull("nothing was appended since");
         store.BeginSync(harness.Now).ShouldBeNull("a second has not gone by");
 
         harness.Advance(SyncAfterMs);
-        End(store, Begun(store.BeginSync(harness.Now)));
+        Complete(store, Require(store.BeginSync(harness.Now)));
         store.DurableOffset.ShouldBe(store.WrittenOffset);
         harness.Advance(SyncAfterMs);
         store.BeginSync(harness.Now).ShouldBeNull("nothing was written since");
     }
 
     [Fact]
-    public void The_log_is_written_while_a_sync_is_under_way_and_that_sync_does_not_count_for_it()
+    public void A_sync_does_not_cover_data_written_while_it_runs()
     {
         using StoreHarness harness = Open(Durability.EverySecond);
         ShardStore store = harness.Store;
         Put(harness);
-        End(store, Begun(store.BeginWrite()));
+        Complete(store, Require(store.BeginWrite()));
         long before = store.WrittenOffset;
         harness.Advance(SyncAfterMs);
         FlushGroup sync = store.BeginSync(harness.Now).ShouldNotBeNull();
         sync.Run(_disk);
 
         Name late = Put(harness);
-        End(store, Begun(store.BeginWrite()));
+        Complete(store, Require(store.BeginWrite()));
         store.WrittenOffset.ShouldBe(store.AppendedOffset);
         store.EndFlush(sync);
         store.DurableOffset.ShouldBe(before);
         HasAfterPowerLoss(harness, late).ShouldBeFalse();
 
         harness.Advance(SyncAfterMs);
-        End(store, Begun(store.BeginSync(harness.Now)));
+        Complete(store, Require(store.BeginSync(harness.Now)));
         store.DurableOffset.ShouldBe(store.AppendedOffset);
         HasAfterPowerLoss(harness, late).ShouldBeTrue("the next sync must cover the data written during the first");
     }
 
     [Fact]
-    public void A_sync_does_not_count_for_a_write_that_is_under_way_when_it_begins()
+    public void A_sync_does_not_cover_a_write_that_was_in_progress_when_it_began()
     {
         using StoreHarness harness = Open(Durability.EverySecond);
         ShardStore store = harness.Store;
         Put(harness);
-        End(store, Begun(store.BeginWrite()));
+        Complete(store, Require(store.BeginWrite()));
         long before = store.WrittenOffset;
         harness.Advance(SyncAfterMs);
         Put(harness);
         FlushGroup write = store.BeginWrite().ShouldNotBeNull();
         FlushGroup sync = store.BeginSync(harness.Now).ShouldNotBeNull();
         sync.Run(_disk);
-        End(store, write);
+        Complete(store, write);
         store.EndFlush(sync);
         store.DurableOffset.ShouldBe(before);
         store.WrittenOffset.ShouldBe(store.AppendedOffset);
     }
 
     [Fact]
-    public void One_group_writes_and_one_syncs_at_a_time()
+    public void At_most_one_write_and_one_sync_run_at_a_time()
     {
         using StoreHarness harness = Open(Durability.EverySecond);
         ShardStore store = harness.Store;
         Put(harness);
-        End(store, Begun(store.BeginWrite()));
+        Complete(store, Require(store.BeginWrite()));
         Put(harness);
         harness.Advance(SyncAfterMs);
         FlushGroup write = store.BeginWrite().ShouldNotBeNull();
@@ -97,19 +97,19 @@ public class FlushGroupTests
         FlushGroup sync = store.BeginSync(harness.Now).ShouldNotBeNull();
         store.BeginSync(harness.Now).ShouldBeNull();
         store.BeginFlush(harness.Now).ShouldBeNull();
-        End(store, write);
+        Complete(store, write);
         store.BeginFlush(harness.Now).ShouldBeNull();
-        End(store, sync);
-        End(store, Begun(store.BeginFlush(harness.Now)));
+        Complete(store, sync);
+        Complete(store, Require(store.BeginFlush(harness.Now)));
         store.WrittenOffset.ShouldBe(store.AppendedOffset);
     }
 
     [Fact]
-    public void The_first_group_of_a_run_and_the_mark_of_a_clean_stop_are_written_with_a_sync()
+    public void The_first_flush_after_a_start_and_the_clean_shutdown_marker_are_always_synced()
     {
         var harness = new StoreHarness(_disk, StoreHarness.Small() with { Durability = Durability.OperatingSystem });
         harness.Put(new Name(0, 0, "first"), new Row(RecordFlags.None, 1, "row"));
-        harness.Store.WritesAlone.ShouldBeFalse();
+        harness.Store.SyncsSeparately.ShouldBeFalse();
         harness.Store.BeginWrite().ShouldBeNull();
         harness.Store.BeginSync(harness.Now).ShouldBeNull();
         harness.Flush();
@@ -125,7 +125,7 @@ public class FlushGroupTests
     }
 
     [Fact]
-    public void Under_always_nothing_is_written_without_its_sync()
+    public void With_durability_always_every_write_includes_a_sync()
     {
         using StoreHarness harness = Open(Durability.Always);
         Put(harness);
@@ -138,52 +138,52 @@ public class FlushGroupTests
     }
 
     [Fact]
-    public void A_write_that_finds_the_disk_full_beside_a_sync_counts_for_nothing_and_is_done_again()
+    public void A_write_that_hits_a_full_disk_during_a_sync_advances_no_offset_and_is_retried()
     {
         var full = new FailingDisk(_disk);
         using StoreHarness harness = Open(Durability.EverySecond, full);
         ShardStore store = harness.Store;
         Put(harness);
-        End(store, Begun(store.BeginWrite()));
+        Complete(store, Require(store.BeginWrite()));
         long before = store.WrittenOffset;
         Name refused = Put(harness);
         harness.Advance(SyncAfterMs);
         FlushGroup sync = store.BeginSync(harness.Now).ShouldNotBeNull();
         FlushGroup write = store.BeginWrite().ShouldNotBeNull();
         full.FillUp();
-        End(store, write);
+        Complete(store, write);
         store.WrittenOffset.ShouldBe(before);
-        End(store, sync);
+        Complete(store, sync);
         store.DurableOffset.ShouldBe(before);
         store.Statistics.IsDiskFull.ShouldBeTrue();
 
         full.MakeSpace();
-        End(store, Begun(store.BeginWrite()));
+        Complete(store, Require(store.BeginWrite()));
         store.WrittenOffset.ShouldBe(store.AppendedOffset);
         harness.Advance(SyncAfterMs);
-        End(store, Begun(store.BeginSync(harness.Now)));
+        Complete(store, Require(store.BeginSync(harness.Now)));
         HasAfterPowerLoss(harness, refused).ShouldBeTrue();
     }
 
     [Fact]
-    public void A_flush_that_finds_the_disk_full_before_its_sync_leaves_the_sync_to_the_next()
+    public void A_sync_skipped_because_of_a_full_disk_is_performed_later()
     {
         var full = new FailingDisk(_disk);
         using StoreHarness harness = Open(Durability.EverySecond, full);
         Name written = Put(harness);
-        End(harness.Store, Begun(harness.Store.BeginWrite()));
+        Complete(harness.Store, Require(harness.Store.BeginWrite()));
         Put(harness);
         harness.Advance(SyncAfterMs);
         full.FillUp();
         harness.Flush();
         full.MakeSpace();
-        End(harness.Store, Begun(harness.Store.BeginSync(harness.Now)));
+        Complete(harness.Store, Require(harness.Store.BeginSync(harness.Now)));
         harness.Store.DurableOffset.ShouldBe(harness.Store.WrittenOffset);
         HasAfterPowerLoss(harness, written).ShouldBeTrue();
     }
 
     [Fact]
-    public void What_is_written_outlives_the_process_and_what_is_durable_the_power()
+    public void Written_data_survives_a_process_kill_and_durable_data_survives_a_power_loss()
     {
         for (int seed = 0; seed < 40; seed++)
         {
@@ -210,9 +210,9 @@ public class FlushGroupTests
         return name;
     }
 
-    private static FlushGroup Begun(FlushGroup? group) => group.ShouldNotBeNull();
+    private static FlushGroup Require(FlushGroup? group) => group.ShouldNotBeNull();
 
-    private void End(ShardStore store, FlushGroup group)
+    private void Complete(ShardStore store, FlushGroup group)
     {
         group.Run(_disk);
         store.EndFlush(group);
@@ -220,8 +220,8 @@ public class FlushGroupTests
 
     private bool HasAfterPowerLoss(StoreHarness harness, Name name)
     {
-        CrashableDisk left = _disk.CrashClone(new SeededRandom(1), new CrashOptions { Mode = CrashMode.DropUnsynced });
-        using var recovered = new StoreHarness(left, harness.Options);
+        CrashableDisk image = _disk.CrashClone(new SeededRandom(1), new CrashOptions { Mode = CrashMode.DropUnsynced });
+        using var recovered = new StoreHarness(image, harness.Options);
         return recovered.Get(name) != null;
     }
 
@@ -238,7 +238,7 @@ public class FlushGroupTests
         {
             (_random, _disk) = (random, disk);
             _harness = new StoreHarness(disk, StoreHarness.Small() with { Durability = Durability.EverySecond });
-            _harness.Settle();
+            _harness.RunUntilIdle();
         }
 
         internal void Steps(int count)
@@ -252,26 +252,26 @@ public class FlushGroupTests
             }
         }
 
-        internal void CheckPowerLoss(string what) => Check(
-            _disk.CrashClone(_random, new CrashOptions { Mode = CrashMode.DropUnsynced }), _harness.Store.DurableOffset, what);
+        internal void CheckPowerLoss(string context) => Check(
+            _disk.CrashClone(_random, new CrashOptions { Mode = CrashMode.DropUnsynced }), _harness.Store.DurableOffset, context);
 
-        internal void CheckKill(string what)
+        internal void CheckKill(string context)
         {
             long written = _harness.Store.WrittenOffset;
             _harness.Dispose();
             _disk.Restart();
-            Check(_disk, written, what);
+            Check(_disk, written, context);
         }
 
-        private void Check(CrashableDisk left, long safe, string what)
+        private void Check(CrashableDisk image, long safeOffset, string context)
         {
             var model = new PrefixModel();
             foreach ((long endOffset, Name name, Row row) in _done)
-                model.Did(endOffset, rows => rows[name] = row);
-            model.BecameDurable(safe);
-            using var recovered = new StoreHarness(left, _harness.Options);
-            recovered.Report.Damages.ShouldBeEmpty(what);
-            model.IsPossible(recovered.ScanAll(1, 1, 100)).ShouldBeTrue(what);
+                model.Record(endOffset, rows => rows[name] = row);
+            model.BecameDurable(safeOffset);
+            using var recovered = new StoreHarness(image, _harness.Options);
+            recovered.Report.Damages.ShouldBeEmpty(context);
+            model.IsPossible(recovered.ScanAll(1, 1, 100)).ShouldBeTrue(context);
         }
 
         private void Step(int step)
@@ -280,10 +280,10 @@ public class FlushGroupTests
             switch (_random.Below(8))
             {
                 case 0:
-                    _write ??= Started(store.WritesAlone ? store.BeginWrite() : store.BeginFlush(_harness.Now));
+                    _write ??= MaybeRunNow(store.SyncsSeparately ? store.BeginWrite() : store.BeginFlush(_harness.Now));
                     break;
                 case 1:
-                    _sync ??= Started(store.BeginSync(_harness.Now));
+                    _sync ??= MaybeRunNow(store.BeginSync(_harness.Now));
                     break;
                 case 2:
                     Finish(ref _write);
@@ -307,7 +307,7 @@ public class FlushGroupTests
         /// <summary>
         /// Performs the group's I/O immediately half of the time. Otherwise <see cref="Finish"/> performs it.
         /// </summary>
-        private FlushGroup? Started(FlushGroup? group)
+        private FlushGroup? MaybeRunNow(FlushGroup? group)
         {
             if (_random.Chance(0.5))
                 group?.Run(_disk);

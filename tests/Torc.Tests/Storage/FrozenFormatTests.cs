@@ -18,8 +18,8 @@ public class FrozenFormatTests
         ((byte)RecordFlags.HasFieldDeadlines).ShouldBe((byte)4);
         Enum.GetValues<RecordKind>().Select(kind => $"{kind}={(byte)kind}")
             .ShouldBe(["Put=1", "Forget=2", "Drop=3", "FlushMark=4", "CleanStop=5", "Seal=6", "Edit=7"]);
-        (SegmentHeader.FormatMax, SegmentIndex.Format, ReachedFile.Format).ShouldBe((2u, 1u, 1u));
-        (ReachedFile.FileName, ReachedFile.Bytes).ShouldBe(("reached.torc", 32));
+        (SegmentHeader.FormatMax, SegmentIndex.Format, DurableOffsetFile.Format).ShouldBe((2u, 1u, 1u));
+        (DurableOffsetFile.FileName, DurableOffsetFile.Bytes).ShouldBe(("reached.torc", 32));
         (SegmentHeader.Bytes, RecordCodec.HeaderBytes, SegmentIndex.HeaderBytes, SegmentIndex.EntryBytes).ShouldBe((64, 32, 64, 44));
         FileNames.Segment(0x1234).ShouldBe("segment-0000000000001234.torc");
         FileNames.Hint(1).ShouldBe("hint-0000000000000001.torc");
@@ -35,7 +35,7 @@ public class FrozenFormatTests
     }
 
     [Fact]
-    public void A_record_is_intact_at_its_own_place_only()
+    public void A_record_checksum_is_valid_only_for_its_own_log_segment_and_offset()
     {
         byte[] record = MakeRecord();
         RecordCodec.IsIntact(record, RecordCodec.Seed(0x1122334455667788, 3, 72)).ShouldBeFalse();
@@ -55,7 +55,7 @@ public class FrozenFormatTests
     }
 
     [Fact]
-    public void A_segment_without_edits_is_read_as_before()
+    public void A_format_1_segment_header_is_still_read_and_written()
     {
         SegmentHeader.Read(Convert.FromHexString(Golden.SegmentHeaderOfFormat1), out SegmentHeader read).ShouldBe(SegmentHeaderState.Valid);
         read.ShouldBe(new SegmentHeader(3, 1 << 26, 7, 2, Durability.EverySecond, 0x0102030405060708, 0x1122334455667788, SegmentHeader.WithoutEdits));
@@ -80,17 +80,17 @@ public class FrozenFormatTests
     }
 
     [Fact]
-    public void What_says_how_far_a_log_came_is_frozen()
+    public void The_durable_offset_file_is_frozen()
     {
-        byte[] bytes = new byte[ReachedFile.Bytes];
-        ReachedFile.Encode(bytes, 0x1122334455667788, 0x0102030405060708);
+        byte[] bytes = new byte[DurableOffsetFile.Bytes];
+        DurableOffsetFile.Encode(bytes, 0x1122334455667788, 0x0102030405060708);
         Convert.ToHexString(bytes).ShouldBe(Golden.Reached);
-        ReachedFile.TryDecode(bytes, out ulong logId, out long offset).ShouldBeTrue();
+        DurableOffsetFile.TryDecode(bytes, out ulong logId, out long offset).ShouldBeTrue();
         (logId, offset).ShouldBe((0x1122334455667788ul, 0x0102030405060708));
         for (int bit = 0; bit < bytes.Length * 8; bit++)
         {
             bytes[bit / 8] ^= (byte)(1 << bit % 8);
-            ReachedFile.TryDecode(bytes, out _, out _).ShouldBeFalse($"bit {bit}");
+            DurableOffsetFile.TryDecode(bytes, out _, out _).ShouldBeFalse($"bit {bit}");
             bytes[bit / 8] ^= (byte)(1 << bit % 8);
         }
     }

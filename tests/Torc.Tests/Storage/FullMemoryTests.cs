@@ -12,7 +12,7 @@ public sealed class FullMemoryTests
     private const int SegmentBytes = 4096;
     private const int BudgetBytes = 64 * SegmentBytes;
     private const int PutsMax = 100_000;
-    private readonly SortedDictionary<Name, Row> _taken = [];
+    private readonly SortedDictionary<Name, Row> _expected = [];
 
     public static TheoryData<int, int> Sizes => new()
     {
@@ -24,7 +24,7 @@ public sealed class FullMemoryTests
 
     [Theory]
     [MemberData(nameof(Sizes))]
-    public void What_does_not_fit_is_refused_and_deletes_make_room(int segmentBytes, int rowLength)
+    public void Writes_that_do_not_fit_are_refused_and_deletes_free_memory(int segmentBytes, int rowLength)
     {
         using StoreHarness harness = Open(segmentBytes);
         string row = new('r', rowLength);
@@ -33,11 +33,11 @@ public sealed class FullMemoryTests
         (count * (long)(RecordBytes + rowLength)).ShouldBeGreaterThan(BudgetBytes * 7 / 10);
         Compare(harness);
 
-        Name[] gone = [.. _taken.Keys.Where(static (_, index) => index % 2 == 0)];
+        Name[] gone = [.. _expected.Keys.Where(static (_, index) => index % 2 == 0)];
         foreach (Name name in gone)
         {
             harness.Forget(name);
-            _taken.Remove(name);
+            _expected.Remove(name);
         }
         Fill(harness, "second", row).ShouldBeGreaterThan(count / 3);
         Compare(harness);
@@ -45,18 +45,18 @@ public sealed class FullMemoryTests
     }
 
     [Fact]
-    public void What_needs_no_more_memory_goes_on()
+    public void Overwrites_that_need_no_extra_memory_succeed_when_memory_is_full()
     {
         using StoreHarness harness = Open(SegmentBytes);
         Fill(harness, "key", new string('r', 100));
         var random = new SeededRandom(20_261_220);
         for (int round = 2; round < 6; round++)
         {
-            foreach (Name name in (Name[])[.. _taken.Keys])
+            foreach (Name name in (Name[])[.. _expected.Keys])
             {
                 // A delete writes a tombstone, which is shorter than the row that it replaces.
                 bool isDelete = random.Below(4) == 0;
-                int length = Math.Min(_taken[name].Bytes.Length, isDelete ? 2 : 101 - random.Below(20 * round));
+                int length = Math.Min(_expected[name].Bytes.Length, isDelete ? 2 : 101 - random.Below(20 * round));
                 Put(harness, name, new Row(
                     isDelete ? RecordFlags.Tombstone : RecordFlags.None, (UInt128)round, new string('a', length)))
                     .ShouldBe(PutOutcome.Done);
@@ -72,27 +72,27 @@ public sealed class FullMemoryTests
     /// If a full replica refused such a write, the replicas could not converge and quorum reads of the key would fail.
     /// </summary>
     [Fact]
-    public void What_other_copies_have_already_still_finds_room()
+    public void A_write_that_other_replicas_already_have_is_accepted_when_memory_is_full()
     {
         using StoreHarness harness = Open(SegmentBytes);
         string row = new('r', 100);
         Fill(harness, "key", row);
         var key = new RecordKey(0, 0, "another"u8);
         harness.Store.Put(key, default, RecordFlags.None, 1, new byte[100]).ShouldBe(PutOutcome.MemoryFull);
-        harness.Store.Put(key, default, RecordFlags.None, 1, new byte[100], isElsewhere: true).ShouldBe(PutOutcome.Done);
+        harness.Store.Put(key, default, RecordFlags.None, 1, new byte[100], isReplicated: true).ShouldBe(PutOutcome.Done);
     }
 
     /// <summary>
     /// Tombstones are collected only after the node has stored its GC watermark, so that record must always fit.
     /// </summary>
     [Fact]
-    public void A_record_of_the_node_itself_fits_when_tombstones_have_used_up_the_reserve()
+    public void An_internal_record_fits_when_tombstones_have_used_up_the_reserve()
     {
         using StoreHarness harness = Open(SegmentBytes);
         var tombstone = new Row(RecordFlags.Tombstone, 1, "");
         for (int count = 0; Put(harness, new Name(0, 0, $"key{count}"), tombstone) == PutOutcome.Done; count++)
             count.ShouldBeLessThan(PutsMax);
-        harness.Store.PutOwn(new RecordKey(0, 0, "garbage-floor"u8), new byte[25]).ShouldBe(PutOutcome.Done);
+        harness.Store.PutMetadata(new RecordKey(0, 0, "garbage-floor"u8), new byte[25]).ShouldBe(PutOutcome.Done);
     }
 
     [Fact]
@@ -101,7 +101,7 @@ public sealed class FullMemoryTests
         using StoreHarness harness = Open(SegmentBytes);
         int count = Fill(harness, "key", "row");
         harness.Drop(0, 0);
-        _taken.Clear();
+        _expected.Clear();
         Fill(harness, "key", "row").ShouldBeGreaterThan(count * 9 / 10);
         Compare(harness);
     }
@@ -111,7 +111,7 @@ public sealed class FullMemoryTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void It_holds_what_a_dictionary_holds(int seed)
+    public void Random_operations_match_a_dictionary(int seed)
     {
         var random = new SeededRandom((ulong)seed);
         using StoreHarness harness = Open(SegmentBytes);
@@ -123,13 +123,13 @@ public sealed class FullMemoryTests
             if (choice < 1)
             {
                 harness.Drop(0, name.Partition);
-                foreach (Name dropped in (Name[])[.. _taken.Keys.Where(taken => taken.Partition == name.Partition)])
-                    _taken.Remove(dropped);
+                foreach (Name dropped in (Name[])[.. _expected.Keys.Where(key => key.Partition == name.Partition)])
+                    _expected.Remove(dropped);
             }
             else if (choice < 200)
             {
                 harness.Forget(name);
-                _taken.Remove(name);
+                _expected.Remove(name);
             }
             else
             {
@@ -173,15 +173,15 @@ public sealed class FullMemoryTests
             (++waited).ShouldBeLessThan(PutsMax);
         }
         if (outcome == PutOutcome.Done)
-            _taken[name] = row;
+            _expected[name] = row;
         return outcome;
     }
 
     private void Compare(StoreHarness harness)
     {
         SortedDictionary<Name, Row> all = harness.ScanAll(1, 3, 64);
-        all.Count.ShouldBe(_taken.Count);
-        foreach ((Name name, Row row) in _taken)
+        all.Count.ShouldBe(_expected.Count);
+        foreach ((Name name, Row row) in _expected)
         {
             all[name].ShouldBe(row);
             harness.Get(name).ShouldBe(row);

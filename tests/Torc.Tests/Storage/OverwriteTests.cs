@@ -12,7 +12,7 @@ public class OverwriteTests
     private const int Keys = 300;
 
     [Fact]
-    public void In_memory_a_row_as_long_as_the_one_before_takes_its_place()
+    public void In_memory_mode_a_row_of_the_same_length_is_overwritten_in_place()
     {
         using var harness = new StoreHarness(new CrashableDisk(), StoreHarness.Small() with { Mode = StorageMode.Memory });
         Write(harness, 1, 1, "once");
@@ -26,7 +26,7 @@ public class OverwriteTests
         harness.Put(Key(0), new Row(RecordFlags.Tombstone, 50, "more"));
         harness.Put(Key(1), new Row(RecordFlags.HasDeadline, 51, "more"));
         PartitionCounts counts = harness.Store.Counts(0, 0);
-        (counts.Records, counts.Live, counts.WithDeadline).ShouldBe((Keys, Keys - 1, 1));
+        (counts.Records, counts.Live, counts.WithExpiry).ShouldBe((Keys, Keys - 1, 1));
         counts.VersionMax.ShouldBe((UInt128)51);
         harness.Store.Statistics.AppendedBytesTotal.ShouldBe(appended);
 
@@ -36,7 +36,7 @@ public class OverwriteTests
     }
 
     [Fact]
-    public void While_writes_go_on_a_log_keeps_its_bound_and_copies_less_than_half_of_what_is_written()
+    public void Continuous_overwrites_keep_disk_use_and_write_amplification_bounded()
     {
         const int keys = 3_000, steps = 40_000;
         const int spareBytes = 8 * 4096;
@@ -63,29 +63,29 @@ public class OverwriteTests
         long removed = harness.Store.Statistics.CompactedSegmentsTotal;
         removed.ShouldBeGreaterThan(500);
         disk.Calls.Deletes.ShouldBeLessThan(removed / 4, "the files of compacted segments must be recycled");
-        harness.Settle();
+        harness.RunUntilIdle();
         harness.Reopen();
         harness.Store.Counts(0, 0).Records.ShouldBe(keys);
     }
 
     [Fact]
-    public void While_writes_go_on_segments_that_mostly_live_get_hints_first()
+    public void Under_continuous_writes_mostly_live_segments_get_hint_files_first()
     {
-        const int dying = 20; // A segment holds about 30 records.
+        const int overwritten = 20; // A segment holds about 30 records.
         var disk = new CrashableDisk();
         using var harness = new StoreHarness(disk, StoreHarness.Small());
         Write(harness, 1, 1, new string('v', 80));
         string first = Files("segment")[0];
-        for (int key = 0; key < dying; key++)
+        for (int key = 0; key < overwritten; key++)
             harness.Put(Key(key), new Row(RecordFlags.None, 2, "new"));
-        GoOn(seconds: 15);
+        KeepWriting(seconds: 15);
         string[] hinted = Files("hint");
         hinted.Length.ShouldBeGreaterThan(5);
         hinted.ShouldNotContain(first);
-        GoOn(seconds: 50);
+        KeepWriting(seconds: 50);
         Files("hint").ShouldContain(first, "a segment that was not compacted eventually needs a hint file");
 
-        void GoOn(int seconds)
+        void KeepWriting(int seconds)
         {
             for (int step = 0; step < 2 * seconds; step++)
             {
@@ -101,7 +101,7 @@ public class OverwriteTests
     }
 
     [Fact]
-    public void Memory_let_go_is_kept_for_a_while_and_then_given_back()
+    public void Freed_memory_is_returned_to_the_operating_system_after_a_delay()
     {
         using var harness = new StoreHarness(new CrashableDisk(), StoreHarness.Small() with { Mode = StorageMode.Memory });
         Write(harness, 10, 1, "row");

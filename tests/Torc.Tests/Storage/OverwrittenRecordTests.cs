@@ -10,33 +10,33 @@ namespace Torc.Tests.Storage;
 public sealed class OverwrittenRecordTests
 {
     [Fact]
-    public async Task Who_walks_past_a_record_that_is_overwritten_comes_to_the_next_one()
+    public async Task A_concurrent_reader_always_sees_a_length_that_leads_to_a_record_boundary()
     {
-        const int placeBytes = 128, rounds = 300_000;
-        byte[] place = new byte[placeBytes];
-        byte[] row = new byte[placeBytes];
-        Overwrite(place, row, placeBytes);
+        const int slotBytes = 128, rounds = 300_000;
+        byte[] slot = new byte[slotBytes];
+        byte[] row = new byte[slotBytes];
+        Overwrite(slot, row, slotBytes);
         bool isDone = false;
         Task writer = Task.Run(() =>
         {
             for (int round = 0; round < rounds; round++)
-                Overwrite(place, row, placeBytes - 8 * (round % 10));
+                Overwrite(slot, row, slotBytes - 8 * (round % 10));
             Volatile.Write(ref isDone, true);
         });
         int walked = 0;
         while (!Volatile.Read(ref isDone) || walked == 0)
         {
-            int bytes = RecordCodec.PlaceBytes(place);
-            (bytes == placeBytes || bytes <= placeBytes - RecordCodec.HeaderBytes)
+            int bytes = RecordCodec.SlotBytes(slot);
+            (bytes == slotBytes || bytes <= slotBytes - RecordCodec.HeaderBytes)
                 .ShouldBeTrue($"a length of {bytes} leads neither to the next record nor to a padding record");
             walked++;
         }
         await writer;
     }
 
-    private static void Overwrite(byte[] place, byte[] row, int size)
+    private static void Overwrite(byte[] slot, byte[] row, int size)
     {
         int rowBytes = size - RecordCodec.HeaderBytes - 1;
-        RecordCodec.WriteOver(place, new RecordHeader(RecordKind.Put, RecordFlags.None, 0, 0, 1, 1, rowBytes), "k"u8, row.AsSpan(0, rowBytes));
+        RecordCodec.WriteOver(slot, new RecordHeader(RecordKind.Put, RecordFlags.None, 0, 0, 1, 1, rowBytes), "k"u8, row.AsSpan(0, rowBytes));
     }
 }

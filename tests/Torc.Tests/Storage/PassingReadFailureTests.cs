@@ -8,7 +8,7 @@ namespace Torc.Tests.Storage;
 /// becomes readable, whichever operation finds it first. Otherwise scans would return the key twice, and compaction
 /// could copy the old record to the end of the log, where it would win after a restart.
 /// </summary>
-public class PassingReadFailureTests
+public class TransientReadFailureTests
 {
     private const int Others = 40;
     private static readonly Name Key = new(0, 0, "key");
@@ -17,9 +17,9 @@ public class PassingReadFailureTests
     private readonly CrashableDisk _disk = new();
 
     [Fact]
-    public void A_scan_meets_the_new_record_only()
+    public void A_scan_returns_only_the_new_record()
     {
-        using StoreHarness harness = Cold();
+        using StoreHarness harness = OpenCold();
         PutWhileUnreadable(harness);
         SortedDictionary<Name, Row> rows = harness.Scan(0, 0, 1000, out bool sawDamage);
         sawDamage.ShouldBeFalse();
@@ -31,33 +31,33 @@ public class PassingReadFailureTests
     }
 
     [Fact]
-    public void A_find_meets_the_new_record_only_and_another_put_replaces_that()
+    public void A_lookup_returns_only_the_new_record_and_later_puts_replace_it()
     {
-        using StoreHarness harness = Cold();
+        using StoreHarness harness = OpenCold();
         PutWhileUnreadable(harness);
         for (int round = 0; round < 3; round++)
         {
             harness.Get(Key).ShouldBe(New with { Version = (UInt128)(2 + round) });
             harness.Put(Key, New with { Version = (UInt128)(3 + round) });
         }
-        PushOut(harness);
+        EvictFromMemory(harness);
         harness.Get(Key).ShouldBe(New with { Version = 5 });
         harness.Scan(0, 0, 1000, out _)[Key].ShouldBe(New with { Version = 5 });
     }
 
     [Fact]
-    public void Compaction_does_not_carry_the_old_record_over()
+    public void Compaction_does_not_copy_the_old_record()
     {
-        using StoreHarness harness = Cold();
+        using StoreHarness harness = OpenCold();
         PutWhileUnreadable(harness);
-        PushOut(harness);
+        EvictFromMemory(harness);
         long compacted = harness.Store.Statistics.CompactedSegmentsTotal;
         harness.Options = harness.Options with { CompactionLiveRatioMax = 0.9 };
         for (int round = 0; round < 4; round++)
         {
             for (int other = 1; other < Others; other++)
                 harness.Put(NameOf(other), new Row(RecordFlags.None, (UInt128)(10 + round), new string('z', 100)));
-            harness.Settle();
+            harness.RunUntilIdle();
         }
         harness.Store.Statistics.CompactedSegmentsTotal.ShouldBeGreaterThan(compacted);
         _disk.List().ShouldNotContain(static file => file.Name == FirstSegment, "the segment must be compacted");
@@ -69,12 +69,12 @@ public class PassingReadFailureTests
     }
 
     [Fact]
-    public void Loading_its_segment_does_not_bring_it_back()
+    public void Loading_the_segment_into_memory_does_not_resurrect_the_old_record()
     {
         FillAndClose();
         using var harness = new StoreHarness(_disk, Options() with { ResidentBytesMax = 64 << 20 });
         PutWhileUnreadable(harness);
-        harness.Settle();
+        harness.RunUntilIdle();
         long reads = harness.Store.Statistics.ColdReadsTotal;
         harness.Get(Key).ShouldBe(New);
         harness.Scan(0, 0, 1000, out _)[Key].ShouldBe(New);
@@ -83,10 +83,10 @@ public class PassingReadFailureTests
     }
 
     [Fact]
-    public void What_was_forgotten_while_it_could_not_be_read_does_not_come_back()
+    public void A_key_that_was_deleted_while_unreadable_does_not_reappear()
     {
-        using StoreHarness harness = Cold();
-        Unreadable(() =>
+        using StoreHarness harness = OpenCold();
+        WhileUnreadable(() =>
         {
             harness.Find(Key, out _).ShouldBe(FindOutcome.Damaged);
             harness.Store.Forget(new RecordKey(0, 0, StoreHarness.Bytes(Key.Key))).ShouldBe(PutOutcome.Done);
@@ -106,7 +106,7 @@ public class PassingReadFailureTests
     private static StorageOptions Options() => StoreHarness.Small() with { ResidentBytesMax = 4 * 4096, CompactionLiveRatioMax = 0.5, ReservedSegments = 0 };
 
     /// <summary>Opens a store in which the old record is only on disk.</summary>
-    private StoreHarness Cold()
+    private StoreHarness OpenCold()
     {
         FillAndClose();
         return new StoreHarness(_disk, Options());
@@ -118,13 +118,13 @@ public class PassingReadFailureTests
         writer.Put(Key, Old);
         for (int other = 0; other < Others; other++)
             writer.Put(NameOf(other), new Row(RecordFlags.None, 1, new string('v', 100)));
-        writer.Settle();
+        writer.RunUntilIdle();
         writer.CloseClean();
     }
 
     private void PutWhileUnreadable(StoreHarness harness)
     {
-        Unreadable(() =>
+        WhileUnreadable(() =>
         {
             harness.Find(Key, out _).ShouldBe(FindOutcome.Damaged);
             harness.TryPut(Key, New).ShouldBe(PutOutcome.Done);
@@ -132,7 +132,7 @@ public class PassingReadFailureTests
         harness.Flush();
     }
 
-    private void Unreadable(Action action)
+    private void WhileUnreadable(Action action)
     {
         _disk.FailReads(FirstSegment, 64, 100);
         action();
@@ -140,7 +140,7 @@ public class PassingReadFailureTests
     }
 
     /// <summary>Writes other keys until the earlier records are evicted from memory.</summary>
-    private static void PushOut(StoreHarness harness)
+    private static void EvictFromMemory(StoreHarness harness)
     {
         for (int other = 0; other < 2 * Others; other++)
             harness.Put(NameOf(other % Others), new Row(RecordFlags.None, 9, new string('w', 300)));

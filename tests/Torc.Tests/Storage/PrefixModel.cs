@@ -14,11 +14,11 @@ internal sealed class PrefixModel
 
     public static void Drop(SortedDictionary<Name, Row> model, byte keyspace, ushort partition)
     {
-        foreach (Name there in model.Keys.Where(there => there.Keyspace == keyspace && there.Partition == partition).ToArray())
-            model.Remove(there);
+        foreach (Name name in model.Keys.Where(name => name.Keyspace == keyspace && name.Partition == partition).ToArray())
+            model.Remove(name);
     }
 
-    public void Did(long endOffset, Action<SortedDictionary<Name, Row>> apply) => _pending.Add((endOffset, apply));
+    public void Record(long endOffset, Action<SortedDictionary<Name, Row>> apply) => _pending.Add((endOffset, apply));
 
     public void BecameDurable(long offset)
     {
@@ -48,7 +48,7 @@ internal sealed class PrefixModel
         return IsSame(model, found);
     }
 
-    public void Adopt(SortedDictionary<Name, Row> found)
+    public void ResetTo(SortedDictionary<Name, Row> found)
     {
         _durable = found;
         _pending.Clear();

@@ -23,7 +23,7 @@ public sealed class PromotionTests : IDisposable
     public void Dispose() => _harness.Dispose();
 
     [Fact]
-    public void A_record_that_is_read_from_disk_twice_comes_back_into_memory_and_one_that_is_read_once_does_not()
+    public void A_record_is_promoted_to_memory_on_its_second_disk_read()
     {
         Load();
         ReadsFromDisk("key0").ShouldBeTrue();
@@ -36,7 +36,7 @@ public sealed class PromotionTests : IDisposable
     }
 
     [Fact]
-    public void A_promoted_record_is_durable_where_it_was_and_is_found_after_a_crash()
+    public void A_promoted_record_survives_a_crash_before_its_new_copy_is_flushed()
     {
         Load();
         long durable = _harness.Store.DurableOffset;
@@ -49,7 +49,7 @@ public sealed class PromotionTests : IDisposable
     }
 
     [Fact]
-    public void A_put_at_the_place_of_a_promoted_record_replaces_it()
+    public void A_put_replaces_a_record_that_its_own_lookup_promoted()
     {
         Load();
         ReadsFromDisk("key0");
@@ -60,7 +60,7 @@ public sealed class PromotionTests : IDisposable
     }
 
     [Fact]
-    public void Records_read_since_they_came_into_memory_stay_there_when_their_segment_leaves()
+    public void Recently_read_records_stay_in_memory_when_their_segment_is_evicted()
     {
         for (int step = 0; step < Keys; step++)
         {
@@ -75,25 +75,25 @@ public sealed class PromotionTests : IDisposable
     }
 
     [Fact]
-    public void Skewed_reads_of_data_four_times_the_budget_are_served_from_memory_for_the_most_part()
+    public void Skewed_reads_of_data_larger_than_memory_are_mostly_served_from_memory()
     {
         Load();
         var random = new SeededRandom(5);
         int cold = 0;
-        const int Reads = 60_000, Warm = 30_000;
+        const int Reads = 60_000, WarmUpReads = 30_000;
         for (int read = 0; read < Reads; read++)
         {
             // The fourth power sends half of the reads to a sixteenth of the keys.
             double skewed = Math.Pow(random.Unit(), 4);
             bool isCold = ReadsFromDisk("key" + (int)(skewed * Keys));
-            if (read >= Warm && isCold)
+            if (read >= WarmUpReads && isCold)
                 cold++;
             if (read % 50 == 0)
                 _harness.Maintain(4);
             if (read % 500 == 0)
                 _harness.Flush();
         }
-        cold.ShouldBeLessThan((Reads - Warm) / 3);
+        cold.ShouldBeLessThan((Reads - WarmUpReads) / 3);
         _harness.Store.Statistics.ResidentBytes.ShouldBeLessThanOrEqualTo((ResidentSegments + 2) * SegmentBytes);
         for (int key = 0; key < Keys; key += 7)
             _harness.Get(new Name(0, 0, "key" + key))!.Bytes.ShouldStartWith($"row {key} ");
@@ -103,7 +103,7 @@ public sealed class PromotionTests : IDisposable
     {
         for (int step = 0; step < Keys; step++)
             Put(step);
-        _harness.Settle();
+        _harness.RunUntilIdle();
     }
 
     private void Put(int step)

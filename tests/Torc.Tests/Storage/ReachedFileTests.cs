@@ -18,7 +18,7 @@ public class ReachedFileTests
     private readonly CrashableDisk _disk = new();
     private readonly List<int> _ends = []; // The end offsets of the records in the first segment.
 
-    public enum Harm
+    public enum Corruption
     {
         /// <summary>The file is truncated between two records, so the remaining content looks valid.</summary>
         CutBetweenRecords,
@@ -31,15 +31,15 @@ public class ReachedFileTests
         ABitOfTheLastRecord,
     }
 
-    public static TheoryData<Durability, bool, Harm> Ends()
+    public static TheoryData<Durability, bool, Corruption> TailCorruptions()
     {
-        var cases = new TheoryData<Durability, bool, Harm>();
+        var cases = new TheoryData<Durability, bool, Corruption>();
         foreach (Durability durability in Enum.GetValues<Durability>())
         {
-            foreach (Harm harm in Enum.GetValues<Harm>())
+            foreach (Corruption corruption in Enum.GetValues<Corruption>())
             {
-                cases.Add(durability, false, harm);
-                cases.Add(durability, true, harm);
+                cases.Add(durability, false, corruption);
+                cases.Add(durability, true, corruption);
             }
         }
         return cases;
@@ -47,17 +47,17 @@ public class ReachedFileTests
 
     /// <summary>The corrupted segment is followed by an empty preallocated segment.</summary>
     [Theory]
-    [MemberData(nameof(Ends))]
-    public void The_end_of_the_newest_segment_is_missed(Durability durability, bool stopsCleanly, Harm harm)
+    [MemberData(nameof(TailCorruptions))]
+    public void A_lost_tail_of_the_newest_segment_is_detected(Durability durability, bool stopsCleanly, Corruption corruption)
     {
         StoreHarness harness = Fill(durability);
         Segments().Length.ShouldBe(2);
-        End(harness, stopsCleanly);
-        Do(harm, Segments()[0], _ends[^1]);
+        Stop(harness, stopsCleanly);
+        Corrupt(corruption, Segments()[0], _ends[^1]);
 
         harness.Open();
         harness.Report.LogProvedComplete.ShouldBeFalse();
-        if (durability == Durability.OperatingSystem && !stopsCleanly && harm != Harm.Emptied)
+        if (durability == Durability.OperatingSystem && !stopsCleanly && corruption != Corruption.Emptied)
         {
             harness.Report.Damages.ShouldBeEmpty("only the first flush was synced, and the log is not trusted anyway");
             harness.Dispose();
@@ -65,17 +65,17 @@ public class ReachedFileTests
         }
         harness.Report.Damages.ShouldAllBe(other => other.File == Segments()[0]);
         Damage damage = harness.Report.Damages[0];
-        damage.Offset.ShouldBe(harm switch
+        damage.Offset.ShouldBe(corruption switch
         {
-            Harm.Emptied => HeaderBytes,
-            Harm.ABitOfTheLastRecord => _ends[^2],
+            Corruption.Emptied => HeaderBytes,
+            Corruption.ABitOfTheLastRecord => _ends[^2],
             _ => _ends[_ends.Count / 2],
         });
         for (int key = 0; key < _ends.Count; key++)
             (harness.Get(new Name(0, 0, "key" + key)) != null).ShouldBe(_ends[key] <= damage.Offset, $"key {key}");
 
         harness.Put(new Name(0, 0, "later"), new Row(RecordFlags.None, 1, "goes on"));
-        harness.Settle();
+        harness.RunUntilIdle();
         harness.CloseClean();
         harness.Open();
         harness.Get(new Name(0, 0, "later")).ShouldNotBeNull();
@@ -93,20 +93,20 @@ public class ReachedFileTests
     [InlineData("long", true)]
     [InlineData("of another log", false)]
     [InlineData("sound", true)]
-    public void A_file_that_is_not_sound_says_nothing_and_is_sound_after_the_next_sync(string state, bool isTold)
+    public void An_invalid_file_is_ignored_and_is_rewritten_by_the_next_sync(string state, bool isDetected)
     {
         StoreHarness harness = Fill(Durability.Always);
-        End(harness, stopsCleanly: false);
-        Do(Harm.CutBetweenRecords, Segments()[0], _ends[^1]);
+        Stop(harness, stopsCleanly: false);
+        Corrupt(Corruption.CutBetweenRecords, Segments()[0], _ends[^1]);
         ReplaceReached(state);
 
         harness.Open();
-        harness.Report.Damages.Count.ShouldBe(isTold ? 1 : 0);
-        harness.Report.LogProvedComplete.ShouldBe(!isTold);
+        harness.Report.Damages.Count.ShouldBe(isDetected ? 1 : 0);
+        harness.Report.LogProvedComplete.ShouldBe(!isDetected);
         harness.Put(new Name(0, 0, "later"), new Row(RecordFlags.None, 1, "goes on"));
         harness.Flush();
         string newest = Segments()[^1];
-        End(harness, stopsCleanly: false);
+        Stop(harness, stopsCleanly: false);
         using (IDiskFile file = _disk.Open(newest))
             file.SetLength(HeaderBytes);
         harness.Open();
@@ -115,11 +115,11 @@ public class ReachedFileTests
     }
 
     [Fact]
-    public void What_is_lost_is_told_until_what_follows_from_it_is_on_disk()
+    public void A_loss_is_reported_until_the_next_write_is_durable()
     {
         StoreHarness harness = Fill(Durability.Always);
-        End(harness, stopsCleanly: false);
-        Do(Harm.CutBetweenRecords, Segments()[0], _ends[^1]);
+        Stop(harness, stopsCleanly: false);
+        Corrupt(Corruption.CutBetweenRecords, Segments()[0], _ends[^1]);
         for (int start = 0; start < 3; start++)
         {
             harness.Open();
@@ -139,7 +139,7 @@ public class ReachedFileTests
     /// After a power loss, reached.torc may be stale and point into a segment that compaction has removed.
     /// </summary>
     [Fact]
-    public void A_segment_that_compaction_removed_is_not_missed()
+    public void A_segment_that_compaction_removed_is_not_reported_as_lost()
     {
         StoreHarness harness = Fill(Durability.Always);
         byte[] old = ReadReached();
@@ -149,9 +149,9 @@ public class ReachedFileTests
             for (int key = 0; key < _ends.Count; key++)
                 harness.Put(new Name(0, 0, "key" + key), new Row(RecordFlags.None, (UInt128)round, new string('r', 200)));
         }
-        harness.Settle();
+        harness.RunUntilIdle();
         Segments().ShouldNotContain(removed);
-        End(harness, stopsCleanly: false);
+        Stop(harness, stopsCleanly: false);
         WriteReached(old);
         harness.Open();
         harness.Report.Damages.ShouldBeEmpty();
@@ -163,22 +163,22 @@ public class ReachedFileTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void The_end_of_a_full_segment_is_missed(bool hasHint)
+    public void A_lost_tail_of_a_sealed_segment_is_detected(bool hasHint)
     {
         StoreHarness harness = Fill(Durability.Always);
         for (int key = 0; key < 150; key++)
             harness.Put(new Name(0, 0, "more" + key), new Row(RecordFlags.None, 1, new string('m', 200)));
         harness.Flush();
         if (hasHint)
-            harness.Settle();
+            harness.RunUntilIdle();
         _disk.List().Any(file => file.Name == Segments()[0].Replace("segment", "hint", StringComparison.Ordinal)).ShouldBe(hasHint);
-        End(harness, stopsCleanly: false);
+        Stop(harness, stopsCleanly: false);
         Segments().Length.ShouldBeGreaterThan(2);
         int end = _ends[3];
         using (IDiskFile file = _disk.Open(Segments()[0]))
             file.SetLength(end);
         harness.Open();
-        harness.Report.Damages.ShouldHaveSingleItem().ShouldBe(new Damage(Segments()[0], end, harness.Report.Damages[0].What));
+        harness.Report.Damages.ShouldHaveSingleItem().ShouldBe(new Damage(Segments()[0], end, harness.Report.Damages[0].Description));
         harness.Dispose();
     }
 
@@ -186,7 +186,7 @@ public class ReachedFileTests
     [InlineData(Durability.Always)]
     [InlineData(Durability.EverySecond)]
     [InlineData(Durability.OperatingSystem)]
-    public void A_tail_that_a_loss_of_power_tore_is_no_alarm(Durability durability)
+    public void A_tail_torn_by_a_power_loss_is_not_reported_as_damage(Durability durability)
     {
         var random = new SeededRandom(5);
         long torn = 0;
@@ -207,8 +207,8 @@ public class ReachedFileTests
                 Should.Throw<DiskFailedException>(() => last.Run(disk));
             else
                 last.Run(disk);
-            CrashableDisk left = disk.CrashClone(random, new CrashOptions { Mode = (CrashMode)(trial % 4), TearSectors = trial % 3 == 0 });
-            using var recovered = new StoreHarness(left, harness.Options);
+            CrashableDisk crashImage = disk.CrashClone(random, new CrashOptions { Mode = (CrashMode)(trial % 4), TearSectors = trial % 3 == 0 });
+            using var recovered = new StoreHarness(crashImage, harness.Options);
             recovered.Report.Damages.ShouldBeEmpty($"trial {trial}");
             recovered.Report.LogProvedComplete.ShouldBe(durability == Durability.Always);
             torn += recovered.Report.TornBytes;
@@ -219,7 +219,7 @@ public class ReachedFileTests
     }
 
     [Fact]
-    public void Forty_lives_with_losses_of_power_at_random_moments_are_no_alarm()
+    public void Repeated_power_losses_at_random_times_are_not_reported_as_damage()
     {
         for (int seed = 0; seed < 40; seed++)
         {
@@ -227,20 +227,20 @@ public class ReachedFileTests
             var disk = new CrashableDisk();
             StorageOptions options = StoreHarness.Small() with { ReservedSegments = 1, ResidentBytesMax = 5 * 4096 };
             int mutations = 0, images = 0, crashAt = 0;
-            for (int life = 0; life < 4; life++)
+            for (int boot = 0; boot < 4; boot++)
             {
                 using var harness = new StoreHarness(disk, options);
-                harness.Report.Damages.ShouldBeEmpty($"seed {seed}, boot {life}");
-                (harness.Report.LogProvedComplete || harness.Report.FreshlyMade)
-                    .ShouldBeTrue($"seed {seed}, boot {life}");
-                CrashableDisk? left = null;
+                harness.Report.Damages.ShouldBeEmpty($"seed {seed}, boot {boot}");
+                (harness.Report.LogProvedComplete || harness.Report.IsNewLog)
+                    .ShouldBeTrue($"seed {seed}, boot {boot}");
+                CrashableDisk? crashImage = null;
                 crashAt = mutations + 20 + random.Below(200);
                 disk.BeforeMutation = running =>
                 {
                     if (++mutations == crashAt)
-                        left = running.CrashClone(random, CrashOptions.Draw(random));
+                        crashImage = running.CrashClone(random, CrashOptions.Draw(random));
                 };
-                for (int step = 0; left == null; step++)
+                for (int step = 0; crashImage == null; step++)
                 {
                     harness.Put(
                         new Name(0, (ushort)random.Below(2), "key" + random.Below(25)),
@@ -250,9 +250,9 @@ public class ReachedFileTests
                     if (random.Chance(0.3))
                         harness.Maintain(3);
                     if (step == 150)
-                        harness.Settle();
+                        harness.RunUntilIdle();
                 }
-                disk = left;
+                disk = crashImage;
                 images++;
             }
             images.ShouldBe(4);
@@ -260,7 +260,7 @@ public class ReachedFileTests
     }
 
     [Fact]
-    public void A_group_is_durable_although_there_is_no_space_to_say_so()
+    public void A_flush_is_durable_even_without_space_to_record_its_offset()
     {
         var full = new NoSpaceForReached(_disk);
         var harness = new StoreHarness(full, StoreHarness.Small(SegmentBytes));
@@ -282,7 +282,7 @@ public class ReachedFileTests
     }
 
     [Fact]
-    public void A_group_that_finds_the_disk_full_moves_nothing()
+    public void A_flush_that_hits_a_full_disk_does_not_advance_the_recorded_offset()
     {
         var full = new FailingDisk(_disk);
         var harness = new StoreHarness(full, StoreHarness.Small(SegmentBytes));
@@ -300,7 +300,7 @@ public class ReachedFileTests
     }
 
     [Fact]
-    public void A_store_in_memory_has_no_such_file()
+    public void A_memory_only_store_writes_no_durable_offset_file()
     {
         var harness = new StoreHarness(_disk, StoreHarness.Small() with { Mode = StorageMode.Memory });
         harness.Put(new Name(0, 0, "key"), new Row(RecordFlags.None, 1, "row"));
@@ -339,7 +339,7 @@ public class ReachedFileTests
         harness.Store.EndFlush(group);
     }
 
-    private static void End(StoreHarness harness, bool stopsCleanly)
+    private static void Stop(StoreHarness harness, bool stopsCleanly)
     {
         if (stopsCleanly)
             harness.CloseClean();
@@ -350,25 +350,25 @@ public class ReachedFileTests
     private string[] Segments() =>
         [.. _disk.List().Select(static file => file.Name).Where(static name => name.StartsWith("segment-", StringComparison.Ordinal))];
 
-    private void Do(Harm harm, string name, int end)
+    private void Corrupt(Corruption corruption, string name, int end)
     {
         using IDiskFile file = _disk.Open(name);
         int middle = _ends[_ends.Count / 2];
-        switch (harm)
+        switch (corruption)
         {
-            case Harm.CutBetweenRecords:
+            case Corruption.CutBetweenRecords:
                 file.SetLength(middle);
                 break;
-            case Harm.CutInARecord:
+            case Corruption.CutInARecord:
                 file.SetLength(middle + 100);
                 break;
-            case Harm.ZeroedFromARecordOn:
+            case Corruption.ZeroedFromARecordOn:
                 file.Write(middle, new byte[SegmentBytes - middle]);
                 break;
-            case Harm.ZeroedInARecord:
+            case Corruption.ZeroedInARecord:
                 file.Write(middle + 100, new byte[SegmentBytes - middle - 100]);
                 break;
-            case Harm.Emptied:
+            case Corruption.Emptied:
                 file.Write(HeaderBytes, new byte[SegmentBytes - HeaderBytes]);
                 break;
             default:

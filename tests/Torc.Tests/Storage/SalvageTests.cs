@@ -17,17 +17,17 @@ public class SalvageTests
     private readonly CrashableDisk _disk = new();
 
     [Fact]
-    public void A_damaged_segment_goes_when_what_cannot_be_read_was_replaced()
+    public void A_corrupt_segment_is_deleted_once_its_unreadable_record_is_overwritten()
     {
         Fill();
-        string segment = Turn(RowOf(Damaged).Bytes);
-        using StoreHarness harness = Salvaged();
+        string segment = Corrupt(RowOf(Damaged).Bytes);
+        using StoreHarness harness = OpenAndSalvage();
         AssertAllButDamaged(harness).ShouldBe(FindOutcome.Damaged);
         Files().ShouldContain(segment, "the unreadable record is still live");
         Files().ShouldNotContain(segment.Replace("segment", "hint"), "the next start has to see the damage");
 
         harness.Put(NameOf(Damaged), RowOf(Damaged));
-        harness.Settle();
+        harness.RunUntilIdle();
         AssertAllButDamaged(harness).ShouldBe(FindOutcome.Found);
         Files().ShouldNotContain(segment);
         harness.CloseClean();
@@ -37,17 +37,17 @@ public class SalvageTests
     }
 
     [Fact]
-    public void What_nobody_replaced_is_gone_after_a_restart_and_its_segment_with_it()
+    public void After_a_restart_an_unrepaired_record_is_dropped_and_its_segment_is_deleted()
     {
         Fill();
-        string segment = Turn(RowOf(Damaged).Bytes);
-        using StoreHarness harness = Salvaged();
+        string segment = Corrupt(RowOf(Damaged).Bytes);
+        using StoreHarness harness = OpenAndSalvage();
         harness.CloseClean();
         harness.Open();
         harness.Report.Damages.ShouldNotBeEmpty();
         AssertAllButDamaged(harness).ShouldBe(FindOutcome.NotFound);
         harness.Store.MaySalvage = true;
-        harness.Settle();
+        harness.RunUntilIdle();
         Files().ShouldNotContain(segment);
         harness.CloseClean();
         harness.Open();
@@ -56,7 +56,7 @@ public class SalvageTests
     }
 
     [Fact]
-    public void A_step_reads_only_a_part_of_a_large_segment()
+    public void One_salvage_step_reads_only_part_of_a_large_segment()
     {
         const int segmentBytes = 4 << 20, keys = 300;
         StorageOptions options = Options with { SegmentBytes = segmentBytes };
@@ -64,12 +64,12 @@ public class SalvageTests
         {
             for (int key = 0; key < keys; key++)
                 writer.Put(NameOf(key), LongRowOf(key));
-            writer.Settle();
+            writer.RunUntilIdle();
             writer.CloseClean();
         }
-        string segment = Turn("<row 200>");
+        string segment = Corrupt("<row 200>");
         using var harness = new StoreHarness(_disk, options);
-        harness.Settle();
+        harness.RunUntilIdle();
         harness.Store.MaySalvage = true;
 
         long start = _disk.Calls.BytesRead;
@@ -77,7 +77,7 @@ public class SalvageTests
         (_disk.Calls.BytesRead - start).ShouldBeInRange(1, segmentBytes / 4);
 
         harness.Put(NameOf(200), LongRowOf(200));
-        harness.Settle();
+        harness.RunUntilIdle();
         Files().ShouldNotContain(segment);
         for (int key = 0; key < keys; key++)
             harness.Get(NameOf(key)).ShouldBe(LongRowOf(key));
@@ -86,12 +86,12 @@ public class SalvageTests
     }
 
     [Fact]
-    public void Of_an_only_copy_the_damaged_file_stays_as_it_is()
+    public void The_only_replica_leaves_a_corrupt_segment_unchanged()
     {
         Fill();
-        string segment = Turn(RowOf(Damaged).Bytes);
+        string segment = Corrupt(RowOf(Damaged).Bytes);
         using var harness = new StoreHarness(_disk, Options);
-        harness.Settle();
+        harness.RunUntilIdle();
         harness.Store.HasDamage.ShouldBeTrue();
         harness.Store.Statistics.CompactedBytesTotal.ShouldBe(0);
         Files().ShouldContain(segment);
@@ -99,7 +99,7 @@ public class SalvageTests
     }
 
     [Fact]
-    public void A_read_that_fails_for_a_moment_loses_nothing()
+    public void A_transient_read_failure_loses_nothing()
     {
         Fill();
         using var harness = new StoreHarness(_disk, Options);
@@ -107,7 +107,7 @@ public class SalvageTests
         harness.Maintain();
         harness.Store.Statistics.SegmentsDamaged.ShouldBe(1);
         harness.Store.MaySalvage = true;
-        harness.Settle();
+        harness.RunUntilIdle();
         harness.Store.HasDamage.ShouldBeFalse();
         AssertAllButDamaged(harness).ShouldBe(FindOutcome.Found);
     }
@@ -119,7 +119,7 @@ public class SalvageTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Forgotten_records_stay_forgotten(bool isForgetDamaged)
+    public void Deleted_keys_stay_deleted(bool isForgetDamaged)
     {
         const int Forgotten = 1;
         using (var writer = new StoreHarness(_disk, Options))
@@ -129,14 +129,14 @@ public class SalvageTests
             writer.Forget(NameOf(Forgotten));
             for (int key = 100; key < 100 + Keys; key++)
                 writer.Put(NameOf(key), RowOf(key));
-            writer.Settle();
+            writer.RunUntilIdle();
             writer.CloseClean();
         }
-        string segment = isForgetDamaged ? Turn($"key-{Forgotten:d3}", last: true) : Turn(RowOf(Keys - 1).Bytes);
-        using StoreHarness harness = Salvaged();
+        string segment = isForgetDamaged ? Corrupt($"key-{Forgotten:d3}", last: true) : Corrupt(RowOf(Keys - 1).Bytes);
+        using StoreHarness harness = OpenAndSalvage();
         harness.Find(NameOf(Forgotten), out _).ShouldBe(FindOutcome.NotFound);
         harness.Put(NameOf(Keys - 1), RowOf(Keys - 1));
-        harness.Settle();
+        harness.RunUntilIdle();
         Files().Contains(segment)
             .ShouldBe(isForgetDamaged, "a segment with an unreadable delete must stay, so that recovery reports it");
         harness.CloseClean();
@@ -156,17 +156,17 @@ public class SalvageTests
         using var writer = new StoreHarness(_disk, Options);
         for (int key = 0; key < Keys; key++)
             writer.Put(NameOf(key), RowOf(key));
-        writer.Settle(); // This writes hint files (key indexes), so the next start does not read the records.
+        writer.RunUntilIdle(); // This writes hint files (key indexes), so the next start does not read the records.
         writer.CloseClean();
     }
 
-    private StoreHarness Salvaged()
+    private StoreHarness OpenAndSalvage()
     {
         var harness = new StoreHarness(_disk, Options);
-        harness.Settle(); // loads segments into memory, and finds the damage
+        harness.RunUntilIdle(); // loads segments into memory, and finds the damage
         harness.Store.HasDamage.ShouldBeTrue();
         harness.Store.MaySalvage = true;
-        harness.Settle();
+        harness.RunUntilIdle();
         return harness;
     }
 
@@ -185,18 +185,18 @@ public class SalvageTests
     /// <summary>
     /// Flips a bit in the first or last record that contains the text, and returns the name of its segment.
     /// </summary>
-    private string Turn(string text, bool last = false)
+    private string Corrupt(string text, bool last = false)
     {
-        (string Name, int At)[] places = [.. _disk.List()
+        (string Name, int At)[] matches = [.. _disk.List()
             .Where(static file => file.Name.StartsWith("segment", StringComparison.Ordinal))
             .OrderBy(static file => file.Name, StringComparer.Ordinal)
-            .SelectMany(file => PlacesOf(file, StoreHarness.Bytes(text)).Select(at => (file.Name, at)))];
-        (string name, int offset) = last ? places[^1] : places[0];
+            .SelectMany(file => OffsetsOf(file, StoreHarness.Bytes(text)).Select(at => (file.Name, at)))];
+        (string name, int offset) = last ? matches[^1] : matches[0];
         _disk.FlipBits(name, offset, byteCount: 4, count: 1, new SeededRandom(1));
         return name;
     }
 
-    private IEnumerable<int> PlacesOf(DiskFileInfo info, byte[] text)
+    private IEnumerable<int> OffsetsOf(DiskFileInfo info, byte[] text)
     {
         using IDiskFile file = _disk.Open(info.Name);
         byte[] bytes = new byte[file.Length];

@@ -14,7 +14,7 @@ public sealed class SegmentVerifierTests
     [InlineData(1)]
     [InlineData(50)]
     [InlineData(4_096)]
-    public void A_changed_byte_is_reported_at_its_record_however_the_copy_is_divided(int pieceBytes)
+    public void A_changed_byte_is_reported_at_the_offset_of_its_record_for_any_input_chunk_size(int pieceBytes)
     {
         (byte[] segment, List<int> starts) = SealedSegment();
         Verify(segment, pieceBytes).ShouldBeNull();

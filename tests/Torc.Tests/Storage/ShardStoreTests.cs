@@ -11,16 +11,16 @@ public class ShardStoreTests
     public void Find_and_put_of_resident_records_allocate_nothing()
     {
         using var harness = new StoreHarness(_disk, StoreHarness.Small(16 << 20) with { ResidentBytesMax = 1L << 30, ReservedSegments = 0 });
-        harness.Settle();
+        harness.RunUntilIdle();
         byte[][] keys = Enumerable.Range(0, 2_000).Select(index => StoreHarness.Bytes("key" + index)).ToArray();
         byte[] row = new byte[100];
         for (int round = 0; round < 2; round++)
             ReadAndWrite(harness.Store, keys, row);
-        Allocations.Least(() => ReadAndWrite(harness.Store, keys, row)).ShouldBe(0);
+        Allocations.MinBytes(() => ReadAndWrite(harness.Store, keys, row)).ShouldBe(0);
     }
 
     [Fact]
-    public void A_view_says_where_its_record_ends_in_the_log()
+    public void A_record_view_has_the_end_offset_of_the_record_in_the_log()
     {
         using var harness = new StoreHarness(_disk, StoreHarness.Small());
         harness.Put(new Name(1, 2, "a"), new Row(RecordFlags.HasDeadline, 7, "row"));
@@ -35,7 +35,7 @@ public class ShardStoreTests
     [InlineData(Durability.Always, 10, 10)]
     [InlineData(Durability.EverySecond, 2, 4)]
     [InlineData(Durability.OperatingSystem, 1, 1)] // The first flush after a start is always synced.
-    public void Syncs_as_the_durability_says(Durability durability, long syncsMin, long syncsMax)
+    public void The_number_of_syncs_follows_the_durability_setting(Durability durability, long syncsMin, long syncsMax)
     {
         using var harness = new StoreHarness(_disk, StoreHarness.Small(1 << 20) with { Durability = durability });
         for (int step = 0; step < 10; step++)
@@ -57,17 +57,17 @@ public class ShardStoreTests
         for (int step = 0; step < 10; step++)
             harness.Put(new Name(0, 0, "k"), new Row(RecordFlags.None, 1, new string('x', rowMax)));
         harness.Get(new Name(0, 0, "k"))!.Bytes.Length.ShouldBe(rowMax);
-        harness.Settle();
+        harness.RunUntilIdle();
     }
 
     [Fact]
-    public void A_put_that_may_replace_a_cold_record_asks_for_a_find_first()
+    public void A_put_that_may_replace_a_record_on_disk_requires_a_lookup_first()
     {
         StorageOptions options = StoreHarness.Small() with { ResidentBytesMax = 4 * 4096, CompactionLiveRatioMax = 0 };
         using var harness = new StoreHarness(_disk, options);
         for (int step = 0; step < 400; step++)
             harness.Put(new Name(0, 0, "key" + step), new Row(RecordFlags.None, 1, new string('r', 60)));
-        harness.Settle();
+        harness.RunUntilIdle();
         var key = new RecordKey(0, 0, "key0"u8);
         harness.Store.Put(key, RecordFlags.None, 2, "new"u8).ShouldBe(PutOutcome.Unresolved);
         harness.Store.Forget(key).ShouldBe(PutOutcome.Unresolved);
@@ -77,13 +77,13 @@ public class ShardStoreTests
     }
 
     [Fact]
-    public void A_cold_read_that_outlives_its_segment_is_read_again()
+    public void A_disk_read_is_retried_if_its_segment_was_compacted()
     {
         StorageOptions options = StoreHarness.Small() with { ResidentBytesMax = 4 * 4096 };
         using var harness = new StoreHarness(_disk, options);
         for (int step = 0; step < 400; step++)
             harness.Put(new Name(0, 0, "key" + step), new Row(RecordFlags.None, 1, $"row {step} " + new string('r', 60)));
-        harness.Settle();
+        harness.RunUntilIdle();
         harness.Store.Find(new RecordKey(0, 0, "key5"u8), null, out _, out ColdRead? early).ShouldBe(FindOutcome.Cold);
         harness.Store.Find(new RecordKey(0, 0, "key6"u8), null, out _, out ColdRead? late).ShouldBe(FindOutcome.Cold);
         early!.Run(_disk);
@@ -92,20 +92,20 @@ public class ShardStoreTests
             if (step is not 5 and not 6)
                 harness.Put(new Name(0, 0, "key" + step), new Row(RecordFlags.None, 2, $"new {step}"));
         }
-        harness.Settle();
+        harness.RunUntilIdle();
         late!.Run(_disk);
         harness.Store.Statistics.CompactedSegmentsTotal.ShouldBeGreaterThan(0);
-        ReadOn(harness, "key5", early).ShouldStartWith("row 5 ");
-        ReadOn(harness, "key6", late).ShouldStartWith("row 6 ");
+        FinishRead(harness, "key5", early).ShouldStartWith("row 5 ");
+        FinishRead(harness, "key6", late).ShouldStartWith("row 6 ");
     }
 
     [Fact]
-    public void A_full_disk_refuses_puts_serves_reads_lets_deletes_through_and_heals()
+    public void A_full_disk_refuses_puts_but_allows_reads_and_deletes_and_then_recovers()
     {
         _disk.CapacityBytes = 16 * 4096;
         StorageOptions options = StoreHarness.Small() with { ReservedSegments = 2 };
         using var harness = new StoreHarness(_disk, options);
-        harness.Settle();
+        harness.RunUntilIdle();
         int count = 0;
         while (true)
         {
@@ -128,10 +128,10 @@ public class ShardStoreTests
             while (harness.TryPut(new Name(0, 0, "key" + index), new Row(RecordFlags.Tombstone, 2, "")) != PutOutcome.Done)
             {
                 (attempts++).ShouldBeLessThan(20);
-                harness.Settle();
+                harness.RunUntilIdle();
             }
         }
-        harness.Settle();
+        harness.RunUntilIdle();
         for (int index = 0; index < 50; index++)
             harness.Put(new Name(0, 0, "new" + index), new Row(RecordFlags.None, 3, new string('n', 50)));
         harness.Store.Statistics.IsDiskFull.ShouldBeFalse();
@@ -143,11 +143,11 @@ public class ShardStoreTests
     }
 
     [Fact]
-    public void A_full_disk_heals_when_somebody_else_makes_space()
+    public void A_full_disk_recovers_when_space_is_freed_externally()
     {
         _disk.CapacityBytes = 8 * 4096;
         using var harness = new StoreHarness(_disk, StoreHarness.Small());
-        harness.Settle();
+        harness.RunUntilIdle();
         PutOutcome outcome = PutOutcome.Done;
         for (int index = 0; outcome != PutOutcome.DiskFull; index++)
         {
@@ -156,12 +156,12 @@ public class ShardStoreTests
             harness.Maintain();
         }
         _disk.CapacityBytes = 100 * 4096;
-        harness.Settle();
+        harness.RunUntilIdle();
         harness.TryPut(new Name(0, 0, "more"), new Row(RecordFlags.None, 1, new string('r', 100))).ShouldBe(PutOutcome.Done);
     }
 
     [Fact]
-    public void A_disk_that_is_full_from_the_start_still_opens_what_is_there()
+    public void A_store_opens_and_serves_reads_on_a_full_disk()
     {
         var first = new StoreHarness(_disk, StoreHarness.Small() with { ReservedSegments = 0 });
         first.Put(new Name(0, 0, "a"), new Row(RecordFlags.None, 1, "1"));
@@ -172,7 +172,7 @@ public class ShardStoreTests
         harness.Get(new Name(0, 0, "a"))!.Bytes.ShouldBe("1");
         harness.TryPut(new Name(0, 0, "b"), new Row(RecordFlags.None, 1, "1")).ShouldBe(PutOutcome.DiskFull);
         _disk.CapacityBytes = 1 << 20;
-        harness.Settle();
+        harness.RunUntilIdle();
         harness.TryPut(new Name(0, 0, "b"), new Row(RecordFlags.None, 1, "1")).ShouldBe(PutOutcome.Done);
     }
 
@@ -180,7 +180,7 @@ public class ShardStoreTests
     /// FLUSHDB drops whole partitions. Their memory is freed in steps, so that other requests can run in between.
     /// </summary>
     [Fact]
-    public void In_memory_a_dropped_partition_is_let_go_in_steps()
+    public void In_memory_mode_a_dropped_partition_is_freed_incrementally()
     {
         const int keys = 20_000, entriesPerStep = 4_096;
         using var harness = new StoreHarness(_disk, StoreHarness.Small(1 << 16) with { Mode = StorageMode.Memory });
@@ -212,7 +212,7 @@ public class ShardStoreTests
     }
 
     [Fact]
-    public void Forget_records_do_not_pile_up_behind_a_segment_that_never_dies()
+    public void Delete_records_do_not_accumulate_behind_a_segment_that_stays_live()
     {
         using var harness = new StoreHarness(_disk, StoreHarness.Small());
         for (int step = 0; step < 60; step++)
@@ -223,7 +223,7 @@ public class ShardStoreTests
                 harness.Put(new Name(0, 1, $"goes{round}.{step}"), new Row(RecordFlags.Tombstone, 1, ""));
             for (int step = 0; step < 40; step++)
                 harness.Forget(new Name(0, 1, $"goes{round}.{step}"));
-            harness.Settle();
+            harness.RunUntilIdle();
         }
         harness.Store.Statistics.DiskBytes.ShouldBeLessThan(24 * 4096);
         harness.Reopen();
@@ -238,11 +238,11 @@ public class ShardStoreTests
         for (int start = 0; start < 40; start++)
         {
             harness.Put(new Name(0, 0, "key" + start), new Row(RecordFlags.None, 1, "row"));
-            harness.Settle();
+            harness.RunUntilIdle();
             harness.CloseClean();
             harness.Open();
         }
-        harness.Settle();
+        harness.RunUntilIdle();
         harness.Store.Statistics.Segments.ShouldBeLessThan(14);
         harness.Store.Counts(0, 0).Records.ShouldBe(40);
         harness.Dispose();
@@ -253,16 +253,16 @@ public class ShardStoreTests
         foreach (byte[] key in keys)
         {
             var name = new RecordKey(0, 3, key);
-            RecordPrefetch approach = default;
-            store.Prefetch(name, RecordUse.Change, ref approach);
-            store.FinishPrefetch(new Span<RecordPrefetch>(ref approach));
+            RecordPrefetch prefetch = default;
+            store.Prefetch(name, RecordUse.Write, ref prefetch);
+            store.FinishPrefetch(new Span<RecordPrefetch>(ref prefetch));
             store.Find(name, null, out RecordView view, out _);
-            if (store.Put(name, view.Place, RecordFlags.None, 1, row) != PutOutcome.Done)
+            if (store.Put(name, view.Location, RecordFlags.None, 1, row) != PutOutcome.Done)
                 throw new InvalidOperationException("The segment is too small for this test.");
         }
     }
 
-    private static string ReadOn(StoreHarness harness, string key, ColdRead? cold)
+    private static string FinishRead(StoreHarness harness, string key, ColdRead? cold)
     {
         for (int attempt = 0; attempt < 10; attempt++)
         {

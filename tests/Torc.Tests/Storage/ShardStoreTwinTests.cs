@@ -9,7 +9,7 @@ namespace Torc.Tests.Storage;
 /// Compares the store with a dictionary under random operations and crashes. The recovered state must be the result of
 /// some prefix of the operations that includes all durable operations.
 /// </summary>
-public class ShardStoreTwinTests
+public class ShardStoreModelTests
 {
     private const int Partitions = 3;
 
@@ -17,7 +17,7 @@ public class ShardStoreTwinTests
     [InlineData(Durability.Always, StorageMode.Log)]
     [InlineData(Durability.EverySecond, StorageMode.Log)]
     [InlineData(Durability.OperatingSystem, StorageMode.Log)]
-    public void Behaves_like_a_dictionary_that_loses_only_what_was_not_durable(Durability durability, StorageMode mode)
+    public void Behaves_like_a_dictionary_and_loses_only_writes_that_were_not_durable(Durability durability, StorageMode mode)
     {
         StoreStatistics sum = default;
         for (ulong seed = 1; seed <= 24; seed++)
@@ -85,15 +85,15 @@ public class ShardStoreTwinTests
         {
             for (Step = 0; Step < steps; Step++)
             {
-                Act();
-                Settle();
+                RandomOperation();
+                MarkDurable();
             }
             CompareAll(Current());
-            Count();
+            AccumulateStatistics();
             _harness.Dispose();
         }
 
-        private void Act()
+        private void RandomOperation()
         {
             switch (_random.Below(100))
             {
@@ -108,7 +108,7 @@ public class ShardStoreTwinTests
                         Drop();
                     break;
                 case < 75:
-                    Name name = DrawName();
+                    Name name = RandomKey();
                     _harness.Get(name).ShouldBe(Current().GetValueOrDefault(name));
                     break;
                 case < 83:
@@ -133,91 +133,91 @@ public class ShardStoreTwinTests
                         RestartProcess();
                     break;
                 default:
-                    _harness.Settle();
+                    _harness.RunUntilIdle();
                     break;
             }
         }
 
-        private Name DrawName() =>
+        private Name RandomKey() =>
             new((byte)_random.Below(2), (ushort)_random.Below(Partitions), "key" + _random.Below(_random.Chance(0.5) ? 3 : 80));
 
         private void Put()
         {
-            Name name = DrawName();
+            Name name = RandomKey();
             if (_random.Chance(0.3))
                 _harness.Enlarge(name);
             int length = _random.Chance(0.05) ? _random.Below(1500) : _random.Below(400);
             var row = new Row((RecordFlags)_random.Below(8), (UInt128)(ulong)++_version, name.Key + ":" + _version + new string('x', length));
             _harness.Put(name, row);
-            _model.Did(_harness.Store.AppendedOffset, model => model[name] = row);
+            _model.Record(_harness.Store.AppendedOffset, model => model[name] = row);
         }
 
         private void Forget()
         {
-            Name name = DrawName();
+            Name name = RandomKey();
             _harness.Forget(name);
-            _model.Did(_harness.Store.AppendedOffset, model => model.Remove(name));
+            _model.Record(_harness.Store.AppendedOffset, model => model.Remove(name));
         }
 
         private void Drop()
         {
-            Name name = DrawName();
+            Name name = RandomKey();
             _harness.Drop(name.Keyspace, name.Partition);
-            _model.Did(_harness.Store.AppendedOffset, model => PrefixModel.Drop(model, name.Keyspace, name.Partition));
+            _model.Record(_harness.Store.AppendedOffset, model => PrefixModel.Drop(model, name.Keyspace, name.Partition));
         }
 
         /// <summary>The store's statistics, summed over all restarts of this run.</summary>
         public StoreStatistics Sum { get; private set; }
 
-        private void Count() => Sum = Add(Sum, _harness.Store.Statistics);
+        private void AccumulateStatistics() => Sum = Add(Sum, _harness.Store.Statistics);
 
         /// <summary>Marks the operations up to the store's durable offset as durable in the model.</summary>
-        private void Settle() => _model.BecameDurable(_harness.Store.DurableOffset);
+        private void MarkDurable() => _model.BecameDurable(_harness.Store.DurableOffset);
 
         private SortedDictionary<Name, Row> Current() => _model.Current();
 
         private void Crash()
         {
-            Settle();
-            Count();
+            MarkDurable();
+            AccumulateStatistics();
             _disk = _disk.CrashClone(_random, CrashOptions.Draw(_random));
             _harness.Reopen(_disk);
             _harness.Report.Damages.ShouldBeEmpty();
             _harness.Report.CleanStop.ShouldBeFalse();
-            Adopt();
+            VerifyRecovery();
         }
 
         private void RestartProcess()
         {
-            Settle();
-            Count();
+            MarkDurable();
+            AccumulateStatistics();
             _disk.Restart();
             _harness.Reopen();
             _harness.Report.Damages.ShouldBeEmpty();
-            Adopt();
+            VerifyRecovery();
         }
 
         private void StopAndStart()
         {
             SortedDictionary<Name, Row> before = Current();
-            Count();
+            AccumulateStatistics();
             _harness.CloseClean();
             _disk = _disk.CrashClone(_random, CrashOptions.Draw(_random));
             _harness.Reopen(_disk);
             _harness.Report.CleanStop.ShouldBeTrue();
             _harness.Report.LogProvedComplete.ShouldBeTrue();
             CompareAll(before);
-            _model.Adopt(before);
+            _model.ResetTo(before);
         }
 
         /// <summary>
         /// Checks that the recovered state matches a prefix of the operations, and resets the model to that state.
         /// </summary>
-        private void Adopt()
+        private void VerifyRecovery()
         {
             SortedDictionary<Name, Row> found = ReadAll();
             _model.IsPossible(found).ShouldBeTrue("the recovered state matches no prefix of the operations");
-            _model.Adopt(found);
+            _model.ResetTo(found);
             CompareAll(found);
         }
 
@@ -240,8 +240,8 @@ public class ShardStoreTwinTests
             PartitionCounts counts = _harness.Store.Counts(keyspace, partition);
             counts.Records.ShouldBe(rows.Length);
             counts.Live.ShouldBe(rows.Count(row => (row.Flags & RecordFlags.Tombstone) == 0));
-            counts.WithDeadline.ShouldBe(rows.Count(row => (row.Flags & RecordFlags.HasDeadline) != 0));
-            counts.WithFieldDeadlines.ShouldBe(
+            counts.WithExpiry.ShouldBe(rows.Count(row => (row.Flags & RecordFlags.HasDeadline) != 0));
+            counts.WithFieldExpiry.ShouldBe(
                 rows.Count(row => row.Flags.HasFlag(RecordFlags.HasDeadline | RecordFlags.HasFieldDeadlines)));
             foreach (Row row in rows)
                 counts.VersionMax.ShouldBeGreaterThanOrEqualTo(row.Version);

@@ -108,7 +108,7 @@ internal sealed class StoreHarness : IDisposable
     /// Flushes and runs maintenance until no work remains, or until the only work is retrying an allocation on a full
     /// disk.
     /// </summary>
-    public void Settle()
+    public void RunUntilIdle()
     {
         for (int round = 0; round < RetriesMax; round++)
         {
@@ -124,7 +124,7 @@ internal sealed class StoreHarness : IDisposable
 
     public FindOutcome Find(Name name, out Row? row) => Find(name, out row, out _);
 
-    public FindOutcome Find(Name name, out Row? row, out RecordPlace place)
+    public FindOutcome Find(Name name, out Row? row, out RecordLocation place)
     {
         byte[] key = Bytes(name.Key);
         row = null;
@@ -133,7 +133,7 @@ internal sealed class StoreHarness : IDisposable
         for (int attempt = 0; attempt < RetriesMax; attempt++)
         {
             FindOutcome outcome = Store.Find(new RecordKey(name.Keyspace, name.Partition, key), cold, out RecordView view, out ColdRead? next);
-            place = view.Place;
+            place = view.Location;
             if (outcome == FindOutcome.Found)
             {
                 view.Key.SequenceEqual(key).ShouldBeTrue();
@@ -157,12 +157,12 @@ internal sealed class StoreHarness : IDisposable
     public PutOutcome TryPut(Name name, Row row)
     {
         var key = new RecordKey(name.Keyspace, name.Partition, Bytes(name.Key));
-        Find(name, out Row? old, out RecordPlace place);
+        Find(name, out Row? old, out RecordLocation place);
         if (old is not null && row.Bytes.Length >= Store.LargeBytesMin && Store.LargeAt(key, place) is not null)
         {
             using var difference = new ByteWriter();
             Difference.TryWrite(Bytes(old.Bytes), Bytes(row.Bytes), int.MaxValue, difference).ShouldBeTrue();
-            return Store.Edit(place, row.Flags, row.Version, difference.Written, isElsewhere: false);
+            return Store.Edit(place, row.Flags, row.Version, difference.Written, isReplicated: false);
         }
         return Store.Put(key, place, row.Flags, row.Version, Bytes(row.Bytes));
     }
@@ -172,18 +172,18 @@ internal sealed class StoreHarness : IDisposable
     {
         var key = new RecordKey(name.Keyspace, name.Partition, Bytes(name.Key));
         if (Store.Find(key, null, out RecordView view, out _) == FindOutcome.Found)
-            Store.TryEnlarge(key, view);
+            Store.TryConvertToLarge(key, view);
     }
 
-    public void Put(Name name, Row row) => Persist(() => TryPut(name, row));
+    public void Put(Name name, Row row) => RetryWhileStalled(() => TryPut(name, row));
 
-    public void Forget(Name name) => Persist(() =>
+    public void Forget(Name name) => RetryWhileStalled(() =>
     {
         Find(name, out _);
         return Store.Forget(new RecordKey(name.Keyspace, name.Partition, Bytes(name.Key)));
     });
 
-    public void Drop(byte keyspace, ushort partition) => Persist(() => Store.DropPartition(keyspace, partition));
+    public void Drop(byte keyspace, ushort partition) => RetryWhileStalled(() => Store.DropPartition(keyspace, partition));
 
     /// <summary>
     /// Returns all records of a partition. It scans in small hash ranges, and asserts that the records are in hash
@@ -252,7 +252,7 @@ internal sealed class StoreHarness : IDisposable
 
     public void Dispose() => Store.Dispose();
 
-    private void Persist(Func<PutOutcome> attempt)
+    private void RetryWhileStalled(Func<PutOutcome> attempt)
     {
         for (int retry = 0; retry < RetriesMax; retry++)
         {

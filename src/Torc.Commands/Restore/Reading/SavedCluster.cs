@@ -40,11 +40,11 @@ public sealed class SavedCluster(ClusterMap map, IReadOnlyList<SavedLog> logs) :
     /// </summary>
     public long EstimateKeys(byte keyspace) =>
         Enumerable.Range(0, map.PartitionCount).Sum(partition => logs
-            .Select(log => log.Counts(map.Places.PlaceOf(keyspace), (ushort)partition).Live)
+            .Select(log => log.Counts(map.StorageIds.StorageIdOf(keyspace), (ushort)partition).Live)
             .DefaultIfEmpty().Max());
 
     /// <summary>
-    /// Returns each key of one partition and database once. Expired keys are included; see <see cref="HasEnded"/>.
+    /// Returns each key of one partition and database once. Expired keys are included; see <see cref="HasExpired"/>.
     /// </summary>
     /// <param name="keyspace">The database number as clients see it, which SWAPDB may have remapped.</param>
     /// <param name="partition">A partition number in <see cref="Map"/>.</param>
@@ -54,13 +54,13 @@ public sealed class SavedCluster(ClusterMap map, IReadOnlyList<SavedLog> logs) :
         if (_last?.Number != partition)
             _last = (partition, new SavedPartition(
                 map, logs, (ushort)partition, _unapplied[(ushort)partition], OnLost));
-        return _last.Value.Rows.Values(map.Places.PlaceOf(keyspace), FlatBytesMax);
+        return _last.Value.Rows.Values(map.StorageIds.StorageIdOf(keyspace), FlatBytesMax);
     }
 
     /// <summary>Returns whether the key, or every one of its hash fields, has expired by the given time.</summary>
-    public static bool HasEnded(SavedValue value, long wallMs) =>
-        value.Head.FirstEndMs(value.Bytes) <= wallMs
-            && ((value.Head.DeadlineMs != 0 && value.Head.DeadlineMs <= wallMs)
+    public static bool HasExpired(SavedValue value, long wallMs) =>
+        value.Head.EarliestExpiryMs(value.Bytes) <= wallMs
+            && ((value.Head.ExpiryMs != 0 && value.Head.ExpiryMs <= wallMs)
             || !ElementReader.HasLive(value.Bytes, wallMs));
 
     public void Dispose()
@@ -69,9 +69,9 @@ public sealed class SavedCluster(ClusterMap map, IReadOnlyList<SavedLog> logs) :
             log.Dispose();
     }
 
-    private void OnLost(byte place, byte[] key)
+    private void OnLost(byte storageKeyspace, byte[] key)
     {
         if (LostValues++ < LostKeysKeptMax)
-            _lostKeys.Add((map.Places.NameOf(place), key));
+            _lostKeys.Add((map.StorageIds.DatabaseOf(storageKeyspace), key));
     }
 }

@@ -26,7 +26,7 @@ internal static class SavedCommits
             from key in part.Keys
             where key.IsWrite
             select (part.Batch, Write: new UnappliedWrite(log, key)))
-            .ToLookup(static one => one.Batch, static one => one.Write);
+            .ToLookup(static entry => entry.Batch, static entry => entry.Write);
         SavedProposals[] proposals =
             [.. logs.Select(log => new SavedProposals(log, prepared.Select(static batch => batch.Key)))];
         return prepared

@@ -46,13 +46,13 @@ public sealed class SavedDefinitions(SavedCluster cluster)
     /// Returns the users, in commands that the target's cluster level supports. The list is empty if users were defined
     /// in the nodes' settings.
     /// </summary>
-    public IReadOnlyList<Definition> UsersFor(int targetLevel) => [.. Users.Select(user => OfUser(user, targetLevel))];
+    public IReadOnlyList<Definition> UsersFor(int targetLevel) => [.. Users.Select(user => DefinitionOf(user, targetLevel))];
 
     private static byte[][] Words(string text) => [.. text.Split(' ').Select(Names.Bytes)];
 
     private static string NameOf(User user) => Encoding.UTF8.GetString(Names.Bytes(user.Name));
 
-    private static Definition OfUser(User user, int targetLevel)
+    private static Definition DefinitionOf(User user, int targetLevel)
     {
         string reset = $"ACL SETUSER {user.Name} off resetpass resetkeys resetchannels -@all clearselectors";
         if (targetLevel >= ClusterLevel.RateLimits)
@@ -65,7 +65,7 @@ public sealed class SavedDefinitions(SavedCluster cluster)
         IndexCatalog catalog = IndexCatalog.Decode(cluster.Map.Indexes.Span);
         return [.. catalog.Indexes.Values.Select(index => new Definition(index.Name, [.. index.Definition.Commands(), .. AliasesOf(index)]))];
 
-        IEnumerable<byte[][]> AliasesOf(IndexEntry index) => catalog.Aliases.Where(alias => alias.Value == index.Birth)
+        IEnumerable<byte[][]> AliasesOf(IndexEntry index) => catalog.Aliases.Where(alias => alias.Value == index.CreatedEpoch)
             .Select(byte[][] (alias) => [.. Words("FT.ALIASUPDATE"), Encoding.UTF8.GetBytes(alias.Key), Encoding.UTF8.GetBytes(index.Name)]);
     }
 

@@ -11,7 +11,7 @@ public sealed class SavedFeeds(SavedCluster cluster)
     public IEnumerable<FeedDefinition> All => cluster.Map.Feeds.All.Where(static feed => feed.IsCapturing);
 
     public bool IsStream(byte database, byte[] key) =>
-        cluster.Map.Feeds.TryFindStream(cluster.Map.Places.PlaceOf(database), key, out _, out _);
+        cluster.Map.Feeds.TryFindStream(cluster.Map.StorageIds.StorageIdOf(database), key, out _, out _);
 
     public IEnumerable<(byte[] Stream, byte[] Group)> GroupsOf(FeedDefinition feed) =>
         from index in Enumerable.Range(0, feed.Streams)

@@ -32,9 +32,9 @@ public sealed class SavedLog : IDisposable
     private const int BatchBytes = 4 << 20, BatchRowsMax = 64;
 
     private readonly ShardStore? _store;
-    private readonly GcWatermarks? _floors;
+    private readonly GcWatermarks? _gcWatermarks;
     private readonly List<Damage> _damages;
-    private readonly ILookup<ushort, WriteBatch> _sets;
+    private readonly ILookup<ushort, LegacyBatch> _legacyBatches;
 
     /// <summary>Reads and verifies every record, and reports unreadable data in <see cref="Damages"/>.</summary>
     /// <param name="shard">Identifies the log.</param>
@@ -52,19 +52,19 @@ public sealed class SavedLog : IDisposable
         };
         ShardStore.Open(Files, options, default, out _store, out RecoveryReport report);
         _damages = [.. shard.Missing, .. report.Damages];
-        _sets = (_store is null ? [] : PendingBatches.Read(_store, Files)).ToLookup(static kept => kept.Batch.Partition, static kept => kept.Batch);
+        _legacyBatches = (_store is null ? [] : PendingBatches.Read(_store, Files)).ToLookup(static pending => pending.Batch.Partition, static pending => pending.Batch);
         if (_store is null)
         {
             _damages.Add(new Damage("", 0, report.Refusal));
             return;
         }
-        _floors = GcWatermarks.Open(_store, Files, new HybridClock(default),
+        _gcWatermarks = GcWatermarks.Open(_store, Files, new HybridClock(default),
             SyncState.Open(_store, Files, options.Durability, partitions, report, incarnation: 0));
-        Unwritten = TurnLog.ReadUnwritten(_store, Files, _floors);
+        Unwritten = TurnLog.ReadUnwritten(_store, Files, _gcWatermarks);
         foreach ((_, PrepareMessage? part) in PreparedLog.Read(_store, Files))
         {
             if (part is null)
-                Note(new Damage("", 0, "a prepared transaction cannot be read"));
+                RecordDamage(new Damage("", 0, "a prepared transaction cannot be read"));
             else
                 Prepared.Add(part);
         }
@@ -96,7 +96,7 @@ public sealed class SavedLog : IDisposable
     /// Returns the partition's GC watermark, or 0 if it is unknown. A write at or below this timestamp that this
     /// replica lacks has been deleted.
     /// </summary>
-    internal ulong GarbageFloorOf(int partition) => _damages.Count == 0 ? _floors!.InEffect(partition) : 0;
+    internal ulong GcWatermarkOf(int partition) => _damages.Count == 0 ? _gcWatermarks!.InEffect(partition) : 0;
 
     internal PartitionCounts Counts(byte keyspace, ushort partition) => _store?.Counts(keyspace, partition) ?? default;
 
@@ -104,12 +104,12 @@ public sealed class SavedLog : IDisposable
     /// Returns the batches of the legacy commit protocol that this replica had accepted but did not know to be
     /// finished.
     /// </summary>
-    internal IEnumerable<WriteBatch> SetsOf(ushort partition) => _sets[partition];
+    internal IEnumerable<LegacyBatch> LegacyBatchesOf(ushort partition) => _legacyBatches[partition];
 
     /// <summary>Returns a key's row, or null if the key has no readable record.</summary>
     internal SavedRow? Find(in RecordKey key) => TryFind(key, out RecordView record) ? RowOf(record) : null;
 
-    internal byte[]? FindPart(in RecordKey key) => TryFind(key, out RecordView record) ? record.Row.ToArray() : null;
+    internal byte[]? FindChunk(in RecordKey key) => TryFind(key, out RecordView record) ? record.Row.ToArray() : null;
 
     /// <summary>Looks only at the key directory, so a rare hash collision makes it true for a missing record.</summary>
     internal bool Has(in RecordKey key) =>
@@ -130,7 +130,7 @@ public sealed class SavedLog : IDisposable
             for (ColdRead? read = null; (outcome = _store!.Scan(keyspace, partition, from, budget, read, batch, out end, out read)) == ScanOutcome.Cold;)
                 read!.Run(Files);
             if (outcome == ScanOutcome.Damaged)
-                Note(_store.LastDamage);
+                RecordDamage(_store.LastDamage);
             foreach ((ulong Hash, byte[] Key, SavedRow Row) found in batch.Rows)
                 yield return found;
             from = end;
@@ -143,7 +143,7 @@ public sealed class SavedLog : IDisposable
         record = default;
         FindOutcome outcome = _store is null ? FindOutcome.NotFound : ShardRecovery.Find(_store, Files, key, out record, out _);
         if (outcome == FindOutcome.Damaged)
-            Note(_store!.LastDamage);
+            RecordDamage(_store!.LastDamage);
         return outcome == FindOutcome.Found;
     }
 
@@ -151,7 +151,7 @@ public sealed class SavedLog : IDisposable
     {
         SavedRow? row = SavedRow.Of(record);
         if (row is null)
-            Note(new Damage("", record.Offset, "a record is not a valid row"));
+            RecordDamage(new Damage("", record.Offset, "a record is not a valid row"));
         return row;
     }
 
@@ -159,7 +159,7 @@ public sealed class SavedLog : IDisposable
     /// Records only the first damage in each file, because a file that becomes unreadable may fail once for every
     /// record.
     /// </summary>
-    private void Note(Damage? found)
+    private void RecordDamage(Damage? found)
     {
         Damage damage = found ?? new Damage("", 0, "a record cannot be read");
         if (!_damages.Exists(known => known.File == damage.File))

@@ -26,13 +26,13 @@ internal sealed class SavedPartition
     /// <param name="Hash">The key's hash.</param>
     /// <param name="Key">The row's key.</param>
     /// <param name="Row">One source's version of the row.</param>
-    /// <param name="Copy">The log that stores the row, or null if it comes from a hint or a write batch.</param>
-    private readonly record struct Held(ulong Hash, byte[] Key, SavedRow Row, SavedLog? Copy);
+    /// <param name="Replica">The log that stores the row, or null if it comes from a hint or a write batch.</param>
+    private readonly record struct SourceRow(ulong Hash, byte[] Key, SavedRow Row, SavedLog? Replica);
 
     private readonly ushort _partition;
     private readonly SavedLog[] _logs, _replicas;
     private readonly Action<byte, byte[]> _onLost;
-    private readonly List<(byte Keyspace, Held Row)> _ofSets = [];
+    private readonly List<(byte Keyspace, SourceRow Row)> _batchRows = [];
     private readonly List<(byte Keyspace, ulong Hash, byte[] Name, SavedLog Log)> _hints = [];
 
     /// <param name="map">The cluster map at the time of the backup.</param>
@@ -57,11 +57,11 @@ internal sealed class SavedPartition
                     _hints.Add((keyspace, StableHash.Hash64(key), name, log));
             }
         }
-        IEnumerable<WriteBatch> sets = _logs.SelectMany(log => log.SetsOf(partition))
-            .OrderByDescending(static set => set.Newest)
-            .DistinctBy(static set => (set.Name, set.Entries[0].GateKey));
-        foreach (WriteBatch set in sets.Reverse())
-            Finish(set);
+        IEnumerable<LegacyBatch> batches = _logs.SelectMany(log => log.LegacyBatchesOf(partition))
+            .OrderByDescending(static batch => batch.Newest)
+            .DistinctBy(static batch => (batch.Id, batch.Entries[0].GateKey));
+        foreach (LegacyBatch batch in batches.Reverse())
+            RecoverLegacyBatch(batch);
         foreach ((SavedLog log, BatchKey key) in unapplied)
             Apply(key.Entry, log.Find(key.RecordKey) ?? SavedRow.Absent);
     }
@@ -71,31 +71,31 @@ internal sealed class SavedPartition
     /// <param name="flatBytesMax">See <see cref="SavedCluster.FlatBytesMax"/>.</param>
     public IEnumerable<SavedValue> Values(byte keyspace, int flatBytesMax)
     {
-        SavedRow floor = FlushFloorOf(keyspace);
-        List<IEnumerator<Held>> sources =
+        SavedRow flushWatermark = FlushWatermarkOf(keyspace);
+        List<IEnumerator<SourceRow>> sources =
         [
-            .. _logs.Select(log => log.Rows(keyspace, _partition).Select(row => new Held(row.Hash, row.Key, row.Row, log)).GetEnumerator()),
+            .. _logs.Select(log => log.Rows(keyspace, _partition).Select(row => new SourceRow(row.Hash, row.Key, row.Row, log)).GetEnumerator()),
             HintsOf(keyspace).GetEnumerator(),
-            OfSets(keyspace).OrderBy(static row => row.Hash).GetEnumerator(),
+            BatchRows(keyspace).OrderBy(static row => row.Hash).GetEnumerator(),
         ];
         sources.RemoveAll(static source => !source.MoveNext());
-        for (List<Held> rows = []; sources.Count > 0; rows.Clear())
+        for (List<SourceRow> rows = []; sources.Count > 0; rows.Clear())
         {
             ulong hash = sources.Min(static source => source.Current.Hash);
-            sources.RemoveAll(source => !TakeOfHash(source, hash, rows));
+            sources.RemoveAll(source => !CollectRowsWithHash(source, hash, rows));
             while (rows.Count > 0)
             {
                 byte[] key = rows[0].Key;
-                List<Held> ofKey = rows.FindAll(row => row.Key.AsSpan().SequenceEqual(key));
+                List<SourceRow> keyRows = rows.FindAll(row => row.Key.AsSpan().SequenceEqual(key));
                 rows.RemoveAll(row => row.Key.AsSpan().SequenceEqual(key));
-                if (ValueOf(keyspace, key, ofKey, floor, flatBytesMax) is { } value)
+                if (ValueOf(keyspace, key, keyRows, flushWatermark, flatBytesMax) is { } value)
                     yield return value;
             }
         }
     }
 
     /// <returns>False if the source is exhausted.</returns>
-    private static bool TakeOfHash(IEnumerator<Held> source, ulong hash, List<Held> rows)
+    private static bool CollectRowsWithHash(IEnumerator<SourceRow> source, ulong hash, List<SourceRow> rows)
     {
         while (source.Current.Hash == hash)
         {
@@ -106,56 +106,56 @@ internal sealed class SavedPartition
         return true;
     }
 
-    private IEnumerable<Held> OfSets(byte keyspace) => _ofSets.Where(row => row.Keyspace == keyspace).Select(static row => row.Row);
+    private IEnumerable<SourceRow> BatchRows(byte keyspace) => _batchRows.Where(row => row.Keyspace == keyspace).Select(static row => row.Row);
 
-    private IEnumerable<Held> HintsOf(byte keyspace)
+    private IEnumerable<SourceRow> HintsOf(byte keyspace)
     {
         foreach ((_, ulong hash, byte[] name, SavedLog log) in _hints.Where(hint => hint.Keyspace == keyspace).OrderBy(static hint => hint.Hash))
         {
             HintStore.TryReadName(name, out _, out _, out ReadOnlySpan<byte> key);
             if (log.Find(new RecordKey(KeyspaceSettings.HintsId, _partition, name)) is { } row)
-                yield return new Held(hash, key.ToArray(), row, null);
+                yield return new SourceRow(hash, key.ToArray(), row, null);
         }
     }
 
-    private SavedRow FlushFloorOf(byte keyspace) =>
+    private SavedRow FlushWatermarkOf(byte keyspace) =>
         keyspace == KeyspaceSettings.SystemId
             ? SavedRow.Absent
             : SavedRow.Of(RowView.Tombstone(Find(KeyspaceSettings.SystemId, [keyspace]).View().BaseVersion));
 
     private SavedRow Find(byte keyspace, byte[] key)
     {
-        List<Held> rows = [.. OfSets(keyspace).Where(row => row.Key.AsSpan().SequenceEqual(key))];
+        List<SourceRow> rows = [.. BatchRows(keyspace).Where(row => row.Key.AsSpan().SequenceEqual(key))];
         foreach (SavedLog log in _logs)
         {
             if (log.Find(new RecordKey(keyspace, _partition, key)) is { } row)
-                rows.Add(new Held(0, key, row, log));
+                rows.Add(new SourceRow(0, key, row, log));
         }
-        return Merge(keyspace, rows, FlushFloorOf(keyspace));
+        return Merge(keyspace, rows, FlushWatermarkOf(keyspace));
     }
 
-    private SavedRow Merge(byte keyspace, List<Held> rows, SavedRow flushFloor)
+    private SavedRow Merge(byte keyspace, List<SourceRow> rows, SavedRow flushWatermark)
     {
         ulong deletedUpTo = 0;
         foreach (SavedLog replica in keyspace == KeyspaceSettings.SystemId ? [] : _replicas)
         {
-            if (!rows.Exists(row => row.Copy == replica))
-                deletedUpTo = Math.Max(deletedUpTo, replica.GarbageFloorOf(_partition));
+            if (!rows.Exists(row => row.Replica == replica))
+                deletedUpTo = Math.Max(deletedUpTo, replica.GcWatermarkOf(_partition));
         }
         SavedRow merged = SavedRow.Absent;
-        foreach (Held held in rows)
+        foreach (SourceRow candidate in rows)
         {
-            bool isDoubted = (held.Copy?.GarbageFloorOf(_partition) ?? 0) < deletedUpTo;
-            merged = merged.MergedWith(isDoubted ? held.Row.MergedWith(SavedRow.Of(RowView.Tombstone(GcWatermarks.VersionOf(deletedUpTo)))) : held.Row);
+            bool mayBeDeleted = (candidate.Replica?.GcWatermarkOf(_partition) ?? 0) < deletedUpTo;
+            merged = merged.MergedWith(mayBeDeleted ? candidate.Row.MergedWith(SavedRow.Of(RowView.Tombstone(GcWatermarks.VersionOf(deletedUpTo)))) : candidate.Row);
         }
-        return merged.MergedWith(flushFloor);
+        return merged.MergedWith(flushWatermark);
     }
 
     private void Apply(BatchEntry entry, SavedRow stored)
     {
         RowView before = stored.View();
         BatchEntry full = entry;
-        if (!entry.IsFor(before) || before.Large?.Parts is not { Trees: null })
+        if (!entry.IsFor(before) || before.Large?.Manifest is not { Trees: null })
             full = entry.WithFullRow(before);
         else if (Load(entry.Keyspace, entry.Key, before) is { } value)
             full = entry.AppliedTo(value);
@@ -164,17 +164,17 @@ internal sealed class SavedPartition
         if (full.IsPatch)
             return; // the row that the patch applies to has been replaced or flushed
         var row = new SavedRow(entry.Stamp, full.Row);
-        _ofSets.Add((entry.Keyspace, new Held(StableHash.Hash64(entry.Key), entry.Key, row, null)));
+        _batchRows.Add((entry.Keyspace, new SourceRow(StableHash.Hash64(entry.Key), entry.Key, row, null)));
     }
 
-    private void Finish(WriteBatch set)
+    private void RecoverLegacyBatch(LegacyBatch batch)
     {
-        ulong garbageFloor = _replicas.Select(replica => replica.GarbageFloorOf(_partition)).DefaultIfEmpty().Max();
-        SavedRow[] rows = [.. set.Entries.Select(part => Find(part.Keyspace, part.Key))];
-        BatchRecovery.Found[] found = [.. set.Entries.Select((part, index) => BatchRecovery.Look(set.Name, part, rows[index].View(), garbageFloor))];
-        if (BatchRecovery.IsOver(found))
+        ulong gcWatermark = _replicas.Select(replica => replica.GcWatermarkOf(_partition)).DefaultIfEmpty().Max();
+        SavedRow[] rows = [.. batch.Entries.Select(entry => Find(entry.Keyspace, entry.Key))];
+        BatchRecovery.RowState[] found = [.. batch.Entries.Select((entry, index) => BatchRecovery.Classify(batch.Id, entry, rows[index].View(), gcWatermark))];
+        if (BatchRecovery.IsObsolete(found))
             return;
-        foreach ((int index, BatchEntry part) in set.Entries.Index().Where(part => found[part.Index] == BatchRecovery.Found.Before))
+        foreach ((int index, BatchEntry part) in batch.Entries.Index().Where(part => found[part.Index] == BatchRecovery.RowState.Older))
             Apply(part, rows[index]);
     }
 
@@ -182,14 +182,14 @@ internal sealed class SavedPartition
     /// Merges a key's rows and reads its value. Replicas may have chunked the same row differently, so if chunks of the
     /// newest row are missing, the next row is tried.
     /// </summary>
-    private SavedValue? ValueOf(byte keyspace, byte[] key, List<Held> rows, SavedRow flushFloor, int flatBytesMax)
+    private SavedValue? ValueOf(byte keyspace, byte[] key, List<SourceRow> rows, SavedRow flushWatermark, int flatBytesMax)
     {
         for (Version unreadable = Version.None; ;)
         {
-            SavedRow merged = Merge(keyspace, rows, flushFloor);
+            SavedRow merged = Merge(keyspace, rows, flushWatermark);
             RowView row = merged.View();
             SavedValue? value = row.IsLive(0) ? Read(keyspace, key, row, flatBytesMax) : null;
-            if (value is null && row.IsChunked && rows.RemoveAll(held => held.Row.Bytes == merged.Bytes) > 0)
+            if (value is null && row.IsChunked && rows.RemoveAll(candidate => candidate.Row.Bytes == merged.Bytes) > 0)
             {
                 unreadable = Version.Max(unreadable, merged.Version);
                 continue;
@@ -209,7 +209,7 @@ internal sealed class SavedPartition
         byte[]? bytes;
         if (row.Large is LargeRow { IsPaged: true } paged)
         {
-            SavedTrees? trees = SavedTrees.Open(paged, new SavedParts(_logs, keyspace, _partition, key));
+            SavedTrees? trees = SavedTrees.Open(paged, new SavedChunks(_logs, keyspace, _partition, key));
             if (trees is not null && paged.Header.Length + paged.ContentLength > flatBytesMax)
                 return new SavedValue(key, ValueHead.Of(row), paged.Header.ToArray()) { Trees = trees };
             bytes = trees?.Flatten();
@@ -233,12 +233,12 @@ internal sealed class SavedPartition
                 piece.CopyTo(bytes.AsSpan(filled));
             filled += piece.Length;
         });
-        var parts = new SavedParts(_logs, keyspace, _partition, key);
-        foreach (ChunkId part in value.Parts)
+        var chunks = new SavedChunks(_logs, keyspace, _partition, key);
+        foreach (ChunkId chunk in value.Chunks)
         {
-            if (parts.FindChunk(part) is not { } found)
+            if (chunks.FindChunk(chunk) is not { } found)
                 return null;
-            value.Take(found);
+            value.AddChunk(found);
         }
         return value.TryEnd() && filled == bytes.Length ? bytes : null;
     }

@@ -9,7 +9,7 @@ namespace Torc.Commands.Restore.Reading;
 /// Finds the chunks and tree nodes of one large value in a backup. They are content-addressed, so any replica's log can
 /// supply them.
 /// </summary>
-internal sealed class SavedParts(SavedLog[] logs, byte keyspace, ushort partition, byte[] key)
+internal sealed class SavedChunks(SavedLog[] logs, byte keyspace, ushort partition, byte[] key)
 {
     public byte[]? FindChunk(ChunkId chunk) => Find(KeyOf(chunk));
 
@@ -26,7 +26,7 @@ internal sealed class SavedParts(SavedLog[] logs, byte keyspace, ushort partitio
     {
         foreach (SavedLog log in logs)
         {
-            if (log.FindPart(name) is { } bytes)
+            if (log.FindChunk(name) is { } bytes)
                 return bytes;
         }
         return null;

@@ -26,7 +26,7 @@ internal readonly record struct SavedRow(Version Version, byte[] Bytes)
     public static SavedRow? Of(in RecordView record)
     {
         SavedRow? saved = LocalRows.TryDecode(record, out RowView row) ? Of(row) : null;
-        record.Large?.Rest();
+        record.Large?.TrimBuffers();
         return saved;
     }
 

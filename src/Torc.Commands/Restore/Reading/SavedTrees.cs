@@ -16,15 +16,15 @@ public sealed class SavedTrees : IPagedContent, INodeSource
     private const int PieceBytes = 256 << 10;
 
     private readonly LargeRow _row;
-    private readonly SavedParts _parts;
+    private readonly SavedChunks _chunks;
     private readonly NodeCache _cache = new(new PagingOptions().Shape);
     private readonly Dictionary<ChunkId, byte[]> _changed = [];
     private TreeRoots _roots = null!;
 
-    private SavedTrees(LargeRow row, SavedParts parts)
+    private SavedTrees(LargeRow row, SavedChunks chunks)
     {
         _row = row;
-        _parts = parts;
+        _chunks = chunks;
     }
 
     public long ContentLength => _row.ContentLength;
@@ -52,7 +52,7 @@ public sealed class SavedTrees : IPagedContent, INodeSource
     /// <summary>The value with its journal applied. Enumerating its nodes fails as <see cref="Pieces"/> does.</summary>
     public ValueTrees ForUpload() => new(
         Walk(readsLeaves: true).Select(node => node.Bytes ?? throw Unreadable()),
-        () => ValueTrees.StubOf(_row.Kind, _row.Header.ToArray(), _roots, ContentLength));
+        () => ValueTrees.ManifestOf(_row.Kind, _row.Header.ToArray(), _roots, ContentLength));
 
     PageFault INodeSource.Read(ChunkId id, bool mayBlock, out ReadOnlySpan<byte> bytes)
     {
@@ -62,10 +62,10 @@ public sealed class SavedTrees : IPagedContent, INodeSource
 
     /// <summary>Returns null if a tree node or a journal chunk is missing from all logs.</summary>
     /// <param name="row">A paged row that nothing else uses.</param>
-    /// <param name="parts">The chunks and nodes of its key.</param>
-    internal static SavedTrees? Open(LargeRow row, SavedParts parts)
+    /// <param name="chunks">The chunks and nodes of its key.</param>
+    internal static SavedTrees? Open(LargeRow row, SavedChunks chunks)
     {
-        var trees = new SavedTrees(row, parts);
+        var trees = new SavedTrees(row, chunks);
         return trees.TryReplay() && trees.Walk(readsLeaves: false).All(trees.Exists) ? trees : null;
     }
 
@@ -95,12 +95,12 @@ public sealed class SavedTrees : IPagedContent, INodeSource
             {
                 if (_row.StepReplay() != ReplayStep.NeedsChunk)
                     continue;
-                (ChunkId chunk, int offset) = _row.Replay!.NextChunk(_row.Parts!);
-                if (_parts.FindChunk(chunk) is not { } bytes)
+                (ChunkId chunk, int offset) = _row.Replay!.NextChunk(_row.Manifest!);
+                if (_chunks.FindChunk(chunk) is not { } bytes)
                     return false;
-                _row.Replay.Take(bytes.AsSpan(offset));
+                _row.Replay.AddBytes(bytes.AsSpan(offset));
             }
-            INodeSequence changed = _row.Replay!.Freeze(_row.Parts!).Nodes;
+            INodeSequence changed = _row.Replay!.Freeze(_row.Manifest!).Nodes;
             for (; changed.MoveNext(); _cache.EndTurn(CacheBytes))
                 _changed[changed.Id] = changed.Bytes.ToArray();
             _roots = changed.Roots;
@@ -126,7 +126,7 @@ public sealed class SavedTrees : IPagedContent, INodeSource
 
     private bool Exists((NodeAddress Address, byte[]? Bytes) node) => node.Address.Level > 0
         ? node.Bytes is not null
-        : _changed.ContainsKey(node.Address.Id) || _parts.HasNode(node.Address.Id);
+        : _changed.ContainsKey(node.Address.Id) || _chunks.HasNode(node.Address.Id);
 
-    private byte[]? Find(ChunkId node) => _changed.GetValueOrDefault(node) ?? _parts.FindNode(node);
+    private byte[]? Find(ChunkId node) => _changed.GetValueOrDefault(node) ?? _chunks.FindNode(node);
 }

@@ -6,7 +6,7 @@ namespace Torc.Commands.Search.Indexes;
 
 /// <summary>A search index in the cluster's catalog.</summary>
 /// <param name="Definition">The current definition.</param>
-/// <param name="Birth">
+/// <param name="CreatedEpoch">
 /// The epoch of the cluster map that created the index, which distinguishes it from earlier indexes with the same name.
 /// </param>
 /// <param name="Revision">
@@ -14,7 +14,7 @@ namespace Torc.Commands.Search.Indexes;
 /// the index and its definition on every node.
 /// </param>
 /// <param name="CreatedMs">The creation time, by the clock of the node that received FT.CREATE.</param>
-internal sealed record IndexEntry(IndexDefinition Definition, ulong Birth, ulong Revision, long CreatedMs)
+internal sealed record IndexEntry(IndexDefinition Definition, ulong CreatedEpoch, ulong Revision, long CreatedMs)
 {
     public string Name => Definition.Name;
 }
@@ -47,13 +47,13 @@ internal sealed record IndexCatalog(ImmutableSortedDictionary<string, IndexEntry
 
     /// <summary>Finds an index by its name or an alias.</summary>
     public IndexEntry? Find(string name) => Indexes.GetValueOrDefault(name)
-        ?? (Aliases.TryGetValue(name, out ulong birth) ? Indexes.Values.First(index => index.Birth == birth) : null);
+        ?? (Aliases.TryGetValue(name, out ulong createdEpoch) ? Indexes.Values.First(index => index.CreatedEpoch == createdEpoch) : null);
 
     public IndexCatalog With(IndexEntry index) => this with { Indexes = Indexes.SetItem(index.Name, index) };
 
     /// <summary>Returns the catalog without an index and its aliases.</summary>
     public IndexCatalog Without(IndexEntry index) =>
-        new(Indexes.Remove(index.Name), Aliases.RemoveRange(Aliases.Where(alias => alias.Value == index.Birth).Select(static alias => alias.Key)));
+        new(Indexes.Remove(index.Name), Aliases.RemoveRange(Aliases.Where(alias => alias.Value == index.CreatedEpoch).Select(static alias => alias.Key)));
 
     public byte[] Encode()
     {
@@ -64,16 +64,16 @@ internal sealed record IndexCatalog(ImmutableSortedDictionary<string, IndexEntry
         to.WriteUInt16((ushort)Indexes.Count);
         foreach (IndexEntry index in Indexes.Values)
         {
-            to.WriteUInt64(index.Birth);
+            to.WriteUInt64(index.CreatedEpoch);
             to.WriteUInt64(index.Revision);
             to.WriteInt64(index.CreatedMs);
             to.WriteBlob(index.Definition.Encode());
         }
         to.WriteUInt16((ushort)Aliases.Count);
-        foreach ((string name, ulong birth) in Aliases)
+        foreach ((string name, ulong createdEpoch) in Aliases)
         {
             to.WriteBlob(Encoding.UTF8.GetBytes(name));
-            to.WriteUInt64(birth);
+            to.WriteUInt64(createdEpoch);
         }
         return to.Written.ToArray();
     }
@@ -91,9 +91,9 @@ internal sealed record IndexCatalog(ImmutableSortedDictionary<string, IndexEntry
         Check.That(from.ReadByte() == Format);
         for (int left = from.ReadUInt16(); left > 0; left--)
         {
-            (ulong birth, ulong revision, long createdMs) = (from.ReadUInt64(), from.ReadUInt64(), from.ReadInt64());
+            (ulong createdEpoch, ulong revision, long createdMs) = (from.ReadUInt64(), from.ReadUInt64(), from.ReadInt64());
             IndexDefinition definition = IndexDefinition.Decode(from.ReadBlob()) ?? throw new InvariantException("an index of the cluster map does not decode");
-            catalog = catalog.With(new IndexEntry(definition, birth, revision, createdMs));
+            catalog = catalog.With(new IndexEntry(definition, createdEpoch, revision, createdMs));
         }
         for (int left = from.ReadUInt16(); left > 0; left--)
             catalog = catalog with { Aliases = catalog.Aliases.SetItem(Encoding.UTF8.GetString(from.ReadBlob()), from.ReadUInt64()) };

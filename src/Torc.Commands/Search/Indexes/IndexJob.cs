@@ -19,25 +19,25 @@ namespace Torc.Commands.Search.Indexes;
 /// <summary>
 /// Parses a whole query command. The receiving node and each replica parse it with the same index definition.
 /// </summary>
-internal delegate bool QuestionReader(
+internal delegate bool IndexQueryParser(
     IndexDefinition definition, CommandBuffer command, SearchLimits limits,
-    [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error);
+    [NotNullWhen(true)] out IndexQuery? query, [NotNullWhen(false)] out string? error);
 
 /// <summary>
 /// Runs a search request on one shard's part of an index. The task identifies the index by its revision.
 /// </summary>
-/// <param name="read">Parses the request.</param>
+/// <param name="parse">Parses the request.</param>
 /// <param name="hasQuery">
 /// Whether the result depends only on the documents that match a query, rather than on all documents.
 /// </param>
-internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, IDocumentSource
+internal sealed class IndexJob(IndexQueryParser parse, bool hasQuery) : ShardJob, IDocumentSource
 {
-    private const string Changed = "UNAVAILABLE the index is being changed";
+    private const string ChangedError = "UNAVAILABLE the index is being changed";
     private const string FewerFields = "ask for fewer fields with RETURN or LOAD, use NOCONTENT";
 
     private ShardIndex? _index;
-    private IndexQuery _question = null!;
-    private PartRun? _digested;
+    private IndexQuery _query = null!;
+    private QueryRun? _digested;
     private int _resets;
     private bool _hasBegun;
     private PendingIoWait _waitsFor;
@@ -55,7 +55,7 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
     /// <summary>
     /// Whether the request may run during a build. FT.INFO may, because it reports the build's progress.
     /// </summary>
-    private bool TakesUnbuilt => _question is InfoQuery && CurrentTask.Purpose != TaskPurpose.List;
+    private bool AllowsUnbuilt => _query is InfoQuery && CurrentTask.Purpose != TaskPurpose.List;
 
     public override ulong DigestOf(ushort partition) => _digested!.DigestOf(partition);
 
@@ -66,12 +66,12 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
         if (_index is null || CurrentTask.Purpose is TaskPurpose.Roots or TaskPurpose.Mend)
             return true;
         SearchLimits limits = Shard.Options.Search.LimitsAt(Shard.View.Map!.Level);
-        if (!read(_index.Entry.Definition, Arguments, limits, out IndexQuery? question, out string? error))
+        if (!parse(_index.Entry.Definition, Arguments, limits, out IndexQuery? query, out string? error))
         {
             Fail(error);
             return false;
         }
-        _question = question;
+        _query = query;
         Indexes.RefreshSome();
         _resets = _index.Resets;
         FailForUnreadableKey();
@@ -81,11 +81,11 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
     public override string? Refusal(List<ushort> refused)
     {
         if (_index is null || _index.Resets != _resets)
-            return Changed;
-        if (_hasBegun || TakesUnbuilt)
+            return ChangedError;
+        if (_hasBegun || AllowsUnbuilt)
             return null;
         _hasBegun = true;
-        if (_index.GivenUp is not null)
+        if (_index.Unloaded is not null)
             return Indexes.UnloadedError;
         if (_index.Unbuilt > 0)
             refused.AddRange(Partitions.Where(partition => _index.StateOf(partition) != BuildState.Built));
@@ -100,26 +100,26 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
     public override IEnumerable<PendingIoWait> Compute(ByteWriter partial)
     {
         bool wantsDigests = hasQuery && CurrentTask.Purpose == TaskPurpose.ComputeAndMark;
-        PartRun run = _question.Start(_index!.Part, Scope(wantsDigests));
+        QueryRun run = _query.Start(_index!.Part, Scope(wantsDigests));
         while (Step(run) is { } wait)
             yield return wait;
         if (Error is not null)
             yield break;
         if (run.Result is InfoPartial info)
-            TellOfBuild(info);
+            ReportBuildProgress(info);
         run.Result.Encode(partial);
         _digested = wantsDigests && !run.IsOrdered ? run : null;
     }
 
     public override void TryDigest()
     {
-        PartRun? run = hasQuery ? _question.StartDigests(_index!.Part, Scope(wantsDigests: true)) : null;
+        QueryRun? run = hasQuery ? _query.StartDigests(_index!.Part, Scope(wantsDigests: true)) : null;
         _digested = run?.Step(this) == StepOutcome.Done && !run.IsOrdered ? run : null;
     }
 
     public override IEnumerable<PendingIoWait> List(KeyListing keys)
     {
-        PartRun run = new KeysQuery(hasQuery ? _question.Query : Query.All(_question.Definition)).Start(_index!.Part, Scope(wantsDigests: false));
+        QueryRun run = new KeysQuery(hasQuery ? _query.Query : Query.All(_query.Definition)).Start(_index!.Part, Scope(wantsDigests: false));
         while (Step(run) is { } wait)
             yield return wait;
         foreach ((byte[] key, DocumentVersion version) in Error is null ? ((KeysPartial)run.Result).Keys : [])
@@ -135,7 +135,7 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
         FindOutcome found = Shard.Rows.Read(record, record.Hash == _coldHash ? Finished : null, Shard.Outbox, out RowView row, out ColdRead? cold);
         if (found == FindOutcome.Damaged)
             OnDamaged(record.Partition);
-        if (found != FindOutcome.Cold && !(RowDocuments.Fits(_question.Definition, row) && row.IsLive(WallMs)))
+        if (found != FindOutcome.Cold && !(RowDocuments.IsIndexable(_query.Definition, row) && row.IsLive(WallMs)))
             return DocumentRead.Missing;
         bool isPaged = found != FindOutcome.Cold && row.Large is LargeRow { IsPaged: true };
         if (found != FindOutcome.Cold && (fields is null || !isPaged) && row.Length > Limits.MemoryBytesMax)
@@ -149,11 +149,11 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
             (_waitsFor, _coldHash) = (new PendingIoWait(cold), record.Hash);
             if (cold is null)
                 Shard.Chunks.Load(record);
-            return DocumentRead.NotNow;
+            return DocumentRead.Pending;
         }
         if (PagedReader.IsPaged(row))
             return ReadPaged(record, row, fields, out document);
-        document = Indexes.Documents.Whole(row, WallMs);
+        document = Indexes.Documents.FullDocument(row, WallMs);
         return DocumentRead.Found;
     }
 
@@ -166,7 +166,7 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
         {
             _waitsFor = wait;
             _coldHash = 0;
-            return DocumentRead.NotNow;
+            return DocumentRead.Pending;
         }
         if (Error is not null)
             return DocumentRead.Missing;
@@ -180,7 +180,7 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
     /// <summary>The query fails if it needs a key that cannot be indexed, because it could miss that key.</summary>
     private void FailForUnreadableKey()
     {
-        if (TakesUnbuilt || !Indexes.Stale.IsAnyDue(Shard.Now.WallMs))
+        if (AllowsUnbuilt || !Indexes.Stale.IsAnyDue(Shard.Now.WallMs))
             return;
         StaleKey? unreadable = Indexes.Stale.Due(Shard.Now.WallMs)
             .FirstOrDefault(stale => stale.Error is not null && Covers(stale) && Partitions.Contains(stale.Partition));
@@ -212,17 +212,17 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
     }
 
     /// <summary>Runs one step. Returns the event to wait for, or null if the run has finished or failed.</summary>
-    private PendingIoWait? Step(PartRun run)
+    private PendingIoWait? Step(QueryRun run)
     {
         StepOutcome outcome = run.Step(this);
         if (outcome == StepOutcome.Failed)
             Fail(run.Error!);
-        return outcome switch { StepOutcome.More => PendingIoWait.ForOthers, StepOutcome.Waiting => _waitsFor, _ => null };
+        return outcome switch { StepOutcome.More => PendingIoWait.Yield, StepOutcome.Waiting => _waitsFor, _ => null };
     }
 
-    private void TellOfBuild(InfoPartial info)
+    private void ReportBuildProgress(InfoPartial info)
     {
         int built = Partitions.Count(partition => _index!.StateOf(partition) == BuildState.Built);
-        (info.IsBuilding, info.BuiltShare) = (built < Partitions.Length, built / (double)Partitions.Length);
+        (info.IsBuilding, info.BuildProgress) = (built < Partitions.Length, built / (double)Partitions.Length);
     }
 }

@@ -26,9 +26,9 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
     private const int StalePerTickMax = 4_096;
 
     /// <summary>The budget for one step of the search engine's maintenance.</summary>
-    private const int EngineWork = Torc.Search.Running.PartRun.StepWork;
+    private const int EngineWork = Torc.Search.Running.QueryRun.StepWork;
 
-    private long _rowsLeft, _sinceTurn, _pathStepsEnd;
+    private long _rowsLeft, _rowsSinceYield, _pathStepsEnd;
     private bool _sleeps = true;
     private ushort _next;
 
@@ -45,7 +45,7 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
     /// Whether JSONPath evaluation has used up this step's budget. A schema's paths can make even a short row
     /// expensive.
     /// </summary>
-    private bool HavePathsTakenLong => indexes.PathSteps >= _pathStepsEnd;
+    private bool IsPathBudgetSpent => indexes.PathSteps >= _pathStepsEnd;
 
     public void OnTick()
     {
@@ -69,11 +69,11 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
                 foreach (PendingIoWait wait in Build(partition))
                     yield return wait;
             }
-            while (_rowsLeft > 0 && indexes.All.FirstOrDefault(static index => index.Part.NeedsUpkeep) is { } needy)
+            while (_rowsLeft > 0 && indexes.All.FirstOrDefault(static index => index.Part.NeedsUpkeep) is { } due)
             {
-                needy.Part.Upkeep(EngineWork);
+                due.Part.Upkeep(EngineWork);
                 _rowsLeft -= RowsPerStep;
-                yield return PendingIoWait.ForOthers;
+                yield return PendingIoWait.Yield;
             }
             yield return Sleep;
         }
@@ -91,18 +91,18 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
                 yield return new PendingIoWait(cold);
                 bytes = indexes.Refresh(stale, Finished, out cold);
             }
-            if (IsTurnOver(1 + (bytes / BytesPerRow)))
-                yield return PendingIoWait.ForOthers;
+            if (ShouldYield(1 + (bytes / BytesPerRow)))
+                yield return PendingIoWait.Yield;
         }
     }
 
     private ushort? NextUnbuilt()
     {
-        if (!indexes.All.Any(static index => index is { Unbuilt: > 0, GivenUp: null }))
+        if (!indexes.All.Any(static index => index is { Unbuilt: > 0, Unloaded: null }))
             return null;
-        for (int looked = 0; looked < Shard.ClusterPartitionCount; looked++, _next = (ushort)((_next + 1) % Shard.ClusterPartitionCount))
+        for (int visited = 0; visited < Shard.ClusterPartitionCount; visited++, _next = (ushort)((_next + 1) % Shard.ClusterPartitionCount))
         {
-            if (indexes.All.Any(index => index.GivenUp is null && index.StateOf(_next) != BuildState.Built))
+            if (indexes.All.Any(index => index.Unloaded is null && index.StateOf(_next) != BuildState.Built))
                 return _next;
         }
         return null;
@@ -110,14 +110,14 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
 
     private IEnumerable<PendingIoWait> Build(ushort partition)
     {
-        ShardIndex[] building = [.. indexes.All.Where(index => index.GivenUp is null && index.StateOf(partition) != BuildState.Built)];
+        ShardIndex[] building = [.. indexes.All.Where(index => index.Unloaded is null && index.StateOf(partition) != BuildState.Built)];
         foreach (ShardIndex index in building)
         {
             index.Part.RemovePartition(partition);
             index.Set(partition, BuildState.Building);
         }
         var walk = new RowWalk(Shard, indexes.Keyspace, partition, key => IsCovered(building, key), (ReadOnlySpan<byte> key, in RowView row) =>
-            indexes.Take(key, partition, row, defers: row.Large is not null || row.Length > BuiltBytesMax || HavePathsTakenLong, isOfBuild: true));
+            indexes.IndexRow(key, partition, row, defers: row.Large is not null || row.Length > BuiltBytesMax || IsPathBudgetSpent, isBuildScan: true));
         ColdRead? finished = null;
         while (building.Any(index => index.StateOf(partition) == BuildState.Building && indexes.All.Contains(index)))
         {
@@ -131,11 +131,11 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
             finished = null;
             long rows = Shard.Store.ScannedTotal - before;
             _rowsLeft -= rows;
-            foreach (ShardIndex index in walk.IsOver ? building.Where(index => index.StateOf(partition) == BuildState.Building) : [])
+            foreach (ShardIndex index in walk.IsFinished ? building.Where(index => index.StateOf(partition) == BuildState.Building) : [])
                 index.Set(partition, BuildState.Built);
             indexes.KeepWithinMemory();
-            if (_rowsLeft <= 0 || IsTurnOver(rows + 1))
-                yield return _rowsLeft <= 0 ? Sleep : PendingIoWait.ForOthers;
+            if (_rowsLeft <= 0 || ShouldYield(rows + 1))
+                yield return _rowsLeft <= 0 ? Sleep : PendingIoWait.Yield;
         }
     }
 
@@ -149,11 +149,11 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
         return false;
     }
 
-    private bool IsTurnOver(long rows)
+    private bool ShouldYield(long rows)
     {
-        _sinceTurn = _sinceTurn + rows >= RowsPerStep || HavePathsTakenLong ? 0 : _sinceTurn + rows;
-        if (_sinceTurn == 0)
+        _rowsSinceYield = _rowsSinceYield + rows >= RowsPerStep || IsPathBudgetSpent ? 0 : _rowsSinceYield + rows;
+        if (_rowsSinceYield == 0)
             _pathStepsEnd = indexes.PathSteps + ShardIndexes.PathStepsInTurnMax;
-        return _sinceTurn == 0;
+        return _rowsSinceYield == 0;
     }
 }

@@ -9,10 +9,10 @@ namespace Torc.Commands.Search.Indexes;
 /// The documents in all local replicas, including expired documents that have not been deleted yet.
 /// </param>
 /// <param name="Unbuilt">The partitions that remain to be built, summed over all indexes.</param>
-/// <param name="GivenUp">The number of per-shard indexes that were unloaded for lack of memory.</param>
-public sealed record IndexFigures(long Bytes, long Documents, int Unbuilt, int GivenUp)
+/// <param name="Unloaded">The number of per-shard indexes that were unloaded for lack of memory.</param>
+public sealed record SearchIndexStats(long Bytes, long Documents, int Unbuilt, int Unloaded)
 {
-    public static IndexFigures None { get; } = new(0, 0, 0, 0);
+    public static SearchIndexStats None { get; } = new(0, 0, 0, 0);
 }
 
 /// <summary>
@@ -29,8 +29,8 @@ public sealed class NodeIndexes(TorcNode node)
     public int Count => node.View.Map is { } map ? Of(map).Indexes.Count : 0;
 
     /// <summary>The statistics of all shards, as of their last timer ticks.</summary>
-    public IndexFigures Figures => node.Shards.Select(static shard => shard?.Indexes.Figures ?? IndexFigures.None).Aggregate(
-        static (sum, more) => new IndexFigures(sum.Bytes + more.Bytes, sum.Documents + more.Documents, sum.Unbuilt + more.Unbuilt, sum.GivenUp + more.GivenUp));
+    public SearchIndexStats Stats => node.Shards.Select(static shard => shard?.Indexes.Stats ?? SearchIndexStats.None).Aggregate(
+        static (sum, more) => new SearchIndexStats(sum.Bytes + more.Bytes, sum.Documents + more.Documents, sum.Unbuilt + more.Unbuilt, sum.Unloaded + more.Unloaded));
 
     public Cursors Cursors { get; } = new();
 

@@ -29,21 +29,21 @@ internal sealed class RowDocuments
     public static DocumentVersion VersionOf(in RowView row) => new(row.ContentVersion.Stamp, row.Digest);
 
     /// <summary>Returns whether a row's type and size suit the index. Expiry is not checked.</summary>
-    public static bool Fits(IndexDefinition definition, in RowView row) =>
+    public static bool IsIndexable(IndexDefinition definition, in RowView row) =>
         DataTypes.Find(row.Kind)?.Document == definition.On
         && !row.LacksValue && (row.Kind == RowKind.Hash || row.ValueLength <= JsonBytesMax);
 
     /// <summary>Returns the next time at which a field of the hash expires, or 0 if no field will.</summary>
-    public static long NextEndMs(in RowView row, long wallMs)
+    public static long NextFieldExpiryMs(in RowView row, long wallMs)
     {
         long next = 0;
-        for (ElementReader fields = row.HasFieldDeadlines ? new ElementReader(row, wallMs) : default; fields.MoveNext();)
-            next = fields.DeadlineMs != 0 && (next == 0 || fields.DeadlineMs < next) ? fields.DeadlineMs : next;
+        for (ElementReader fields = row.HasFieldExpiries ? new ElementReader(row, wallMs) : default; fields.MoveNext();)
+            next = fields.ExpiryMs != 0 && (next == 0 || fields.ExpiryMs < next) ? fields.ExpiryMs : next;
         return next;
     }
 
-    /// <summary>Returns the full document of a loaded row for which <see cref="Fits"/> is true.</summary>
-    public Document Whole(scoped in RowView row, long wallMs) => row.Kind == RowKind.Hash ? Pairs(row, wallMs, null) : Document.OfJson(row.Value);
+    /// <summary>Returns the full document of a loaded row for which <see cref="IsIndexable"/> is true.</summary>
+    public Document FullDocument(scoped in RowView row, long wallMs) => row.Kind == RowKind.Hash ? Pairs(row, wallMs, null) : Document.OfJson(row.Value);
 
     /// <summary>
     /// Copies the named fields of a paged (disk-backed) hash to <see cref="CopiedFields"/>, for a caller that cannot
@@ -86,12 +86,12 @@ internal sealed class RowDocuments
         return Document.OfPairs(_pairs.Written);
     }
 
-    private Document Pairs(scoped in RowView row, long wallMs, IndexDefinition? reading)
+    private Document Pairs(scoped in RowView row, long wallMs, IndexDefinition? definition)
     {
         _pairs.ClearAndKeep(KeptBytesMax);
         for (var fields = new ElementReader(row, wallMs); fields.MoveNext();)
         {
-            if (reading?.Reads(fields.Name) != false)
+            if (definition?.Reads(fields.Name) != false)
                 Add(fields);
         }
         return Document.OfPairs(_pairs.Written);

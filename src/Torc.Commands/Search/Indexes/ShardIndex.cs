@@ -42,7 +42,7 @@ public sealed class ShardIndex
     internal IndexEntry Entry { get; set; }
 
     /// <summary>Set if the index was unloaded for lack of memory. It is then empty, and cannot be queried.</summary>
-    internal GivenUp? GivenUp { get; init; }
+    internal IndexUnloadInfo? Unloaded { get; init; }
 
     /// <summary>
     /// Incremented when documents leave the index although their rows remain, so that a running query can detect that
@@ -50,9 +50,9 @@ public sealed class ShardIndex
     /// </summary>
     internal int Resets { get; set; }
 
-    internal BuildState StateOf(ushort partition) => GivenUp is null ? _states[partition] : BuildState.Unbuilt;
+    internal BuildState StateOf(ushort partition) => Unloaded is null ? _states[partition] : BuildState.Unbuilt;
 
-    internal bool Follows(ReadOnlySpan<byte> key, ushort partition) => Entry.Definition.Covers(key) && StateOf(partition) != BuildState.Unbuilt;
+    internal bool Tracks(ReadOnlySpan<byte> key, ushort partition) => Entry.Definition.Covers(key) && StateOf(partition) != BuildState.Unbuilt;
 
     internal void Set(ushort partition, BuildState state)
     {
@@ -82,8 +82,8 @@ public sealed class ShardIndex
     }
 
     /// <summary>Returns whether a row belongs in the index, provided that its value matches the schema.</summary>
-    internal bool Takes(in RowView row) =>
-        RowDocuments.Fits(Entry.Definition, row) && !(Entry.Definition.SkipsInitialScan && row.ContentVersion.WallMs <= Entry.CreatedMs);
+    internal bool Accepts(in RowView row) =>
+        RowDocuments.IsIndexable(Entry.Definition, row) && !(Entry.Definition.SkipsInitialScan && row.ContentVersion.WallMs <= Entry.CreatedMs);
 
     private bool IsEmpty(ushort partition) => _shard.Store.Counts(_keyspace, partition).Records == 0;
 }
@@ -92,4 +92,4 @@ public sealed class ShardIndex
 /// The available memory and the key count when an index was unloaded. The index is rebuilt when there is more memory or
 /// there are fewer keys.
 /// </summary>
-internal sealed record GivenUp(long RoomBytes, long Keys);
+internal sealed record IndexUnloadInfo(long RoomBytes, long Keys);

@@ -32,7 +32,7 @@ public sealed class ShardIndexes : IRowObserver
     private readonly IndexUpkeep _upkeep;
     private readonly KeyPrefetcher _prefetched = new();
     private ShardIndex[] _all = [];
-    private IndexFigures _figures = IndexFigures.None;
+    private SearchIndexStats _stats = SearchIndexStats.None;
     private bool[]? _wasDamaged;
 
     internal ShardIndexes(Shard shard) => (_shard, _upkeep, Stale) = (shard, new IndexUpkeep(shard, this), new StaleKeys(shard.Node.Actor.Value));
@@ -41,10 +41,10 @@ public sealed class ShardIndexes : IRowObserver
     public IReadOnlyList<ShardIndex> All => _all;
 
     /// <summary>The statistics as of the last timer tick. Any thread may read them.</summary>
-    public IndexFigures Figures => Volatile.Read(ref _figures);
+    public SearchIndexStats Stats => Volatile.Read(ref _stats);
 
     /// <summary>Whether all indexes are built and no key is due for reindexing. Used by consistency checkers.</summary>
-    public bool IsAtRest => !Stale.IsAnyDue(_shard.Now.WallMs) && Array.TrueForAll(_all, static index => index.Unbuilt == 0);
+    public bool IsUpToDate => !Stale.IsAnyDue(_shard.Now.WallMs) && Array.TrueForAll(_all, static index => index.Unbuilt == 0);
 
     /// <summary>The storage keyspace that currently holds database 0, the only indexed database.</summary>
     internal byte Keyspace { get; private set; }
@@ -103,10 +103,10 @@ public sealed class ShardIndexes : IRowObserver
     /// <summary>Creates, updates and drops indexes to match a new cluster map.</summary>
     public void OnMap(ClusterMap map)
     {
-        byte keyspace = map.Places.PlaceOf(IndexCatalog.Keyspace);
+        byte keyspace = map.StorageIds.StorageIdOf(IndexCatalog.Keyspace);
         ShardIndex[] before = _all, kept = keyspace == Keyspace ? _all : [];
         Keyspace = keyspace;
-        _all = [.. _shard.Node.Indexes.Of(map).Indexes.Values.Select(entry => Following(Array.Find(kept, index => index.Entry.Birth == entry.Birth), entry))];
+        _all = [.. _shard.Node.Indexes.Of(map).Indexes.Values.Select(entry => ReuseOrCreate(Array.Find(kept, index => index.Entry.CreatedEpoch == entry.CreatedEpoch), entry))];
         foreach (ShardIndex gone in before.Except(_all))
             gone.Resets++;
         if (!before.Intersect(_all).Any())
@@ -120,7 +120,7 @@ public sealed class ShardIndexes : IRowObserver
             _shard.Node.Indexes.Cursors.OnTick(_shard.Now);
         if (_all.Length == 0)
             return;
-        TryAgain();
+        RetryUnloaded();
         _upkeep.OnTick();
         KeepWithinMemory();
         Publish();
@@ -135,7 +135,7 @@ public sealed class ShardIndexes : IRowObserver
     public void OnStored(in RecordKey key, in RowView row, bool hasSameContent)
     {
         if (Observes(key.Keyspace))
-            Take(key.Key, key.Partition, row, defers: row.Large is not null, hasSameContent && !Stale.Has(key.Key));
+            IndexRow(key.Key, key.Partition, row, defers: row.Large is not null, hasSameContent && !Stale.Has(key.Key));
     }
 
     /// <summary>Called when a partition was flushed or dropped.</summary>
@@ -162,7 +162,7 @@ public sealed class ShardIndexes : IRowObserver
     /// Called when the replica has caught up. A damaged partition is rebuilt, because rows that no other replica had
     /// are now gone.
     /// </summary>
-    public void OnComplete(ushort partition)
+    public void OnCaughtUp(ushort partition)
     {
         if (_wasDamaged?[partition] != true)
             return;
@@ -178,31 +178,31 @@ public sealed class ShardIndexes : IRowObserver
     /// <param name="row">The row, which must be loaded unless indexing is deferred or no index accepts it.</param>
     /// <param name="defers">Whether to postpone reading the value.</param>
     /// <param name="hasSameContent">Whether the entries are already current except for the expiry time.</param>
-    /// <param name="isOfBuild">
+    /// <param name="isBuildScan">
     /// Whether a build's scan found the row. Indexes that have already built the partition are then skipped.
     /// </param>
-    internal void Take(ReadOnlySpan<byte> key, ushort partition, in RowView row, bool defers, bool hasSameContent = false, bool isOfBuild = false)
+    internal void IndexRow(ReadOnlySpan<byte> key, ushort partition, in RowView row, bool defers, bool hasSameContent = false, bool isBuildScan = false)
     {
-        bool isTaken = false;
+        bool isAccepted = false;
         DocumentVersion? version = null;
         long wallMs = _shard.Now.WallMs;
         foreach (ShardIndex index in _all)
         {
-            if (!index.Follows(key, partition) || (isOfBuild && index.StateOf(partition) == BuildState.Built))
+            if (!index.Tracks(key, partition) || (isBuildScan && index.StateOf(partition) == BuildState.Built))
                 continue;
-            bool takes = index.Takes(row);
-            isTaken |= takes;
+            bool accepts = index.Accepts(row);
+            isAccepted |= accepts;
             long stepsBefore = index.Part.PathSteps;
-            if (!takes || (row.HasFieldDeadlines && !ElementReader.HasLive(row.Value, wallMs)))
+            if (!accepts || (row.HasFieldExpiries && !ElementReader.HasLive(row.Value, wallMs)))
                 index.Part.Remove(key);
-            else if (!defers && !(hasSameContent && index.Part.TryRestamp(key, version ??= RowDocuments.VersionOf(row), row.DeadlineMs)))
-                index.Part.Put(partition, key, version ??= RowDocuments.VersionOf(row), row.DeadlineMs, Documents.Indexed(index.Entry.Definition, row, wallMs));
+            else if (!defers && !(hasSameContent && index.Part.TryUpdateVersion(key, version ??= RowDocuments.VersionOf(row), row.ExpiryMs)))
+                index.Part.Put(partition, key, version ??= RowDocuments.VersionOf(row), row.ExpiryMs, Documents.Indexed(index.Entry.Definition, row, wallMs));
             PathSteps += index.Part.PathSteps - stepsBefore;
         }
-        long endMs = isTaken && !defers ? RowDocuments.NextEndMs(row, wallMs) : 0;
-        if (isTaken && (defers || (endMs != 0 && !(isOfBuild && Stale.Has(key)))))
-            Stale.Set(key, partition, endMs);
-        else if (!isOfBuild)
+        long fieldExpiryMs = isAccepted && !defers ? RowDocuments.NextFieldExpiryMs(row, wallMs) : 0;
+        if (isAccepted && (defers || (fieldExpiryMs != 0 && !(isBuildScan && Stale.Has(key)))))
+            Stale.Set(key, partition, fieldExpiryMs);
+        else if (!isBuildScan)
             Stale.Remove(key);
     }
 
@@ -236,7 +236,7 @@ public sealed class ShardIndexes : IRowObserver
             cold = RefreshPaged(stale, key, row);
             return 0;
         }
-        Take(stale.Key, stale.Partition, row, defers: !row.IsLoaded);
+        IndexRow(stale.Key, stale.Partition, row, defers: !row.IsLoaded);
         if (!row.IsLoaded && Stale.Has(stale.Key))
             _shard.Chunks.Load(key);
         return row.Kind == RowKind.Hash && row.Large is not null ? 0 : row.Length;
@@ -249,7 +249,7 @@ public sealed class ShardIndexes : IRowObserver
     internal void KeepWithinMemory()
     {
         while (_all.Sum(static index => index.Part.Bytes) > BytesMax
-            && _all.Where(static index => index.GivenUp is null)
+            && _all.Where(static index => index.Unloaded is null)
             .MaxBy(static index => index.Part.Bytes) is { } largest)
         {
             largest.Resets++;
@@ -257,7 +257,7 @@ public sealed class ShardIndexes : IRowObserver
             // The spare heap varies all the time, and a few more bytes must not start another build that cannot fit.
             roomBytes += IsLimitedByHeap ? roomBytes / 4 : 0;
             _all[Array.IndexOf(_all, largest)] =
-                new ShardIndex(_shard, Keyspace, largest.Entry) { GivenUp = new GivenUp(roomBytes, LiveKeys()) };
+                new ShardIndex(_shard, Keyspace, largest.Entry) { Unloaded = new IndexUnloadInfo(roomBytes, LiveKeys()) };
         }
     }
 
@@ -269,12 +269,12 @@ public sealed class ShardIndexes : IRowObserver
     {
         stale.Pages ??= new PagedReader(_shard);
         PagedRead read = stale.Pages.Read(
-            key, row, (ReadOnlySpan<byte> name, in RowView paged) => Take(name, stale.Partition, paged, defers: false));
+            key, row, (ReadOnlySpan<byte> name, in RowView paged) => IndexRow(name, stale.Partition, paged, defers: false));
         stale.Error = read.Error ?? stale.Error;
         return read.Wait?.Cold;
     }
 
-    private ShardIndex Following(ShardIndex? known, IndexEntry entry)
+    private ShardIndex ReuseOrCreate(ShardIndex? known, IndexEntry entry)
     {
         if (known is null || (known.Entry.Revision != entry.Revision && known.Part.Redefine(entry.Definition)))
             return new ShardIndex(_shard, Keyspace, entry);
@@ -282,11 +282,11 @@ public sealed class ShardIndexes : IRowObserver
         return known;
     }
 
-    private void TryAgain()
+    private void RetryUnloaded()
     {
         for (int at = 0; at < _all.Length; at++)
         {
-            if (_all[at].GivenUp is { } then && (BytesMax - _all.Sum(static index => index.Part.Bytes) > then.RoomBytes || LiveKeys() < then.Keys * 3 / 4))
+            if (_all[at].Unloaded is { } unloaded && (BytesMax - _all.Sum(static index => index.Part.Bytes) > unloaded.RoomBytes || LiveKeys() < unloaded.Keys * 3 / 4))
                 _all[at] = new ShardIndex(_shard, Keyspace, _all[at].Entry);
         }
     }
@@ -299,7 +299,7 @@ public sealed class ShardIndexes : IRowObserver
         return keys;
     }
 
-    private void Publish() => Volatile.Write(ref _figures, new IndexFigures(
+    private void Publish() => Volatile.Write(ref _stats, new SearchIndexStats(
         _all.Sum(static index => index.Part.Bytes), _all.Sum(static index => (long)index.Part.Count),
-        _all.Sum(static index => index.GivenUp is null ? index.Unbuilt : 0), _all.Count(static index => index.GivenUp is not null)));
+        _all.Sum(static index => index.Unloaded is null ? index.Unbuilt : 0), _all.Count(static index => index.Unloaded is not null)));
 }

@@ -19,9 +19,9 @@ internal static class BitArguments
     /// </summary>
     public static bool TryOffset(ReadOnlySpan<byte> text, int width, out long offset)
     {
-        bool counts = width > 0 && text.Length > 0 && text[0] == '#';
-        bool isValid = ArgumentText.TryInteger(counts ? text[1..] : text, out offset) && offset is >= 0 and < BytesMax * ByteBits;
-        if (counts)
+        bool isFieldIndex = width > 0 && text.Length > 0 && text[0] == '#';
+        bool isValid = ArgumentText.TryInteger(isFieldIndex ? text[1..] : text, out offset) && offset is >= 0 and < BytesMax * ByteBits;
+        if (isFieldIndex)
             offset *= width;
         return isValid && offset < BytesMax * ByteBits;
     }

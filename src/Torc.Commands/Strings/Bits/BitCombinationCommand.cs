@@ -78,7 +78,7 @@ internal static class BitCombinationCommand
 
         protected override void Combine(PlanContext context, MovedRow?[] rows)
         {
-            if (!AreOf(context, rows, RowKind.String))
+            if (!CheckTypes(context, rows, RowKind.String))
                 return;
             var result = new byte[rows.Max(static row => row is null ? 0 : row.Value.Length)];
             Operator operation = OperatorOf(context.Arguments[1]);
@@ -126,8 +126,8 @@ internal static class BitCombinationCommand
 
         private static void Invert(Span<byte> result)
         {
-            foreach (ref byte one in result)
-                one = (byte)~one;
+            foreach (ref byte current in result)
+                current = (byte)~current;
         }
 
         private static void Join(Operator operation, Span<byte> result, ReadOnlySpan<byte> other)

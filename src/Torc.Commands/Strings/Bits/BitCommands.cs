@@ -13,7 +13,7 @@ internal static class BitCommands
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        ChangesPart(Family.Change("setbit", 4, "2.2.0", "key offset value", OnSet, "RW access update",
+        AsRangeUpdate(Family.Update("setbit", 4, "2.2.0", "key offset value", OnSet, "RW access update",
             "Writes one bit of a string and returns the previous bit. A string that is too short is padded with zeros.",
             isFast: false, check: CheckSet)),
         Family.Read("getbit", 3, "2.2.0", "key offset", OnGet,
@@ -24,7 +24,7 @@ internal static class BitCommands
             "Returns the position of a string's first 1 bit or first 0 bit.", check: CheckPosition),
     ];
 
-    public static CommandSpec ChangesPart(CommandSpec spec) => spec with { Flags = spec.Flags | CommandFlags.UpdatesRange };
+    public static CommandSpec AsRangeUpdate(CommandSpec spec) => spec with { Flags = spec.Flags | CommandFlags.UpdatesRange };
 
     private static bool CheckGet(Request request, ByteWriter reply)
     {
@@ -58,15 +58,15 @@ internal static class BitCommands
         if (!StringRow.TryParts(context.Row, context.IsLive, context.Reply, out StringParts old) || !BitArguments.HasRoom(ref context, offset))
             return;
         int at = (int)(offset / ByteBits);
-        Span<byte> one = stackalloc byte[1];
-        old.CopyTo(at, one);
-        ulong was = BitSpan.Read(one, offset % ByteBits, 1);
-        if (was != bit || at >= old.Length)
+        Span<byte> targetByte = stackalloc byte[1];
+        old.CopyTo(at, targetByte);
+        ulong oldBit = BitSpan.Read(targetByte, offset % ByteBits, 1);
+        if (oldBit != bit || at >= old.Length)
         {
-            BitSpan.Write(one, offset % ByteBits, 1, bit);
-            context.UpdateRange(at, one);
+            BitSpan.Write(targetByte, offset % ByteBits, 1, bit);
+            context.UpdateRange(at, targetByte);
         }
-        context.Reply.Integer((long)was);
+        context.Reply.Integer((long)oldBit);
     }
 
     private static bool CheckCount(Request request, ByteWriter reply)
@@ -120,7 +120,7 @@ internal static class BitCommands
             found = isSet ? -1 : 0;
         else if (TryRange(context.Arguments, 3, value.Length, out long first, out long last))
             // Without an explicit end, the string counts as padded with zeros.
-            found = BitSpan.Find(value, isSet, first, last) is var place and >= 0 ? place : isSet || hasEnd ? -1 : last + 1;
+            found = BitSpan.Find(value, isSet, first, last) is var position and >= 0 ? position : isSet || hasEnd ? -1 : last + 1;
         context.Reply.Integer(found);
     }
 

@@ -89,13 +89,13 @@ internal static class BitSpan
     public static long Count(ReadOnlySpan<byte> value, long first, long last)
     {
         ReadOnlySpan<byte> bytes = value[(int)(first / ByteBits)..((int)(last / ByteBits) + 1)];
-        int before = (int)(first % ByteBits), behind = ByteBits - 1 - (int)(last % ByteBits);
-        long count = -BitOperations.PopCount((uint)bytes[0] >> (ByteBits - before)) - BitOperations.PopCount((uint)(bytes[^1] & Mask(behind)));
+        int before = (int)(first % ByteBits), after = ByteBits - 1 - (int)(last % ByteBits);
+        long count = -BitOperations.PopCount((uint)bytes[0] >> (ByteBits - before)) - BitOperations.PopCount((uint)(bytes[^1] & Mask(after)));
         ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(bytes);
         foreach (ulong word in words)
             count += BitOperations.PopCount(word);
-        foreach (byte one in bytes[(words.Length * sizeof(ulong))..])
-            count += BitOperations.PopCount(one);
+        foreach (byte tailByte in bytes[(words.Length * sizeof(ulong))..])
+            count += BitOperations.PopCount(tailByte);
         return count;
     }
 

@@ -11,7 +11,7 @@ internal static class BitfieldCommands
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        BitCommands.ChangesPart(BitCommands.Family.Change(
+        BitCommands.AsRangeUpdate(BitCommands.Family.Update(
             "bitfield", -2, "3.2.0",
             $"key [{Get} | [OVERFLOW <WRAP | SAT | FAIL>] "
             + "<SET encoding offset value | INCRBY encoding offset increment> "
@@ -22,8 +22,8 @@ internal static class BitfieldCommands
                 isFast: false, check: Check)) with
         {
             Event = "setbit",
-            KindFor = static arguments => HasChange(arguments) ? CommandKind.ReadModifyWrite : CommandKind.Read,
-            KeyUseOfCall = static (arguments, from) => HasChange(arguments, from) ? "RW access update" : "RO access",
+            KindFor = static arguments => HasWrite(arguments) ? CommandKind.ReadModifyWrite : CommandKind.Read,
+            KeyUseOfCall = static (arguments, from) => HasWrite(arguments, from) ? "RW access update" : "RO access",
             OnRead = OnRead,
         },
         BitCommands.Family.Read("bitfield_ro", -2, "6.0.0", $"key [{Get} [{Get} ...]]", OnRead,
@@ -46,13 +46,13 @@ internal static class BitfieldCommands
     {
         if (!Check(request, reply))
             return false;
-        if (!HasChange(request.Arguments))
+        if (!HasWrite(request.Arguments))
             return true;
         reply.Error("ERR BITFIELD_RO only supports the GET subcommand"u8);
         return false;
     }
 
-    private static bool HasChange(CommandBuffer arguments, int from = 0)
+    private static bool HasWrite(CommandBuffer arguments, int from = 0)
     {
         foreach (BitfieldStep step in new BitfieldSteps(arguments, from))
         {
@@ -107,16 +107,16 @@ internal static class BitfieldCommands
         foreach (BitfieldStep step in new BitfieldSteps(context.Arguments))
         {
             long at = step.Offset - (long)start * ByteBits;
-            long was = step.Decode(BitSpan.Read(value, at, step.Width));
+            long previous = step.Decode(BitSpan.Read(value, at, step.Width));
             if (step.Action == BitfieldAction.Get)
             {
-                context.Reply.Integer(was);
+                context.Reply.Integer(previous);
             }
-            else if (step.TryNext(was, out long next))
+            else if (step.TryNext(previous, out long next))
             {
                 BitSpan.Write(value, at, step.Width, (ulong)next);
-                isChanged |= next != was;
-                context.Reply.Integer(step.Action == BitfieldAction.Set ? was : next);
+                isChanged |= next != previous;
+                context.Reply.Integer(step.Action == BitfieldAction.Set ? previous : next);
             }
             else
             {

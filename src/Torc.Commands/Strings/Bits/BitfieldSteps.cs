@@ -33,13 +33,13 @@ internal readonly record struct BitfieldStep(BitfieldAction Action, long Offset,
     /// <summary>Computes the field's new value. Returns false if it overflows under OVERFLOW FAIL.</summary>
     public bool TryNext(long old, out long next)
     {
-        Int128 most = (Int128.One << (IsSigned ? Width - 1 : Width)) - 1, least = IsSigned ? -most - 1 : 0;
+        Int128 max = (Int128.One << (IsSigned ? Width - 1 : Width)) - 1, min = IsSigned ? -max - 1 : 0;
         // For an unsigned field, a negative value is reinterpreted as a large unsigned number.
         Int128 wanted = Action == BitfieldAction.Increment ? (Int128)old + Operand : IsSigned ? Operand : (Int128)(ulong)Operand;
-        bool fits = wanted >= least && wanted <= most;
+        bool fits = wanted >= min && wanted <= max;
         next = fits || Overflow != BitfieldOverflow.Saturate
             ? Decode((ulong)(UInt128)(wanted & ((Int128.One << Width) - 1)))
-            : (long)(wanted > most ? most : least);
+            : (long)(wanted > max ? max : min);
         return fits || Overflow != BitfieldOverflow.Fail;
     }
 }
@@ -60,7 +60,7 @@ internal ref struct BitfieldSteps(CommandBuffer arguments, int from = 0)
     public bool MoveNext()
     {
         while (Error.IsEmpty && _next + 1 < arguments.Count && arguments[_next].Is("OVERFLOW"u8))
-            TakeOverflow();
+            ParseOverflow();
         if (!Error.IsEmpty || _next >= arguments.Count)
             return false;
         ReadOnlySpan<byte> word = arguments[_next];
@@ -81,7 +81,7 @@ internal ref struct BitfieldSteps(CommandBuffer arguments, int from = 0)
         return Error.IsEmpty;
     }
 
-    private void TakeOverflow()
+    private void ParseOverflow()
     {
         ReadOnlySpan<byte> word = arguments[_next + 1];
         _overflow = word.Is("SAT"u8) ? BitfieldOverflow.Saturate : word.Is("FAIL"u8) ? BitfieldOverflow.Fail : BitfieldOverflow.Wrap;

@@ -101,7 +101,7 @@ internal sealed class OpenBucket
         if (_count++ == 0)
         {
             _first = sample;
-            _last = _before is { } before ? Accumulator.Between(before, sample, _start) : sample;
+            _last = _before is { } before ? Accumulator.Interpolate(before, sample, _start) : sample;
         }
         _area += Accumulator.Area(_last, sample);
         _last = sample;

@@ -40,7 +40,7 @@ internal struct Accumulator(Aggregator kind)
     {
         Aggregator.Sum => _sum,
         Aggregator.Count => _count,
-        Aggregator.Twa => OverTime(earlier, later, from, to),
+        Aggregator.Twa => TimeWeightedAverage(earlier, later, from, to),
         Aggregator.Last when _count == 0 => earlier?.Value ?? double.NaN,
         _ when _count == 0 => double.NaN,
         Aggregator.Avg => double.IsFinite(_sum) ? _sum / _count : _mean,
@@ -58,14 +58,14 @@ internal struct Accumulator(Aggregator kind)
     public static double Area(Sample one, Sample other) =>
         (one.Value + other.Value) / 2 * Math.Abs(one.Time - other.Time);
 
-    public static Sample Between(Sample earlier, Sample later, long time) => new(
+    public static Sample Interpolate(Sample earlier, Sample later, long time) => new(
         time, earlier.Value + ((later.Value - earlier.Value) * (time - earlier.Time) / (later.Time - earlier.Time)));
 
-    private readonly double OverTime(Sample? earlier, Sample? later, long from, long to)
+    private readonly double TimeWeightedAverage(Sample? earlier, Sample? later, long from, long to)
     {
         if (_count == 0)
-            return earlier is { } before && later is { } behind ? (Between(before, behind, from).Value + Between(before, behind, to).Value) / 2 : double.NaN;
-        Sample start = earlier is { } previous ? Between(previous, _earliest, from) : _earliest, end = later is { } next ? Between(_latest, next, to) : _latest;
+            return earlier is { } before && later is { } after ? (Interpolate(before, after, from).Value + Interpolate(before, after, to).Value) / 2 : double.NaN;
+        Sample start = earlier is { } previous ? Interpolate(previous, _earliest, from) : _earliest, end = later is { } next ? Interpolate(_latest, next, to) : _latest;
         return start.Time == end.Time ? _latest.Value : (Area(start, _earliest) + _sum + Area(_latest, end)) / (end.Time - start.Time);
     }
 }

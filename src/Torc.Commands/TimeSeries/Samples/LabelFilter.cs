@@ -26,10 +26,10 @@ internal sealed record LabelFilter(byte[] Name, bool IsNegated, List<byte[]> Val
 
     public bool Accepts(ReadOnlySpan<byte> labels)
     {
-        ReadOnlySpan<byte> own = Labels.Find(labels, Name);
+        ReadOnlySpan<byte> actual = Labels.Find(labels, Name);
         foreach (byte[] value in Values)
         {
-            if (own.SequenceEqual(value))
+            if (actual.SequenceEqual(value))
                 return !IsNegated;
         }
         return IsNegated;

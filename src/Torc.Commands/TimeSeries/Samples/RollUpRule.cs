@@ -23,7 +23,7 @@ internal readonly record struct RollUpEntry(long Number, long From, long To, dou
 internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long lastNumber)
 {
     /// <summary>With this many pending updates, the source series rejects writes.</summary>
-    public const int OwedMax = 10_000;
+    public const int PendingMax = 10_000;
 
     private const byte HasSince = 0x80;
 
@@ -35,12 +35,12 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
 
     /// <summary>
     /// The time just after the series' newest sample when the rule was created, or 0. As in RedisTimeSeries, the
-    /// bucket that was open then leaves out its earlier samples, until it is recomputed (<see cref="CountWhole"/>).
+    /// bucket that was open then leaves out its earlier samples, until it is recomputed (<see cref="IncludeEarlierSamples"/>).
     /// </summary>
     public long Since { get; set; }
 
     /// <summary>The updates that have not been delivered to the roll-up yet, ordered by sequence number.</summary>
-    public List<RollUpEntry> Owed { get; } = [];
+    public List<RollUpEntry> Pending { get; } = [];
 
     /// <summary>Decodes a rule. Returns null if the bytes are malformed.</summary>
     public static RollUpRule? Read(ref ByteReader from)
@@ -52,12 +52,12 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
         for (long left = Number(ref from); left > 0 && !from.Failed; left--)
         {
             (long number, long first) = (Number(ref from), Number(ref from));
-            rule.Owed.Add(new RollUpEntry(number, first, first + Number(ref from),
+            rule.Pending.Add(new RollUpEntry(number, first, first + Number(ref from),
                 from.ReadByte() == 0 ? null : BitConverter.UInt64BitsToDouble(from.ReadUInt64())));
         }
         bool isRule = Enum.IsDefined(rule.Aggregation.Kind) && rule.Aggregation.BucketMs > 0
             && rule._lastNumber < long.MaxValue / 2 && rule.Since >= 0;
-        return !from.Failed && isRule && rule.Owed.TrueForAll(static entry => entry.To >= 0) ? rule : null;
+        return !from.Failed && isRule && rule.Pending.TrueForAll(static entry => entry.To >= 0) ? rule : null;
     }
 
     public void Write(ByteWriter to)
@@ -67,8 +67,8 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
         Write(to, aggregation.BucketMs, aggregation.Alignment, _lastNumber);
         if (Since > 0)
             Write(to, Since);
-        Write(to, Owed.Count);
-        foreach (RollUpEntry entry in Owed)
+        Write(to, Pending.Count);
+        foreach (RollUpEntry entry in Pending)
         {
             Write(to, entry.Number, entry.From, entry.To - entry.From);
             to.WriteByte(entry.Value is null ? (byte)0 : (byte)1);
@@ -80,13 +80,13 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
     /// <summary>
     /// Returns the time before which samples are excluded from the bucket that begins at <paramref name="start"/>.
     /// </summary>
-    public long FloorOf(long start) => aggregation.LastOf(start) >= Since - 1 ? Since : 0;
+    public long CutoffOf(long start) => aggregation.LastOf(start) >= Since - 1 ? Since : 0;
 
     /// <summary>
     /// Handles a late write or a deletion. If it affects the bucket that was open when the rule was created, all of
     /// that bucket's samples count from now on. Returns whether the rule changed.
     /// </summary>
-    public bool CountWhole(long from, long to)
+    public bool IncludeEarlierSamples(long from, long to)
     {
         long start = aggregation.StartOf(Since - 1);
         if (Since == 0 || to < start || from > aggregation.LastOf(start))
@@ -99,18 +99,18 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
     public Sample? Compute(scoped in SeriesRow row, long start)
     {
         long last = aggregation.LastOf(start);
-        if (row.FindNumber(Math.Max(start, FloorOf(start)), last) is null)
+        if (row.FindNumber(Math.Max(start, CutoffOf(start)), last) is null)
             return null; // avoids scanning the rest of the series for a value other than NaN
         var query = new SampleQuery(start, long.MaxValue) { Aggregation = aggregation, Count = 1 };
-        return query.Run(row, FloorOf(start)) is [var bucket] && bucket.Time <= last ? bucket : null;
+        return query.Run(row, CutoffOf(start)) is [var bucket] && bucket.Time <= last ? bucket : null;
     }
 
     /// <param name="from">The start of the first affected bucket.</param>
     /// <param name="to">The start of the last affected bucket, which may be the same one.</param>
-    public void Owe(long from, long to, double? value, Instant now)
+    public void AddPending(long from, long to, double? value, Instant now)
     {
         _lastNumber = Math.Max(_lastNumber + 1, now.WallMs * Instant.MicrosPerMs);
-        Owed.Add(new RollUpEntry(_lastNumber, Math.Max(from, 0), Math.Max(to, 0), value));
+        Pending.Add(new RollUpEntry(_lastNumber, Math.Max(from, 0), Math.Max(to, 0), value));
     }
 
     private static long Number(ref ByteReader from) => (long)Varint.Read(ref from);

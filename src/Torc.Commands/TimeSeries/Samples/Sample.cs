@@ -4,7 +4,7 @@ namespace Torc.Commands.TimeSeries.Samples;
 internal readonly record struct Sample(long Time, double Value)
 {
     /// <summary>Returns the index of the first sample at or after a time, in a list that is sorted by time.</summary>
-    public static int PlaceOf(List<Sample> samples, long time)
+    public static int LowerBound(List<Sample> samples, long time)
     {
         int low = 0, high = samples.Count;
         while (low < high)

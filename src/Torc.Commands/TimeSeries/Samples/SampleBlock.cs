@@ -18,14 +18,14 @@ namespace Torc.Commands.TimeSeries.Samples;
 internal readonly ref struct SampleBlock
 {
     /// <summary>Appends fill a block up to this many samples.</summary>
-    public const int SamplesUsual = 128;
+    public const int SamplesTarget = 128;
 
     /// <summary>Out-of-order samples may grow a block up to this size before it is split.</summary>
     public const int SamplesMax = 192;
 
-    private const byte InBits = 255, HasStep = 128;
-    private const int Lengths = sizeof(double) + 1;
-    private const double WholeMax = 1L << 52;
+    private const byte XorEncoded = 255, HasStep = 128;
+    private const int LengthCodes = sizeof(double) + 1;
+    private const double ScaledMax = 1L << 52;
 
     private readonly ReadOnlySpan<byte> _rest;
 
@@ -58,8 +58,8 @@ internal readonly ref struct SampleBlock
         foreach (Sample sample in samples)
         {
             bool hasStep = sample.Time - time != step;
-            long number = decimals == InBits ? BitConverter.DoubleToInt64Bits(sample.Value) : WholeOf(sample.Value, decimals), change = number - before;
-            if (decimals == InBits)
+            long number = decimals == XorEncoded ? BitConverter.DoubleToInt64Bits(sample.Value) : ToScaled(sample.Value, decimals), change = number - before;
+            if (decimals == XorEncoded)
                 WriteBits((ulong)(number ^ before), hasStep, to);
             else
                 Varint.Write(to, (ulong)((change << 1) ^ (change >> 63)) << 1 | (hasStep ? 1UL : 0UL));
@@ -74,53 +74,53 @@ internal readonly ref struct SampleBlock
     {
         var from = new ByteReader(_rest);
         byte decimals = from.ReadByte();
-        if (Count is < 1 or > SamplesMax || (decimals != InBits && decimals >= Powers.Length))
+        if (Count is < 1 or > SamplesMax || (decimals != XorEncoded && decimals >= Powers.Length))
             return false;
         long time = First, step = 0, number = 0;
         for (int read = 0; read < Count; read++)
         {
-            ulong mark = decimals == InBits ? from.ReadByte() : Varint.Read(ref from);
-            number = decimals == InBits ? number ^ ReadBits((int)mark & ~HasStep, ref from) : number + ((long)(mark >> 2) ^ -(long)(mark >> 1 & 1));
-            if ((mark & (decimals == InBits ? HasStep : 1UL)) != 0)
+            ulong header = decimals == XorEncoded ? from.ReadByte() : Varint.Read(ref from);
+            number = decimals == XorEncoded ? number ^ ReadBits((int)header & ~HasStep, ref from) : number + ((long)(header >> 2) ^ -(long)(header >> 1 & 1));
+            if ((header & (decimals == XorEncoded ? HasStep : 1UL)) != 0)
                 step = (long)Varint.Read(ref from);
             time += step;
             if (time < 0 || (step == 0) != (read == 0))
                 return false;
-            to.Add(new Sample(time, decimals == InBits ? BitConverter.Int64BitsToDouble(number) : number / Powers[decimals]));
+            to.Add(new Sample(time, decimals == XorEncoded ? BitConverter.Int64BitsToDouble(number) : number / Powers[decimals]));
         }
         return from.Complete && time == Last;
     }
 
-    private static long WholeOf(double value, int decimals) => (long)Math.Round(value * Powers[decimals]);
+    private static long ToScaled(double value, int decimals) => (long)Math.Round(value * Powers[decimals]);
 
     private static byte DecimalsOf(ReadOnlySpan<Sample> samples)
     {
         int decimals = 0;
-        for (int place = 0; place < samples.Length && decimals < Powers.Length;)
+        for (int index = 0; index < samples.Length && decimals < Powers.Length;)
         {
-            double value = samples[place].Value;
-            bool comesBack = Math.Abs(value * Powers[decimals]) < WholeMax
-                && BitConverter.DoubleToInt64Bits(WholeOf(value, decimals) / Powers[decimals])
+            double value = samples[index].Value;
+            bool roundTrips = Math.Abs(value * Powers[decimals]) < ScaledMax
+                && BitConverter.DoubleToInt64Bits(ToScaled(value, decimals) / Powers[decimals])
                 == BitConverter.DoubleToInt64Bits(value);
-            (place, decimals) = comesBack ? (place + 1, decimals) : (0, decimals + 1);
+            (index, decimals) = roundTrips ? (index + 1, decimals) : (0, decimals + 1);
         }
-        return decimals < Powers.Length ? (byte)decimals : InBits;
+        return decimals < Powers.Length ? (byte)decimals : XorEncoded;
     }
 
     private static void WriteBits(ulong differing, bool hasStep, ByteWriter to)
     {
         int zeros = differing == 0 ? 0 : BitOperations.TrailingZeroCount(differing) / 8,
             length = sizeof(ulong) - zeros - (BitOperations.LeadingZeroCount(differing) / 8);
-        to.WriteByte((byte)((hasStep ? HasStep : 0) + (zeros * Lengths) + length));
-        for (int place = zeros; place < zeros + length; place++)
-            to.WriteByte((byte)(differing >> (8 * place)));
+        to.WriteByte((byte)((hasStep ? HasStep : 0) + (zeros * LengthCodes) + length));
+        for (int index = zeros; index < zeros + length; index++)
+            to.WriteByte((byte)(differing >> (8 * index)));
     }
 
-    private static long ReadBits(int mark, ref ByteReader from)
+    private static long ReadBits(int header, ref ByteReader from)
     {
         long differing = 0;
-        for (int place = mark / Lengths, left = mark % Lengths; left > 0; left--)
-            differing |= (long)from.ReadByte() << (8 * place++);
+        for (int index = header / LengthCodes, left = header % LengthCodes; left > 0; left--)
+            differing |= (long)from.ReadByte() << (8 * index++);
         return differing;
     }
 }

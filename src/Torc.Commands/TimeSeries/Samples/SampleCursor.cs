@@ -14,7 +14,7 @@ internal ref struct SampleCursor
         _row = row;
         (_from, _to, _step, _rank) = (from, to, isBackwards ? -1 : 1, row.RankOf(isBackwards ? to : from));
         _samples = row.SamplesOf(_rank);
-        _next = !isBackwards ? Sample.PlaceOf(_samples, from) : (to == long.MaxValue ? _samples.Count : Sample.PlaceOf(_samples, to + 1)) - 1;
+        _next = !isBackwards ? Sample.LowerBound(_samples, from) : (to == long.MaxValue ? _samples.Count : Sample.LowerBound(_samples, to + 1)) - 1;
     }
 
     public Sample Current { get; private set; }

@@ -33,7 +33,7 @@ internal sealed record SampleQuery(long From, long To)
     /// <summary>
     /// EMPTY: buckets without samples are reported too, if the series has samples both before and after them.
     /// </summary>
-    public bool TellsEmpty { get; init; }
+    public bool ReportsEmpty { get; init; }
 
     /// <summary>
     /// Returns the matching samples. A result longer than <see cref="SamplesMax"/> is truncated, and the caller must
@@ -77,30 +77,30 @@ internal sealed record SampleQuery(long From, long To)
 
     private void Aggregate(scoped in SeriesRow row, Aggregation buckets, (long Floor, long From, long To) range, List<Sample> found)
     {
-        bool looksOutside = TellsEmpty || buckets.Kind == Aggregator.Twa;
-        Sample? earlier = looksOutside && row.NumberBefore(range.From) is { } before
+        bool needsNeighbors = ReportsEmpty || buckets.Kind == Aggregator.Twa;
+        Sample? earlier = needsNeighbors && row.NumberBefore(range.From) is { } before
             && before.Time >= range.Floor && Accepts(before) ? before : null;
-        Sample? later = looksOutside && row.NumberAfter(range.To) is { } after && Accepts(after) ? after : null;
+        Sample? later = needsNeighbors && row.NumberAfter(range.To) is { } after && Accepts(after) ? after : null;
         (Sample? passed, Sample? beyond, long entry, long exit) = IsBackwards ? (later, earlier, range.To, range.From) : (earlier, later, range.From, range.To);
         SampleCursor cursor = row.Walk(range.From, range.To, IsBackwards);
         Sample? next = Next(ref cursor);
         for (long time = entry; HasRoom(found);)
         {
-            bool tellsGap = TellsEmpty && passed is not null && (next ?? beyond) is not null;
-            if (!tellsGap && next is null)
+            bool reportsGap = ReportsEmpty && passed is not null && (next ?? beyond) is not null;
+            if (!reportsGap && next is null)
                 return;
-            long start = buckets.StartOf(tellsGap ? time : next!.Value.Time), last = buckets.LastOf(start), end = last == long.MaxValue ? last : last + 1;
+            long start = buckets.StartOf(reportsGap ? time : next!.Value.Time), last = buckets.LastOf(start), end = last == long.MaxValue ? last : last + 1;
             (var values, Sample? outside) = (new Accumulator(buckets.Kind), passed);
             for (; next is { } sample && sample.Time >= start && sample.Time <= last; (passed, next) = (sample, Next(ref cursor)))
                 values.Add(sample);
             (earlier, later) = IsBackwards ? (next ?? beyond, outside) : (outside, next ?? beyond);
-            long told = BucketTime switch
+            long timestamp = BucketTime switch
             {
                 BucketTime.Start => start,
                 BucketTime.End => end,
                 _ => Math.Min(start, long.MaxValue - (buckets.BucketMs / 2)) + (buckets.BucketMs / 2)
             };
-            found.Add(new Sample(Math.Max(told, 0), values.Result(earlier, later, Math.Max(start, range.From), Math.Min(end, range.To))));
+            found.Add(new Sample(Math.Max(timestamp, 0), values.Result(earlier, later, Math.Max(start, range.From), Math.Min(end, range.To))));
             if (exit >= start && exit <= last)
                 return;
             time = IsBackwards ? start - 1 : end;

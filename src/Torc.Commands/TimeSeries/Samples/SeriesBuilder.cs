@@ -17,7 +17,7 @@ internal sealed class SeriesBuilder : IDisposable
             return false;
         if (_samples.Count > 0 && sample.Time == _samples[^1].Time)
             _samples.RemoveAt(_samples.Count - 1);
-        if (_samples.Count == SampleBlock.SamplesUsual)
+        if (_samples.Count == SampleBlock.SamplesTarget)
             EndBlock();
         _samples.Add(sample);
         return true;

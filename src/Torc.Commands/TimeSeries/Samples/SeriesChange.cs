@@ -11,7 +11,7 @@
 namespace Torc.Commands.TimeSeries.Samples;
 
 /// <summary>The outcome of writing a sample.</summary>
-internal enum Addition
+internal enum SampleAddOutcome
 {
     Stored,
 
@@ -35,7 +35,7 @@ internal ref struct SeriesChange
 
     private readonly SeriesRow _row;
     private readonly Instant _now;
-    private readonly long _oldFloor;
+    private readonly long _oldCutoff;
     private readonly List<long>? _touched; // times whose buckets may need a new aggregate
     private readonly List<long>? _changedNumbers; // the times at which a value other than NaN was added or removed
     private bool _hasChangedRule;
@@ -43,7 +43,7 @@ internal ref struct SeriesChange
     public SeriesChange(SeriesRow row, scoped ReadOnlySpan<byte> key, Instant now)
     {
         _row = row;
-        (_now, _oldFloor, Links) = (now, row.Floor, row.Head.Links.IsEmpty ? null : SeriesLinks.Of(key, row.Head.Links));
+        (_now, _oldCutoff, Links) = (now, row.RetentionCutoff, row.Head.Links.IsEmpty ? null : SeriesLinks.Of(key, row.Head.Links));
         _touched = Links is { Rules.Count: > 0 } ? [] : null;
         if (Links?.Rules.Exists(static rule => rule.Aggregation.Kind == Aggregator.Twa) == true)
             _changedNumbers = [];
@@ -55,80 +55,80 @@ internal ref struct SeriesChange
     public bool HasChanged { get; private set; }
 
     /// <summary>Whether this change has added pending roll-up updates to <see cref="Links"/>.</summary>
-    public bool OwesMore { get; private set; }
+    public bool HasNewPending { get; private set; }
 
     /// <summary>Whether <see cref="Links"/> must be stored again.</summary>
-    public readonly bool HasChangedLinks => OwesMore || _hasChangedRule;
+    public readonly bool HasChangedLinks => HasNewPending || _hasChangedRule;
 
     /// <summary>Whether the caller should deliver the pending updates to the roll-ups.</summary>
-    public readonly bool IsToBeRolledUp => OwesMore || (_touched is not null && IsOverdue(Links!, (_now.WallMs * Instant.MicrosPerMs) - OverdueMicros));
+    public readonly bool NeedsDelivery => HasNewPending || (_touched is not null && IsOverdue(Links!, (_now.WallMs * Instant.MicrosPerMs) - OverdueMicros));
 
-    public readonly bool OwesTooMuch => _touched is not null && Links!.Rules.Exists(static rule => rule.Owed.Count >= RollUpRule.OwedMax);
+    public readonly bool IsBacklogFull => _touched is not null && Links!.Rules.Exists(static rule => rule.Pending.Count >= RollUpRule.PendingMax);
 
-    public Addition Add(Sample sample, DuplicatePolicy policy)
+    public SampleAddOutcome Add(Sample sample, DuplicatePolicy policy)
     {
         SeriesSettings settings = _row.Head.Settings;
         Sample? newest = _row.Newest;
         if (newest is { } last && sample.Time >= last.Time && policy == DuplicatePolicy.Last && settings is not { IgnoredMs: 0, IgnoredDifference: 0 }
             && sample.Time - last.Time <= settings.IgnoredMs && Math.Abs(sample.Value - last.Value) <= settings.IgnoredDifference)
         {
-            return Addition.Ignored;
+            return SampleAddOutcome.Ignored;
         }
-        if (sample.Time < _row.Floor)
-            return Addition.TooOld;
+        if (sample.Time < _row.RetentionCutoff)
+            return SampleAddOutcome.TooOld;
         bool changesNumber = !double.IsNaN(sample.Value);
         if (sample.Time <= newest?.Time && _row.Nearest(sample.Time, isBackwards: false) is { } old && old.Time == sample.Time)
         {
             if (policy == DuplicatePolicy.Block)
-                return Addition.Blocked;
+                return SampleAddOutcome.Blocked;
             if (policy is not (DuplicatePolicy.First or DuplicatePolicy.Last)
                 && double.IsNaN(old.Value) != double.IsNaN(sample.Value))
-                return Addition.Incomparable;
+                return SampleAddOutcome.Incomparable;
             changesNumber |= !double.IsNaN(old.Value);
             sample = sample with { Value = Merged(policy, old.Value, sample.Value) };
         }
         if (sample.Time > newest?.Time)
             _touched?.Add(newest.Value.Time);
         else
-            CountWhole(sample.Time, sample.Time);
+            IncludeEarlierSamples(sample.Time, sample.Time);
         _touched?.Add(sample.Time);
         if (changesNumber)
             _changedNumbers?.Add(sample.Time);
         _row.Put(sample);
         HasChanged = true;
-        return Addition.Stored;
+        return SampleAddOutcome.Stored;
     }
 
     /// <summary>Removes the samples in an inclusive time range, and returns their number.</summary>
     public long Remove(long from, long to)
     {
-        if (_row.Nearest(Math.Max(from, _oldFloor), isBackwards: false) is not { } first || first.Time > to)
+        if (_row.Nearest(Math.Max(from, _oldCutoff), isBackwards: false) is not { } first || first.Time > to)
             return 0;
         long last = _row.Nearest(to, isBackwards: true)!.Value.Time, removed = _row.Remove(first.Time, last);
-        bool takesNewest = _row.After(last) is null;
-        if (takesNewest)
-            RemoveBefore(_oldFloor);
+        bool removesNewest = _row.After(last) is null;
+        if (removesNewest)
+            RemoveBefore(_oldCutoff);
         HasChanged = true;
         if (_touched is null)
             return removed;
         foreach (RollUpRule rule in Links!.Rules)
-            rule.Owe(rule.Aggregation.StartOf(takesNewest ? _row.Newest?.Time ?? first.Time : first.Time), rule.Aggregation.StartOf(last), null, _now);
-        CountWhole(first.Time, last);
+            rule.AddPending(rule.Aggregation.StartOf(removesNewest ? _row.Newest?.Time ?? first.Time : first.Time), rule.Aggregation.StartOf(last), null, _now);
+        IncludeEarlierSamples(first.Time, last);
         _touched.AddRange(first.Time, last);
         _changedNumbers?.AddRange(first.Time, last);
-        OwesMore = true;
+        HasNewPending = true;
         return removed;
     }
 
     /// <summary>Applies an update from the source to this roll-up series, unless it has already been applied.</summary>
-    public void Take(RollUpEntry entry)
+    public void ApplyUpdate(RollUpEntry entry)
     {
-        if (entry.Number <= Links!.Taken)
+        if (entry.Number <= Links!.LastApplied)
             return;
-        (Links.Taken, HasChanged) = (entry.Number, true);
+        (Links.LastApplied, HasChanged) = (entry.Number, true);
         if (entry.Value is not { } value)
             Remove(entry.From, entry.To);
-        else if (entry.From >= _row.Floor)
+        else if (entry.From >= _row.RetentionCutoff)
             _row.Put(new Sample(entry.From, value));
     }
 
@@ -138,22 +138,22 @@ internal ref struct SeriesChange
     public void End()
     {
         for (int next = 0; next < Links?.Rules.Count; next++)
-            Owe(Links.Rules[next]);
-        _row.DropBefore(KeptFrom(_row.Floor));
+            QueueUpdates(Links.Rules[next]);
+        _row.DropBefore(KeptFrom(_row.RetentionCutoff));
     }
 
     /// <summary>
     /// Removes the samples that have expired under the old retention period, and the blocks that expire under the new
     /// one.
     /// </summary>
-    public readonly void Retain(long retentionMs)
+    public readonly void ChangeRetention(long retentionMs)
     {
-        RemoveBefore(KeptFrom(_oldFloor));
-        if (retentionMs > 0 && _row.Newest?.Time - retentionMs is > 0 and long floor)
-            _row.DropBefore(KeptFrom(floor));
+        RemoveBefore(KeptFrom(_oldCutoff));
+        if (retentionMs > 0 && _row.Newest?.Time - retentionMs is > 0 and long cutoff)
+            _row.DropBefore(KeptFrom(cutoff));
     }
 
-    private static bool IsOverdue(SeriesLinks links, long number) => links.Rules.Exists(rule => rule.Owed.Count > 0 && rule.Owed[0].Number < number);
+    private static bool IsOverdue(SeriesLinks links, long number) => links.Rules.Exists(rule => rule.Pending.Count > 0 && rule.Pending[0].Number < number);
 
     private static double Merged(DuplicatePolicy policy, double old, double given) => policy switch
     {
@@ -164,10 +164,10 @@ internal ref struct SeriesChange
         _ => given,
     };
 
-    private void CountWhole(long from, long to)
+    private void IncludeEarlierSamples(long from, long to)
     {
         for (int next = 0; next < Links?.Rules.Count; next++)
-            _hasChangedRule |= Links.Rules[next].CountWhole(from, to);
+            _hasChangedRule |= Links.Rules[next].IncludeEarlierSamples(from, to);
     }
 
     /// <summary>
@@ -180,45 +180,45 @@ internal ref struct SeriesChange
             _row.Remove(0, time - 1);
     }
 
-    private readonly long KeptFrom(long floor)
+    private readonly long KeptFrom(long cutoff)
     {
-        long kept = floor;
+        long kept = cutoff;
         for (int next = 0; next < Links?.Rules.Count; next++)
-            kept = Math.Min(kept, Links.Rules[next].Aggregation.StartOf(floor));
+            kept = Math.Min(kept, Links.Rules[next].Aggregation.StartOf(cutoff));
         return kept;
     }
 
-    private void Owe(RollUpRule rule)
+    private void QueueUpdates(RollUpRule rule)
     {
         foreach (long start in FindClosedBuckets(rule.Aggregation) ?? Enumerable.Empty<long>())
         {
-            Sample? first = _row.Nearest(Math.Max(start, rule.FloorOf(start)), isBackwards: false);
+            Sample? first = _row.Nearest(Math.Max(start, rule.CutoffOf(start)), isBackwards: false);
             if (!(first?.Time <= rule.Aggregation.LastOf(start)))
                 continue;
             // A bucket that holds only NaN has no aggregate, so this removes its previous aggregate.
-            rule.Owe(start, start, rule.Compute(_row, start)?.Value, _now);
-            OwesMore = true;
+            rule.AddPending(start, start, rule.Compute(_row, start)?.Value, _now);
+            HasNewPending = true;
         }
     }
 
     /// <summary>Returns the starts of the closed buckets whose aggregates may have changed, or null for none.</summary>
     private readonly SortedSet<long>? FindClosedBuckets(Aggregation buckets)
     {
-        long open = buckets.StartOf(_row.Newest?.Time ?? 0), oldest = buckets.StartOf(_oldFloor);
+        long open = buckets.StartOf(_row.Newest?.Time ?? 0), oldest = buckets.StartOf(_oldCutoff);
         SortedSet<long>? closed = null;
         foreach (long time in _touched!)
-            Note(time);
+            AddIfClosed(time);
         if (buckets.Kind != Aggregator.Twa)
             return closed;
         // A time-weighted average interpolates between neighboring numbers, across buckets and NaN samples.
         foreach (long time in _changedNumbers!)
         {
-            Note(_row.NumberBefore(time)?.Time);
-            Note(_row.NumberAfter(time)?.Time);
+            AddIfClosed(_row.NumberBefore(time)?.Time);
+            AddIfClosed(_row.NumberAfter(time)?.Time);
         }
         return closed;
 
-        void Note(long? time)
+        void AddIfClosed(long? time)
         {
             if (time < open && time >= oldest)
                 (closed ??= []).Add(buckets.StartOf(time.Value));

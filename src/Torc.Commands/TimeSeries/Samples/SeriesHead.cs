@@ -49,7 +49,7 @@ internal readonly ref struct SeriesHead
             (long)Varint.Read(ref from), BitConverter.UInt64BitsToDouble(from.ReadUInt64()));
         Labels = Varint.ReadBytes(ref from);
         Links = from.TakeRest();
-        IsWhole = !from.Failed;
+        IsWellFormed = !from.Failed;
     }
 
     public SeriesSettings Settings { get; init; }
@@ -59,7 +59,7 @@ internal readonly ref struct SeriesHead
 
     public ReadOnlySpan<byte> Links { get; init; }
 
-    public bool IsWhole { get; }
+    public bool IsWellFormed { get; }
 
     public byte[] Encode()
     {

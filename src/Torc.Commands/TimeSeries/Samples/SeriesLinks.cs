@@ -11,23 +11,23 @@ namespace Torc.Commands.TimeSeries.Samples;
 ///  roll-up    own key | 1 | source key | sequence number of the last applied update, varint
 /// </code>
 /// </summary>
-internal sealed class SeriesLinks(byte[] own)
+internal sealed class SeriesLinks(byte[] ownKey)
 {
     public const int RulesMax = 64;
 
-    public byte[] Own => own;
+    public byte[] OwnKey => ownKey;
 
     /// <summary>The key of the source series, or null if this series is not a roll-up.</summary>
     public byte[]? Source { get; set; }
 
     /// <summary>For a roll-up, the sequence number of the last update from its source that it has applied.</summary>
-    public long Taken { get; set; }
+    public long LastApplied { get; set; }
 
     public List<RollUpRule> Rules { get; } = [];
 
     /// <summary>Decodes a key's links. Returns empty links if they were created under another key.</summary>
     public static SeriesLinks Of(ReadOnlySpan<byte> key, ReadOnlySpan<byte> encoded) =>
-        !encoded.IsEmpty && Decode(encoded) is { } links && key.SequenceEqual(links.Own) ? links : new SeriesLinks(key.ToArray());
+        !encoded.IsEmpty && Decode(encoded) is { } links && key.SequenceEqual(links.OwnKey) ? links : new SeriesLinks(key.ToArray());
 
     /// <summary>Returns null if the bytes are malformed.</summary>
     public static SeriesLinks? Decode(ReadOnlySpan<byte> encoded)
@@ -35,7 +35,7 @@ internal sealed class SeriesLinks(byte[] own)
         var from = new ByteReader(encoded);
         var links = new SeriesLinks(Varint.ReadBytes(ref from).ToArray());
         if (from.ReadByte() != 0)
-            (links.Source, links.Taken) = (Varint.ReadBytes(ref from).ToArray(), (long)Varint.Read(ref from));
+            (links.Source, links.LastApplied) = (Varint.ReadBytes(ref from).ToArray(), (long)Varint.Read(ref from));
         while (links.Source is null && from.Remaining > 0)
         {
             if (links.Rules.Count == RulesMax || RollUpRule.Read(ref from) is not { } rule)
@@ -62,12 +62,12 @@ internal sealed class SeriesLinks(byte[] own)
         if (Source is null && Rules.Count == 0)
             return [];
         using var to = new ByteWriter();
-        ElementWriter.Bytes(to, own);
+        ElementWriter.Bytes(to, ownKey);
         to.WriteByte(Source is null ? (byte)0 : (byte)1);
         if (Source is not null)
         {
             ElementWriter.Bytes(to, Source);
-            Varint.Write(to, (ulong)Taken);
+            Varint.Write(to, (ulong)LastApplied);
         }
         foreach (RollUpRule rule in Rules)
             rule.Write(to);

@@ -53,7 +53,7 @@ internal readonly ref struct SeriesRow
     public Sample? Newest => Nearest(long.MaxValue, isBackwards: true);
 
     /// <summary>The time before which samples have expired, even if they are still stored.</summary>
-    public long Floor => Head.Settings.RetentionMs == 0 ? 0 : Math.Max((Newest?.Time ?? 0) - Head.Settings.RetentionMs, 0);
+    public long RetentionCutoff => Head.Settings.RetentionMs == 0 ? 0 : Math.Max((Newest?.Time ?? 0) - Head.Settings.RetentionMs, 0);
 
     internal int Ranks => Math.Max(Blocks, 1);
 
@@ -66,9 +66,9 @@ internal readonly ref struct SeriesRow
     }
 
     /// <summary>Returns whether untrusted bytes are a valid stored series.</summary>
-    public static bool IsRight(ReadOnlyMemory<byte> packed)
+    public static bool IsValid(ReadOnlyMemory<byte> packed)
     {
-        if (!PackedCheck.IsRight(RowKind.Series, packed))
+        if (!PackedCheck.IsValid(RowKind.Series, packed))
             return false;
         var elements = new ElementReader(RowKind.Series, packed.Span, 0);
         List<Sample> samples = [];
@@ -83,7 +83,7 @@ internal readonly ref struct SeriesRow
         bool hasValues = true;
         while (labels.MoveNext())
             hasValues &= !labels.Value.IsEmpty;
-        return head.IsWhole && hasValues && labels.IsOver && head.Labels.Length <= Labels.BytesMax
+        return head.IsWellFormed && hasValues && labels.IsAtEnd && head.Labels.Length <= Labels.BytesMax
             && Enum.IsDefined(head.Settings.Policy) && head.Settings.ChunkBytes >= 0
             && (head.Links.IsEmpty || SeriesLinks.Decode(head.Links) is not null);
     }
@@ -128,7 +128,7 @@ internal readonly ref struct SeriesRow
     {
         rest = null;
         int first = RankOf(time);
-        long count = SamplesOf(first).Count - Sample.PlaceOf(SamplesOf(first), time);
+        long count = SamplesOf(first).Count - Sample.LowerBound(SamplesOf(first), time);
         ElementReader blocks = _elements;
         blocks.Skip(first + 1);
         for (long bytes = 0; blocks.Left > 1 && blocks.MoveNext(); bytes += blocks.Name.Length)
@@ -146,12 +146,12 @@ internal readonly ref struct SeriesRow
     /// <summary>Adds a sample, replacing any sample with the same timestamp.</summary>
     public void Put(Sample sample)
     {
-        List<Sample> samples = ToChange(RankOf(sample.Time));
-        int place = Sample.PlaceOf(samples, sample.Time);
-        if (place < samples.Count && samples[place].Time == sample.Time)
-            samples[place] = sample;
+        List<Sample> samples = MutableSamplesOf(RankOf(sample.Time));
+        int index = Sample.LowerBound(samples, sample.Time);
+        if (index < samples.Count && samples[index].Time == sample.Time)
+            samples[index] = sample;
         else
-            samples.Insert(place, sample);
+            samples.Insert(index, sample);
     }
 
     /// <summary>
@@ -170,8 +170,8 @@ internal readonly ref struct SeriesRow
                 _decoded.Empty(rank);
                 continue;
             }
-            List<Sample> samples = ToChange(rank);
-            int start = Sample.PlaceOf(samples, from), end = to == long.MaxValue ? samples.Count : Sample.PlaceOf(samples, to + 1);
+            List<Sample> samples = MutableSamplesOf(rank);
+            int start = Sample.LowerBound(samples, from), end = to == long.MaxValue ? samples.Count : Sample.LowerBound(samples, to + 1);
             samples.RemoveRange(start, end - start);
             removed += end - start;
         }
@@ -204,7 +204,7 @@ internal readonly ref struct SeriesRow
             ReadOnlySpan<Sample> samples = CollectionsMarshal.AsSpan(_decoded.Changed.GetValueAtIndex(next));
             if (samples.IsEmpty && Blocks > 0)
                 elements.Remove(elements.At(rank));
-            int size = rank < Ranks - 1 && samples.Length <= SampleBlock.SamplesMax ? SampleBlock.SamplesMax : SampleBlock.SamplesUsual;
+            int size = rank < Ranks - 1 && samples.Length <= SampleBlock.SamplesMax ? SampleBlock.SamplesMax : SampleBlock.SamplesTarget;
             for (int block = 0; block * size < samples.Length; block++)
             {
                 _decoded.Packed.Clear();
@@ -252,7 +252,7 @@ internal readonly ref struct SeriesRow
         return low;
     }
 
-    private List<Sample> ToChange(int rank) => _decoded.Changed.TryGetValue(rank, out List<Sample>? changed) ? changed : _decoded.Change(rank, SamplesOf(rank));
+    private List<Sample> MutableSamplesOf(int rank) => _decoded.Changed.TryGetValue(rank, out List<Sample>? changed) ? changed : _decoded.Change(rank, SamplesOf(rank));
 
     private SampleBlock BlockAt(int rank)
     {

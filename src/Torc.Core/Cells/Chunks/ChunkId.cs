@@ -13,11 +13,11 @@ public readonly record struct ChunkId(Unsigned128 Hash, int Length)
 
     private const int HashBytes = 16;
 
-    public static ChunkId Of(ReadOnlySpan<byte> part)
+    public static ChunkId Of(ReadOnlySpan<byte> chunk)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
-        SHA256.HashData(part, hash);
-        return new ChunkId(Unsigned128.ReadLittleEndian(hash), part.Length);
+        SHA256.HashData(chunk, hash);
+        return new ChunkId(Unsigned128.ReadLittleEndian(hash), chunk.Length);
     }
 
     public static ChunkId Read(ReadOnlySpan<byte> bytes) =>

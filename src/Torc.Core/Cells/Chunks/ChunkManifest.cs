@@ -20,7 +20,7 @@ namespace Torc.Core.Cells.Chunks;
 /// </summary>
 public sealed class ChunkManifest
 {
-    internal const byte StubMark = 7;
+    internal const byte ManifestMark = 7;
 
     private const int FixedBytes = 1 + (6 * sizeof(int));
     private const uint PagedMark = uint.MaxValue;
@@ -54,23 +54,23 @@ public sealed class ChunkManifest
     public ReadOnlySpan<byte> Tail => CollectionsMarshal.AsSpan(_tail)[_tailStart..];
 
     /// <summary>The size of the encoded manifest, excluding the summary.</summary>
-    public int StubBytes => FixedBytes + Header.Length + ((Checkpoint.Count + _journal.Count) * ChunkId.Bytes) + Tail.Length
+    public int EncodedBytes => FixedBytes + Header.Length + ((Checkpoint.Count + _journal.Count) * ChunkId.Bytes) + Tail.Length
         + (Trees is null ? 0 : sizeof(long) + (2 * TreeRoot.Bytes));
 
-    public static bool IsStub(ReadOnlySpan<byte> row) => row is [StubMark, ..];
+    public static bool IsManifest(ReadOnlySpan<byte> row) => row is [ManifestMark, ..];
 
     /// <summary>Replaces the first bytes of the journal's tail with the chunk that now stores them.</summary>
-    public void Seal(ChunkId part)
+    public void Seal(ChunkId chunk)
     {
-        _journal.Add(part);
-        _sealedBytes += part.Length;
+        _journal.Add(chunk);
+        _sealedBytes += chunk.Length;
         _journalEnds.Add(_sealedBytes);
-        _tailStart += part.Length;
+        _tailStart += chunk.Length;
         if (_tailStart < _tail.Count / 2)
             return;
         _tail.RemoveRange(0, _tailStart);
         _tailStart = 0;
-        _tail.Capacity = Math.Min(_tail.Capacity, 8 * (_tail.Count + part.Length));
+        _tail.Capacity = Math.Min(_tail.Capacity, 8 * (_tail.Count + chunk.Length));
     }
 
     /// <summary>Returns a manifest of the same value with a newer checkpoint.</summary>
@@ -107,9 +107,9 @@ public sealed class ChunkManifest
         return (_journal[index], (int)(position - _journalEnds[index] + _journal[index].Length));
     }
 
-    public void WriteStub(ByteWriter to, ReadOnlySpan<byte> summary, long contentBytes)
+    public void WriteManifest(ByteWriter to, ReadOnlySpan<byte> summary, long contentBytes)
     {
-        to.WriteByte(StubMark);
+        to.WriteByte(ManifestMark);
         to.WriteBlob(summary);
         to.WriteUInt32(Trees is null ? checked((uint)contentBytes) : PagedMark);
         if (Trees is not null)
@@ -126,19 +126,19 @@ public sealed class ChunkManifest
     }
 
     /// <summary>Copies an encoded manifest, replacing its summary.</summary>
-    public static void Rewrite(ByteWriter to, ReadOnlySpan<byte> stub, ReadOnlySpan<byte> summary)
+    public static void Rewrite(ByteWriter to, ReadOnlySpan<byte> encoded, ReadOnlySpan<byte> summary)
     {
-        to.WriteByte(StubMark);
+        to.WriteByte(ManifestMark);
         to.WriteBlob(summary);
-        to.Write(stub[(1 + sizeof(int) + SummaryOf(stub).Length)..]);
+        to.Write(encoded[(1 + sizeof(int) + SummaryOf(encoded).Length)..]);
     }
 
     /// <summary>Copies an encoded manifest with a new version and expiry time, and without request IDs.</summary>
-    public static Version Renew(ByteWriter to, ReadOnlySpan<byte> stub, Version version, RowKind kind, long deadlineMs)
+    public static Version Renew(ByteWriter to, ReadOnlySpan<byte> encoded, Version version, RowKind kind, long expiryMs)
     {
         using var summary = new ByteWriter();
-        RowWriter.Value(summary, version, kind, LargeRow.HeaderIn(SummaryOf(stub)), deadlineMs);
-        Rewrite(to, stub, summary.Written);
+        RowWriter.Value(summary, version, kind, LargeRow.HeaderIn(SummaryOf(encoded)), expiryMs);
+        Rewrite(to, encoded, summary.Written);
         return version;
     }
 
@@ -148,21 +148,21 @@ public sealed class ChunkManifest
     public static void WriteExtended(ByteWriter to, in RowView row, Version version, int offset, ReadOnlySpan<byte> added)
     {
         using ByteWriter summary = new(), patch = new();
-        RowWriter.BeginValue(summary, version, RowKind.String, row.DeadlineMs);
-        ChunkManifest? parts = (row.Large as LargeRow)?.Parts;
+        RowWriter.BeginValue(summary, version, RowKind.String, row.ExpiryMs);
+        ChunkManifest? manifest = (row.Large as LargeRow)?.Manifest;
         var splices = new PatchWriter(patch);
-        if (parts is null)
+        if (manifest is null)
             splices.Splice(0, 0).Write(row.Value);
-        splices.Splice(parts is null ? offset - row.ValueLength : offset, 0).Write(added);
+        splices.Splice(manifest is null ? offset - row.ValueLength : offset, 0).Write(added);
         splices.Header();
-        (parts ?? new ChunkManifest()).WriteStub(to, summary.Written, offset + added.Length);
+        (manifest ?? new ChunkManifest()).WriteManifest(to, summary.Written, offset + added.Length);
         to.WriteBlob(patch.Written);
     }
 
     /// <summary>Decodes a manifest, or returns null if the bytes are malformed.</summary>
-    internal static ChunkManifest? Read(ReadOnlySpan<byte> stub, out ReadOnlySpan<byte> summary, out long contentBytes)
+    internal static ChunkManifest? Read(ReadOnlySpan<byte> encoded, out ReadOnlySpan<byte> summary, out long contentBytes)
     {
-        var reader = new ByteReader(stub[1..]);
+        var reader = new ByteReader(encoded[1..]);
         summary = reader.ReadBlob();
         contentBytes = (int)reader.ReadUInt32();
         TreeRoots? trees = null;
@@ -185,32 +185,32 @@ public sealed class ChunkManifest
     /// <summary>Adds bytes to the journal.</summary>
     internal void Append(ReadOnlySpan<byte> entry) => _tail.AddRange(entry);
 
-    private static ReadOnlySpan<byte> SummaryOf(ReadOnlySpan<byte> stub) => new ByteReader(stub[1..]).ReadBlob();
+    private static ReadOnlySpan<byte> SummaryOf(ReadOnlySpan<byte> encoded) => new ByteReader(encoded[1..]).ReadBlob();
 
     private static ChunkManifest Of(byte[] header, IReadOnlyList<ChunkId> checkpoint, int skipped, List<ChunkId> journal, ReadOnlySpan<byte> tail)
     {
-        var parts = new ChunkManifest { Header = header, Checkpoint = checkpoint, CheckpointBytes = BytesOf(checkpoint), Skipped = skipped };
-        parts._journal.AddRange(journal);
-        foreach (ChunkId part in journal)
-            parts._journalEnds.Add(parts._sealedBytes += part.Length);
-        parts.Append(tail);
-        return parts;
+        var manifest = new ChunkManifest { Header = header, Checkpoint = checkpoint, CheckpointBytes = BytesOf(checkpoint), Skipped = skipped };
+        manifest._journal.AddRange(journal);
+        foreach (ChunkId chunk in journal)
+            manifest._journalEnds.Add(manifest._sealedBytes += chunk.Length);
+        manifest.Append(tail);
+        return manifest;
     }
 
-    private static long BytesOf(IEnumerable<ChunkId> parts) => parts.Sum(static part => (long)part.Length);
+    private static long BytesOf(IEnumerable<ChunkId> chunks) => chunks.Sum(static chunk => (long)chunk.Length);
 
-    private static void Write(ByteWriter to, IReadOnlyList<ChunkId> parts)
+    private static void Write(ByteWriter to, IReadOnlyList<ChunkId> chunks)
     {
-        to.WriteUInt32((uint)(parts.Count * ChunkId.Bytes));
-        foreach (ChunkId part in parts)
-            part.Write(to);
+        to.WriteUInt32((uint)(chunks.Count * ChunkId.Bytes));
+        foreach (ChunkId chunk in chunks)
+            chunk.Write(to);
     }
 
     private static List<ChunkId>? ReadIds(ReadOnlySpan<byte> bytes)
     {
-        var parts = new List<ChunkId>(bytes.Length / ChunkId.Bytes);
+        var chunks = new List<ChunkId>(bytes.Length / ChunkId.Bytes);
         for (; bytes.Length >= ChunkId.Bytes; bytes = bytes[ChunkId.Bytes..])
-            parts.Add(ChunkId.Read(bytes));
-        return bytes.IsEmpty && parts.TrueForAll(static part => part.Length > 0) ? parts : null;
+            chunks.Add(ChunkId.Read(bytes));
+        return bytes.IsEmpty && chunks.TrueForAll(static chunk => chunk.Length > 0) ? chunks : null;
     }
 }

@@ -17,12 +17,12 @@ public readonly struct Chunker(int meanBytes)
     /// <summary>Returns the first chunk. Pass at least <see cref="BytesMax"/> bytes, or all remaining bytes.</summary>
     public ReadOnlySpan<byte> First(ReadOnlySpan<byte> bytes)
     {
-        int least = meanBytes / 2, end = Math.Min(bytes.Length, BytesMax);
-        ulong hash = 0, bound = ulong.MaxValue / (ulong)least;
-        for (int at = Math.Max(least - WindowBytes, 0); at < end; at++)
+        int lengthMin = meanBytes / 2, end = Math.Min(bytes.Length, BytesMax);
+        ulong hash = 0, bound = ulong.MaxValue / (ulong)lengthMin;
+        for (int at = Math.Max(lengthMin - WindowBytes, 0); at < end; at++)
         {
             hash = (hash << 1) + Gear[bytes[at]];
-            if (hash < bound && at >= least)
+            if (hash < bound && at >= lengthMin)
                 return bytes[..at];
         }
         return bytes[..end];
@@ -33,23 +33,23 @@ public readonly struct Chunker(int meanBytes)
     /// </summary>
     public IEnumerable<ReadOnlyMemory<byte>> All(IEnumerable<ReadOnlyMemory<byte>> pieces)
     {
-        byte[] room = new byte[BytesMax];
+        byte[] buffer = new byte[BytesMax];
         using IEnumerator<ReadOnlyMemory<byte>> next = pieces.GetEnumerator();
         ReadOnlyMemory<byte> piece = default;
         for (int filled = 0; ;)
         {
-            while (filled < room.Length && (!piece.IsEmpty || next.MoveNext()))
+            while (filled < buffer.Length && (!piece.IsEmpty || next.MoveNext()))
             {
                 piece = piece.IsEmpty ? next.Current : piece;
-                int taken = Math.Min(piece.Length, room.Length - filled);
-                piece[..taken].CopyTo(room.AsMemory(filled));
+                int taken = Math.Min(piece.Length, buffer.Length - filled);
+                piece[..taken].CopyTo(buffer.AsMemory(filled));
                 (piece, filled) = (piece[taken..], filled + taken);
             }
             if (filled == 0)
                 yield break;
-            int length = First(room.AsSpan(0, filled)).Length;
-            yield return room.AsMemory(0, length);
-            Array.Copy(room, length, room, 0, filled -= length);
+            int length = First(buffer.AsSpan(0, filled)).Length;
+            yield return buffer.AsMemory(0, length);
+            Array.Copy(buffer, length, buffer, 0, filled -= length);
         }
     }
 }

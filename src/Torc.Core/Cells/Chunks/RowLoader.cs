@@ -6,32 +6,32 @@ using Torc.Core.Cells.Streams;
 namespace Torc.Core.Cells.Chunks;
 
 /// <summary>
-/// Rebuilds a row's content from the chunks in its <see cref="ChunkManifest"/>. <see cref="Take"/> does not access the
+/// Rebuilds a row's content from the chunks in its <see cref="ChunkManifest"/>. <see cref="Consume"/> does not access the
 /// row, so a single background thread may call it while the row is being modified.
 /// </summary>
 public sealed class RowLoader
 {
     private readonly LargeRow _row;
     private LargeContent _content;
-    private readonly List<byte> _begun = []; // an element, block or patch that continues in the next chunk
+    private readonly List<byte> _pending = []; // an element, block or patch that continues in the next chunk
     private readonly long _checkpointBytes, _journalStart;
     private bool _hasFailed;
 
     public RowLoader(LargeRow row)
     {
-        ChunkManifest parts = row.Parts!;
-        Check.That(parts.Trees is null);
-        (_row, _checkpointBytes, _journalStart) = (row, parts.CheckpointBytes, parts.CheckpointBytes + parts.Skipped);
+        ChunkManifest manifest = row.Manifest!;
+        Check.That(manifest.Trees is null);
+        (_row, _checkpointBytes, _journalStart) = (row, manifest.CheckpointBytes, manifest.CheckpointBytes + manifest.Skipped);
         _content = row.Content.Kind switch
         {
             RowKind.String => new LargeText(default),
-            RowKind.Stream => new LargeStream(default, (int)new StreamHeader(parts.Header).BlocksLength),
-            RowKind kind => new LargeElements(kind, row.Count, NameOrder.IsFlagged(kind, parts.Header)),
+            RowKind.Stream => new LargeStream(default, (int)new StreamHeader(manifest.Header).BlocksLength),
+            RowKind kind => new LargeElements(kind, row.Count, NameOrder.IsFlagged(kind, manifest.Header)),
         };
     }
 
     /// <summary>The number of checkpoint and journal bytes consumed so far.</summary>
-    public long TakenBytes { get; private set; }
+    public long ConsumedBytes { get; private set; }
 
     /// <summary>
     /// Whether the rest of the journal contains the change that sorts the row by name, which is slow to apply. Read
@@ -41,13 +41,13 @@ public sealed class RowLoader
         _content is LargeElements { IsOrderedByName: false } && NameOrder.IsFlagged(_content.Kind, _row.Header);
 
     /// <summary>Consumes the next chunk, or bytes of the journal's tail.</summary>
-    public void Take(ReadOnlySpan<byte> bytes)
+    public void Consume(ReadOnlySpan<byte> bytes)
     {
-        bool isOfCheckpoint = TakenBytes < _checkpointBytes;
-        _begun.AddRange(isOfCheckpoint ? bytes : bytes[(int)Math.Clamp(_journalStart - TakenBytes, 0, bytes.Length)..]);
-        TakenBytes += bytes.Length;
-        ReadOnlySpan<byte> begun = CollectionsMarshal.AsSpan(_begun);
-        _begun.RemoveRange(0, isOfCheckpoint ? _content.Append(begun, isLast: TakenBytes == _checkpointBytes) : Replay(begun));
+        bool isInCheckpoint = ConsumedBytes < _checkpointBytes;
+        _pending.AddRange(isInCheckpoint ? bytes : bytes[(int)Math.Clamp(_journalStart - ConsumedBytes, 0, bytes.Length)..]);
+        ConsumedBytes += bytes.Length;
+        ReadOnlySpan<byte> pending = CollectionsMarshal.AsSpan(_pending);
+        _pending.RemoveRange(0, isInCheckpoint ? _content.Append(pending, isLast: ConsumedBytes == _checkpointBytes) : Replay(pending));
     }
 
     /// <summary>
@@ -56,9 +56,9 @@ public sealed class RowLoader
     /// </summary>
     public bool TryEnd()
     {
-        ChunkManifest parts = _row.Parts!;
-        Take(parts.Tail[^(int)(_checkpointBytes + parts.JournalBytes - TakenBytes)..]);
-        if (_hasFailed || _begun.Count > 0 || _content.Length != _row.Content.Length || _content.Count != _row.Count)
+        ChunkManifest manifest = _row.Manifest!;
+        Consume(manifest.Tail[^(int)(_checkpointBytes + manifest.JournalBytes - ConsumedBytes)..]);
+        if (_hasFailed || _pending.Count > 0 || _content.Length != _row.Content.Length || _content.Count != _row.Count)
             return false;
         _row.Content = _content;
         return true;
@@ -84,7 +84,7 @@ public sealed class RowLoader
                 return false;
             _content.Replace(patch.Offset + moved, patch.Removed, patch.Added);
         }
-        (_content as LargeStream)?.Settle(patch.Header);
+        (_content as LargeStream)?.FinishEdit(patch.Header);
         if (_content is LargeElements { IsOrderedByName: false } elements
             && NameOrder.IsFlagged(_content.Kind, patch.Header))
             _content = elements.OrderByName();

@@ -21,7 +21,7 @@ namespace Torc.Core.Cells.Counting;
 /// <summary>Reads and writes the per-coordinator totals in a string's row.</summary>
 public static class Totals
 {
-    private const int ActorBytes = sizeof(ulong), BeganBytes = sizeof(ulong);
+    private const int ActorBytes = sizeof(ulong), StartStampBytes = sizeof(ulong);
     private const int IntegerBytesMax = 30;
 
     /// <summary>Adds to a coordinator's total, leaving the other totals and the expiry unchanged.</summary>
@@ -29,21 +29,21 @@ public static class Totals
     /// <param name="stamp">The version of the write. Its actor is the coordinator.</param>
     /// <param name="row">The current row.</param>
     /// <param name="isLive">Whether the key exists. If not, the counter starts at 0.</param>
-    /// <param name="above">
+    /// <param name="baseStampMin">
     /// The minimum base timestamp of a new counter. Older data that is missing from the row was deleted.
     /// </param>
     /// <param name="increment">The increment as decimal text.</param>
-    public static Version Add(ByteWriter to, Version stamp, in RowView row, bool isLive, ulong above, ReadOnlySpan<byte> increment)
+    public static Version Add(ByteWriter to, Version stamp, in RowView row, bool isLive, ulong baseStampMin, ReadOnlySpan<byte> increment)
     {
-        var head = new RowHead(stamp, isLive ? row.BaseVersion : BeginAbove(row, above, stamp), RowKind.String, Version.None, 0);
+        var head = new RowHead(stamp, isLive ? row.BaseVersion : NewBaseVersion(row, baseStampMin, stamp), RowKind.String, Version.None, 0);
         Check.That(head.Base < stamp);
         RowCodec.WriteHead(to, head, isShort: false);
         // The row's version vector must travel with the base, because the base may win a conflict.
         bool hasLineage = Lineage.IsIn(row);
         Varint.Write(to, hasLineage ? 3UL : 2UL);
         if (hasLineage)
-            RowCodec.WriteCell(to, head, new RowCell(RowKind.None, default, head.Base, false, row.Changes));
-        ulong began = stamp.Stamp;
+            RowCodec.WriteCell(to, head, new RowCell(RowKind.None, default, head.Base, false, row.RequestIds));
+        ulong startStamp = stamp.Stamp;
         if (isLive)
         {
             foreach (RowCell cell in row.Cells)
@@ -52,8 +52,8 @@ public static class Totals
                     RowCodec.WriteCell(to, head, cell);
                 if (!IsCounted(cell, head.Base) || ActorOf(cell) != stamp.ActorValue)
                     continue;
-                began = BeganAt(cell);
-                increment = Sum(cell.Value[BeganBytes..], increment);
+                startStamp = StartStampOf(cell);
+                increment = Sum(cell.Value[StartStampBytes..], increment);
             }
         }
         else
@@ -62,9 +62,9 @@ public static class Totals
         }
         Span<byte> actor = stackalloc byte[ActorBytes];
         BinaryPrimitives.WriteUInt64LittleEndian(actor, stamp.ActorValue);
-        var total = new byte[BeganBytes + increment.Length];
-        BinaryPrimitives.WriteUInt64LittleEndian(total, began);
-        increment.CopyTo(total.AsSpan(BeganBytes));
+        var total = new byte[StartStampBytes + increment.Length];
+        BinaryPrimitives.WriteUInt64LittleEndian(total, startStamp);
+        increment.CopyTo(total.AsSpan(StartStampBytes));
         RowCodec.WriteCell(to, head, new RowCell(RowKind.Counter, actor, stamp, isTombstone: false, total));
         return stamp;
     }
@@ -90,7 +90,7 @@ public static class Totals
         foreach (RowCell cell in row.Cells)
         {
             if (IsCounted(cell, baseVersion))
-                value = Sum(value, cell.Value[BeganBytes..]);
+                value = Sum(value, cell.Value[StartStampBytes..]);
         }
         return TryInteger(value, out Int128 number) && (number > long.MaxValue || number < long.MinValue)
             ? Text(number > 0 ? long.MaxValue : long.MinValue)
@@ -101,10 +101,10 @@ public static class Totals
     /// Chooses the base version of a new counter. It is above the old counter's expiry time, so that increments made
     /// elsewhere before that time do not carry over.
     /// </summary>
-    private static Version BeginAbove(in RowView row, ulong above, Version stamp)
+    private static Version NewBaseVersion(in RowView row, ulong baseStampMin, Version stamp)
     {
-        Version known = Version.Max(row.MaxVersion, new Version(above, 0));
-        var expired = new Version((ulong)row.DeadlineMs << Version.CounterBits, 0);
+        Version known = Version.Max(row.MaxVersion, new Version(baseStampMin, 0));
+        var expired = new Version((ulong)row.ExpiryMs << Version.CounterBits, 0);
         return (expired < stamp ? Version.Max(known, expired) : known).Next;
     }
 
@@ -113,12 +113,12 @@ public static class Totals
     /// copied without its values has empty cells.
     /// </summary>
     public static bool IsCounted(in RowCell cell, Version baseVersion) =>
-        cell.Kind == RowKind.Counter && cell.SubKey.Length == ActorBytes && cell.Value.Length > BeganBytes
-            && new Version(BeganAt(cell), ActorOf(cell)) > baseVersion;
+        cell.Kind == RowKind.Counter && cell.SubKey.Length == ActorBytes && cell.Value.Length > StartStampBytes
+            && new Version(StartStampOf(cell), ActorOf(cell)) > baseVersion;
 
     private static ulong ActorOf(in RowCell cell) => BinaryPrimitives.ReadUInt64LittleEndian(cell.SubKey);
 
-    private static ulong BeganAt(in RowCell cell) => BinaryPrimitives.ReadUInt64LittleEndian(cell.Value);
+    private static ulong StartStampOf(in RowCell cell) => BinaryPrimitives.ReadUInt64LittleEndian(cell.Value);
 
     /// <summary>
     /// Adds two numbers. Returns the left operand unchanged if it is not numeric, which happens when another data

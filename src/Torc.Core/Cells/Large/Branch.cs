@@ -6,24 +6,24 @@ namespace Torc.Core.Cells.Large;
 /// An interior node of a <see cref="PageTree"/>. It keeps each child's size and first score in arrays, so that a search
 /// reads a few cache lines instead of visiting the children.
 /// </summary>
-internal sealed class Branch : TreePart
+internal sealed class Branch : PageTreeNode
 {
-    public const int PartsMax = 64;
+    public const int ChildrenMax = 64;
 
-    public TreePart[] Parts { get; } = new TreePart[PartsMax];
+    public PageTreeNode[] Children { get; } = new PageTreeNode[ChildrenMax];
 
     /// <summary>The number of elements under each child.</summary>
-    public int[] Counts { get; } = new int[PartsMax];
+    public int[] Counts { get; } = new int[ChildrenMax];
 
     /// <summary>The number of bytes under each child.</summary>
-    public int[] Lengths { get; } = new int[PartsMax];
+    public int[] Lengths { get; } = new int[ChildrenMax];
 
     /// <summary>For a sorted set, the first score under each child.</summary>
-    public double[] Scores { get; } = new double[PartsMax];
+    public double[] Scores { get; } = new double[ChildrenMax];
 
     public int Size { get; private set; }
 
-    public bool IsFull => Size == PartsMax;
+    public bool IsFull => Size == ChildrenMax;
 
     /// <summary>
     /// Finds the child that contains an element or a byte, and makes the position relative to that child.
@@ -50,53 +50,53 @@ internal sealed class Branch : TreePart
     /// <summary>
     /// Prefetches the array entries that are needed to compute a child's position and to descend to it.
     /// </summary>
-    public void PrefetchUpTo(int part)
+    public void PrefetchUpTo(int child)
     {
-        int bytes = ObjectBytes + (part * sizeof(int));
-        CpuCache.Prefetch(Parts, ObjectBytes + (part * nint.Size));
+        int bytes = ObjectBytes + (child * sizeof(int));
+        CpuCache.Prefetch(Children, ObjectBytes + (child * nint.Size));
         CpuCache.Prefetch(Counts, bytes);
         CpuCache.Prefetch(Lengths, bytes);
     }
 
-    public void Insert(int at, TreePart part)
+    public void Insert(int at, PageTreeNode child)
     {
         int moved = Size - at;
-        Array.Copy(Parts, at, Parts, at + 1, moved);
+        Array.Copy(Children, at, Children, at + 1, moved);
         Array.Copy(Counts, at, Counts, at + 1, moved);
         Array.Copy(Lengths, at, Lengths, at + 1, moved);
         Array.Copy(Scores, at, Scores, at + 1, moved);
-        (Parts[at], Counts[at], Lengths[at], Scores[at]) = (part, 0, 0, 0);
+        (Children[at], Counts[at], Lengths[at], Scores[at]) = (child, 0, 0, 0);
         Size++;
-        part.Parent = this;
-        Number(at);
+        child.Parent = this;
+        Renumber(at);
     }
 
     public void Remove(int at)
     {
         int moved = --Size - at;
-        Parts[at].Parent = null;
-        Array.Copy(Parts, at + 1, Parts, at, moved);
+        Children[at].Parent = null;
+        Array.Copy(Children, at + 1, Children, at, moved);
         Array.Copy(Counts, at + 1, Counts, at, moved);
         Array.Copy(Lengths, at + 1, Lengths, at, moved);
         Array.Copy(Scores, at + 1, Scores, at, moved);
-        Parts[Size] = null!;
-        Number(at);
+        Children[Size] = null!;
+        Renumber(at);
     }
 
     /// <summary>Moves the children from an index onward to an empty branch.</summary>
     public void MoveTo(Branch other, int from)
     {
         int moved = Size - from;
-        Array.Copy(Parts, from, other.Parts, 0, moved);
+        Array.Copy(Children, from, other.Children, 0, moved);
         Array.Copy(Counts, from, other.Counts, 0, moved);
         Array.Copy(Lengths, from, other.Lengths, 0, moved);
         Array.Copy(Scores, from, other.Scores, 0, moved);
-        Array.Clear(Parts, from, moved);
+        Array.Clear(Children, from, moved);
         Size = from;
         other.Size = moved;
         for (int at = 0; at < moved; at++)
-            other.Parts[at].Parent = other;
-        other.Number(0);
+            other.Children[at].Parent = other;
+        other.Renumber(0);
     }
 
     /// <summary>Returns the sum of the first <paramref name="count"/> numbers.</summary>
@@ -112,9 +112,9 @@ internal sealed class Branch : TreePart
         return sum;
     }
 
-    private void Number(int from)
+    private void Renumber(int from)
     {
         for (int at = from; at < Size; at++)
-            Parts[at].At = at;
+            Children[at].IndexInParent = at;
     }
 }

@@ -2,13 +2,13 @@ namespace Torc.Core.Cells.Large;
 
 /// <summary>An element of a large collection. It is valid until the collection changes.</summary>
 /// <param name="packed">The element's bytes.</param>
-/// <param name="place">Identifies the element: see <see cref="ElementContent.OffsetOfPlace"/>.</param>
+/// <param name="location">Identifies the element: see <see cref="ElementContent.OffsetOfLocation"/>.</param>
 /// <param name="rank">The element's rank, which is set only in a paged collection.</param>
-internal readonly ref struct FoundElement(ReadOnlySpan<byte> packed, long place, int rank = 0)
+internal readonly ref struct FoundElement(ReadOnlySpan<byte> packed, long location, int rank = 0)
 {
     public ReadOnlySpan<byte> Packed { get; } = packed;
 
-    public long Place { get; } = place;
+    public long Location { get; } = location;
 
     public int Rank { get; } = rank;
 }
@@ -29,12 +29,12 @@ internal abstract class ElementContent : LargeContent
 
     public abstract FoundElement Find(int rank);
 
-    public abstract long OffsetOfPlace(long place);
+    public abstract long OffsetOfLocation(long location);
 
     /// <summary>
     /// Returns the byte offset of the element with a rank. A rank equal to the count gives the total length.
     /// </summary>
-    public long OffsetOf(int rank) => rank == 0 ? 0 : rank == Count ? Length : OffsetOfPlace(Find(rank).Place);
+    public long OffsetOf(int rank) => rank == 0 ? 0 : rank == Count ? Length : OffsetOfLocation(Find(rank).Location);
 
     /// <summary>
     /// Returns the rank and the byte offset at which a new element belongs, in a sorted set or in a collection that is

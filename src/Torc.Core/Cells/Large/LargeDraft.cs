@@ -20,7 +20,7 @@ public sealed class LargeDraft(LargeRow row)
     }
 
     private readonly List<Run> _runs = [];
-    private readonly Stack<(long Offset, long Added, Range Removed)> _made = [];
+    private readonly Stack<(long Offset, long Added, Range Removed)> _undoLog = [];
     private readonly List<byte> _removed = []; // the bytes that the ranges of _undoLog refer to
     private readonly List<(long Offset, long Removed, Range Added)> _pending = []; // the latest edit, not yet applied
     private readonly List<byte> _added = []; // the bytes that the ranges of _pending refer to
@@ -53,7 +53,7 @@ public sealed class LargeDraft(LargeRow row)
     {
         EndQueueRun();
         if (_hasPending)
-            MakePending();
+            ApplyPending();
         row.View(version, out view);
     }
 
@@ -69,11 +69,11 @@ public sealed class LargeDraft(LargeRow row)
             return _queueRun;
         View(version, out RowView view);
         bool isList = Kind == RowKind.List && view.IsLive(wallMs);
-        return _queueRun = isList ? new QueueRun(row, version, view.DeadlineMs, atHead, pops) : null;
+        return _queueRun = isList ? new QueueRun(row, version, view.ExpiryMs, atHead, pops) : null;
     }
 
     /// <summary>Adds an edit, which must be based on the latest result of <see cref="View"/>.</summary>
-    public void Take(LargeEdit edit)
+    public void AddEdit(LargeEdit edit)
     {
         Check.That(!_hasPending && _queueRun is null && edit.Row == row);
         _hasPending = true;
@@ -86,7 +86,7 @@ public sealed class LargeDraft(LargeRow row)
                 continue;
             _pending.Add((offset + moved, removed, _added.Count..(_added.Count + added.Length)));
             _added.AddRange(added);
-            Note(offset + moved, removed, added, ref next, ref gained);
+            MergeIntoRuns(offset + moved, removed, added, ref next, ref gained);
             moved += added.Length - removed;
         }
     }
@@ -106,10 +106,10 @@ public sealed class LargeDraft(LargeRow row)
     {
         _undoPaged?.Invoke();
         _undoPaged = null;
-        while (_made.TryPop(out (long Offset, long Added, Range Removed) made))
-            row.Content.Replace(made.Offset, made.Added, CollectionsMarshal.AsSpan(_removed)[made.Removed]);
+        while (_undoLog.TryPop(out (long Offset, long Added, Range Removed) undo))
+            row.Content.Replace(undo.Offset, undo.Added, CollectionsMarshal.AsSpan(_removed)[undo.Removed]);
         if (_firstSummary is not null)
-            row.Settle(_firstSummary);
+            row.FinishEdit(_firstSummary);
     }
 
     private void EndQueueRun()
@@ -118,7 +118,7 @@ public sealed class LargeDraft(LargeRow row)
             return;
         _queueRun = null;
         if (run.ToEdit() is { } edit)
-            Take(edit);
+            AddEdit(edit);
     }
 
     /// <summary>Alternates between two arrays, and leaves the row's original summary alone.</summary>
@@ -133,19 +133,19 @@ public sealed class LargeDraft(LargeRow row)
         _summary = next;
     }
 
-    private void MakePending()
+    private void ApplyPending()
     {
         if (row.Paged is { } paged)
-            MakePendingOn(paged);
+            ApplyPendingTo(paged);
         else
-            MakePendingInMemory();
-        row.Settle(_summary);
+            ApplyPendingInMemory();
+        row.FinishEdit(_summary);
         _pending.Clear();
         _added.Clear();
         _hasPending = false;
     }
 
-    private void MakePendingInMemory()
+    private void ApplyPendingInMemory()
     {
         foreach ((long offset, long removed, Range range) in CollectionsMarshal.AsSpan(_pending))
         {
@@ -155,7 +155,7 @@ public sealed class LargeDraft(LargeRow row)
         }
     }
 
-    private void MakePendingOn(PagedValue paged)
+    private void ApplyPendingTo(PagedValue paged)
     {
         using var bytes = new ByteWriter();
         var patch = new PatchWriter(bytes);
@@ -169,16 +169,16 @@ public sealed class LargeDraft(LargeRow row)
     private void SaveForUndo(long offset, int removed, int added)
     {
         // A change within the bytes that the previous one added is undone with it, as in a run of pushes.
-        if (_made.TryPeek(out (long Offset, long Added, Range Removed) last)
+        if (_undoLog.TryPeek(out (long Offset, long Added, Range Removed) last)
             && offset >= last.Offset && offset + removed <= last.Offset + last.Added)
         {
-            _made.Push(_made.Pop() with { Added = last.Added + added - removed });
+            _undoLog.Push(_undoLog.Pop() with { Added = last.Added + added - removed });
             return;
         }
         Range saved = _removed.Count..(_removed.Count + removed);
         CollectionsMarshal.SetCount(_removed, saved.End.Value);
         row.Content.CopyTo(offset, CollectionsMarshal.AsSpan(_removed)[saved]);
-        _made.Push((offset, added, saved));
+        _undoLog.Push((offset, added, saved));
     }
 
     /// <summary>Merges one replacement into the sorted list of runs.</summary>
@@ -187,7 +187,7 @@ public sealed class LargeDraft(LargeRow row)
     /// <param name="added">The bytes to insert.</param>
     /// <param name="next">The index at which to resume the search. All earlier runs end before the offset.</param>
     /// <param name="gained">The net number of bytes that those earlier runs add.</param>
-    private void Note(long offset, long removed, ReadOnlySpan<byte> added, ref int next, ref long gained)
+    private void MergeIntoRuns(long offset, long removed, ReadOnlySpan<byte> added, ref int next, ref long gained)
     {
         Skip(offset, ref next, ref gained);
         if (added.IsEmpty && next < _runs.Count && _runs[next].Offset + gained == offset + removed)
@@ -204,12 +204,12 @@ public sealed class LargeDraft(LargeRow row)
         int at = (int)(offset - gained - run.Offset);
         while (true)
         {
-            int ofAdded = (int)Math.Min(removed, run.Added.Count - at);
+            int fromAdded = (int)Math.Min(removed, run.Added.Count - at);
             long untilNext = next + 1 < _runs.Count ? _runs[next + 1].Offset - run.Offset - run.Removed : long.MaxValue;
-            long ofRow = Math.Min(removed - ofAdded, untilNext);
-            run.Added.RemoveRange(at, ofAdded);
-            run.Removed += ofRow;
-            removed -= ofAdded + ofRow;
+            long fromRow = Math.Min(removed - fromAdded, untilNext);
+            run.Added.RemoveRange(at, fromAdded);
+            run.Removed += fromRow;
+            removed -= fromAdded + fromRow;
             if (removed == 0)
                 break;
             run.Removed += _runs[next + 1].Removed;

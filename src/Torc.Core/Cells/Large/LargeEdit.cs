@@ -21,7 +21,7 @@ public sealed class LargeEdit : LargeValue
     private const int ShortSummaryBytes = 64;
 
     private readonly LargeRow _row;
-    private readonly ByteWriter _pieces = new(0), _summary = new(0), _difference = new(0), _all = new(0);
+    private readonly ByteWriter _pieces = new(0), _summary = new(0), _difference = new(0), _flattened = new(0);
     private long _end, _length;
     private int _addedAt, _count; // _addedAt: the offset of the last piece's new bytes in _pieces, or -1
 
@@ -40,15 +40,15 @@ public sealed class LargeEdit : LargeValue
     /// <summary>The row that the edit applies to.</summary>
     public LargeRow Row => _row;
 
-    public override ChunkManifest? Parts => _row.Parts;
+    public override ChunkManifest? Manifest => _row.Manifest;
 
-    public override ReadOnlySpan<byte> Whole
+    public override ReadOnlySpan<byte> Flattened
     {
         get
         {
-            if (_all.Length == 0)
-                Check.That(Torc.Base.Difference.TryApply(_row.Whole, Difference, _all));
-            return _all.Written;
+            if (_flattened.Length == 0)
+                Check.That(Torc.Base.Difference.TryApply(_row.Flattened, Difference, _flattened));
+            return _flattened.Written;
         }
     }
 
@@ -85,11 +85,11 @@ public sealed class LargeEdit : LargeValue
     internal bool TryReadReplacement(ref int position, out long offset, out long removed, out ReadOnlySpan<byte> added)
     {
         ReadOnlySpan<byte> rest = _pieces.Written[position..];
-        bool isThere = LargePieces.TryReadPiece(ref rest, out long from, out long copied, out added);
+        bool hasPiece = LargePieces.TryReadPiece(ref rest, out long from, out long copied, out added);
         position = _pieces.Length - rest.Length;
         offset = from + copied - _row.Summary.Length;
         removed = (rest.IsEmpty ? _end : WideNumber.Read(ref rest) - _row.Summary.Length) - offset;
-        return isThere;
+        return hasPiece;
     }
 
     /// <summary>Replaces a range of the content. Ranges must be replaced in ascending order.</summary>
@@ -128,19 +128,19 @@ public sealed class LargeEdit : LargeValue
         _pieces.ClearAndKeep(KeptBytesMax);
         _summary.ClearAndKeep(KeptBytesMax);
         _difference.ClearAndKeep(KeptBytesMax);
-        _all.ClearAndKeep(KeptBytesMax);
+        _flattened.ClearAndKeep(KeptBytesMax);
         (_end, _addedAt, _length, _count) = (0, -1, _row.Content.Length, 0);
         Splices = 0;
     }
 
     /// <summary>Finishes the edit by writing the new summary.</summary>
     /// <param name="version">The version of the write.</param>
-    /// <param name="deadlineMs">The key's expiry time, or 0 for none.</param>
+    /// <param name="expiryMs">The key's expiry time, or 0 for none.</param>
     /// <param name="count">The number of elements after the edit.</param>
-    internal void End(Version version, long deadlineMs, int count)
+    internal void End(Version version, long expiryMs, int count)
     {
         _count = count;
-        RowWriter.BeginValue(_summary, version, _row.Content.Kind, deadlineMs);
+        RowWriter.BeginValue(_summary, version, _row.Content.Kind, expiryMs);
         if (_row.Content is ElementContent { IsOrderedByName: true })
             NameOrder.WriteHeader(_summary, count);
         else if (_row.Content.Kind != RowKind.String)
@@ -148,47 +148,47 @@ public sealed class LargeEdit : LargeValue
     }
 
     /// <summary>Finishes the edit by writing a new summary with the given value header.</summary>
-    internal void End(Version version, long deadlineMs, ReadOnlySpan<byte> header)
+    internal void End(Version version, long expiryMs, ReadOnlySpan<byte> header)
     {
         _count = LargeRow.CountOf(_row.Content.Kind, header);
-        RowWriter.Value(_summary, version, _row.Content.Kind, header, deadlineMs);
+        RowWriter.Value(_summary, version, _row.Content.Kind, header, expiryMs);
     }
 
     /// <summary>Returns a view of the edited row.</summary>
     public void View(Version version, out RowView row) => row = new RowView(version, _summary.Written, this);
 
-    /// <summary>Adds request IDs (<see cref="RowChanges"/>) to the edited row, and returns a view of it.</summary>
-    public void NameChanges(Version version, ReadOnlySpan<byte> changes, out RowView row)
+    /// <summary>Adds request IDs (<see cref="RowRequestIds"/>) to the edited row, and returns a view of it.</summary>
+    public void AddRequestIds(Version version, ReadOnlySpan<byte> requestIds, out RowView row)
     {
         View(version, out RowView before);
-        using var summary = new ByteWriter(_summary.Length + changes.Length + 8);
-        RowWriter.WithChanges(summary, before.WithoutElements, changes);
+        using var summary = new ByteWriter(_summary.Length + requestIds.Length + 8);
+        RowWriter.WithRequestIds(summary, before.WithoutElements, requestIds);
         _summary.Clear();
         _summary.Write(summary.Written);
         _difference.Clear();
-        _all.ClearAndKeep(KeptBytesMax);
+        _flattened.ClearAndKeep(KeptBytesMax);
         View(version, out row);
     }
 
     /// <summary>Initializes the edit from a difference that another replica has sent.</summary>
-    internal void Take(
-        Version version, ReadOnlySpan<byte> difference, ReadOnlySpan<byte> summary, long length, out RowView made)
+    internal void Load(
+        Version version, ReadOnlySpan<byte> difference, ReadOnlySpan<byte> summary, long length, out RowView edited)
     {
         Begin();
         _difference.Write(difference);
         _summary.Write(summary);
         _length = length - summary.Length;
-        View(version, out made);
-        _count = LargeRow.CountOf(made.Kind, made.WithoutElements.Value);
+        View(version, out edited);
+        _count = LargeRow.CountOf(edited.Kind, edited.WithoutElements.Value);
     }
 
     /// <summary>A difference begins with the low 31 bits of the new row's length.</summary>
     internal static int LengthField(long length) => (int)(length & int.MaxValue);
 
-    protected override void WriteStub(ByteWriter stub)
+    protected override void WriteManifest(ByteWriter to)
     {
-        Parts!.WriteStub(stub, _summary.Written, _length);
-        _row.WriteForJournal(Difference, stub);
+        Manifest!.WriteManifest(to, _summary.Written, _length);
+        _row.WriteForJournal(Difference, to);
     }
 
     /// <summary>

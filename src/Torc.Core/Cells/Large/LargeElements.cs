@@ -7,7 +7,7 @@ namespace Torc.Core.Cells.Large;
 /// <param name="Page">The page that contains the element.</param>
 /// <param name="Index">The element's index within the page.</param>
 /// <param name="Element">The element's byte range within the page.</param>
-internal readonly record struct LargePlace(Page Page, int Index, PackedElement Element)
+internal readonly record struct ElementLocation(Page Page, int Index, PackedElement Element)
 {
     public ReadOnlySpan<byte> Packed => Page.Packed[Element.Start..Element.End];
 
@@ -16,7 +16,7 @@ internal readonly record struct LargePlace(Page Page, int Index, PackedElement E
     /// </summary>
     public FoundElement Found => new(Packed, ((long)Page.Id << 32) | (uint)Element.Start);
 
-    public int Rank => PageTree.PlaceOf(Page).Rank + Index;
+    public int Rank => PageTree.PositionOf(Page).Rank + Index;
 }
 
 /// <summary>
@@ -44,7 +44,7 @@ internal sealed class LargeElements : ElementContent
     private readonly NameIndex? _names;
     private readonly List<Page?> _pages = [];
     private readonly Stack<int> _freeIds = [];
-    private long _roomBytes;
+    private long _capacityBytes;
     private ulong _sum;
 
     /// <summary>
@@ -72,7 +72,7 @@ internal sealed class LargeElements : ElementContent
     public override long Length => _tree.Length;
 
     /// <summary>The estimated memory use.</summary>
-    public override long MemoryBytes => _roomBytes + (_names?.Bytes ?? 0) + (_pages.Count * 96L);
+    public override long MemoryBytes => _capacityBytes + (_names?.Bytes ?? 0) + (_pages.Count * 96L);
 
     /// <summary>The sum of the elements' hashes: an order-independent checksum for comparing replicas.</summary>
     public override ulong Sum => _sum;
@@ -142,15 +142,15 @@ internal sealed class LargeElements : ElementContent
 
     public override bool TryFind(scoped ReadOnlySpan<byte> name, out FoundElement found)
     {
-        bool isThere = TryLocate(name, out LargePlace place);
-        found = isThere ? place.Found : default;
-        return isThere;
+        bool exists = TryLocate(name, out ElementLocation location);
+        found = exists ? location.Found : default;
+        return exists;
     }
 
     public override FoundElement Find(int rank) => At(rank).Found;
 
     /// <summary>Finds an element by name. Lists do not support this.</summary>
-    public bool TryLocate(scoped ReadOnlySpan<byte> name, out LargePlace place)
+    public bool TryLocate(scoped ReadOnlySpan<byte> name, out ElementLocation location)
     {
         ulong hash = StableHash.Hash64(name);
         uint at = NameIndex.Start(hash);
@@ -164,16 +164,16 @@ internal sealed class LargeElements : ElementContent
             {
                 if (!element.HasName(packed, name))
                     continue;
-                place = new LargePlace(page, index, element);
+                location = new ElementLocation(page, index, element);
                 return true;
             }
         }
-        place = default;
+        location = default;
         return false;
     }
 
     /// <summary>Finds the element with a zero-based rank, which must be below <see cref="Count"/>.</summary>
-    public LargePlace At(int rank)
+    public ElementLocation At(int rank)
     {
         Check.That(rank >= 0 && rank < Count);
         int index = rank;
@@ -186,10 +186,10 @@ internal sealed class LargeElements : ElementContent
             _bookmark.Index += skipped;
         }
         PackedElement element = PackedElement.At(Kind, page.Packed, _bookmark.Start, index - _bookmark.Index);
-        return new LargePlace(page, index, element);
+        return new ElementLocation(page, index, element);
     }
 
-    public override long OffsetOfPlace(long place) => _tree.OffsetOf(_pages[(int)(place >> 32)]!) + (int)place;
+    public override long OffsetOfLocation(long location) => _tree.OffsetOf(_pages[(int)(location >> 32)]!) + (int)location;
 
     public override (int Rank, long Offset) Before(double score, scoped ReadOnlySpan<byte> name)
     {
@@ -199,7 +199,7 @@ internal sealed class LargeElements : ElementContent
             return BeforeName(name);
         Page page = _tree.Search(score, name);
         page.Prefetch();
-        (int rank, int offset) = PageTree.PlaceOf(page);
+        (int rank, int offset) = PageTree.PositionOf(page);
         ReadOnlySpan<byte> packed = page.Packed;
         PackedElement element = default;
         while (element.MoveNext(Kind, packed))
@@ -242,8 +242,8 @@ internal sealed class LargeElements : ElementContent
         while (low < high)
         {
             int middle = (low + high) >>> 1;
-            LargePlace place = At(middle);
-            if (NameOrder.Compare(place.Element.Name(place.Page.Packed), name) < 0)
+            ElementLocation location = At(middle);
+            if (NameOrder.Compare(location.Element.Name(location.Page.Packed), name) < 0)
                 low = middle + 1;
             else
                 high = middle;
@@ -286,13 +286,13 @@ internal sealed class LargeElements : ElementContent
     {
         while (added.Length > Page.BytesMax)
         {
-            int part = FirstOf(added);
-            ReplaceSome((int)offset, (int)removed, added[..part]);
+            int part = FirstPageLength(added);
+            ReplaceRange((int)offset, (int)removed, added[..part]);
             offset += part;
             removed = 0;
             added = added[part..];
         }
-        ReplaceSome((int)offset, (int)removed, added);
+        ReplaceRange((int)offset, (int)removed, added);
     }
 
     /// <summary>
@@ -309,13 +309,13 @@ internal sealed class LargeElements : ElementContent
         while (count < PrefetchedPiecesMax && pieces.MoveNext(length) && pieces.Offset < length)
         {
             int start = (int)(pieces.Offset + moved);
-            TreePart page = _tree.PrefetchAtOffset(ref start, height);
+            PageTreeNode page = _tree.PrefetchAtOffset(ref start, height);
             targets[count++] = (page, start, pieces.Removed > 0);
             PrefetchName(pieces.Added);
         }
-        foreach ((TreePart page, _, _) in targets[..count])
+        foreach ((PageTreeNode page, _, _) in targets[..count])
             ((Page)page).Prefetch();
-        foreach ((TreePart page, int start, bool removes) in targets[..count])
+        foreach ((PageTreeNode page, int start, bool removes) in targets[..count])
         {
             if (removes)
                 PrefetchName(((Page)page).Packed[start..]);
@@ -332,13 +332,13 @@ internal sealed class LargeElements : ElementContent
     [InlineArray(PrefetchedPiecesMax)]
     private struct Targets
     {
-        private (TreePart Page, int Start, bool Removes) _first;
+        private (PageTreeNode Page, int Start, bool Removes) _first;
     }
 
     public override ReadOnlySpan<byte> From(long offset) => _tree.From((int)offset);
 
     /// <summary>Returns the length of the leading elements that fill one new page.</summary>
-    private int FirstOf(ReadOnlySpan<byte> packed)
+    private int FirstPageLength(ReadOnlySpan<byte> packed)
     {
         PackedElement element = default;
         int end = 0;
@@ -347,7 +347,7 @@ internal sealed class LargeElements : ElementContent
         return end;
     }
 
-    private void ReplaceSome(int offset, int removed, ReadOnlySpan<byte> added)
+    private void ReplaceRange(int offset, int removed, ReadOnlySpan<byte> added)
     {
         while (removed > 0)
         {
@@ -394,7 +394,7 @@ internal sealed class LargeElements : ElementContent
         for (; element.End < offset && element.MoveNext(Kind, page.Packed); index++)
         {
         }
-        return element.End == offset ? PageTree.PlaceOf(page).Rank + index : -1;
+        return element.End == offset ? PageTree.PositionOf(page).Rank + index : -1;
     }
 
     /// <summary>
@@ -422,9 +422,9 @@ internal sealed class LargeElements : ElementContent
             removed = 0; // the replacement is done, but the page is now too long and must be split
             added = default;
         }
-        Change(page, at, removed, Forget(page, page.Packed.Slice(at, removed)), added);
+        Change(page, at, removed, Unindex(page, page.Packed.Slice(at, removed)), added);
         while (page.Length > Page.BytesMax && page.Count > 1)
-            page = Divide(page);
+            page = Split(page);
         if (removed > added.Length && page.Length < JoinedBytes)
             Join(page);
     }
@@ -456,13 +456,13 @@ internal sealed class LargeElements : ElementContent
             _bookmark = default;
         if (Snapshots == 0)
             page.Thaw();
-        _roomBytes -= page.RoomBytes;
+        _capacityBytes -= page.CapacityBytes;
         page.Replace(at, removed, removedCount, added, addedCount);
-        _roomBytes += page.RoomBytes;
+        _capacityBytes += page.CapacityBytes;
         _tree.Update(page, addedCount - removedCount, added.Length - removed);
     }
 
-    private int Forget(Page page, ReadOnlySpan<byte> removed)
+    private int Unindex(Page page, ReadOnlySpan<byte> removed)
     {
         PackedElement element = default;
         int count = 0;
@@ -475,7 +475,7 @@ internal sealed class LargeElements : ElementContent
     }
 
     /// <summary>Moves the second half of a page to a new one, which may still be too long.</summary>
-    private Page Divide(Page page)
+    private Page Split(Page page)
     {
         PackedElement element = default;
         int kept = 0;
@@ -499,7 +499,7 @@ internal sealed class LargeElements : ElementContent
             MoveTo(page, next, 0, 0);
             page = next;
         }
-        _roomBytes -= page.RoomBytes;
+        _capacityBytes -= page.CapacityBytes;
         _tree.Remove(page);
         _pages[page.Id] = null;
         _freeIds.Push(page.Id);
@@ -519,9 +519,9 @@ internal sealed class LargeElements : ElementContent
 
     private Page NewPage(Page? after)
     {
-        bool isUsed = _freeIds.TryPop(out int id);
-        var page = new Page(isUsed ? id : _pages.Count);
-        if (isUsed)
+        bool isReused = _freeIds.TryPop(out int id);
+        var page = new Page(isReused ? id : _pages.Count);
+        if (isReused)
             _pages[id] = page;
         else
             _pages.Add(page);

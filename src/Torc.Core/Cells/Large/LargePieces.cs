@@ -27,8 +27,8 @@ internal ref struct LargePieces
         _rest = difference[sizeof(int)..];
         int lengthMax =
             Math.Max(BinaryPrimitives.ReadInt32LittleEndian(difference), summary.Length + difference.Length);
-        IsValid = TryReadSummary(summary, lengthMax, out ReadOnlySpan<byte> made);
-        Summary = made;
+        IsValid = TryReadSummary(summary, lengthMax, out ReadOnlySpan<byte> newSummary);
+        Summary = newSummary;
     }
 
     /// <summary>Whether all offsets and lengths read so far are in range.</summary>
@@ -76,31 +76,31 @@ internal ref struct LargePieces
     /// <summary>
     /// Builds the new summary. It is usually a single piece that copies nothing, which needs no allocation.
     /// </summary>
-    private bool TryReadSummary(ReadOnlySpan<byte> old, int lengthMax, out ReadOnlySpan<byte> made)
+    private bool TryReadSummary(ReadOnlySpan<byte> old, int lengthMax, out ReadOnlySpan<byte> newSummary)
     {
-        made = default;
+        newSummary = default;
         ReadOnlySpan<byte> pieces = _rest;
         long length = 0;
         while (IsInSummary)
         {
-            if (!TryRead(out long from, out long copied, out made) || copied > old.Length - from)
+            if (!TryRead(out long from, out long copied, out newSummary) || copied > old.Length - from)
                 return false;
-            length += copied + made.Length;
+            length += copied + newSummary.Length;
         }
-        if (length == made.Length)
+        if (length == newSummary.Length)
             return length > 0;
         if (length > lengthMax)
             return false;
         byte[] summary = new byte[length];
-        Span<byte> room = summary;
+        Span<byte> destination = summary;
         _rest = pieces;
         while (IsInSummary && TryRead(out long from, out long copied, out ReadOnlySpan<byte> added))
         {
-            old.Slice((int)from, (int)copied).CopyTo(room);
-            added.CopyTo(room[(int)copied..]);
-            room = room[((int)copied + added.Length)..];
+            old.Slice((int)from, (int)copied).CopyTo(destination);
+            added.CopyTo(destination[(int)copied..]);
+            destination = destination[((int)copied + added.Length)..];
         }
-        made = summary;
+        newSummary = summary;
         return true;
     }
 

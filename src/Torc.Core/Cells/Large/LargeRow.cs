@@ -29,20 +29,20 @@ public sealed class LargeRow : LargeValue
     /// <summary>The objects and buffers of an open paged row.</summary>
     private const int PagedOverheadBytes = 8 << 10;
 
-    private readonly ByteWriter _all = new(0);
+    private readonly ByteWriter _flattened = new(0);
     private LargeEdit? _edit;
     private ByteWriter? _entry; // scratch buffer for the next journal entry
-    private ChunkManifest? _parts;
+    private ChunkManifest? _manifest;
     private byte[] _summary; // never modified in place, because older views may still refer to it
 
     private LargeRow(byte[] summary, LargeContent content) => (_summary, Content) = (summary, content);
 
     public override int Count => IsLoaded ? Content.Count : CountOf(Content.Kind, Header);
 
-    public override ChunkManifest? Parts => _parts;
+    public override ChunkManifest? Manifest => _manifest;
 
     /// <summary>
-    /// The manifest whose journal records each change: <see cref="Parts"/>, or a provisional manifest while the first
+    /// The manifest whose journal records each change: <see cref="Manifest"/>, or a provisional manifest while the first
     /// checkpoint is being written.
     /// </summary>
     public ChunkManifest? Journal { get; private set; }
@@ -58,7 +58,7 @@ public sealed class LargeRow : LargeValue
     public override long Length => _summary.Length + Content.Length;
 
     /// <summary>The estimated memory use.</summary>
-    public long MemoryBytes => Content.MemoryBytes + _all.Capacity + (Journal?.StubBytes ?? 0) + (Feed?.Bytes ?? 0)
+    public long MemoryBytes => Content.MemoryBytes + _flattened.Capacity + (Journal?.EncodedBytes ?? 0) + (Feed?.Bytes ?? 0)
         + (Unsorted?.MemoryBytes ?? 0)
         + (Paged is { } paged ? PagedOverheadBytes + paged.DirtyBytes + paged.PinnedBytes : 0);
 
@@ -68,9 +68,9 @@ public sealed class LargeRow : LargeValue
     public ReadOnlySpan<byte> Summary => _summary;
 
     /// <summary>
-    /// The maximum length for which commands may request <see cref="Whole"/>. The row's owner sets it.
+    /// The maximum length for which commands may request <see cref="Flattened"/>. The row's owner sets it.
     /// </summary>
-    public int WholeBytesMax { get; set; } = int.MaxValue;
+    public int FlattenedBytesMax { get; set; } = int.MaxValue;
 
     public RowKind Kind => Content.Kind;
 
@@ -83,25 +83,25 @@ public sealed class LargeRow : LargeValue
     /// <summary>A checksum that is equal on replicas with the same elements, regardless of their order.</summary>
     public uint Checksum => IsLoaded ? Combine(Content.Sum, Length) : NoChecksum;
 
-    public override ReadOnlySpan<byte> Whole
+    public override ReadOnlySpan<byte> Flattened
     {
         get
         {
-            if (Paged is not null && Length > WholeBytesMax)
+            if (Paged is not null && Length > FlattenedBytesMax)
                 throw new PageFaultException(PageFault.TooLarge);
             // Check even if the flattened bytes are cached, because the command will make further copies.
-            Paged?.Cache.CheckWhole(Length, Count);
-            if (_all.Length == 0)
+            Paged?.Cache.CheckFullCopy(Length, Count);
+            if (_flattened.Length == 0)
             {
-                CopyTo(_all.GetSpan((int)Length));
-                _all.Advance((int)Length);
+                CopyTo(_flattened.GetSpan((int)Length));
+                _flattened.Advance((int)Length);
             }
-            return _all.Written;
+            return _flattened.Written;
         }
     }
 
     /// <summary>Whether the content is stored in trees on disk, whose nodes are loaded on demand.</summary>
-    public bool IsPaged => _parts?.Trees is not null;
+    public bool IsPaged => _manifest?.Trees is not null;
 
     /// <summary>Null unless the row is paged and has been opened.</summary>
     public JournalReplay? Replay { get; private set; }
@@ -139,7 +139,7 @@ public sealed class LargeRow : LargeValue
         large = row.IsChunked ? row.Large as LargeRow : null;
         if (large is not null)
             return true;
-        if (row.Large is not null || !row.IsWhole || !row.HasValue || row.Kind == RowKind.Json || !row.Attributes.IsNone || row.HasFieldDeadlines)
+        if (row.Large is not null || !row.IsSingleVersion || !row.HasValue || row.Kind == RowKind.Json || !row.Attributes.IsNone || row.HasFieldExpiries)
             return false;
         ReadOnlySpan<byte> value = row.Value, packed = value[ValuePatch.HeaderBytesOf(row.Kind, value)..];
         LargeContent? content = row.Kind switch
@@ -155,13 +155,13 @@ public sealed class LargeRow : LargeValue
     /// <summary>
     /// Creates an unloaded row from an encoded manifest, or returns null if the manifest is malformed.
     /// </summary>
-    internal static LargeRow? OfStub(Version version, ReadOnlySpan<byte> stub)
+    internal static LargeRow? FromManifest(Version version, ReadOnlySpan<byte> encoded)
     {
-        if (ChunkManifest.Read(stub, out ReadOnlySpan<byte> summary, out long length) is not { } parts
-            || ChunkManifest.IsStub(summary) || !RowView.TryDecode(version, summary, out RowView head))
+        if (ChunkManifest.Read(encoded, out ReadOnlySpan<byte> summary, out long length) is not { } manifest
+            || ChunkManifest.IsManifest(summary) || !RowView.TryDecode(version, summary, out RowView head))
             return null;
-        var row = new LargeRow(summary.ToArray(), new AbsentContent(head.Kind, length)) { _parts = parts, Journal = parts };
-        if (parts.Trees is not null && !PagedValue.Supports(head.Kind))
+        var row = new LargeRow(summary.ToArray(), new AbsentContent(head.Kind, length)) { _manifest = manifest, Journal = manifest };
+        if (manifest.Trees is not null && !PagedValue.Supports(head.Kind))
             return null;
         return head.Kind is not (RowKind.None or RowKind.Json) && head.Attributes.IsNone && row.IsSummary(version, summary, out _) ? row : null;
     }
@@ -181,17 +181,17 @@ public sealed class LargeRow : LargeValue
     }
 
     /// <summary>Switches the row to a new manifest, or back to a single log record if the manifest is null.</summary>
-    /// <param name="parts">Describes the current row. All of its chunks must already be in the log.</param>
+    /// <param name="manifest">Describes the current row. All of its chunks must already be in the log.</param>
     /// <param name="tryWrite">
     /// Writes the row to the log in its new form. If that fails, the row keeps its old form.
     /// </param>
-    public bool TryStoreIn(ChunkManifest? parts, Func<bool> tryWrite)
+    public bool TryStoreIn(ChunkManifest? manifest, Func<bool> tryWrite)
     {
-        (ChunkManifest?, ChunkManifest?) before = (_parts, Journal);
-        Journal = _parts = parts;
+        (ChunkManifest?, ChunkManifest?) before = (_manifest, Journal);
+        Journal = _manifest = manifest;
         if (tryWrite())
             return true;
-        (_parts, Journal) = before;
+        (_manifest, Journal) = before;
         return false;
     }
 
@@ -201,7 +201,7 @@ public sealed class LargeRow : LargeValue
     /// </summary>
     public void Open(NodeCache cache, INodeSource source)
     {
-        Replay = new JournalReplay(Kind, _parts!, cache, source);
+        Replay = new JournalReplay(Kind, _manifest!, cache, source);
         Feed = null;
         Unsorted = null;
         Content = Replay.BacklogBytes == 0 && Kind != RowKind.Stream
@@ -220,7 +220,7 @@ public sealed class LargeRow : LargeValue
     {
         if (Replay!.IsBroken)
             Reopen();
-        ReplayStep step = Replay.Step(_parts!);
+        ReplayStep step = Replay.Step(_manifest!);
         if (step != ReplayStep.Done)
             return step;
         LargeContent content = Replay.Value.Content;
@@ -236,11 +236,11 @@ public sealed class LargeRow : LargeValue
     /// <param name="tryWrite">Writes the row to the log. If that fails, the row stays paged.</param>
     public bool TryUnpage(Func<bool> tryWrite)
     {
-        Check.That(TryMake(new RowView(new Version(1, 0), Whole), out LargeRow? resident));
+        Check.That(TryMake(new RowView(new Version(1, 0), Flattened), out LargeRow? resident));
         (LargeContent Content, JournalReplay? Replay) before = (Content, Replay);
         Content = resident.Content;
         Replay = null;
-        Rest();
+        ReleaseFlattened();
         if (TryStoreIn(null, tryWrite))
             return true;
         (Content, Replay) = before;
@@ -251,20 +251,20 @@ public sealed class LargeRow : LargeValue
     /// The edit that puts a chunked hash or set into <see cref="NameOrder"/>. It only sets the flag. Each replica then
     /// counts the row as not loaded, and sorts it on another thread as it pages or loads it.
     /// </summary>
-    public LargeEdit OrderByName(Version version, long deadlineMs)
+    public LargeEdit OrderByName(Version version, long expiryMs)
     {
-        Check.That(_parts is not null && NeedsNameOrder);
+        Check.That(_manifest is not null && NeedsNameOrder);
         using var header = new ByteWriter();
         NameOrder.WriteHeader(header, Count);
         LargeEdit edit = Edit;
         edit.Begin();
-        edit.End(version, deadlineMs, header.Written);
+        edit.End(version, expiryMs, header.Written);
         return edit;
     }
 
     /// <summary>Returns the element count that a value's header declares.</summary>
     internal static int CountOf(RowKind kind, ReadOnlySpan<byte> header) =>
-        kind is RowKind.String or RowKind.Stream ? 0 : new ElementReader(kind, header, 0).Header;
+        kind is RowKind.String or RowKind.Stream ? 0 : new ElementReader(kind, header, 0).DeclaredCount;
 
     /// <summary>
     /// Computes the <see cref="Checksum"/> of any row, because a row may be contiguous on this replica and large on
@@ -290,12 +290,12 @@ public sealed class LargeRow : LargeValue
     /// Turns another replica's difference into a pending edit, and returns a view of the edited row. Returns false if
     /// the difference must be applied to the flattened row instead.
     /// </summary>
-    public bool TryEdit(Version version, ReadOnlySpan<byte> difference, out RowView made)
+    public bool TryEdit(Version version, ReadOnlySpan<byte> difference, out RowView edited)
     {
-        made = default;
-        if (!Fits(version, difference, out ReadOnlySpan<byte> summary, out long length))
+        edited = default;
+        if (!CanApply(version, difference, out ReadOnlySpan<byte> summary, out long length))
             return false;
-        Edit.Take(version, difference, summary, length, out made);
+        Edit.Load(version, difference, summary, length, out edited);
         return true;
     }
 
@@ -323,17 +323,17 @@ public sealed class LargeRow : LargeValue
     public long OffsetOf(int rank) => Elements.OffsetOf(rank);
 
     /// <summary>Adds one element to either end of a list.</summary>
-    public LargeEdit Push(Version version, long deadlineMs, bool atHead, ReadOnlySpan<byte> element)
+    public LargeEdit Push(Version version, long expiryMs, bool atHead, ReadOnlySpan<byte> element)
     {
         LargeEdit edit = Edit;
         edit.Begin();
         edit.InsertElement(atHead ? 0 : Content.Length, element);
-        edit.End(version, deadlineMs, Count + 1);
+        edit.End(version, expiryMs, Count + 1);
         return edit;
     }
 
     /// <summary>Moves the first element of a list to its end, or the last one to its start.</summary>
-    public LargeEdit Rotate(Version version, long deadlineMs, bool fromHead, out ReadOnlySpan<byte> element)
+    public LargeEdit Rotate(Version version, long expiryMs, bool fromHead, out ReadOnlySpan<byte> element)
     {
         ReadOnlySpan<byte> packed = Elements.Find(fromHead ? 0 : Count - 1).Packed;
         element = NameOf(packed);
@@ -349,60 +349,60 @@ public sealed class LargeRow : LargeValue
             edit.Replace(0, 0, packed);
             edit.Replace(Content.Length - packed.Length, packed.Length, default);
         }
-        edit.End(version, deadlineMs, Count);
+        edit.End(version, expiryMs, Count);
         return edit;
     }
 
     /// <summary>Returns an edit that replaces the elements in a range of ranks.</summary>
     /// <param name="version">The version of the write.</param>
-    /// <param name="deadlineMs">The key's expiry time, or 0 for none.</param>
+    /// <param name="expiryMs">The key's expiry time, or 0 for none.</param>
     /// <param name="rank">The rank at which to remove and insert.</param>
     /// <param name="removed">The number of elements to remove.</param>
     /// <param name="added">The packed elements to insert.</param>
     /// <param name="addedCount">The number of elements to insert.</param>
-    public LargeEdit Replace(Version version, long deadlineMs, int rank, int removed, ReadOnlySpan<byte> added, int addedCount)
+    public LargeEdit Replace(Version version, long expiryMs, int rank, int removed, ReadOnlySpan<byte> added, int addedCount)
     {
         LargeEdit edit = Edit;
         edit.Begin();
         long offset = Elements.OffsetOf(rank);
         if (removed > 0 || addedCount > 0)
             edit.Replace(offset, removed == 0 ? 0 : Elements.OffsetOf(rank + removed) - offset, added);
-        edit.End(version, deadlineMs, Count - removed + addedCount);
+        edit.End(version, expiryMs, Count - removed + addedCount);
         return edit;
     }
 
     /// <summary>Returns an edit that changes only the version and the expiry time.</summary>
-    public LargeEdit Renew(Version version, long deadlineMs)
+    public LargeEdit Renew(Version version, long expiryMs)
     {
         LargeEdit edit = Edit;
         edit.Begin();
-        edit.End(version, deadlineMs, Header);
+        edit.End(version, expiryMs, Header);
         return edit;
     }
 
     /// <summary>Converts a <see cref="ValuePatch"/> to an edit.</summary>
-    public LargeEdit Patch(Version version, long deadlineMs, ReadOnlySpan<byte> patch)
+    public LargeEdit Patch(Version version, long expiryMs, ReadOnlySpan<byte> patch)
     {
         LargeEdit edit = Edit;
         edit.Begin();
         var splices = new ValuePatch(patch);
         while (splices.MoveNext())
             edit.Replace(splices.Offset, splices.Removed, splices.Added);
-        edit.End(version, deadlineMs, splices.Header);
+        edit.End(version, expiryMs, splices.Header);
         return edit;
     }
 
     /// <summary>
     /// Returns an edit that overwrites part of a string, padding with zeros if the offset is beyond its end.
     /// </summary>
-    public LargeEdit Overwrite(Version version, long deadlineMs, int offset, ReadOnlySpan<byte> part)
+    public LargeEdit Overwrite(Version version, long expiryMs, int offset, ReadOnlySpan<byte> part)
     {
         LargeEdit edit = Edit;
         edit.Begin();
         if (offset > TextLength)
             edit.Replace(TextLength, 0, new byte[offset - TextLength]);
         edit.Replace(Math.Min(offset, TextLength), Math.Min(part.Length, Math.Max(TextLength - offset, 0)), part);
-        edit.End(version, deadlineMs, Count);
+        edit.End(version, expiryMs, Count);
         return edit;
     }
 
@@ -413,14 +413,14 @@ public sealed class LargeRow : LargeValue
     public void CopyText(long offset, Span<byte> to) => Content.CopyTo(offset, to);
 
     /// <summary>Returns an edit that removes all elements outside a range of ranks.</summary>
-    public LargeEdit Keep(Version version, long deadlineMs, int rank, int count)
+    public LargeEdit Trim(Version version, long expiryMs, int rank, int count)
     {
         LargeEdit edit = Edit;
         edit.Begin();
         long end = Elements.OffsetOf(rank + count);
         edit.Replace(0, Elements.OffsetOf(rank), default);
         edit.Replace(end, Elements.Length - end, default);
-        edit.End(version, deadlineMs, count);
+        edit.End(version, expiryMs, count);
         return edit;
     }
 
@@ -432,7 +432,7 @@ public sealed class LargeRow : LargeValue
     }
 
     /// <summary>Frees the cached flattened bytes, if any, because they double the row's memory use.</summary>
-    public void Rest() => _all.ClearAndKeep(KeptBytesMax);
+    public void ReleaseFlattened() => _flattened.ClearAndKeep(KeptBytesMax);
 
     /// <summary>
     /// Whether <see cref="Apply"/> accepts a <see cref="Difference"/>. It must build the summary separately from the
@@ -440,14 +440,14 @@ public sealed class LargeRow : LargeValue
     /// </summary>
     /// <param name="version">The version of the resulting row.</param>
     /// <param name="difference">The difference, which may be malformed.</param>
-    public bool Fits(Version version, ReadOnlySpan<byte> difference) => Fits(version, difference, out _, out _);
+    public bool CanApply(Version version, ReadOnlySpan<byte> difference) => CanApply(version, difference, out _, out _);
 
-    private bool Fits(Version version, ReadOnlySpan<byte> difference, out ReadOnlySpan<byte> summary, out long length)
+    private bool CanApply(Version version, ReadOnlySpan<byte> difference, out ReadOnlySpan<byte> summary, out long length)
     {
         var pieces = new LargePieces(difference, _summary);
         summary = pieces.Summary;
         length = summary.Length + Content.Length;
-        if (!pieces.IsValid || !IsSummary(version, summary, out int count) || (_parts is null && Reorders(summary)))
+        if (!pieces.IsValid || !IsSummary(version, summary, out int count) || (_manifest is null && Reorders(summary)))
             return false;
         if (IsOrderedByName && !NameOrder.IsFlagged(Kind, HeaderIn(summary)))
             return false; // another replica repacked the row, so it is no longer ordered by name
@@ -508,16 +508,16 @@ public sealed class LargeRow : LargeValue
             moved += pieces.Added.Length - pieces.Removed;
         }
         Check.That(pieces.IsComplete);
-        Settle(pieces.Summary.ToArray());
+        FinishEdit(pieces.Summary.ToArray());
     }
 
     /// <summary>Finishes a change to the content by installing the new summary.</summary>
-    internal void Settle(byte[] summary)
+    internal void FinishEdit(byte[] summary)
     {
         _summary = summary;
         if (Content is LargeStream stream)
-            stream.Settle(Header);
-        Rest();
+            stream.FinishEdit(Header);
+        ReleaseFlattened();
     }
 
     /// <summary>
@@ -529,7 +529,7 @@ public sealed class LargeRow : LargeValue
     /// <summary>Returns a view of the row. The caller supplies the version, which is stored separately.</summary>
     public void View(Version version, out RowView row) => row = new RowView(version, _summary, this);
 
-    protected override void WriteStub(ByteWriter stub) => _parts!.WriteStub(stub, _summary, Content.Length);
+    protected override void WriteManifest(ByteWriter to) => _manifest!.WriteManifest(to, _summary, Content.Length);
 
     private bool Reorders(ReadOnlySpan<byte> summary) =>
         Content is LargeElements { IsOrderedByName: false } && NameOrder.AppliesTo(Kind)
@@ -547,7 +547,7 @@ public sealed class LargeRow : LargeValue
         long length = Content.Length;
         if (Replay?.TryApply(entry, IsLoaded) == true)
         {
-            Settle(summary.ToArray());
+            FinishEdit(summary.ToArray());
             return true;
         }
         if (Reorders(summary))
@@ -565,15 +565,15 @@ public sealed class LargeRow : LargeValue
     private bool IsSummary(Version version, ReadOnlySpan<byte> summary, out int count)
     {
         var rest = new ByteReader(summary);
-        bool isRight = RowCodec.TryReadHead(ref rest, version, out RowHead head, out bool isGeneral, out _)
+        bool isValid = RowCodec.TryReadHead(ref rest, version, out RowHead head, out bool isGeneral, out _)
             && !isGeneral && head.Kind == Content.Kind && head.Base == version;
         count = 0;
-        if (isRight && head.Kind == RowKind.String)
+        if (isValid && head.Kind == RowKind.String)
             return rest.Complete;
-        if (isRight && head.Kind == RowKind.Stream)
-            return StreamHeader.IsAll(rest.TakeRest());
+        if (isValid && head.Kind == RowKind.Stream)
+            return StreamHeader.IsExactHeader(rest.TakeRest());
         ulong header = Varint.Read(ref rest);
         count = (int)(header >> 1);
-        return isRight && (header & 1) == 0 && rest.Complete;
+        return isValid && (header & 1) == 0 && rest.Complete;
     }
 }

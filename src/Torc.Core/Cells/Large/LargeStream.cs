@@ -8,7 +8,7 @@ namespace Torc.Core.Cells.Large;
 /// </summary>
 /// <remarks>
 /// An edit can replace arbitrary bytes, such as a block's length field and then its end. Pages are therefore realigned
-/// with the blocks only after the entire edit has been applied (<see cref="Settle"/>).
+/// with the blocks only after the entire edit has been applied (<see cref="FinishEdit"/>).
 /// </remarks>
 internal sealed class LargeStream : BlockContent
 {
@@ -16,7 +16,7 @@ internal sealed class LargeStream : BlockContent
 
     private readonly PageTree _tree = new(RowKind.Stream);
     private readonly List<Page> _changed = []; // excluded from the page count and the checksum until FinishEdit
-    private readonly int _firstBlocksLength;
+    private readonly int _initialBlocksLength;
     private ulong _sum;
 
     /// <summary>
@@ -27,7 +27,7 @@ internal sealed class LargeStream : BlockContent
 
     /// <param name="content">The blocks, followed by the consumer groups.</param>
     /// <param name="blocksLength">The offset at which the groups begin.</param>
-    public LargeStream(ReadOnlySpan<byte> content, int blocksLength) => Insert(null, content, _firstBlocksLength = blocksLength);
+    public LargeStream(ReadOnlySpan<byte> content, int blocksLength) => Insert(null, content, _initialBlocksLength = blocksLength);
 
     public override long Length => _tree.Length;
 
@@ -75,11 +75,11 @@ internal sealed class LargeStream : BlockContent
 
     public override int Append(ReadOnlySpan<byte> bytes, bool isLast)
     {
-        int blocksLeft = _firstBlocksLength - _tree.Length, whole = isLast ? bytes.Length : 0;
-        while (PageLength(bytes[whole..], blocksLeft - whole, int.MaxValue) is var length && length <= bytes.Length - whole)
-            whole += length;
-        Insert(_tree.Last, bytes[..whole], blocksLeft);
-        return whole;
+        int blocksLeft = _initialBlocksLength - _tree.Length, consumed = isLast ? bytes.Length : 0;
+        while (PageLength(bytes[consumed..], blocksLeft - consumed, int.MaxValue) is var length && length <= bytes.Length - consumed)
+            consumed += length;
+        Insert(_tree.Last, bytes[..consumed], blocksLeft);
+        return consumed;
     }
 
     public override List<ReadOnlyMemory<byte>> Freeze() => _tree.Freeze(_tree.Count);
@@ -107,7 +107,7 @@ internal sealed class LargeStream : BlockContent
 
     /// <summary>Realigns the changed pages with the blocks. Call it after the last replacement of an edit.</summary>
     /// <param name="header">The stream's new header.</param>
-    public void Settle(ReadOnlySpan<byte> header)
+    public void FinishEdit(ReadOnlySpan<byte> header)
     {
         int blocksLength = (int)new StreamHeader(header).BlocksLength;
         _changed.RemoveAll(static page => page.Parent is null);
@@ -116,7 +116,7 @@ internal sealed class LargeStream : BlockContent
         for (int next = 0; next < _changed.Count; next++)
         {
             if (_changed[next].Parent is not null)
-                Cut(_changed[next], blocksLength);
+                Realign(_changed[next], blocksLength);
         }
         _changed.Clear();
     }
@@ -134,7 +134,7 @@ internal sealed class LargeStream : BlockContent
     /// <summary>
     /// Merges and splits a changed page into pages of one block each. Earlier pages must already be aligned.
     /// </summary>
-    private void Cut(Page page, int blocksLength)
+    private void Realign(Page page, int blocksLength)
     {
         int offset = _tree.OffsetOf(page), blocksLeft = blocksLength - offset, left = _tree.Length - offset;
         for (int at = 0; at < page.Length;)
@@ -159,13 +159,13 @@ internal sealed class LargeStream : BlockContent
         Change(page, 0, page.Length, default);
     }
 
-    private void Insert(Page? after, ReadOnlySpan<byte> whole, int blocksLeft)
+    private void Insert(Page? after, ReadOnlySpan<byte> bytes, int blocksLeft)
     {
-        for (int at = 0; at < whole.Length; at += after.Length)
+        for (int at = 0; at < bytes.Length; at += after.Length)
         {
             var page = new Page(0);
             _tree.Insert(after, page);
-            Fill(page, whole.Slice(at, PageLength(whole[at..], blocksLeft - at, whole.Length - at)));
+            Fill(page, bytes.Slice(at, PageLength(bytes[at..], blocksLeft - at, bytes.Length - at)));
             after = page;
         }
     }

@@ -14,7 +14,7 @@ internal sealed class LargeText : LargeContent
     private static readonly byte[] Zeros = new byte[BlockBytes];
 
     private readonly List<byte[]> _blocks = [];
-    private readonly List<bool> _isOwn = []; // per block: not shared with a snapshot, and not the Zeros array
+    private readonly List<bool> _isPrivate = []; // per block: not shared with a snapshot, and not the Zeros array
     private readonly List<ulong> _sums = []; // the hash of each block, which is stale for blocks in _changed
     private readonly HashSet<int> _changed = [];
     private int _length, _filledBlocks;
@@ -81,7 +81,7 @@ internal sealed class LargeText : LargeContent
     {
         if (removed != added.Length)
         {
-            Cut(offset);
+            Truncate(offset);
             Grow(offset + added.Length);
         }
         while (!added.IsEmpty)
@@ -90,7 +90,7 @@ internal sealed class LargeText : LargeContent
             ReadOnlySpan<byte> part = added[..Math.Min(added.Length, BlockBytes - at)];
             if (_blocks[block] != Zeros || part.ContainsAnyExcept((byte)0))
             {
-                part.CopyTo(Own(block).AsSpan(at));
+                part.CopyTo(WritableBlock(block).AsSpan(at));
                 _changed.Add(block);
             }
             offset += part.Length;
@@ -116,7 +116,7 @@ internal sealed class LargeText : LargeContent
 
     public override List<ReadOnlyMemory<byte>> Freeze()
     {
-        CollectionsMarshal.AsSpan(_isOwn).Clear();
+        CollectionsMarshal.AsSpan(_isPrivate).Clear();
         return [.. _blocks.Select((bytes, block) => (ReadOnlyMemory<byte>)bytes.AsMemory(0, BytesOf(block).Length))];
     }
 
@@ -127,7 +127,7 @@ internal sealed class LargeText : LargeContent
 
     private ReadOnlySpan<byte> BytesOf(int block) => _blocks[block].AsSpan(0, Math.Min(BlockBytes, _length - block * BlockBytes));
 
-    private void Cut(int length)
+    private void Truncate(int length)
     {
         int blocks = (length + BlockBytes - 1) / BlockBytes;
         for (int block = blocks; block < _blocks.Count; block++)
@@ -137,7 +137,7 @@ internal sealed class LargeText : LargeContent
             _filledBlocks -= _blocks[block] == Zeros ? 0 : 1;
         }
         _blocks.RemoveRange(blocks, _blocks.Count - blocks);
-        _isOwn.RemoveRange(blocks, _isOwn.Count - blocks);
+        _isPrivate.RemoveRange(blocks, _isPrivate.Count - blocks);
         _sums.RemoveRange(blocks, _sums.Count - blocks);
         _length = length;
         if (length % BlockBytes != 0)
@@ -149,18 +149,18 @@ internal sealed class LargeText : LargeContent
         for (_length = length; (long)_blocks.Count * BlockBytes < length;)
         {
             _blocks.Add(Zeros);
-            _isOwn.Add(false);
+            _isPrivate.Add(false);
             _sums.Add(0);
         }
     }
 
     /// <summary>Returns a block that may be modified, copying it first if it is shared.</summary>
-    private byte[] Own(int block)
+    private byte[] WritableBlock(int block)
     {
-        if (_isOwn[block] || (Snapshots == 0 && _blocks[block] != Zeros))
+        if (_isPrivate[block] || (Snapshots == 0 && _blocks[block] != Zeros))
             return _blocks[block];
         _filledBlocks += _blocks[block] == Zeros ? 1 : 0;
-        _isOwn[block] = true;
+        _isPrivate[block] = true;
         return _blocks[block] = [.. _blocks[block]];
     }
 }

@@ -17,10 +17,10 @@ public abstract class LargeValue
     /// <summary>
     /// The entire row copied into one buffer, which takes linear time. It is valid until the row changes.
     /// </summary>
-    public abstract ReadOnlySpan<byte> Whole { get; }
+    public abstract ReadOnlySpan<byte> Flattened { get; }
 
     /// <summary>The list of chunks that store the value, or null if the row is a single log record.</summary>
-    public abstract ChunkManifest? Parts { get; }
+    public abstract ChunkManifest? Manifest { get; }
 
     /// <summary>
     /// The bytes to store or send: the encoded manifest if the row is chunked, and otherwise the entire row.
@@ -29,13 +29,13 @@ public abstract class LargeValue
     {
         get
         {
-            if (Parts is null)
-                return Whole;
-            using var stub = new ByteWriter(Parts.StubBytes);
-            WriteStub(stub);
-            return stub.Written.ToArray();
+            if (Manifest is null)
+                return Flattened;
+            using var encoded = new ByteWriter(Manifest.EncodedBytes);
+            WriteManifest(encoded);
+            return encoded.Written.ToArray();
         }
     }
 
-    protected abstract void WriteStub(ByteWriter stub);
+    protected abstract void WriteManifest(ByteWriter to);
 }

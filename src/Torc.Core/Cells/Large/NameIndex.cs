@@ -10,21 +10,21 @@ namespace Torc.Core.Cells.Large;
 /// </remarks>
 internal sealed class NameIndex
 {
-    private const int PartBits = 4;
+    private const int SegmentBits = 4;
     private const int EntriesMin = 32;
 
-    private readonly ulong[][] _parts = new ulong[1 << PartBits][];
-    private readonly int[] _counts = new int[1 << PartBits];
+    private readonly ulong[][] _segments = new ulong[1 << SegmentBits][];
+    private readonly int[] _counts = new int[1 << SegmentBits];
 
     /// <param name="names">The expected number of names.</param>
     public NameIndex(int names)
     {
         int entries = EntriesMin;
-        while (IsFull(part: 0, names >> PartBits, entries))
+        while (IsFull(segment: 0, names >> SegmentBits, entries))
             entries *= 2;
-        for (int part = 0; part < _parts.Length; part++)
-            _parts[part] = new ulong[entries];
-        Bytes = (long)_parts.Length * entries * sizeof(ulong);
+        for (int segment = 0; segment < _segments.Length; segment++)
+            _segments[segment] = new ulong[entries];
+        Bytes = (long)_segments.Length * entries * sizeof(ulong);
     }
 
     public long Bytes { get; private set; }
@@ -34,14 +34,14 @@ internal sealed class NameIndex
 
     public void Prefetch(ulong hash)
     {
-        ulong[] entries = _parts[hash >> (64 - PartBits)];
+        ulong[] entries = _segments[hash >> (64 - SegmentBits)];
         CpuCache.Prefetch(ref entries[Start(hash) & (entries.Length - 1)]);
     }
 
     /// <summary>Returns the next page that may contain a name with this hash, or -1 if there is none.</summary>
     public int Next(ulong hash, ref uint at)
     {
-        ulong[] entries = _parts[hash >> (64 - PartBits)];
+        ulong[] entries = _segments[hash >> (64 - SegmentBits)];
         uint mask = (uint)entries.Length - 1;
         while (true)
         {
@@ -63,34 +63,34 @@ internal sealed class NameIndex
     /// <returns>The next cursor; 0 at the end.</returns>
     public ulong Scan(ulong cursor, List<(uint Hash, int Page)> found)
     {
-        uint part = (uint)(cursor >> 32), place = (uint)cursor;
-        if (part >= _parts.Length)
+        uint segment = (uint)(cursor >> 32), bucket = (uint)cursor;
+        if (segment >= _segments.Length)
             return 0;
-        ulong[] entries = _parts[part];
-        uint mask = (uint)entries.Length - 1, start = place & mask;
+        ulong[] entries = _segments[segment];
+        uint mask = (uint)entries.Length - 1, start = bucket & mask;
         for (uint at = start; entries[at] != 0; at = (at + 1) & mask)
         {
             if (((uint)entries[at] & mask) == start)
                 found.Add(((uint)entries[at], PageOf(entries[at])));
         }
-        place = NameOrder.Reverse(NameOrder.Reverse(place | ~mask) + 1);
-        part += place == 0 ? 1u : 0;
-        return part == _parts.Length ? 0 : ((ulong)part << 32) | place;
+        bucket = NameOrder.Reverse(NameOrder.Reverse(bucket | ~mask) + 1);
+        segment += bucket == 0 ? 1u : 0;
+        return segment == _segments.Length ? 0 : ((ulong)segment << 32) | bucket;
     }
 
     public void Add(ulong hash, int page)
     {
-        int part = (int)(hash >> (64 - PartBits));
-        if (IsFull(part, ++_counts[part], _parts[part].Length))
-            Grow(part);
-        Put(_parts[part], Entry(hash, page));
+        int segment = (int)(hash >> (64 - SegmentBits));
+        if (IsFull(segment, ++_counts[segment], _segments[segment].Length))
+            Grow(segment);
+        Put(_segments[segment], Entry(hash, page));
     }
 
     public void Remove(ulong hash, int page)
     {
-        int part = (int)(hash >> (64 - PartBits));
-        ulong[] entries = _parts[part];
-        _counts[part]--;
+        int segment = (int)(hash >> (64 - SegmentBits));
+        ulong[] entries = _segments[segment];
+        _counts[segment]--;
         uint mask = (uint)entries.Length - 1, hole = Find(entries, Entry(hash, page));
         // Backward-shift deletion: move each following entry into the hole, unless that would put it before its first
         // probe position.
@@ -107,7 +107,7 @@ internal sealed class NameIndex
     /// <summary>Records that a name has moved to another page.</summary>
     public void Move(ulong hash, int from, int to)
     {
-        ulong[] entries = _parts[hash >> (64 - PartBits)];
+        ulong[] entries = _segments[hash >> (64 - SegmentBits)];
         entries[Find(entries, Entry(hash, from))] = Entry(hash, to);
     }
 
@@ -115,7 +115,7 @@ internal sealed class NameIndex
     /// The load limit rises from 72% for the first segment to 78% for the last. The segments fill evenly, so with a
     /// common limit they would all be rehashed during the same few commands.
     /// </summary>
-    private static bool IsFull(int part, int count, int entries) => count > entries * (184L + part) / 256;
+    private static bool IsFull(int segment, int count, int entries) => count > entries * (184L + segment) / 256;
 
     private static ulong Entry(ulong hash, int page) => ((ulong)(uint)(page + 1) << 32) | (uint)hash;
 
@@ -140,15 +140,15 @@ internal sealed class NameIndex
         entries[at] = entry;
     }
 
-    private void Grow(int part)
+    private void Grow(int segment)
     {
-        ulong[] larger = new ulong[_parts[part].Length * 2];
-        foreach (ulong entry in _parts[part])
+        ulong[] larger = new ulong[_segments[segment].Length * 2];
+        foreach (ulong entry in _segments[segment])
         {
             if (entry != 0)
                 Put(larger, entry);
         }
-        Bytes += (long)(larger.Length - _parts[part].Length) * sizeof(ulong);
-        _parts[part] = larger;
+        Bytes += (long)(larger.Length - _segments[segment].Length) * sizeof(ulong);
+        _segments[segment] = larger;
     }
 }

@@ -15,7 +15,7 @@ public static class NameOrder
     /// <summary>Added to the header of a value that has this order.</summary>
     internal const ulong HeaderFlag = 1UL << 40;
 
-    private const int PartShift = 60, PlaceShift = 28;
+    private const int SegmentShift = 60, BucketShift = 28;
 
     public static bool AppliesTo(RowKind kind) => kind is RowKind.Hash or RowKind.Set;
 
@@ -49,8 +49,8 @@ public static class NameOrder
     internal static ulong KeyOf(ReadOnlySpan<byte> name)
     {
         ulong hash = StableHash.Hash64(name);
-        ulong rest = (hash >> 32) & ((1UL << PlaceShift) - 1);
-        return (hash >> PartShift << PartShift) | ((ulong)Reverse((uint)hash) << PlaceShift) | rest;
+        ulong rest = (hash >> 32) & ((1UL << BucketShift) - 1);
+        return (hash >> SegmentShift << SegmentShift) | ((ulong)Reverse((uint)hash) << BucketShift) | rest;
     }
 
     internal static int Compare(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) =>
@@ -60,7 +60,7 @@ public static class NameOrder
     internal static ulong CursorOf(ReadOnlySpan<byte> name)
     {
         ulong hash = StableHash.Hash64(name);
-        return (hash >> PartShift << 32) | (uint)hash;
+        return (hash >> SegmentShift << 32) | (uint)hash;
     }
 
     /// <summary>
@@ -68,8 +68,8 @@ public static class NameOrder
     /// </summary>
     internal static bool TryKeyOfCursor(ulong cursor, out ulong key)
     {
-        key = (cursor >> 32 << PartShift) | ((ulong)Reverse((uint)cursor) << PlaceShift);
-        return cursor >> 32 < 1UL << (64 - PartShift);
+        key = (cursor >> 32 << SegmentShift) | ((ulong)Reverse((uint)cursor) << BucketShift);
+        return cursor >> 32 < 1UL << (64 - SegmentShift);
     }
 
     private static byte[] Toggle(ReadOnlySpan<byte> value)
@@ -90,16 +90,16 @@ public static class NameOrder
     /// <summary>Returns the elements of some pieces one by one, in this order.</summary>
     internal static IEnumerable<ReadOnlyMemory<byte>> Sort(RowKind kind, List<ReadOnlyMemory<byte>> pieces)
     {
-        List<(ulong Key, int Piece, int Start)> places = [];
+        List<(ulong Key, int Piece, int Start)> entries = [];
         for (int piece = 0; piece < pieces.Count; piece++)
         {
             for (PackedElement element = default; element.MoveNext(kind, pieces[piece].Span);)
-                places.Add((KeyOf(element.Name(pieces[piece].Span)), piece, element.Start));
+                entries.Add((KeyOf(element.Name(pieces[piece].Span)), piece, element.Start));
         }
-        places.Sort((left, right) => left.Key != right.Key
+        entries.Sort((left, right) => left.Key != right.Key
             ? left.Key.CompareTo(right.Key)
             : NameAt(left.Piece, left.Start).SequenceCompareTo(NameAt(right.Piece, right.Start)));
-        return places.Select(place => pieces[place.Piece][place.Start..ElementAt(place.Piece, place.Start).End]);
+        return entries.Select(entry => pieces[entry.Piece][entry.Start..ElementAt(entry.Piece, entry.Start).End]);
 
         PackedElement ElementAt(int piece, int start) => PackedElement.At(kind, pieces[piece].Span, start, 0);
 

@@ -38,12 +38,12 @@ public sealed class NamePrefetcher(int capacity)
         foreach (ref Lookup lookup in lookups)
         {
             if (lookup.PageId >= 0)
-                CpuCache.Prefetch(lookup.Page, TreePart.ObjectBytes);
+                CpuCache.Prefetch(lookup.Page, PageTreeNode.ObjectBytes);
         }
         foreach (ref Lookup lookup in lookups)
         {
             if (lookup is { PageId: >= 0, NeedsPosition: true })
-                CpuCache.Prefetch(lookup.Page.Parent!, TreePart.ObjectBytes);
+                CpuCache.Prefetch(lookup.Page.Parent!, PageTreeNode.ObjectBytes);
         }
         foreach (ref Lookup lookup in lookups)
         {
@@ -52,7 +52,7 @@ public sealed class NamePrefetcher(int capacity)
             Page page = lookup.Page;
             page.Prefetch();
             if (lookup.NeedsPosition)
-                page.Parent!.PrefetchUpTo(page.At);
+                page.Parent!.PrefetchUpTo(page.IndexInParent);
         }
         lookups.Clear();
         _count = 0;

@@ -1,14 +1,14 @@
 namespace Torc.Core.Cells.Large;
 
 /// <summary>A node of a <see cref="PageTree"/>: either a page or a <see cref="Branch"/>.</summary>
-internal abstract class TreePart
+internal abstract class PageTreeNode
 {
     /// <summary>How much to prefetch for all fields of a page or a branch, which may span two cache lines.</summary>
     public const int ObjectBytes = 128;
 
     public Branch? Parent { get; set; }
 
-    public int At { get; set; }
+    public int IndexInParent { get; set; }
 }
 
 /// <summary>
@@ -16,14 +16,14 @@ internal abstract class TreePart
 /// place. The buffer is garbage-collected instead of pooled. It is long-lived and holds no references, so it costs the
 /// GC very little, and dropping a collection does not have to visit its pages.
 /// </summary>
-internal sealed class Page(int id) : TreePart
+internal sealed class Page(int id) : PageTreeNode
 {
     /// <summary>A longer page is split, unless it holds a single element.</summary>
     public const int BytesMax = 1024;
 
-    private const int RoomUnitBytes = 128;
+    private const int CapacityStepBytes = 128;
 
-    private byte[] _room = [];
+    private byte[] _buffer = [];
     private bool _isFrozen;
 
     /// <summary>Identifies the page in the <see cref="NameIndex"/>.</summary>
@@ -34,12 +34,12 @@ internal sealed class Page(int id) : TreePart
 
     public int Length { get; private set; }
 
-    public int RoomBytes => _room.Length;
+    public int CapacityBytes => _buffer.Length;
 
-    public ReadOnlySpan<byte> Packed => _room.AsSpan(0, Length);
+    public ReadOnlySpan<byte> Packed => _buffer.AsSpan(0, Length);
 
     /// <summary>Loads all its bytes at once, because a search would wait for one cache line after another.</summary>
-    public void Prefetch() => CpuCache.Prefetch(_room, Math.Min(Length, BytesMax));
+    public void Prefetch() => CpuCache.Prefetch(_buffer, Math.Min(Length, BytesMax));
 
     /// <summary>
     /// Returns the page's bytes for a snapshot. The next change copies the buffer instead of modifying it.
@@ -47,7 +47,7 @@ internal sealed class Page(int id) : TreePart
     public ReadOnlyMemory<byte> Freeze()
     {
         _isFrozen = true;
-        return _room.AsMemory(0, Length);
+        return _buffer.AsMemory(0, Length);
     }
 
     /// <summary>Allows changes in place again, because no snapshot refers to the bytes.</summary>
@@ -58,18 +58,18 @@ internal sealed class Page(int id) : TreePart
     {
         int length = Length - removedBytes + added.Length;
         ReadOnlySpan<byte> rest = Packed[(at + removedBytes)..];
-        if (length > _room.Length || _isFrozen)
+        if (length > _buffer.Length || _isFrozen)
         {
-            byte[] larger = new byte[(length + RoomUnitBytes - 1) & -RoomUnitBytes];
-            _room.AsSpan(0, at).CopyTo(larger);
+            byte[] larger = new byte[(length + CapacityStepBytes - 1) & -CapacityStepBytes];
+            _buffer.AsSpan(0, at).CopyTo(larger);
             rest.CopyTo(larger.AsSpan(at + added.Length));
-            (_room, _isFrozen) = (larger, false);
+            (_buffer, _isFrozen) = (larger, false);
         }
         else if (length != Length)
         {
-            rest.CopyTo(_room.AsSpan(at + added.Length));
+            rest.CopyTo(_buffer.AsSpan(at + added.Length));
         }
-        added.CopyTo(_room.AsSpan(at));
+        added.CopyTo(_buffer.AsSpan(at));
         Length = length;
         Count += addedCount - removedCount;
     }

@@ -62,7 +62,7 @@ internal sealed class PageTree(RowKind kind)
         get
         {
             int height = 1;
-            for (Branch branch = _root; branch.Parts[0] is Branch lower; branch = lower)
+            for (Branch branch = _root; branch.Children[0] is Branch lower; branch = lower)
                 height++;
             return height;
         }
@@ -72,16 +72,16 @@ internal sealed class PageTree(RowKind kind)
     /// Like <see cref="AtOffset"/>, but only prefetches the page. It returns the base type because even a cast would
     /// stall on the cache miss.
     /// </summary>
-    public TreePart PrefetchAtOffset(ref int offset, int height)
+    public PageTreeNode PrefetchAtOffset(ref int offset, int height)
     {
-        TreePart part = _root;
+        PageTreeNode node = _root;
         for (; height > 0; height--)
         {
-            var branch = (Branch)part;
-            part = branch.Parts[Branch.IndexOf(branch.Lengths, branch.Size, ref offset)];
+            var branch = (Branch)node;
+            node = branch.Children[Branch.IndexOf(branch.Lengths, branch.Size, ref offset)];
         }
-        CpuCache.Prefetch(part, TreePart.ObjectBytes);
-        return part;
+        CpuCache.Prefetch(node, PageTreeNode.ObjectBytes);
+        return node;
     }
 
     /// <summary>Returns the bytes from an offset to the end of its page.</summary>
@@ -101,13 +101,13 @@ internal sealed class PageTree(RowKind kind)
     }
 
     /// <summary>Returns the number of elements and bytes before a page.</summary>
-    public static (int Rank, int Offset) PlaceOf(Page page)
+    public static (int Rank, int Offset) PositionOf(Page page)
     {
         int rank = 0, offset = 0;
-        for (TreePart part = page; part.Parent is { } branch; part = branch)
+        for (PageTreeNode node = page; node.Parent is { } branch; node = branch)
         {
-            rank += Branch.Sum(branch.Counts, part.At);
-            offset += Branch.Sum(branch.Lengths, part.At);
+            rank += Branch.Sum(branch.Counts, node.IndexInParent);
+            offset += Branch.Sum(branch.Lengths, node.IndexInParent);
         }
         return (rank, offset);
     }
@@ -120,8 +120,8 @@ internal sealed class PageTree(RowKind kind)
         if (page == Last)
             return Length - page.Length;
         int offset = 0;
-        for (TreePart part = page; part.Parent is { } branch; part = branch)
-            offset += Branch.Sum(branch.Lengths, part.At);
+        for (PageTreeNode node = page; node.Parent is { } branch; node = branch)
+            offset += Branch.Sum(branch.Lengths, node.IndexInParent);
         _recent = page;
         _recentOffset = offset;
         return offset;
@@ -130,10 +130,10 @@ internal sealed class PageTree(RowKind kind)
     /// <summary>Returns the following page, or null after the last page.</summary>
     public static Page? Next(Page page)
     {
-        for (TreePart part = page; part.Parent is { } branch; part = branch)
+        for (PageTreeNode node = page; node.Parent is { } branch; node = branch)
         {
-            if (part.At + 1 < branch.Size)
-                return FirstOf(branch.Parts[part.At + 1]);
+            if (node.IndexInParent + 1 < branch.Size)
+                return FirstOf(branch.Children[node.IndexInParent + 1]);
         }
         return null;
     }
@@ -144,8 +144,8 @@ internal sealed class PageTree(RowKind kind)
     /// </summary>
     public Page Search(double score, scoped ReadOnlySpan<byte> name)
     {
-        TreePart part = _root;
-        while (part is Branch branch)
+        PageTreeNode node = _root;
+        while (node is Branch branch)
         {
             int low = 1, high = branch.Size;
             while (low < high)
@@ -153,14 +153,14 @@ internal sealed class PageTree(RowKind kind)
                 int middle = (low + high) >>> 1;
                 if (branch.Scores[middle] == score)
                     PrefetchNextProbes(branch, low, middle, high);
-                if (IsBehind(branch, middle, score, name))
+                if (StartsAfter(branch, middle, score, name))
                     high = middle;
                 else
                     low = middle + 1;
             }
-            part = branch.Parts[low - 1];
+            node = branch.Children[low - 1];
         }
-        return (Page)part;
+        return (Page)node;
     }
 
     /// <summary>
@@ -171,10 +171,10 @@ internal sealed class PageTree(RowKind kind)
         Branch branch = after?.Parent ?? _root;
         if (after is null)
         {
-            while (branch is { Size: > 0 } && branch.Parts[0] is Branch lower)
+            while (branch is { Size: > 0 } && branch.Children[0] is Branch lower)
                 branch = lower;
         }
-        InsertAt(branch, after is null ? 0 : after.At + 1, page);
+        InsertAt(branch, after is null ? 0 : after.IndexInParent + 1, page);
         if (after == Last)
             Last = page;
     }
@@ -183,20 +183,20 @@ internal sealed class PageTree(RowKind kind)
     public void Remove(Page page)
     {
         _recent = null;
-        TreePart part = page;
-        while (part.Parent is { } branch)
+        PageTreeNode node = page;
+        while (node.Parent is { } branch)
         {
-            bool wasFirst = part.At == 0;
-            branch.Remove(part.At);
+            bool wasFirst = node.IndexInParent == 0;
+            branch.Remove(node.IndexInParent);
             if (branch.Size > 0)
             {
                 if (wasFirst)
-                    RaiseScore(branch);
+                    PropagateFirstScore(branch);
                 break;
             }
-            part = branch;
+            node = branch;
         }
-        while (_root is { Size: 1 } && _root.Parts[0] is Branch only)
+        while (_root is { Size: 1 } && _root.Children[0] is Branch only)
         {
             _root = only;
             _root.Parent = null;
@@ -212,35 +212,35 @@ internal sealed class PageTree(RowKind kind)
             _recent = null;
         Count += count;
         Length += length;
-        for (TreePart part = page; part.Parent is { } branch; part = branch)
+        for (PageTreeNode node = page; node.Parent is { } branch; node = branch)
         {
-            branch.Counts[part.At] += count;
-            branch.Lengths[part.At] += length;
+            branch.Counts[node.IndexInParent] += count;
+            branch.Lengths[node.IndexInParent] += length;
         }
         if (kind == RowKind.SortedSet && page.Length > 0)
-            NoteScore(page, BinaryPrimitives.ReadDoubleLittleEndian(page.Packed));
+            SetFirstScore(page, BinaryPrimitives.ReadDoubleLittleEndian(page.Packed));
     }
 
-    private static Page FirstOf(TreePart part)
+    private static Page FirstOf(PageTreeNode node)
     {
-        while (part is Branch branch)
-            part = branch.Parts[0];
-        return (Page)part;
+        while (node is Branch branch)
+            node = branch.Children[0];
+        return (Page)node;
     }
 
-    private static Page LastOf(TreePart part)
+    private static Page LastOf(PageTreeNode node)
     {
-        while (part is Branch branch)
-            part = branch.Parts[branch.Size - 1];
-        return (Page)part;
+        while (node is Branch branch)
+            node = branch.Children[branch.Size - 1];
+        return (Page)node;
     }
 
     private Page Descend(ref int at, bool byCount)
     {
-        TreePart part = _root;
-        while (part is Branch branch)
-            part = branch.Parts[Branch.IndexOf(byCount ? branch.Counts : branch.Lengths, branch.Size, ref at)];
-        return (Page)part;
+        PageTreeNode node = _root;
+        while (node is Branch branch)
+            node = branch.Children[Branch.IndexOf(byCount ? branch.Counts : branch.Lengths, branch.Size, ref at)];
+        return (Page)node;
     }
 
     /// <summary>
@@ -249,35 +249,35 @@ internal sealed class PageTree(RowKind kind)
     /// </summary>
     private static void PrefetchNextProbes(Branch branch, int low, int middle, int high)
     {
-        CpuCache.Prefetch(branch.Parts[(low + middle) >>> 1], TreePart.ObjectBytes);
-        CpuCache.Prefetch(branch.Parts[Math.Min((middle + 1 + high) >>> 1, high - 1)], TreePart.ObjectBytes);
+        CpuCache.Prefetch(branch.Children[(low + middle) >>> 1], PageTreeNode.ObjectBytes);
+        CpuCache.Prefetch(branch.Children[Math.Min((middle + 1 + high) >>> 1, high - 1)], PageTreeNode.ObjectBytes);
     }
 
-    private bool IsBehind(Branch branch, int at, double score, scoped ReadOnlySpan<byte> name)
+    private bool StartsAfter(Branch branch, int at, double score, scoped ReadOnlySpan<byte> name)
     {
         if (branch.Scores[at] != score)
             return branch.Scores[at] > score;
         PackedElement first = default;
-        Page page = FirstOf(branch.Parts[at]);
+        Page page = FirstOf(branch.Children[at]);
         first.MoveNext(kind, page.Packed);
         return first.Name(page.Packed).SequenceCompareTo(name) > 0;
     }
 
-    private void InsertAt(Branch branch, int at, TreePart part)
+    private void InsertAt(Branch branch, int at, PageTreeNode node)
     {
         if (branch.IsFull)
         {
-            Branch other = Divide(branch, at);
+            Branch other = Split(branch, at);
             if (at > branch.Size)
                 (branch, at) = (other, at - branch.Size);
         }
-        branch.Insert(at, part);
+        branch.Insert(at, node);
     }
 
     /// <summary>
     /// Splits a full branch. An insert at the end moves only the last child, so appends leave nearly full branches.
     /// </summary>
-    private Branch Divide(Branch branch, int at)
+    private Branch Split(Branch branch, int at)
     {
         int from = at == branch.Size ? branch.Size - 1 : branch.Size / 2;
         if (branch.Parent is null)
@@ -287,44 +287,44 @@ internal sealed class PageTree(RowKind kind)
             (_root.Counts[0], _root.Lengths[0], _root.Scores[0]) = (Count, Length, branch.Scores[0]);
         }
         var other = new Branch();
-        InsertAt(branch.Parent!, branch.At + 1, other);
+        InsertAt(branch.Parent!, branch.IndexInParent + 1, other);
         branch.MoveTo(other, from);
-        Branch above = other.Parent!, own = branch.Parent!;
+        Branch otherParent = other.Parent!, parent = branch.Parent!;
         int count = Branch.Sum(other.Counts, other.Size), length = Branch.Sum(other.Lengths, other.Size);
-        (above.Counts[other.At], above.Lengths[other.At], above.Scores[other.At]) = (count, length, other.Scores[0]);
-        own.Counts[branch.At] -= count;
-        own.Lengths[branch.At] -= length;
-        if (above != own)
-            MoveUp(own, above, count, length);
+        (otherParent.Counts[other.IndexInParent], otherParent.Lengths[other.IndexInParent], otherParent.Scores[other.IndexInParent]) = (count, length, other.Scores[0]);
+        parent.Counts[branch.IndexInParent] -= count;
+        parent.Lengths[branch.IndexInParent] -= length;
+        if (otherParent != parent)
+            TransferCounts(parent, otherParent, count, length);
         return other;
     }
 
     /// <summary>
     /// Transfers counts between ancestors after a split whose halves ended up under different parents.
     /// </summary>
-    private static void MoveUp(Branch from, Branch to, int count, int length)
+    private static void TransferCounts(Branch from, Branch to, int count, int length)
     {
         for (; from != to; (from, to) = (from.Parent!, to.Parent!))
         {
-            from.Parent!.Counts[from.At] -= count;
-            from.Parent.Lengths[from.At] -= length;
-            to.Parent!.Counts[to.At] += count;
-            to.Parent.Lengths[to.At] += length;
+            from.Parent!.Counts[from.IndexInParent] -= count;
+            from.Parent.Lengths[from.IndexInParent] -= length;
+            to.Parent!.Counts[to.IndexInParent] += count;
+            to.Parent.Lengths[to.IndexInParent] += length;
         }
     }
 
-    private void RaiseScore(Branch branch)
+    private void PropagateFirstScore(Branch branch)
     {
         if (kind == RowKind.SortedSet)
-            NoteScore(branch.Parts[0], branch.Scores[0]);
+            SetFirstScore(branch.Children[0], branch.Scores[0]);
     }
 
-    private static void NoteScore(TreePart part, double score)
+    private static void SetFirstScore(PageTreeNode node, double score)
     {
-        for (; part.Parent is { } branch; part = branch)
+        for (; node.Parent is { } branch; node = branch)
         {
-            branch.Scores[part.At] = score;
-            if (part.At > 0)
+            branch.Scores[node.IndexInParent] = score;
+            if (node.IndexInParent > 0)
                 return;
         }
     }

@@ -13,16 +13,16 @@ public sealed class QueueRun
 
     private readonly LargeRow _list;
     private readonly Version _version;
-    private readonly long _deadlineMs;
+    private readonly long _expiryMs;
     private readonly bool _atHead, _pops;
     private readonly List<byte> _pushed = []; // packed, in the order of the list
     private int _count;
 
-    internal QueueRun(LargeRow list, Version version, long deadlineMs, bool atHead, bool pops)
+    internal QueueRun(LargeRow list, Version version, long expiryMs, bool atHead, bool pops)
     {
         _list = list;
         _version = version;
-        _deadlineMs = deadlineMs;
+        _expiryMs = expiryMs;
         _atHead = atHead;
         _pops = pops;
     }
@@ -50,10 +50,10 @@ public sealed class QueueRun
         int at = _atHead ? 0 : _pushed.Count;
         int bytes = length.Length + element.Length;
         CollectionsMarshal.SetCount(_pushed, _pushed.Count + bytes);
-        Span<byte> room = CollectionsMarshal.AsSpan(_pushed)[at..];
-        room[..^bytes].CopyTo(room[bytes..]);
-        length.CopyTo(room);
-        element.CopyTo(room[length.Length..]);
+        Span<byte> destination = CollectionsMarshal.AsSpan(_pushed)[at..];
+        destination[..^bytes].CopyTo(destination[bytes..]);
+        length.CopyTo(destination);
+        element.CopyTo(destination[length.Length..]);
         _count++;
     }
 
@@ -67,6 +67,6 @@ public sealed class QueueRun
             return null;
         int popped = _pops ? _count : 0;
         int rank = _atHead ? 0 : _list.Count - popped;
-        return _list.Replace(_version, _deadlineMs, rank, popped, CollectionsMarshal.AsSpan(_pushed), _count - popped);
+        return _list.Replace(_version, _expiryMs, rank, popped, CollectionsMarshal.AsSpan(_pushed), _count - popped);
     }
 }

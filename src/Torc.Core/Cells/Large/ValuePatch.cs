@@ -37,7 +37,7 @@ public ref struct ValuePatch
         kind is RowKind.String or RowKind.Json ? 0 : kind == RowKind.Stream ? new StreamHeader(value).Bytes : new ElementReader(kind, value, 0).End;
 
     /// <summary>Returns a patch that leaves the row's value unchanged.</summary>
-    public static byte[] Keeping(in RowView row)
+    public static byte[] Unchanged(in RowView row)
     {
         ReadOnlySpan<byte> value = row.WithoutElements.Value;
         return [0, 0, 0, 0, .. value[..HeaderBytesOf(row.Kind, value)]];
@@ -107,7 +107,7 @@ public struct PatchWriter
     /// Writes the splices that turn <paramref name="before"/>, which starts at an offset, into
     /// <paramref name="after"/>.
     /// </summary>
-    public void Differing(long offset, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
+    public void WriteDiff(long offset, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
     {
         using var difference = new ByteWriter();
         Difference.TryWrite(before, after, int.MaxValue, difference);

@@ -35,7 +35,7 @@ public sealed class SiblingSet
     /// <summary>The live values, oldest first.</summary>
     public List<Sibling> Values =>
     [
-        .. _cells.Values.SelectMany(static cell => cell.Values).Concat(_plain).Where(Counts)
+        .. _cells.Values.SelectMany(static cell => cell.Values).Concat(_plain).Where(IsLive)
             .DistinctBy(static value => value.Dot).OrderBy(static value => value.Dot)
     ];
 
@@ -62,9 +62,9 @@ public sealed class SiblingSet
     /// <summary>
     /// Writes a row with exactly these values, ordered from oldest to newest, and returns its version.
     /// </summary>
-    public static Version WriteAnew(ByteWriter to, Version stamp, IEnumerable<byte[]> values, long deadlineMs)
+    public static Version WriteNewRow(ByteWriter to, Version stamp, IEnumerable<byte[]> values, long expiryMs)
     {
-        var set = new SiblingSet { _head = new RowHead(stamp, stamp, RowKind.String, deadlineMs == 0 ? Version.None : stamp, deadlineMs) };
+        var set = new SiblingSet { _head = new RowHead(stamp, stamp, RowKind.String, expiryMs == 0 ? Version.None : stamp, expiryMs) };
         Version dot = stamp;
         List<Sibling> own = [.. values.Select(value => new Sibling(dot = dot.Following, value))];
         set.Write(to, stamp.ActorValue, own);
@@ -95,10 +95,10 @@ public sealed class SiblingSet
     public void WriteWith(ByteWriter to, Sibling added)
     {
         ulong actor = added.Dot.ActorValue;
-        Write(to, actor, [.. (_cells.GetValueOrDefault(actor)?.Values ?? []).Concat(_plain).Where(Counts), added]);
+        Write(to, actor, [.. (_cells.GetValueOrDefault(actor)?.Values ?? []).Concat(_plain).Where(IsLive), added]);
     }
 
-    private bool Counts(Sibling value) => !_head.Covers(value.Dot) && !_replaced.Covers(value.Dot);
+    private bool IsLive(Sibling value) => !_head.Covers(value.Dot) && !_replaced.Covers(value.Dot);
 
     private Cell Read(in RowCell cell)
     {
@@ -135,7 +135,7 @@ public sealed class SiblingSet
         foreach ((ulong writer, Cell cell) in _cells)
         {
             BinaryPrimitives.WriteUInt64BigEndian(subKey, writer);
-            bool isKept = cell.Values.Exists(Counts);
+            bool isKept = cell.Values.Exists(IsLive);
             Version version = isKept || cell.Bytes is null ? cell.Version : cell.Version.Next;
             RowCodec.WriteCell(to, head, new RowCell(RowKind.Sibling, subKey, version, isTombstone: !isKept, isKept ? cell.Bytes : default));
         }

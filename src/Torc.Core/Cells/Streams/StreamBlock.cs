@@ -54,7 +54,7 @@ internal readonly ref struct StreamBlock
     public long EntriesStart { get; }
 
     /// <summary>Whether a new entry fits in this block. If not, it starts a new block.</summary>
-    public bool Takes(NewStreamFields fields, int entriesMax) =>
+    public bool CanAppend(NewStreamFields fields, int entriesMax) =>
         (entriesMax == 0 || Count + Removed < entriesMax)
         && End - Start + fields.Names.Length + fields.Values.Length < BytesMax;
 }

@@ -65,7 +65,7 @@ public ref struct StreamEdit
     public void Add(StreamId id, NewStreamFields fields, int blockEntriesMax = StreamBlock.EntriesMax)
     {
         Check.That(id > LastId && _added is null && _kept == 0 && _gaps is null);
-        _isInLastBlock = _blocks.Length > 0 && _blocks.At(_lastBlock).Takes(fields, blockEntriesMax);
+        _isInLastBlock = _blocks.Length > 0 && _blocks.At(_lastBlock).CanAppend(fields, blockEntriesMax);
         _added = fields;
         Count++;
         Added = unchecked(Added + 1);
@@ -87,8 +87,8 @@ public ref struct StreamEdit
             int entries = block.Count + (hasAdded ? 1 : 0);
             if (trim.RemovedMax > 0 && before - Count + entries > trim.RemovedMax)
                 break;
-            bool isWhole = trim.CountMax is { } countMax ? Count - entries >= countMax : (hasAdded ? LastId : LastOf(block)) < trim.From;
-            if (isWhole)
+            bool removesBlock = trim.CountMax is { } countMax ? Count - entries >= countMax : (hasAdded ? LastId : LastOf(block)) < trim.From;
+            if (removesBlock)
             {
                 Count -= entries;
                 _added = hasAdded ? null : _added;
@@ -113,8 +113,8 @@ public ref struct StreamEdit
         foreach (StreamId id in ids)
         {
             var entry = new StreamEntries(blocks, id, id);
-            bool isThere = entry.MoveNext() && (_gaps.Count == 0 || _gaps[^1].Start < entry.Start);
-            if (!isThere)
+            bool exists = entry.MoveNext() && (_gaps.Count == 0 || _gaps[^1].Start < entry.Start);
+            if (!exists)
                 continue;
             _gaps.Add(new Gap(entry.Block, entry.Start, entry.End, 1));
             if (id > RemovedId)
@@ -143,7 +143,7 @@ public ref struct StreamEdit
             scratch.Clear();
             scratch.GetSpan(_groups.Length + (_groups.Length / 16)); // avoids growing through every smaller size
             PackGroupsAndProducers(scratch);
-            patch.Differing(_blocks.Length, _groups, scratch.Written);
+            patch.WriteDiff(_blocks.Length, _groups, scratch.Written);
         }
         else if (_groups.IsEmpty)
         {
@@ -193,8 +193,8 @@ public ref struct StreamEdit
     private int TrimEachEntry(in StreamTrim trim, GroupReferences references, int before)
     {
         _gaps = [];
-        bool goesOn = true;
-        for (long start = _kept; goesOn && (start < _blocks.Length || _added is not null);)
+        bool continues = true;
+        for (long start = _kept; continues && (start < _blocks.Length || _added is not null);)
         {
             StreamBlock block = start < _blocks.Length ? _blocks.At(start) : default;
             bool hasAdded = _added is not null && start == (_isInLastBlock ? _lastBlock : _blocks.Length);
@@ -202,7 +202,7 @@ public ref struct StreamEdit
             bool isOverLimit = trim.RemovedMax > 0 && before - Count + count > trim.RemovedMax;
             if (isOverLimit || block.FirstId > references.LastDeletableId)
                 break;
-            goesOn = !hasAdded && (trim.CountMax is { } max ? Count - count >= max : LastOf(block) < trim.From);
+            continues = !hasAdded && (trim.CountMax is { } max ? Count - count >= max : LastOf(block) < trim.From);
             var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
             while (entries.MoveNext() && IsExcess(entries.Id, trim))
             {
@@ -339,9 +339,9 @@ public ref struct StreamEdit
     {
         var groups = new StreamGroups(_groups);
         int first = groups.End;
-        bool isThere = groups.MoveTo(_groupName);
-        int before = isThere ? groups.Start : groups.End;
-        to.Number((ulong)(groups.Count - (isThere ? 1 : 0) + (_group is null ? 0 : 1)));
+        bool exists = groups.MoveTo(_groupName);
+        int before = exists ? groups.Start : groups.End;
+        to.Number((ulong)(groups.Count - (exists ? 1 : 0) + (_group is null ? 0 : 1)));
         to.Write(_groups[first..before]);
         if (_group is not null)
         {

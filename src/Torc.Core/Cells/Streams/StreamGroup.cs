@@ -69,7 +69,7 @@ public sealed class StreamGroup : IDisposable
 
     private const int KeptItemsMax = 4_096;
     private const int KeptBytesMax = 64 * 1024;
-    private const int PackedEntryBytesMin = 5, SpareOneIn = 8;
+    private const int PackedEntryBytesMin = 5, HeadroomDivisor = 8;
 
     /// <summary>
     /// The pending list of the last large group, kept for reuse. It can take many megabytes, so the reference is weak.
@@ -113,7 +113,7 @@ public sealed class StreamGroup : IDisposable
         var parts = new PackedParts(packed);
         StreamGroup group = Create(parts.Id(), unchecked((long)parts.Number() - 1));
         for (int left = parts.Count(); left > 0; left--)
-            group.Enter(parts.Bytes(), (long)parts.Number(), unchecked((long)parts.Number() - 1));
+            group.AppendConsumer(parts.Bytes(), (long)parts.Number(), unchecked((long)parts.Number() - 1));
         int count = parts.Count();
         if (count > KeptItemsMax)
             group._pending = TakeLargeList(Math.Min(count, parts.Rest.Length / PackedEntryBytesMin));
@@ -172,7 +172,7 @@ public sealed class StreamGroup : IDisposable
 
     public int AddConsumer(ReadOnlySpan<byte> name, long nowMs)
     {
-        Enter(name, nowMs, activeMs: -1);
+        AppendConsumer(name, nowMs, activeMs: -1);
         return _consumers.Count - 1;
     }
 
@@ -180,12 +180,12 @@ public sealed class StreamGroup : IDisposable
     public void RemoveConsumer(int consumer)
     {
         Span<PendingEntry> pending = Pending;
-        for (int place = 0; place < pending.Length; place++)
+        for (int index = 0; index < pending.Length; index++)
         {
-            if (pending[place].Consumer == consumer)
-                RemovePending(place);
-            else if (pending[place].Consumer > consumer)
-                pending[place].Consumer--;
+            if (pending[index].Consumer == consumer)
+                RemovePending(index);
+            else if (pending[index].Consumer > consumer)
+                pending[index].Consumer--;
         }
         _consumers.RemoveAt(consumer);
     }
@@ -193,9 +193,9 @@ public sealed class StreamGroup : IDisposable
     /// <summary>Returns the indexes of the consumers, sorted by name.</summary>
     public int[] ConsumersByName()
     {
-        int[] places = [.. Enumerable.Range(0, _consumers.Count)];
-        Array.Sort(places, (left, right) => NameOf(left).SequenceCompareTo(NameOf(right)));
-        return places;
+        int[] indexes = [.. Enumerable.Range(0, _consumers.Count)];
+        Array.Sort(indexes, (left, right) => NameOf(left).SequenceCompareTo(NameOf(right)));
+        return indexes;
     }
 
     /// <summary>Returns the index of the first pending entry whose ID is at least the given ID.</summary>
@@ -216,39 +216,39 @@ public sealed class StreamGroup : IDisposable
     /// <summary>Returns the index of a pending entry, or -1 if the ID is not pending.</summary>
     public int FindPending(StreamId id)
     {
-        int place = PendingFrom(id);
-        bool hasSlot = place < _pending.Count && Pending[place].Id == id;
-        return hasSlot && Pending[place].Consumer != PendingEntry.Vacant ? place : -1;
+        int index = PendingFrom(id);
+        bool hasSlot = index < _pending.Count && Pending[index].Id == id;
+        return hasSlot && Pending[index].Consumer != PendingEntry.Vacant ? index : -1;
     }
 
     /// <summary>
     /// Sorts the IDs and inserts vacant slots for them in one pass, because inserting them individually would shift the
     /// list each time.
     /// </summary>
-    public void MakeRoom(scoped Span<StreamId> ids)
+    public void ReserveSlots(scoped Span<StreamId> ids)
     {
         ids.Sort();
         PendingEntry[] before = [.. _pending];
         _pending.Clear();
-        int place = 0;
+        int index = 0;
         foreach (StreamId id in ids)
         {
-            while (place < before.Length && before[place].Id <= id)
-                _pending.Add(before[place++]);
+            while (index < before.Length && before[index].Id <= id)
+                _pending.Add(before[index++]);
             if (_pending.Count == 0 || _pending[^1].Id != id)
                 _pending.Add(new PendingEntry { Id = id, Consumer = PendingEntry.Vacant });
         }
-        _pending.AddRange(before.AsSpan(place));
+        _pending.AddRange(before.AsSpan(index));
     }
 
     /// <summary>Makes an entry pending for a consumer, replacing any previous owner.</summary>
     /// <returns>The index of the pending entry.</returns>
-    public int Give(StreamId id, int consumer, long deliveredMs, long deliveries)
+    public int Assign(StreamId id, int consumer, long deliveredMs, long deliveries)
     {
-        int place = PendingFrom(id);
-        if (place == _pending.Count || Pending[place].Id != id)
-            _pending.Insert(place, new PendingEntry { Id = id, Consumer = PendingEntry.Vacant });
-        ref PendingEntry pending = ref Pending[place];
+        int index = PendingFrom(id);
+        if (index == _pending.Count || Pending[index].Id != id)
+            _pending.Insert(index, new PendingEntry { Id = id, Consumer = PendingEntry.Vacant });
+        ref PendingEntry pending = ref Pending[index];
         if (pending.Consumer >= 0)
             Consumers[pending.Consumer].Pending--;
         else if (!pending.IsReleased)
@@ -258,20 +258,20 @@ public sealed class StreamGroup : IDisposable
         pending.Consumer = consumer;
         pending.DeliveredMs = deliveredMs;
         pending.Deliveries = deliveries;
-        return place;
+        return index;
     }
 
     /// <summary>Makes an entry pending without an owner, after all the entries that were released earlier.</summary>
     public void Release(StreamId id, long deliveries)
     {
-        int place = Give(id, PendingEntry.Released, deliveredMs: 0, deliveries);
-        Pending[place].ReleaseOrder = ++_lastReleaseOrder;
+        int index = Assign(id, PendingEntry.Released, deliveredMs: 0, deliveries);
+        Pending[index].ReleaseOrder = ++_lastReleaseOrder;
     }
 
     /// <summary>Removes a pending entry that was acknowledged or deleted, leaving its slot vacant.</summary>
-    public void RemovePending(int place)
+    public void RemovePending(int index)
     {
-        ref PendingEntry pending = ref Pending[place];
+        ref PendingEntry pending = ref Pending[index];
         Check.That(pending.Consumer != PendingEntry.Vacant);
         if (!pending.IsReleased)
             Consumers[pending.Consumer].Pending--;
@@ -323,12 +323,12 @@ public sealed class StreamGroup : IDisposable
     {
         if (_sparePending is null || !_sparePending.TryGetTarget(out List<PendingEntry>? spare)
             || spare.Capacity < count)
-            return new List<PendingEntry>(count + (count / SpareOneIn));
+            return new List<PendingEntry>(count + (count / HeadroomDivisor));
         _sparePending.SetTarget(null);
         return spare;
     }
 
-    private void Enter(ReadOnlySpan<byte> name, long seenMs, long activeMs)
+    private void AppendConsumer(ReadOnlySpan<byte> name, long seenMs, long activeMs)
     {
         _consumers.Add(new StreamConsumer { SeenMs = seenMs, ActiveMs = activeMs, NameStart = _names.Length, NameLength = name.Length });
         _names.Write(name);

@@ -5,7 +5,7 @@ namespace Torc.Core.Cells.Streams;
 /// <summary>The header that precedes a stream's blocks. <see cref="StreamView"/> documents the format.</summary>
 public readonly record struct StreamHeader
 {
-    private const int Numbers = 6;
+    private const int VarintCount = 6;
 
     /// <param name="packed">Bytes that start with a header, or no bytes for a missing key.</param>
     public StreamHeader(ReadOnlySpan<byte> packed)
@@ -43,14 +43,14 @@ public readonly record struct StreamHeader
     internal int Bytes { get; }
 
     /// <summary>Whether the bytes are exactly one header.</summary>
-    internal static bool IsAll(ReadOnlySpan<byte> packed)
+    internal static bool IsExactHeader(ReadOnlySpan<byte> packed)
     {
         if (WideNumber.Read(ref packed) < 0 || WideNumber.Read(ref packed) < 0)
             return false;
         int numbers = 0;
         foreach (byte part in packed)
             numbers += part < 0x80 ? 1 : 0;
-        return numbers == Numbers && packed[^1] < 0x80;
+        return numbers == VarintCount && packed[^1] < 0x80;
     }
 
     internal void Write(ByteWriter to)

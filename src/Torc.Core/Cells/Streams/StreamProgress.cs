@@ -50,8 +50,8 @@ public readonly struct StreamProgress
             return _added;
         if (id != StreamId.Zero && id < _removed)
             return StreamGroup.ReadUnknown;
-        bool isWhole = _removed == StreamId.Zero || _removed < _first;
-        if (id > _last || !isWhole || id > _first)
+        bool hasNoGaps = _removed == StreamId.Zero || _removed < _first;
+        if (id > _last || !hasNoGaps || id > _first)
             return StreamGroup.ReadUnknown;
         return _added - _count + (id == _first ? 1 : 0);
     }

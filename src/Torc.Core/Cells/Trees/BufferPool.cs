@@ -12,9 +12,9 @@ namespace Torc.Core.Cells.Trees;
 /// <param name="itemBytes">The size of one item.</param>
 internal sealed class BufferPool<T>(int unit, int itemBytes)
 {
-    private const int Classes = 64;
+    private const int SizeClasses = 64;
 
-    private readonly Stack<T[]>[] _free = [.. Enumerable.Range(0, Classes + 1).Select(static _ => new Stack<T[]>())];
+    private readonly Stack<T[]>[] _free = [.. Enumerable.Range(0, SizeClasses + 1).Select(static _ => new Stack<T[]>())];
     private readonly List<T[]> _returned = [];
 
     public long Bytes { get; private set; }
@@ -22,7 +22,7 @@ internal sealed class BufferPool<T>(int unit, int itemBytes)
     public T[] Rent(int length)
     {
         int size = (length + unit - 1) / unit;
-        if (size > Classes || !_free[size].TryPop(out T[]? array))
+        if (size > SizeClasses || !_free[size].TryPop(out T[]? array))
             return new T[size * unit];
         Bytes -= (long)array.Length * itemBytes;
         return array;
@@ -30,7 +30,7 @@ internal sealed class BufferPool<T>(int unit, int itemBytes)
 
     public void Return(T[] array, long bytesMax)
     {
-        if (array.Length > Classes * unit || (Bytes > bytesMax && !TryDropFromFullest()))
+        if (array.Length > SizeClasses * unit || (Bytes > bytesMax && !TryDropFromFullest()))
             return;
         _returned.Add(array);
         Bytes += (long)array.Length * itemBytes;

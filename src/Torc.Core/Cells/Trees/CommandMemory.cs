@@ -8,7 +8,7 @@ namespace Torc.Core.Cells.Trees;
 internal static class CommandMemory
 {
     /// <summary>A command that needs less than this never waits.</summary>
-    private const long UnaskedBytesMax = 4 << 20;
+    private const long UnreservedBytesMax = 4 << 20;
 
     /// <summary>
     /// The memory multiplier for a reply, whose buffer is reallocated as it grows and then copied to the connection.
@@ -43,7 +43,7 @@ internal static class CommandMemory
         Demand(cache, bytes, CopiesOfValue, GrowthFactor);
 
     /// <summary>Checks the memory for copying an entire value. Call it before making the copy.</summary>
-    internal static void CheckWhole(this NodeCache cache, long length, int elements)
+    internal static void CheckFullCopy(this NodeCache cache, long length, int elements)
     {
         long bytes = length + ((long)elements * BytesPerElement);
         int values = cache.Access.EarlierReplyBytes is null ? 1 : 2; // a transaction may also store a copy
@@ -55,15 +55,15 @@ internal static class CommandMemory
         if (bytes > cache.CommandBytesMax)
             throw new PageFaultException(PageFault.TooLarge);
         long neededBytes = Math.Max(bytes * copies, cache.Access.WantedBytes);
-        if (neededBytes > UnaskedBytesMax && neededBytes > cache.Access.GrantedBytes && cache.Access.WaitsForRoom)
-            AskForRoom(cache, Math.Min(bytes * growthFactor, cache.CommandBytesMax) * copies);
+        if (neededBytes > UnreservedBytesMax && neededBytes > cache.Access.GrantedBytes && cache.Access.WaitsForRoom)
+            Reserve(cache, Math.Min(bytes * growthFactor, cache.CommandBytesMax) * copies);
     }
 
-    private static void AskForRoom(NodeCache cache, long bytes)
+    private static void Reserve(NodeCache cache, long bytes)
     {
         NodeAccess access = cache.Access;
         bytes = Math.Max(bytes, access.WantedBytes);
-        if (!cache.TryTakeRoom(bytes - access.GrantedBytes))
+        if (!cache.TryReserveMemory(bytes - access.GrantedBytes))
             throw new PageFaultException(PageFault.NoRoom) { WantedBytes = bytes };
         cache.Access = access with { GrantedBytes = bytes };
     }

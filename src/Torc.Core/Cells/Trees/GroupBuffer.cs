@@ -8,7 +8,7 @@ namespace Torc.Core.Cells.Trees;
 /// </summary>
 internal sealed class GroupBuffer(ReadOnlySpan<byte> packed)
 {
-    private const int KeptBytesMax = 16 << 10, KeptSplicesMax = 256, SpareOneIn = 8;
+    private const int KeptBytesMax = 16 << 10, KeptSplicesMax = 256, HeadroomDivisor = 8;
 
     private readonly List<(int Offset, int Removed, int Added)> _splices = [];
     private readonly ByteWriter _added = ByteWriter.Small();
@@ -71,7 +71,7 @@ internal sealed class GroupBuffer(ReadOnlySpan<byte> packed)
     }
 
     private void Resize(int length) =>
-        Array.Resize(ref _bytes, (int)Math.Min((long)length + (length / SpareOneIn), Array.MaxLength));
+        Array.Resize(ref _bytes, (int)Math.Min((long)length + (length / HeadroomDivisor), Array.MaxLength));
 
     /// <summary>
     /// Ranges that move toward the start go first to last, and the others last to first, so none overwrites a range

@@ -49,10 +49,10 @@ public sealed class JournalReplay
 
     internal INodeSource Source { get; }
 
-    /// <summary>The chunk that continues the backlog, and the offset in it to pass to <see cref="Take"/>.</summary>
+    /// <summary>The chunk that continues the backlog, and the offset in it to pass to <see cref="AddBytes"/>.</summary>
     public (ChunkId Chunk, int Offset) NextChunk(ChunkManifest journal) => journal.Locate(PositionIn(journal))!.Value;
 
-    public void Take(ReadOnlySpan<byte> bytes) => _buffer.AddRange(bytes);
+    public void AddBytes(ReadOnlySpan<byte> bytes) => _buffer.AddRange(bytes);
 
     /// <summary>Starts a checkpoint of the changes that the value has so far.</summary>
     public (INodeSequence Nodes, byte[] Header, long JournalBytes) Freeze(ChunkManifest journal) =>
@@ -89,7 +89,7 @@ public sealed class JournalReplay
             long position = PositionIn(journal);
             if (journal.Locate(position) is not null)
                 return ReplayStep.NeedsChunk;
-            Take(journal.Tail[^(int)(journal.JournalBytes - position)..]);
+            AddBytes(journal.Tail[^(int)(journal.JournalBytes - position)..]);
         }
         if (BacklogBytes > 0 && !HasEntryAt(0))
             throw new PageFaultException(PageFault.Damaged);

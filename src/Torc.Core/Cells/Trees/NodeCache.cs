@@ -10,11 +10,11 @@ namespace Torc.Core.Cells.Trees;
 public sealed class NodeCache(TreeShape shape)
 {
     private const int BufferUnitBytes = 512;
-    private const int PooledOneIn = 32;
+    private const int PoolShareDivisor = 32;
     private const long PooledBytesMax = 4 << 20;
 
     /// <summary>A turn that evicts more than the cache size divided by this number is treated as a scan.</summary>
-    private const int ScanOneIn = 4;
+    private const int ScanShareDivisor = 4;
     private const long ScanBytesMax = 8 << 20;
     private const int ScannedLeavesKept = 16;
 
@@ -42,12 +42,12 @@ public sealed class NodeCache(TreeShape shape)
     /// Called with the size of each new leaf. Returns true to defer further changes immediately. A write can allocate
     /// twenty times its own size, so checking at the end of the turn would be too late.
     /// </summary>
-    public Func<long, bool> Brake { get; init; } = static _ => false;
+    public Func<long, bool> ShouldThrottle { get; init; } = static _ => false;
 
     /// <summary>
     /// Returns whether the process can grow by a number of bytes. If not, the host begins to make room for them.
     /// </summary>
-    public Func<long, bool> TryTakeRoom { get; init; } = static _ => true;
+    public Func<long, bool> TryReserveMemory { get; init; } = static _ => true;
 
     /// <summary>The most memory that one command may use for its reply, or for the nodes that it changes.</summary>
     public long CommandBytesMax { get; set; } = long.MaxValue;
@@ -93,7 +93,7 @@ public sealed class NodeCache(TreeShape shape)
     {
         // Buffers are not reused within a turn. A scan therefore evicts its own leaves, which are young enough for the
         // cheapest garbage collection to free them, and leaves the rest of the cache alone.
-        if (_turnEvictedBytes > Math.Min(BytesMax / ScanOneIn, ScanBytesMax))
+        if (_turnEvictedBytes > Math.Min(BytesMax / ScanShareDivisor, ScanBytesMax))
             NoteScanned(id, isLeaf: stored[0] == 0);
         Trim(); // trim first, so that the new node cannot be evicted before the caller reads it
         TreeNode node;
@@ -129,7 +129,7 @@ public sealed class NodeCache(TreeShape shape)
     {
         byte[] bytes = RentBytes(packed.Length + spareBytes);
         packed.CopyTo(bytes.AsSpan(NodeCodec.HeaderBytes));
-        DefersChanges = DefersChanges || Brake(bytes.Length);
+        DefersChanges = DefersChanges || ShouldThrottle(bytes.Length);
         return new TreeNode(level: 0) { Bytes = bytes, Size = packed.Length };
     }
 
@@ -142,7 +142,7 @@ public sealed class NodeCache(TreeShape shape)
     /// <summary>Returns the buffer of an uncached node to the pool.</summary>
     internal void Release(TreeNode node)
     {
-        long pooledMax = Math.Min(BytesMax / PooledOneIn, PooledBytesMax);
+        long pooledMax = Math.Min(BytesMax / PoolShareDivisor, PooledBytesMax);
         if (node.Bytes is not null)
             _buffers.Return(node.Bytes, pooledMax);
         else

@@ -50,8 +50,8 @@ internal sealed class PagedElements : PagedValue
 
     private void Index(ReadOnlySpan<byte> name, ReadOnlySpan<byte> member)
     {
-        bool isThere = TreeElements.TryFindIn(Side, 0, name, out FoundElement old);
-        Side.Replace(isThere ? old.Place : TreeElements.Before(Side, 0, name).Offset, old.Packed.Length, member);
+        bool exists = TreeElements.TryFindIn(Side, 0, name, out FoundElement old);
+        Side.Replace(exists ? old.Location : TreeElements.Before(Side, 0, name).Offset, old.Packed.Length, member);
     }
 
     /// <summary>
@@ -75,7 +75,7 @@ internal sealed class PagedElements : PagedValue
                 if (TreeElements.TryFindIn(Side, 0, member.Name(rest), out FoundElement entry))
                 {
                     using Mutation mutation = BeginMutation();
-                    Side.Replace(entry.Place, entry.Packed.Length, default);
+                    Side.Replace(entry.Location, entry.Packed.Length, default);
                     mutation.Complete();
                 }
                 _unindexedUpTo += member.End;

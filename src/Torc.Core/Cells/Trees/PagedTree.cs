@@ -30,7 +30,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
     /// A node that is smaller than its limit divided by this number is merged with a neighbor, if the result is at most
     /// half full.
     /// </summary>
-    private const int SparseOneIn = 8;
+    private const int SparseDivisor = 8;
 
     private readonly int _leafBytesMax = layout.LeafBytesMax(nodes.Cache.Shape);
     private NodeRef _root = new()
@@ -158,7 +158,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
             removed -= done;
             offset += isAdded ? piece.Length : 0;
             added = isAdded ? added[piece.Length..] : added;
-            FitRoot();
+            AdjustHeight();
         }
     }
 
@@ -198,12 +198,12 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
     /// </summary>
     private long Edit(ref NodeRef subtree, long offset, long removed, ReadOnlySpan<byte> added, out bool isAdded)
     {
-        TreeNode node = nodes.Own(ref subtree);
+        TreeNode node = nodes.GetWritable(ref subtree);
         if (node.Level == 0)
             return EditLeaf(ref subtree, (int)offset, removed, added, out isAdded);
         Span<NodeRef> children = node.Refs;
-        int lean = removed == 0 && offset > 0 ? 1 : 0; // an insertion between two leaves goes to the left one
-        offset -= lean;
+        int leftBias = removed == 0 && offset > 0 ? 1 : 0; // an insertion between two leaves goes to the left one
+        offset -= leftBias;
         int index = IndexAt(children, ref offset), end = index;
         long done = 0, detachable = added.IsEmpty ? removed : removed - 1; // new elements need a leaf to go to
         for (; offset == 0 && end < children.Length && children[end].Length <= detachable - done; end++)
@@ -217,7 +217,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         }
         ref NodeRef child = ref children[index];
         (long length, int count, ulong sum) = (child.Length, child.Count, child.Sum);
-        done = Edit(ref child, offset + lean, removed, added, out isAdded);
+        done = Edit(ref child, offset + leftBias, removed, added, out isAdded);
         subtree.Length += child.Length - length;
         subtree.Count += child.Count - count;
         subtree.Sum += child.Sum - sum;
@@ -302,7 +302,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         Span<NodeRef> children = parent.Refs;
         TreeNode node = children[index].Node!;
         int sizeMax = SizeMaxOf(node);
-        if (index == 0 || index == children.Length - 1 || node.Size > Math.Max(sizeMax / SparseOneIn, 1))
+        if (index == 0 || index == children.Length - 1 || node.Size > Math.Max(sizeMax / SparseDivisor, 1))
             return;
         ref NodeRef next = ref children[index + 1];
         if (node.Size + (node.Level == 0 ? next.Length : nodes.Get(ref next).Size) > sizeMax / 2)
@@ -316,7 +316,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         nodes.Splice(parent, index + 1, 1, default(ReadOnlySpan<NodeRef>));
     }
 
-    private void FitRoot()
+    private void AdjustHeight()
     {
         if (Length == 0)
         {
@@ -344,7 +344,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         {
             _nodes = nodes;
             _count = subtree.Count;
-            Hold(nodes.Get(ref subtree));
+            SetCurrent(nodes.Get(ref subtree));
         }
 
         /// <summary>Empty at a leaf. The span stays valid even if the branch is evicted.</summary>
@@ -366,11 +366,11 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
                 Offset += before.Length;
             }
             _count = Children[index].Count;
-            Hold(_nodes.Get(ref Children[index], Children[(index + 1)..]));
+            SetCurrent(_nodes.Get(ref Children[index], Children[(index + 1)..]));
         }
 
         [MemberNotNull(nameof(_node))]
-        private void Hold(TreeNode node)
+        private void SetCurrent(TreeNode node)
         {
             _node = node;
             Children = node.Level == 0 ? default : node.Refs;

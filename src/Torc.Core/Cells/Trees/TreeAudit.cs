@@ -25,12 +25,12 @@ public sealed class TreeAudit
     private const int UnreadNodesMax = 1 << 16;
 
     private readonly Stack<Claim> _unread = [];
-    private readonly List<Claim> _asked = [];
+    private readonly List<Claim> _requested = [];
     private readonly RowKind _kind;
     private readonly IContentAudit? _content;
     private readonly int _nodeBytesMax;
 
-    /// <param name="row">A result of <see cref="ReadStub"/>.</param>
+    /// <param name="row">A result of <see cref="ReadManifest"/>.</param>
     /// <param name="content">Null if any elements are valid, as in a list.</param>
     /// <param name="nodeBytesMax">No branch may refer to a longer node.</param>
     public TreeAudit(LargeRow row, IContentAudit? content, int nodeBytesMax)
@@ -38,7 +38,7 @@ public sealed class TreeAudit
         _kind = row.Kind;
         _content = content;
         _nodeBytesMax = nodeBytesMax;
-        TreeRoots roots = row.Parts!.Trees!;
+        TreeRoots roots = row.Manifest!.Trees!;
         if (!roots.Side.IsEmpty)
             _unread.Push(new Claim(roots.Side, IsSide: true, FirstKey: null));
         if (!roots.Main.IsEmpty)
@@ -57,11 +57,11 @@ public sealed class TreeAudit
     /// Decodes the manifest of a paged row. Returns null if it has a journal, or if its header does not match its
     /// roots.
     /// </summary>
-    public static LargeRow? ReadStub(ReadOnlySpan<byte> stub)
+    public static LargeRow? ReadManifest(ReadOnlySpan<byte> encoded)
     {
         try
         {
-            return ChunkManifest.IsStub(stub) && LargeRow.OfStub(new Version(1, 0), stub) is { } row && Fits(row)
+            return ChunkManifest.IsManifest(encoded) && LargeRow.FromManifest(new Version(1, 0), encoded) is { } row && IsWellFormed(row)
                 ? row
                 : null;
         }
@@ -74,15 +74,15 @@ public sealed class TreeAudit
     /// <summary>The nodes to pass to <see cref="TryAccept"/> next. There are none when the audit has passed.</summary>
     public ChunkId[] Next(int countMax, int bytesMax)
     {
-        _asked.Clear();
+        _requested.Clear();
         long bytes = 0;
-        while (_asked.Count < countMax && bytes < bytesMax && _unread.TryPeek(out Claim next)
-            && (_asked.Count == 0 || next.Level == _asked[0].Level))
+        while (_requested.Count < countMax && bytes < bytesMax && _unread.TryPeek(out Claim next)
+            && (_requested.Count == 0 || next.Level == _requested[0].Level))
         {
-            _asked.Add(_unread.Pop());
+            _requested.Add(_unread.Pop());
             bytes += next.Subtree.Node.Id.Length;
         }
-        return [.. _asked.Select(static claim => claim.Subtree.Node.Id)];
+        return [.. _requested.Select(static claim => claim.Subtree.Node.Id)];
     }
 
     /// <summary>
@@ -92,11 +92,11 @@ public sealed class TreeAudit
     {
         try
         {
-            for (int step = 0; step < _asked.Count; step++)
+            for (int step = 0; step < _requested.Count; step++)
             {
                 // Branches go from right to left, so that the leftmost child ends up on top of the stack.
-                int index = _asked[0].Level == 0 ? step : _asked.Count - 1 - step;
-                if (!IsAsClaimed(_asked[index], nodes[index]))
+                int index = _requested[0].Level == 0 ? step : _requested.Count - 1 - step;
+                if (!IsAsClaimed(_requested[index], nodes[index]))
                     return false;
             }
             return _unread.Count > 0 || _content is null || _content.TryEnd();
@@ -107,10 +107,10 @@ public sealed class TreeAudit
         }
     }
 
-    private static bool Fits(LargeRow row)
+    private static bool IsWellFormed(LargeRow row)
     {
-        if (row.Parts is not { Trees: { } roots, JournalBytes: 0, Skipped: 0, Checkpoint: [] } parts
-            || !row.Header.SequenceEqual(parts.Header) || row.NeedsNameOrder || !Fits(roots.Main) || !Fits(roots.Side))
+        if (row.Manifest is not { Trees: { } roots, JournalBytes: 0, Skipped: 0, Checkpoint: [] } manifest
+            || !row.Header.SequenceEqual(manifest.Header) || row.NeedsNameOrder || !IsWellFormed(roots.Main) || !IsWellFormed(roots.Side))
             return false;
         if (row.Kind == RowKind.Stream)
             return new StreamHeader(row.Header).BlocksLength == roots.Main.Length && !roots.Side.IsEmpty;
@@ -118,7 +118,7 @@ public sealed class TreeAudit
             && roots.Side.IsEmpty == (row.Kind != RowKind.SortedSet);
     }
 
-    private static bool Fits(TreeRoot root) =>
+    private static bool IsWellFormed(TreeRoot root) =>
         root.IsEmpty ? root == default : root.Node is { Id.Length: > 0, Level: <= LevelMax };
 
     /// <summary>Compares all bits, because <see cref="LargeRow.Count"/> ignores the high ones.</summary>

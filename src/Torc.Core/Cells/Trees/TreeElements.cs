@@ -68,9 +68,9 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
     /// </summary>
     public bool TryGetScore(scoped ReadOnlySpan<byte> member, out double score)
     {
-        bool isThere = nodes.IsDraft ? TryFind(member, out FoundElement found) : TryFindIn(side, 0, member, out found);
-        score = isThere ? default(PackedElement).Score(found.Packed) : 0;
-        return isThere;
+        bool exists = nodes.IsDraft ? TryFind(member, out FoundElement found) : TryFindIn(side, 0, member, out found);
+        score = exists ? default(PackedElement).Score(found.Packed) : 0;
+        return exists;
     }
 
     public override FoundElement Find(int rank)
@@ -80,7 +80,7 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
         return new FoundElement(leaf.Packed[element.Start..element.End], leaf.Offset + element.Start, rank);
     }
 
-    public override long OffsetOfPlace(long place) => place;
+    public override long OffsetOfLocation(long location) => location;
 
     public override (int Rank, long Offset) Before(double score, scoped ReadOnlySpan<byte> name) =>
         Before(main, score, name);

@@ -47,7 +47,7 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
     }
 
     /// <summary>Returns a subtree's top node in a form that may be changed in place.</summary>
-    public TreeNode Own(ref NodeRef subtree)
+    public TreeNode GetWritable(ref NodeRef subtree)
     {
         TreeNode node = Get(ref subtree);
         if (node.IsDirty && node.Generation == Generation)
@@ -60,13 +60,13 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
         return copy;
     }
 
-    public TreeNode NewLeaf(ReadOnlySpan<byte> packed) => Count(cache.NewLeaf(packed, spareBytes: 0));
+    public TreeNode NewLeaf(ReadOnlySpan<byte> packed) => TrackDirty(cache.NewLeaf(packed, spareBytes: 0));
 
     public TreeNode NewBranch(int level, ReadOnlySpan<NodeRef> children)
     {
         TreeNode branch = cache.NewBranch(level, children.Length);
         children.CopyTo(branch.Children);
-        return Count(branch);
+        return TrackDirty(branch);
     }
 
     /// <summary>Replaces bytes of a writable leaf.</summary>
@@ -108,7 +108,7 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
         branch.Size = size;
     }
 
-    private TreeNode Count(TreeNode node)
+    private TreeNode TrackDirty(TreeNode node)
     {
         node.Generation = Generation;
         DirtyBytes += node.MemoryBytes;

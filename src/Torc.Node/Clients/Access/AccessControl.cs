@@ -33,10 +33,10 @@ public sealed record HttpCaller(string Address, string? User, byte[]? Password);
 /// <summary>A node's users, and the authorization of HTTP requests. Thread-safe.</summary>
 public sealed class AccessControl(TorcNode node)
 {
-    private sealed record Known(ClusterMap? Map, IReadOnlyList<byte[]> Passwords, EffectiveUsers Users);
+    private sealed record CachedUsers(ClusterMap? Map, IReadOnlyList<byte[]> Passwords, EffectiveUsers Users);
 
     private UserTable _fileUsers = new([User.Default(node.Commands)]);
-    private Known? _known;
+    private CachedUsers? _cached;
     private bool _isRescued;
 
     /// <summary>Whether clients may run commands without logging in.</summary>
@@ -45,7 +45,7 @@ public sealed class AccessControl(TorcNode node)
     /// <summary>
     /// Whether new users and selectors start with access to all channels (<c>acl-pubsub-default</c>).
     /// </summary>
-    public bool NewHaveAllChannels { get; set; }
+    public bool AllChannelsByDefault { get; set; }
 
     /// <summary>
     /// Receives audit records, or is null if auditing is off. It is set before the first session, and called from any
@@ -83,14 +83,14 @@ public sealed class AccessControl(TorcNode node)
     {
         get
         {
-            Known? known = Volatile.Read(ref _known);
+            CachedUsers? cached = Volatile.Read(ref _cached);
             // A node that was removed from the cluster keeps its saved users after a restart.
             ClusterMap? map = node.View.Map ?? node.Identity.Map;
             IReadOnlyList<byte[]> passwords = node.Host.Passwords;
-            if (known is not null && known.Map == map && known.Passwords == passwords)
-                return known.Users;
-            EffectiveUsers users = Resolve(map, passwords, known?.Users);
-            Volatile.Write(ref _known, new Known(map, passwords, users));
+            if (cached is not null && cached.Map == map && cached.Passwords == passwords)
+                return cached.Users;
+            EffectiveUsers users = Resolve(map, passwords, cached?.Users);
+            Volatile.Write(ref _cached, new CachedUsers(map, passwords, users));
             return users;
         }
     }
@@ -104,7 +104,7 @@ public sealed class AccessControl(TorcNode node)
         if (ReadFile(out string problem) is not { } content)
             return problem;
         _fileUsers = content.Users;
-        Volatile.Write(ref _known, null);
+        Volatile.Write(ref _cached, null);
         return content is { DefinesNoUser: true, IsBlank: false } && IsOpenByFile ? RuleText.NoUser(file.Name) : null;
     }
 
@@ -116,21 +116,21 @@ public sealed class AccessControl(TorcNode node)
     public void Rescue()
     {
         _isRescued = true;
-        Volatile.Write(ref _known, null);
+        Volatile.Write(ref _cached, null);
     }
 
     /// <summary>Authorizes an HTTP request like the command that returns the same information.</summary>
     /// <param name="caller">The client and its credentials.</param>
     /// <param name="command">The ACL name of the equivalent command, such as <c>cluster|slots</c>.</param>
-    /// <param name="heedsPassword">If false, <c>requirepass</c> alone does not make a login necessary.</param>
+    /// <param name="honorsRequirePass">If false, <c>requirepass</c> alone does not make a login necessary.</param>
     /// <param name="now">The current time, for the ACL log and the audit log.</param>
-    public HttpVerdict Authorize(HttpCaller caller, string command, bool heedsPassword, Instant now)
+    public HttpVerdict Authorize(HttpCaller caller, string command, bool honorsRequirePass, Instant now)
     {
         EffectiveUsers users = Users;
         CommandSpec spec = node.Commands.FindPublic(Names.Bytes(command))!;
         using var arguments = new CommandBuffer();
-        UserTable ofStrangers = heedsPassword ? users.Table : users.ByRules;
-        if (ofStrangers.IsOpen && ofStrangers.Default.Authorize(spec, arguments).IsNone)
+        UserTable tableForAnonymous = honorsRequirePass ? users.Table : users.ByRules;
+        if (tableForAnonymous.IsOpen && tableForAnonymous.Default.Authorize(spec, arguments).IsNone)
             return HttpVerdict.Allowed;
         if (Authenticate(users, caller, spec, now) is not { } user)
             return HttpVerdict.Unknown;
@@ -166,17 +166,17 @@ public sealed class AccessControl(TorcNode node)
     /// Returns the users that a map defines for this node. Unlike <see cref="EffectiveUnder"/>, this returns the
     /// cluster's users even in rescue mode.
     /// </summary>
-    internal EffectiveUsers By(ClusterMap map) => new(map.Users, _fileUsers, _isRescued ? [] : node.Host.Passwords, node.Commands);
+    internal EffectiveUsers DefinedBy(ClusterMap map) => new(map.Users, _fileUsers, _isRescued ? [] : node.Host.Passwords, node.Commands);
 
     /// <summary>Returns the users that the ACL file defines, or null and the problem.</summary>
     internal UserFileContent? ReadFile(out string problem) => File!.Read(out problem) is { } bytes
-        ? RuleText.Read(bytes, File.Name, node.Commands, NewHaveAllChannels, out problem)
+        ? RuleText.Read(bytes, File.Name, node.Commands, AllChannelsByDefault, out problem)
         : null;
 
     private EffectiveUsers Resolve(ClusterMap? map, IReadOnlyList<byte[]> passwords, EffectiveUsers? cached)
     {
         ReadOnlyMemory<byte>? stored = _isRescued ? ReadOnlyMemory<byte>.Empty : map?.Users;
-        return cached is not null && cached.FollowFrom(stored, passwords)
+        return cached is not null && cached.IsBuiltFrom(stored, passwords)
             ? cached
             : new EffectiveUsers(stored, _isRescued ? OnlyDefault : _fileUsers, passwords, node.Commands);
     }
@@ -200,10 +200,10 @@ public sealed class AccessControl(TorcNode node)
         ReadOnlySpan<byte> command = denial.Reason == DenialReason.Auth ? "AUTH"u8 : spec.NameBytes;
         Denials.Add(denial, CommandOrigin.Http, command, Names.OfText(caller.User!), $"addr={caller.Address}", now);
         string name = user is null ? AuditRecord.UnknownUser : caller.User!;
-        string origin = DenialLog.WordOf(CommandOrigin.Http);
+        string origin = DenialLog.NameOf(CommandOrigin.Http);
         Audit?.Invoke(new AuditRecord(now.WallMs, name, caller.Address, 0, origin, spec.Name, AuditRecord.Denied)
         {
-            Reason = denial.Word,
+            Reason = denial.ReasonName,
         });
     }
 }

@@ -13,6 +13,6 @@ public static class AclFileCheck
     public static string? FindProblem(string text, string name, CommandTable commands)
     {
         byte[] file = Encoding.UTF8.GetBytes(text);
-        return RuleText.Read(file, name, commands, newHasAllChannels: false, out string why) is null ? why : null;
+        return RuleText.Read(file, name, commands, allChannelsByDefault: false, out string why) is null ? why : null;
     }
 }

@@ -35,7 +35,7 @@ internal sealed class CommandRights
     /// </summary>
     public IReadOnlyList<string> Rules => _rules;
 
-    public bool AreAll => _rules is [Everything];
+    public bool AllowsAll => _rules is [Everything];
 
     /// <summary>
     /// Whether the command is allowed. Commands that need no login, such as AUTH and QUIT, always are.

@@ -31,32 +31,32 @@ internal enum CommandOrigin
 /// The reason why a user may not run a command, with the matching Redis error. <see cref="DenialLog"/> records it.
 /// </summary>
 /// <param name="Reason">The check that failed, or None if the command is allowed.</param>
-/// <param name="Place">The index of the denied key or channel among the arguments.</param>
-internal readonly record struct Denial(DenialReason Reason, int Place = 0)
+/// <param name="ArgumentIndex">The index of the denied key or channel among the arguments.</param>
+internal readonly record struct Denial(DenialReason Reason, int ArgumentIndex = 0)
 {
     public bool IsNone => Reason == DenialReason.None;
 
     /// <summary>The name of the reason in ACL LOG and the audit log.</summary>
-    public string Word => Reason.ToString().ToLowerInvariant();
+    public string ReasonName => Reason.ToString().ToLowerInvariant();
 
-    public bool IsFurtherThan(Denial other) => Reason > other.Reason || (Reason == other.Reason && Place > other.Place);
+    public bool IsFurtherThan(Denial other) => Reason > other.Reason || (Reason == other.Reason && ArgumentIndex > other.ArgumentIndex);
 
     /// <summary>Returns the command name, key or channel that was denied.</summary>
-    public ReadOnlySpan<byte> ObjectOf(CommandSpec spec, CommandBuffer arguments) => Reason == DenialReason.Command ? spec.NameBytes : arguments[Place];
+    public ReadOnlySpan<byte> ObjectOf(CommandSpec spec, CommandBuffer arguments) => Reason == DenialReason.Command ? spec.NameBytes : arguments[ArgumentIndex];
 
     /// <summary>The error that Redis 7.2 and later return.</summary>
     public string Error(User user, CommandSpec spec, CommandOrigin origin) =>
         (origin == CommandOrigin.Lua ? "ERR ACL failure in script: " : "NOPERM ")
         + (Reason == DenialReason.Command
             ? $"User {Login.Truncate(Names.Bytes(user.Name))} has no permissions to run the '{spec.Name}' command"
-            : $"No permissions to access a {Word}");
+            : $"No permissions to access a {ReasonName}");
 
     /// <summary>
     /// Returns the reply of ACL DRYRUN, which names the key or channel. The wording stays as in earlier Torc releases.
     /// </summary>
     public string Explain(CommandSpec spec, CommandBuffer arguments) =>
         $"This user has no permissions to {(Reason == DenialReason.Command ? "run" : "access")} "
-        + $"the '{Names.Of(ObjectOf(spec, arguments))}' {Word}";
+        + $"the '{Names.Of(ObjectOf(spec, arguments))}' {ReasonName}";
 
     /// <summary>Returns the error for a command that needs access to all keys with a prefix.</summary>
     public static string PrefixError(CommandSpec spec, KeyRights needed) =>

@@ -16,7 +16,7 @@ public sealed class DenialLog
     /// <summary>
     /// As in Redis, a denial is merged into an equal entry that is among the ten newest and at most a minute old.
     /// </summary>
-    private const int JoinedAmong = 10, JoinedWithinMs = 60_000;
+    private const int MergeEntriesMax = 10, MergeWithinMs = 60_000;
 
     private readonly long[] _counts = new long[(int)DenialReason.Auth + 1];
     private ImmutableList<LoggedDenial> _entries = [];
@@ -31,13 +31,13 @@ public sealed class DenialLog
     /// <summary>Returns the number of denials since startup or the last CONFIG RESETSTAT.</summary>
     public long CountOf(DenialReason reason) => Interlocked.Read(ref _counts[(int)reason]);
 
-    internal static string WordOf(CommandOrigin origin) => origin.ToString().ToLowerInvariant();
+    internal static string NameOf(CommandOrigin origin) => origin.ToString().ToLowerInvariant();
 
     internal void Add(Denial denial, CommandOrigin origin, ReadOnlySpan<byte> subject, string user, string client, Instant now)
     {
         Interlocked.Increment(ref _counts[(int)denial.Reason]);
         var entry = new LoggedDenial(
-            0, denial.Word, WordOf(origin), Names.Of(subject[..Math.Min(subject.Length, SubjectBytesMax)]),
+            0, denial.ReasonName, NameOf(origin), Names.Of(subject[..Math.Min(subject.Length, SubjectBytesMax)]),
             user[..Math.Min(user.Length, SubjectBytesMax)], client, now.WallMs, now.WallMs, 1);
         ImmutableInterlocked.Update(ref _entries, entries => With(entries, entry));
     }
@@ -48,16 +48,16 @@ public sealed class DenialLog
 
     private ImmutableList<LoggedDenial> With(ImmutableList<LoggedDenial> entries, LoggedDenial entry)
     {
-        int alike = entries.FindIndex(0, Math.Min(entries.Count, JoinedAmong), other =>
+        int match = entries.FindIndex(0, Math.Min(entries.Count, MergeEntriesMax), other =>
             (other.Reason, other.Origin, other.Subject, other.User)
                 == (entry.Reason, entry.Origin, entry.Subject, entry.User)
-                && entry.LastWallMs - other.LastWallMs <= JoinedWithinMs);
-        if (alike >= 0)
-            return entries.RemoveAt(alike).Insert(0, entries[alike] with
+                && entry.LastWallMs - other.LastWallMs <= MergeWithinMs);
+        if (match >= 0)
+            return entries.RemoveAt(match).Insert(0, entries[match] with
             {
                 Client = entry.Client,
                 LastWallMs = entry.LastWallMs,
-                Count = entries[alike].Count + 1
+                Count = entries[match].Count + 1
             });
         entries = entries.Insert(0, entry with { Id = Interlocked.Increment(ref _nextId) - 1 });
         return entries.GetRange(0, Math.Min(entries.Count, LengthMax));

@@ -13,15 +13,15 @@ internal sealed class EffectiveUsers
     private readonly IReadOnlyList<byte[]> _passwords;
 
     /// <param name="stored">The encoded users from the cluster map, or null if the node has no map yet.</param>
-    /// <param name="ofFile">The users of the node's ACL file, or only <c>default</c> if it has no file.</param>
+    /// <param name="fileUsers">The users of the node's ACL file, or only <c>default</c> if it has no file.</param>
     /// <param name="passwords">The node's <c>requirepass</c> passwords.</param>
     /// <param name="commands">The node's command table.</param>
-    public EffectiveUsers(ReadOnlyMemory<byte>? stored, UserTable ofFile, IReadOnlyList<byte[]> passwords, CommandTable commands)
+    public EffectiveUsers(ReadOnlyMemory<byte>? stored, UserTable fileUsers, IReadOnlyList<byte[]> passwords, CommandTable commands)
     {
         (_stored, _passwords, IsProvisional) = (stored ?? default, passwords, stored is null);
-        ByRules = AreFromCluster ? UserTable.Decode(_stored.Span, commands) : ofFile;
+        ByRules = AreFromCluster ? UserTable.Decode(_stored.Span, commands) : fileUsers;
         Table = passwords.Count > 0 && ByRules.Default.NeedsNoPassword
-            ? ByRules.With(ByRules.Default.With(passwords.Select(static password => "#" + User.HashOf(password)), newHasAllChannels: false, out _)!)
+            ? ByRules.With(ByRules.Default.With(passwords.Select(static password => "#" + User.HashOf(password)), allChannelsByDefault: false, out _)!)
             : ByRules;
     }
 
@@ -35,7 +35,7 @@ internal sealed class EffectiveUsers
     /// <summary>Whether the node has no cluster map yet, so that the cluster's users may still replace these.</summary>
     public bool IsProvisional { get; }
 
-    public bool FollowFrom(ReadOnlyMemory<byte>? stored, IReadOnlyList<byte[]> passwords) =>
+    public bool IsBuiltFrom(ReadOnlyMemory<byte>? stored, IReadOnlyList<byte[]> passwords) =>
         IsProvisional == stored is null && _passwords == passwords && _stored.Span.SequenceEqual((stored ?? default).Span);
 
     /// <summary>
@@ -45,10 +45,10 @@ internal sealed class EffectiveUsers
     /// <param name="wasProvisional">
     /// Whether the login happened before the node had a map, and so was not checked against the cluster's passwords.
     /// </param>
-    public User? Follow(User user, bool wasProvisional)
+    public User? FindCurrent(User user, bool wasProvisional)
     {
         if (wasProvisional && AreFromCluster)
             return user.Name == User.DefaultName && Table.IsOpen ? Table.Default : null;
-        return Table.Find(user.Name) is { } now && now.Birth == user.Birth ? now : null;
+        return Table.Find(user.Name) is { } current && current.CreatedEpoch == user.CreatedEpoch ? current : null;
     }
 }

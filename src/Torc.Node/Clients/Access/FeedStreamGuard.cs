@@ -20,9 +20,9 @@ internal static class FeedStreamGuard
         if (session.View.Map?.Feeds is not { IsEmpty: false } feeds || !spec.IsWrite || spec.KeyNeeds is not { } needs)
             return null;
         int index = 0;
-        foreach (int place in spec.Keys.Of(request.Arguments))
+        foreach (int position in spec.Keys.Of(request.Arguments))
         {
-            ReadOnlySpan<byte> key = request.Arguments[place];
+            ReadOnlySpan<byte> key = request.Arguments[position];
             if (FeedKeys.IsReserved(key) && session.Background is null && !spec.ChangesOnlyGroups
                 && needs.Of(index, request.Arguments, 0) != KeyRights.Read && WhyReadOnly(feeds, key) is { } reason)
                 return $"ERR '{spec.Name}' cannot change '{key.Text()}', {reason}";

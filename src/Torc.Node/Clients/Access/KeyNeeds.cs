@@ -22,14 +22,14 @@ internal enum KeyRights
 /// </summary>
 internal sealed class KeyNeeds
 {
-    private readonly KeyRights[] _ofPlaces; // the last entry also applies to all further keys
-    private readonly Func<CommandBuffer, int, string>? _ofCall;
+    private readonly KeyRights[] _rightsByKey; // the last entry also applies to all further keys
+    private readonly Func<CommandBuffer, int, string>? _flagsFromArguments;
 
     private KeyNeeds(CommandSpec spec)
     {
-        _ofPlaces = [.. Enumerable.Range(0, Math.Max(spec.KeyUses.Count, 1))
-            .Select(place => Of(string.Join(' ', KeySpecFlags.OfKey(spec, place))))];
-        _ofCall = spec.KeyUseOfCall;
+        _rightsByKey = [.. Enumerable.Range(0, Math.Max(spec.KeyUses.Count, 1))
+            .Select(index => Of(string.Join(' ', KeySpecFlags.OfKey(spec, index))))];
+        _flagsFromArguments = spec.KeyUseOfCall;
     }
 
     /// <summary>
@@ -42,11 +42,11 @@ internal sealed class KeyNeeds
     /// <param name="arguments">The buffer that contains the command.</param>
     /// <param name="from">The index of the command's name in the buffer.</param>
     public KeyRights Of(int key, CommandBuffer arguments, int from) =>
-        _ofCall is null ? _ofPlaces[Math.Min(key, _ofPlaces.Length - 1)] : Of(_ofCall(arguments, from));
+        _flagsFromArguments is null ? _rightsByKey[Math.Min(key, _rightsByKey.Length - 1)] : Of(_flagsFromArguments(arguments, from));
 
-    private static KeyRights Of(string use) =>
-        (Has(use, "access") ? KeyRights.Read : KeyRights.None)
-            | (Has(use, "insert") || Has(use, "update") || Has(use, "delete") ? KeyRights.Write : KeyRights.None);
+    private static KeyRights Of(string flags) =>
+        (Has(flags, "access") ? KeyRights.Read : KeyRights.None)
+            | (Has(flags, "insert") || Has(flags, "update") || Has(flags, "delete") ? KeyRights.Write : KeyRights.None);
 
-    private static bool Has(string use, string word) => use.Contains(word, StringComparison.Ordinal);
+    private static bool Has(string flags, string flag) => flags.Contains(flag, StringComparison.Ordinal);
 }

@@ -7,7 +7,7 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Clients.Access;
 
 /// <summary>Identifies a user, as distinct from any later user with the same name.</summary>
-public readonly record struct Identity(string Name, ulong Birth);
+public readonly record struct Identity(string Name, ulong CreatedEpoch);
 
 /// <summary>
 /// A connection's authenticated <see cref="User"/>. <see cref="CommandGate"/> calls it to authorize each command, and
@@ -22,8 +22,8 @@ public sealed class Login
     /// The login state. It is immutable and replaced atomically, because the pub/sub broker reads it from other
     /// threads.
     /// </summary>
-    /// <param name="IsIn">Whether the client has logged in, or connected while no login was required.</param>
-    private sealed record State(EffectiveUsers Users, User User, bool IsIn);
+    /// <param name="IsLoggedIn">Whether the client has logged in, or connected while no login was required.</param>
+    private sealed record State(EffectiveUsers Users, User User, bool IsLoggedIn);
 
     private readonly Session _session;
     private readonly AccessControl _access;
@@ -45,7 +45,7 @@ public sealed class Login
     /// <summary>The user's name for display. Safe to read from any thread.</summary>
     public string UserText => Truncate(Names.Bytes(UserName));
 
-    public Identity Identity => new(User.Name, User.Birth);
+    public Identity Identity => new(User.Name, User.CreatedEpoch);
 
     /// <summary>The user's name with one character per byte (see <see cref="Names"/>).</summary>
     internal string UserName => User.Name;
@@ -81,19 +81,19 @@ public sealed class Login
         EffectiveUsers users = _access.Users;
         if (users == _state.Users)
             return;
-        User? user = Following(users);
+        User? user = FindUserIn(users);
         _session.CloseAfterOutput |= user is null;
-        SetUser(users, user ?? new User(UserName, ulong.MaxValue, _session.Node.Commands, hasAllChannels: false), _state.IsIn);
+        SetUser(users, user ?? new User(UserName, ulong.MaxValue, _session.Node.Commands, hasAllChannels: false), _state.IsLoggedIn);
     }
 
     /// <summary>
     /// Finds the connection's user in the given snapshot. Returns null if the connection must be closed. Safe to call
     /// from any thread.
     /// </summary>
-    internal User? Following(EffectiveUsers users)
+    internal User? FindUserIn(EffectiveUsers users)
     {
         State state = Volatile.Read(ref _state);
-        return state.IsIn ? users.Follow(state.User, state.Users.IsProvisional) : users.Table.Default;
+        return state.IsLoggedIn ? users.FindCurrent(state.User, state.Users.IsProvisional) : users.Table.Default;
     }
 
     /// <summary>
@@ -103,8 +103,8 @@ public sealed class Login
     internal Func<EffectiveUsers, User?> Capture()
     {
         State state = _state;
-        if (state.IsIn)
-            return users => users.Follow(state.User, state.Users.IsProvisional);
+        if (state.IsLoggedIn)
+            return users => users.FindCurrent(state.User, state.Users.IsProvisional);
         return static users => users.Table.IsOpen ? users.Table.Default : null;
     }
 
@@ -123,7 +123,7 @@ public sealed class Login
         EffectiveUsers users = _access.Users;
         if (users.Table.Find(Names.OfText(name)) is not { IsOn: true } user)
             return false;
-        SetUser(users, user, isIn: true);
+        SetUser(users, user, isLoggedIn: true);
         return true;
     }
 
@@ -134,9 +134,9 @@ public sealed class Login
     public bool TryActFor(Identity identity)
     {
         EffectiveUsers users = _access.Users;
-        if (users.Table.Find(identity.Name) is not { } user || user.Birth != identity.Birth)
+        if (users.Table.Find(identity.Name) is not { } user || user.CreatedEpoch != identity.CreatedEpoch)
             return false;
-        SetUser(users, user, isIn: true);
+        SetUser(users, user, isLoggedIn: true);
         return true;
     }
 
@@ -152,7 +152,7 @@ public sealed class Login
     }
 
     /// <summary>Whether a user with this name exists, even if it is disabled.</summary>
-    public bool Knows(string name) => _access.Users.Table.Find(Names.OfText(name)) is not null;
+    public bool UserExists(string name) => _access.Users.Table.Find(Names.OfText(name)) is not null;
 
     /// <summary>
     /// Whether the user may run a command that has no keys, such as <c>info</c> or <c>slowlog|get</c>. Safe to call
@@ -163,7 +163,7 @@ public sealed class Login
         using var arguments = new CommandBuffer();
         foreach (string word in command.Split('|'))
             arguments.Add(Names.Bytes(word));
-        return Following(_access.Users)?.Authorize(_session.Node.Commands.FindCalled(arguments, 0)!, arguments).IsNone ?? false;
+        return FindUserIn(_access.Users)?.Authorize(_session.Node.Commands.FindCalled(arguments, 0)!, arguments).IsNone ?? false;
     }
 
     /// <summary>Logs in for AUTH and HELLO. After a wrong password, the connection keeps its previous user.</summary>
@@ -173,7 +173,7 @@ public sealed class Login
         User? user = users.Table.Find(Names.Of(name));
         if (_access.Accepts(user, password))
         {
-            SetUser(users, user!, isIn: true);
+            SetUser(users, user!, isLoggedIn: true);
             return true;
         }
         var denial = new Denial(DenialReason.Auth);
@@ -181,7 +181,7 @@ public sealed class Login
         _access.Audit?.Invoke(Record(request, Origin, AuditRecord.Denied) with
         {
             User = user is null ? AuditRecord.UnknownUser : Truncate(name),
-            Reason = denial.Word
+            Reason = denial.ReasonName
         });
         return false;
     }
@@ -189,9 +189,9 @@ public sealed class Login
     /// <summary>
     /// Authorizes a known command whose arity has been checked. If it is denied, writes the error and returns false.
     /// </summary>
-    internal bool TryAdmit(Request request, bool isOfScript, ByteWriter reply)
+    internal bool TryAdmit(Request request, bool isFromScript, ByteWriter reply)
     {
-        CommandOrigin origin = isOfScript ? CommandOrigin.Lua : Origin;
+        CommandOrigin origin = isFromScript ? CommandOrigin.Lua : Origin;
         if (!IsAuthenticated && !request.Spec.Has(CommandFlags.NoAuth))
         {
             reply.Error("NOAUTH Authentication required."u8);
@@ -211,10 +211,10 @@ public sealed class Login
     /// <summary>
     /// Authorizes an admitted command again, at EXEC or after it has blocked on a key. Returns the error, or null.
     /// </summary>
-    internal string? Reauthorize(Request request, bool isOfExec)
+    internal string? Reauthorize(Request request, bool isAtExec)
     {
-        Denial denial = IsUnrestricted ? default : Authorize(request, isOfExec ? CommandOrigin.Multi : CommandOrigin.TopLevel);
-        return denial.IsNone ? FeedStreamGuard.RefusalOf(_session, request) : isOfExec ? denial.ErrorAtExec
+        Denial denial = IsUnrestricted ? default : Authorize(request, isAtExec ? CommandOrigin.Multi : CommandOrigin.TopLevel);
+        return denial.IsNone ? FeedStreamGuard.RefusalOf(_session, request) : isAtExec ? denial.ErrorAtExec
             : denial.Error(User, request.Spec, CommandOrigin.TopLevel);
     }
 
@@ -281,16 +281,16 @@ public sealed class Login
         _access.Denials.Add(denial, origin, subject, UserName, ClientLine.Of(_session), _session.Now);
         _access.Audit?.Invoke(Record(request, origin, AuditRecord.Denied) with
         {
-            Reason = denial.Word,
+            Reason = denial.ReasonName,
             Subject = denial.Reason == DenialReason.Command ? null : Truncate(subject)
         });
     }
 
-    private void SetUser(EffectiveUsers users, User user, bool isIn)
+    private void SetUser(EffectiveUsers users, User user, bool isLoggedIn)
     {
-        Volatile.Write(ref _state, new State(users, user, isIn));
+        Volatile.Write(ref _state, new State(users, user, isLoggedIn));
         HasDisabledItself &= !user.IsOn;
-        IsAuthenticated = isIn || users.Table.IsOpen;
+        IsAuthenticated = isLoggedIn || users.Table.IsOpen;
         bool isBackground = _session.Background is not null;
         IsUnrestricted = isBackground || (IsAuthenticated && user.IsUnrestricted && _access.Audit is null);
         if (isBackground || !IsAuthenticated || user.Limits.IsNone)
@@ -300,7 +300,7 @@ public sealed class Login
     }
 
     internal AuditRecord Record(Request request, CommandOrigin origin, string outcome) =>
-        new(_session.Now.WallMs, UserText, _session.Address, _session.Id, DenialLog.WordOf(origin), request.Spec.Name, outcome)
+        new(_session.Now.WallMs, UserText, _session.Address, _session.Id, DenialLog.NameOf(origin), request.Spec.Name, outcome)
         {
             Arguments = request.Spec.IsAudited
                 ? [.. ShownArguments.Of(request.Spec, request.Arguments, AuditedArgumentsMax, DenialLog.SubjectBytesMax)

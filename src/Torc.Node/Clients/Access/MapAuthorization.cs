@@ -79,7 +79,7 @@ internal sealed class MapAuthorization
         _access.Denials.Add(denial, CommandOrigin.TopLevel, subject, _userName, _client, _askedAt);
         _access.Audit?.Invoke(_deniedRecord with
         {
-            Reason = denial.Word,
+            Reason = denial.ReasonName,
             Subject = denial.Reason == DenialReason.Command ? null : Login.Truncate(subject),
         });
         _error = error;

@@ -15,7 +15,7 @@ internal sealed record UserFileContent(UserTable Users, bool DefinesNoUser, bool
 /// </summary>
 internal static class RuleText
 {
-    private static readonly string[] Words =
+    private static readonly string[] Keywords =
     [
         "on", "off", "nopass", "resetpass", "reset", "clearselectors", "sanitize-payload", "skip-sanitize-payload",
         "allkeys", "resetkeys", "allchannels", "resetchannels", "allcommands", "nocommands", "alldbs", "resetdbs",
@@ -50,7 +50,7 @@ internal static class RuleText
     /// </summary>
     public static bool IsSafeToLog(string rule) =>
         rule.Split(' ').All(static word => word.Trim('(', ')').ToLowerInvariant() is var bare
-            && (bare is "" or ['+' or '-' or '~' or '%' or '&', ..] || Words.Contains(bare)
+            && (bare is "" or ['+' or '-' or '~' or '%' or '&', ..] || Keywords.Contains(bare)
                 || RateLimits.IsRule(bare)));
 
     public static byte[] Write(UserTable users) => Names.Bytes(string.Concat(users.All.Select(static user => user.Line + "\n")));
@@ -61,11 +61,11 @@ internal static class RuleText
     /// <param name="file">The file's content.</param>
     /// <param name="name">The file's name, for error messages.</param>
     /// <param name="commands">The node's command table.</param>
-    /// <param name="newHasAllChannels">Whether new users and selectors start with access to all channels.</param>
+    /// <param name="allChannelsByDefault">Whether new users and selectors start with access to all channels.</param>
     /// <param name="problem">The errors of all invalid lines. It never includes a password.</param>
     /// <returns>Null if there is a problem.</returns>
     public static UserFileContent? Read(
-        ReadOnlySpan<byte> file, string name, CommandTable commands, bool newHasAllChannels, out string problem)
+        ReadOnlySpan<byte> file, string name, CommandTable commands, bool allChannelsByDefault, out string problem)
     {
         if (file.Contains((byte)0))
         {
@@ -83,7 +83,7 @@ internal static class RuleText
             {
                 [] => null,
                 [['#', ..], ..] => TextLines.CheckComment(Encoding.UTF8.GetString(Names.Bytes(lines[line]))),
-                _ => ReadLine(words, found, commands, newHasAllChannels),
+                _ => ReadLine(words, found, commands, allChannelsByDefault),
             };
             if (why is not null)
                 problems.Append(name).Append(':').Append(line + 1).Append(": ").Append(why).Append(". ");
@@ -101,7 +101,7 @@ internal static class RuleText
         $"{name} defines no user, which would give every client all permissions. "
         + "Add your users, or the line 'user default on nopass ~* &* +@all' if that is what you want.";
 
-    private static string? ReadLine(string[] words, Dictionary<string, User> found, CommandTable commands, bool newHasAllChannels)
+    private static string? ReadLine(string[] words, Dictionary<string, User> found, CommandTable commands, bool allChannelsByDefault)
     {
         if (words is not ["user", string name, ..])
             return "should start with user keyword followed by the username";
@@ -111,7 +111,7 @@ internal static class RuleText
             return $"Duplicate user '{name}' found";
         if (Join(words.Skip(2), out _) is not { } rules)
             return "Unmatched parenthesis in selector definition";
-        if (new User(name, 0, commands, newHasAllChannels).With(rules, newHasAllChannels, out RuleProblem? problem) is not { } user)
+        if (new User(name, 0, commands, allChannelsByDefault).With(rules, allChannelsByDefault, out RuleProblem? problem) is not { } user)
             return IsSafeToLog(problem!.Rule)
                 ? $"Error in applying operation '{problem.Rule}': {problem.Why}"
                 : $"Error in rule {rules.IndexOf(problem.Rule) + 1}: {problem.Why}";

@@ -29,7 +29,7 @@ internal sealed class Selector
 
     public CommandRights Commands { get; }
 
-    public bool AllowsAll => _hasAllKeys && _hasAllChannels && Commands.AreAll;
+    public bool AllowsAll => _hasAllKeys && _hasAllChannels && Commands.AllowsAll;
 
     public bool ReadsAllKeys => _hasAllKeys || _keys.Exists(static key => key.Pattern is [(byte)'*'] && key.Rights.HasFlag(KeyRights.Read));
 
@@ -93,20 +93,20 @@ internal sealed class Selector
         if (!_hasAllKeys && spec.KeyNeeds is { } needs)
         {
             int key = 0;
-            foreach (int place in spec.Keys.Of(arguments, from))
+            foreach (int position in spec.Keys.Of(arguments, from))
             {
-                if (!AllowsKey(arguments[place], needs.Of(key++, arguments, from))
-                    || (feeds?.OwnerOfStream(arguments[place]) is { } feed
+                if (!AllowsKey(arguments[position], needs.Of(key++, arguments, from))
+                    || (feeds?.OwnerOfStream(arguments[position]) is { } feed
                         && !AllowsPrefix(feed.Prefix, KeyRights.Read)))
-                    return new Denial(DenialReason.Key, place);
+                    return new Denial(DenialReason.Key, position);
             }
         }
         if (_hasAllChannels || spec.Channels is not { } channels)
             return default;
-        for (int place = from + 1; place < (channels.AreAll ? arguments.Count : from + 2); place++)
+        for (int position = from + 1; position < (channels.AreAll ? arguments.Count : from + 2); position++)
         {
-            if (!AllowsTopic(channels.Kind, arguments[place]))
-                return new Denial(DenialReason.Channel, place);
+            if (!AllowsTopic(channels.Kind, arguments[position]))
+                return new Denial(DenialReason.Channel, position);
         }
         return default;
     }

@@ -35,7 +35,7 @@ internal sealed class Throttle
         _user = user;
         _usage = usage;
         _onlyCharges = onlyCharges;
-        usage.Follow(user.Limits);
+        usage.UpdateLimits(user.Limits);
     }
 
     /// <summary>Remains true until a call of <see cref="UpdatePause"/> finds that the pause is over.</summary>
@@ -102,7 +102,7 @@ internal sealed class Throttle
     private static bool MayRefuse(Request request) => request.Kind switch
     {
         CommandKind.Session => false,
-        CommandKind.Broker => request.Spec.IsForReplicas,
+        CommandKind.Broker => request.Spec.IsPropagated,
         _ => !request.Spec.Keys.IsNone || request.Spec.Has(CommandTraits.RunsTransaction)
             || !(request.Spec.Has(CommandFlags.Admin) || request.Spec.Has(CommandFlags.Loading)),
     };

@@ -27,13 +27,13 @@ internal sealed class User
     private string? _payloadFlag; // only stored and listed, because RESTORE always validates its payload
 
     /// <summary>Creates a disabled user without passwords or permissions.</summary>
-    public User(string name, ulong birth, CommandTable table, bool hasAllChannels) =>
-        (Name, Birth, _table, _selectors) = (name, birth, table, [new Selector(table, hasAllChannels)]);
+    public User(string name, ulong createdEpoch, CommandTable table, bool hasAllChannels) =>
+        (Name, CreatedEpoch, _table, _selectors) = (name, createdEpoch, table, [new Selector(table, hasAllChannels)]);
 
     private User(User other)
     {
-        (Name, Birth, _table, IsOn, NeedsNoPassword, _payloadFlag) =
-            (other.Name, other.Birth, other._table, other.IsOn, other.NeedsNoPassword, other._payloadFlag);
+        (Name, CreatedEpoch, _table, IsOn, NeedsNoPassword, _payloadFlag) =
+            (other.Name, other.CreatedEpoch, other._table, other.IsOn, other.NeedsNoPassword, other._payloadFlag);
         Limits = other.Limits;
         _hashes = [.. other._hashes];
         _selectors = [new Selector(other._selectors[0]), .. other._selectors.Skip(1)]; // only the first is ever changed
@@ -46,7 +46,7 @@ internal sealed class User
     /// The epoch of the cluster map in which the user was created. It distinguishes a recreated user from a deleted
     /// user with the same name.
     /// </summary>
-    public ulong Birth { get; private init; }
+    public ulong CreatedEpoch { get; private init; }
 
     public bool IsOn { get; private set; }
 
@@ -84,12 +84,12 @@ internal sealed class User
     /// <summary>Creates the initial <c>default</c> user, which has all permissions and needs no password.</summary>
     public static User Default(CommandTable table) =>
         new User(DefaultName, 0, table, hasAllChannels: true)
-        .With(["on", "nopass", "~*", "+@all"], newHasAllChannels: true, out _)!;
+        .With(["on", "nopass", "~*", "+@all"], allChannelsByDefault: true, out _)!;
 
     /// <summary>Rebuilds a user from its <see cref="StoredRules"/>. Returns null if a rule is invalid.</summary>
-    public static User? Stored(string name, ulong birth, IEnumerable<string> rules, CommandTable table)
+    public static User? FromStoredRules(string name, ulong createdEpoch, IEnumerable<string> rules, CommandTable table)
     {
-        var user = new User(name, birth, table, hasAllChannels: false);
+        var user = new User(name, createdEpoch, table, hasAllChannels: false);
         foreach (string rule in rules)
         {
             if (rule == NextSelector)
@@ -109,20 +109,20 @@ internal sealed class User
     /// <param name="rules">
     /// The rules. A parenthesized selector is a single rule (see <see cref="RuleText.Join"/>).
     /// </param>
-    /// <param name="newHasAllChannels">
+    /// <param name="allChannelsByDefault">
     /// Whether a new selector, or the user after <c>reset</c>, has access to all channels.
     /// </param>
     /// <param name="problem">The first invalid rule, or null if all are valid.</param>
-    public User? With(IEnumerable<string> rules, bool newHasAllChannels, out RuleProblem? problem)
+    public User? With(IEnumerable<string> rules, bool allChannelsByDefault, out RuleProblem? problem)
     {
         var user = new User(this);
         problem = rules
-            .Select(rule => user.Apply(rule, newHasAllChannels) is { } why ? new RuleProblem(rule, why) : null)
+            .Select(rule => user.Apply(rule, allChannelsByDefault) is { } why ? new RuleProblem(rule, why) : null)
             .FirstOrDefault(static found => found is not null);
         return problem is null ? user : null;
     }
 
-    public User BornAt(ulong birth) => new(this) { Birth = birth };
+    public User WithCreatedEpoch(ulong createdEpoch) => new(this) { CreatedEpoch = createdEpoch };
 
     /// <summary>
     /// Whether the password logs this user in. Every stored hash is compared in constant time, so that timing reveals
@@ -187,7 +187,7 @@ internal sealed class User
         return false;
     }
 
-    private string? Apply(string rule, bool newHasAllChannels)
+    private string? Apply(string rule, bool allChannelsByDefault)
     {
         if (TryApplyToLogin(rule, out string? problem))
             return problem;
@@ -196,7 +196,7 @@ internal sealed class User
             case "":
                 return null;
             case ['(', .., ')']:
-                return AddSelector(rule[1..^1], newHasAllChannels);
+                return AddSelector(rule[1..^1], allChannelsByDefault);
             case "clearselectors":
                 _selectors.RemoveRange(1, _selectors.Count - 1);
                 return null;
@@ -205,7 +205,7 @@ internal sealed class User
                 _hashes.Clear();
                 Limits = default;
                 _selectors.Clear();
-                _selectors.Add(new Selector(_table, newHasAllChannels));
+                _selectors.Add(new Selector(_table, allChannelsByDefault));
                 return null;
             default:
                 return _selectors[0].Apply(rule);
@@ -260,9 +260,9 @@ internal sealed class User
         if (!words.TryAddLine(Names.Bytes(rules)))
             return Selector.SyntaxError;
         var selector = new Selector(_table, hasAllChannels);
-        for (int place = 0; place < words.Count; place++)
+        for (int index = 0; index < words.Count; index++)
         {
-            if (selector.Apply(Names.Of(words[place])) is { } problem)
+            if (selector.Apply(Names.Of(words[index])) is { } problem)
                 return problem;
         }
         _selectors.Add(selector);

@@ -41,7 +41,7 @@ internal sealed class UserTable
         {
             string[] rules = [.. user.StoredRules];
             bytes.WriteBlob(Names.Bytes(user.Name));
-            bytes.WriteUInt64(user.Birth);
+            bytes.WriteUInt64(user.CreatedEpoch);
             bytes.WriteUInt32((uint)rules.Length);
             foreach (string rule in rules)
                 bytes.WriteBlob(Names.Bytes(rule));
@@ -58,11 +58,11 @@ internal sealed class UserTable
         for (var reader = new ByteReader(bytes); reader is { Remaining: > 0, Failed: false };)
         {
             string name = Names.Of(reader.ReadBlob());
-            ulong birth = reader.ReadUInt64();
+            ulong createdEpoch = reader.ReadUInt64();
             var rules = new List<string>();
             for (uint left = reader.ReadUInt32(); left > 0 && !reader.Failed; left--)
                 rules.Add(Names.Of(reader.ReadBlob()));
-            if (!reader.Failed && User.Stored(name, birth, rules, commands) is { } user)
+            if (!reader.Failed && User.FromStoredRules(name, createdEpoch, rules, commands) is { } user)
                 users.Add(user);
         }
         return new UserTable(users);

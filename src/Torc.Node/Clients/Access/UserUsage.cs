@@ -35,7 +35,7 @@ public sealed class UserUsage
     /// Records the current limits. If they have changed, the token buckets are refilled, so that a higher limit takes
     /// effect immediately.
     /// </summary>
-    internal void Follow(RateLimits limits)
+    internal void UpdateLimits(RateLimits limits)
     {
         if (Interlocked.Exchange(ref _limits, new StrongBox<RateLimits>(limits)).Value == limits)
             return;

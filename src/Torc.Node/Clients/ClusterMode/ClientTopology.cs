@@ -105,18 +105,18 @@ internal sealed class ClientTopology
     /// <summary>Builds the node's current topology. Returns <paramref name="before"/> if nothing has changed.</summary>
     public static ClientTopology Of(TorcNode node, ClusterView view, ClusterMap map, ClientTopology? before, Instant now)
     {
-        int own = map.DataCentreOf(view.Self);
+        int localDataCenter = map.DataCenterOf(view.Self);
         ListedNode[] nodes = [.. view.Peers
-            .Where(peer => view.IsUp(peer.Node.Id) && map.DataCentreOf(peer.Node.Id) == own)
+            .Where(peer => view.IsUp(peer.Node.Id) && map.DataCenterOf(peer.Node.Id) == localDataCenter)
             .Select(peer => List(node, map, peer.Node))];
-        ushort[] neighbours = [.. map.Nodes.Where(member => map.DataCentreOf(member.Id) == own).Select(static member => member.Id)];
+        ushort[] localNodes = [.. map.Nodes.Where(member => map.DataCenterOf(member.Id) == localDataCenter).Select(static member => member.Id)];
         var masters = new ushort[map.PartitionCount];
         var sinceMicros = new long[map.PartitionCount];
         int served = 0;
         for (int partition = 0; partition < masters.Length; partition++)
         {
-            bool isServed = TryChoose(node, view, map, partition, own, out ushort master);
-            masters[partition] = master != NodeInfo.NoId ? master : SubstituteMaster(view, neighbours, partition);
+            bool isServed = TryChoose(node, view, map, partition, localDataCenter, out ushort master);
+            masters[partition] = master != NodeInfo.NoId ? master : SubstituteMaster(view, localNodes, partition);
             served += isServed ? 1 : 0;
             bool isAsBefore = before is not null && before._masters[partition] == masters[partition];
             sinceMicros[partition] = isAsBefore ? before!._sinceMicros[partition] : now.MonotonicMicros;
@@ -130,22 +130,22 @@ internal sealed class ClientTopology
     /// Chooses as master the first replica in the data center that is up, in sync, and has the lowest routing penalty
     /// (for stopping, or for a full or slow disk). Returns true if a replica in any data center is up and in sync.
     /// </summary>
-    private static bool TryChoose(TorcNode node, ClusterView view, ClusterMap map, int partition, int dataCentre, out ushort master)
+    private static bool TryChoose(TorcNode node, ClusterView view, ClusterMap map, int partition, int dataCenter, out ushort master)
     {
         master = NodeInfo.NoId;
         bool isServed = false;
         int least = int.MaxValue;
         foreach (ushort replica in map.ReplicasOf(partition))
         {
-            bool isWhole = replica == view.Self ? node.IsCompleteHere(partition) : view.IsUp(replica) && view.IsPeerComplete(replica, partition);
-            isServed |= isWhole;
+            bool isInSync = replica == view.Self ? node.IsInSyncHere(partition) : view.IsUp(replica) && view.IsPeerInSync(replica, partition);
+            isServed |= isInSync;
             // Use the peer's own report and ignore stalls that this node has observed. Nodes may disagree about a
             // stall, and would then redirect a client back and forth.
-            int reluctance = view.PeerOf(replica)?.ReportedReluctance ?? 0;
-            if (!isWhole || map.DataCentreOf(replica) != dataCentre || reluctance >= least)
+            int penalty = view.PeerOf(replica)?.ReportedPenalty ?? 0;
+            if (!isInSync || map.DataCenterOf(replica) != dataCenter || penalty >= least)
                 continue;
             master = replica;
-            least = reluctance;
+            least = penalty;
         }
         return isServed;
     }
@@ -154,13 +154,13 @@ internal sealed class ClientTopology
     /// Chooses another node of the data center as master when no replica qualifies. Clients then still see all slots
     /// covered, and that node forwards their commands.
     /// </summary>
-    private static ushort SubstituteMaster(ClusterView view, ushort[] neighbours, int partition)
+    private static ushort SubstituteMaster(ClusterView view, ushort[] localNodes, int partition)
     {
-        for (int turn = 0; turn < neighbours.Length; turn++)
+        for (int offset = 0; offset < localNodes.Length; offset++)
         {
-            ushort neighbour = neighbours[(partition + turn) % neighbours.Length];
-            if (view.IsUp(neighbour))
-                return neighbour;
+            ushort candidate = localNodes[(partition + offset) % localNodes.Length];
+            if (view.IsUp(candidate))
+                return candidate;
         }
         return view.Self;
     }

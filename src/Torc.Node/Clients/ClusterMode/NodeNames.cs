@@ -10,7 +10,7 @@ internal static class NodeNames
     public static readonly string None = new('0', 40);
 
     /// <summary>Returns the Redis replication ID, which is the same on all nodes of a cluster.</summary>
-    public static string OfData(ulong clusterId) => Name(clusterId, 0x64617461, 0);
+    public static string ReplicationId(ulong clusterId) => Name(clusterId, 0x64617461, 0);
 
     public static string OfNode(ulong clusterId, ushort node) => Name(clusterId, 0x6E6F6465, node);
 

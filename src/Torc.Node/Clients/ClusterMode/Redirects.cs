@@ -19,16 +19,16 @@ internal static class Redirects
     /// </summary>
     public static bool TryWrite(Session session, Request request, Instant now, ByteWriter reply)
     {
-        if (request.Kind == CommandKind.Session || SlotOf(request) is not (>= 0 and int slot) || Elsewhere(session.Node, slot, now) is not { } target)
+        if (request.Kind == CommandKind.Session || SlotOf(request) is not (>= 0 and int slot) || RedirectTarget(session.Node, slot, now) is not { } target)
             return false;
         reply.Error($"MOVED {slot} {target.Host}:{target.Port}");
         return true;
     }
 
     /// <summary>Whether cluster clients are redirected to another node for the slot.</summary>
-    public static bool IsElsewhere(TorcNode node, int slot, Instant now) => Elsewhere(node, slot, now) is not null;
+    public static bool IsElsewhere(TorcNode node, int slot, Instant now) => RedirectTarget(node, slot, now) is not null;
 
-    private static ListedNode? Elsewhere(TorcNode node, int slot, Instant now)
+    private static ListedNode? RedirectTarget(TorcNode node, int slot, Instant now)
     {
         if (node.Topology.At(now) is not { } topology)
             return null;
@@ -66,9 +66,9 @@ internal static class Redirects
     private static int SlotOf(Request request)
     {
         int slot = -1;
-        foreach (int place in request.Spec.Keys.Of(request.Arguments))
+        foreach (int position in request.Spec.Keys.Of(request.Arguments))
         {
-            int other = Slots.Of(request.Arguments[place]);
+            int other = Slots.Of(request.Arguments[position]);
             if (slot >= 0 && other != slot)
                 return -1;
             slot = other;

@@ -11,21 +11,21 @@ internal sealed class TopologyWatch(TorcNode node)
     /// </summary>
     private const long CheckMicros = 100_000;
 
-    private sealed record Made(ClientTopology Topology, ClusterView View, long AtMicros);
+    private sealed record CachedTopology(ClientTopology Topology, ClusterView View, long AtMicros);
 
-    private volatile Made? _made; // The entry is immutable. If two threads rebuild it at once, either result is valid.
+    private volatile CachedTopology? _cached; // The entry is immutable. If two threads rebuild it at once, either result is valid.
 
     /// <summary>Returns the current topology, or null until the cluster is formed.</summary>
     public ClientTopology? At(Instant now)
     {
         ClusterView view = node.View;
-        Made? made = _made;
-        if (made is not null && made.View == view && now.MonotonicMicros - made.AtMicros < CheckMicros)
-            return made.Topology;
+        CachedTopology? cached = _cached;
+        if (cached is not null && cached.View == view && now.MonotonicMicros - cached.AtMicros < CheckMicros)
+            return cached.Topology;
         if (view.Map is not { } map)
             return null;
-        ClientTopology topology = ClientTopology.Of(node, view, map, made?.Topology, now);
-        _made = new Made(topology, view, now.MonotonicMicros);
+        ClientTopology topology = ClientTopology.Of(node, view, map, cached?.Topology, now);
+        _cached = new CachedTopology(topology, view, now.MonotonicMicros);
         return topology;
     }
 }

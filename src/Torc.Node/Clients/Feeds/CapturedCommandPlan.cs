@@ -23,7 +23,7 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
     /// <summary>
     /// A command that is larger than a quarter of a log record may produce too many feed entries for one transaction.
     /// </summary>
-    private const int RecordOneIn = 4;
+    private const int RecordSizeDivisor = 4;
 
     private Transaction? _transaction;
 
@@ -37,7 +37,7 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
     public static bool IsFor(Request call, ClusterMap map) => call.NeedsTransaction
         || (!map.Feeds.IsEmpty && call.Kind is CommandKind.Write or CommandKind.ReadModifyWrite
             && map.Feeds.Covers(
-                map.Places.PlaceOf(call.Keyspace), call.Arguments[call.Spec.FirstKeyIn(call.Arguments)]));
+                map.StorageIds.StorageIdOf(call.Keyspace), call.Arguments[call.Spec.FirstKeyIn(call.Arguments)]));
 
     /// <summary>
     /// Whether a plan writes covered keys, and can run as one transaction. Otherwise each of its steps becomes a
@@ -47,12 +47,12 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
     {
         if (map is not { Feeds.IsEmpty: false } || spec is not { IsWrite: true, IsScript: false, MakePlan: not null }
             || spec.Has(CommandFlags.NoMulti | CommandFlags.Internal)
-            || call.Arguments.HeldBytes > call.Session!.Node.ShortCommandBytes / RecordOneIn
+            || call.Arguments.HeldBytes > call.Session!.Node.ShortCommandBytes / RecordSizeDivisor
             || spec.Keys.CountIn(call.Arguments) > Transaction.KeysMax)
             return false;
-        foreach (int place in spec.Keys.Of(call.Arguments))
+        foreach (int position in spec.Keys.Of(call.Arguments))
         {
-            if (map.Feeds.Covers(map.Places.PlaceOf(call.Keyspace), call.Arguments[place]))
+            if (map.Feeds.Covers(map.StorageIds.StorageIdOf(call.Keyspace), call.Arguments[position]))
                 return true;
         }
         return false;
@@ -79,16 +79,16 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
 
     public override void OnClosed(PlanContext context) => _transaction?.Close();
 
-    public TransactionOutcome Run(Transaction unit)
+    public TransactionOutcome Run(Transaction transaction)
     {
-        Request call = unit.Context.Call;
-        ByteWriter reply = unit.Context.Reply;
-        var executor = new TransactionExecutor(unit, Usage.Begin());
+        Request call = transaction.Context.Call;
+        ByteWriter reply = transaction.Context.Reply;
+        var executor = new TransactionExecutor(transaction, Usage.Begin());
         reply.Clear();
         TransactionRow? row = call.RequestId.IsNone
             ? null
-            : unit.Find(call.Keyspace, call.Arguments[call.Spec.FirstKeyIn(call.Arguments)]);
-        if (RowChanges.TryFind(row?.Base?.RequestIds, call.RequestId, out ReadOnlySpan<byte> recorded))
+            : transaction.Find(call.Keyspace, call.Arguments[call.Spec.FirstKeyIn(call.Arguments)]);
+        if (RowRequestIds.TryFind(row?.Base?.RequestIds, call.RequestId, out ReadOnlySpan<byte> recorded))
         {
             reply.Write(RecordedReply.ReplyOf(recorded));
             AppliedRequests.Translate(reply, call.Protocol);
@@ -97,20 +97,20 @@ internal sealed class CapturedCommandPlan : CommandPlan, ITransactionBody
             return TransactionOutcome.Done;
         }
         executor.Run(call, reply);
-        row?.NewRequest = AppliedRequests.Encode(call.RequestId, unit.Now.WallMs, reply.Written);
+        row?.NewRequest = AppliedRequests.Encode(call.RequestId, transaction.Now.WallMs, reply.Written);
         return TransactionOutcome.Done;
     }
 
-    public void OnDone(Transaction unit)
+    public void OnDone(Transaction transaction)
     {
-        Usage.Report(unit.Context.Session.Node);
-        unit.Context.Finish();
+        Usage.Report(transaction.Context.Session.Node);
+        transaction.Context.Finish();
     }
 
-    public void OnFailed(Transaction unit, ReadOnlySpan<byte> error)
+    public void OnFailed(Transaction transaction, ReadOnlySpan<byte> error)
     {
-        unit.Context.Reply.Clear();
-        unit.Context.Reply.Error(error);
-        unit.Context.Finish();
+        transaction.Context.Reply.Clear();
+        transaction.Context.Reply.Error(error);
+        transaction.Context.Finish();
     }
 }

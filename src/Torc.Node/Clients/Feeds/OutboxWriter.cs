@@ -39,7 +39,7 @@ internal sealed class OutboxWriter(Transaction transaction)
     public OutboxOverflow Overflow { get; private set; }
 
     public byte[] TooLargeError => Encoding.ASCII.GetBytes(
-        $"ERR a transaction or script can add at most {OutboxLimits.MostBytes(Limits)} bytes of entries for one key "
+        $"ERR a transaction or script can add at most {OutboxLimits.BytesMax(Limits)} bytes of entries for one key "
         + "to a change feed; split it into batches");
 
     private Shard Limits => transaction.Context.Session.Node.Shards[0];
@@ -105,8 +105,8 @@ internal sealed class OutboxWriter(Transaction transaction)
         FeedEntry.WriteField(entry, "txn"u8, _id);
         string type = Limits.Commands.ChangeFormat!.TypeNameOf(change.Kind);
         FeedEntry.WriteField(entry, "type"u8, Encoding.ASCII.GetBytes(type));
-        if (change.DeadlineMs != 0)
-            FeedEntry.WriteField(entry, "expires"u8, change.DeadlineMs);
+        if (change.ExpiryMs != 0)
+            FeedEntry.WriteField(entry, "expires"u8, change.ExpiryMs);
     }
 
     private void WriteValues(ByteWriter entry, CapturedChange change, FeedValues wanted)
@@ -132,13 +132,13 @@ internal sealed class OutboxWriter(Transaction transaction)
 
     private void Append(TransactionRow outbox, ReadOnlySpan<byte> entry)
     {
-        if (!outbox.IsLocked || Overflow != OutboxOverflow.None)
+        if (!outbox.IsHeld || Overflow != OutboxOverflow.None)
             return; // the transaction will run again
         int bytes = outbox.Append(entry);
         transaction.Workspace?.CountCommand(outbox, entry.Length, mayHaveChanged: true);
-        if (bytes - outbox.LengthWhenRead > OutboxLimits.MostBytes(Limits))
+        if (bytes - outbox.LengthWhenRead > OutboxLimits.BytesMax(Limits))
             Overflow = OutboxOverflow.TooLarge;
-        else if (bytes > OutboxLimits.MostBytes(Limits) || outbox.LengthWhenRead > OutboxLimits.FullBytes(Limits))
+        else if (bytes > OutboxLimits.BytesMax(Limits) || outbox.LengthWhenRead > OutboxLimits.FullBytes(Limits))
             Overflow = OutboxOverflow.Full;
     }
 }

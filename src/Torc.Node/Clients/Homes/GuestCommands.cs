@@ -26,16 +26,16 @@ internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransacti
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) => throw OutsideTurn();
 
-    public void OnDone(Transaction unit) => throw OutsideTurn();
+    public void OnDone(Transaction transaction) => throw OutsideTurn();
 
-    public void OnFailed(Transaction unit, ReadOnlySpan<byte> error) => throw OutsideTurn();
+    public void OnFailed(Transaction transaction, ReadOnlySpan<byte> error) => throw OutsideTurn();
 
-    public TransactionOutcome Run(Transaction unit)
+    public TransactionOutcome Run(Transaction transaction)
     {
         ByteWriter reply = _context.Reply;
         reply.Clear();
         _context.Session.NoTouch = call.Has(CallTraits.NoTouch);
-        var executor = new TransactionExecutor(unit, Usage?.Begin());
+        var executor = new TransactionExecutor(transaction, Usage?.Begin());
         foreach ((int position, Request command) in call.Commands.Index())
         {
             // As in Redis, the arguments of a queued command are validated only now.
@@ -65,8 +65,8 @@ internal sealed class GuestCommands(PortableCall call) : CommandPlan, ITransacti
         var transaction = new Transaction(_context, this);
         foreach (Request command in call.Commands)
         {
-            foreach (int place in command.Spec.Keys.Of(command.Arguments))
-                transaction.Add(command.Keyspace, command.Arguments[place]);
+            foreach (int keyIndex in command.Spec.Keys.Of(command.Arguments))
+                transaction.Add(command.Keyspace, command.Arguments[keyIndex]);
         }
         return transaction;
     }

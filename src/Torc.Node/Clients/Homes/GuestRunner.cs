@@ -23,7 +23,7 @@ internal sealed class GuestRunner(TorcNode node, int shard) : IGuestRunner
         CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite => !command.Spec.Keys.IsNone,
         CommandKind.Plan => !TransactionExecutor.IsDatabaseWide(command),
         CommandKind.Session => command.Spec.Has(CommandTraits.Stateless),
-        CommandKind.Broker => command.Spec.IsForReplicas,
+        CommandKind.Broker => command.Spec.IsPropagated,
         _ => false,
     } && !command.Spec.Has(CommandFlags.Internal) && !command.Spec.Has(CommandTraits.NotQueued);
 
@@ -60,13 +60,13 @@ internal sealed class GuestRunner(TorcNode node, int shard) : IGuestRunner
         User? user = call.Rules == 0 ? users.Table.Default : users.Table.Find(Names.Of(call.User));
         if (user is null || PortableTransactions.RulesOf(node, user, call.Commands) != call.Rules)
             return null;
-        bool isOfCluster = call.Has(CallTraits.ClusterClient);
-        if (_sessions.TryGetValue((user, isOfCluster), out Session? session))
+        bool isClusterClient = call.Has(CallTraits.ClusterClient);
+        if (_sessions.TryGetValue((user, isClusterClient), out Session? session))
             return session;
         long id = -(long)(StableHash.Combine(node.Actor.Value, (ulong)shard) >> 1);
-        session = new Session(node, id, address: "", localAddress: "", isOfCluster) { IsGuest = true };
-        if (!session.Login.TryActFor(new Identity(user.Name, user.Birth)) || session.Login.User != user)
+        session = new Session(node, id, address: "", localAddress: "", isClusterClient) { IsGuest = true };
+        if (!session.Login.TryActFor(new Identity(user.Name, user.CreatedEpoch)) || session.Login.User != user)
             return null; // the users have just changed
-        return _sessions[(user, isOfCluster)] = session;
+        return _sessions[(user, isClusterClient)] = session;
     }
 }

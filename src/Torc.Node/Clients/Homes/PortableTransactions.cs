@@ -20,7 +20,7 @@ internal static class PortableTransactions
     public static bool IsPortable(Transaction transaction)
     {
         Session session = transaction.Context.Session;
-        if (!transaction.Body.IsPortable || session.Node.Broker.Monitors.AreThere)
+        if (!transaction.Body.IsPortable || session.Node.Broker.Monitors.IsActive)
             return false;
         foreach (Request command in CommandsOf(transaction))
         {

@@ -4,7 +4,7 @@ namespace Torc.Node.Clients.Monitoring;
 
 /// <summary>
 /// The call counts and latency histogram of one command. Each power-of-two latency bucket is divided into
-/// <see cref="Parts"/> bins of equal width, for more precise percentiles.
+/// <see cref="BinsPerBucket"/> bins of equal width, for more precise percentiles.
 /// </summary>
 /// <remarks>
 /// Each thread counts in its own stripe, because shared counters would move between the cores' caches for every
@@ -13,14 +13,14 @@ namespace Torc.Node.Clients.Monitoring;
 public sealed class CommandCounter(string name)
 {
     /// <summary>The total number of histogram bins.</summary>
-    public const int Places = NodeMetrics.LatencyBuckets * Parts;
+    public const int Bins = NodeMetrics.LatencyBuckets * BinsPerBucket;
 
-    private const int Parts = 8;
-    private const int PartBits = 3;
+    private const int BinsPerBucket = 8;
+    private const int BinBits = 3;
     private const int Stripes = 16;
 
     /// <summary>The index of the total time in a stripe, which follows the bins.</summary>
-    private const int MicrosPlace = Places;
+    private const int MicrosIndex = Bins;
 
     private static int _threads;
 
@@ -32,9 +32,9 @@ public sealed class CommandCounter(string name)
 
     public string Name { get; } = name;
 
-    public long Calls => Sum(0, Places);
+    public long Calls => Sum(0, Bins);
 
-    public long Micros => Sum(MicrosPlace, 1);
+    public long Micros => Sum(MicrosIndex, 1);
 
     /// <summary>Calls answered with an error, timeouts included.</summary>
     public long Failed => Volatile.Read(ref _failed);
@@ -45,44 +45,44 @@ public sealed class CommandCounter(string name)
     /// <summary>Calls that were refused before they ran, for example for wrong arguments or a missing login.</summary>
     public long Rejected => Volatile.Read(ref _rejected);
 
-    public long InBucket(int bucket) => Sum(bucket * Parts, Parts);
+    public long InBucket(int bucket) => Sum(bucket * BinsPerBucket, BinsPerBucket);
 
     /// <summary>
     /// Returns the latency in microseconds at a quantile between 0 and 1, rounded up by at most an eighth. Returns 0 if
     /// there were no calls.
     /// </summary>
-    public long Percentile(double share)
+    public long Percentile(double quantile)
     {
-        Span<long> places = stackalloc long[Places];
-        AddLatenciesTo(places);
-        return Percentile(places, share);
+        Span<long> bins = stackalloc long[Bins];
+        AddLatenciesTo(bins);
+        return Percentile(bins, quantile);
     }
 
     /// <summary>
-    /// Adds this command's histogram to a span of <see cref="Places"/> counts, for percentiles across several commands
+    /// Adds this command's histogram to a span of <see cref="Bins"/> counts, for percentiles across several commands
     /// or over an interval.
     /// </summary>
-    public void AddLatenciesTo(Span<long> places)
+    public void AddLatenciesTo(Span<long> bins)
     {
         foreach (long[]? stripe in _stripes)
         {
-            for (int place = 0; stripe is not null && place < Places; place++)
-                places[place] += Volatile.Read(ref stripe[place]);
+            for (int bin = 0; stripe is not null && bin < Bins; bin++)
+                bins[bin] += Volatile.Read(ref stripe[bin]);
         }
     }
 
     /// <summary>Returns a percentile of a histogram that <see cref="AddLatenciesTo"/> has filled.</summary>
-    public static long Percentile(ReadOnlySpan<long> places, double share)
+    public static long Percentile(ReadOnlySpan<long> bins, double quantile)
     {
         long calls = 0, seen = 0;
-        foreach (long count in places)
+        foreach (long count in bins)
             calls += count;
-        long wanted = (long)Math.Ceiling(calls * share);
-        for (int place = 0; place < places.Length; place++)
+        long wanted = (long)Math.Ceiling(calls * quantile);
+        for (int bin = 0; bin < bins.Length; bin++)
         {
-            seen += places[place];
+            seen += bins[bin];
             if (seen >= wanted && seen > 0)
-                return HighestOf(place);
+                return UpperBoundOf(bin);
         }
         return 0;
     }
@@ -90,8 +90,8 @@ public sealed class CommandCounter(string name)
     public void Count(long micros, int calls)
     {
         long[] stripe = StripeOfThisThread();
-        Interlocked.Add(ref stripe[MicrosPlace], micros * calls);
-        Interlocked.Add(ref stripe[PlaceOf(micros)], calls);
+        Interlocked.Add(ref stripe[MicrosIndex], micros * calls);
+        Interlocked.Add(ref stripe[BinOf(micros)], calls);
     }
 
     private long[] StripeOfThisThread()
@@ -100,7 +100,7 @@ public sealed class CommandCounter(string name)
             _threadNumber = Interlocked.Increment(ref _threads);
         int index = _threadNumber & (Stripes - 1);
         if (_stripes[index] is null)
-            Interlocked.CompareExchange(ref _stripes[index], new long[Places + 1], null);
+            Interlocked.CompareExchange(ref _stripes[index], new long[Bins + 1], null);
         return _stripes[index]!;
     }
 
@@ -109,8 +109,8 @@ public sealed class CommandCounter(string name)
         long sum = 0;
         foreach (long[]? stripe in _stripes)
         {
-            for (int place = first; stripe is not null && place < first + count; place++)
-                sum += Volatile.Read(ref stripe[place]);
+            for (int bin = first; stripe is not null && bin < first + count; bin++)
+                sum += Volatile.Read(ref stripe[bin]);
         }
         return sum;
     }
@@ -138,19 +138,19 @@ public sealed class CommandCounter(string name)
     /// Returns the bin of a latency. Its bit length selects the bucket, and the three bits after the leading one select
     /// the bin within the bucket.
     /// </summary>
-    private static int PlaceOf(long micros)
+    private static int BinOf(long micros)
     {
         const long longest = (1L << (NodeMetrics.LatencyBuckets - 1)) - 1;
-        long shown = Math.Clamp(micros, 0, longest);
-        int bits = 64 - BitOperations.LeadingZeroCount((ulong)shown);
-        long part = bits > PartBits ? shown >> (bits - 1 - PartBits) : shown << (PartBits + 1 - bits);
-        return bits * Parts + (int)(part & (Parts - 1));
+        long clamped = Math.Clamp(micros, 0, longest);
+        int bits = 64 - BitOperations.LeadingZeroCount((ulong)clamped);
+        long mantissa = bits > BinBits ? clamped >> (bits - 1 - BinBits) : clamped << (BinBits + 1 - bits);
+        return bits * BinsPerBucket + (int)(mantissa & (BinsPerBucket - 1));
     }
 
-    private static long HighestOf(int place)
+    private static long UpperBoundOf(int bin)
     {
-        int bits = place / Parts;
-        long part = Parts + place % Parts;
-        return bits > PartBits ? ((part + 1) << (bits - 1 - PartBits)) - 1 : bits == 0 ? 0 : part >> (PartBits + 1 - bits);
+        int bits = bin / BinsPerBucket;
+        long mantissa = BinsPerBucket + bin % BinsPerBucket;
+        return bits > BinBits ? ((mantissa + 1) << (bits - 1 - BinBits)) - 1 : bits == 0 ? 0 : mantissa >> (BinBits + 1 - bits);
     }
 }

@@ -18,7 +18,7 @@ public sealed class ErrorCounts
 
     /// <summary>The counts of the codes that have occurred, ordered by code.</summary>
     public IEnumerable<(string Word, long Count)> ByCode => Volatile.Read(ref _counters)
-        .Select(static counter => (Encoding.ASCII.GetString(counter.Word), counter.Count))
+        .Select(static counter => (Encoding.ASCII.GetString(counter.Code), counter.Count))
         .Where(static counted => counted.Count > 0)
         .OrderBy(static counted => counted.Item1, StringComparer.Ordinal);
 
@@ -32,29 +32,29 @@ public sealed class ErrorCounts
 
     internal void Reset() => Volatile.Write(ref _counters, []);
 
-    private Counter CounterOf(ReadOnlySpan<byte> word)
+    private Counter CounterOf(ReadOnlySpan<byte> code)
     {
         while (true)
         {
             Counter[] counters = Volatile.Read(ref _counters);
             foreach (Counter counter in counters)
             {
-                if (word.SequenceEqual(counter.Word))
+                if (code.SequenceEqual(counter.Code))
                     return counter;
             }
             if (counters.Length >= CodesMax)
-                word = Others;
-            Counter[] more = [.. counters, new Counter(word.ToArray())];
+                code = Others;
+            Counter[] more = [.. counters, new Counter(code.ToArray())];
             if (counters.Length <= CodesMax && Interlocked.CompareExchange(ref _counters, more, counters) == counters)
                 return more[^1];
         }
     }
 
-    private sealed class Counter(byte[] word)
+    private sealed class Counter(byte[] code)
     {
         private long _count;
 
-        public byte[] Word { get; } = word;
+        public byte[] Code { get; } = code;
 
         public long Count => Interlocked.Read(ref _count);
 

@@ -34,7 +34,7 @@ public sealed record LatencySeries(ImmutableArray<LatencySample> Samples, long M
 }
 
 /// <summary>
-/// Records the events that took at least <see cref="FromMs"/>, for the LATENCY commands. Each series is immutable and
+/// Records the events that took at least <see cref="ThresholdMs"/>, for the LATENCY commands. Each series is immutable and
 /// is replaced atomically, so any thread may add and read samples. The copying is cheap because slow events are rare.
 /// </summary>
 public sealed class LatencyMonitor
@@ -46,37 +46,37 @@ public sealed class LatencyMonitor
     private readonly LatencySeries[] _series = [.. Names.Select(static _ => LatencySeries.Empty)];
 
     /// <summary>The minimum latency that is recorded. 0 disables the monitor.</summary>
-    public long FromMs { get; internal set; }
+    public long ThresholdMs { get; internal set; }
 
-    public bool IsOn => FromMs > 0;
+    public bool IsOn => ThresholdMs > 0;
 
-    public static string NameOf(LatencyEvent happened) => Names[(int)happened];
+    public static string NameOf(LatencyEvent kind) => Names[(int)kind];
 
     /// <summary>Returns the event with the given name, or null.</summary>
-    public static LatencyEvent? Find(string name) => Array.IndexOf(Names, name.ToLowerInvariant()) is >= 0 and int place ? (LatencyEvent)place : null;
+    public static LatencyEvent? Find(string name) => Array.IndexOf(Names, name.ToLowerInvariant()) is >= 0 and int index ? (LatencyEvent)index : null;
 
-    public LatencySeries this[LatencyEvent happened] => Volatile.Read(ref _series[(int)happened]);
+    public LatencySeries this[LatencyEvent kind] => Volatile.Read(ref _series[(int)kind]);
 
     /// <summary>The events that have samples.</summary>
-    public IEnumerable<LatencyEvent> Seen => Enum.GetValues<LatencyEvent>().Where(happened => this[happened].Samples.Length > 0);
+    public IEnumerable<LatencyEvent> Seen => Enum.GetValues<LatencyEvent>().Where(kind => this[kind].Samples.Length > 0);
 
     /// <summary>Records an event's duration if it reaches the threshold.</summary>
-    public void Observe(LatencyEvent happened, long micros, long wallMs)
+    public void Observe(LatencyEvent kind, long micros, long wallMs)
     {
-        if (!IsOn || micros < FromMs * Instant.MicrosPerMs)
+        if (!IsOn || micros < ThresholdMs * Instant.MicrosPerMs)
             return;
         var sample = new LatencySample(wallMs / 1_000, micros / Instant.MicrosPerMs);
-        ref LatencySeries place = ref _series[(int)happened];
+        ref LatencySeries slot = ref _series[(int)kind];
         LatencySeries before;
         do
         {
-            before = Volatile.Read(ref place);
+            before = Volatile.Read(ref slot);
         }
-        while (Interlocked.CompareExchange(ref place, With(before, sample), before) != before);
+        while (Interlocked.CompareExchange(ref slot, With(before, sample), before) != before);
     }
 
     /// <summary>Discards the samples of an event, and returns whether there were any.</summary>
-    public bool Reset(LatencyEvent happened) => Interlocked.Exchange(ref _series[(int)happened], LatencySeries.Empty).Samples.Length > 0;
+    public bool Reset(LatencyEvent kind) => Interlocked.Exchange(ref _series[(int)kind], LatencySeries.Empty).Samples.Length > 0;
 
     private static LatencySeries With(LatencySeries series, LatencySample sample)
     {

@@ -23,7 +23,7 @@ public sealed class LoadCounts
     public long Failures { get; set; }
 
     /// <summary>The latency histogram, in the format of <see cref="CommandCounter.AddLatenciesTo"/>.</summary>
-    public long[] Latencies { get; } = new long[CommandCounter.Places];
+    public long[] Latencies { get; } = new long[CommandCounter.Bins];
 
     /// <summary>
     /// Reads the current counters. Administrative commands and commands that the session answers itself, such as PING,
@@ -45,9 +45,9 @@ public sealed class LoadCounts
     /// <summary>Returns the load between an earlier snapshot and this one.</summary>
     public LoadPoint Since(LoadCounts earlier, long wallMs)
     {
-        Span<long> latencies = stackalloc long[CommandCounter.Places];
-        for (int place = 0; place < latencies.Length; place++)
-            latencies[place] = Math.Max(Latencies[place] - earlier.Latencies[place], 0);
+        Span<long> latencies = stackalloc long[CommandCounter.Bins];
+        for (int bin = 0; bin < latencies.Length; bin++)
+            latencies[bin] = Math.Max(Latencies[bin] - earlier.Latencies[bin], 0);
         double micros = Math.Max(MonotonicMicros - earlier.MonotonicMicros, 1);
         return new LoadPoint(
             wallMs, Rate(Requests - earlier.Requests), Rate(Failures - earlier.Failures),

@@ -14,7 +14,7 @@ public sealed class NodeMetrics
     public const int LatencyBuckets = 26;
 
     private readonly CommandCounter[] _byNumber;
-    private long _notedFromMicros = long.MaxValue;
+    private long _observeThresholdMicros = long.MaxValue;
     private ICommandTracer? _tracer;
 
     public NodeMetrics(CommandTable commands)
@@ -41,31 +41,31 @@ public sealed class NodeMetrics
 
     public LatencyMonitor Latency { get; } = new();
 
-    /// <summary>A command that takes at least this long must be passed to <see cref="Note"/>.</summary>
-    internal long NotedFromMicros => Volatile.Read(ref _notedFromMicros);
+    /// <summary>A command that takes at least this long must be passed to <see cref="Observe"/>.</summary>
+    internal long ObserveThresholdMicros => Volatile.Read(ref _observeThresholdMicros);
 
     /// <summary>
     /// Installs a tracer, before the first session. Without a tracer, tracing adds no cost to commands.
     /// </summary>
-    public void Trace(ICommandTracer tracer) => (_tracer, _notedFromMicros) = (tracer, long.MinValue);
+    public void Trace(ICommandTracer tracer) => (_tracer, _observeThresholdMicros) = (tracer, long.MinValue);
 
     internal void Configure(NodeOptions options)
     {
         SlowLog.Configure(options.SlowLogFromMicros, options.SlowLogLengthMax);
         LargeRequests.Configure(options.LargeRequestFromBytes, options.LargeRequestLogLengthMax);
         LargeReplies.Configure(options.LargeReplyFromBytes, options.LargeReplyLogLengthMax);
-        Latency.FromMs = options.LatencyMonitorFromMs;
+        Latency.ThresholdMs = options.LatencyMonitorFromMs;
         long slow = options.SlowLogFromMicros < 0 ? long.MaxValue : options.SlowLogFromMicros;
-        bool notesAll = _tracer is not null || LargeRequests.Threshold >= 0 || LargeReplies.Threshold >= 0;
-        Volatile.Write(ref _notedFromMicros,
-            notesAll ? long.MinValue : Latency.IsOn ? Math.Min(slow, Latency.FromMs * Instant.MicrosPerMs) : slow);
+        bool observesAll = _tracer is not null || LargeRequests.Threshold >= 0 || LargeReplies.Threshold >= 0;
+        Volatile.Write(ref _observeThresholdMicros,
+            observesAll ? long.MinValue : Latency.IsOn ? Math.Min(slow, Latency.ThresholdMs * Instant.MicrosPerMs) : slow);
     }
 
     /// <summary>
     /// Passes a finished command to the tracer, and to the command logs and the latency monitor, which apply their own
     /// thresholds.
     /// </summary>
-    internal void Note(Session session, Request request, ReadOnlySpan<byte> reply, long micros, Instant now)
+    internal void Observe(Session session, Request request, ReadOnlySpan<byte> reply, long micros, Instant now)
     {
         CommandSpec spec = request.Spec;
         Latency.Observe(spec.Has(CommandFlags.Fast) ? LatencyEvent.FastCommand : LatencyEvent.Command, micros, now.WallMs);

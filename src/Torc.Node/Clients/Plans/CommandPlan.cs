@@ -208,7 +208,7 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// <summary>Hands work to this node's shard for a partition; returns its part number.</summary>
     internal int SendWork(IShardWork work, int partition)
     {
-        Request request = NewRequest(LockCommands.Turn);
+        Request request = NewRequest(HoldCommands.Turn);
         request.Attempt.Work = work;
         return IssueToPartition(request, partition);
     }
@@ -238,14 +238,14 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
             _parts.Take(request);
             return part;
         }
-        request.Keyspace = Databases.PlaceOf(request.Keyspace);
+        request.Keyspace = Databases.StorageIdOf(request.Keyspace);
         if (Session.View.Map is { } map)
             request.ApplyPolicy(map);
         Session.Dispatch(request);
         return part;
     }
 
-    private static DatabaseMapping CurrentMapping(Session session) => session.View.Map?.Places ?? DatabaseMapping.Own;
+    private static DatabaseMapping CurrentMapping(Session session) => session.View.Map?.StorageIds ?? DatabaseMapping.Identity;
 
     private int Count(Request request)
     {

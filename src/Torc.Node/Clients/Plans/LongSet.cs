@@ -17,7 +17,7 @@ namespace Torc.Node.Clients.Plans;
 internal sealed class LongSet : CommandPlan
 {
     private readonly List<ChunkId> _chunks = [];
-    private int _cut, _inFlightMax;
+    private int _sentBytes, _inFlightMax;
     private bool _isWriting;
 
     /// <summary>
@@ -73,11 +73,11 @@ internal sealed class LongSet : CommandPlan
     private void Advance(PlanContext context)
     {
         ReadOnlySpan<byte> value = context.Arguments[ValueAt(context.Call)];
-        for (; _cut < value.Length && context.Outstanding < _inFlightMax; _cut += _chunks[^1].Length)
+        for (; _sentBytes < value.Length && context.Outstanding < _inFlightMax; _sentBytes += _chunks[^1].Length)
         {
-            ReadOnlySpan<byte> part = context.Session.Node.Shards[0].Chunks.Splitter.First(value[_cut..]);
-            _chunks.Add(ChunkId.Of(part));
-            ChunkCommand.Issue(context, context.Databases.PlaceOf(context.Call.Keyspace), context.Arguments[1], _chunks[^1], part);
+            ReadOnlySpan<byte> chunk = context.Session.Node.Shards[0].Chunks.Splitter.First(value[_sentBytes..]);
+            _chunks.Add(ChunkId.Of(chunk));
+            ChunkCommand.Issue(context, context.Databases.StorageIdOf(context.Call.Keyspace), context.Arguments[1], _chunks[^1], chunk);
         }
         _isWriting = context.Outstanding == 0;
         if (_isWriting)
@@ -86,12 +86,12 @@ internal sealed class LongSet : CommandPlan
 
     private void Write(PlanContext context)
     {
-        using ByteWriter summary = new(), stub = new();
-        RowWriter.BeginValue(summary, new Version(1, 0), RowKind.String, deadlineMs: 0);
-        new ChunkManifest().With([], _chunks, journalBytes: 0).WriteStub(stub, summary.Written, _cut);
+        using ByteWriter summary = new(), manifest = new();
+        RowWriter.BeginValue(summary, new Version(1, 0), RowKind.String, expiryMs: 0);
+        new ChunkManifest().With([], _chunks, journalBytes: 0).WriteManifest(manifest, summary.Written, _sentBytes);
         Request request = context.NewRequest(InternalCommands.SetLong);
         request.Arguments.Add(context.Arguments[1]);
-        request.Arguments.Add(stub.Written);
+        request.Arguments.Add(manifest.Written);
         if (context.Call.Spec.SetForm!.Option is { Length: > 0 } option)
             request.Arguments.Add(Encoding.ASCII.GetBytes(option));
         for (int at = 2; at < context.Arguments.Count; at++)

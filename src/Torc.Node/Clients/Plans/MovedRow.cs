@@ -54,14 +54,14 @@ internal sealed class MovedRow
     /// returned as a chunk manifest if the transaction can copy its chunks separately
     /// (<see cref="TransactionChunks"/>).
     /// </summary>
-    public static void Ask(PlanContext context, ReadOnlySpan<byte> key) =>
-        Ask(context, key, Levels.AtLeastQuorum(context.Call.ReadLevel), takesStub: context.IsOwnTransaction);
+    public static void Fetch(PlanContext context, ReadOnlySpan<byte> key) =>
+        Fetch(context, key, Levels.AtLeastQuorum(context.Call.ReadLevel), acceptsManifest: context.IsOwnTransaction);
 
-    public static void Ask(PlanContext context, ReadOnlySpan<byte> key, ConsistencyLevel level, bool takesStub = false)
+    public static void Fetch(PlanContext context, ReadOnlySpan<byte> key, ConsistencyLevel level, bool acceptsManifest = false)
     {
         Request request = context.NewRequest(InternalCommands.Row);
         request.Arguments.Add(key);
-        if (takesStub)
+        if (acceptsManifest)
             NumberArgument.Add(request.Arguments, (ulong)context.Session.Node.ShortCommandBytes);
         request.ReadLevel = level;
         context.Issue(request);

@@ -6,17 +6,17 @@ namespace Torc.Node.Clients.Plans;
 internal sealed class PartReplies(int count)
 {
     private readonly ByteWriter _bytes = new();
-    private readonly (int Start, int Length)[] _places = new (int, int)[count];
+    private readonly (int Start, int Length)[] _ranges = new (int, int)[count];
 
-    public int Count => _places.Length;
+    public int Count => _ranges.Length;
 
     public int Bytes => _bytes.Length;
 
-    public ReadOnlySpan<byte> this[int part] => _bytes.Written.Slice(_places[part].Start, _places[part].Length);
+    public ReadOnlySpan<byte> this[int part] => _bytes.Written.Slice(_ranges[part].Start, _ranges[part].Length);
 
     public void Set(int part, ReadOnlySpan<byte> reply)
     {
-        _places[part] = (_bytes.Length, reply.Length);
+        _ranges[part] = (_bytes.Length, reply.Length);
         _bytes.Write(reply);
     }
 

@@ -27,7 +27,7 @@ internal sealed class Announcements(Topics topics)
     /// Whether a member has been sent the full topic list since its link opened, and the last announcement that it has
     /// acknowledged.
     /// </summary>
-    private readonly record struct Listener(bool IsTold, ulong Heard);
+    private readonly record struct Listener(bool HasFullList, ulong Acknowledged);
 
     private readonly SortedDictionary<ushort, Listener> _listeners = [];
     private readonly List<ushort> _uninformed = []; // members that have not been sent the full list yet
@@ -42,7 +42,7 @@ internal sealed class Announcements(Topics topics)
     public ulong Number { get; private set; }
 
     /// <summary>Records that a topic's subscriber count may differ from the announced count.</summary>
-    public void Note(Topic topic)
+    public void MarkChanged(Topic topic)
     {
         if (topic.IsDirty)
             return;
@@ -66,12 +66,12 @@ internal sealed class Announcements(Topics topics)
     }
 
     /// <summary>Returns the last announcement that a node has acknowledged since its link opened, or 0.</summary>
-    public ulong AcknowledgedBy(ushort node) => _listeners.GetValueOrDefault(node).Heard;
+    public ulong AcknowledgedBy(ushort node) => _listeners.GetValueOrDefault(node).Acknowledged;
 
     public void OnAcknowledged(ushort node, ulong number)
     {
-        if (_listeners.TryGetValue(node, out Listener listener) && number > listener.Heard)
-            _listeners[node] = listener with { Heard = number };
+        if (_listeners.TryGetValue(node, out Listener listener) && number > listener.Acknowledged)
+            _listeners[node] = listener with { Acknowledged = number };
     }
 
     /// <summary>
@@ -84,8 +84,8 @@ internal sealed class Announcements(Topics topics)
             return true;
         foreach ((ushort node, Listener listener) in _listeners)
         {
-            bool mayForget = view.UsesLinksOnDemand && closing.Contains(node, _linkNumbers[node]);
-            if ((listener.Heard < number || mayForget) && view.IsUp(node) && !view.IsStalled(node))
+            bool isClosing = view.UsesLinksOnDemand && closing.Contains(node, _linkNumbers[node]);
+            if ((listener.Acknowledged < number || isClosing) && view.IsUp(node) && !view.IsStalled(node))
                 return false;
         }
         foreach (PeerState peer in view.UsesLinksOnDemand ? view.Peers : [])
@@ -109,8 +109,8 @@ internal sealed class Announcements(Topics topics)
         foreach (ushort node in _uninformed)
         {
             if (all.Length > 0)
-                Write(outbox.Immediate(node), all, begins: true);
-            _listeners[node] = new Listener(IsTold: true, Heard: all.Length > 0 ? 0 : Number);
+                Write(outbox.Immediate(node), all, replacesAll: true);
+            _listeners[node] = new Listener(HasFullList: true, Acknowledged: all.Length > 0 ? 0 : Number);
         }
         _uninformed.Clear();
     }
@@ -119,12 +119,12 @@ internal sealed class Announcements(Topics topics)
 
     private void SendChanges(ClusterView view, Outbox outbox)
     {
-        Topic[] news = [.. _changed.Where(static topic => topic.LocalCount != topic.AnnouncedCount)];
-        Number += news.Length > 0 ? 1UL : 0;
+        Topic[] updated = [.. _changed.Where(static topic => topic.LocalCount != topic.AnnouncedCount)];
+        Number += updated.Length > 0 ? 1UL : 0;
         foreach ((ushort node, Listener listener) in _listeners)
         {
-            if (news.Length > 0 && listener.IsTold && IsSupported(view))
-                Write(outbox.Immediate(node), news, begins: false);
+            if (updated.Length > 0 && listener.HasFullList && IsSupported(view))
+                Write(outbox.Immediate(node), updated, replacesAll: false);
         }
         foreach (Topic topic in _changed)
         {
@@ -140,15 +140,15 @@ internal sealed class Announcements(Topics topics)
     /// Writes an announcement, split into several messages if it is large. Only the last message asks for an
     /// acknowledgment.
     /// </summary>
-    private void Write(PeerBuffer to, Topic[] told, bool begins)
+    private void Write(PeerBuffer to, Topic[] announced, bool replacesAll)
     {
-        for (int next = 0; next < told.Length; begins = false)
+        for (int next = 0; next < announced.Length; replacesAll = false)
         {
             int first = next, bytes = 0;
-            while (next < told.Length && bytes < MessageBytesMax)
-                bytes += told[next++].Name.Length + InterestMessage.TopicBytes;
-            ByteWriter body = InterestMessage.Begin(to, next == told.Length ? Number : InterestMessage.NoAnswer, begins);
-            foreach (Topic topic in told.AsSpan(first, next - first))
+            while (next < announced.Length && bytes < MessageBytesMax)
+                bytes += announced[next++].Name.Length + InterestMessage.TopicBytes;
+            ByteWriter body = InterestMessage.Begin(to, next == announced.Length ? Number : InterestMessage.NoAnswer, replacesAll);
+            foreach (Topic topic in announced.AsSpan(first, next - first))
                 InterestMessage.Add(body, topic.Kind, topic.Name, topic.LocalCount);
             to.End();
         }

@@ -51,7 +51,7 @@ public sealed class Broker
     private readonly List<Entry> _newEntries = []; // added in this turn
     private readonly List<Topic> _matches = [];
     private readonly List<ushort> _nodes = [];
-    private readonly int[] _wantedHere = new int[3]; // topics with subscribers of this node, by kind
+    private readonly int[] _localTopicCounts = new int[3]; // topics with subscribers of this node, by kind
     private int _replyStart;
     private bool _hasTooManyEarly;
 
@@ -79,7 +79,7 @@ public sealed class Broker
     internal Outbox Outbox { get; private set; } = null!;
 
     /// <summary>Returns the number of topics of a kind that have local subscribers. Thread-safe.</summary>
-    public int CountOf(TopicKind kind) => Volatile.Read(ref _wantedHere[(int)kind]);
+    public int CountOf(TopicKind kind) => Volatile.Read(ref _localTopicCounts[(int)kind]);
 
     /// <summary>The kinds of key events that shards must report. Thread-safe.</summary>
     internal KeyEventKinds WantedEvents => _notifications.Wanted | _tracker.Wanted;
@@ -140,19 +140,19 @@ public sealed class Broker
     {
         for (var reader = new ByteReader(records); reader.Remaining > 0;)
         {
-            var happened = KeyEventRecord.Read(ref reader);
-            if (happened.IsOfTracking)
+            var keyEvent = KeyEventRecord.Read(ref reader);
+            if (keyEvent.IsTrackingEvent)
             {
-                _tracker.Take(happened);
+                _tracker.Handle(keyEvent);
                 continue;
             }
-            if (happened.Number == KeyEventRecord.ForMonitors)
+            if (keyEvent.Number == KeyEventRecord.ForMonitors)
             {
-                Monitors.Show(happened.Key);
+                Monitors.Show(keyEvent.Key);
                 continue;
             }
-            PublishKeyEvent(happened, KeyEventKinds.ToKeys);
-            PublishKeyEvent(happened, KeyEventKinds.ToEvents);
+            PublishKeyEvent(keyEvent, KeyEventKinds.ToKeys);
+            PublishKeyEvent(keyEvent, KeyEventKinds.ToEvents);
         }
     }
 
@@ -179,7 +179,7 @@ public sealed class Broker
         bool isValid = message.Kind switch
         {
             PeerMessageKind.Interest => TryInterest(from, message),
-            PeerMessageKind.InterestHeard => TryHeard(from, message),
+            PeerMessageKind.InterestHeard => TryAcknowledgment(from, message),
             PeerMessageKind.Publication => TryPublication(from, message),
             _ => false,
         };
@@ -202,7 +202,7 @@ public sealed class Broker
     {
         if (SubscriberOf(request) is not { } subscriber)
             return;
-        var coming = new List<Topic>();
+        var added = new List<Topic>();
         long bytes = subscriber.NameBytes;
         for (int i = 1; i < request.Arguments.Count; i++)
             bytes += request.Arguments[i].Length;
@@ -227,10 +227,10 @@ public sealed class Broker
                 continue;
             _memory.Add(topic);
             topic.PendingCount++;
-            coming.Add(topic);
-            _announcements.Note(topic);
+            added.Add(topic);
+            _announcements.MarkChanged(topic);
         }
-        _newEntries.Add(new Entry(request, subscriber, [.. coming]));
+        _newEntries.Add(new Entry(request, subscriber, [.. added]));
     }
 
     private long BytesOfNewNames(Request request, TopicKind kind, Subscriber subscriber)
@@ -277,17 +277,17 @@ public sealed class Broker
         {
             if (_topics.Of(kind).Find(request.Arguments[i]) is { } topic)
                 RemoveSubscription(subscriber, topic);
-            Confirmations.Left(reply, kind, request.Arguments[i], subscriber.CountFor(kind), request.Protocol);
+            Confirmations.Unsubscribed(reply, kind, request.Arguments[i], subscriber.CountFor(kind), request.Protocol);
         }
         if (request.Arguments.Count == 1)
         {
             foreach (Topic topic in subscriber.TopicsOf(kind).ToArray())
             {
                 RemoveSubscription(subscriber, topic);
-                Confirmations.Left(reply, kind, topic.Name, subscriber.CountFor(kind), request.Protocol);
+                Confirmations.Unsubscribed(reply, kind, topic.Name, subscriber.CountFor(kind), request.Protocol);
             }
             if (reply.Length == _replyStart)
-                Confirmations.LeftNothing(reply, kind, subscriber.CountFor(kind), request.Protocol);
+                Confirmations.NotSubscribed(reply, kind, subscriber.CountFor(kind), request.Protocol);
         }
         EndReply(request);
     }
@@ -324,8 +324,8 @@ public sealed class Broker
         _memory.Remove(topic);
         _topics.Receivers.OnChanged(topic);
         if (topic.Subscribers.Count == 0)
-            _wantedHere[(int)topic.Kind]--;
-        _announcements.Note(topic);
+            _localTopicCounts[(int)topic.Kind]--;
+        _announcements.MarkChanged(topic);
     }
 
     /// <summary>
@@ -352,7 +352,7 @@ public sealed class Broker
         {
             topic.PendingCount--;
             _memory.Remove(topic);
-            _announcements.Note(topic);
+            _announcements.MarkChanged(topic);
         }
         if (subscriber.HasLeft)
             return;
@@ -370,21 +370,21 @@ public sealed class Broker
             Topic topic = _topics.Of(kind).FindOrAdd(request.Arguments[i]);
             if (topic.Subscribers.Add(subscriber))
             {
-                _wantedHere[(int)kind] += topic.Subscribers.Count == 1 ? 1 : 0;
+                _localTopicCounts[(int)kind] += topic.Subscribers.Count == 1 ? 1 : 0;
                 subscriber.Add(topic);
                 _memory.Add(topic);
                 _topics.Receivers.OnChanged(topic);
             }
-            Confirmations.Joined(reply, kind, request.Arguments[i], subscriber.CountFor(kind), request.Protocol);
+            Confirmations.Subscribed(reply, kind, request.Arguments[i], subscriber.CountFor(kind), request.Protocol);
         }
         EndReply(request);
         _revocations.Review(subscriber, entry.Topics);
         entry.Early.Push(this, subscriber);
     }
 
-    private void PublishKeyEvent(in KeyEventRecord happened, KeyEventKinds channel)
+    private void PublishKeyEvent(in KeyEventRecord keyEvent, KeyEventKinds channel)
     {
-        if (!_notifications.TryName(happened, channel, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> payload))
+        if (!_notifications.TryFormat(keyEvent, channel, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> payload))
             return;
         _topics.Match(TopicKind.Channel, name, _matches);
         FanOut(TopicKind.Channel, name, payload);
@@ -434,7 +434,7 @@ public sealed class Broker
             return false;
         if (publication.Kind == TopicKind.KeyEvents)
         {
-            _tracker.Take(publication);
+            _tracker.Handle(publication);
             return true;
         }
         _topics.Match(publication.Kind, publication.Channel, _matches);
@@ -462,7 +462,7 @@ public sealed class Broker
     private bool TryInterest(ushort from, in PeerMessage message)
     {
         var interest = InterestMessage.Read(message.Body);
-        if (interest.Begins)
+        if (interest.IsReset)
             _topics.Forget(from);
         while (interest.TryNext(out TopicKind kind, out ReadOnlySpan<byte> name, out int subscribers))
         {
@@ -473,15 +473,15 @@ public sealed class Broker
         }
         _notifications.OnInterest();
         if (interest.IsComplete && interest.Number != InterestMessage.NoAnswer)
-            new InterestHeard(interest.Number).Write(Outbox.Immediate(from));
+            new InterestAck(interest.Number).Write(Outbox.Immediate(from));
         return interest.IsComplete;
     }
 
-    private bool TryHeard(ushort from, in PeerMessage message)
+    private bool TryAcknowledgment(ushort from, in PeerMessage message)
     {
-        if (!InterestHeard.TryRead(message.Body, out InterestHeard heard))
+        if (!InterestAck.TryRead(message.Body, out InterestAck heard))
             return false;
-        _tracker.OnHeard(_announcements.AcknowledgedBy(from), heard.Number);
+        _tracker.OnAcknowledged(_announcements.AcknowledgedBy(from), heard.Number);
         _announcements.OnAcknowledged(from, heard.Number);
         _node.Control.Stalls.OnAnswered(from, Now);
         return true;

@@ -8,7 +8,7 @@ namespace Torc.Node.Clients.PubSub;
 /// </summary>
 internal static class Confirmations
 {
-    public static void Joined(ByteWriter to, TopicKind kind, ReadOnlySpan<byte> name, int count, RespProtocol protocol)
+    public static void Subscribed(ByteWriter to, TopicKind kind, ReadOnlySpan<byte> name, int count, RespProtocol protocol)
     {
         to.PushHeader(3, protocol);
         to.Bulk(kind switch { TopicKind.Channel => "subscribe"u8, TopicKind.Pattern => "psubscribe"u8, _ => "ssubscribe"u8 });
@@ -16,17 +16,17 @@ internal static class Confirmations
         to.Integer(count);
     }
 
-    public static void Left(ByteWriter to, TopicKind kind, ReadOnlySpan<byte> name, int count, RespProtocol protocol)
+    public static void Unsubscribed(ByteWriter to, TopicKind kind, ReadOnlySpan<byte> name, int count, RespProtocol protocol)
     {
-        BeginLeft(to, kind, protocol);
+        BeginUnsubscribed(to, kind, protocol);
         to.Bulk(name);
         to.Integer(count);
     }
 
     /// <summary>Writes the UNSUBSCRIBE reply for a client that had no subscriptions of this kind.</summary>
-    public static void LeftNothing(ByteWriter to, TopicKind kind, int count, RespProtocol protocol)
+    public static void NotSubscribed(ByteWriter to, TopicKind kind, int count, RespProtocol protocol)
     {
-        BeginLeft(to, kind, protocol);
+        BeginUnsubscribed(to, kind, protocol);
         to.Null(protocol);
         to.Integer(count);
     }
@@ -50,7 +50,7 @@ internal static class Confirmations
         to.Bulk(payload);
     }
 
-    private static void BeginLeft(ByteWriter to, TopicKind kind, RespProtocol protocol)
+    private static void BeginUnsubscribed(ByteWriter to, TopicKind kind, RespProtocol protocol)
     {
         to.PushHeader(3, protocol);
         to.Bulk(kind switch { TopicKind.Channel => "unsubscribe"u8, TopicKind.Pattern => "punsubscribe"u8, _ => "sunsubscribe"u8 });

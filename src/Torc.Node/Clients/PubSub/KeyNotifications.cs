@@ -13,30 +13,30 @@ namespace Torc.Node.Clients.PubSub;
 internal sealed class KeyNotifications(TorcNode node, Topics topics, Announcements announcements)
 {
     private readonly ByteWriter _channel = new();
-    private Topic? _own; // announces this node's setting; null while the setting is empty
-    private KeyEventKinds _asked;
-    private int _elsewhere;
+    private Topic? _settingTopic; // announces this node's setting; null while the setting is empty
+    private KeyEventKinds _announcedKinds;
+    private int _remoteKinds;
 
     /// <summary>The kinds of events that are enabled on any node. Thread-safe.</summary>
-    public KeyEventKinds Wanted => node.Options.KeyEvents | (KeyEventKinds)Volatile.Read(ref _elsewhere);
+    public KeyEventKinds Wanted => node.Options.KeyEvents | (KeyEventKinds)Volatile.Read(ref _remoteKinds);
 
     /// <summary>Announces the setting if it has changed. The broker calls this before each batch of inputs.</summary>
     public void Refresh()
     {
-        if (node.Options.KeyEvents == _asked)
+        if (node.Options.KeyEvents == _announcedKinds)
             return;
-        _asked = node.Options.KeyEvents;
-        if (_own is not null)
+        _announcedKinds = node.Options.KeyEvents;
+        if (_settingTopic is not null)
         {
-            _own.PendingCount--;
-            announcements.Note(_own);
+            _settingTopic.PendingCount--;
+            announcements.MarkChanged(_settingTopic);
         }
-        _own = null;
-        if (_asked == KeyEventKinds.None)
+        _settingTopic = null;
+        if (_announcedKinds == KeyEventKinds.None)
             return;
-        _own = topics.Of(TopicKind.KeyEvents).FindOrAdd(Encoding.ASCII.GetBytes(((int)_asked).ToString(CultureInfo.InvariantCulture)));
-        _own.PendingCount++;
-        announcements.Note(_own);
+        _settingTopic = topics.Of(TopicKind.KeyEvents).FindOrAdd(Encoding.ASCII.GetBytes(((int)_announcedKinds).ToString(CultureInfo.InvariantCulture)));
+        _settingTopic.PendingCount++;
+        announcements.MarkChanged(_settingTopic);
     }
 
     /// <summary>
@@ -50,26 +50,26 @@ internal sealed class KeyNotifications(TorcNode node, Topics topics, Announcemen
             if (topic.RemoteSubscribers.Count > 0 && int.TryParse(topic.Name, CultureInfo.InvariantCulture, out int kinds))
                 wanted |= kinds;
         }
-        Volatile.Write(ref _elsewhere, wanted);
+        Volatile.Write(ref _remoteKinds, wanted);
     }
 
     /// <summary>
     /// Builds the channel name and payload of an event's keyspace or keyevent notification. Returns false if that form
     /// of notification is disabled.
     /// </summary>
-    public bool TryName(in KeyEventRecord happened, KeyEventKinds channel, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> payload)
+    public bool TryFormat(in KeyEventRecord keyEvent, KeyEventKinds channel, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> payload)
     {
         bool isByKey = channel == KeyEventKinds.ToKeys;
-        ReadOnlySpan<byte> said = KeyEvents.NameOf(happened.Number);
+        ReadOnlySpan<byte> eventName = KeyEvents.NameOf(keyEvent.Number);
         _channel.Clear();
         _channel.Write(isByKey ? "__keyspace@"u8 : "__keyevent@"u8);
         Span<byte> digits = stackalloc byte[3];
-        happened.Keyspace.TryFormat(digits, out int length, default, CultureInfo.InvariantCulture);
+        keyEvent.Keyspace.TryFormat(digits, out int length, default, CultureInfo.InvariantCulture);
         _channel.Write(digits[..length]);
         _channel.Write("__:"u8);
-        _channel.Write(isByKey ? happened.Key : said);
+        _channel.Write(isByKey ? keyEvent.Key : eventName);
         name = _channel.Written;
-        payload = isByKey ? said : happened.Key;
+        payload = isByKey ? eventName : keyEvent.Key;
         return (Wanted & channel) != 0;
     }
 }

@@ -24,11 +24,11 @@ internal static class MonitorLine
     }
 
     /// <summary>Appends the command's line as a <see cref="KeyEventRecord"/> for the broker.</summary>
-    public static void Write(ByteWriter to, Session session, Request request, bool isOfScript = false)
+    public static void Write(ByteWriter to, Session session, Request request, bool isFromScript = false)
     {
         using var line = new ByteWriter();
         long wallMs = session.Now.WallMs;
-        Text(line, $"{wallMs / 1_000}.{wallMs % 1_000:000}000 [{request.Keyspace} {(isOfScript ? "lua" : session.Address)}]");
+        Text(line, $"{wallMs / 1_000}.{wallMs % 1_000:000}000 [{request.Keyspace} {(isFromScript ? "lua" : session.Address)}]");
         for (int i = 0; i < request.Arguments.Count; i++)
         {
             line.Write(" \""u8);

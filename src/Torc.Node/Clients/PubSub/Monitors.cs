@@ -10,10 +10,10 @@ namespace Torc.Node.Clients.PubSub;
 internal sealed class Monitors(Broker broker)
 {
     private readonly List<Subscriber> _all = [];
-    private bool _areThere;
+    private bool _isActive;
 
     /// <summary>Whether any connection is monitoring. Thread-safe.</summary>
-    public bool AreThere => Volatile.Read(ref _areThere);
+    public bool IsActive => Volatile.Read(ref _isActive);
 
     public void Add(Request request)
     {
@@ -25,13 +25,13 @@ internal sealed class Monitors(Broker broker)
             return;
         subscriber.IsMonitor = true;
         _all.Add(subscriber);
-        Volatile.Write(ref _areThere, true);
+        Volatile.Write(ref _isActive, true);
     }
 
     public void Leave(Subscriber subscriber)
     {
         _all.Remove(subscriber);
-        Volatile.Write(ref _areThere, _all.Count > 0);
+        Volatile.Write(ref _isActive, _all.Count > 0);
     }
 
     public void Show(ReadOnlySpan<byte> line)

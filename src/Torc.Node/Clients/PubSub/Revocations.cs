@@ -23,11 +23,11 @@ internal sealed class Revocations(TorcNode node, Broker broker)
             return;
         foreach (Subscriber subscriber in broker.Topics.All.SelectMany(static topic => topic.Subscribers).Distinct().ToArray())
             Review(subscriber);
-        if (before.Table.All.All(user => users.Follow(user, before.IsProvisional) is not null))
+        if (before.Table.All.All(user => users.FindCurrent(user, before.IsProvisional) is not null))
             return;
         foreach (ClientDescription client in node.Host.Clients)
         {
-            if (node.Host.FindSession(client.Id) is { Login.IsChangingUsers: false } session && session.Login.Following(users) is null)
+            if (node.Host.FindSession(client.Id) is { Login.IsChangingUsers: false } session && session.Login.FindUserIn(users) is null)
                 node.Host.Kill(client.Id);
         }
     }
@@ -39,7 +39,7 @@ internal sealed class Revocations(TorcNode node, Broker broker)
     public void Review(Subscriber subscriber, IEnumerable<Topic>? topics = null)
     {
         Session session = subscriber.Session;
-        if (session.Login.Following(_users!) is { } user
+        if (session.Login.FindUserIn(_users!) is { } user
             && (user.IsUnrestricted
             || (topics ?? subscriber.Topics).All(topic => user.MaySubscribe(topic.Kind, topic.Name))))
             return;

@@ -10,14 +10,14 @@ namespace Torc.Node.Clients.PubSub;
 /// </summary>
 internal sealed class ShardChannelMoves(TorcNode node, Broker broker)
 {
-    private const long LookEveryMicros = 500 * Instant.MicrosPerMs;
+    private const long CheckIntervalMicros = 500 * Instant.MicrosPerMs;
     private long _nextMicros;
 
     public void Tick()
     {
         if (broker.CountOf(TopicKind.ShardChannel) == 0 || broker.Now.MonotonicMicros < _nextMicros)
             return;
-        _nextMicros = broker.Now.MonotonicMicros + LookEveryMicros;
+        _nextMicros = broker.Now.MonotonicMicros + CheckIntervalMicros;
         foreach (Topic topic in broker.Topics.Of(TopicKind.ShardChannel).All.Where(static topic => topic.Subscribers.Count > 0).ToArray())
         {
             if (!Redirects.IsElsewhere(node, topic.Slot, broker.Now))
@@ -31,7 +31,7 @@ internal sealed class ShardChannelMoves(TorcNode node, Broker broker)
     {
         broker.RemoveSubscription(subscriber, topic);
         int start = broker.Outbox.ReplyBytes.Length;
-        Confirmations.Left(broker.Outbox.ReplyBytes, topic.Kind, topic.Name, subscriber.ShardChannels, RespProtocol.Resp3);
+        Confirmations.Unsubscribed(broker.Outbox.ReplyBytes, topic.Kind, topic.Name, subscriber.ShardChannels, RespProtocol.Resp3);
         broker.Push(subscriber, start..broker.Outbox.ReplyBytes.Length);
     }
 }

@@ -38,7 +38,7 @@ internal sealed class TrackedPrefixes(ulong seed)
     /// <summary>Records that a key has changed.</summary>
     /// <param name="key">The changed key.</param>
     /// <param name="author">The ID of the local client that changed the key, or 0 if no local client did.</param>
-    public void Note(ReadOnlySpan<byte> key, long author)
+    public void OnChanged(ReadOnlySpan<byte> key, long author)
     {
         foreach (Group group in _groups)
         {
@@ -50,17 +50,17 @@ internal sealed class TrackedPrefixes(ulong seed)
     }
 
     /// <summary>Reports and clears the changes since the last call.</summary>
-    /// <param name="tell">
+    /// <param name="notify">
     /// Called for each prefix that has changes, with its clients and a map from changed keys to the clients that wrote
     /// them.
     /// </param>
-    public void Take(Action<IReadOnlyCollection<Subscriber>, Dictionary<byte[], long>> tell)
+    public void Drain(Action<IReadOnlyCollection<Subscriber>, Dictionary<byte[], long>> notify)
     {
         foreach (Group group in _groups)
         {
             if (group.Changed.Count == 0)
                 continue;
-            tell(group.Clients, group.Changed);
+            notify(group.Clients, group.Changed);
             group.Changed.Clear();
         }
     }

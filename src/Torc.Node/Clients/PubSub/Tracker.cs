@@ -30,7 +30,7 @@ internal sealed class Tracker
     /// <summary>
     /// The size of the hash table of last-change numbers. Keys that share a slot may cause spurious invalidations.
     /// </summary>
-    private const int ChangePlaces = 1 << 14;
+    private const int ChangeSlots = 1 << 14;
 
     /// <summary>
     /// A FLUSHDB arrives as many events. Clients are notified once the events stop, or after this many ticks.
@@ -51,8 +51,8 @@ internal sealed class Tracker
     private readonly TrackingTable _table;
     private readonly TrackedPrefixes _prefixes;
     private readonly List<long> _readers = [];
-    private readonly long[] _changes = new long[ChangePlaces];
-    private Topic? _own; // null while there are no tracking clients
+    private readonly long[] _changes = new long[ChangeSlots];
+    private Topic? _topic; // null while there are no tracking clients
     private long _flushed; // the change number of the last full invalidation
     private bool _mustAnnounce, _hasFlushed, _mustInvalidateAll, _mayFlushMore;
     private int _flushTicks;
@@ -79,11 +79,11 @@ internal sealed class Tracker
     public void Begin(Subscriber client)
     {
         _clients[client.Session.Id] = client;
-        if (_own is not null)
+        if (_topic is not null)
             return;
-        _own = _broker.Topics.Of(TopicKind.KeyEvents).FindOrAdd(TopicName);
-        _own.PendingCount++;
-        _announcements.Note(_own);
+        _topic = _broker.Topics.Of(TopicKind.KeyEvents).FindOrAdd(TopicName);
+        _topic.PendingCount++;
+        _announcements.MarkChanged(_topic);
         _mustAnnounce = true;
         Volatile.Write(ref _wanted, (int)KeyEventKinds.Stored);
     }
@@ -109,24 +109,24 @@ internal sealed class Tracker
         if (_clients.Count > 0)
             return;
         _table.Clear();
-        _own!.PendingCount--;
-        _announcements.Note(_own);
-        _own = null;
+        _topic!.PendingCount--;
+        _announcements.MarkChanged(_topic);
+        _topic = null;
         Volatile.Write(ref _wanted, 0);
     }
 
     /// <summary>Handles a read, write or flush on this node.</summary>
-    public void Take(in KeyEventRecord happened)
+    public void Handle(in KeyEventRecord keyEvent)
     {
-        switch (happened.Number)
+        switch (keyEvent.Number)
         {
             case KeyEventRecord.WasRead:
-                OnRead(happened);
+                OnRead(keyEvent);
                 break;
             case KeyEventRecord.Stored:
                 foreach ((ushort node, _) in NodesToNotify)
-                    PublicationMessage.Write(_broker.Outbox.Gated(node), TopicKind.KeyEvents, happened.Key, default);
-                OnChanged(happened.Key, happened.Client, happened.Change);
+                    PublicationMessage.Write(_broker.Outbox.Gated(node), TopicKind.KeyEvents, keyEvent.Key, default);
+                OnChanged(keyEvent.Key, keyEvent.Client, keyEvent.Change);
                 break;
             default:
                 _hasFlushed = true;
@@ -136,7 +136,7 @@ internal sealed class Tracker
     }
 
     /// <summary>Handles a write or flush that another node has reported.</summary>
-    public void Take(in PublicationMessage stored)
+    public void Handle(in PublicationMessage stored)
     {
         if (stored.Payload.IsEmpty)
             OnChanged(stored.Channel, author: 0, Numbers.Next());
@@ -150,7 +150,7 @@ internal sealed class Tracker
     /// </summary>
     public void InvalidateAll()
     {
-        if (_own is null)
+        if (_topic is null)
             return;
         _table.Clear();
         _flushed = Numbers.Next();
@@ -160,7 +160,7 @@ internal sealed class Tracker
     /// <summary>Makes a lagging node, for which reports were dropped, invalidate all its clients' caches.</summary>
     public void OnMissed(ushort node)
     {
-        if (NodesToNotify.Any(wanting => wanting.Node == node))
+        if (NodesToNotify.Any(remote => remote.Node == node))
             WriteFlush(node);
     }
 
@@ -168,9 +168,9 @@ internal sealed class Tracker
     /// Called when a node's last acknowledged announcement number advances. If the node has only now learned that it
     /// must report writes, its earlier writes went unreported, so all caches are invalidated.
     /// </summary>
-    public void OnHeard(ulong before, ulong now)
+    public void OnAcknowledged(ulong before, ulong now)
     {
-        if (_own is not null && !_mustAnnounce && before < _announced && now >= _announced)
+        if (_topic is not null && !_mustAnnounce && before < _announced && now >= _announced)
             InvalidateAll();
     }
 
@@ -180,11 +180,11 @@ internal sealed class Tracker
         {
             _mustInvalidateAll = false;
             _flushTicks = 0;
-            Range nothing = WriteNull();
+            Range allKeys = WriteNull();
             foreach (Subscriber client in _clients.Values)
             {
                 if (client.Tracking?.Since < _flushed)
-                    Invalidate(client, nothing);
+                    Invalidate(client, allKeys);
             }
         }
         _mayFlushMore = false;
@@ -205,7 +205,7 @@ internal sealed class Tracker
                 WriteFlush(node);
         }
         _hasFlushed = false;
-        _prefixes.Take(InvalidatePrefix);
+        _prefixes.Drain(InvalidatePrefix);
         int keysMax = _node.Options.TrackedKeysMax;
         while (keysMax > 0 && _table.Keys > keysMax)
             InvalidateReaders(_table.Choose(), author: 0);
@@ -222,9 +222,9 @@ internal sealed class Tracker
     {
         if (!_clients.TryGetValue(read.Client, out Subscriber? client) || client.Tracking is not { } tracking)
             return;
-        if (Math.Max(PlaceOf(read.Key), _flushed) > read.Change)
+        if (Math.Max(LastChangeOf(read.Key), _flushed) > read.Change)
         {
-            if (!tracking.IsBroadcast || IsOfPrefix(tracking, read.Key))
+            if (!tracking.IsBroadcast || MatchesPrefix(tracking, read.Key))
                 Invalidate(client, WriteKey(read.Key));
         }
         else if (!tracking.IsBroadcast)
@@ -233,7 +233,7 @@ internal sealed class Tracker
         }
     }
 
-    private static bool IsOfPrefix(Tracking tracking, ReadOnlySpan<byte> key)
+    private static bool MatchesPrefix(Tracking tracking, ReadOnlySpan<byte> key)
     {
         foreach (byte[] prefix in tracking.Prefixes)
         {
@@ -245,15 +245,15 @@ internal sealed class Tracker
 
     private void OnChanged(ReadOnlySpan<byte> key, long author, long change)
     {
-        if (_own is null)
+        if (_topic is null)
             return;
-        ref long last = ref PlaceOf(key);
+        ref long last = ref LastChangeOf(key);
         last = Math.Max(last, change);
-        _prefixes.Note(key, author);
+        _prefixes.OnChanged(key, author);
         InvalidateReaders(key, author);
     }
 
-    private ref long PlaceOf(ReadOnlySpan<byte> key) => ref _changes[StableHash.Hash64(key) % ChangePlaces];
+    private ref long LastChangeOf(ReadOnlySpan<byte> key) => ref _changes[StableHash.Hash64(key) % ChangeSlots];
 
     /// <summary>
     /// Invalidates a key for the clients that have read it. A NOLOOP client that wrote the key is not notified, but
@@ -282,10 +282,10 @@ internal sealed class Tracker
         Range all = WriteKeys(changed, without: 0);
         foreach (Subscriber client in clients)
         {
-            bool isLess = client.Tracking!.NoLoop && changed.ContainsValue(client.Session.Id);
-            Range told = isLess ? WriteKeys(changed, client.Session.Id) : all;
-            if (!told.Start.Equals(told.End))
-                Invalidate(client, told);
+            bool omitsOwnWrites = client.Tracking!.NoLoop && changed.ContainsValue(client.Session.Id);
+            Range keys = omitsOwnWrites ? WriteKeys(changed, client.Session.Id) : all;
+            if (!keys.Start.Equals(keys.End))
+                Invalidate(client, keys);
         }
     }
 

@@ -8,7 +8,7 @@ namespace Torc.Node.Clients.PubSub;
 /// <param name="isTracking">Returns whether the client with a given ID is still tracking.</param>
 internal sealed class TrackingTable(ulong seed, Func<long, bool> isTracking)
 {
-    private const int FirstReadersMax = 1;
+    private const int InitialReaderCapacity = 1;
 
     private readonly List<TrackedKey> _all = [];
     private readonly Dictionary<byte[], TrackedKey> _byName = new(new NameComparer(seed));
@@ -30,7 +30,7 @@ internal sealed class TrackingTable(ulong seed, Func<long, bool> isTracking)
         if (key.Readers.Contains(client))
             return;
         int before = key.Count;
-        if (key.Count == key.Room)
+        if (key.Count == key.Capacity)
             key.Compact(isTracking);
         key.Add(client);
         Items += key.Count - before;
@@ -43,8 +43,8 @@ internal sealed class TrackingTable(ulong seed, Func<long, bool> isTracking)
             return default;
         _byName.Remove(key.Name);
         TrackedKey last = _all[^1];
-        _all[key.Place] = last;
-        last.Place = key.Place;
+        _all[key.Index] = last;
+        last.Index = key.Index;
         _all.RemoveAt(_all.Count - 1);
         Items -= key.Count;
         return key.Readers;
@@ -60,17 +60,17 @@ internal sealed class TrackingTable(ulong seed, Func<long, bool> isTracking)
         Items = 0;
     }
 
-    private sealed class TrackedKey(byte[] name, int place)
+    private sealed class TrackedKey(byte[] name, int index)
     {
-        private long[] _readers = new long[FirstReadersMax];
+        private long[] _readers = new long[InitialReaderCapacity];
 
         public byte[] Name => name;
 
-        public int Place { get; set; } = place;
+        public int Index { get; set; } = index;
 
         public int Count { get; private set; }
 
-        public int Room => _readers.Length;
+        public int Capacity => _readers.Length;
 
         public ReadOnlySpan<long> Readers => _readers.AsSpan(0, Count);
 

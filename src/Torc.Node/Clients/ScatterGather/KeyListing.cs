@@ -7,10 +7,10 @@ namespace Torc.Node.Clients.ScatterGather;
 /// </summary>
 internal sealed class KeyListing(ByteWriter to)
 {
-    public void Add(ushort partition, ReadOnlySpan<byte> key, ulong mark)
+    public void Add(ushort partition, ReadOnlySpan<byte> key, ulong digest)
     {
         to.WriteUInt16(partition);
-        to.WriteUInt64(StableHash.Hash64(key, mark));
+        to.WriteUInt64(StableHash.Hash64(key, digest));
         to.WriteBlob(key);
     }
 
@@ -30,20 +30,20 @@ internal sealed class KeyListing(ByteWriter to)
         ReadOnlySpan<byte> having, ReadOnlySpan<byte> lacking, ReadOnlySpan<ushort> partitions,
         HashSet<ulong> written, ByteWriter keys)
     {
-        HashSet<ulong> marks = [];
-        for (var from = new ByteReader(lacking); TryRead(ref from, out _, out ulong mark, out _);)
-            marks.Add(mark);
-        for (var from = new ByteReader(having); TryRead(ref from, out ushort partition, out ulong mark, out ReadOnlySpan<byte> key);)
+        HashSet<ulong> digests = [];
+        for (var from = new ByteReader(lacking); TryRead(ref from, out _, out ulong digest, out _);)
+            digests.Add(digest);
+        for (var from = new ByteReader(having); TryRead(ref from, out ushort partition, out ulong digest, out ReadOnlySpan<byte> key);)
         {
-            if (!marks.Contains(mark) && partitions.Contains(partition) && written.Add(StableHash.Hash64(key)))
+            if (!digests.Contains(digest) && partitions.Contains(partition) && written.Add(StableHash.Hash64(key)))
                 keys.WriteBlob(key);
         }
     }
 
-    private static bool TryRead(ref ByteReader from, out ushort partition, out ulong mark, out ReadOnlySpan<byte> key)
+    private static bool TryRead(ref ByteReader from, out ushort partition, out ulong digest, out ReadOnlySpan<byte> key)
     {
         partition = from.ReadUInt16();
-        mark = from.ReadUInt64();
+        digest = from.ReadUInt64();
         key = from.ReadBlob();
         return !from.Failed;
     }

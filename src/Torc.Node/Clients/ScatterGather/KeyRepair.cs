@@ -33,7 +33,7 @@ internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable
             _answered.Clear();
             at = Read(at);
             _waits = _inFlight > 0;
-            yield return _waits ? PendingIoWait.ForPeers : PendingIoWait.ForOthers;
+            yield return _waits ? PendingIoWait.ForPeers : PendingIoWait.Yield;
             foreach ((Request read, Version found) in _answered)
             {
                 while (Verify(read, found) is { } cold)
@@ -50,7 +50,7 @@ internal sealed class KeyRepair(ShardJob job, ConsistencyLevel level, IResumable
         else
             _answered.Add((request, ReplyReader.IsNull(reply) ? Version.None : VersionIn(reply)));
         if (--_inFlight == 0 && _waits)
-            Shard.Park(run, PendingIoWait.ForOthers.Cold);
+            Shard.Park(run, PendingIoWait.Yield.Cold);
     }
 
     /// <summary>

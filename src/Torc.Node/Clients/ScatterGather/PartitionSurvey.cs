@@ -52,7 +52,7 @@ internal sealed class PartitionSurvey
     public static PartitionSurvey? TryStart(PlanContext context, TaskPurpose purpose)
     {
         ClusterView view = context.Session.View;
-        if (view.Map is not { Level: >= ClusterLevel.PartitionSurveys, DataCentreCount: 1 } map
+        if (view.Map is not { Level: >= ClusterLevel.PartitionSurveys, DataCenterCount: 1 } map
             || map.PartitionCount <= PartsPlan.PartsOutstandingMax || view.Refusal is not null
             || context.Enclosing is not null)
             return null;
@@ -85,7 +85,7 @@ internal sealed class PartitionSurvey
     /// <summary>Filters out the partitions in which the database is known to be empty, and keeps the order.</summary>
     public IReadOnlyList<ushort> Occupied(byte database, IEnumerable<ushort> partitions)
     {
-        int keyspace = 1 << _context.Databases.PlaceOf(database);
+        int keyspace = 1 << _context.Databases.StorageIdOf(database);
         return [.. partitions.Where(partition => _hasFailed || (_occupied[partition] & keyspace) != 0)];
     }
 

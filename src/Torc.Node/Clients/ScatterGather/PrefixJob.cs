@@ -40,21 +40,21 @@ internal abstract class PrefixJob : ShardJob
     /// Runs after each step that may have processed rows. It must yield at least once, so that the shard can do other
     /// work.
     /// </summary>
-    protected virtual IEnumerable<PendingIoWait> AfterStep() => [PendingIoWait.ForOthers];
+    protected virtual IEnumerable<PendingIoWait> AfterStep() => [PendingIoWait.Yield];
 
     protected IEnumerable<PendingIoWait> TakeAll() => Partitions.SelectMany(TakePartition);
 
     private IEnumerable<PendingIoWait> TakePartition(ushort partition)
     {
         var walk = new RowWalk(Shard, Keyspace, partition, key => key.StartsWith(Prefix), Visit);
-        while (!walk.IsOver && Error is null && !IsFull)
+        while (!walk.IsFinished && Error is null && !IsFull)
         {
             if (walk.Step(Finished) is { } cold)
             {
                 yield return cold;
                 continue;
             }
-            if (walk.MetDamage)
+            if (walk.FoundDamage)
                 FailForDamage();
             do
             {

@@ -20,25 +20,25 @@ internal sealed class RowWalk(Shard shard, byte keyspace, ushort partition, Func
     private const int RowsPerStep = 128;
 
     private ulong _from;
-    private bool _metNews;
+    private bool _foundNewDamage;
 
-    public bool IsOver { get; private set; }
+    public bool IsFinished { get; private set; }
 
     /// <summary>
     /// Whether a record was unreadable. If the partition has other replicas, this replica is then no longer in sync.
     /// </summary>
-    public bool MetDamage { get; private set; }
+    public bool FoundDamage { get; private set; }
 
-    bool IScanVisitor.IsChoosy => true;
+    bool IScanVisitor.FiltersKeys => true;
 
     /// <summary>Visits the next range and returns null, or returns the disk read to wait for before retrying.</summary>
     public PendingIoWait? Step(ColdRead? finished)
     {
-        _metNews = false;
+        _foundNewDamage = false;
         if (shard.Store.Scan(keyspace, partition, _from, RowsPerStep, finished, this, out ulong end, out ColdRead? cold) == ScanOutcome.Cold)
             return new PendingIoWait(cold);
-        (_from, IsOver) = (end, end == 0);
-        if (_metNews)
+        (_from, IsFinished) = (end, end == 0);
+        if (_foundNewDamage)
             shard.OnDamagedRecord(partition);
         return null;
     }
@@ -58,7 +58,7 @@ internal sealed class RowWalk(Shard shard, byte keyspace, ushort partition, Func
 
     public void VisitUnreadable(long offset)
     {
-        MetDamage = true;
-        _metNews |= shard.Rows.OnUnreadable(offset);
+        FoundDamage = true;
+        _foundNewDamage |= shard.Rows.OnUnreadable(offset);
     }
 }

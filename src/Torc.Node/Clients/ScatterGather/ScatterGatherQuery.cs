@@ -20,16 +20,16 @@ namespace Torc.Node.Clients.ScatterGather;
 internal delegate void PartialResultHandler(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> partial);
 
 /// <summary>A query in progress. The command's plan passes replies to it until <see cref="IsOver"/> is true.</summary>
-internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions terms, PartialResultHandler take)
+internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions options, PartialResultHandler onPartialResult)
 {
-    private readonly record struct Asked(TaskComparison Share, TaskLocation Place, ulong Id, int Part);
+    private readonly record struct PendingTask(TaskComparison Comparison, TaskLocation Location, ulong Id, int Part);
 
-    private readonly List<Asked> _asked = [];
+    private readonly List<PendingTask> _pending = [];
     private readonly List<TaskComparison> _comparisons = [];
     private readonly List<TaskAssignment> _waiting = [];
-    private readonly List<ushort> _left = [];
-    private readonly ConsistencyLevel _level = terms.Level ?? context.Call.ReadLevel;
-    private readonly long _deadlineMicros = context.Session.Now.MonotonicMicros + (terms.TimeoutMs * Instant.MicrosPerMs);
+    private readonly List<ushort> _unassigned = [];
+    private readonly ConsistencyLevel _level = options.Level ?? context.Call.ReadLevel;
+    private readonly long _deadlineMicros = context.Session.Now.MonotonicMicros + (options.TimeoutMs * Instant.MicrosPerMs);
     private readonly long _wallMs = context.Session.View.Clock.Correct(context.Session.Now).WallMs;
     private TaskErrors? _refusals;
     private string? _lastRefusal; // the error text of the last refused task
@@ -57,7 +57,7 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
     public void Start()
     {
         Session.QueryStartedMicros = Session.Now.MonotonicMicros;
-        Take(Session.Node.TaskLayouts.First(Session.Node, _level, terms));
+        ApplyLayout(Session.Node.TaskLayouts.First(Session.Node, _level, options));
         Advance();
     }
 
@@ -66,14 +66,14 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
     {
         if (IsOver)
             return;
-        int at = _asked.Count - 1;
-        while (at >= 0 && _asked[at].Part != part)
+        int at = _pending.Count - 1;
+        while (at >= 0 && _pending[at].Part != part)
             at--;
         if (at >= 0)
         {
-            Asked asked = _asked[at];
-            _asked.RemoveAt(at);
-            OnAnswer(asked, TaskReply.Read(reply));
+            PendingTask pending = _pending[at];
+            _pending.RemoveAt(at);
+            OnAnswer(pending, TaskReply.Read(reply));
         }
         else if (part == _tickPart)
         {
@@ -96,50 +96,50 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
         Cancel();
     }
 
-    internal void Ask(TaskComparison share, TaskLocation place, TaskPurpose purpose, ReadOnlyMemory<byte> keys)
+    internal void SendTask(TaskComparison comparison, TaskLocation location, TaskPurpose purpose, ReadOnlyMemory<byte> keys)
     {
-        var order = new TaskRequest(purpose, place.Node, place.Partitions)
+        var task = new TaskRequest(purpose, location.Node, location.Partitions)
         {
-            Id = Session.NextLockId(),
-            NeededEpoch = share.Assignment.NeededEpoch,
-            KnownEpoch = share.Assignment.KnownEpoch,
-            Subject = terms.Subject,
+            Id = Session.NextHoldId(),
+            NeededEpoch = comparison.Assignment.NeededEpoch,
+            KnownEpoch = comparison.Assignment.KnownEpoch,
+            Subject = options.Subject,
             WallMs = _wallMs,
             MsLeft = (int)Math.Max(MsLeft, 1),
             Keys = keys,
         };
-        _asked.Add(new Asked(share, place, order.Id, TaskCommand.Issue(context, order)));
+        _pending.Add(new PendingTask(comparison, location, task.Id, TaskCommand.Issue(context, task)));
     }
 
-    internal void OnComputed(TaskComparison share, ReadOnlyMemory<byte> partial)
+    internal void OnComputed(TaskComparison comparison, ReadOnlyMemory<byte> partial)
     {
-        _comparisons.Remove(share);
-        take(share.Assignment.Worker.Partitions, partial);
+        _comparisons.Remove(comparison);
+        onPartialResult(comparison.Assignment.Worker.Partitions, partial);
     }
 
-    private void OnAnswer(in Asked asked, TaskReply answer)
+    private void OnAnswer(in PendingTask pending, TaskReply answer)
     {
-        (TaskComparison share, TaskLocation place) = (asked.Share, asked.Place);
+        (TaskComparison comparison, TaskLocation location) = (pending.Comparison, pending.Location);
         switch (answer.Status)
         {
             case GatherStatus.Done:
-                share.OnDone(place, answer, Session.Now.MonotonicMicros);
+                comparison.OnDone(location, answer, Session.Now.MonotonicMicros);
                 return;
             case GatherStatus.Failed:
                 Fail(answer.Text);
                 return;
             case GatherStatus.Misdirected:
-                Session.Node.TaskLayouts.Learn(place.Node, answer.Shards);
+                Session.Node.TaskLayouts.Learn(location.Node, answer.Shards);
                 break;
             default:
                 _refusals ??= new TaskErrors();
                 _lastRefusal = MsLeft > 0 ? answer.Text : _lastRefusal;
-                foreach (ushort partition in answer.Refused ?? place.Partitions)
-                    (place.Node == share.Assignment.Worker.Node ? _refusals.Workers : _refusals.Witnesses).Add((place.Node, partition));
+                foreach (ushort partition in answer.Refused ?? location.Partitions)
+                    (location.Node == comparison.Assignment.Worker.Node ? _refusals.Workers : _refusals.Witnesses).Add((location.Node, partition));
                 break;
         }
-        Abandon(share);
-        Assign(share.Assignment.Worker.Partitions);
+        Abandon(comparison);
+        Assign(comparison.Assignment.Worker.Partitions);
     }
 
     private void OnTick(ReadOnlySpan<byte> reply)
@@ -150,49 +150,49 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
             Fail(ReplyReader.ErrorText(reply).Text());
             return;
         }
-        int patienceMs = Session.View.WithRoundTrips(Session.Node.Options.SpeculativeReadMs, 1);
-        long lateMicros = Session.Now.MonotonicMicros - (patienceMs * Instant.MicrosPerMs);
-        foreach (TaskComparison share in _comparisons.FindAll(share => share.WorkedMicros <= lateMicros))
-            AvoidSlowNodes(share, static _ => true);
-        foreach (TaskComparison share in _comparisons.FindAll(WaitsForStalledNode))
-            AvoidSlowNodes(share, Session.View.IsStalled);
-        if (_left.Count == 0 || IsOver)
+        int waitMs = Session.View.WithRoundTrips(Session.Node.Options.SpeculativeReadMs, 1);
+        long lateMicros = Session.Now.MonotonicMicros - (waitMs * Instant.MicrosPerMs);
+        foreach (TaskComparison comparison in _comparisons.FindAll(comparison => comparison.WorkerRepliedMicros <= lateMicros))
+            AvoidSlowNodes(comparison, static _ => true);
+        foreach (TaskComparison comparison in _comparisons.FindAll(WaitsForStalledNode))
+            AvoidSlowNodes(comparison, Session.View.IsStalled);
+        if (_unassigned.Count == 0 || IsOver)
             return;
-        ushort[] left = [.. _left.Order()];
-        _left.Clear();
+        ushort[] unassigned = [.. _unassigned.Order()];
+        _unassigned.Clear();
         _refusals?.Workers.Clear();
         _refusals?.Witnesses.Clear();
-        Assign(left);
+        Assign(unassigned);
     }
 
     /// <summary>Restarts an assignment on other replicas, if that avoids all slow nodes.</summary>
-    private void AvoidSlowNodes(TaskComparison share, Func<ushort, bool> isSlow)
+    private void AvoidSlowNodes(TaskComparison comparison, Func<ushort, bool> isSlow)
     {
         _refusals ??= new TaskErrors();
-        ushort[] slow = [.. _asked.Where(asked => asked.Share == share).Select(static asked => asked.Place.Node)];
+        ushort[] slow = [.. _pending.Where(pending => pending.Comparison == comparison).Select(static pending => pending.Location.Node)];
         _refusals.Slow.UnionWith(slow.Where(isSlow));
-        var layout = new TaskLayout(Session.Node, Session.View, _level, share.Assignment.Worker.Partitions, terms, _refusals);
+        var layout = new TaskLayout(Session.Node, Session.View, _level, comparison.Assignment.Worker.Partitions, options, _refusals);
         if (IsOver || layout.Unmet > 0 || layout.Unassigned.Count > 0
-            || layout.Assignments.Exists(piece => piece.Witnesses.Append(piece.Worker)
-            .Any(place => _refusals.Slow.Contains(place.Node))))
+            || layout.Assignments.Exists(assignment => assignment.Witnesses.Append(assignment.Worker)
+            .Any(location => _refusals.Slow.Contains(location.Node))))
             return;
-        Abandon(share);
-        Take(layout);
+        Abandon(comparison);
+        ApplyLayout(layout);
     }
 
-    private bool WaitsForStalledNode(TaskComparison share) => Session.View.HasStalledPeer
-        && _asked.Exists(asked => asked.Share == share && Session.View.IsStalled(asked.Place.Node));
+    private bool WaitsForStalledNode(TaskComparison comparison) => Session.View.HasStalledPeer
+        && _pending.Exists(pending => pending.Comparison == comparison && Session.View.IsStalled(pending.Location.Node));
 
-    private bool MayBeDelayed(TaskComparison share) => share.WorkedMicros is not null
-        || _asked.Exists(asked => asked.Share == share && asked.Place.Node != Session.View.Self);
+    private bool MayBeDelayed(TaskComparison comparison) => comparison.WorkerRepliedMicros is not null
+        || _pending.Exists(pending => pending.Comparison == comparison && pending.Location.Node != Session.View.Self);
 
     private void Assign(ushort[] partitions)
     {
-        IsOutdated = terms.IsOutdated?.Invoke() ?? false;
+        IsOutdated = options.IsOutdated?.Invoke() ?? false;
         if (IsOutdated)
             Cancel();
         else
-            Take(new TaskLayout(Session.Node, Session.View, _level, partitions, terms, _refusals));
+            ApplyLayout(new TaskLayout(Session.Node, Session.View, _level, partitions, options, _refusals));
     }
 
     private string UnavailableError(int required) =>
@@ -200,51 +200,51 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
         + "fewer can answer; "
         + ((required > 1 && !Levels.IsLocal(_level) ? Session.View.OutageAdvice : null)
             ?? "wait for nodes to come back")
-        + (required > 1 && terms.Level is null ? ", or read at a lower level (TORC.CONSISTENCY)" : "");
+        + (required > 1 && options.Level is null ? ", or read at a lower level (TORC.CONSISTENCY)" : "");
 
-    private void Take(TaskLayout layout)
+    private void ApplyLayout(TaskLayout layout)
     {
         if (layout.Unmet > 0)
             Fail(UnavailableError(layout.Unmet));
         else if (layout.Unassigned.Count > 0 && _lastRefusal?.StartsWith("OOM", StringComparison.Ordinal) == true)
             Fail(_lastRefusal);
         _waiting.AddRange(layout.Assignments);
-        _left.AddRange(layout.Unassigned);
+        _unassigned.AddRange(layout.Unassigned);
     }
 
     private void Advance()
     {
-        if (_comparisons.Count == 0 && _waiting.Count == 0 && _left.Count == 0)
+        if (_comparisons.Count == 0 && _waiting.Count == 0 && _unassigned.Count == 0)
             (IsOver, Session.QueryStartedMicros) = (true, 0);
         if (!IsOver && MsLeft <= 0)
-            Fail(TimeoutError(terms.TimeoutMs, terms.TimeLimit)
+            Fail(TimeoutError(options.TimeoutMs, options.TimeLimit)
                 + (_lastRefusal is null
                 ? ""
                 : $": {_lastRefusal[(_lastRefusal.IndexOf(' ', StringComparison.Ordinal) + 1)..]}"));
         if (IsOver)
             return;
         _waiting.RemoveAll(TryStart);
-        if (_tickPart < 0 && (_left.Count > 0 || _comparisons.Exists(MayBeDelayed)))
+        if (_tickPart < 0 && (_unassigned.Count > 0 || _comparisons.Exists(MayBeDelayed)))
             _tickPart = context.IssueToPartition(context.NewRequest(InternalCommands.Tick), 0);
     }
 
-    private bool TryStart(TaskAssignment piece)
+    private bool TryStart(TaskAssignment assignment)
     {
-        if (terms.PartitionsMax < int.MaxValue && _comparisons.Exists(share => AreAtOneShard(share.Assignment.Worker, piece.Worker)))
+        if (options.PartitionsMax < int.MaxValue && _comparisons.Exists(comparison => AreAtOneShard(comparison.Assignment.Worker, assignment.Worker)))
             return false;
-        _comparisons.Add(new TaskComparison(this, piece));
-        _comparisons[^1].Start(terms.ComparesFirst);
+        _comparisons.Add(new TaskComparison(this, assignment));
+        _comparisons[^1].Start(options.ComparesFirst);
         return true;
     }
 
     private bool AreAtOneShard(TaskLocation one, TaskLocation other) =>
         one.Node == other.Node && (one.Partitions[0] - other.Partitions[0]) % (Session.Node.TaskLayouts.ShardsOf(one.Node) ?? Session.Node.Shards.Count) == 0;
 
-    private void Abandon(TaskComparison share)
+    private void Abandon(TaskComparison comparison)
     {
-        _comparisons.Remove(share);
-        foreach (Asked asked in _asked.FindAll(asked => asked.Share == share))
-            TaskCommand.Issue(context, new TaskRequest(TaskPurpose.Cancel, asked.Place.Node, asked.Place.Partitions[..1]) { Id = asked.Id });
-        _asked.RemoveAll(asked => asked.Share == share);
+        _comparisons.Remove(comparison);
+        foreach (PendingTask pending in _pending.FindAll(pending => pending.Comparison == comparison))
+            TaskCommand.Issue(context, new TaskRequest(TaskPurpose.Cancel, pending.Location.Node, pending.Location.Partitions[..1]) { Id = pending.Id });
+        _pending.RemoveAll(pending => pending.Comparison == comparison);
     }
 }

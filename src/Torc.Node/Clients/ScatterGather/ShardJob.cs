@@ -49,8 +49,8 @@ internal abstract class ShardJob
     /// <summary>Returns the sum of the (key, version) hashes of the rows that matched in a partition.</summary>
     public virtual ulong DigestOf(ushort partition) => 0;
 
-    public void Bind(Shard shard, CommandBuffer arguments, byte keyspace, in TaskRequest order) =>
-        (Shard, Arguments, Keyspace, CurrentTask) = (shard, arguments, keyspace, order);
+    public void Bind(Shard shard, CommandBuffer arguments, byte keyspace, in TaskRequest task) =>
+        (Shard, Arguments, Keyspace, CurrentTask) = (shard, arguments, keyspace, task);
 
     /// <summary>Parses the command. It must call <see cref="Fail"/> before returning false.</summary>
     public virtual bool Open() => true;
@@ -104,8 +104,8 @@ internal abstract class ShardJob
                 if (row.IsLive(WallMs))
                     keys.Add(partition, key, row.Digest);
             });
-            while (!walk.IsOver)
-                yield return walk.Step(Finished) ?? PendingIoWait.ForOthers;
+            while (!walk.IsFinished)
+                yield return walk.Step(Finished) ?? PendingIoWait.Yield;
         }
     }
 

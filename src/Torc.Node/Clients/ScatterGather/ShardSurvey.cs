@@ -21,7 +21,7 @@ internal static class ShardSurvey
     public static void Answer(Shard shard, Request request, in TaskRequest task)
     {
         bool isForFlush = task.Purpose == TaskPurpose.SurveyRecords;
-        bool isUncertain = task.KnownEpoch != shard.MapEpoch || shard.Store.HasDamage || !shard.Batches.IsEmpty
+        bool isUncertain = task.KnownEpoch != shard.MapEpoch || shard.Store.HasDamage || !shard.LegacyBatches.IsEmpty
             || (isForFlush && MayRestoreRows(shard));
         shard.Outbox.Observe(shard.Store.AppendedOffset); // the change that emptied a partition must be durable
         ByteWriter reply = shard.Replies.Begin(request);

@@ -31,21 +31,21 @@ internal static class TaskCommand
     /// steps of a long computation.
     /// </summary>
     /// <param name="context">The context of the plan that yields.</param>
-    /// <param name="aside">
+    /// <param name="backgroundWork">
     /// Optional work to run on another thread during the pause. The plan may end before the work does.
     /// </param>
-    public static int Pause(PlanContext context, Action? aside = null) =>
-        Issue(context, new TaskRequest(TaskPurpose.Pause, context.Session.View.Self, [0]), aside);
+    public static int Pause(PlanContext context, Action? backgroundWork = null) =>
+        Issue(context, new TaskRequest(TaskPurpose.Pause, context.Session.View.Self, [0]), backgroundWork);
 
-    public static int Issue(PlanContext context, in TaskRequest order, Action? aside = null)
+    public static int Issue(PlanContext context, in TaskRequest task, Action? backgroundWork = null)
     {
         Request request = context.NewRequest(Name);
-        request.BackgroundWork = aside;
+        request.BackgroundWork = backgroundWork;
         using var bytes = new ByteWriter();
-        order.Write(bytes);
+        task.Write(bytes);
         request.Arguments.Add(bytes.Written);
-        for (int place = 0; order.Purpose < TaskPurpose.Confirm && place < context.Arguments.Count; place++)
-            request.Arguments.Add(context.Arguments[place]);
-        return context.IssueToPartition(request, order.Partitions[0]);
+        for (int index = 0; task.Purpose < TaskPurpose.Confirm && index < context.Arguments.Count; index++)
+            request.Arguments.Add(context.Arguments[index]);
+        return context.IssueToPartition(request, task.Partitions[0]);
     }
 }

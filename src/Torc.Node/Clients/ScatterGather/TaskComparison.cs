@@ -15,7 +15,7 @@
 
 namespace Torc.Node.Clients.ScatterGather;
 
-internal sealed class TaskComparison(ScatterGatherQuery gather, TaskAssignment piece)
+internal sealed class TaskComparison(ScatterGatherQuery query, TaskAssignment assignment)
 {
     private const int ProbesMax = 2;
 
@@ -24,41 +24,41 @@ internal sealed class TaskComparison(ScatterGatherQuery gather, TaskAssignment p
     /// </summary>
     private const int ListedMax = 2;
 
-    private readonly List<(TaskLocation Place, TaskReply Answer)> _witnessed = [];
-    private ushort[] _unsettled = piece.Worker.Partitions;
+    private readonly List<(TaskLocation Place, TaskReply Answer)> _witnessReplies = [];
+    private ushort[] _unsettled = assignment.Worker.Partitions;
     private TaskPurpose _purpose;
-    private TaskReply? _worked;
+    private TaskReply? _workerReply;
     private int _awaited, _probes;
 
-    public TaskAssignment Assignment => piece;
+    public TaskAssignment Assignment => assignment;
 
     /// <summary>
     /// When the worker replied in this round, or null unless only the witnesses' digests are outstanding.
     /// </summary>
-    public long? WorkedMicros { get; private set; }
+    public long? WorkerRepliedMicros { get; private set; }
 
     public void Start(bool comparesFirst)
     {
-        if (piece.Witnesses.Length == 0)
-            Ask(TaskPurpose.Compute, null, _unsettled);
+        if (assignment.Witnesses.Length == 0)
+            StartRound(TaskPurpose.Compute, null, _unsettled);
         else if (comparesFirst)
-            Ask(TaskPurpose.Roots, TaskPurpose.Roots, _unsettled);
+            StartRound(TaskPurpose.Roots, TaskPurpose.Roots, _unsettled);
         else
-            Ask(TaskPurpose.ComputeAndMark, TaskPurpose.Mark, _unsettled);
+            StartRound(TaskPurpose.ComputeAndMark, TaskPurpose.Mark, _unsettled);
     }
 
-    public void OnDone(TaskLocation place, TaskReply answer, long nowMicros)
+    public void OnDone(TaskLocation location, TaskReply answer, long nowMicros)
     {
-        if (place.Node == piece.Worker.Node)
-            (_worked, WorkedMicros) = (answer, _purpose == TaskPurpose.List ? null : nowMicros);
-        else if (!place.IsNewcomer)
-            _witnessed.Add((place, answer));
+        if (location.Node == assignment.Worker.Node)
+            (_workerReply, WorkerRepliedMicros) = (answer, _purpose == TaskPurpose.List ? null : nowMicros);
+        else if (!location.IsNewcomer)
+            _witnessReplies.Add((location, answer));
         if (--_awaited > 0)
             return;
         if (_purpose is TaskPurpose.ComputeAndMark or TaskPurpose.Roots)
             _unsettled = Differing();
         if (_purpose == TaskPurpose.Compute || (_purpose == TaskPurpose.ComputeAndMark && _unsettled.Length == 0))
-            gather.OnComputed(this, _worked!.Payload);
+            query.OnComputed(this, _workerReply!.Payload);
         else if (_purpose != TaskPurpose.List || !TryRepair())
             Settle();
     }
@@ -66,11 +66,11 @@ internal sealed class TaskComparison(ScatterGatherQuery gather, TaskAssignment p
     private void Settle()
     {
         if (_unsettled.Length == 0)
-            Ask(TaskPurpose.Compute, null, piece.Worker.Partitions);
+            StartRound(TaskPurpose.Compute, null, assignment.Worker.Partitions);
         else if (_probes++ < ProbesMax)
-            Ask(TaskPurpose.Roots, TaskPurpose.Roots, _unsettled);
+            StartRound(TaskPurpose.Roots, TaskPurpose.Roots, _unsettled);
         else
-            Ask(TaskPurpose.List, TaskPurpose.List, [.. _unsettled.Take(ListedMax)]);
+            StartRound(TaskPurpose.List, TaskPurpose.List, [.. _unsettled.Take(ListedMax)]);
     }
 
     /// <summary>
@@ -82,10 +82,10 @@ internal sealed class TaskComparison(ScatterGatherQuery gather, TaskAssignment p
         _unsettled = _unsettled[listed.Length..];
         using var keys = new ByteWriter();
         HashSet<ulong> written = [];
-        foreach ((TaskLocation place, TaskReply answer) in _witnessed)
-            KeyListing.WriteDiffering(_worked!.Payload.Span, answer.Payload.Span, place.Partitions, written, keys);
+        foreach ((TaskLocation location, TaskReply answer) in _witnessReplies)
+            KeyListing.WriteDiffering(_workerReply!.Payload.Span, answer.Payload.Span, location.Partitions, written, keys);
         if (keys.Length > 0)
-            Ask(TaskPurpose.Mend, null, listed, keys.WrittenMemory);
+            StartRound(TaskPurpose.Mend, null, listed, keys.WrittenMemory);
         return keys.Length > 0;
     }
 
@@ -93,13 +93,13 @@ internal sealed class TaskComparison(ScatterGatherQuery gather, TaskAssignment p
     {
         SortedSet<ushort>? differing = null;
         TaskDigests? own = null;
-        foreach ((TaskLocation place, TaskReply answer) in _witnessed)
+        foreach ((TaskLocation location, TaskReply answer) in _witnessReplies)
         {
-            if (TaskDigests.AreSameDigests(_worked!.Digests.Span, answer.Digests.Span))
+            if (TaskDigests.AreSameDigests(_workerReply!.Digests.Span, answer.Digests.Span))
                 continue;
-            own ??= new TaskDigests(_worked.Digests.Span);
+            own ??= new TaskDigests(_workerReply.Digests.Span);
             var others = new TaskDigests(answer.Digests.Span);
-            foreach (ushort partition in place.Partitions)
+            foreach (ushort partition in location.Partitions)
             {
                 if (!own.Agree(others, partition))
                     (differing ??= []).Add(partition);
@@ -108,20 +108,20 @@ internal sealed class TaskComparison(ScatterGatherQuery gather, TaskAssignment p
         return differing is null ? [] : [.. differing];
     }
 
-    private void Ask(TaskPurpose purpose, TaskPurpose? ofWitnesses, ushort[] partitions, ReadOnlyMemory<byte> keys = default)
+    private void StartRound(TaskPurpose purpose, TaskPurpose? witnessPurpose, ushort[] partitions, ReadOnlyMemory<byte> keys = default)
     {
-        bool isFirst = _purpose == 0, areAll = partitions.Length == piece.Worker.Partitions.Length;
-        (_purpose, _worked, WorkedMicros, _awaited) = (purpose, null, null, 1);
-        _witnessed.Clear();
+        bool isFirst = _purpose == 0, areAll = partitions.Length == assignment.Worker.Partitions.Length;
+        (_purpose, _workerReply, WorkerRepliedMicros, _awaited) = (purpose, null, null, 1);
+        _witnessReplies.Clear();
         // Send to the witnesses first, so that they run in parallel with a worker on this node.
-        foreach (TaskLocation witness in ofWitnesses is null ? [] : piece.Witnesses)
+        foreach (TaskLocation witness in witnessPurpose is null ? [] : assignment.Witnesses)
         {
-            TaskLocation place = areAll ? witness : witness with { Partitions = [.. witness.Partitions.Intersect(partitions)] };
-            if (place.Partitions.Length == 0 || (place.IsNewcomer && !isFirst))
+            TaskLocation location = areAll ? witness : witness with { Partitions = [.. witness.Partitions.Intersect(partitions)] };
+            if (location.Partitions.Length == 0 || (location.IsNewcomer && !isFirst))
                 continue;
             _awaited++;
-            gather.Ask(this, place, place.IsNewcomer ? TaskPurpose.Confirm : ofWitnesses!.Value, default);
+            query.SendTask(this, location, location.IsNewcomer ? TaskPurpose.Confirm : witnessPurpose!.Value, default);
         }
-        gather.Ask(this, areAll ? piece.Worker : piece.Worker with { Partitions = partitions }, purpose, keys);
+        query.SendTask(this, areAll ? assignment.Worker : assignment.Worker with { Partitions = partitions }, purpose, keys);
     }
 }

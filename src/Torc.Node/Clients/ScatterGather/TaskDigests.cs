@@ -72,10 +72,10 @@ internal sealed class TaskDigests
         return to.Length - sizeof(ushort);
     }
 
-    private static void WritePair(ByteWriter to, int countAt, ushort partition, ulong mark)
+    private static void WritePair(ByteWriter to, int countAt, ushort partition, ulong hash)
     {
         to.WriteUInt16(partition);
-        to.WriteUInt64(mark);
+        to.WriteUInt64(hash);
         MemoryMarshal.AsRef<ushort>(to.Patch(countAt, sizeof(ushort)))++;
     }
 

@@ -29,24 +29,24 @@ internal sealed class TaskDispatcher(Shard shard)
 
     public void Take(Request request)
     {
-        if (request.Arguments.Count < TaskCommand.CommandAt || !TaskRequest.TryRead(request.Arguments[1], shard.ClusterPartitionCount, out TaskRequest order))
+        if (request.Arguments.Count < TaskCommand.CommandAt || !TaskRequest.TryRead(request.Arguments[1], shard.ClusterPartitionCount, out TaskRequest task))
             Fail(request);
-        else if (order.Node != shard.View.Self && request.Session is not null)
-            new Remote(shard, request, order.Node).Send(order.MsLeft);
-        else if (order.Purpose == TaskPurpose.Pause)
-            shard.Park(new Pause(shard, request), (request.BackgroundWork is { } work ? PendingIoWait.Aside(work) : PendingIoWait.ForOthers).Cold);
-        else if (order.Purpose == TaskPurpose.Cancel)
-            Cancel(request, order.Id);
-        else if (order.Purpose == TaskPurpose.HotKeys)
-            ListHotKeys(request, (byte)order.Subject);
-        else if (order.Purpose == TaskPurpose.Conflicts)
-            ListConflicts(request, int.CreateSaturating(order.Subject));
+        else if (task.Node != shard.View.Self && request.Session is not null)
+            new Remote(shard, request, task.Node).Send(task.MsLeft);
+        else if (task.Purpose == TaskPurpose.Pause)
+            shard.Park(new Pause(shard, request), (request.BackgroundWork is { } work ? PendingIoWait.InBackground(work) : PendingIoWait.Yield).Cold);
+        else if (task.Purpose == TaskPurpose.Cancel)
+            Cancel(request, task.Id);
+        else if (task.Purpose == TaskPurpose.HotKeys)
+            ListHotKeys(request, (byte)task.Subject);
+        else if (task.Purpose == TaskPurpose.Conflicts)
+            ListConflicts(request, int.CreateSaturating(task.Subject));
         else if (shard.Commits.Parts.MustWaitForLocks(partition: null))
             shard.Commits.Parts.WaitForLocks(partition: null, new WaitingScan(shard, request));
-        else if (order.Purpose is TaskPurpose.SurveyKeys or TaskPurpose.SurveyRecords)
-            ShardSurvey.Answer(shard, request, order);
+        else if (task.Purpose is TaskPurpose.SurveyKeys or TaskPurpose.SurveyRecords)
+            ShardSurvey.Answer(shard, request, task);
         else
-            Run(request, order);
+            Run(request, task);
     }
 
     public void OnWaiting(ulong id, TaskRun run) => _running[id] = run;
@@ -71,9 +71,9 @@ internal sealed class TaskDispatcher(Shard shard)
         shard.Replies.End(request);
     }
 
-    private void Run(Request request, in TaskRequest order)
+    private void Run(Request request, in TaskRequest task)
     {
-        foreach (ushort partition in order.Partitions)
+        foreach (ushort partition in task.Partitions)
         {
             if (shard.IsHere(partition))
                 continue;
@@ -82,7 +82,7 @@ internal sealed class TaskDispatcher(Shard shard)
             return;
         }
         ShardJob? job = null;
-        if (order.Purpose != TaskPurpose.Confirm)
+        if (task.Purpose != TaskPurpose.Confirm)
         {
             job = request.Arguments.Count > TaskCommand.CommandAt
                 ? shard.Commands.FindCalled(request.Arguments, TaskCommand.CommandAt)?.MakeJob?.Invoke()
@@ -93,9 +93,9 @@ internal sealed class TaskDispatcher(Shard shard)
                 return;
             }
             request.Arguments.RemoveFirst(TaskCommand.CommandAt);
-            job.Bind(shard, request.Arguments, request.Keyspace, order);
+            job.Bind(shard, request.Arguments, request.Keyspace, task);
         }
-        new TaskRun(shard, this, request, order, job).Begin();
+        new TaskRun(shard, this, request, task, job).Begin();
     }
 
     private void Fail(Request request)

@@ -43,15 +43,15 @@ internal sealed class TaskLayout
     private readonly Dictionary<ushort, int>? _loads;
     private readonly SortedDictionary<(ushort Node, int Shard), List<(ushort Partition, ReplicaSet Witnesses)>> _work = [];
 
-    public TaskLayout(TorcNode node, ClusterView view, ConsistencyLevel level, IEnumerable<ushort> partitions, GatherOptions terms, TaskErrors? refusals)
+    public TaskLayout(TorcNode node, ClusterView view, ConsistencyLevel level, IEnumerable<ushort> partitions, GatherOptions options, TaskErrors? refusals)
     {
-        (_node, _view, _refusals, _loads) = (node, view, refusals, terms.Spreads ? [] : null);
+        (_node, _view, _refusals, _loads) = (node, view, refusals, options.Spreads ? [] : null);
         foreach (ushort partition in partitions)
-            Place(partition, JointRules.Of(Map, level, partition, view.Self));
+            Assign(partition, JointRules.Of(Map, level, partition, view.Self));
         foreach (((ushort worker, _), List<(ushort Partition, ReplicaSet Witnesses)> work) in _work)
         {
-            foreach ((ushort Partition, ReplicaSet Witnesses)[] some in work.Chunk(Math.Min(terms.PartitionsMax, work.Count)))
-                Assignments.Add(AssignmentOf(worker, some));
+            foreach ((ushort Partition, ReplicaSet Witnesses)[] batch in work.Chunk(Math.Min(options.PartitionsMax, work.Count)))
+                Assignments.Add(AssignmentOf(worker, batch));
         }
     }
 
@@ -76,26 +76,26 @@ internal sealed class TaskLayout
 
     private ClusterMap Map => _view.Map!;
 
-    private void Place(ushort partition, in QuorumRule rule)
+    private void Assign(ushort partition, in QuorumRule rule)
     {
         ReadOnlySpan<ushort> members = Map.MembersOf(partition);
-        ReplicaSet able = ReplicaSet.Empty;
+        ReplicaSet usable = ReplicaSet.Empty;
         foreach (int member in rule.Members)
         {
             ushort node = members[member];
-            bool isWhole = node == _view.Self ? _node.IsCompleteHere(partition) : _view.IsPeerComplete(node, partition);
-            LacksLocalReplica |= node == _view.Self && !isWhole;
-            if (_view.IsUp(node) && JointRules.Counts(Map, partition, node, isWhole))
-                able = able.With(member);
+            bool isInSync = node == _view.Self ? _node.IsInSyncHere(partition) : _view.IsPeerInSync(node, partition);
+            LacksLocalReplica |= node == _view.Self && !isInSync;
+            if (_view.IsUp(node) && JointRules.Counts(Map, partition, node, isInSync))
+                usable = usable.With(member);
         }
-        if (!rule.IsMetBy(able))
+        if (!rule.IsMetBy(usable))
         {
             Unmet = rule.Required;
             return;
         }
-        int worker = Best(partition, able.And(ReplicaSet.FirstOf(Map.ReplicasOf(partition).Length)), _refusals?.Workers, _loads);
+        int worker = Best(partition, usable.And(ReplicaSet.FirstOf(Map.ReplicasOf(partition).Length)), _refusals?.Workers, _loads);
         ReplicaSet asked = ReplicaSet.Empty;
-        for (int next = worker; next >= 0; next = Best(partition, rule.Lacking(asked).And(able), _refusals?.Witnesses, null))
+        for (int next = worker; next >= 0; next = Best(partition, rule.Lacking(asked).And(usable), _refusals?.Witnesses, null))
             asked = asked.With(next);
         if (!rule.IsMetBy(asked))
         {
@@ -119,7 +119,7 @@ internal sealed class TaskLayout
             ushort node = Map.MembersOf(partition)[member];
             if (refused?.Contains((node, partition)) == true)
                 continue;
-            bool isFar = Map.DataCentreOf(node) != Map.DataCentreOf(_view.Self);
+            bool isFar = Map.DataCenterOf(node) != Map.DataCenterOf(_view.Self);
             int distance = node == _view.Self ? -1 : _view.PeerOf(node)!.Distance;
             bool isSlow = _refusals?.Slow.Contains(node) == true
                 || _view.PeerOf(node) is { Responsiveness: not Responsiveness.Responsive };
@@ -143,9 +143,9 @@ internal sealed class TaskLayout
             }
         }
         return new TaskAssignment(
-            new TaskLocation(worker, [.. work.Select(static one => one.Partition)]),
-            [.. witnesses.Select(static one => new TaskLocation(one.Key.Node, [.. one.Value], one.Key.IsNewcomer))],
-            work.Max(one => Map.EpochOf(one.Partition)),
+            new TaskLocation(worker, [.. work.Select(static entry => entry.Partition)]),
+            [.. witnesses.Select(static entry => new TaskLocation(entry.Key.Node, [.. entry.Value], entry.Key.IsNewcomer))],
+            work.Max(entry => Map.EpochOf(entry.Partition)),
             Map.Epoch);
     }
 

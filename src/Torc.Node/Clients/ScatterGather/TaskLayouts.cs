@@ -10,9 +10,9 @@ namespace Torc.Node.Clients.ScatterGather;
 /// </summary>
 internal sealed class TaskLayouts
 {
-    private sealed record Usual(ClusterView View, ImmutableDictionary<ushort, int> Shards, TaskLayout Layout);
+    private sealed record CachedLayout(ClusterView View, ImmutableDictionary<ushort, int> Shards, TaskLayout Layout);
 
-    private readonly Usual?[] _usual = new Usual?[Levels.Count];
+    private readonly CachedLayout?[] _cached = new CachedLayout?[Levels.Count];
     private ImmutableDictionary<ushort, int> _shards = ImmutableDictionary<ushort, int>.Empty;
 
     /// <summary>
@@ -25,15 +25,15 @@ internal sealed class TaskLayouts
     /// <summary>
     /// Returns the layout for a query's first attempt. The result may be shared, so do not modify it.
     /// </summary>
-    public TaskLayout First(TorcNode node, ConsistencyLevel level, GatherOptions terms)
+    public TaskLayout First(TorcNode node, ConsistencyLevel level, GatherOptions options)
     {
         (ClusterView view, ImmutableDictionary<ushort, int> shards) = (node.View, Volatile.Read(ref _shards));
-        bool isUsual = terms is { PartitionsMax: int.MaxValue, Spreads: false, Partitions: null };
-        if (isUsual && Volatile.Read(ref _usual[(int)level]) is { } usual && usual.View == view && usual.Shards == shards)
-            return usual.Layout;
-        var layout = new TaskLayout(node, view, level, terms.Partitions ?? node.AllPartitions, terms, null);
-        if (isUsual && !layout.LacksLocalReplica)
-            Volatile.Write(ref _usual[(int)level], new Usual(view, shards, layout));
+        bool isCacheable = options is { PartitionsMax: int.MaxValue, Spreads: false, Partitions: null };
+        if (isCacheable && Volatile.Read(ref _cached[(int)level]) is { } cached && cached.View == view && cached.Shards == shards)
+            return cached.Layout;
+        var layout = new TaskLayout(node, view, level, options.Partitions ?? node.AllPartitions, options, null);
+        if (isCacheable && !layout.LacksLocalReplica)
+            Volatile.Write(ref _cached[(int)level], new CachedLayout(view, shards, layout));
         return layout;
     }
 }

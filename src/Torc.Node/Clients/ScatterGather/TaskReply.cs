@@ -64,12 +64,12 @@ internal sealed record TaskReply(GatherStatus Status)
         return answer is not null && from.Complete ? answer : new TaskReply(GatherStatus.Failed) { Text = TaskCommand.MalformedError };
     }
 
-    public static void WriteDone(ByteWriter to, ReadOnlySpan<byte> marks, ReadOnlySpan<byte> payload)
+    public static void WriteDone(ByteWriter to, ReadOnlySpan<byte> digests, ReadOnlySpan<byte> payload)
     {
-        Span<byte> bytes = to.BulkToFill(1 + sizeof(int) + marks.Length + payload.Length);
+        Span<byte> bytes = to.BulkToFill(1 + sizeof(int) + digests.Length + payload.Length);
         bytes[0] = (byte)GatherStatus.Done;
-        System.Buffers.Binary.BinaryPrimitives.WriteInt32LittleEndian(bytes[1..], marks.Length);
-        marks.CopyTo(bytes[(1 + sizeof(int))..]);
+        System.Buffers.Binary.BinaryPrimitives.WriteInt32LittleEndian(bytes[1..], digests.Length);
+        digests.CopyTo(bytes[(1 + sizeof(int))..]);
         payload.CopyTo(bytes[^payload.Length..]);
     }
 

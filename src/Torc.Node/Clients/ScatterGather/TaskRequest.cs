@@ -108,10 +108,10 @@ internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, us
     }
 
     /// <summary>Decodes a task. Returns false if it is malformed or a partition is out of range.</summary>
-    public static bool TryRead(ReadOnlySpan<byte> bytes, int partitionCount, out TaskRequest order)
+    public static bool TryRead(ReadOnlySpan<byte> bytes, int partitionCount, out TaskRequest task)
     {
         var from = new ByteReader(bytes);
-        order = new TaskRequest((TaskPurpose)from.ReadByte(), from.ReadUInt16(), [])
+        task = new TaskRequest((TaskPurpose)from.ReadByte(), from.ReadUInt16(), [])
         {
             Id = from.ReadUInt64(),
             NeededEpoch = from.ReadUInt64(),
@@ -123,8 +123,8 @@ internal readonly record struct TaskRequest(TaskPurpose Purpose, ushort Node, us
             Keys = from.TakeRest().ToArray(),
         };
         return !from.Failed
-            && order is { Purpose: >= TaskPurpose.Compute and <= TaskPurpose.Conflicts, MsLeft: >= 0 }
-            && !order.Partitions.AsSpan().ContainsAnyExceptInRange((ushort)0, (ushort)(partitionCount - 1));
+            && task is { Purpose: >= TaskPurpose.Compute and <= TaskPurpose.Conflicts, MsLeft: >= 0 }
+            && !task.Partitions.AsSpan().ContainsAnyExceptInRange((ushort)0, (ushort)(partitionCount - 1));
     }
 
     public static void WritePartitions(ByteWriter to, ReadOnlySpan<ushort> partitions)

@@ -14,16 +14,16 @@ namespace Torc.Node.Clients.ScatterGather;
 /// sync at every step.
 /// </summary>
 /// <param name="shard">The shard that runs the task.</param>
-/// <param name="desk">The shard's task dispatcher.</param>
+/// <param name="dispatcher">The shard's task dispatcher.</param>
 /// <param name="request">The request to reply to.</param>
-/// <param name="order">The task that the request carries.</param>
+/// <param name="task">The task that the request carries.</param>
 /// <param name="job">The work to run, or null for <see cref="TaskPurpose.Confirm"/>.</param>
-internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request, TaskRequest order, ShardJob? job) : Operation(shard), IResumable, IDisposable
+internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request request, TaskRequest task, ShardJob? job) : Operation(shard), IResumable, IDisposable
 {
     private const string CatchingUpError = "UNAVAILABLE a replica is still catching up";
     private const string MovingError = "UNAVAILABLE partitions are moving";
 
-    private readonly ByteWriter _marks = new(16), _payload = new();
+    private readonly ByteWriter _digests = new(16), _payload = new();
     private readonly List<ushort> _refused = [];
     private IEnumerator<PendingIoWait>? _steps;
     private KeyRepair? _repair;
@@ -41,12 +41,12 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request,
             Answer();
             return;
         }
-        if (order.Purpose is TaskPurpose.Mark or TaskPurpose.Roots)
+        if (task.Purpose is TaskPurpose.Mark or TaskPurpose.Roots)
         {
-            Mark(job);
+            ReplyWithDigests(job);
             return;
         }
-        _steps = (order.Purpose switch
+        _steps = (task.Purpose switch
         {
             TaskPurpose.List => job.List(new KeyListing(_payload)),
             TaskPurpose.Mend => (_repair = new KeyRepair(job, request.ReadLevel, this)).Run(),
@@ -65,11 +65,11 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request,
             Refuse(why);
             return;
         }
-        bool goesOn = _steps!.MoveNext() && job.Error is null;
+        bool hasMoreSteps = _steps!.MoveNext() && job.Error is null;
         // Take the roots in the first step, before other writes can run.
-        if (order.Purpose == TaskPurpose.ComputeAndMark && !IsRegistered)
-            TaskDigests.WriteRoots(_marks, Shard, job.Keyspace, goesOn || !job.HasDigests ? order.Partitions : []);
-        if (goesOn)
+        if (task.Purpose == TaskPurpose.ComputeAndMark && !IsRegistered)
+            TaskDigests.WriteRoots(_digests, Shard, job.Keyspace, hasMoreSteps || !job.HasDigests ? task.Partitions : []);
+        if (hasMoreSteps)
             WaitFor(_steps.Current);
         else if ((_repair?.Refusal ?? CheckInSync()) is { } late)
             Refuse(late);
@@ -91,7 +91,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request,
     public void Dispose()
     {
         _steps?.Dispose();
-        _marks.Dispose();
+        _digests.Dispose();
         _payload.Dispose();
     }
 
@@ -99,11 +99,11 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request,
     /// Replies with digests only. Merkle roots are sent instead if the digests would take long or cannot be computed
     /// now.
     /// </summary>
-    private void Mark(ShardJob marked)
+    private void ReplyWithDigests(ShardJob openJob)
     {
-        if (order.Purpose == TaskPurpose.Mark && marked.Refusal(_refused) is null)
-            marked.TryDigest();
-        TaskDigests.WriteRoots(_marks, Shard, marked.Keyspace, marked.HasDigests ? [] : order.Partitions);
+        if (task.Purpose == TaskPurpose.Mark && openJob.Refusal(_refused) is null)
+            openJob.TryDigest();
+        TaskDigests.WriteRoots(_digests, Shard, openJob.Keyspace, openJob.HasDigests ? [] : task.Partitions);
         if (CheckInSync() is { } why)
             Refuse(why);
         else
@@ -112,15 +112,15 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request,
 
     private void WaitFor(in PendingIoWait wait)
     {
-        if (!IsRegistered && desk.IsFull)
+        if (!IsRegistered && dispatcher.IsFull)
         {
             Refuse("BUSY too many long-running queries are in progress; try again later");
             return;
         }
         if (!IsRegistered)
         {
-            Shard.Operations.Add(this, Shard.Deadline(order.MsLeft));
-            desk.OnWaiting(order.Id, this);
+            Shard.Operations.Add(this, Shard.Deadline(task.MsLeft));
+            dispatcher.OnWaiting(task.Id, this);
         }
         if (!wait.IsForPeers)
             Shard.Park(this, wait.Cold);
@@ -133,12 +133,12 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request,
     private string? CheckEpoch()
     {
         ClusterMap map = Shard.View.Map!;
-        if (map.Epoch < order.NeededEpoch)
+        if (map.Epoch < task.NeededEpoch)
             return MovingError;
-        for (int next = 0; map.Epoch > order.KnownEpoch && next < order.Partitions.Length; next++)
+        for (int next = 0; map.Epoch > task.KnownEpoch && next < task.Partitions.Length; next++)
         {
-            if (map.EpochOf(order.Partitions[next]) > order.KnownEpoch)
-                _refused.Add(order.Partitions[next]);
+            if (map.EpochOf(task.Partitions[next]) > task.KnownEpoch)
+                _refused.Add(task.Partitions[next]);
         }
         return _refused.Count > 0 ? MovingError : job is null ? null : CheckInSync();
     }
@@ -146,7 +146,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request,
     private string? CheckInSync()
     {
         _refused.Clear();
-        foreach (ushort partition in order.Partitions)
+        foreach (ushort partition in task.Partitions)
         {
             if (!Shard.IsInSync(partition))
                 _refused.Add(partition);
@@ -156,23 +156,23 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request,
 
     private void Answer()
     {
-        if (order.Purpose is TaskPurpose.ComputeAndMark or TaskPurpose.Mark or TaskPurpose.Roots)
-            TaskDigests.WriteDigests(_marks, job!.HasDigests ? job : null);
+        if (task.Purpose is TaskPurpose.ComputeAndMark or TaskPurpose.Mark or TaskPurpose.Roots)
+            TaskDigests.WriteDigests(_digests, job!.HasDigests ? job : null);
         string? error = job?.Error
-            ?? (_payload.Length + _marks.Length > PeerFrame.PayloadBytesMax - PeerFrame.LengthTarget
+            ?? (_payload.Length + _digests.Length > PeerFrame.PayloadBytesMax - PeerFrame.LengthTarget
                 ? $"ERR one shard's part of the result exceeds {PeerFrame.PayloadBytesMax >> 20} MB; narrow the query"
                 : null);
         Shard.Outbox.Observe(Shard.Store.AppendedOffset);
         if (error is not null)
             TaskReply.WriteFailed(Shard.Replies.Begin(request), error);
         else
-            TaskReply.WriteDone(Shard.Replies.Begin(request), _marks.Written, _payload.Written);
+            TaskReply.WriteDone(Shard.Replies.Begin(request), _digests.Written, _payload.Written);
         End();
     }
 
     private void Refuse(string why)
     {
-        TaskReply.WriteRefused(Shard.Replies.Begin(request), _refused.Count > 0 ? CollectionsMarshal.AsSpan(_refused) : order.Partitions, why);
+        TaskReply.WriteRefused(Shard.Replies.Begin(request), _refused.Count > 0 ? CollectionsMarshal.AsSpan(_refused) : task.Partitions, why);
         End();
     }
 
@@ -180,7 +180,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher desk, Request request,
     {
         _isEnded = true;
         if (IsRegistered)
-            desk.OnEnded(order.Id);
+            dispatcher.OnEnded(task.Id);
         Leave();
         Dispose();
         Shard.Replies.End(request);

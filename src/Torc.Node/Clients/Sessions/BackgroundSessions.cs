@@ -42,7 +42,7 @@ internal sealed class BackgroundSessions(Shard shard) : IBackgroundCommands
 
     public void RunAsTransaction(Request write, BackgroundReply onReply)
     {
-        Request request = NewRequest(shard.View.Map!.Places.NameOf(write.Keyspace), write.WriteLevel, write.Protocol);
+        Request request = NewRequest(shard.View.Map!.StorageIds.DatabaseOf(write.Keyspace), write.WriteLevel, write.Protocol);
         request.Arguments.CopyFrom(write.Arguments);
         request.RequestId = write.RequestId.Node == RequestId.ByClient ? write.RequestId : RequestId.None;
         request.NeedsTransaction = true;
@@ -93,7 +93,7 @@ internal sealed class BackgroundSessions(Shard shard) : IBackgroundCommands
     private Session Open()
     {
         ulong hash = StableHash.Combine(StableHash.Combine(shard.Node.Actor.Value, Index), ++_lastSession);
-        var session = new Session(shard.Node, -(long)(hash >> 1), address: "", localAddress: "", isOfCluster: false)
+        var session = new Session(shard.Node, -(long)(hash >> 1), address: "", localAddress: "", isClusterClient: false)
         {
             Background = this,
             ReadLevel = ConsistencyLevel.Quorum,

@@ -21,7 +21,7 @@ public sealed class BrokerCalls(Session session)
 
     private readonly List<Request> _dispatched = [];
     private int _inFlight;
-    private Subscriber? _left;
+    private Subscriber? _departed;
     private TrackedReads? _reads;
     private HeldPushes? _heldPushes;
 
@@ -56,7 +56,7 @@ public sealed class BrokerCalls(Session session)
     private ByteWriter Output => AfterReply ?? session.Output;
 
     /// <summary>Whether the host has anything to collect from <see cref="Take"/> or <see cref="KeyEvents"/>.</summary>
-    public bool HasDispatched => _dispatched.Count > 0 || _left is not null || KeyEvents is { Length: > 0 };
+    public bool HasDispatched => _dispatched.Count > 0 || _departed is not null || KeyEvents is { Length: > 0 };
 
     /// <summary>
     /// Moves the pending requests into <paramref name="into"/>, in order. Returns the subscriber that the broker must
@@ -66,9 +66,9 @@ public sealed class BrokerCalls(Session session)
     {
         into.AddRange(_dispatched);
         _dispatched.Clear();
-        Subscriber? left = _left;
-        _left = null;
-        return left;
+        Subscriber? departed = _departed;
+        _departed = null;
+        return departed;
     }
 
     /// <summary>
@@ -134,7 +134,7 @@ public sealed class BrokerCalls(Session session)
     public void Leave()
     {
         SendHeldPushes();
-        _left ??= Subscriber;
+        _departed ??= Subscriber;
         Subscriber = null;
     }
 
@@ -159,15 +159,15 @@ public sealed class BrokerCalls(Session session)
     {
         if (Subscriber?.Tracking is { } tracking)
             (_reads ??= new TrackedReads(session)).OnRun(request, tracking);
-        else if (session.MultiQueue is { } unit)
-            OnRunInMulti(request, unit);
+        else if (session.MultiQueue is { } queue)
+            OnRunInMulti(request, queue);
     }
 
-    private void OnRunInMulti(Request request, MultiQueue unit)
+    private void OnRunInMulti(Request request, MultiQueue queue)
     {
         if (request.Spec.Has(CommandTraits.RunsTransaction)
-            && unit.Commands.Any(static command => command.Spec.Has(CommandTraits.SetsTracking)))
-            (_reads ??= new TrackedReads(session)).OnRunOfTracking(request);
+            && queue.Commands.Any(static command => command.Spec.Has(CommandTraits.SetsTracking)))
+            (_reads ??= new TrackedReads(session)).OnExecThatEnablesTracking(request);
     }
 
     /// <summary>Called when a command's reply has been written to the output.</summary>

@@ -9,63 +9,63 @@ namespace Torc.Node.Clients.Sessions;
 /// </summary>
 public sealed class ClientPause
 {
-    private sealed record Term(long UntilMicros, bool IsOfAll);
+    private sealed record ActivePause(long UntilMicros, bool PausesAll);
 
-    private Term? _term;
+    private ActivePause? _pause;
     private int _delayed;
 
     /// <summary>A cheap check for whether a pause is set. If it is false, no command has to wait.</summary>
-    internal bool MayDelay => Volatile.Read(ref _term) is not null;
+    internal bool MayDelay => Volatile.Read(ref _pause) is not null;
 
     /// <summary>Whether the pause applies only to commands that may write.</summary>
-    internal bool IsWritesOnly => Volatile.Read(ref _term) is { IsOfAll: false };
+    internal bool IsWritesOnly => Volatile.Read(ref _pause) is { PausesAll: false };
 
     /// <summary>
     /// Begins a pause. As in Redis, a pause in progress is never shortened, and the result covers all commands if
     /// either pause does.
     /// </summary>
-    internal void Begin(long untilMicros, bool isOfAll)
+    internal void Begin(long untilMicros, bool pausesAll)
     {
-        Term? before;
-        Term next;
+        ActivePause? before;
+        ActivePause next;
         do
         {
-            before = Volatile.Read(ref _term);
-            next = new Term(Math.Max(untilMicros, before?.UntilMicros ?? 0), isOfAll || before is { IsOfAll: true });
+            before = Volatile.Read(ref _pause);
+            next = new ActivePause(Math.Max(untilMicros, before?.UntilMicros ?? 0), pausesAll || before is { PausesAll: true });
         }
-        while (Interlocked.CompareExchange(ref _term, next, before) != before);
+        while (Interlocked.CompareExchange(ref _pause, next, before) != before);
     }
 
     internal long RemainingMs(Instant now) =>
-        Volatile.Read(ref _term) is { } term
-            ? Math.Max(term.UntilMicros - now.MonotonicMicros, 0) / Instant.MicrosPerMs
+        Volatile.Read(ref _pause) is { } pause
+            ? Math.Max(pause.UntilMicros - now.MonotonicMicros, 0) / Instant.MicrosPerMs
             : 0;
 
-    internal void End() => Volatile.Write(ref _term, null);
+    internal void End() => Volatile.Write(ref _pause, null);
 
     /// <summary>Whether a command that is admitted has to wait.</summary>
     internal bool Delays(Session session, Request request) =>
-        Volatile.Read(ref _term) is { } term && session.Now.MonotonicMicros < term.UntilMicros
-        && session.Background is null && (term.IsOfAll || MayWrite(session, request));
+        Volatile.Read(ref _pause) is { } pause && session.Now.MonotonicMicros < pause.UntilMicros
+        && session.Background is null && (pause.PausesAll || MayWrite(session, request));
 
     /// <summary>Adjusts the number of delayed commands.</summary>
-    internal void Count(int change) => Interlocked.Add(ref _delayed, change);
+    internal void AddDelayed(int change) => Interlocked.Add(ref _delayed, change);
 
     /// <summary>
     /// Ends an expired pause; call this on every tick. Returns true if delayed commands can now run. The host resumes
     /// them by calling <see cref="Session.Receive"/>, even without input.
     /// </summary>
-    public bool IsOver(Instant now)
+    public bool ShouldResume(Instant now)
     {
-        Term? term = Volatile.Read(ref _term);
-        if (term is not null && now.MonotonicMicros >= term.UntilMicros)
-            Interlocked.CompareExchange(ref _term, null, term);
+        ActivePause? pause = Volatile.Read(ref _pause);
+        if (pause is not null && now.MonotonicMicros >= pause.UntilMicros)
+            Interlocked.CompareExchange(ref _pause, null, pause);
         return Volatile.Read(ref _delayed) > 0 && !MayDelay;
     }
 
     private static bool MayWrite(Session session, Request request) => request.Spec switch
     {
-        { IsForReplicas: true } => true,
+        { IsPropagated: true } => true,
         { Script: { } script } => script.MayWrite(session, request),
         _ when request.Spec.Has(CommandTraits.RunsTransaction) =>
             session.MultiQueue?.Commands.Any(command => MayWrite(session, command)) == true,

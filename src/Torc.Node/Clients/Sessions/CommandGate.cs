@@ -23,7 +23,7 @@ internal static class CommandGate
 {
     private const int ShownBytesMax = 128;
 
-    public static bool TryAdmit(Session session, Request request, ByteWriter reply, bool isOfScript = false)
+    public static bool TryAdmit(Session session, Request request, ByteWriter reply, bool isFromScript = false)
     {
         CommandBuffer arguments = request.Arguments;
         CommandSpec? spec = session.FindCommand(arguments[0]);
@@ -41,7 +41,7 @@ internal static class CommandGate
             reply.Error($"ERR wrong number of arguments for '{spec.Name}' command");
             return false;
         }
-        if (!session.Login.IsUnrestricted && !session.Login.TryAdmit(request, isOfScript, reply))
+        if (!session.Login.IsUnrestricted && !session.Login.TryAdmit(request, isFromScript, reply))
             return false;
         if (session.Broker is { Subscriber.All: > 0 } && session.Protocol == RespProtocol.Resp2 && !spec.Has(CommandFlags.WhileSubscribed))
         {
@@ -50,7 +50,7 @@ internal static class CommandGate
         }
         if (RequestCommand.Is(spec))
         {
-            return RequestCommand.TryUnwrap(request, reply) && TryAdmit(session, request, reply, isOfScript)
+            return RequestCommand.TryUnwrap(request, reply) && TryAdmit(session, request, reply, isFromScript)
                 && (session.View.Map is not { } map || RequestCommand.Check(request, map, reply));
         }
         request.Kind = spec.KindOf(arguments);
@@ -113,8 +113,8 @@ internal static class CommandGate
     /// </summary>
     private static bool IsWellFormed(Session session, Request request, ByteWriter reply)
     {
-        bool isGathered = session.MultiQueue is not null && request.Kind != CommandKind.Broker && !MultiQueue.RunsAtOnce(request.Spec);
-        return isGathered || request.Spec.Check is null || request.Spec.Check(request, reply);
+        bool isQueued = session.MultiQueue is not null && request.Kind != CommandKind.Broker && !MultiQueue.RunsAtOnce(request.Spec);
+        return isQueued || request.Spec.Check is null || request.Spec.Check(request, reply);
     }
 
     private static bool Refuse(Session session, ByteWriter reply)

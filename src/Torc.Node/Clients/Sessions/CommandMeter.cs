@@ -21,8 +21,8 @@ internal sealed class CommandMeter(Session session)
     {
         CommandSpec spec = request.Spec;
         long micros = now.MonotonicMicros - request.StartedMicros;
-        if (micros >= _metrics.NotedFromMicros)
-            _metrics.Note(session, request, reply, micros, now);
+        if (micros >= _metrics.ObserveThresholdMicros)
+            _metrics.Observe(session, request, reply, micros, now);
         if (reply.Length > 0 && reply[0] == (byte)'-')
         {
             _metrics.Failed(spec, micros, reply[1..].StartsWith("TIMEOUT"u8));

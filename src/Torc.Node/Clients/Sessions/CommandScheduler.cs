@@ -100,7 +100,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             return false;
         _paused = request;
         IsStalled = true;
-        session.Node.Pause.Count(1);
+        session.Node.Pause.AddDelayed(1);
         return true;
     }
 
@@ -114,7 +114,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             return; // the request is the pipeline's next plan, which TryAdvancePipeline starts
         IsStalled = false;
         scratch.Clear();
-        if (session.Login.Reauthorize(request, isOfExec: false) is not { } error)
+        if (session.Login.Reauthorize(request, isAtExec: false) is not { } error)
         {
             session.Proceed(request);
             return;
@@ -324,14 +324,14 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         if (!next.HasRun && session.Node.Pause.Delays(session, next.Call))
         {
             _paused = next.Call;
-            session.Node.Pause.Count(1);
+            session.Node.Pause.AddDelayed(1);
             return false;
         }
         Pipeline.Dequeue();
         if (!next.HasRun && session.TryRefuseBehindUnknown(next.Call))
             return true;
         session.Login.Refresh();
-        if (!next.HasRun && session.Login.Reauthorize(next.Call, isOfExec: false) is { } error)
+        if (!next.HasRun && session.Login.Reauthorize(next.Call, isAtExec: false) is { } error)
         {
             next.Reply.Clear();
             next.Reply.Error(error);
@@ -351,7 +351,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// </summary>
     private void BeginGatheredBlocking(PlanContext plan)
     {
-        if (session.Node.Broker.Monitors.AreThere)
+        if (session.Node.Broker.Monitors.IsActive)
             MonitorLine.OnStart(session, plan.Call);
         if (plan.HasRun)
             return;
@@ -369,7 +369,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
                     || CapturedCommandPlan.CoversPlan(spec, request, session.View.Map)) && MayGather);
 
     private bool MayGather =>
-        session.Broker.Reads is null && !session.Node.Pause.MayDelay && !session.Node.Broker.Monitors.AreThere;
+        session.Broker.Reads is null && !session.Node.Pause.MayDelay && !session.Node.Broker.Monitors.IsActive;
 
     public void RunAtBroker(Request request) => StartOrWait(request, mayStart: session.Broker.MayDispatch(commands.Count));
 
@@ -434,9 +434,9 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     {
         if (request.Call is { } call)
         {
-            Deliver(request, call, ChunkManifest.IsStub(reply) ? LongGet.Refusal : reply);
+            Deliver(request, call, ChunkManifest.IsManifest(reply) ? LongGet.TooLongError : reply);
         }
-        else if (ChunkManifest.IsStub(reply))
+        else if (ChunkManifest.IsManifest(reply))
         {
             var plan = request.Plan = new PlanContext(session, request, new LongGet(reply));
             plan.Plan.Start(plan);
@@ -476,7 +476,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     private void EndPause()
     {
         if (_paused is not null)
-            session.Node.Pause.Count(-1);
+            session.Node.Pause.AddDelayed(-1);
         _paused = null;
     }
 

@@ -40,7 +40,7 @@ internal sealed class KeyOrder
     private struct KeyUse
     {
         public int Outstanding;
-        public int Held;
+        public int Delayed;
         public int Coordinator;
         public int Reads;
         public int ReadModifyWrites;
@@ -112,10 +112,10 @@ internal sealed class KeyOrder
         }
         StartTrackingKeys();
         ref KeyUse use = ref UseOf(request);
-        request.IsDelayed = use.Held > 0 || MustWait(use, request, coordinator);
-        if (request.IsDelayed && (use.Held > 0 || !TryGoAhead(request)))
+        request.IsDelayed = use.Delayed > 0 || MustWait(use, request, coordinator);
+        if (request.IsDelayed && (use.Delayed > 0 || !TryGoAhead(request)))
         {
-            use.Held++;
+            use.Delayed++;
             _delayed.Add(request);
             return false;
         }
@@ -154,7 +154,7 @@ internal sealed class KeyOrder
         ulong key = answered.GateKey;
         ref KeyUse use = ref CollectionsMarshal.GetValueRefOrNullRef(_uses, key);
         use.Leave(answered);
-        for (int i = 0; use.Held > 0 && i < _delayed.Count;)
+        for (int i = 0; use.Delayed > 0 && i < _delayed.Count;)
         {
             Request request = _delayed[i];
             if (request.GateKey != key)
@@ -166,12 +166,12 @@ internal sealed class KeyOrder
             if (MustWait(use, request, coordinator) && !TryGoAhead(request))
                 break;
             _delayed.RemoveAt(i);
-            request.IsCrowded = --use.Held >= HotKeyRequestsMin && !request.IsAhead;
+            request.IsCrowded = --use.Delayed >= HotKeyRequestsMin && !request.IsAhead;
             Enter(request, coordinator);
             use.Take(request);
             ready.Add(request);
         }
-        if (use.Outstanding == 0 && use.Held == 0)
+        if (use.Outstanding == 0 && use.Delayed == 0)
             _uses.Remove(key);
         _tracksKeys = _uses.Count > 0;
     }

@@ -18,7 +18,7 @@ public sealed class PipelineBudget
     private const int TimeoutDivisor = 8;
 
     /// <summary>The minimum budget is <see cref="NodeOptions.PipelinedCommandsMax"/> divided by this.</summary>
-    private const int FloorOneIn = 8;
+    private const int MinimumDivisor = 8;
 
     /// <summary>
     /// The minimum budget per connection. With less, socket writes would take most of the time, which would shrink the
@@ -53,7 +53,7 @@ public sealed class PipelineBudget
             Interlocked.Add(ref _completedUnits, -forgotten);
         }
         int unitsMax = options.PipelinedCommandsMax;
-        int unitsMin = Math.Clamp(Connections * EfficientShareUnits, unitsMax / FloorOneIn, unitsMax);
+        int unitsMin = Math.Clamp(Connections * EfficientShareUnits, unitsMax / MinimumDivisor, unitsMax);
         return Math.Clamp(Interlocked.Add(ref _completedUnits, completedUnits), unitsMin, unitsMax);
     }
 

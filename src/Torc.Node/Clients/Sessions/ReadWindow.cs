@@ -12,14 +12,14 @@ internal struct ReadWindow()
     /// </summary>
     public const int RepliesBytesMax = 2 << 20;
 
-    private const int First = 64;
+    private const int InitialReads = 64;
 
     /// <summary><see cref="RecentBytes"/> decays by up to a quarter with every smaller reply.</summary>
-    private const int DecayOneIn = 4;
+    private const int DecayDivisor = 4;
 
     private bool _isProbing;
 
-    public int Reads { get; private set; } = First;
+    public int Reads { get; private set; } = InitialReads;
 
     /// <summary>The decaying maximum size of recent read replies, or null before the first.</summary>
     public int? RecentBytes { get; private set; }
@@ -47,11 +47,11 @@ internal struct ReadWindow()
     public void OnReadReply(int bytes)
     {
         int recentBytes = RecentBytes.GetValueOrDefault();
-        RecentBytes = Math.Max(bytes, recentBytes - (recentBytes / DecayOneIn));
+        RecentBytes = Math.Max(bytes, recentBytes - (recentBytes / DecayDivisor));
         if (!_isProbing)
             return;
         _isProbing = false;
-        Reads = First;
+        Reads = InitialReads;
     }
 
     public void OnReply(int bytes)
@@ -63,5 +63,5 @@ internal struct ReadWindow()
     /// <summary>
     /// Shrinks the window when the session is idle, because the next reads may have much larger replies.
     /// </summary>
-    public void OnIdle() => Reads = Math.Min(Reads, First);
+    public void OnIdle() => Reads = Math.Min(Reads, InitialReads);
 }

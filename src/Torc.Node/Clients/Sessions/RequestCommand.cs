@@ -16,10 +16,10 @@ internal static class RequestCommand
 {
     private const string Name = "torc.request";
 
-    private const string NoChangeError = "ERR TORC.REQUEST requires a command that writes exactly one key";
+    private const string NotSingleKeyWriteError = "ERR TORC.REQUEST requires a command that writes exactly one key";
 
     /// <summary>The number of arguments before the inner command: TORC.REQUEST and the request ID.</summary>
-    private const int Words = 2;
+    private const int WrapperArguments = 2;
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -44,11 +44,11 @@ internal static class RequestCommand
     {
         if (!request.RequestId.IsNone)
         {
-            reply.Error(NoChangeError);
+            reply.Error(NotSingleKeyWriteError);
             return false;
         }
         request.RequestId = new RequestId(RequestId.ByClient, NumberOf(request) | 1);
-        request.Arguments.RemoveFirst(Words);
+        request.Arguments.RemoveFirst(WrapperArguments);
         return true;
     }
 
@@ -67,9 +67,9 @@ internal static class RequestCommand
     {
         if (request.Kind == CommandKind.Write)
             request.Kind = CommandKind.ReadModifyWrite;
-        string? problem = request.Kind != CommandKind.ReadModifyWrite ? NoChangeError
-            : map.Level < ClusterLevel.ExactChanges
-                ? $"ERR TORC.REQUEST requires cluster level {ClusterLevel.ExactChanges}, but the cluster is at level "
+        string? problem = request.Kind != CommandKind.ReadModifyWrite ? NotSingleKeyWriteError
+            : map.Level < ClusterLevel.AtomicUpdates
+                ? $"ERR TORC.REQUEST requires cluster level {ClusterLevel.AtomicUpdates}, but the cluster is at level "
                     + $"{map.Level}; upgrade all nodes or raise level-max"
             : request.IsLocal && map.Keyspaces[request.Keyspace].Policy != KeyspacePolicy.ActiveActive
                 ? "ERR TORC.REQUEST requires a write level that spans all data centers; set one with TORC.CONSISTENCY"

@@ -49,17 +49,17 @@ public sealed class Session
     private readonly CommandScheduler _scheduler;
     private long _tickets; // the last ticket, which is a command's sequence number on this connection
     private int _readsInFlight; // may overcount after a started read is refused; reset when the session is idle
-    private ulong _lockIds;
-    private readonly CommandLookup _search;
+    private ulong _holdIds;
+    private readonly CommandLookup _lookup;
     private Instant _now;
 
-    internal Session(TorcNode node, long id, string address, string localAddress, bool isOfCluster)
+    internal Session(TorcNode node, long id, string address, string localAddress, bool isClusterClient)
     {
         _node = node;
         Id = id;
         Address = address;
         LocalAddress = localAddress;
-        IsClusterClient = isOfCluster;
+        IsClusterClient = isClusterClient;
         _dispatched = new ShardQueues(node.Shards.Count);
         _pipeline = new PipelineWindow(this);
         Login = new Login(this);
@@ -67,7 +67,7 @@ public sealed class Session
         _scheduler = new CommandScheduler(this, _queue);
         Broker = new BrokerCalls(this);
         _keyOrder = new KeyOrder(_queue, node.CoordinatorOf, () => node.MayHaveOtherReplicas, node.HotKeys.HasLane);
-        _search = new CommandLookup(node.Commands);
+        _lookup = new CommandLookup(node.Commands);
     }
 
     public long Id { get; }
@@ -166,8 +166,8 @@ public sealed class Session
     public long ScriptCommandsRun { get; internal set; }
 
     /// <summary>The bytes of a partly received command, and the free space in its buffer. Thread-safe.</summary>
-    public (long Held, long Free) Input => _next?.Arguments is { } coming
-        ? (coming.ArgumentBytes, Math.Max(coming.CapacityBytes - coming.HeldBytes, 0))
+    public (long Held, long Free) Input => _next?.Arguments is { } arguments
+        ? (arguments.ArgumentBytes, Math.Max(arguments.CapacityBytes - arguments.HeldBytes, 0))
         : (0, 0);
 
     /// <summary>The bytes that a partly received command has announced and not sent yet.</summary>
@@ -267,9 +267,9 @@ public sealed class Session
         while (input.TryGet(ref next, out ReadOnlyMemory<byte> piece))
         {
             ReadOnlySpan<byte> rest = piece.Span;
-            bool goesOn = TakeCommands(ref rest, acceptedMax);
+            bool canContinue = TakeCommands(ref rest, acceptedMax);
             taken += piece.Length - rest.Length;
-            if (!goesOn)
+            if (!canContinue)
                 break;
         }
         input = input.Slice(taken);
@@ -449,19 +449,19 @@ public sealed class Session
         {
             ref readonly SessionReply reply = ref replies[taken++];
             Request request = reply.Request;
-            ReadOnlySpan<byte> shown = bytes.Slice(reply.Start, reply.Length);
+            ReadOnlySpan<byte> replyBytes = bytes.Slice(reply.Start, reply.Length);
             if (request.Kind == CommandKind.Broker)
                 _scheduler.OnBrokerAnswered();
             else if (request.IsOrdered)
                 Release(request);
-            bool isFinal = request.Call is null && !request.IsMuted && !ChunkManifest.IsStub(shown)
-                && !(IsClusterClient && ReplyReader.IsError(shown));
+            bool isFinal = request.Call is null && !request.IsMuted && !ChunkManifest.IsManifest(replyBytes)
+                && !(IsClusterClient && ReplyReader.IsError(replyBytes));
             bool isDue = isFinal && _queue.Peek() == request;
             if (isFinal && !isDue)
             {
-                Measure(request, shown);
+                Measure(request, replyBytes);
                 _scheduler.WasRun(request);
-                _buffered.Add(request, shown);
+                _buffered.Add(request, replyBytes);
                 continue;
             }
             if (!isDue || reply.Start != end)
@@ -472,7 +472,7 @@ public sealed class Session
             }
             if (isDue)
             {
-                Measure(request, shown);
+                Measure(request, replyBytes);
                 _scheduler.WasRun(request);
                 end += reply.Length;
                 LeaveQueue(free);
@@ -484,7 +484,7 @@ public sealed class Session
             }
             else
             {
-                _scheduler.Deliver(request, shown);
+                _scheduler.Deliver(request, replyBytes);
                 FlushReady();
             }
         }
@@ -580,9 +580,9 @@ public sealed class Session
     }
 
     /// <summary>Finds the commands that this connection's port offers.</summary>
-    internal CommandLookup Lookup => _search;
+    internal CommandLookup Lookup => _lookup;
 
-    internal CommandSpec? FindCommand(ReadOnlySpan<byte> name) => _search.Find(name);
+    internal CommandSpec? FindCommand(ReadOnlySpan<byte> name) => _lookup.Find(name);
 
     /// <summary>
     /// Queues a routed request for its shard, or delays it while it could overtake an earlier request on the same key.
@@ -606,8 +606,8 @@ public sealed class Session
     private void Enqueue(Request request) => _dispatched.Add(_node.ShardOf(request.Partition), request);
 
     /// <summary>Returns a cluster-wide unique ID, such as a transaction needs to hold (reserve) its keys.</summary>
-    internal ulong NextLockId() =>
-        StableHash.Combine(_node.Actor.Value, StableHash.Combine((ulong)Id, ++_lockIds)) & ~HoldClaim.Flags;
+    internal ulong NextHoldId() =>
+        StableHash.Combine(_node.Actor.Value, StableHash.Combine((ulong)Id, ++_holdIds)) & ~HoldClaim.Flags;
 
     /// <summary>Gives a command its place in the reply order.</summary>
     private void Accept(Request request)
@@ -655,7 +655,7 @@ public sealed class Session
             Finish(request, _scratch.Written);
             return;
         }
-        if (_node.Broker.Monitors.AreThere && Background is null)
+        if (_node.Broker.Monitors.IsActive && Background is null)
             MonitorLine.OnStart(this, request);
         switch (request.Kind)
         {
@@ -690,13 +690,13 @@ public sealed class Session
     private void PlaceReply(Request request, ReadOnlySpan<byte> reply)
     {
         _scheduler.WasRun(request);
-        ReadOnlySpan<byte> shown = request.IsMuted ? default : IsClusterClient && request.Kind != CommandKind.Session ? Redirects.Translate(reply) : reply;
+        ReadOnlySpan<byte> replyBytes = request.IsMuted ? default : IsClusterClient && request.Kind != CommandKind.Session ? Redirects.Translate(reply) : reply;
         if (_queue.Peek() != request)
         {
-            _buffered.Add(request, shown);
+            _buffered.Add(request, replyBytes);
             return;
         }
-        Output.Write(shown);
+        Output.Write(replyBytes);
         LeaveQueue(FreeList<Request>.OfThread);
     }
 
@@ -717,7 +717,7 @@ public sealed class Session
         foreach (Request request in _queue)
         {
             if (request.Spec is { } spec
-                && (spec.IsForReplicas || spec.IsScript || spec.Has(CommandTraits.RunsTransaction)))
+                && (spec.IsPropagated || spec.IsScript || spec.Has(CommandTraits.RunsTransaction)))
                 ticket = request.Ticket;
         }
         return ticket;

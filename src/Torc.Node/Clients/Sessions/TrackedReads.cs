@@ -28,15 +28,15 @@ internal sealed class TrackedReads(Session session)
             return; // CLIENT CACHING still applies to the command after this one
         _tracksReads = !(tracking.OptsIn && !IsCachingGiven) && !(tracking.OptsOut && IsCachingGiven);
         IsCachingGiven = false;
-        bool isUnit = IsTransaction(request.Spec);
-        if (isUnit)
+        bool isTransaction = IsTransaction(request.Spec);
+        if (isTransaction)
             BeginTransaction();
-        if (isUnit || (_tracksReads && request.Spec.Has(CommandFlags.ReadOnly) && !request.Spec.Keys.IsNone))
+        if (isTransaction || (_tracksReads && request.Spec.Has(CommandFlags.ReadOnly) && !request.Spec.Keys.IsNone))
             _commands.Enqueue(new Command(request.Ticket, session.Node.Broker.Changes.Last));
     }
 
     /// <summary>Called when an EXEC starts whose queued commands include CLIENT TRACKING.</summary>
-    public void OnRunOfTracking(Request exec)
+    public void OnExecThatEnablesTracking(Request exec)
     {
         _tracksReads = true;
         BeginTransaction();
@@ -66,8 +66,8 @@ internal sealed class TrackedReads(Session session)
         BrokerCalls broker = session.Broker;
         if (!IsTransaction(request.Spec))
         {
-            foreach (int place in request.Spec.Keys.Of(request.Arguments))
-                broker.ReportRead(request.Arguments[place], command.Change);
+            foreach (int position in request.Spec.Keys.Of(request.Arguments))
+                broker.ReportRead(request.Arguments[position], command.Change);
             return;
         }
         foreach (byte[] key in _transactionKeys)

@@ -48,5 +48,5 @@ internal sealed class UnknownOutcome
     public bool Refuses(Request request) => request.Ticket <= _lastRefusedTicket && UsesData(request);
 
     private static bool UsesData(Request request) => request.Kind != CommandKind.Session && request.Spec is { } spec
-        && (!spec.Keys.IsNone || spec.IsForReplicas || spec.IsScript || spec.Has(CommandTraits.RunsTransaction));
+        && (!spec.Keys.IsNone || spec.IsPropagated || spec.IsScript || spec.Has(CommandTraits.RunsTransaction));
 }

@@ -7,13 +7,13 @@ namespace Torc.Node.Clients.Transactions;
 /// <summary>
 /// Rewrites a blocking command for the single key at the given argument index. The result runs when that key has data.
 /// </summary>
-internal delegate void Narrowing(CommandBuffer arguments, int key, CommandBuffer one);
+internal delegate void SingleKeyRewriter(CommandBuffer arguments, int key, CommandBuffer narrowed);
 
 /// <summary>
 /// Rewrites a command for later retries by resolving arguments that refer to the current state, such as the <c>$</c> ID
 /// of XREAD.
 /// </summary>
-internal delegate void Fixing(CommandBuffer arguments, Transaction unit, byte keyspace, CommandBuffer later);
+internal delegate void RetryRewriter(CommandBuffer arguments, Transaction transaction, byte keyspace, CommandBuffer later);
 
 /// <summary>
 /// Describes how a blocking command, such as BLPOP, waits for its keys. <see cref="BlockingPlan"/> runs the command.
@@ -24,7 +24,7 @@ internal delegate void Fixing(CommandBuffer arguments, Transaction unit, byte ke
 /// Reads the timeout from the arguments. 0 means no limit, and a negative value means that the call does not block.
 /// </param>
 /// <param name="Narrow">Rewrites the command for the one key that has data.</param>
-internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuffer, double> TimeoutMs, Narrowing Narrow)
+internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuffer, double> TimeoutMs, SingleKeyRewriter Narrow)
 {
     /// <summary>Whether only calls with a certain option wait, as XREAD does with BLOCK.</summary>
     public bool IsOptional { get; init; }
@@ -32,7 +32,7 @@ internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuf
     /// <summary>
     /// Resolves state-dependent arguments before the command waits, or is null if the command is retried unchanged.
     /// </summary>
-    public Fixing? Fix { get; init; }
+    public RetryRewriter? PinArguments { get; init; }
 
     /// <summary>
     /// Whether deleting a key ends the wait with an error, as for XREADGROUP. The deletion is noticed within two

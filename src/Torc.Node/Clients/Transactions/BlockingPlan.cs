@@ -30,11 +30,11 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     /// </summary>
     private const int WaitMsMax = 1_500;
 
-    private sealed record Awaited(int Place, byte[] Key)
+    private sealed record Awaited(int ArgumentIndex, byte[] Key)
     {
-        public Version Seen { get; set; }
+        public Version SeenVersion { get; set; }
 
-        public ulong Hold { get; set; }
+        public ulong HoldId { get; set; }
 
         /// <summary>The ID of the change feed, if the key is one of its streams.</summary>
         public ulong? Feed { get; init; }
@@ -43,7 +43,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     private Dictionary<int, Awaited>? _waits; // by the number of the request
     private List<Awaited>? _keys;
     private PlanContext _context = null!;
-    private CommandBuffer? _fixed; // the arguments for retries, if they differ from the original ones
+    private CommandBuffer? _pinnedArguments; // the arguments for retries, if they differ from the original ones
     private Request? _narrowed;
     private Transaction? _transaction;
     private long _sinceMs, _startedMicros;
@@ -87,11 +87,11 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     private List<Awaited> FindKeys()
     {
         List<Awaited> keys = [];
-        foreach (int place in blocking.Keys.Of(_context.Arguments))
+        foreach (int position in blocking.Keys.Of(_context.Arguments))
         {
-            byte[] key = _context.Arguments[place].ToArray();
+            byte[] key = _context.Arguments[position].ToArray();
             if (!keys.Exists(other => other.Key.AsSpan().SequenceEqual(key)))
-                keys.Add(new Awaited(place, key) { Feed = _context.Session.View.Map!.Feeds.OwnerOfStream(key)?.Id });
+                keys.Add(new Awaited(position, key) { Feed = _context.Session.View.Map!.Feeds.OwnerOfStream(key)?.Id });
         }
         return keys;
     }
@@ -103,7 +103,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
             _transaction?.OnReply(part, reply);
             return;
         }
-        bool isHeld = !ReplyReader.IsError(reply) && !reply.SequenceEqual(LockCommands.Nothing);
+        bool isHeld = !ReplyReader.IsError(reply) && !reply.SequenceEqual(HoldCommands.Nothing);
         if (_transaction is not null && isHeld)
             return; // a second key has data too; its hold is released along with the other waits
         if (_transaction is null && (EndIfDenied() || EndIfFeedFailed(awaited)))
@@ -117,7 +117,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         else if (ReplyReader.IsError(reply) && !reply.StartsWith("-BUSY"u8))
             End(reply);
         else if (isOver)
-            EndWithNothing();
+            EndWithNull();
         else if (_context.IsMappingStale)
             WaitAfterSwap();
         else
@@ -146,7 +146,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     private bool EndIfDenied()
     {
         _context.Session.Login.Refresh();
-        if (_context.Session.Login.Reauthorize(_context.Call, isOfExec: false) is not { } error)
+        if (_context.Session.Login.Reauthorize(_context.Call, isAtExec: false) is not { } error)
             return false;
         End(default);
         _context.Reply.Error(error);
@@ -168,26 +168,26 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         if (_unblockedWithError)
             End("-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"u8);
         else
-            EndWithNothing();
+            EndWithNull();
     }
 
-    TransactionOutcome ITransactionBody.Run(Transaction unit)
+    TransactionOutcome ITransactionBody.Run(Transaction transaction)
     {
         _context.Reply.Clear();
-        new TransactionExecutor(unit).RunPlan(_narrowed ?? _context.Call, _context.Reply);
-        if (unit.IsIncomplete || !FoundNothing)
+        new TransactionExecutor(transaction).RunPlan(_narrowed ?? _context.Call, _context.Reply);
+        if (transaction.IsIncomplete || !FoundNothing)
             return TransactionOutcome.Done;
         foreach (Awaited awaited in Keys)
         {
-            if (unit.IsLocked(_context.Call.Keyspace, awaited.Key, out Version version))
-                awaited.Seen = version;
+            if (transaction.IsHeld(_context.Call.Keyspace, awaited.Key, out Version version))
+                awaited.SeenVersion = version;
         }
-        if (_narrowed is null && blocking.Fix is not null)
-            blocking.Fix(_context.Arguments, unit, _context.Call.Keyspace, _fixed = new CommandBuffer());
+        if (_narrowed is null && blocking.PinArguments is not null)
+            blocking.PinArguments(_context.Arguments, transaction, _context.Call.Keyspace, _pinnedArguments = new CommandBuffer());
         return TransactionOutcome.Done;
     }
 
-    void ITransactionBody.OnDone(Transaction unit)
+    void ITransactionBody.OnDone(Transaction transaction)
     {
         StopWaiting();
         if (!FoundNothing)
@@ -205,7 +205,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
             Keys.ForEach(Wait);
     }
 
-    void ITransactionBody.OnFailed(Transaction unit, ReadOnlySpan<byte> error)
+    void ITransactionBody.OnFailed(Transaction transaction, ReadOnlySpan<byte> error)
     {
         _context.Reply.Clear();
         _context.Reply.Error(error);
@@ -219,7 +219,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     {
         // Every key is retried, because a run on one key restarts the waits for the others.
         if (_retryMs is not null)
-            Keys.ForEach(static key => key.Seen = Version.None);
+            Keys.ForEach(static key => key.SeenVersion = Version.None);
         Wait(awaited);
     }
 
@@ -227,9 +227,9 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     {
         int limitMs = Math.Min(_retryMs ?? WaitMsMax, WaitMsMax);
         int forMs = _timeoutMs == 0 ? limitMs : (int)Math.Clamp(Math.Ceiling(LeftMs), 1, limitMs);
-        awaited.Hold = _context.Session.NextLockId();
-        Request request = LockCommands.NewRequest(_context, LockCommands.Lock, _context.Call.Keyspace, awaited.Key, awaited.Hold);
-        new AwaitedRow(blocking.Kind, awaited.Seen, _sinceMs, forMs, blocking.EndsWithKey).AddTo(request.Arguments);
+        awaited.HoldId = _context.Session.NextHoldId();
+        Request request = HoldCommands.NewRequest(_context, HoldCommands.Hold, _context.Call.Keyspace, awaited.Key, awaited.HoldId);
+        new AwaitedRow(blocking.Kind, awaited.SeenVersion, _sinceMs, forMs, blocking.EndsWithKey).AddTo(request.Arguments);
         (_waits ??= []).Add(_context.Issue(request), awaited);
     }
 
@@ -242,7 +242,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         _context.RefreshMapping();
         foreach (Awaited awaited in Keys)
         {
-            awaited.Seen = Version.None;
+            awaited.SeenVersion = Version.None;
             Wait(awaited);
         }
     }
@@ -258,9 +258,9 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
             Protocol = _context.Call.Protocol
         };
         _narrowed.Arguments.Clear();
-        blocking.Narrow(_fixed ?? _context.Arguments, awaited.Place, _narrowed.Arguments);
+        blocking.Narrow(_pinnedArguments ?? _context.Arguments, awaited.ArgumentIndex, _narrowed.Arguments);
         _transaction = new Transaction(_context, this);
-        _transaction.Adopt(_context.Call.Keyspace, awaited.Key, awaited.Hold, reply);
+        _transaction.Adopt(_context.Call.Keyspace, awaited.Key, awaited.HoldId, reply);
         _transaction.Begin();
     }
 
@@ -269,11 +269,11 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         if (_waits is null)
             return;
         foreach (Awaited awaited in _waits.Values)
-            _context.Issue(LockCommands.NewRequest(_context, LockCommands.Release, _context.Call.Keyspace, awaited.Key, awaited.Hold));
+            _context.Issue(HoldCommands.NewRequest(_context, HoldCommands.Release, _context.Call.Keyspace, awaited.Key, awaited.HoldId));
         _waits.Clear();
     }
 
-    private void EndWithNothing() => End(_context.Call.Protocol == RespProtocol.Resp3 ? "_\r\n"u8 : "*-1\r\n"u8);
+    private void EndWithNull() => End(_context.Call.Protocol == RespProtocol.Resp3 ? "_\r\n"u8 : "*-1\r\n"u8);
 
     private void End(ReadOnlySpan<byte> reply)
     {

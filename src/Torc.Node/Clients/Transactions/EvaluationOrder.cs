@@ -17,12 +17,12 @@ internal static class EvaluationOrder
     /// </summary>
     public static bool TryTakeNext(TransactionRow[] remote, long bytesMax, List<TransactionRow> next)
     {
-        int answered = remote.Count(static row => row.Remote is { AreKnown: true, WereTried: true });
+        int answered = remote.Count(static row => row.Remote is { AreResultsKnown: true, WereEvaluated: true });
         long replyBytes = remote.Sum(static row => row.Remote!.ReplyBytes);
         long leftBytes = bytesMax - replyBytes;
         long expectedToFit = answered == 0 ? 1
             : Math.Clamp(leftBytes / (1 + (replyBytes / answered)), 1, (long)answered * GrowthFactor);
-        foreach (TransactionRow row in remote.Where(static row => !row.Remote!.AreKnown))
+        foreach (TransactionRow row in remote.Where(static row => !row.Remote!.AreResultsKnown))
         {
             if (replyBytes > bytesMax)
                 return false;

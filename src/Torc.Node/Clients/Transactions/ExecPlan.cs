@@ -49,7 +49,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     private Dictionary<int, byte[]>? _preparedReplies; // by position in the queue
     private Dictionary<int, int>? _published; // maps each pending PUBLISH request to its offset in the reply
     // The replies to PUBLISH by offset in EXEC's reply. Several may have the same offset.
-    private SortedDictionary<(int At, int Part), byte[]>? _answers;
+    private SortedDictionary<(int At, int Part), byte[]>? _publishReplies;
     private int _next, _end; // the current transaction's range of the queue
     private int _position; // the command in that range that is being prepared or run
     private int _start; // the offset at which the current transaction's replies begin
@@ -106,7 +106,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         if (_published?.Remove(part, out int at) == true)
         {
             if (at >= 0)
-                (_answers ??= [])[(at, part)] = reply.ToArray();
+                (_publishReplies ??= [])[(at, part)] = reply.ToArray();
             Advance();
             return;
         }
@@ -135,24 +135,24 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             EndScript();
     }
 
-    TransactionOutcome ITransactionBody.Run(Transaction unit)
+    TransactionOutcome ITransactionBody.Run(Transaction transaction)
     {
         EndScript(); // the previous run may have been suspended in a script
         _isAborted = false;
         foreach (WatchedKey watched in _watched)
-            _isAborted |= watched.HasChangedIn(unit.Find(watched.Keyspace, watched.Key));
-        if (_isAborted && !unit.IsIncomplete)
+            _isAborted |= watched.HasChangedIn(transaction.Find(watched.Keyspace, watched.Key));
+        if (_isAborted && !transaction.IsIncomplete)
             return TransactionOutcome.Done;
         _context.Reply.Truncate(_start);
         _checkedEnd = _start;
-        _executor = new TransactionExecutor(unit);
+        _executor = new TransactionExecutor(transaction);
         _external?.Rewind();
         return RunFrom(_next);
     }
 
-    void ITransactionBody.OnValidated(Transaction unit) => OnExternalDone();
+    void ITransactionBody.OnValidated(Transaction transaction) => OnExternalDone();
 
-    void ITransactionBody.OnDone(Transaction unit)
+    void ITransactionBody.OnDone(Transaction transaction)
     {
         if (_isAborted)
         {
@@ -160,15 +160,15 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             return;
         }
         _watchCheckedAt = _end;
-        _hasSideEffects |= unit.Messages.Count > 0;
+        _hasSideEffects |= transaction.Messages.Count > 0;
         if (_watched.Count > 0 && (_end == _queued.Commands.Count || MayHaveWritten()))
             Unwatch();
-        foreach ((Request message, int at) in unit.Messages)
+        foreach ((Request message, int at) in transaction.Messages)
             (_published ??= []).Add(_context.SendToBroker(message), at);
         EndTransaction();
     }
 
-    void ITransactionBody.OnFailed(Transaction unit, ReadOnlySpan<byte> error) => FailTransaction(error);
+    void ITransactionBody.OnFailed(Transaction transaction, ReadOnlySpan<byte> error) => FailTransaction(error);
 
     private void FailTransaction(ReadOnlySpan<byte> error)
     {
@@ -199,7 +199,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         {
             _context.Reply.Truncate(_start);
             SkipFrom(_next, WatchError);
-            PutAnswers();
+            InsertPublishReplies();
         }
         else
         {
@@ -237,7 +237,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         {
             if (_next == _queued.Commands.Count && !MustCheckWatch())
             {
-                PutAnswers();
+                InsertPublishReplies();
                 Finish();
                 return;
             }
@@ -315,8 +315,8 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         for (int i = _next; i < _end; i++)
         {
             Request request = _queued.Commands[i];
-            foreach (int place in request.Spec.Keys.Of(request.Arguments))
-                _current.Add(request.Keyspace, request.Arguments[place]);
+            foreach (int keyIndex in request.Spec.Keys.Of(request.Arguments))
+                _current.Add(request.Keyspace, request.Arguments[keyIndex]);
         }
         _current.Begin();
     }
@@ -435,7 +435,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
 
     private void RunAlone(Request request)
     {
-        Show(request);
+        ReportToMonitors(request);
         if (!MayRun(request, _context.Reply))
             return;
         if (request.Kind == CommandKind.Session)
@@ -479,7 +479,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     /// <summary>Authorizes and validates a queued command. On failure, writes the error and returns false.</summary>
     private bool MayRun(Request request, ByteWriter reply)
     {
-        if (_context.Session.Login.Reauthorize(request, isOfExec: true) is not { } error)
+        if (_context.Session.Login.Reauthorize(request, isAtExec: true) is not { } error)
             return request.Spec.Check is null || request.Spec.Check(request, reply);
         reply.Error(error);
         return false;
@@ -500,14 +500,14 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     /// Inserts the replies to PUBLISH at their positions. They arrive late, because messages are published after the
     /// commit.
     /// </summary>
-    private void PutAnswers()
+    private void InsertPublishReplies()
     {
-        if (_answers is null)
+        if (_publishReplies is null)
             return;
         byte[] reply = _context.Reply.Written.ToArray();
         int written = 0;
         _context.Reply.Clear();
-        foreach (((int at, _), byte[] answer) in _answers)
+        foreach (((int at, _), byte[] answer) in _publishReplies)
         {
             _context.Reply.Write(reply.AsSpan(written, at - written));
             _context.Reply.Write(answer);
@@ -523,9 +523,9 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         Finish();
     }
 
-    private void Show(Request request)
+    private void ReportToMonitors(Request request)
     {
-        if (_context.Session.Node.Broker.Monitors.AreThere)
+        if (_context.Session.Node.Broker.Monitors.IsActive)
             MonitorLine.Write(_context.Session.Broker.EventWriter(), _context.Session, request);
     }
 
@@ -533,7 +533,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     {
         Unwatch();
         _retries?.OnExecEnded(_context, _isAborted);
-        Show(_context.Call);
+        ReportToMonitors(_context.Call);
         _queued?.End();
         _context.Finish();
     }

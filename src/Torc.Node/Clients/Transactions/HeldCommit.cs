@@ -25,7 +25,7 @@ internal sealed class HeldCommit : IShardWork
     {
         _transaction = transaction;
         using var scratch = new ByteWriter();
-        TransactionRow[] rows = [.. transaction.Rows.Locked.OrderBy(static row => row.LastCommand)];
+        TransactionRow[] rows = [.. transaction.Rows.Held.OrderBy(static row => row.LastCommand)];
         BatchKey[] keys = Array.ConvertAll(rows, row => row.ToBatchKey(transaction.Now.WallMs, scratch));
         _captures = Array.ConvertAll(rows, static row => row.Capture);
         _proposal = new BatchProposal(keys, transaction.WriteLevel, OnEnded)
@@ -76,8 +76,8 @@ internal sealed class HeldCommit : IShardWork
             .DistinctBy(static entry => entry.GateKey);
         foreach (BatchEntry entry in lagging)
         {
-            byte database = context.Databases.NameOf(entry.Keyspace);
-            context.Issue(LockCommands.NewRequest(context, LockCommands.Rewrite, database, entry.Key, hold: 0));
+            byte database = context.Databases.DatabaseOf(entry.Keyspace);
+            context.Issue(HoldCommands.NewRequest(context, HoldCommands.Rewrite, database, entry.Key, holdId: 0));
         }
     }
 

@@ -42,7 +42,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// <summary>
     /// If more chunks than this must be sent, the holds are released first, and the transaction runs again afterward.
     /// </summary>
-    private const int LockedChunksMax = 64;
+    private const int HeldChunksMax = 64;
 
     /// <summary>How long a transaction waits for held keys, from its start or its last wait for memory.</summary>
     private const int WaitMsMax = 10_000;
@@ -109,7 +109,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     public bool NeedsValidation => !_isConfirmed && ReadRows.Any();
 
     /// <summary>The keys whose values the current run may depend on.</summary>
-    private IEnumerable<TransactionRow> ReadRows => _rows.Locked.Where(static row => !row.IsFlushed);
+    private IEnumerable<TransactionRow> ReadRows => _rows.Held.Where(static row => !row.IsFlushed);
 
     /// <summary>
     /// Whether all commands only test, delete or replace their keys, so that the old values are not needed.
@@ -171,8 +171,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             _commit!.Abandon();
         if (_phase == Phase.CommittingByPartition || _context.IsShared)
             return;
-        foreach (TransactionRow row in _asked.Where(static row => !row.IsLocked))
-            _context.Issue(NewRequest(row, LockCommands.Release));
+        foreach (TransactionRow row in _asked.Where(static row => !row.IsHeld))
+            _context.Issue(NewRequest(row, HoldCommands.Release));
         ReleaseAll();
     }
 
@@ -201,21 +201,21 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         }
         _isConfirmed = false;
         bool ignoresValues = IgnoresValues;
-        ulong flags = (_attempts > 0 ? HoldClaim.IsRetry : 0) | (_rows.Locked.Any() ? HoldClaim.HoldsOthers : 0);
+        ulong flags = (_attempts > 0 ? HoldClaim.IsRetry : 0) | (_rows.Held.Any() ? HoldClaim.HoldsOthers : 0);
         foreach (TransactionRow row in _asked.ToArray())
         {
-            row.LockId = Session.NextLockId() | flags;
+            row.HoldId = Session.NextHoldId() | flags;
             flags |= HoldClaim.AsksForOthers;
-            row.AskedMicros = Session.Now.MonotonicMicros;
-            Request request = NewRequest(row, LockCommands.Lock);
+            row.HoldRequestedMicros = Session.Now.MonotonicMicros;
+            Request request = NewRequest(row, HoldCommands.Hold);
             if (!_order.MayWait)
-                request.Arguments.Add(LockCommands.NoWait);
-            row.Capture = RowCapture.Of(Session.View.Map!.Feeds, row.Place, row.Key);
-            bool isOutbox = row.Place == FeedKeys.OutboxKeyspace;
+                request.Arguments.Add(HoldCommands.NoWait);
+            row.Capture = RowCapture.Of(Session.View.Map!.Feeds, row.StorageKeyspace, row.Key);
+            bool isOutbox = row.StorageKeyspace == FeedKeys.OutboxKeyspace;
             if (!_context.Call.RequestId.IsNone && !isOutbox)
-                LockCommands.AddSoughtRequest(request, _context.Call.RequestId);
+                HoldCommands.AddSoughtRequest(request, _context.Call.RequestId);
             else if (ignoresValues && row.Capture is null && !isOutbox)
-                request.Arguments.Add(LockCommands.NoValue);
+                request.Arguments.Add(HoldCommands.NoValue);
             _context.Issue(request);
         }
     }
@@ -269,8 +269,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private bool TryReserveMemory()
     {
         MemoryReservation memory = _context.Memory ??= new MemoryReservation(Session.Node.TransactionMemory);
-        long heldBytes = _rows.Locked.Sum(static row => (long)row.LoadedBytes);
-        int heldKeys = _rows.Locked.Count();
+        long heldBytes = _rows.Held.Sum(static row => (long)row.LoadedBytes);
+        int heldKeys = _rows.Held.Count();
         if (heldBytes > ValueBytesMax)
         {
             FailForSize();
@@ -279,7 +279,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         long nowMicros = Session.Now.MonotonicMicros;
         int missingKeys = _rows.Count - heldKeys;
         // Coordinators load even the values that they do not send, so those limit the size of a round too.
-        memory.Sample(IgnoresValues ? _rows.Locked.Sum(static row => (long)row.StoredBytes) : heldBytes, heldKeys);
+        memory.Sample(IgnoresValues ? _rows.Held.Sum(static row => (long)row.StoredBytes) : heldBytes, heldKeys);
         // The values are in memory already if all keys are held, so waiting would gain nothing.
         if (missingKeys == 0 || memory.TryCover(heldBytes, missingKeys, _order.WasRefused, nowMicros))
             return true;
@@ -315,7 +315,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         _answered++;
         if (ReplyReader.IsError(reply))
             _error ??= ReplyReader.ErrorText(reply).ToArray();
-        else if (reply.SequenceEqual(LockCommands.Nothing))
+        else if (reply.SequenceEqual(HoldCommands.Nothing))
             _error ??= Encoding.ASCII.GetBytes(ErrorKinds.KeyLocked); // the hold ended before it was granted
         else if (!ReplyReader.IsNull(reply))
             Take(_asked[index], reply);
@@ -334,7 +334,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     {
         _stillHeld++;
         if (_phase == Phase.Holding)
-            row.Take(reply);
+            row.TakeHoldReply(reply);
         else
             row.TakeRemoteReply(reply);
     }
@@ -345,7 +345,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         bool isLate = waitedMicros > WaitMsMax * Instant.MicrosPerMs;
         if (ErrorKinds.Of(error) == ErrorKind.KeyLocked && !isLate)
         {
-            Release(_order.MayWait ? _rows.Locked : _order.OnRefused(_asked.Count));
+            Release(_order.MayWait ? _rows.Held : _order.OnRefused(_asked.Count));
             HoldNext();
         }
         else if (ErrorKinds.Of(error) == ErrorKind.KeyLocked)
@@ -372,7 +372,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             return false;
         BeginRound(Phase.Evaluating);
         bool hasFlushed = transaction.Flushes.HasFlushed;
-        TransactionRow[] remote = [.. _rows.Locked.Where(static row => row.IsRemote)];
+        TransactionRow[] remote = [.. _rows.Held.Where(static row => row.IsRemote)];
         if (hasFlushed)
         {
             _asked.AddRange(remote);
@@ -385,7 +385,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         foreach (TransactionRow row in _asked)
         {
             Request request = NewRequest(row, RemoteRunCommand.Name);
-            row.Remote!.Ask(request.Arguments, transaction.Now, forWhole: hasFlushed);
+            row.Remote!.AddArguments(request.Arguments, transaction.Now, fetchesRow: hasFlushed);
             _context.Issue(request);
         }
         return _asked.Count > 0;
@@ -403,7 +403,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             onValidated(true);
             return;
         }
-        if (!ReadRows.Any(static row => row.MayBeIncomplete) || _rows.Locked.Any(static row => row.Base is null))
+        if (!ReadRows.Any(static row => row.MayBeIncomplete) || _rows.Held.Any(static row => row.Base is null))
         {
             BeginCheck(ReadRows, onValidated);
             return;
@@ -412,12 +412,12 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         transaction.IsIncomplete = false;
         ReportExpiries();
         if (transaction.IsIncomplete || transaction.Overflow != OutboxOverflow.None
-            || _rows.Locked.Any(static row => row.IsRemote && !row.Remote!.AreKnown))
+            || _rows.Held.Any(static row => row.IsRemote && !row.Remote!.AreResultsKnown))
         {
             RunAgain(); // the next attempt also holds the outboxes that the rewrite needs
             return;
         }
-        foreach (TransactionRow row in _rows.Locked)
+        foreach (TransactionRow row in _rows.Held)
             row.EndRun();
         _onValidated = onValidated;
         BeginBatch(Phase.Rewriting);
@@ -430,7 +430,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     {
         for (int index = 0; index < _rows.Count; index++)
         {
-            if (_rows[index].IsLocked && _rows[index].HasUnreportedExpiry(transaction.Now.WallMs))
+            if (_rows[index].IsHeld && _rows[index].HasUnreportedExpiry(transaction.Now.WallMs))
                 new TransactionExecutor(transaction).Expire(_rows[index]);
         }
     }
@@ -488,16 +488,16 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             OnOutboxOverflow();
             return;
         }
-        if (_rows.Locked.FirstOrDefault(static row => row.IsRemote && !row.Remote!.Refusal.IsEmpty) is { } refused)
+        if (_rows.Held.FirstOrDefault(static row => row.IsRemote && !row.Remote!.Refusal.IsEmpty) is { } refused)
         {
             FailIfValid(refused.Remote!.Refusal.ToArray());
             return;
         }
-        foreach (TransactionRow row in _rows.Locked)
+        foreach (TransactionRow row in _rows.Held)
             row.EndRun();
         if (transaction.Flushes.HasFlushed)
-            Release(_rows.Locked.Where(static row => row is { IsFlushed: true, IsChanged: false }));
-        if (_rows.Locked.Any(row => row.IsTooLongFor(Session.Node.Shards[0])))
+            Release(_rows.Held.Where(static row => row is { IsFlushed: true, IsChanged: false }));
+        if (_rows.Held.Any(row => row.IsTooLongFor(Session.Node.Shards[0])))
         {
             FailIfValid(Encoding.ASCII.GetBytes(
                 $"{ErrorKinds.ValueTooLarge}: a transaction or script can add at most a quarter of a segment "
@@ -509,7 +509,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         }
         else if (!TrySendChunks())
         {
-            if (_rows.ToBeWritten.Any() && _rows.Locked.All(static row => row.Base is not null))
+            if (_rows.ToBeWritten.Any() && _rows.Held.All(static row => row.Base is not null))
                 BeginBatch(Phase.Committing);
             else if (!TryExtend())
                 CommitByPartition();
@@ -518,8 +518,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 
     private void WriteAfterFlush()
     {
-        var rows = new RowsAfterFlush(_rows.Locked, transaction.Now.WallMs, EndAfterFlush, body);
-        Release(_rows.Locked.Where(static row => row.IsFlushed));
+        var rows = new RowsAfterFlush(_rows.Held, transaction.Now.WallMs, EndAfterFlush, body);
+        Release(_rows.Held.Where(static row => row.IsFlushed));
         _phase = Phase.WritingAfterFlush;
         _afterFlush = new Transaction(_context, rows) { OptimisticOutcome = BatchOutcome.Rejected };
         _rows.MoveHeldTo(_afterFlush.Rows);
@@ -536,12 +536,12 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private bool TrySendChunks()
     {
         Shard limits = Session.Node.Shards[0];
-        foreach (TransactionRow row in _rows.Locked.Where(row => row.NeedsChunks(limits)))
+        foreach (TransactionRow row in _rows.Held.Where(row => row.NeedsChunks(limits)))
         {
             if (!body.HasStoredChunks || !row.IsManifest)
                 (_chunks ??= new TransactionChunks(_context)).Add(row, limits);
         }
-        if (_chunks?.Waiting > LockedChunksMax && ++_attempts < AttemptsMax / 4)
+        if (_chunks?.Waiting > HeldChunksMax && ++_attempts < AttemptsMax / 4)
         {
             ReleaseAll();
             _chunks.StageTrees();
@@ -559,7 +559,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             return;
         if (chunks.Error is { } error)
             Fail(error);
-        else if (_rows.Locked.Any())
+        else if (_rows.Held.Any())
             Commit();
         else
             HoldNext();
@@ -619,7 +619,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             || !result.Refusals.Any(static refusal => refusal.Key.Entry.Keyspace == FeedKeys.OutboxKeyspace))
             return false;
         _attempts++;
-        Release(_rows.Locked.Where(static row => row.Place == FeedKeys.OutboxKeyspace));
+        Release(_rows.Held.Where(static row => row.StorageKeyspace == FeedKeys.OutboxKeyspace));
         HoldNext();
         return true;
     }
@@ -630,13 +630,13 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// </summary>
     private bool TryExtend()
     {
-        if (!_rows.Locked.Skip(1).Any())
+        if (!_rows.Held.Skip(1).Any())
             return false;
         long halfTimeoutMicros = Session.Node.Options.OperationTimeoutMs * Instant.MicrosPerMs / 2;
-        bool isLate = _rows.Locked.Any(row => row.AskedMicros < Session.Now.MonotonicMicros - halfTimeoutMicros);
+        bool isLate = _rows.Held.Any(row => row.HoldRequestedMicros < Session.Now.MonotonicMicros - halfTimeoutMicros);
         bool isAlone = Session.View.Map!.Nodes.Count == 1 && Session.Node.Shards.Count == 1;
         TransactionRow[] asked =
-            [.. _rows.Locked.Where(row => isLate || !(isAlone || _isConfirmed || row.IsToBeWritten))];
+            [.. _rows.Held.Where(row => isLate || !(isAlone || _isConfirmed || row.IsToBeWritten))];
         if (asked.Length == 0)
             return false;
         BeginCheck(asked, isValid => ContinueOrRunAgain(isValid, Commit));
@@ -645,7 +645,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 
     private void CommitByPartition()
     {
-        Release(_rows.Locked.Where(static row => !row.IsToBeWritten));
+        Release(_rows.Held.Where(static row => !row.IsToBeWritten));
         _phase = Phase.CommittingByPartition;
         _legacyCommit = new TransactionCommit(_context, transaction.Now);
         _legacyCommit.Begin(_rows.ToBeWritten);
@@ -705,19 +705,19 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         _pausePart = _context.IssueToPartition(pause, 0);
     }
 
-    private void ReleaseAll() => Release(_rows.Locked);
+    private void ReleaseAll() => Release(_rows.Held);
 
     /// <summary>Releases holds. Nothing waits for the replies.</summary>
     private void Release(IEnumerable<TransactionRow> rows)
     {
         foreach (TransactionRow row in rows)
         {
-            _context.Issue(NewRequest(row, LockCommands.Release));
+            _context.Issue(NewRequest(row, HoldCommands.Release));
             row.Drop();
         }
         BeginRound();
     }
 
     private Request NewRequest(TransactionRow row, string command) =>
-        LockCommands.NewRequest(_context, command, row.Keyspace, row.Key, row.LockId);
+        HoldCommands.NewRequest(_context, command, row.Keyspace, row.Key, row.HoldId);
 }

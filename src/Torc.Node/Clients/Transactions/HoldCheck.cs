@@ -19,8 +19,8 @@ internal sealed class HoldCheck
         _firstPart = context.Issued;
         foreach (TransactionRow row in rows)
         {
-            row.AskedMicros = context.Session.Now.MonotonicMicros;
-            context.Issue(LockCommands.NewRequest(context, LockCommands.Extend, row.Keyspace, row.Key, row.LockId));
+            row.HoldRequestedMicros = context.Session.Now.MonotonicMicros;
+            context.Issue(HoldCommands.NewRequest(context, HoldCommands.Extend, row.Keyspace, row.Key, row.HoldId));
             _outstanding++;
         }
     }

@@ -56,8 +56,8 @@ internal sealed class HoldOrder(TransactionRows rows)
         for (int index = 0; index < rows.Count; index++)
         {
             int rank = rows.RankAt(index);
-            missingRanks += !rows[index].IsLocked && rank != lastMissing ? 1 : 0;
-            if (rows[index].IsLocked)
+            missingRanks += !rows[index].IsHeld && rank != lastMissing ? 1 : 0;
+            if (rows[index].IsHeld)
                 lastHeld = rank;
             else
                 lastMissing = rank;
@@ -68,7 +68,7 @@ internal sealed class HoldOrder(TransactionRows rows)
         WasRefused = false;
         for (int index = 0; index < rows.Count; index++)
         {
-            if (!rows[index].IsLocked && into.Count < keysMax && (!MayWait || rows.RankAt(index) == first))
+            if (!rows[index].IsHeld && into.Count < keysMax && (!MayWait || rows.RankAt(index) == first))
                 into.Add(rows[index]);
         }
         if (!MayWait)
@@ -84,7 +84,7 @@ internal sealed class HoldOrder(TransactionRows rows)
         List<TransactionRow> later = [];
         for (int index = 0; index < rows.Count; index++)
         {
-            if (rows[index].IsLocked && rows.RankAt(index) >= first)
+            if (rows[index].IsHeld && rows.RankAt(index) >= first)
                 later.Add(rows[index]);
         }
         return later;
@@ -94,7 +94,7 @@ internal sealed class HoldOrder(TransactionRows rows)
     {
         for (int index = 0; index < rows.Count; index++)
         {
-            if (!rows[index].IsLocked)
+            if (!rows[index].IsHeld)
                 return rows.RankAt(index);
         }
         return int.MaxValue;

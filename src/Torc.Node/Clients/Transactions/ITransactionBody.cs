@@ -38,7 +38,7 @@ internal interface ITransactionBody
     /// Called when the transaction cannot commit optimistically. Returns true if the body runs by another route,
     /// instead of holding (reserving) its keys.
     /// </summary>
-    bool TryRunWithoutHolds(Transaction unit) => false;
+    bool TryRunWithoutHolds(Transaction transaction) => false;
 
     /// <summary>
     /// Whether another node can run the body from its commands alone, and only needs to return the reply.
@@ -55,16 +55,16 @@ internal interface ITransactionBody
     int ReplyStart => 0;
 
     /// <summary>Runs the body from the start.</summary>
-    TransactionOutcome Run(Transaction unit);
+    TransactionOutcome Run(Transaction transaction);
 
     /// <summary>Continues the run that <see cref="Transaction.TryValidateReads"/> has suspended.</summary>
-    void OnValidated(Transaction unit) => throw new InvariantException("this transaction makes no external changes");
+    void OnValidated(Transaction transaction) => throw new InvariantException("this transaction makes no external changes");
 
     /// <summary>Called when the latest run has committed, or has ended without changes.</summary>
-    void OnDone(Transaction unit);
+    void OnDone(Transaction transaction);
 
     /// <summary>
     /// Called when the transaction has failed or its outcome is unknown. The error text has no leading '-'.
     /// </summary>
-    void OnFailed(Transaction unit, ReadOnlySpan<byte> error);
+    void OnFailed(Transaction transaction, ReadOnlySpan<byte> error);
 }

@@ -32,7 +32,7 @@ internal struct KeyPlacement(TorcNode node, ClusterMap map)
 
     public void Follow(HomeRoute? route) => Route = HomeRoute.Better(Route, route);
 
-    public void Add(byte place, ReadOnlySpan<byte> key)
+    public void Add(byte keyspace, ReadOnlySpan<byte> key)
     {
         if (_isStandalone)
         {
@@ -42,8 +42,8 @@ internal struct KeyPlacement(TorcNode node, ClusterMap map)
         int partition = map.PartitionOf(Slots.Of(key));
         _firstPartition = HasKeys ? _firstPartition : partition;
         _spansPartitions |= partition != _firstPartition;
-        _spansShards |= node.ShardOf(partition) != node.ShardOf(_firstPartition) || !node.IsCompleteHere(partition);
+        _spansShards |= node.ShardOf(partition) != node.ShardOf(_firstPartition) || !node.IsInSyncHere(partition);
         if (!node.Routes.IsEmpty)
-            Follow(node.Routes.Find(Request.GateKeyOf(place, StableHash.Hash64(key))));
+            Follow(node.Routes.Find(Request.GateKeyOf(keyspace, StableHash.Hash64(key))));
     }
 }

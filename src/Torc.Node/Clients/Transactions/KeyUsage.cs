@@ -38,8 +38,8 @@ internal sealed class KeyUsage
         if (executor.Transaction.Workspace is not { } workspace || executor.IsTrial)
             return;
         if (workspace.Shard.Sampler.IsDue())
-            workspace.Shard.Sampler.Count(row.Place, request, replyBytes);
-        if (!isRead || !KeyAccessTracker.Counts(request))
+            workspace.Shard.Sampler.Count(row.StorageKeyspace, request, replyBytes);
+        if (!isRead || !KeyAccessTracker.IsAccess(request))
             return;
         if (!workspace.IsOnlyReplica && workspace.Shard.View.Map!.Level >= ClusterLevel.BatchAccesses)
             row.IsAccessed = true;

@@ -25,13 +25,13 @@ internal sealed class MemoryReservation(TransactionMemory memory)
     private const int FirstKeysMax = 4;
 
     /// <summary>A later round requests values that total about 1/16 of the limit.</summary>
-    private const int RoundOneIn = 16;
+    private const int RoundDivisor = 16;
 
     /// <summary>A round has at most this many times as many keys as the estimate is based on.</summary>
     private const int GrowthFactor = 16;
 
     /// <summary>A command that needs less than 1/128 of the limit reserves nothing.</summary>
-    private const int UnreservedOneIn = 128;
+    private const int UnreservedDivisor = 128;
 
     /// <summary>
     /// If the server has not freed enough memory within this time, the command proceeds anyway and does not wait for it
@@ -80,7 +80,7 @@ internal sealed class MemoryReservation(TransactionMemory memory)
     {
         PlanRound(asksForAll);
         long nextBytes = Copies * (heldBytes + (Math.Min(missingKeys, RoundKeys) * _averageValueBytes));
-        if (Math.Min(nextBytes, memory.BytesMax) > Math.Max(_bytes, memory.BytesMax / UnreservedOneIn))
+        if (Math.Min(nextBytes, memory.BytesMax) > Math.Max(_bytes, memory.BytesMax / UnreservedDivisor))
             Queue(nextBytes, allBytes: Copies * (heldBytes + (missingKeys * _averageValueBytes)), nowMicros);
         if (_phase == Phase.Queued && memory.TryReserve(_bytes, _queuedMicros!.Value, nowMicros))
         {
@@ -108,7 +108,7 @@ internal sealed class MemoryReservation(TransactionMemory memory)
     private void PlanRound(bool asksForAll)
     {
         int fittingKeys = int.CreateSaturating(1 + (memory.ValueBytesMax / _averageValueBytes));
-        int usualKeys = Math.Min(1 + (fittingKeys / RoundOneIn), _sampledKeys * GrowthFactor);
+        int usualKeys = Math.Min(1 + (fittingKeys / RoundDivisor), _sampledKeys * GrowthFactor);
         if (_sampledKeys > 0)
             RoundKeys = asksForAll ? fittingKeys : usualKeys;
     }

@@ -47,30 +47,30 @@ internal sealed class MultiKeyPlan(KeyUsage? readUsage = null) : CommandPlan, IT
 
     public override void OnClosed(PlanContext context) => _transaction.Close();
 
-    public TransactionOutcome Run(Transaction unit)
+    public TransactionOutcome Run(Transaction transaction)
     {
-        unit.Context.Reply.Clear();
-        new TransactionExecutor(unit, readUsage?.Begin()).RunPlan(unit.Context.Call, unit.Context.Reply);
+        transaction.Context.Reply.Clear();
+        new TransactionExecutor(transaction, readUsage?.Begin()).RunPlan(transaction.Context.Call, transaction.Context.Reply);
         return TransactionOutcome.Done;
     }
 
-    public void OnDone(Transaction unit)
+    public void OnDone(Transaction transaction)
     {
-        readUsage?.Report(unit.Context.Session.Node);
-        unit.Context.Finish();
+        readUsage?.Report(transaction.Context.Session.Node);
+        transaction.Context.Finish();
     }
 
-    public void OnFailed(Transaction unit, ReadOnlySpan<byte> error)
+    public void OnFailed(Transaction transaction, ReadOnlySpan<byte> error)
     {
-        unit.Context.Reply.Clear();
+        transaction.Context.Reply.Clear();
         // TS.MADD also writes the roll-ups (downsampled series) of its keys, so it can exceed the key limit even if its
         // arguments do not.
-        if (unit.Rows.CountKeys() > Transaction.KeysMax && unit.Context.Call.Spec.Has(CommandTraits.AtomicAtQuorum))
+        if (transaction.Rows.CountKeys() > Transaction.KeysMax && transaction.Context.Call.Spec.Has(CommandTraits.AtomicAtQuorum))
         {
-            _keyByKey = new DatabaseWideCommand(unit.Context, unit.Context.Call, transaction: null);
+            _keyByKey = new DatabaseWideCommand(transaction.Context, transaction.Context.Call, transaction: null);
             return;
         }
-        unit.Context.Reply.Error(error);
-        unit.Context.Finish();
+        transaction.Context.Reply.Error(error);
+        transaction.Context.Finish();
     }
 }

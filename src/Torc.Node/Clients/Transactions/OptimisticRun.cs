@@ -82,7 +82,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         run.Part = context.SendWork(run, placement.Shard);
         // The next command may start before the log has the changes, but the client's reply has to wait for that.
         if (isOnlyReplica)
-            context.LogPart = context.IssueToPartition(context.NewRequest(LockCommands.Logged), placement.Shard);
+            context.LogPart = context.IssueToPartition(context.NewRequest(HoldCommands.Logged), placement.Shard);
         return run;
     }
 
@@ -143,7 +143,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     public override bool TryReroute(HomeRoute route)
     {
         Transaction next = _transactions[Committed];
-        bool canReach = _shard.Node.IsCompleteHere(route.Partition)
+        bool canReach = _shard.Node.IsInSyncHere(route.Partition)
             || (_shard.View.Map!.Level >= ClusterLevel.Homes && PortableTransactions.IsPortable(next));
         // Rerouting only ever picks a better route, so it cannot form a cycle.
         bool isBetter = HomeRoute.Better(next.Detour, route) != next.Detour;

@@ -58,30 +58,30 @@ internal sealed class PipelinedCommandPlan : CommandPlan, ITransactionBody
 
     public override void OnClosed(PlanContext context) => _transaction?.Close();
 
-    public TransactionOutcome Run(Transaction unit)
+    public TransactionOutcome Run(Transaction transaction)
     {
-        unit.Context.Reply.Clear();
-        new TransactionExecutor(unit, Usage.Begin()).Run(unit.Context.Call, unit.Context.Reply);
+        transaction.Context.Reply.Clear();
+        new TransactionExecutor(transaction, Usage.Begin()).Run(transaction.Context.Call, transaction.Context.Reply);
         return TransactionOutcome.Done;
     }
 
-    public bool TryRunWithoutHolds(Transaction unit)
+    public bool TryRunWithoutHolds(Transaction transaction)
     {
-        RunAlone(unit.Context);
+        RunAlone(transaction.Context);
         return true;
     }
 
-    public void OnDone(Transaction unit)
+    public void OnDone(Transaction transaction)
     {
-        Usage.Report(unit.Context.Session.Node);
-        unit.Context.Finish();
+        Usage.Report(transaction.Context.Session.Node);
+        transaction.Context.Finish();
     }
 
-    public void OnFailed(Transaction unit, ReadOnlySpan<byte> error)
+    public void OnFailed(Transaction transaction, ReadOnlySpan<byte> error)
     {
-        unit.Context.Reply.Clear();
-        unit.Context.Reply.Error(error);
-        unit.Context.Finish();
+        transaction.Context.Reply.Clear();
+        transaction.Context.Reply.Error(error);
+        transaction.Context.Finish();
     }
 
     private bool MayJoinGroup(PlanContext context)
@@ -91,7 +91,7 @@ internal sealed class PipelinedCommandPlan : CommandPlan, ITransactionBody
         bool needsAuthor = !IsRead && context.Session.Broker.Subscriber?.Tracking is { NoLoop: true };
         return call.RequestId.IsNone && !needsAuthor
             && !call.Spec.Has(NeedsStoredRow) && !call.Spec.Has(CommandTraits.ReadsAccessTime)
-            && map.PolicyAt(context.Databases.PlaceOf(call.Keyspace)) switch
+            && map.PolicyAt(context.Databases.StorageIdOf(call.Keyspace)) switch
             {
                 KeyspacePolicy.ActiveActive => !call.IsLocal,
                 KeyspacePolicy policy => policy == KeyspacePolicy.Lww,

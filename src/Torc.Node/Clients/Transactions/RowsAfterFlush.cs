@@ -20,29 +20,29 @@ internal sealed class RowsAfterFlush(
     private readonly Entry[] _entries = [.. rows.Select(row => EntryOf(row, wallMs))];
     private bool _isValid;
 
-    public void Begin(Transaction unit)
+    public void Begin(Transaction transaction)
     {
         foreach (Entry entry in _entries)
-            unit.Add(entry.Keyspace, entry.Key);
-        unit.Begin();
+            transaction.Add(entry.Keyspace, entry.Key);
+        transaction.Begin();
     }
 
-    public TransactionOutcome Run(Transaction unit)
+    public TransactionOutcome Run(Transaction transaction)
     {
-        _isValid = Array.TrueForAll(_entries, entry => unit.Find(entry.Keyspace, entry.Key) is var row
+        _isValid = Array.TrueForAll(_entries, entry => transaction.Find(entry.Keyspace, entry.Key) is var row
             && (entry.Read is null || entry.Read == row.LastChange)
             && RowCapture.HaveSameFeeds(entry.Capture, row.Capture));
         foreach (Entry entry in _isValid ? _entries : [])
         {
             if (entry.Value is { } value)
-                unit.Find(entry.Keyspace, entry.Key).Replace(new LockedValue(entry.Kind, value, entry.DeadlineMs));
+                transaction.Find(entry.Keyspace, entry.Key).Replace(new LockedValue(entry.Kind, value, entry.ExpiryMs));
         }
         return TransactionOutcome.Done;
     }
 
-    public void OnDone(Transaction unit) => onDone(_isValid);
+    public void OnDone(Transaction transaction) => onDone(_isValid);
 
-    public void OnFailed(Transaction unit, ReadOnlySpan<byte> error) => outer.OnFailed(unit, error);
+    public void OnFailed(Transaction transaction, ReadOnlySpan<byte> error) => outer.OnFailed(transaction, error);
 
     private static Entry EntryOf(TransactionRow row, long wallMs)
     {
@@ -50,12 +50,12 @@ internal sealed class RowsAfterFlush(
         if (!row.IsChanged)
             return entry;
         LockedValue value = row.FullValueAt(wallMs);
-        return entry with { Kind = value.Kind, Value = value.Value.ToArray(), DeadlineMs = value.DeadlineMs };
+        return entry with { Kind = value.Kind, Value = value.Value.ToArray(), ExpiryMs = value.DeadlineMs };
     }
 
     /// <param name="Read">The version that the script read, or null if it has flushed the key.</param>
     /// <param name="Value">Null if the script did not write the key.</param>
     private readonly record struct Entry(
         byte Keyspace, byte[] Key, Version? Read, RowCapture? Capture, RowKind Kind = default, byte[]? Value = null,
-        long DeadlineMs = 0);
+        long ExpiryMs = 0);
 }

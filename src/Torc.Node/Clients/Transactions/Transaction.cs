@@ -34,7 +34,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private TransactionRows? _rows; // null until a key is added, which an optimistic run rarely needs
     private List<(Request Request, int At)>? _messages;
     private ByteWriter? _events;
-    private KeyPositions.Places? _keysOfCall;
+    private KeyPositions.KeyIndexEnumerator? _keysOfCall;
     private OptimisticRun? _optimistic;
     private HeldRun? _held;
     private FlushState? _flushes;
@@ -110,7 +110,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     private HeldRun Held => _held ??= new HeldRun(this, body);
 
-    private KeyPositions.Places KeysOfCall =>
+    private KeyPositions.KeyIndexEnumerator KeysOfCall =>
         _keysOfCall ??= (UsesKeysOfCall ? context.Call.Spec.Keys : KeyPositions.None).Of(context.Arguments);
 
     public OutboxWriter Outboxes => _outboxes ??= new OutboxWriter(this);
@@ -164,8 +164,8 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public TransactionRow Find(byte keyspace, ReadOnlySpan<byte> key)
     {
         TransactionRow row =
-            Workspace?.Find(context.Databases.PlaceOf(keyspace), key) ?? Rows.FindOrAdd(keyspace, key);
-        IsIncomplete |= !row.IsLocked;
+            Workspace?.Find(context.Databases.StorageIdOf(keyspace), key) ?? Rows.FindOrAdd(keyspace, key);
+        IsIncomplete |= !row.IsHeld;
         return row;
     }
 
@@ -191,8 +191,8 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         else if (!body.TryRunWithoutHolds(this))
         {
             _phase = Phase.Held;
-            foreach (int place in KeysOfCall)
-                Add(context.Call.Keyspace, context.Arguments[place]);
+            foreach (int position in KeysOfCall)
+                Add(context.Call.Keyspace, context.Arguments[position]);
             AddOutboxes();
             Held.HoldNext();
         }
@@ -204,12 +204,12 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         placement.Follow(Detour);
         for (int index = 0; index < _rows?.Count; index++)
         {
-            if (Rows[index].IsLocked)
+            if (Rows[index].IsHeld)
                 return false;
-            placement.Add(Rows[index].Place, Rows[index].Key);
+            placement.Add(Rows[index].StorageKeyspace, Rows[index].Key);
         }
-        foreach (int place in KeysOfCall)
-            placement.Add(context.Databases.PlaceOf(context.Call.Keyspace), context.Arguments[place]);
+        foreach (int position in KeysOfCall)
+            placement.Add(context.Databases.StorageIdOf(context.Call.Keyspace), context.Arguments[position]);
         return true;
     }
 
@@ -219,7 +219,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// </summary>
     public void TakeResult(CallResult result)
     {
-        Forget();
+        DiscardEvents();
         body.Usage?.Begin(); // the home has counted the hits and misses
         context.Reply.Truncate(body.ReplyStart);
         context.Reply.Write(result.Reply);
@@ -231,17 +231,17 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     {
         workspace.IsReading = body.IsRead;
         for (int index = 0; index < _rows?.Count; index++)
-            Declare(workspace, Rows[index].Place, Rows[index].Key);
-        foreach (int place in KeysOfCall)
-            Declare(workspace, context.Databases.PlaceOf(context.Call.Keyspace), context.Arguments[place]);
+            Declare(workspace, Rows[index].StorageKeyspace, Rows[index].Key);
+        foreach (int position in KeysOfCall)
+            Declare(workspace, context.Databases.StorageIdOf(context.Call.Keyspace), context.Arguments[position]);
     }
 
-    private void Declare(Workspace workspace, byte place, ReadOnlySpan<byte> key)
+    private void Declare(Workspace workspace, byte keyspace, ReadOnlySpan<byte> key)
     {
-        workspace.Declare(place, key);
-        foreach (FeedDefinition feed in workspace.Shard.View.Map!.Feeds.At(place))
+        workspace.Declare(keyspace, key);
+        foreach (FeedDefinition feed in workspace.Shard.View.Map!.Feeds.At(keyspace))
         {
-            if (MayWrite && feed.HasStreams && feed.Covers(place, key))
+            if (MayWrite && feed.HasStreams && feed.Covers(keyspace, key))
                 workspace.Declare(FeedKeys.OutboxKeyspace, FeedKeys.OutboxKey(feed.Id, key));
         }
     }
@@ -255,7 +255,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         FeedTable feeds = context.Session.View.Map!.Feeds;
         for (int index = feeds.IsEmpty || !MayWrite ? -1 : Rows.Count - 1; index >= 0; index--)
         {
-            foreach (FeedDefinition feed in RowCapture.Of(feeds, Rows[index].Place, Rows[index].Key)?.Feeds ?? [])
+            foreach (FeedDefinition feed in RowCapture.Of(feeds, Rows[index].StorageKeyspace, Rows[index].Key)?.Feeds ?? [])
                 Add(FeedKeys.OutboxKeyspace, FeedKeys.OutboxKey(feed.Id, Rows[index].Key));
         }
     }
@@ -265,11 +265,11 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <param name="previous">The arguments of the call before this one. Keys that repeat them are skipped.</param>
     public bool TryPrefetchKeys(Prefetcher prefetcher, CommandBuffer previous)
     {
-        foreach (int place in KeysOfCall)
+        foreach (int position in KeysOfCall)
         {
-            ReadOnlySpan<byte> key = context.Arguments[place];
-            bool isRepeated = place < previous.Count && previous[place].SequenceEqual(key);
-            if (!isRepeated && !prefetcher.TryAdd(context.Databases.PlaceOf(context.Call.Keyspace), key))
+            ReadOnlySpan<byte> key = context.Arguments[position];
+            bool isRepeated = position < previous.Count && previous[position].SequenceEqual(key);
+            if (!isRepeated && !prefetcher.TryAdd(context.Databases.StorageIdOf(context.Call.Keyspace), key))
                 return false;
         }
         return true;
@@ -280,7 +280,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// </summary>
     public bool TryRunIn(Workspace workspace)
     {
-        Forget();
+        DiscardEvents();
         IsIncomplete = false;
         Now = workspace.Shard.Now;
         Workspace = workspace;
@@ -329,18 +329,18 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public void Adopt(byte keyspace, ReadOnlySpan<byte> key, ulong hold, ReadOnlySpan<byte> reply)
     {
         TransactionRow row = Rows.FindOrAdd(keyspace, key);
-        row.LockId = hold;
-        row.AskedMicros = context.Session.Now.MonotonicMicros;
-        row.Capture = RowCapture.Of(context.Session.View.Map!.Feeds, row.Place, key);
-        row.Take(reply);
+        row.HoldId = hold;
+        row.HoldRequestedMicros = context.Session.Now.MonotonicMicros;
+        row.Capture = RowCapture.Of(context.Session.View.Map!.Feeds, row.StorageKeyspace, key);
+        row.TakeHoldReply(reply);
     }
 
     /// <summary>Whether a key is held, and the version of its row.</summary>
-    public bool IsLocked(byte keyspace, ReadOnlySpan<byte> key, out Version version)
+    public bool IsHeld(byte keyspace, ReadOnlySpan<byte> key, out Version version)
     {
         TransactionRow? row = IsInTurn ? Find(keyspace, key) : Rows.Find(keyspace, key);
         version = row?.Version ?? Version.None;
-        return row is { IsLocked: true };
+        return row is { IsHeld: true };
     }
 
     public TransactionRows Rows => _rows ??= new TransactionRows(context);
@@ -385,8 +385,8 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         UndoRun();
         IsIncomplete = false;
         _flushes?.BeginRun();
-        HasRemoteRows = Rows.Locked.Any(static row => row.IsRemote);
-        if (!HasRemoteRows || !Rows.Locked.Any(static row => row.Remote is { WereTried: true }))
+        HasRemoteRows = Rows.Held.Any(static row => row.IsRemote);
+        if (!HasRemoteRows || !Rows.Held.Any(static row => row.Remote is { WereEvaluated: true }))
             Now = context.Session.View.Clock.Correct(context.Session.Now);
         Continue(body.Run(this));
     }
@@ -422,7 +422,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// Records that the script has flushed one database, or all if <paramref name="keyspace"/> is null.
     /// </summary>
     public void Flush(byte? keyspace) =>
-        Flushes.Flush(Rows.Locked.Where(row => keyspace is null || row.Keyspace == keyspace));
+        Flushes.Flush(Rows.Held.Where(row => keyspace is null || row.Keyspace == keyspace));
 
     /// <summary>Ends the transaction without any change.</summary>
     public void Discard() => Held.Discard();
@@ -440,7 +440,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public void UndoRun()
     {
         Rows.Undo();
-        Forget();
+        DiscardEvents();
     }
 
     /// <summary>The transaction has committed. Publishes its notifications, and lets the body reply.</summary>
@@ -473,7 +473,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     }
 
     /// <summary>Discards the messages and notifications of the latest run.</summary>
-    private void Forget()
+    private void DiscardEvents()
     {
         _events?.Clear();
         _outboxes = null;

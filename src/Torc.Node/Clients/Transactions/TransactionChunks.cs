@@ -19,16 +19,16 @@ namespace Torc.Node.Clients.Transactions;
 internal sealed class TransactionChunks(PlanContext context)
 {
     /// <summary>A chunk to send. If its bytes are empty, it must first be fetched from the source key.</summary>
-    private readonly record struct Part(
+    private readonly record struct PendingChunk(
         TransactionRow Row, ChunkId Id, ReadOnlyMemory<byte> Bytes, ChunkFlags Flags = ChunkFlags.None, int Level = 0);
 
     private readonly HashSet<(TransactionRow, ChunkId)> _known = [];
-    private readonly Queue<Part> _waiting = [];
-    private readonly Stack<Part> _nodes = []; // depth first, so that few are waiting
-    private readonly Dictionary<int, Part> _asked = [];
+    private readonly Queue<PendingChunk> _waiting = [];
+    private readonly Stack<PendingChunk> _nodes = []; // depth first, so that few are waiting
+    private readonly Dictionary<int, PendingChunk> _inFlight = [];
     private readonly int _inFlightMax = ChunkCommand.InFlightMaxFor(context.Session, stores: true);
-    private Part? _roots; // the tree roots of the paged collection that was added last
-    private Part? _staging;
+    private PendingChunk? _roots; // the tree roots of the paged collection that was added last
+    private PendingChunk? _staging;
     private long _journalFreshUntilMicros;
 
     /// <summary>
@@ -37,7 +37,7 @@ internal sealed class TransactionChunks(PlanContext context)
     /// </summary>
     public int Waiting => _nodes.Any(static node => node.Level > 1) ? int.MaxValue : _waiting.Count + _nodes.Count;
 
-    public bool IsInFlight => _asked.Count > 0;
+    public bool IsInFlight => _inFlight.Count > 0;
 
     /// <summary>The first error, without its leading '-', or null.</summary>
     public byte[]? Error { get; private set; }
@@ -50,20 +50,20 @@ internal sealed class TransactionChunks(PlanContext context)
             if (moved.Trees is { } trees)
             {
                 AddNodes(row, trees.Nodes, areRoots: true);
-                _roots = new Part(row, default, trees.ToArray(), ChunkFlags.Node | ChunkFlags.Roots);
+                _roots = new PendingChunk(row, default, trees.ToArray(), ChunkFlags.Node | ChunkFlags.Roots);
                 ForgetOldJournal(row, moved, limits);
             }
-            foreach (ChunkId part in moved.All)
-                Add(new Part(row, part, default));
+            foreach (ChunkId pending in moved.All)
+                Add(new PendingChunk(row, pending, default));
             return;
         }
-        List<ChunkId> parts = [];
-        for (ReadOnlyMemory<byte> rest = row.Content.ToArray(); !rest.IsEmpty; rest = rest[parts[^1].Length..])
+        List<ChunkId> chunkIds = [];
+        for (ReadOnlyMemory<byte> rest = row.Content.ToArray(); !rest.IsEmpty; rest = rest[chunkIds[^1].Length..])
         {
-            parts.Add(ChunkId.Of(limits.Chunks.Splitter.First(rest.Span)));
-            Add(new Part(row, parts[^1], rest[..parts[^1].Length]));
+            chunkIds.Add(ChunkId.Of(limits.Chunks.Splitter.First(rest.Span)));
+            Add(new PendingChunk(row, chunkIds[^1], rest[..chunkIds[^1].Length]));
         }
-        row.StoreIn(parts);
+        row.StoreInChunks(chunkIds);
     }
 
     /// <summary>
@@ -75,31 +75,31 @@ internal sealed class TransactionChunks(PlanContext context)
 
     public void Advance()
     {
-        while (Error is null && _asked.Count < _inFlightMax
-            && (_waiting.TryDequeue(out Part part) || _nodes.TryPop(out part)))
-            Ask(part);
+        while (Error is null && _inFlight.Count < _inFlightMax
+            && (_waiting.TryDequeue(out PendingChunk pending) || _nodes.TryPop(out pending)))
+            Issue(pending);
         if (Error is null && !IsInFlight && _staging is { } roots)
-            Ask(roots);
+            Issue(roots);
     }
 
     public void OnReply(int number, ReadOnlySpan<byte> reply)
     {
-        if (!_asked.Remove(number, out Part part))
+        if (!_inFlight.Remove(number, out PendingChunk pending))
             return; // the reply to the release of a key
         if (ReplyReader.IsError(reply))
             Error ??= ReplyReader.ErrorText(reply).ToArray();
-        else if (part.Bytes.IsEmpty)
-            Forward(part with { Bytes = ReplyReader.BulkOf(reply).ToArray() });
-        else if (part.Flags.HasFlag(ChunkFlags.Roots)
+        else if (pending.Bytes.IsEmpty)
+            Forward(pending with { Bytes = ReplyReader.BulkOf(reply).ToArray() });
+        else if (pending.Flags.HasFlag(ChunkFlags.Roots)
             && !ReplyReader.BulkOf(reply).SequenceEqual(ChunkCommand.StillStaging))
             _staging = null;
         Advance();
     }
 
-    private void Add(Part part)
+    private void Add(PendingChunk pending)
     {
-        if (_known.Add((part.Row, part.Id)))
-            _waiting.Enqueue(part);
+        if (_known.Add((pending.Row, pending.Id)))
+            _waiting.Enqueue(pending);
     }
 
     /// <summary>
@@ -111,7 +111,7 @@ internal sealed class TransactionChunks(PlanContext context)
         long nowMicros = context.Session.Now.MonotonicMicros;
         if (nowMicros < _journalFreshUntilMicros)
             return;
-        _journalFreshUntilMicros = nowMicros + (ChunkSweep.UnusedMs(limits) / 2 * Instant.MicrosPerMs);
+        _journalFreshUntilMicros = nowMicros + (ChunkSweep.UnusedGraceMs(limits) / 2 * Instant.MicrosPerMs);
         _known.ExceptWith(moved.Journal.Select(chunk => (row, chunk)));
     }
 
@@ -121,21 +121,21 @@ internal sealed class TransactionChunks(PlanContext context)
     private void AddNodes(TransactionRow row, IEnumerable<NodeAddress> nodes, bool areRoots = false)
     {
         foreach (NodeAddress node in nodes.Where(node => (node.Level == 0 && !areRoots) || _known.Add((row, node.Id))))
-            _nodes.Push(new Part(row, node.Id, default, ChunkFlags.Node, node.Level));
+            _nodes.Push(new PendingChunk(row, node.Id, default, ChunkFlags.Node, node.Level));
     }
 
-    private void Forward(Part part)
+    private void Forward(PendingChunk pending)
     {
-        if (part.Level > 0)
-            AddNodes(part.Row, NodeCodec.ChildrenOf(part.Bytes.Span));
-        Ask(part);
+        if (pending.Level > 0)
+            AddNodes(pending.Row, NodeCodec.ChildrenOf(pending.Bytes.Span));
+        Issue(pending);
     }
 
-    private void Ask(Part part)
+    private void Issue(PendingChunk pending)
     {
-        int number = part.Bytes.IsEmpty
-            ? ChunkCommand.Issue(context, context.Databases.PlaceOf(context.Call.Keyspace), context.Arguments[1], part.Id, flags: part.Flags)
-            : ChunkCommand.Issue(context, part.Row.Place, part.Row.Key, part.Id, part.Bytes.Span, part.Flags);
-        _asked.Add(number, part);
+        int number = pending.Bytes.IsEmpty
+            ? ChunkCommand.Issue(context, context.Databases.StorageIdOf(context.Call.Keyspace), context.Arguments[1], pending.Id, flags: pending.Flags)
+            : ChunkCommand.Issue(context, pending.Row.StorageKeyspace, pending.Row.Key, pending.Id, pending.Bytes.Span, pending.Flags);
+        _inFlight.Add(number, pending);
     }
 }

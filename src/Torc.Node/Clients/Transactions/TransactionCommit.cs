@@ -21,7 +21,7 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
     /// </summary>
     private const int BatchBytesMax = 4 << 20;
 
-    private readonly List<Batch> _batches = [], _lockLost = [];
+    private readonly List<Batch> _batches = [], _holdLost = [];
     private readonly Dictionary<int, Batch> _inFlight = []; // by the number of the request
     private Batch[] _afterManifests = [];
     private Phase _phase;
@@ -77,11 +77,11 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
         ILookup<int, TransactionRow> byPartition = changed.ToLookup(static row => row.Manifest is null ? row.Partition : -1);
         foreach (IGrouping<int, TransactionRow> rows in byPartition)
         {
-            bool areStubs = rows.Key < 0;
-            if (!areStubs && rows.Sum(static row => (long)row.Bytes + row.Key.Length) <= bytesMax)
-                _batches.Add(new Batch([.. rows], IsStub: false));
+            bool areManifests = rows.Key < 0;
+            if (!areManifests && rows.Sum(static row => (long)row.Bytes + row.Key.Length) <= bytesMax)
+                _batches.Add(new Batch([.. rows], IsManifest: false));
             else
-                _batches.AddRange(rows.Select(row => new Batch([row], areStubs)));
+                _batches.AddRange(rows.Select(row => new Batch([row], areManifests)));
         }
     }
 
@@ -91,16 +91,16 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
     /// </summary>
     private void WriteManifestsFirst()
     {
-        List<Batch> stubs = _batches.FindAll(static batch => batch.IsStub);
-        if (stubs.Count > 0)
-            _afterManifests = [.. _batches.Where(static batch => !batch.IsStub)];
-        Write(Phase.Writing, stubs.Count > 0 ? stubs : _batches);
+        List<Batch> manifests = _batches.FindAll(static batch => batch.IsManifest);
+        if (manifests.Count > 0)
+            _afterManifests = [.. _batches.Where(static batch => !batch.IsManifest)];
+        Write(Phase.Writing, manifests.Count > 0 ? manifests : _batches);
     }
 
     private void OnWritten(Batch batch, ReadOnlySpan<byte> reply)
     {
         if (ReplyReader.IsNull(reply))
-            _lockLost.Add(batch);
+            _holdLost.Add(batch);
         else if (!ReplyReader.IsError(reply))
             _keysWritten += batch.Rows.Length;
         else if (_error is null || reply.StartsWith("-TIMEOUT"u8)) // an unknown outcome outweighs any refusal
@@ -114,7 +114,7 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
             _afterManifests = [];
         }
         if (IsOver && _keysWritten > 0 && _phase == Phase.Writing)
-            Write(Phase.WritingAgain, _lockLost);
+            Write(Phase.WritingAgain, _holdLost);
     }
 
     private void Write(Phase phase, IEnumerable<Batch> batches)
@@ -134,16 +134,16 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
         foreach (Batch batch in batches)
         {
             foreach (TransactionRow row in batch.Rows)
-                context.Issue(LockRequest(LockCommands.Release, row));
+                context.Issue(HoldRequest(HoldCommands.Release, row));
         }
     }
 
-    private Request LockRequest(string command, TransactionRow row) =>
-        LockCommands.NewRequest(context, command, row.Keyspace, row.Key, row.LockId);
+    private Request HoldRequest(string command, TransactionRow row) =>
+        HoldCommands.NewRequest(context, command, row.Keyspace, row.Key, row.HoldId);
 
     private Request KeyRequest(TransactionRow row)
     {
-        Request request = LockRequest(CommitKeyCommand.Name, row);
+        Request request = HoldRequest(CommitKeyCommand.Name, row);
         CommitKeyCommand.Add(request.Arguments, row.ValueAt(now.WallMs), row.Version, row.Stamp);
         return request;
     }
@@ -157,11 +157,11 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
         foreach (TransactionRow row in rows)
         {
             LockedValue value = row.ValueAt(now.WallMs);
-            CommitBatchCommand.Add(request.Arguments, row.Place, row.Key, row.LockId, value, row.Stamp);
+            CommitBatchCommand.Add(request.Arguments, row.StorageKeyspace, row.Key, row.HoldId, value, row.Stamp);
         }
         return request;
     }
 
     /// <summary>Keys of one partition that are written atomically.</summary>
-    private sealed record Batch(TransactionRow[] Rows, bool IsStub);
+    private sealed record Batch(TransactionRow[] Rows, bool IsManifest);
 }

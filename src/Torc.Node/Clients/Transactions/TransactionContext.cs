@@ -26,7 +26,7 @@ internal readonly struct TransactionContext(
     public bool IsKnownToHold(int keyAt, RowKind kind) => executor.IsInTurn && RowOf(keyAt).Kind == kind;
 
     /// <summary>Returns a key's expiry time (see <see cref="TransactionRow.DeadlineMs"/>).</summary>
-    public long DeadlineMsOf(int keyAt) => RowOf(keyAt).DeadlineMs;
+    public long ExpiryMsOf(int keyAt) => RowOf(keyAt).DeadlineMs;
 
     /// <summary>Runs a command on one of the call's keys. The reply is valid until the next command runs.</summary>
     public ReadOnlySpan<byte> Run(string command, int keyAt) => Run(command, keyAt..(keyAt + 1));

@@ -14,19 +14,19 @@ namespace Torc.Node.Clients.Transactions;
 /// Runs commands on the rows of a <see cref="Transaction"/>, with the same handlers and plans that otherwise run on the
 /// store.
 /// </summary>
-internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = null)
+internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usage = null)
 {
     private int _commands;
 
-    public Transaction Transaction => unit;
+    public Transaction Transaction => transaction;
 
-    public Session Session => unit.Context.Session;
+    public Session Session => transaction.Context.Session;
 
     /// <summary>
     /// Whether the transaction is running optimistically inside a shard's turn (processing pass). See
     /// <see cref="Transaction.IsInTurn"/>.
     /// </summary>
-    public bool IsInTurn => unit.IsInTurn;
+    public bool IsInTurn => transaction.IsInTurn;
 
     /// <summary>
     /// The total size of the rows that commands have run on, counted once per command, as an estimate of their cost.
@@ -39,12 +39,12 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
     public bool NeedsSession { get; private set; }
 
     /// <summary>See <see cref="Transaction.IsIncomplete"/>.</summary>
-    public bool IsIncomplete => unit.IsIncomplete;
+    public bool IsIncomplete => transaction.IsIncomplete;
 
     /// <summary>
     /// Whether the run lacks rows and will be repeated, so that its errors may be spurious and are not recorded.
     /// </summary>
-    public bool IsTrial => IsIncomplete || NeedsSession || unit.Workspace is { IsDryRun: true };
+    public bool IsTrial => IsIncomplete || NeedsSession || transaction.Workspace is { IsDryRun: true };
 
     /// <summary>
     /// Whether a script's command is denied by ACLs, but this run must not log the denial. A transaction from another
@@ -66,18 +66,18 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
     {
         switch (request.Kind)
         {
-            case CommandKind.Session when unit.IsInTurn && !request.Spec.Has(CommandTraits.Stateless):
+            case CommandKind.Session when transaction.IsInTurn && !request.Spec.Has(CommandTraits.Stateless):
                 NeedsSession = true;
                 break;
             case CommandKind.Session:
-                Instant now = unit.HasRemoteRows || IsInTurn ? unit.Now : Session.Now;
+                Instant now = transaction.HasRemoteRows || IsInTurn ? transaction.Now : Session.Now;
                 request.Spec.OnSession!(new SessionContext(Session, request, now, reply));
                 break;
             case CommandKind.Broker when request.Spec.Has(CommandTraits.FailsInTransaction):
                 reply.Error($"ERR {request.Spec.Name.ToUpperInvariant()} isn't allowed for a DENY BLOCKING client");
                 break;
             case CommandKind.Broker:
-                unit.Publish(request, reply.Length);
+                transaction.Publish(request, reply.Length);
                 break;
             case CommandKind.Plan:
                 RunPlan(request, reply);
@@ -95,17 +95,17 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
     /// <summary>Publishes a message after the commit, and returns the number of receivers that it has now.</summary>
     public int Publish(Request request)
     {
-        unit.Publish(request, at: -1);
+        transaction.Publish(request, at: -1);
         return Session.Node.Broker.Topics.Receivers.Of(request.Spec.Channels!.Value.Kind, request.Arguments[1]);
     }
 
     /// <summary>
     /// Records a command for MONITOR. Like all events of a transaction, it is published only if this run commits.
     /// </summary>
-    public void Show(Request request, bool isOfScript = false)
+    public void Show(Request request, bool isFromScript = false)
     {
-        if (Session.Node.Broker.Monitors.AreThere && !Session.IsGuest)
-            MonitorLine.Write(unit.Events, Session, request, isOfScript);
+        if (Session.Node.Broker.Monitors.IsActive && !Session.IsGuest)
+            MonitorLine.Write(transaction.Events, Session, request, isFromScript);
     }
 
     /// <summary>
@@ -114,14 +114,14 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
     /// </summary>
     public ReadOnlySpan<byte> Reconcile(Request request, ReadOnlySpan<byte> reply) =>
         request.Spec.Reconcile is { } reconcile && !ReplyReader.IsError(reply)
-            ? reconcile(unit, request, reply)
+            ? reconcile(transaction, request, reply)
             : reply;
 
     /// <summary>Removes expired data from a row, and reports the expiry to the key's change feeds.</summary>
     public void Expire(TransactionRow row)
     {
         using var reply = new ByteWriter();
-        Request step = unit.Context.NewRequest(CaptureCommands.Expire);
+        Request step = transaction.Context.NewRequest(CaptureCommands.Expire);
         step.Keyspace = row.Keyspace;
         step.Kind = step.Spec.Kind;
         step.Arguments.Add(row.Key);
@@ -131,20 +131,20 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
 
     private void RunOnRow(Request request, ByteWriter reply)
     {
-        TransactionRow row = unit.Find(request.Keyspace, request.Key);
+        TransactionRow row = transaction.Find(request.Keyspace, request.Key);
         row.LastCommand = ++_commands;
         if (request.Kind == CommandKind.Read)
             OnRead(request, row);
         int replyStart = reply.Length;
         KeyEventList events =
-            unit.Workspace?.Run(row, request, reply) ?? row.Run(request, unit.Now, Session.Node.Shards[0], reply);
+            transaction.Workspace?.Run(row, request, reply) ?? row.Run(request, transaction.Now, Session.Node.Shards[0], reply);
         if (row.Capture is { Pending.Count: > 0 })
-            unit.Outboxes.Append(row, request);
+            transaction.Outboxes.Append(row, request);
         if (IsInTurn && row.TakeExpiry() && (Session.Node.Broker.WantedEvents & KeyEventKinds.Expired) != 0)
-            KeyEventRecord.Write(unit.Events, KeyEvents.Expired, request.Keyspace, request.Key);
+            KeyEventRecord.Write(transaction.Events, KeyEvents.Expired, request.Keyspace, request.Key);
         usage?.Record(this, row, request, reply.Length - replyStart);
         BytesWorkedOn += row.Bytes;
-        unit.IsIncomplete |= row.Remote is { IsIncomplete: true } || row.Fault is not null;
+        transaction.IsIncomplete |= row.Remote is { IsIncomplete: true } || row.Fault is not null;
         while (!events.IsEmpty)
         {
             events = events.TakeFirst(out byte number);
@@ -154,9 +154,9 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
 
     private void OnRead(Request request, TransactionRow row)
     {
-        if (unit.ReportsReads)
+        if (transaction.ReportsReads)
             Session.Broker.Reads!.OnReadInTransaction(request);
-        if (request.Spec.Has(CommandTraits.AlwaysTouches) && unit.Workspace is { } workspace)
+        if (request.Spec.Has(CommandTraits.AlwaysTouches) && transaction.Workspace is { } workspace)
             TransactionTouch.Apply(workspace.Shard, row, request);
     }
 
@@ -164,7 +164,7 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
     public void Notify(byte keyEvent, byte keyspace, ReadOnlySpan<byte> key)
     {
         if ((KeyEvents.KindOf(keyEvent) & Session.Node.Broker.WantedEvents) != 0 && keyspace != FeedKeys.OutboxKeyspace)
-            KeyEventRecord.Write(unit.Events, keyEvent, keyspace, key);
+            KeyEventRecord.Write(transaction.Events, keyEvent, keyspace, key);
     }
 
     /// <summary>Runs the steps of a command that has a plan or a <see cref="TransactionHandler"/>.</summary>
@@ -189,7 +189,7 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
     {
         var plan = new PlanContext(Session, request, request.Spec.MakePlan!(), steps)
         {
-            IsOwnTransaction = request == unit.Context.Call,
+            IsOwnTransaction = request == transaction.Context.Call,
             Reply = steps.PlanReply,
         };
         plan.Plan.Start(plan);
@@ -202,7 +202,7 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
             plan.Plan.OnReply(plan, part.Part, steps.StepReply.Written);
             Session.Return(part);
         }
-        PlanEvents.Publish(plan, unit);
+        PlanEvents.Publish(plan, transaction);
         reply.Write(plan.Reply.Written);
     }
 

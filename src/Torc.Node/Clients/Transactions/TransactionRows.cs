@@ -13,24 +13,24 @@ namespace Torc.Node.Clients.Transactions;
 /// </summary>
 internal sealed class TransactionRows(PlanContext context)
 {
-    private readonly record struct Place(int Rank, ulong Gate);
+    private readonly record struct RowSortKey(int Rank, ulong KeyHash);
 
     /// <summary>Above this number of rows, lookups use a dictionary instead of a linear search.</summary>
-    private const int LookedThroughMax = 16;
+    private const int LinearSearchMax = 16;
 
     // The first element of each entry is the row's position in the sort order.
-    private readonly List<(Place Place, TransactionRow Row)> _all = [];
-    private Dictionary<ulong, List<TransactionRow>>? _byGate;
+    private readonly List<(RowSortKey Place, TransactionRow Row)> _all = [];
+    private Dictionary<ulong, List<TransactionRow>>? _byHash;
     private bool _isSorted = true;
 
     public int Count => _all.Count;
 
     /// <summary>Returns the number of user keys, excluding the internal rows that buffer change feed entries.</summary>
-    public int CountKeys() => _all.Count(static entry => entry.Row.Place != FeedKeys.OutboxKeyspace);
+    public int CountKeys() => _all.Count(static entry => entry.Row.StorageKeyspace != FeedKeys.OutboxKeyspace);
 
     public TransactionRow this[int index] => _all[index].Row;
 
-    public IEnumerable<TransactionRow> Locked => _all.Where(static row => row.Row.IsLocked).Select(static row => row.Row);
+    public IEnumerable<TransactionRow> Held => _all.Where(static row => row.Row.IsHeld).Select(static row => row.Row);
 
     public IEnumerable<TransactionRow> Of(byte keyspace) => _all.Where(row => row.Row.Keyspace == keyspace).Select(static row => row.Row);
 
@@ -49,51 +49,51 @@ internal sealed class TransactionRows(PlanContext context)
         foreach ((_, TransactionRow row) in _all)
             row.Return();
         _all.Clear();
-        _byGate = null;
+        _byHash = null;
     }
 
-    public TransactionRow? Find(byte keyspace, ReadOnlySpan<byte> key) => Find(GateOf(keyspace, key), keyspace, key);
+    public TransactionRow? Find(byte keyspace, ReadOnlySpan<byte> key) => Find(HashOf(keyspace, key), keyspace, key);
 
     public TransactionRow FindOrAdd(byte keyspace, ReadOnlySpan<byte> key)
     {
-        ulong gate = GateOf(keyspace, key);
-        if (Find(gate, keyspace, key) is { } found)
+        ulong keyHash = HashOf(keyspace, key);
+        if (Find(keyHash, keyspace, key) is { } found)
             return found;
         int partition = context.Session.View.Map!.PartitionOf(Slots.Of(key));
-        TransactionRow row = TransactionRow.Rent(keyspace, context.Databases.PlaceOf(keyspace), key, partition);
-        row.IsRegister = context.Session.View.Map!.PolicyAt(row.Place) == KeyspacePolicy.Linearizable;
-        Add(new Place(HoldOrder.RankOf(context.Session, partition), gate), row);
+        TransactionRow row = TransactionRow.Rent(keyspace, context.Databases.StorageIdOf(keyspace), key, partition);
+        row.IsLinearizable = context.Session.View.Map!.PolicyAt(row.StorageKeyspace) == KeyspacePolicy.Linearizable;
+        Add(new RowSortKey(HoldOrder.RankOf(context.Session, partition), keyHash), row);
         return row;
     }
 
-    private void Add(Place place, TransactionRow row)
+    private void Add(RowSortKey sortKey, TransactionRow row)
     {
-        _all.Add((place, row));
+        _all.Add((sortKey, row));
         _isSorted = false;
-        if (_byGate is not null)
-            Link(place.Gate, row);
-        else if (_all.Count > LookedThroughMax)
+        if (_byHash is not null)
+            Link(sortKey.KeyHash, row);
+        else if (_all.Count > LinearSearchMax)
             BuildIndex();
     }
 
     private void BuildIndex()
     {
-        _byGate = [];
-        _all.ForEach(each => Link(each.Place.Gate, each.Row));
+        _byHash = [];
+        _all.ForEach(each => Link(each.Place.KeyHash, each.Row));
     }
 
-    private TransactionRow? Find(ulong gate, byte keyspace, ReadOnlySpan<byte> key)
+    private TransactionRow? Find(ulong keyHash, byte keyspace, ReadOnlySpan<byte> key)
     {
-        if (_byGate is null)
+        if (_byHash is null)
         {
-            foreach ((Place place, TransactionRow row) in _all)
+            foreach ((RowSortKey sortKey, TransactionRow row) in _all)
             {
-                if (place.Gate == gate && row.Keyspace == keyspace && row.Key.SequenceEqual(key))
+                if (sortKey.KeyHash == keyHash && row.Keyspace == keyspace && row.Key.SequenceEqual(key))
                     return row;
             }
             return null;
         }
-        if (!_byGate.TryGetValue(gate, out List<TransactionRow>? rows))
+        if (!_byHash.TryGetValue(keyHash, out List<TransactionRow>? rows))
             return null;
         foreach (TransactionRow row in rows)
         {
@@ -103,10 +103,10 @@ internal sealed class TransactionRows(PlanContext context)
         return null;
     }
 
-    private void Link(ulong gate, TransactionRow row)
+    private void Link(ulong keyHash, TransactionRow row)
     {
-        if (!_byGate!.TryGetValue(gate, out List<TransactionRow>? rows))
-            _byGate.Add(gate, rows = []);
+        if (!_byHash!.TryGetValue(keyHash, out List<TransactionRow>? rows))
+            _byHash.Add(keyHash, rows = []);
         rows.Add(row);
     }
 
@@ -127,15 +127,15 @@ internal sealed class TransactionRows(PlanContext context)
     /// <summary>Hands the held rows, with their holds, to another transaction of the same call.</summary>
     public void MoveHeldTo(TransactionRows other)
     {
-        foreach ((Place place, TransactionRow row) in _all.Where(static entry => entry.Row.IsLocked))
-            other.Add(place, row);
+        foreach ((RowSortKey sortKey, TransactionRow row) in _all.Where(static entry => entry.Row.IsHeld))
+            other.Add(sortKey, row);
         Remove(held: true);
     }
 
     private void Remove(bool held)
     {
-        _all.RemoveAll(entry => entry.Row.IsLocked == held);
-        if (_byGate is not null)
+        _all.RemoveAll(entry => entry.Row.IsHeld == held);
+        if (_byHash is not null)
             BuildIndex();
     }
 
@@ -143,24 +143,24 @@ internal sealed class TransactionRows(PlanContext context)
     /// After the commit, adds an "expired" notification for each expired key that was replaced, ahead of the other
     /// notifications.
     /// </summary>
-    public void AddExpiredEvents(Transaction unit)
+    public void AddExpiredEvents(Transaction transaction)
     {
         if ((context.Session.Node.Broker.WantedEvents & KeyEventKinds.Expired) == 0)
             return;
         byte[]? later = null;
         foreach ((_, TransactionRow row) in _all)
         {
-            if (!row.RemovesExpiredAt(unit.Now.WallMs))
+            if (!row.RemovesExpiredAt(transaction.Now.WallMs))
                 continue;
             if (later is null)
             {
-                later = unit.Events.Written.ToArray();
-                unit.Events.Clear();
+                later = transaction.Events.Written.ToArray();
+                transaction.Events.Clear();
             }
-            KeyEventRecord.Write(unit.Events, KeyEvents.Expired, row.Keyspace, row.Key);
+            KeyEventRecord.Write(transaction.Events, KeyEvents.Expired, row.Keyspace, row.Key);
         }
         if (later is not null)
-            unit.Events.Write(later);
+            transaction.Events.Write(later);
     }
 
     /// <summary>Restores all rows to the state in which they were read.</summary>
@@ -172,8 +172,8 @@ internal sealed class TransactionRows(PlanContext context)
     /// <summary>See <see cref="TransactionRow.FreeValue"/>.</summary>
     public void FreeValues() => _all.ForEach(static row => row.Row.FreeValue());
 
-    private static int Compare(in Place left, in Place right) =>
-        left.Rank != right.Rank ? left.Rank.CompareTo(right.Rank) : left.Gate.CompareTo(right.Gate);
+    private static int Compare(in RowSortKey left, in RowSortKey right) =>
+        left.Rank != right.Rank ? left.Rank.CompareTo(right.Rank) : left.KeyHash.CompareTo(right.KeyHash);
 
-    private static ulong GateOf(byte keyspace, ReadOnlySpan<byte> key) => Request.GateKeyOf(keyspace, StableHash.Hash64(key));
+    private static ulong HashOf(byte keyspace, ReadOnlySpan<byte> key) => Request.GateKeyOf(keyspace, StableHash.Hash64(key));
 }

@@ -17,26 +17,26 @@ internal static class TransactionTouch
     /// <summary>Resets the key's idle time. The caller must have the shard's lock.</summary>
     public static void Apply(Shard shard, TransactionRow row, Request touch)
     {
-        if (!row.IsLocked)
+        if (!row.IsHeld)
             return; // the transaction will run again when it has the row
         if (!shard.IsReplicaOf(touch.Partition))
         {
             Forward(shard, row, touch);
             return;
         }
-        var key = new RecordKey(row.Place, touch.Partition, touch.KeyHash, touch.Key);
+        var key = new RecordKey(row.StorageKeyspace, touch.Partition, touch.KeyHash, touch.Key);
         if (shard.Store.Find(key, null, out RecordView record, out _) == FindOutcome.Found)
-            shard.Store.NoteUse(record.Place, shard.Accesses.Second);
+            shard.Store.NoteUse(record.Location, shard.Accesses.Second);
     }
 
     /// <summary>Sends the command to the shard that answers this node's reads, and ignores the reply.</summary>
     private static void Forward(Shard shard, TransactionRow row, Request touch)
     {
-        bool isHere = shard.Node.IsCompleteHere(touch.Partition);
+        bool isHere = shard.Node.IsInSyncHere(touch.Partition);
         int node = Router.Coordinator(shard.View, CommandKind.Read, touch.Partition, isHere, isLocal: false);
         if (node < 0)
             return;
-        var copy = new Request { Kind = CommandKind.Read, Keyspace = row.Place, ReadLevel = ConsistencyLevel.One };
+        var copy = new Request { Kind = CommandKind.Read, Keyspace = row.StorageKeyspace, ReadLevel = ConsistencyLevel.One };
         copy.Arguments.CopyFrom(touch.Arguments);
         copy.RouteByKey(touch.KeyIndex, shard.View.Map!);
         ForwardMessage.Write(shard.Outbox.Immediate((ushort)node), HintMessage.NoOperation, copy);

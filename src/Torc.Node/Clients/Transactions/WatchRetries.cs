@@ -38,13 +38,13 @@ internal sealed class WatchRetries
         if (!isDue || keys.Count == 0 || session.WatchedKeyCount + keys.Count > ClaimedKeysMax
             || map.Level < ClusterLevel.WatchClaims || !session.Node.MayHaveOtherReplicas)
             return null;
-        byte place = context.Databases.PlaceOf(context.Call.Keyspace);
+        byte keyspace = context.Databases.StorageIdOf(context.Call.Keyspace);
         var claim = new WatchClaim([.. keys.Select(ToClaimedKey)], _priority, _claims is null && !_priority.IsNone);
         (_claims ??= []).Add(claim);
         return claim;
 
         ClaimedKey ToClaimedKey(byte[] key) =>
-            new((ushort)map.PartitionOf(Slots.Of(key)), Request.GateKeyOf(place, StableHash.Hash64(key)));
+            new((ushort)map.PartitionOf(Slots.Of(key)), Request.GateKeyOf(keyspace, StableHash.Hash64(key)));
     }
 
     public void OnWatched(Instant now)

@@ -18,9 +18,9 @@ internal sealed class WatchedKey
     private const long TimestampLagMsMax = 60_000;
 
     private readonly TorcNode _node;
-    private readonly byte _place;
+    private readonly byte _storageKeyspace;
     private readonly int _partition, _interruptions;
-    private readonly ulong _gateKey, _epoch;
+    private readonly ulong _keyHash, _epoch;
     private readonly long _sinceMs;
     private readonly bool _receivedAllWrites;
     private Absence? _absence; // null if the key existed, or the cluster level is too low to report its tombstone
@@ -35,14 +35,14 @@ internal sealed class WatchedKey
         _node = context.Session.Node;
         Keyspace = context.Call.Keyspace;
         Key = key;
-        _place = context.Databases.PlaceOf(Keyspace);
+        _storageKeyspace = context.Databases.StorageIdOf(Keyspace);
         _partition = _node.View.Map!.PartitionOf(Slots.Of(key));
         _epoch = _node.View.Map!.EpochOf(_partition);
-        _gateKey = Request.GateKeyOf(_place, StableHash.Hash64(key));
+        _keyHash = Request.GateKeyOf(_storageKeyspace, StableHash.Hash64(key));
         _sinceMs = _node.View.Clock.Correct(context.Session.Now).WallMs;
         _interruptions = _node.WatchedWrites.Interruptions;
         _receivedAllWrites = ReceivesAllWrites();
-        _node.WatchedWrites.Add(_gateKey);
+        _node.WatchedWrites.Add(_keyHash);
     }
 
     public byte Keyspace { get; }
@@ -71,7 +71,7 @@ internal sealed class WatchedKey
     public void Release()
     {
         if (_isRegistered)
-            _node.WatchedWrites.Remove(_gateKey);
+            _node.WatchedWrites.Remove(_keyHash);
         _isRegistered = false;
     }
 
@@ -80,19 +80,19 @@ internal sealed class WatchedKey
     /// </summary>
     public bool HasChangedIn(TransactionRow row) =>
         row.IsChanged || (row.Version != Version && row.LastChange != _lastChange)
-        || (Version.IsNone && MayHaveExisted(row.Place, row.Absence));
+        || (Version.IsNone && MayHaveExisted(row.StorageKeyspace, row.Absence));
 
     /// <summary>
     /// Whether a key that was missing at WATCH and is still missing may have existed in between. A shard's thread may
     /// call this.
     /// </summary>
-    private bool MayHaveExisted(byte place, Absence now)
+    private bool MayHaveExisted(byte storageKeyspace, Absence now)
     {
         if (_absence is not { } then)
             return false;
-        if (!_isRegistered || _node.WatchedWrites.NewestOf(_gateKey) > then.Newest)
+        if (!_isRegistered || _node.WatchedWrites.NewestOf(_keyHash) > then.Newest)
             return true;
-        if (place != _place)
+        if (storageKeyspace != _storageKeyspace)
             return now.LastWrite.WallMs > _sinceMs; // after SWAPDB, the versions are those of two different rows
         return now.LastWrite > then.Newest
             || (MayHaveErased(now.Watermark, then) && !(_receivedAllWrites && ReceivesAllWrites()));

@@ -36,7 +36,7 @@ public sealed class Admissions
     }
 
     /// <summary>Handles a join request, and returns the answer.</summary>
-    internal JoinAnswer Hear(ushort link, in JoinRequest request, ClusterMap map, Instant now)
+    internal JoinAnswer OnJoinRequest(ushort link, in JoinRequest request, ClusterMap map, Instant now)
     {
         NodeInfo node = request.Node;
         if (map.Nodes.FirstOrDefault(listed => listed.Birth == node.Birth) is { } listed)
@@ -53,7 +53,7 @@ public sealed class Admissions
             : new JoinAnswer(JoinStatus.Waiting, NodeInfo.NoId, "");
     }
 
-    internal void Gone(ushort link) => Candidates = Candidates.RemoveAll(candidate => candidate.Link == link);
+    internal void OnLinkDown(ushort link) => Candidates = Candidates.RemoveAll(candidate => candidate.Link == link);
 
     /// <summary>Removes the candidates that a new map lists as members.</summary>
     internal void Use(ClusterMap map)

@@ -51,20 +51,20 @@ public sealed class ChangeCoordinator
     /// <param name="self">This node's ID.</param>
     /// <param name="register">The consensus instance that decides proposals.</param>
     /// <param name="reports">The status that the nodes have reported.</param>
-    /// <param name="copiesPerNodeMax">The maximum number of partitions that one node receives at a time.</param>
+    /// <param name="movesPerNodeMax">The maximum number of partitions that one node receives at a time.</param>
     /// <param name="correct">
     /// Returns a corrected map if the current one is wrong about this node, or null
     /// (<see cref="Torc.Core.Membership.AddressCorrection"/>).
     /// </param>
     /// <param name="automate">Returns the next map that self-healing or the autoscaler proposes, or null.</param>
     internal ChangeCoordinator(
-        ushort self, MapRegister register, ChangeDriver.IReports reports, int copiesPerNodeMax,
+        ushort self, MapRegister register, ChangeDriver.IReports reports, int movesPerNodeMax,
         Func<ClusterMap, ClusterMap?> correct, Func<ClusterMap, Instant, ClusterMap?> automate)
     {
         _self = self;
         _register = register;
         _reports = reports;
-        _movesPerNodeMax = copiesPerNodeMax;
+        _movesPerNodeMax = movesPerNodeMax;
         _correct = correct;
         _automate = automate;
     }
@@ -78,18 +78,18 @@ public sealed class ChangeCoordinator
     /// <summary>Accepts an operator's request. Its outcome appears in <see cref="Reports"/>.</summary>
     /// <param name="request">The requested change.</param>
     /// <param name="map">The map in use, or null if the cluster is not formed.</param>
-    /// <param name="isTakingOver">Whether a newer map is being saved.</param>
+    /// <param name="isSavingMap">Whether a newer map is being saved.</param>
     /// <param name="obstacle">The reason why this node can no longer propose changes, or empty if it can.</param>
     /// <param name="outbox">Receives log events.</param>
     /// <returns>
     /// A map that the operator forces without a vote and that must be adopted immediately, or usually null.
     /// </returns>
-    public ClusterMap? Ask(ClusterRequest request, ClusterMap? map, bool isTakingOver, string obstacle, Outbox outbox)
+    public ClusterMap? Ask(ClusterRequest request, ClusterMap? map, bool isSavingMap, string obstacle, Outbox outbox)
     {
         Report(request, ClusterRequestState.Deciding, "being decided");
         if (map is null || obstacle.Length > 0)
             Report(request, ClusterRequestState.Refused, obstacle.Length > 0 ? obstacle : MembershipErrors.NoCluster);
-        else if (request.Operation is OperatorRequest.RecoverVoters or OperatorRequest.FailOver && isTakingOver)
+        else if (request.Operation is OperatorRequest.RecoverVoters or OperatorRequest.FailOver && isSavingMap)
             // A forced change is validated against the map in use and replaces it immediately, so that map must be
             // current.
             Report(request, ClusterRequestState.Refused, MembershipErrors.SavingMap);
@@ -108,12 +108,12 @@ public sealed class ChangeCoordinator
 
     /// <summary>Checks the current proposal and makes the next one. Call this periodically.</summary>
     /// <param name="map">The map in use.</param>
-    /// <param name="isTakingOver">Whether a newer map is being saved, in which case nothing is proposed.</param>
+    /// <param name="isSavingMap">Whether a newer map is being saved, in which case nothing is proposed.</param>
     /// <param name="now">The current time.</param>
-    public void Step(ClusterMap map, bool isTakingOver, Instant now)
+    public void Step(ClusterMap map, bool isSavingMap, Instant now)
     {
-        _savingSinceMicros = isTakingOver ? _savingSinceMicros ?? now.MonotonicMicros : null;
-        if (isTakingOver)
+        _savingSinceMicros = isSavingMap ? _savingSinceMicros ?? now.MonotonicMicros : null;
+        if (isSavingMap)
         {
             if (now.MonotonicMicros - _savingSinceMicros >= MapSaveMsMax * Instant.MicrosPerMs)
                 RefuseWaiting(MembershipErrors.SavingMap);
@@ -124,7 +124,7 @@ public sealed class ChangeCoordinator
         _savedRequest = null;
         bool isStuck = map.Voters.Contains(_self) && ChangeDriver.IsStuck(map, _reports);
         _stuckSinceMicros = isStuck ? _stuckSinceMicros ?? now.MonotonicMicros : null;
-        bool mayPutOff = now.MonotonicMicros - _stuckSinceMicros >= PostponeAfterMs * Instant.MicrosPerMs;
+        bool mayPostpone = now.MonotonicMicros - _stuckSinceMicros >= PostponeAfterMs * Instant.MicrosPerMs;
         if (_proposed is not null)
             Settle(_proposed, map);
         ClusterMap? automatic = _automate(map, now), unfenced = _fences.Next(map, now);
@@ -132,13 +132,13 @@ public sealed class ChangeCoordinator
             return;
         while (_register.CanPropose && _waiting.TryDequeue(out ClusterRequest? request))
             Propose(request, map, now);
-        if (_register.CanPropose && (_correct(map) ?? Drive(map, unfenced, mayPutOff) ?? automatic) is { } next)
+        if (_register.CanPropose && (_correct(map) ?? Drive(map, unfenced, mayPostpone) ?? automatic) is { } next)
             _register.Propose(next, now);
     }
 
-    private ClusterMap? Drive(ClusterMap map, ClusterMap? unfenced, bool mayPutOff) =>
+    private ClusterMap? Drive(ClusterMap map, ClusterMap? unfenced, bool mayPostpone) =>
         ChangeDriver.IsDriver(map, _self, _reports)
-            ? unfenced ?? ChangeDriver.Next(map, _reports, _movesPerNodeMax * map.PartitionScale, mayPutOff)
+            ? unfenced ?? ChangeDriver.Next(map, _reports, _movesPerNodeMax * map.PartitionScale, mayPostpone)
             : null;
 
     /// <summary>
@@ -227,7 +227,7 @@ public sealed class ChangeCoordinator
             case OperatorRequest.LiftFence:
                 Report(request, ClusterRequestState.Decided, "decided");
                 break;
-            case OperatorRequest.SetPolicy set when !IsStillChecked(set, map):
+            case OperatorRequest.SetPolicy set when !IsStillEmpty(set, map):
                 Report(request, ClusterRequestState.Refused, "The database may not be empty any more. Try again.");
                 break;
             case OperatorRequest.SwapKeyspaces swap when IsFenced(map, swap.One) || IsFenced(map, swap.Other):
@@ -301,8 +301,8 @@ public sealed class ChangeCoordinator
     private static bool IsFenced(ClusterMap map, byte keyspace) => map.Keyspaces[keyspace].FenceEpoch != 0;
 
     /// <summary>Whether no key can have entered the database since it was found empty.</summary>
-    private static bool IsStillChecked(OperatorRequest.SetPolicy set, ClusterMap map) =>
-        map.Places.PlaceOf(set.Keyspace) == set.Place && map.Keyspaces[set.Keyspace].FenceEpoch == set.FenceEpoch
+    private static bool IsStillEmpty(OperatorRequest.SetPolicy set, ClusterMap map) =>
+        map.StorageIds.StorageIdOf(set.Keyspace) == set.StorageKeyspace && map.Keyspaces[set.Keyspace].FenceEpoch == set.FenceEpoch
         && (set.FenceEpoch != 0 || map.Level < ClusterLevel.KeyspaceFences);
 
     /// <summary>

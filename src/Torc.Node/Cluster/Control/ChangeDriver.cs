@@ -52,18 +52,18 @@ public static class ChangeDriver
     /// <summary>The map to propose, or null while there is nothing to do or something to wait for.</summary>
     /// <param name="map">The map in use.</param>
     /// <param name="reports">The status that the nodes have reported.</param>
-    /// <param name="copiesPerNodeMax">The maximum number of partitions that one node receives at a time.</param>
-    /// <param name="mayPutOff">Whether some moves have been stuck for a while (<see cref="IsStuck"/>).</param>
-    public static ClusterMap? Next(ClusterMap map, IReports reports, int copiesPerNodeMax, bool mayPutOff)
+    /// <param name="movesPerNodeMax">The maximum number of partitions that one node receives at a time.</param>
+    /// <param name="mayPostpone">Whether some moves have been stuck for a while (<see cref="IsStuck"/>).</param>
+    public static ClusterMap? Next(ClusterMap map, IReports reports, int movesPerNodeMax, bool mayPostpone)
     {
         if (FeedLoss.Next(map, reports) is { } broken)
             return broken;
-        if (Readmitted(map, reports) is { } readmitted)
+        if (ReadmitWipedNode(map, reports) is { } readmitted)
             return readmitted;
-        if (Raised(map, reports) is { } raised)
+        if (RaiseLevel(map, reports) is { } raised)
             return raised;
         if (!map.IsChanging)
-            return Revoted(map, reports);
+            return AddVoters(map, reports);
         var ready = new List<int>();
         var stuck = new List<int>();
         var planned = new List<int>();
@@ -77,7 +77,7 @@ public static class ChangeDriver
                 planned.Add(partition);
             else if (StepRules.MayComplete(map, partition, reports))
                 ready.Add(partition);
-            else if (mayPutOff && !CanProceed(map, partition, reports))
+            else if (mayPostpone && !CanProceed(map, partition, reports))
                 stuck.Add(partition);
             else
             {
@@ -88,14 +88,14 @@ public static class ChangeDriver
         if (ready.Count > 0)
             return ChangeSteps.Complete(map, ready);
         if (stuck.Count > 0)
-            return ChangeSteps.PutOff(map, stuck);
+            return ChangeSteps.Postpone(map, stuck);
         if (RecoverySources.AppliesTo(map))
             planned = RecoverySources.Interleave(map, planned);
-        List<int> next = StartableMoves(map, planned, reports, busy, copiesPerNodeMax);
+        List<int> next = StartableMoves(map, planned, reports, busy, movesPerNodeMax);
         if (next.Count > 0)
             return ChangeSteps.Begin(map, next);
         bool mayFinish = planned.Count == 0 && !isWaiting && StepRules.MayFinish(map, reports) && LeaversAreDone(map, reports);
-        return mayFinish ? Finishing(map) : null;
+        return mayFinish ? FinishChange(map) : null;
     }
 
     /// <summary>
@@ -103,12 +103,12 @@ public static class ChangeDriver
     /// not a majority. Otherwise only the leaving voters might know of the map that removes them. Removed nodes stop
     /// communicating, so the remaining nodes would wait for their votes forever.
     /// </summary>
-    private static ClusterMap Finishing(ClusterMap map)
+    private static ClusterMap FinishChange(ClusterMap map)
     {
         ClusterMap last = ChangeSteps.Finish(map);
         bool handsOver = map.Voters.Count(voter => last.NodeOf(voter) is not null) <= map.Voters.Count / 2
             && last.Voters.All(voter => map.NodeOf(voter)!.State == NodeState.Normal);
-        return handsOver ? ChangeSteps.Vote(map, [.. last.Voters]) : last;
+        return handsOver ? ChangeSteps.SetVoters(map, [.. last.Voters]) : last;
     }
 
     /// <summary>
@@ -156,14 +156,14 @@ public static class ChangeDriver
     /// Once a move begins, requests also need a quorum of the new replica set, so a move waits until its receiving
     /// nodes respond and a majority of that set is alive.
     /// </summary>
-    private static List<int> StartableMoves(ClusterMap map, List<int> planned, IReports reports, Dictionary<ushort, int> busy, int copiesPerNodeMax)
+    private static List<int> StartableMoves(ClusterMap map, List<int> planned, IReports reports, Dictionary<ushort, int> busy, int movesPerNodeMax)
     {
         var chosen = new List<int>();
         foreach (int partition in planned)
         {
             bool mayBegin = CanProceed(map, partition, reports);
             foreach (ushort node in Newcomers(map, partition))
-                mayBegin &= busy.GetValueOrDefault(node) < copiesPerNodeMax && reports.MapEpochOf(node) != 0;
+                mayBegin &= busy.GetValueOrDefault(node) < movesPerNodeMax && reports.MapEpochOf(node) != 0;
             if (!mayBegin)
                 continue;
             CountMoves(map, partition, busy);
@@ -180,11 +180,11 @@ public static class ChangeDriver
 
     private static List<ushort> Newcomers(ClusterMap map, int partition)
     {
-        ReadOnlySpan<ushort> present = map.ReplicasOf(partition);
+        ReadOnlySpan<ushort> current = map.ReplicasOf(partition);
         var newcomers = new List<ushort>();
         foreach (ushort node in map.MoveOf(partition)!.Replicas)
         {
-            if (!present.Contains(node))
+            if (!current.Contains(node))
                 newcomers.Add(node);
         }
         return newcomers;
@@ -195,7 +195,7 @@ public static class ChangeDriver
     /// Such a member cannot vote until the other voters have committed this map. It reports on its own that its
     /// replicas are catching up.
     /// </summary>
-    private static ClusterMap? Readmitted(ClusterMap map, IReports reports)
+    private static ClusterMap? ReadmitWipedNode(ClusterMap map, IReports reports)
     {
         foreach (NodeInfo node in map.Nodes)
         {
@@ -212,25 +212,25 @@ public static class ChangeDriver
     /// Returns a map with more voters if there are too few for the cluster's size, as after a canceled change or a
     /// voter recovery. All chosen voters must be alive, because a dead voter would only delay decisions.
     /// </summary>
-    private static ClusterMap? Revoted(ClusterMap map, IReports reports)
+    private static ClusterMap? AddVoters(ClusterMap map, IReports reports)
     {
         // This runs on every tick. The number of voters is odd, so it can only grow by two.
         if (map.Voters.Count % 2 == 1 && map.Voters.Count + 2 > Math.Min(map.Nodes.Count, ClusterMap.VotersMax))
             return null;
         ushort[] voters = VoterChoice.Choose(map.Nodes, map.Voters, map.Level, mayGrow: true);
-        return voters.Length > map.Voters.Count && Array.TrueForAll(voters, reports.IsAlive) ? ChangeSteps.Vote(map, voters) : null;
+        return voters.Length > map.Voters.Count && Array.TrueForAll(voters, reports.IsAlive) ? ChangeSteps.SetVoters(map, voters) : null;
     }
 
     /// <summary>
     /// Returns a map with a higher cluster level once every member has reported support for it. A member that is down
     /// blocks the raise, unless it is being removed.
     /// </summary>
-    private static ClusterMap? Raised(ClusterMap map, IReports reports)
+    private static ClusterMap? RaiseLevel(ClusterMap map, IReports reports)
     {
         byte common = byte.MaxValue;
         foreach (NodeInfo node in map.Nodes)
         {
-            if (!node.IsGoing || reports.IsAlive(node.Id))
+            if (!node.IsDeparting || reports.IsAlive(node.Id))
                 common = Math.Min(common, reports.LevelOf(node.Id));
         }
         return common > map.Level ? ChangeSteps.RaiseLevel(map, common) : null;

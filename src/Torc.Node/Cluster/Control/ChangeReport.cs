@@ -29,11 +29,11 @@ public abstract record OperatorRequest
 
         /// <summary>Plans again only if the map has changed, because planning blocks the control plane.</summary>
         internal PlacementPlan PlanFor(ClusterMap map) =>
-            Shown is { } shown && shown.Map == map ? shown.Plan : ScalingSteps.PlanOfOperator(map, Request);
+            Shown is { } shown && shown.Map == map ? shown.Plan : ScalingSteps.PlanOperatorChange(map, Request);
     }
 
     /// <summary>Declares a data center lost, which replaces any change in progress.</summary>
-    /// <param name="PlanFor">Calls <see cref="DataCentreOutage.PlanFailover"/>.</param>
+    /// <param name="PlanFor">Calls <see cref="DataCenterOutage.PlanFailover"/>.</param>
     public sealed record FailOver(Func<ClusterMap, PlacementPlan> PlanFor) : OperatorRequest;
 
     /// <summary>Cancels the topology change in progress.</summary>
@@ -47,12 +47,12 @@ public abstract record OperatorRequest
     }
 
     /// <summary>Sets the conflict policy of a database that was found to be empty.</summary>
-    /// <param name="Place">The storage keyspace that the database used when it was checked.</param>
+    /// <param name="StorageKeyspace">The storage keyspace that the database used when it was checked.</param>
     /// <param name="FenceEpoch">
     /// The epoch of the <see cref="FenceKeyspace"/> under which the database was checked, or 0 at cluster levels
     /// without fences.
     /// </param>
-    public sealed record SetPolicy(byte Keyspace, KeyspacePolicy Policy, byte Place, ulong FenceEpoch) : OperatorRequest;
+    public sealed record SetPolicy(byte Keyspace, KeyspacePolicy Policy, byte StorageKeyspace, ulong FenceEpoch) : OperatorRequest;
 
     /// <summary>Delays requests for a database, so that it stays empty until its policy is set.</summary>
     public sealed record FenceKeyspace(byte Keyspace) : OperatorRequest;

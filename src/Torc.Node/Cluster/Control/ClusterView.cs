@@ -9,12 +9,12 @@ namespace Torc.Node.Cluster.Control;
 /// <param name="IsUp">
 /// Whether the member can take requests: heartbeats arrive on its link, or a link can be opened on demand.
 /// </param>
-/// <param name="Incomplete">
+/// <param name="CatchingUp">
 /// One flag per partition, set if the member reported that its replica may lack acknowledged writes.
 /// </param>
 /// <param name="LatencyMicros">Recent round trip; 0 for this node.</param>
 /// <param name="ClockOffsetMs">The peer's wall clock minus ours, as last measured.</param>
-public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> Incomplete, long LatencyMicros, long ClockOffsetMs)
+public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> CatchingUp, long LatencyMicros, long ClockOffsetMs)
 {
     /// <summary>
     /// Whether the member is alive according to this node or any other. A live member may still be unreachable from
@@ -65,26 +65,26 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
     /// <remarks>Opening a link costs more than asking a near peer, but less than always asking a distant one.</remarks>
     public int Distance => this switch
     {
-        { Reluctance: > 0 } => int.MaxValue - ReluctanceMax + Reluctance,
-        { IsRelayed: true } => IsPresumedNear ? 1 : int.MaxValue - ReluctanceMax,
+        { RoutingPenalty: > 0 } => int.MaxValue - PenaltyMax + RoutingPenalty,
+        { IsRelayed: true } => IsPresumedNear ? 1 : int.MaxValue - PenaltyMax,
         { SiteRoundTripMs: >= DistantMs } => SiteRoundTripMs,
         _ => 2 * BitOperations.Log2((ulong)Math.Max(LatencyMicros, 0) / NearMicros | 1),
     };
 
     /// <summary>0 for a healthy member. The higher the value, the later the member is chosen for requests.</summary>
-    public int Reluctance => Responsiveness switch
+    public int RoutingPenalty => Responsiveness switch
     {
-        Responsiveness.Stalled => ReluctanceMax,
-        Responsiveness.Recovering => Math.Max(ReportedReluctance, 1),
-        _ => ReportedReluctance,
+        Responsiveness.Stalled => PenaltyMax,
+        Responsiveness.Recovering => Math.Max(ReportedPenalty, 1),
+        _ => ReportedPenalty,
     };
 
-    /// <summary>The part of <see cref="Reluctance"/> that the node reports itself, on which all nodes agree.</summary>
-    public int ReportedReluctance => IsStopping ? 3 : HasFullDisk ? 2 : HasSlowDisk ? 1 : 0;
+    /// <summary>The part of <see cref="RoutingPenalty"/> that the node reports itself, on which all nodes agree.</summary>
+    public int ReportedPenalty => IsStopping ? 3 : HasFullDisk ? 2 : HasSlowDisk ? 1 : 0;
 
     public Responsiveness Responsiveness { get; init; }
 
-    private const int ReluctanceMax = 4;
+    private const int PenaltyMax = 4;
 
     /// <summary>Sites this far away are ranked by their round trips, because a factor of two matters there.</summary>
     private const int DistantMs = 10;
@@ -105,7 +105,7 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
 
     public bool IsLocallyInSync(int partition) => partition < LocallyInSync.Length && LocallyInSync[partition];
 
-    public bool IsComplete(int partition) => (uint)partition >= (uint)Incomplete.Length || !Incomplete[partition];
+    public bool IsInSync(int partition) => (uint)partition >= (uint)CatchingUp.Length || !CatchingUp[partition];
 }
 
 /// <summary>
@@ -113,7 +113,7 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
 /// its opinion of every member. <see cref="ControlPlane"/> replaces the snapshot when anything changes, so shards and
 /// sessions read it without a lock.
 /// </summary>
-public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<PeerState> peers, bool clockIsTrusted, MembershipState standing)
+public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<PeerState> peers, bool clockIsTrusted, MembershipState membership)
 {
     /// <summary>A longer round trip is a fault, and must not stretch the timeouts that handle faults.</summary>
     private const int SiteRoundTripMsMax = 300;
@@ -161,7 +161,7 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     /// <summary>
     /// Whether the cluster has several data centers, and uses the protocols that need only one round trip between them.
     /// </summary>
-    internal bool IsMultiSite { get; } = map is { Level: >= ClusterLevel.SiteRounds, DataCentreCount: > 1 };
+    internal bool IsMultiSite { get; } = map is { Level: >= ClusterLevel.SiteRounds, DataCenterCount: > 1 };
 
     /// <summary>The round trip to the farthest data center that is up, or 0 if there is no other.</summary>
     internal int SiteRoundTripMs { get; } = Math.Min(
@@ -178,28 +178,28 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     /// here in either order, because the delays of their links differ by more than the latency between the two.
     /// </summary>
     internal bool ShareRemoteSite(ushort one, ushort other) =>
-        IsMultiSite && PeerOf(one)?.Node.DataCentre is { } site
-        && site == PeerOf(other)?.Node.DataCentre && site != PeerOf(Self)?.Node.DataCentre;
+        IsMultiSite && PeerOf(one)?.Node.DataCenter is { } site
+        && site == PeerOf(other)?.Node.DataCenter && site != PeerOf(Self)?.Node.DataCenter;
 
     public bool IsFormed => Map is not null;
 
     /// <summary>Whether this node's clock is trusted, and it has no reason to avoid coordinating requests.</summary>
     internal bool IsSelfFit { get; } =
-        clockIsTrusted && !peers.Any(peer => peer.Node.Id == self && peer.Reluctance > 0);
+        clockIsTrusted && !peers.Any(peer => peer.Node.Id == self && peer.RoutingPenalty > 0);
 
     /// <summary>Whether this node is the only member, and so coordinates every request and waits for no peer.</summary>
     internal bool IsStandalone { get; } = map is { Nodes: [{ } only] } && only.Id == self;
 
     /// <summary>This node's membership state. A removed node keeps the last map in which it was a member.</summary>
-    public MembershipState Membership { get; } = standing;
+    public MembershipState Membership { get; } = membership;
 
     /// <summary>The error that clients get while this node is not a member, or null if it accepts commands.</summary>
-    public string? Refusal { get; } = standing switch
+    public string? Refusal { get; } = membership switch
     {
         MembershipState.Member => null,
         MembershipState.Forming => MembershipErrors.Forming,
         MembershipState.Joining => MembershipErrors.Joining,
-        _ => $"UNAVAILABLE {MembershipErrors.OfFormer(standing)}",
+        _ => $"UNAVAILABLE {MembershipErrors.ForFormerMember(membership)}",
     };
 
     /// <summary>Whether the node is a former member, whose messages must be ignored.</summary>
@@ -208,10 +208,10 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     /// <summary>
     /// The advice to append to an UNAVAILABLE error while a data center outage prevents quorums, or null.
     /// </summary>
-    internal string? OutageAdvice => (field ??= DataCentreOutage.Advice(this)).Length > 0 ? field : null;
+    internal string? OutageAdvice => (field ??= DataCenterOutage.Advice(this)).Length > 0 ? field : null;
 
     /// <summary>Returns a member's state, or null if no member has the ID.</summary>
-    public PeerState? PeerOf(ushort node) => Map?.PlaceOf(node) is >= 0 and int place ? Peers[place] : null;
+    public PeerState? PeerOf(ushort node) => Map?.IndexOf(node) is >= 0 and int index ? Peers[index] : null;
 
     public bool IsUp(ushort node) => node == Self || PeerOf(node) is { IsUp: true };
 
@@ -229,20 +229,20 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     /// Returns the routing penalty of a node, which may be this one. A node with a penalty should be avoided if one
     /// with a lower penalty can serve the request.
     /// </summary>
-    public int ReluctanceOf(ushort node) => PeerOf(node)?.Reluctance ?? 0;
+    public int RoutingPenaltyOf(ushort node) => PeerOf(node)?.RoutingPenalty ?? 0;
 
     /// <summary>
     /// Whether a peer's replica of a partition is in sync, and so counts toward consistency levels. For this node's own
     /// replica, ask the shard.
     /// </summary>
-    public bool IsPeerComplete(ushort node, int partition) => PeerOf(node) is { } peer && peer.IsComplete(partition);
+    public bool IsPeerInSync(ushort node, int partition) => PeerOf(node) is { } peer && peer.IsInSync(partition);
 
     /// <summary>
-    /// Like <see cref="IsPeerComplete"/>, but for a local consistency level it is enough to be in sync within the data
+    /// Like <see cref="IsPeerInSync"/>, but for a local consistency level it is enough to be in sync within the data
     /// center.
     /// </summary>
     public bool CanPeerServe(ushort node, int partition, bool isLocal) =>
-        PeerOf(node) is { } peer && (peer.IsComplete(partition) || (isLocal && peer.IsLocallyInSync(partition)));
+        PeerOf(node) is { } peer && (peer.IsInSync(partition) || (isLocal && peer.IsLocallyInSync(partition)));
 
     /// <summary>
     /// Whether both views give every key the same coordinator for read-modify-writes and transactions.
@@ -251,7 +251,7 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
         Map == other.Map && ClockIsTrusted == other.ClockIsTrusted && Peers.Length == other.Peers.Length
         && Peers.Zip(other.Peers).All(static pair => pair.First.IsUp == pair.Second.IsUp
             && pair.First.LocallyInSync == pair.Second.LocallyInSync
-            && pair.First.Reluctance == pair.Second.Reluctance && pair.First.Incomplete == pair.Second.Incomplete);
+            && pair.First.RoutingPenalty == pair.Second.RoutingPenalty && pair.First.CatchingUp == pair.Second.CatchingUp);
 
     /// <summary>
     /// Whether the views are equal in everything that affects decisions, so that no new view has to be published.
@@ -276,19 +276,19 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
         && a.IsAlive == b.IsAlive && a.HasSlowDisk == b.HasSlowDisk && a.HasFullDisk == b.HasFullDisk
         && a.IsStopping == b.IsStopping && a.HasHints == b.HasHints && a.Node == b.Node && a.MapEpoch == b.MapEpoch
         && a.LocallyInSync == b.LocallyInSync
-        && a.Incomplete == b.Incomplete && a.IsRelayed == b.IsRelayed && !IsOtherOffset(a, b) && !IsOtherLatency(a, b);
+        && a.CatchingUp == b.CatchingUp && a.IsRelayed == b.IsRelayed && !HasOffsetChanged(a, b) && !HasLatencyChanged(a, b);
 
     /// <summary>
     /// Whether the clock offset has changed by enough to display. An offset is the difference of two readings in whole
     /// milliseconds, so it jitters by one.
     /// </summary>
-    private static bool IsOtherOffset(PeerState a, PeerState b) => Math.Abs(a.ClockOffsetMs - b.ClockOffsetMs) >= 5;
+    private static bool HasOffsetChanged(PeerState a, PeerState b) => Math.Abs(a.ClockOffsetMs - b.ClockOffsetMs) >= 5;
 
     /// <summary>
     /// Whether the latency has changed significantly. Latencies only rank replicas, so small changes do not justify a
     /// new view.
     /// </summary>
-    private static bool IsOtherLatency(PeerState a, PeerState b) =>
+    private static bool HasLatencyChanged(PeerState a, PeerState b) =>
         Math.Abs(a.LatencyMicros - b.LatencyMicros) > Math.Max(200, a.LatencyMicros / 2)
         || Math.Abs(a.SiteRoundTripMs - b.SiteRoundTripMs) > Math.Max(2, a.SiteRoundTripMs / 8);
 }

@@ -55,7 +55,7 @@ public sealed class ControlPlane
     private bool _asksForMaps; // a peer's greeting has left out its map
     private int _roundsPerTurn = 1; // heartbeats rotate over the links, and reach each link once in this many rounds
     private long _sharesMapFromMicros;
-    private FormationOutcome _made;
+    private FormationOutcome _formationOutcome;
     private ClusterMap? _mapInUse;
     private ClusterMap? _mapBeingSaved;
 
@@ -66,9 +66,9 @@ public sealed class ControlPlane
         _settings = settings;
         Stalls = new StallDetector(_options);
         Healing = new SelfHealing(node);
-        _targets = new LinkTargets(settings, of => _reports!.AddressOf(of));
+        _targets = new LinkTargets(settings, peer => _reports!.AddressOf(peer));
         _reports = new PeerReports(
-            node, settings.LevelMax, of => _mesh!.IsEnabled ? View!.IsAlive(of) : _gossip!.IsLive(of));
+            node, settings.LevelMax, peer => _mesh!.IsEnabled ? View!.IsAlive(peer) : _gossip!.IsLive(peer));
         ClosingLinks = new ClosingLinks(() => node.Broker.HasAnnouncedTopics);
         _mesh = new PartialMesh(node, _reports, _linked, ClosingLinks, (peer, now) => _health!.IsUp(peer, now));
         SettingsDigest = settings.Digest();
@@ -113,7 +113,7 @@ public sealed class ControlPlane
     public bool IsFormationCoordinated => _options.UsesLinksOnDemand(_settings.LevelMax, _settings.FirstNodes.Count);
 
     /// <summary>The nodes to keep links open to. The array is immutable, so any thread may read it.</summary>
-    public ImmutableArray<LinkTarget> Targets => _targets.Present;
+    public ImmutableArray<LinkTarget> Targets => _targets.Current;
 
     /// <summary>
     /// An immutable snapshot for new handshakes, which says which nodes to accept and how this node introduces itself.
@@ -138,12 +138,12 @@ public sealed class ControlPlane
     /// Whether this process created or adopted the cluster's first map with its current data directory, so that its
     /// replicas cannot lack any acknowledged write.
     /// </summary>
-    public bool WasBornWithMap => _made is (FormationOutcome.Made or FormationOutcome.Adopted) && !_heartbeats.Positions.WasRolledBack;
+    public bool IsFoundingRun => _formationOutcome is (FormationOutcome.Made or FormationOutcome.Adopted) && !_heartbeats.Positions.WasRolledBack;
 
     /// <summary>
     /// How long a link may be silent before its peer counts as down. A live peer is never silent for twice this time.
     /// </summary>
-    public long LinkSilenceMs => (long)_options.PeerSilenceMs * _health.Stretch;
+    public long LinkSilenceMs => (long)_options.PeerSilenceMs * _health.IntervalFactor;
 
     /// <summary>The status of the latest cluster change requests that were made through this node.</summary>
     public ImmutableArray<ClusterRequestReport> Requests => _changes.Reports;
@@ -158,10 +158,10 @@ public sealed class ControlPlane
         }
         if (_membership >= MembershipState.Removed)
         {
-            string why = MembershipErrors.OfFormer(_membership);
+            string why = MembershipErrors.ForFormerMember(_membership);
             outbox.Events.Add(new NodeEvent(NodeEventKind.Removed, Node: _self.Id, Detail: why));
         }
-        On(_formation.Begin(), outbox);
+        HandleFormation(_formation.Begin(), outbox);
         Refresh(now, outbox);
     }
 
@@ -191,11 +191,11 @@ public sealed class ControlPlane
             : new NodeEvent(NodeEventKind.MapAdvanced, Detail: $"epoch {map.Epoch}, {map.Nodes.Count} nodes"
                 + $"{(map.Level == _mapInUse.Level ? "" : $", level {map.Level}")}"));
         if (_mapInUse is not null && _mapInUse.Failovers.Id != map.Failovers.Id)
-            outbox.Events.Add(new NodeEvent(NodeEventKind.FailedOver, Detail: map.Failovers.All[^1].DataCentre));
+            outbox.Events.Add(new NodeEvent(NodeEventKind.FailedOver, Detail: map.Failovers.All[^1].DataCenter));
         if (map != _formation.Map)
             _formation.Advance(map);
         _membership = MembershipState.Member;
-        if (_mapInUse is null && _made == FormationOutcome.Adopted)
+        if (_mapInUse is null && _formationOutcome == FormationOutcome.Adopted)
             _sharesMapFromMicros = now.MonotonicMicros + FirstMapMicros;
         Use(map, now, outbox);
         // Greet removed nodes and guests too, because this is how they learn of the new map.
@@ -219,7 +219,7 @@ public sealed class ControlPlane
     public void Ask(ClusterRequest request, Instant now, Outbox outbox)
     {
         if (_changes.Ask(request, _mapInUse, _mapBeingSaved is not null,
-            _membership >= MembershipState.Removed ? MembershipErrors.OfFormer(_membership) : "",
+            _membership >= MembershipState.Removed ? MembershipErrors.ForFormerMember(_membership) : "",
             outbox) is { } recovered)
             Offer(recovered, _self.Id, outbox);
         Refresh(now, outbox);
@@ -289,7 +289,7 @@ public sealed class ControlPlane
             Stalls.LinkUp(node);
             _mesh.Links.OnLinkUp(node, now, outbox);
             _mesh.Changed.Add(node);
-            _gossip.Heard(node, now);
+            _gossip.OnMessage(node, now);
         }
         SendGreeting(node, outbox);
         SendPeriodic(node, now, outbox);
@@ -302,7 +302,7 @@ public sealed class ControlPlane
         _lingeringLinks.LinkDown(node);
         if (GuestLinks.IsGuest(node))
         {
-            Admissions.Gone(node);
+            Admissions.OnLinkDown(node);
             Split.OnLinkDown(node);
             Refresh(now, outbox);
             return;
@@ -328,7 +328,7 @@ public sealed class ControlPlane
             Refresh(now, outbox);
             return;
         }
-        On(_formation.Tick(now), outbox);
+        HandleFormation(_formation.Tick(now), outbox);
         if (_heartbeats.TryBeginRound(now, wasPaused))
         {
             _heartbeats.AssessDisk(now, wasPaused, outbox);
@@ -384,7 +384,7 @@ public sealed class ControlPlane
             _ => false,
         };
         if (valid)
-            _health.Heard(from, now);
+            _health.OnMessage(from, now);
         else
             outbox.Events.Add(new NodeEvent(NodeEventKind.PeerRefused, Node: from, Detail: $"malformed control message {(byte)message.Kind}"));
         _mesh.Changed.Add(from);
@@ -413,9 +413,9 @@ public sealed class ControlPlane
     {
         if (!HeartbeatMessage.TryRead(message.Body, out HeartbeatMessage heartbeat))
             return false;
-        _health.HeardHeartbeat(from, now, HasRegularHeartbeats(from));
-        _gossip.Heard(from, now);
-        _heartbeats.Take(from, heartbeat, outbox);
+        _health.OnHeartbeat(from, now, HasRegularHeartbeats(from));
+        _gossip.OnMessage(from, now);
+        _heartbeats.OnHeartbeat(from, heartbeat, outbox);
         _heartbeats.Echo(from, heartbeat, now, outbox);
         _mesh.OnHeartbeat(from);
         AskForNewerMap(from, heartbeat.MapEpoch, now, outbox);
@@ -426,7 +426,7 @@ public sealed class ControlPlane
     {
         if (!HeartbeatMessage.TryRead(message.Body, out HeartbeatMessage echo))
             return false;
-        _heartbeats.TakeEcho(from, echo, outbox);
+        _heartbeats.OnEcho(from, echo, outbox);
         AskForNewerMap(from, echo.MapEpoch, now, outbox);
         long roundTrip = now.MonotonicMicros - echo.SentMicros;
         if (roundTrip < 0)
@@ -443,8 +443,8 @@ public sealed class ControlPlane
     {
         if (!Greeting.TryDecode(message.Body, out Greeting? greeting) || greeting.Sender.Id != from)
             return false;
-        _reports.Greeted(greeting.Sender);
-        On(_formation.Hear(greeting), outbox, from);
+        _reports.OnGreeting(greeting.Sender);
+        HandleFormation(_formation.Receive(greeting), outbox, from);
         if (greeting.Map is { } map)
             Offer(map, from, outbox);
         else if (greeting.OmitsMap)
@@ -514,7 +514,7 @@ public sealed class ControlPlane
         if (_mapInUse is null || !Greeting.TryDecode(message.Body, out Greeting? greeting) || greeting.Map is null)
             return;
         if (FailoverFence.IsSplit(_mapInUse, greeting.Map, _self.Id, greeting.Sender.Id))
-            Split.OnHeard(from, greeting.Sender.DataCentre, now, outbox);
+            Split.OnHeard(from, greeting.Sender.DataCenter, now, outbox);
         else
             TryBecomeLost(greeting.Map, greeting.Sender, from, outbox);
     }
@@ -528,12 +528,12 @@ public sealed class ControlPlane
         _mapTransfers.Use(map, _self.Id);
         _mesh.Links.Use(map, _self.Id, _linked, now, outbox);
         _roundsPerTurn = Math.Max(1, (map.Nodes.Count - 2 + _options.HeartbeatPeersMax) / _options.HeartbeatPeersMax);
-        _health.Stretch = _mesh.IsEnabled ? 1 : _roundsPerTurn;
+        _health.IntervalFactor = _mesh.IsEnabled ? 1 : _roundsPerTurn;
         if (_mesh.IsEnabled)
             return;
         _gossip.UseMap(map, now);
         foreach (ushort node in _linked)
-            _gossip.Heard(node, now);
+            _gossip.OnMessage(node, now);
     }
 
     /// <summary>Creates the state machines that depend on this node's ID.</summary>
@@ -580,7 +580,7 @@ public sealed class ControlPlane
         _node.AdoptId(_self with { Id = id });
         Initialize(_self with { Id = id }, map);
         outbox.LinksToClose.AddRange(_linked);
-        _made = FormationOutcome.Waiting;
+        _formationOutcome = FormationOutcome.Waiting;
     }
 
     private static MembershipState FormerStateIn(ClusterMap map, NodeInfo self) =>
@@ -589,12 +589,12 @@ public sealed class ControlPlane
     private void BecomeRemoved(ClusterMap map, Outbox outbox)
     {
         _membership = FormerStateIn(map, _self);
-        string why = MembershipErrors.OfFormer(_membership);
+        string why = MembershipErrors.ForFormerMember(_membership);
         _changes.End(why);
         // Send the map on, because this node may be the only one that has it. A node that a failover declared lost
         // sends its map only to other fenced nodes.
         bool isLost = _membership == MembershipState.Lost;
-        foreach (ushort peer in _linked.Where(peer => isLost ? map.IsFenced(peer) : map.PlaceOf(peer) >= 0))
+        foreach (ushort peer in _linked.Where(peer => isLost ? map.IsFenced(peer) : map.IndexOf(peer) >= 0))
             MapMessages.WriteMap(outbox.Immediate(peer), map);
         outbox.LinksToClose.AddRange(_linked);
         outbox.Events.Add(
@@ -607,7 +607,7 @@ public sealed class ControlPlane
     private void SendPeriodic(ushort node, Instant now, Outbox outbox)
     {
         if (_membership == MembershipState.Joining)
-            _joiner.Ask(_self, outbox.Immediate(node));
+            _joiner.RequestJoin(_self, outbox.Immediate(node));
         else if (!GuestLinks.IsGuest(node))
             _heartbeats.Send(node, now, outbox);
     }
@@ -623,7 +623,7 @@ public sealed class ControlPlane
             if (message.Kind == PeerMessageKind.JoinAnswer)
                 _joiner.OnAnswer(from, message, outbox);
             else if (message.Kind == PeerMessageKind.Greeting && _mapBeingSaved is null && _joiner.OnGreeting(from, message, outbox) is { } greeting)
-                On(_formation.Hear(greeting), outbox, from);
+                HandleFormation(_formation.Receive(greeting), outbox, from);
         }
         else if (message.Kind == PeerMessageKind.Greeting)
         {
@@ -631,7 +631,7 @@ public sealed class ControlPlane
         }
         else if (_mapInUse is { } map && message.Kind == PeerMessageKind.JoinRequest && JoinRequest.TryRead(message.Body, out JoinRequest? request))
         {
-            Admissions.Hear(from, request, map, now).Write(outbox.Immediate(from));
+            Admissions.OnJoinRequest(from, request, map, now).Write(outbox.Immediate(from));
             if (request.Epoch < map.Epoch)
                 SendGreeting(from, outbox);
         }
@@ -644,12 +644,12 @@ public sealed class ControlPlane
         return _gossipFrames;
     }
 
-    private void On(FormationOutcome outcome, Outbox outbox, ushort from = 0)
+    private void HandleFormation(FormationOutcome outcome, Outbox outbox, ushort from = 0)
     {
         switch (outcome)
         {
             case FormationOutcome.Made or FormationOutcome.Adopted or FormationOutcome.AdoptedAfterWipe:
-                _made = outcome;
+                _formationOutcome = outcome;
                 _mapBeingSaved = _formation.Map;
                 outbox.MapToPersist = _formation.Map;
                 foreach (string warning in _formation.Warnings)
@@ -678,7 +678,7 @@ public sealed class ControlPlane
         if (_membership == MembershipState.Joining || (_formation.Map is not null && _mapInUse is null))
             return;
         ByteWriter body = outbox.Immediate(node).Begin(PeerMessageKind.Greeting, PeerFrame.ControlPartition);
-        bool omitsMap = _mesh.IsEnabled && !needsMap && _mapInUse!.PlaceOf(node) >= 0 && !_mapInUse.IsLost(node);
+        bool omitsMap = _mesh.IsEnabled && !needsMap && _mapInUse!.IndexOf(node) >= 0 && !_mapInUse.IsLost(node);
         (omitsMap ? _formation.GreetWithoutMap() : _formation.Greet()).Encode(body);
         outbox.Immediate(node).ShrinkAfterUse();
         outbox.Immediate(node).End();
@@ -702,7 +702,7 @@ public sealed class ControlPlane
     /// wait, because it coordinates nothing.
     /// </summary>
     private bool AllKnowOfStop(Instant now) => _membership != MembershipState.Member
-        || _linked.All(peer => GuestLinks.IsGuest(peer) || !_health.IsUp(peer, now) || _heartbeats.KnowsOfStop(peer));
+        || _linked.All(peer => GuestLinks.IsGuest(peer) || !_health.IsUp(peer, now) || _heartbeats.HasAcknowledgedStop(peer));
 
     [MemberNotNull(nameof(View), nameof(Policy))]
     private void Publish(Instant now, Outbox? outbox = null)
@@ -727,11 +727,11 @@ public sealed class ControlPlane
             return;
         foreach (PeerState peer in next.Peers)
         {
-            bool was = View?.IsUp(peer.Node.Id) ?? false;
-            if (was == peer.IsUp || peer.Node.Id == _self.Id)
+            bool wasUp = View?.IsUp(peer.Node.Id) ?? false;
+            if (wasUp == peer.IsUp || peer.Node.Id == _self.Id)
                 continue;
-            outbox?.Events.Add(new NodeEvent(was ? NodeEventKind.PeerDown : NodeEventKind.PeerUp, Node: peer.Node.Id, Detail: peer.Node.PeerAddress));
-            if (was)
+            outbox?.Events.Add(new NodeEvent(wasUp ? NodeEventKind.PeerDown : NodeEventKind.PeerUp, Node: peer.Node.Id, Detail: peer.Node.PeerAddress));
+            if (wasUp)
                 _mesh.Links.OnPeerDown(peer.Node.Id, now, outbox!);
             else if (View?.PeerOf(peer.Node.Id) is not null)
                 _heartbeats.OnOutageEnded(peer.Node.Id);
@@ -757,11 +757,11 @@ public sealed class ControlPlane
         _mesh.Changed.Add(_self.Id);
         foreach (ushort id in _mesh.Changed)
         {
-            if (view.Map!.PlaceOf(id) is not (>= 0 and int place))
+            if (view.Map!.IndexOf(id) is not (>= 0 and int index))
                 continue;
-            PeerState state = StateOf(view.Map.Nodes[place], now);
-            if (!ClusterView.IsSameForDecisions(view.Peers[place], state))
-                (peers ??= view.Peers.ToBuilder())[place] = state;
+            PeerState state = StateOf(view.Map.Nodes[index], now);
+            if (!ClusterView.IsSameForDecisions(view.Peers[index], state))
+                (peers ??= view.Peers.ToBuilder())[index] = state;
         }
         bool isSame = peers is null && view.Membership == _membership && view.Clock.IsNear(clock)
             && view.ClockIsTrusted == (clock.ErrorMsOf(now) == 0) && view.Candidates.SequenceEqual(Admissions.Nodes)
@@ -785,12 +785,12 @@ public sealed class ControlPlane
         if (_mesh.IsEnabled && listed.Id != _self.Id && _mesh.RelayedStateOf(listed, now) is { } relayed)
             return relayed;
         return new PeerState(
-            _reports.Newest(listed), _health.IsUp(listed.Id, now), _reports.IncompleteOf(listed.Id),
+            _reports.Newest(listed), _health.IsUp(listed.Id, now), _reports.CatchingUpOf(listed.Id),
             _health.LatencyMicros(listed.Id), _health.ClockOffsetMs(listed.Id, now))
         {
             IsAlive = _mesh.IsEnabled ? _mesh.IsAlive(listed.Id, now) : _gossip.IsLive(listed.Id),
             Responsiveness = Stalls.Of(listed.Id),
-            SiteRoundTripMs = listed.DataCentre == _self.DataCentre ? 0 : Stalls.RoundTripMsOf(listed.Id),
+            SiteRoundTripMs = listed.DataCenter == _self.DataCenter ? 0 : Stalls.RoundTripMsOf(listed.Id),
             HasHints = _reports.KeepsHints(listed.Id),
             LocallyInSync = _reports.LocallyInSyncOf(listed.Id),
             HasFullDisk = _reports.HasFullDisk(listed.Id),

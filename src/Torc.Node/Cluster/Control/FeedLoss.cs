@@ -42,7 +42,7 @@ internal static class FeedLoss
         foreach (ushort node in replicas)
         {
             bool isOutOfSync = reports.IsAlive(node) && reports.MapEpochOf(node) >= map.EpochOf(partition)
-                && !reports.IsComplete(node, partition);
+                && !reports.IsInSync(node, partition);
             lost += isOutOfSync || HasLostData(map.NodeOf(node)!, reports) ? 1 : 0;
         }
         return 2 * lost > replicas.Length;

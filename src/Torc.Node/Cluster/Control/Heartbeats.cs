@@ -12,10 +12,10 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
 {
     private readonly int _intervalMs = node.Options.HeartbeatIntervalMs;
     private readonly SlowDisks _slowDisks = new();
-    private readonly HashSet<ushort> _knowOfStop = []; // peers that acknowledged over their current link
+    private readonly HashSet<ushort> _stopAcknowledgedBy = []; // peers that acknowledged over their current link
     private readonly Dictionary<ushort, int> _outages = [];
     private readonly Dictionary<ushort, ulong> _sentStatuses = []; // the last status digest sent to each peer
-    private long _stopsSinceMicros = long.MaxValue;
+    private long _stoppingSinceMicros = long.MaxValue;
     private long _nextRoundMicros;
     private int _round;
     private ulong _epochOfRound;
@@ -23,19 +23,19 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     public LogPositions Positions { get; } = new(node);
 
     /// <summary>Whether this node is shutting down.</summary>
-    public bool IsSelfStopping => _stopsSinceMicros != long.MaxValue;
+    public bool IsSelfStopping => _stoppingSinceMicros != long.MaxValue;
 
-    public bool HasSlowDisk(ushort of) => of == node.Identity.Self.Id ? _slowDisks.IsOwnSlow : _slowDisks.IsSlow(of);
+    public bool HasSlowDisk(ushort member) => member == node.Identity.Self.Id ? _slowDisks.IsOwnSlow : _slowDisks.IsSlow(member);
 
-    public bool IsStopping(ushort of) => of == node.Identity.Self.Id ? IsSelfStopping : reports.IsStopping(of);
+    public bool IsStopping(ushort member) => member == node.Identity.Self.Id ? IsSelfStopping : reports.IsStopping(member);
 
     /// <summary>Announces in all further heartbeats that this node is shutting down.</summary>
-    public void BeginStopping(Instant now) => _stopsSinceMicros = Math.Min(_stopsSinceMicros, now.MonotonicMicros);
+    public void BeginStopping(Instant now) => _stoppingSinceMicros = Math.Min(_stoppingSinceMicros, now.MonotonicMicros);
 
-    public long StoppingMicros(Instant now) => now.MonotonicMicros - _stopsSinceMicros;
+    public long StoppingMicros(Instant now) => now.MonotonicMicros - _stoppingSinceMicros;
 
     /// <summary>Whether the peer has echoed a heartbeat that announced this node's shutdown.</summary>
-    public bool KnowsOfStop(ushort peer) => _knowOfStop.Contains(peer);
+    public bool HasAcknowledgedStop(ushort peer) => _stopAcknowledgedBy.Contains(peer);
 
     /// <summary>
     /// Records that a peer is up again. This node sent it no writes while it was considered down. The peer may not have
@@ -55,7 +55,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     public void LinkDown(ushort from)
     {
         _slowDisks.Forget(from);
-        _knowOfStop.Remove(from);
+        _stopAcknowledgedBy.Remove(from);
         _sentStatuses.Remove(from);
         node.Scaling?.OnLinkDown(from);
     }
@@ -77,38 +77,38 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
 
     /// <summary>
     /// Whether the peer gets a heartbeat in this round. In a large cluster, it gets one every
-    /// <paramref name="stretch"/> rounds.
+    /// <paramref name="period"/> rounds.
     /// </summary>
-    public bool IsTurnOf(int peer, int stretch) => (peer + _round) % stretch == 0;
+    public bool IsTurnOf(int peer, int period) => (peer + _round) % period == 0;
 
     public void AssessDisk(Instant now, bool wasPaused, Outbox outbox)
     {
         if (wasPaused)
             _slowDisks.OnResumed(now);
-        if (_slowDisks.Judge(node.SyncMicros, now))
+        if (_slowDisks.Evaluate(node.SyncMicros, now))
             outbox.Events.Add(new NodeEvent(
                 _slowDisks.IsOwnSlow ? NodeEventKind.DiskSlow : NodeEventKind.DiskFast,
                 Count: (int)(node.SyncMicros / Instant.MicrosPerMs)));
     }
 
-    public void Take(ushort from, in HeartbeatMessage heartbeat, Outbox outbox)
+    public void OnHeartbeat(ushort from, in HeartbeatMessage heartbeat, Outbox outbox)
     {
-        if (!Positions.TryHear(from, heartbeat.Log))
+        if (!Positions.TryAcceptRun(from, heartbeat.Log))
         {
             outbox.LinksToClose.Add(from); // the peer learns the reason in its next handshake
             return;
         }
-        reports.Take(from, heartbeat);
-        Positions.Take(from, heartbeat.Log);
-        _slowDisks.Hear(from, heartbeat.SyncMicros, heartbeat.HasSlowDisk);
+        reports.Record(from, heartbeat);
+        Positions.Record(from, heartbeat.Log);
+        _slowDisks.OnReport(from, heartbeat.SyncMicros, heartbeat.HasSlowDisk);
     }
 
-    public void TakeEcho(ushort from, in HeartbeatMessage echo, Outbox outbox)
+    public void OnEcho(ushort from, in HeartbeatMessage echo, Outbox outbox)
     {
-        Take(from, echo, outbox);
+        OnHeartbeat(from, echo, outbox);
         node.Control.PauseRecovery.OnEcho(from, echo.SentMicros, echo.MapEpoch);
-        if (echo.SentMicros >= _stopsSinceMicros)
-            _knowOfStop.Add(from);
+        if (echo.SentMicros >= _stoppingSinceMicros)
+            _stopAcknowledgedBy.Add(from);
     }
 
     public void Send(ushort to, Instant now, Outbox outbox)
@@ -131,7 +131,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     }
 
     private static ulong DigestOf(in HeartbeatMessage status) => StableHash.Combine(
-        StableHash.Combine(status.MapEpoch, StableHash.Hash64(status.IncompleteBits)),
+        StableHash.Combine(status.MapEpoch, StableHash.Hash64(status.CatchingUpBits)),
         StableHash.Combine((ulong)status.StatusFlags, StableHash.Hash64(status.LocalBits)));
 
     private HeartbeatMessage Status()
@@ -148,7 +148,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
             IsStopping = IsSelfStopping,
             Level = levelMax,
             Log = Positions.Own,
-            IncompleteBits = reports.OwnIncompleteBits(),
+            CatchingUpBits = reports.OwnCatchingUpBits(),
             BehindBits = reports.OwnBehindBits(),
             LocalBits = reports.OwnLocalBits(),
         };

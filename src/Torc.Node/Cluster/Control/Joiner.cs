@@ -24,7 +24,7 @@ internal sealed class Joiner(FormationSettings settings)
     /// Sends a join request, unless this node's partition settings conflict with the cluster's. An operator could
     /// otherwise admit a node that can never become a member.
     /// </summary>
-    public void Ask(NodeInfo self, PeerBuffer to)
+    public void RequestJoin(NodeInfo self, PeerBuffer to)
     {
         if (CanJoin)
             new JoinRequest(SeenMap?.Epoch ?? 0, self).Write(to);

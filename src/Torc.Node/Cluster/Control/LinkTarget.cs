@@ -44,15 +44,15 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
 
     private readonly Dictionary<ushort, long> _seenMicros = []; // when each member last had a link to this node
     private long _linkedMicros = -1;
-    private (MembershipState Standing, ushort Self, ClusterMap? Map, bool IsAlone, bool IsPartial)? _made;
+    private (MembershipState Standing, ushort Self, ClusterMap? Map, bool IsAlone, bool IsPartial)? _lastInputs;
     private long? _allKnownSinceMicros;
     private bool _isPartial; // this node does not need links to all others
     private ImmutableArray<ushort> _missing = [];
     private ImmutableArray<JoinCandidate> _candidates = [];
-    private bool _isSettled; // the map has the current address of every member
+    private bool _hasAddresses; // the map has the current address of every member
 
     /// <summary>The nodes to dial. The array is immutable, so any thread may read it.</summary>
-    public ImmutableArray<LinkTarget> Present { get; private set; } = [];
+    public ImmutableArray<LinkTarget> Current { get; private set; } = [];
 
     public void OnForming(Formation formation, Instant now)
     {
@@ -64,7 +64,7 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
     public void OnCandidates(ImmutableArray<JoinCandidate> candidates)
     {
         if (candidates != _candidates)
-            _made = null;
+            _lastInputs = null;
         _candidates = candidates;
     }
 
@@ -73,27 +73,27 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
     /// large cluster, and is null in a full mesh.
     /// </summary>
     public void Update(
-        MembershipState standing, NodeInfo self, ClusterMap? map, IReadOnlyCollection<ushort> linked,
+        MembershipState membership, NodeInfo self, ClusterMap? map, IReadOnlyCollection<ushort> linked,
         ImmutableArray<ushort>? needed, Instant now)
     {
-        if (standing != MembershipState.Forming)
+        if (membership != MembershipState.Forming)
             _isPartial = needed is not null;
-        if (_linkedMicros < 0 || linked.Any(node => map is null ? !GuestLinks.IsGuest(node) : map.PlaceOf(node) >= 0))
+        if (_linkedMicros < 0 || linked.Any(node => map is null ? !GuestLinks.IsGuest(node) : map.IndexOf(node) >= 0))
             _linkedMicros = now.MonotonicMicros;
         bool isAlone = now.MonotonicMicros - _linkedMicros > AloneMs * Instant.MicrosPerMs;
         ImmutableArray<ushort> missing = needed ?? MissingMembers(map, linked, now);
-        if (_made == (standing, self.Id, map, isAlone, _isPartial) && missing.SequenceEqual(_missing) && _isSettled)
+        if (_lastInputs == (membership, self.Id, map, isAlone, _isPartial) && missing.SequenceEqual(_missing) && _hasAddresses)
             return;
-        _isSettled = standing != MembershipState.Member
+        _hasAddresses = membership != MembershipState.Member
             || !(AddressCorrection.HasMoved(map!, self)
             || map!.Nodes.Any(static node => node.PeerAddress.Length == 0));
-        _made = (standing, self.Id, map, isAlone, _isPartial);
+        _lastInputs = (membership, self.Id, map, isAlone, _isPartial);
         _missing = missing;
-        ImmutableArray<LinkTarget> targets = [.. Choose(standing, self, map, linked, isAlone)];
-        if (standing == MembershipState.Member && map!.Voters.Contains(self.Id))
+        ImmutableArray<LinkTarget> targets = [.. Choose(membership, self, map, linked, isAlone)];
+        if (membership == MembershipState.Member && map!.Voters.Contains(self.Id))
             targets = targets.AddRange(LostNodes(self, map));
-        if (!targets.SequenceEqual(Present))
-            Present = targets;
+        if (!targets.SequenceEqual(Current))
+            Current = targets;
     }
 
     /// <summary>
@@ -116,15 +116,15 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
     }
 
     private IEnumerable<LinkTarget> Choose(
-        MembershipState standing, NodeInfo self, ClusterMap? map, IReadOnlyCollection<ushort> linked,
-        bool isAlone) => standing switch
+        MembershipState membership, NodeInfo self, ClusterMap? map, IReadOnlyCollection<ushort> linked,
+        bool isAlone) => membership switch
     {
         >= MembershipState.Removed => [],
         MembershipState.Joining => Seeds(self, null).Concat(Members(self, map)),
         MembershipState.Forming => Enumerable.Range(0, settings.FirstNodes.Count)
             .Where(node => DialsFirstNode(self.Id, node, isAlone))
             .Select(node => new LinkTarget((ushort)node, settings.FirstNodes[node])),
-        _ => OthersOf(self, map!, isAlone).Concat(_isSettled ? isAlone ? Seeds(self, map) : [] : Unlinked(self, map!, linked, isAlone)),
+        _ => OthersOf(self, map!, isAlone).Concat(_hasAddresses ? isAlone ? Seeds(self, map) : [] : UnlinkedSeeds(self, map!, linked, isAlone)),
     };
 
     /// <summary>
@@ -161,7 +161,7 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
     /// simultaneously close each other. The node with the lower address therefore dials first, and the other only after
     /// a delay.
     /// </summary>
-    private IEnumerable<LinkTarget> Unlinked(NodeInfo self, ClusterMap map, IReadOnlyCollection<ushort> linked, bool isAlone)
+    private IEnumerable<LinkTarget> UnlinkedSeeds(NodeInfo self, ClusterMap map, IReadOnlyCollection<ushort> linked, bool isAlone)
     {
         string?[] reached = [.. linked.Select(addressOf)];
         return Seeds(self, map).Where(seed => !reached.Contains(seed.Address)
@@ -173,7 +173,7 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
         .Take(MembersAskedMax)
         .Select(static node => new LinkTarget(node.Id, node.PeerAddress));
 
-    private IEnumerable<LinkTarget> Seeds(NodeInfo self, ClusterMap? map) => AddressCorrection.Others(self, settings)
+    private IEnumerable<LinkTarget> Seeds(NodeInfo self, ClusterMap? map) => AddressCorrection.ConfiguredPeers(self, settings)
         .Where(address => map?.Nodes.Any(node => node.PeerAddress == address) != true)
         .Select(static address => new LinkTarget(null, address));
 }

@@ -42,13 +42,13 @@ internal sealed class LogPositions(TorcNode node)
     /// Records the run that sent a report. Returns false if another process with a copy of the data directory has
     /// replaced the sender, whose messages must then be ignored.
     /// </summary>
-    public bool TryHear(ushort from, in LogPosition told)
+    public bool TryAcceptRun(ushort from, in LogPosition position)
     {
         KnownRuns? known = Runs.GetValueOrDefault(from);
-        KnownRuns now = KnownRuns.Hear(known, told.Birth, told.Incarnation);
-        if (now != known)
-            Runs = Runs.SetItem(from, now);
-        return now.Current == told.Incarnation;
+        KnownRuns updated = KnownRuns.Observe(known, position.Birth, position.Incarnation);
+        if (updated != known)
+            Runs = Runs.SetItem(from, updated);
+        return updated.Current == position.Incarnation;
     }
 
     public void Forget(ushort peer)
@@ -61,9 +61,9 @@ internal sealed class LogPositions(TorcNode node)
     /// Stores a peer's position. A run reports offset 0 until its log has recorded that it may report, and that
     /// placeholder must not overwrite the position of an earlier run.
     /// </summary>
-    public void Take(ushort from, in LogPosition told)
+    public void Record(ushort from, in LogPosition position)
     {
-        if (told.Offset > 0 && Reported.GetValueOrDefault(from) != told)
-            Reported = Reported.SetItem(from, told);
+        if (position.Offset > 0 && Reported.GetValueOrDefault(from) != position)
+            Reported = Reported.SetItem(from, position);
     }
 }

@@ -113,8 +113,8 @@ public sealed class MapRegister
         while (more)
         {
             more = false;
-            while (_proposer!.TakeMessage(out ushort to, out ConsensusMessage question))
-                more |= Send(to, question, now, outbox);
+            while (_proposer!.TakeMessage(out ushort to, out ConsensusMessage request))
+                more |= Send(to, request, now, outbox);
             while (_acceptor.TakeAnswer(out ushort to, out ConsensusMessage answer))
                 more |= Send(to, answer, now, outbox);
         }
@@ -159,14 +159,14 @@ public sealed class MapRegister
         bool wasDecided = _proposer.Outcome == ProposalOutcome.Decided;
         _proposer.Receive(message, now);
         if (!wasDecided && _proposer.Outcome == ProposalOutcome.Decided)
-            TakeDecision(_proposer.Decided.Span);
+            OnDecided(_proposer.Decided.Span);
     }
 
     /// <summary>
     /// Stores the decided map. A value that cannot be decoded is ignored, because other nodes know its epoch, and
     /// gossip will deliver the map or its successor.
     /// </summary>
-    private void TakeDecision(ReadOnlySpan<byte> value)
+    private void OnDecided(ReadOnlySpan<byte> value)
     {
         if (ClusterMap.TryDecode(value, out ClusterMap? map) && map.ClusterId == _map!.ClusterId && map.Epoch == _map.Epoch + 1)
             _decided = map;

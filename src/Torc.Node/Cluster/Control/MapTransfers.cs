@@ -42,12 +42,12 @@ internal sealed class MapTransfers
     /// Answers a map request with a delta if this node still has the requester's map, and otherwise with the full map.
     /// Returns false if the request is malformed.
     /// </summary>
-    public bool TryAnswer(ushort from, ReadOnlySpan<byte> question, Outbox outbox)
+    public bool TryAnswer(ushort from, ReadOnlySpan<byte> request, Outbox outbox)
     {
-        var reader = new ByteReader(question);
+        var reader = new ByteReader(request);
         ulong epoch = reader.ReadUInt64();
         if (!reader.Complete || _older.Find(map => map.Epoch == epoch) is not { } theirs)
-            return MapMessages.TryAnswer(question, _map, from, outbox);
+            return MapMessages.TryAnswer(request, _map, from, outbox);
         if (!_deltas.TryGetValue(epoch, out byte[]? delta))
         {
             using var bytes = new ByteWriter();

@@ -31,7 +31,7 @@ internal static class MembershipErrors
         + "To add the node again, restart it with an empty --data directory, then run torc failback on a survivor";
 
     /// <summary>Returns the error that explains why a node is no longer a member.</summary>
-    public static string OfFormer(MembershipState standing) => standing switch
+    public static string ForFormerMember(MembershipState state) => state switch
     {
         MembershipState.Replaced => Replaced,
         MembershipState.Lost => Lost,

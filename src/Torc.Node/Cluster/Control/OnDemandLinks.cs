@@ -69,7 +69,7 @@ internal sealed class OnDemandLinks(NodeOptions options, ClosingLinks closing)
         Peer?[] peers = _peers;
         foreach (Peer peer in peers.OfType<Peer>())
         {
-            if (!IsEnabled || map.PlaceOf(peer.Node) < 0)
+            if (!IsEnabled || map.IndexOf(peer.Node) < 0)
                 Retire(peer, outbox);
         }
         if (!IsEnabled)
@@ -205,7 +205,7 @@ internal sealed class OnDemandLinks(NodeOptions options, ClosingLinks closing)
     /// </summary>
     private Predicate<ushort> PermanentPeers(ClusterMap map)
     {
-        int staying = map.Nodes.Count(static member => !member.IsGoing);
+        int staying = map.Nodes.Count(static member => !member.IsDeparting);
         if (map.Voters.Contains(_self) || !options.UsesLinksOnDemand(map.Level, staying))
             return static _ => true;
         HashSet<ushort> permanent = [.. map.Voters];

@@ -71,7 +71,7 @@ internal sealed class PartialMesh(
             bool isDue = !takesTurns || peer == controller || heartbeats.IsTurnOf(peer + view.Self, rounds);
             if (!isDue && heartbeats.HasSent(peer, status) && MayExcuse(peer, now))
             {
-                health.Excuse(peer, now);
+                health.IgnoreSilence(peer, now);
                 _excusedMicros[peer] = now.MonotonicMicros;
                 continue;
             }
@@ -90,7 +90,7 @@ internal sealed class PartialMesh(
         foreach (ushort id in Changed)
         {
             if (_statuses.Of(id) is null)
-                health.RevokeExcuse(id);
+                health.StopIgnoringSilence(id);
             else if (!view.IsAlive(id))
                 Links.OnPeerBack(id, now);
         }
@@ -131,11 +131,11 @@ internal sealed class PartialMesh(
         if (_statuses.Of(member.Id) is not { } status || reports.ReportedMapEpochOf(member.Id) > 0
             || !IsUp(member.Id, now))
             return null;
-        return new PeerState(member, IsUp: true, status.Incomplete, LatencyMicros: 0, ClockOffsetMs: 0)
+        return new PeerState(member, IsUp: true, status.CatchingUp, LatencyMicros: 0, ClockOffsetMs: 0)
         {
             IsAlive = true,
             IsRelayed = true,
-            IsPresumedNear = member.DataCentre == node.Identity.Self.DataCentre,
+            IsPresumedNear = member.DataCenter == node.Identity.Self.DataCenter,
             HasHints = status.HasHints,
             LocallyInSync = status.LocallyInSync,
             HasFullDisk = status.HasFullDisk,

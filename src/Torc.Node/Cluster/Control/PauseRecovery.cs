@@ -72,7 +72,7 @@ public sealed class PauseRecovery
         _newestEpoch = Math.Max(_newestEpoch, mapEpoch);
     }
 
-    private static bool CanFailOver(ClusterMap map) => map.DataCentreCount > 1 && map.Level >= ClusterLevel.Failovers;
+    private static bool CanFailOver(ClusterMap map) => map.DataCenterCount > 1 && map.Level >= ClusterLevel.Failovers;
 
     private void BeginWaiting(Instant now)
     {
@@ -87,8 +87,8 @@ public sealed class PauseRecovery
     {
         if (view is not { Membership: MembershipState.Member, Map: ClusterMap map })
             return true;
-        int here = map.DataCentreOf(view.Self);
-        if (CanFailOver(map) && !_answered.Any(node => map.PlaceOf(node) >= 0 && map.DataCentreOf(node) != here))
+        int here = map.DataCenterOf(view.Self);
+        if (CanFailOver(map) && !_answered.Any(node => map.IndexOf(node) >= 0 && map.DataCenterOf(node) != here))
             return false;
         int answers = map.Voters.Count(voter => voter == view.Self || _answered.Contains(voter));
         return answers > map.Voters.Count / 2 && map.Epoch >= _newestEpoch;

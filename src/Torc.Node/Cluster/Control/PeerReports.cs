@@ -11,7 +11,7 @@ namespace Torc.Node.Cluster.Control;
 /// </summary>
 internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, bool> isAlive) : ChangeDriver.IReports
 {
-    private readonly Dictionary<ushort, ImmutableArray<bool>> _incomplete = [];
+    private readonly Dictionary<ushort, ImmutableArray<bool>> _catchingUp = [];
     private readonly Dictionary<ushort, ImmutableArray<bool>> _behind = [];
     private readonly Dictionary<ushort, ImmutableArray<bool>> _locallyInSync = [];
     private readonly Dictionary<ushort, ulong> _mapEpochs = [];
@@ -32,11 +32,11 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     public void OnPartitionCountAdopted()
     {
         _allPartitions = [.. node.AllPartitions];
-        foreach (ushort peer in _incomplete.Keys.ToArray())
-            _incomplete[peer] = [.. _incomplete[peer].Take(node.PartitionCount)];
+        foreach (ushort peer in _catchingUp.Keys.ToArray())
+            _catchingUp[peer] = [.. _catchingUp[peer].Take(node.PartitionCount)];
     }
 
-    public void Greeted(NodeInfo sender)
+    public void OnGreeting(NodeInfo sender)
     {
         _greeted[sender.Id] = sender;
         _linked.Add(sender.Id);
@@ -54,30 +54,30 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     public void Forget(ushort peer)
     {
         _greeted.Remove(peer);
-        _incomplete.Remove(peer);
+        _catchingUp.Remove(peer);
         _behind.Remove(peer);
         _locallyInSync.Remove(peer);
         _withHints.Remove(peer);
     }
 
-    public void Take(ushort from, in HeartbeatMessage heartbeat)
+    public void Record(ushort from, in HeartbeatMessage heartbeat)
     {
         _mapEpochs[from] = heartbeat.MapEpoch;
         _levels[from] = heartbeat.Level;
         _outages[from] = heartbeat.Outages;
-        Take(_withHints, from, heartbeat.HasHints);
-        Take(_fullDisks, from, heartbeat.HasFullDisk);
-        Take(_stopping, from, heartbeat.IsStopping);
-        Take(_incomplete, from, heartbeat.IncompleteBits);
-        Take(_behind, from, heartbeat.BehindBits);
-        TakeLocalBits(from, heartbeat.LocalBits);
+        Record(_withHints, from, heartbeat.HasHints);
+        Record(_fullDisks, from, heartbeat.HasFullDisk);
+        Record(_stopping, from, heartbeat.IsStopping);
+        Record(_catchingUp, from, heartbeat.CatchingUpBits);
+        Record(_behind, from, heartbeat.BehindBits);
+        RecordLocalBits(from, heartbeat.LocalBits);
     }
 
     /// <summary>
     /// Returns a bitmap of the partitions whose local replica is catching up. It ends at the last set bit, so it is
     /// usually empty and never exceeds 2 KiB.
     /// </summary>
-    public ReadOnlySpan<byte> OwnIncompleteBits() => BitsOf(static (node, partition) => !node.IsCompleteHere(partition));
+    public ReadOnlySpan<byte> OwnCatchingUpBits() => BitsOf(static (node, partition) => !node.IsInSyncHere(partition));
 
     /// <summary>
     /// Returns a bitmap of the partitions whose local replica must catch up before their replica set may shrink.
@@ -90,73 +90,73 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     /// </summary>
     public ReadOnlySpan<byte> OwnLocalBits()
     {
-        ReadOnlySpan<byte> bits = node.View.Map?.DataCentreCount > 1
+        ReadOnlySpan<byte> bits = node.View.Map?.DataCenterCount > 1
             ? BitsOf(static (node, partition) => node.IsLocallyInSyncHere(partition))
             : default;
-        TakeLocalBits(Self.Id, bits);
+        RecordLocalBits(Self.Id, bits);
         return bits;
     }
 
-    public ImmutableArray<bool> LocallyInSyncOf(ushort of) => FlagsOf(_locallyInSync, of);
+    public ImmutableArray<bool> LocallyInSyncOf(ushort member) => FlagsOf(_locallyInSync, member);
 
     /// <summary>Returns the member's description from its latest greeting, or else the one listed in the map.</summary>
     public NodeInfo Newest(NodeInfo listed) => listed.Id == Self.Id ? Self : _greeted.GetValueOrDefault(listed.Id, listed);
 
     /// <summary>Returns the address in a peer's greeting, or null if its link is not open.</summary>
-    public string? AddressOf(ushort of) => _linked.Contains(of) ? _greeted[of].PeerAddress : null;
+    public string? AddressOf(ushort member) => _linked.Contains(member) ? _greeted[member].PeerAddress : null;
 
     /// <summary>
     /// Returns a flag for each partition that is set if the peer's replica is catching up. Trailing unset flags may be
     /// omitted.
     /// </summary>
-    public ImmutableArray<bool> IncompleteOf(ushort of) => FlagsOf(_incomplete, of);
+    public ImmutableArray<bool> CatchingUpOf(ushort member) => FlagsOf(_catchingUp, member);
 
     /// <summary>
     /// Returns the epoch in the peer's last heartbeat, or 0 if none has arrived over the current link.
     /// </summary>
-    public ulong ReportedMapEpochOf(ushort of) => _mapEpochs.GetValueOrDefault(of);
+    public ulong ReportedMapEpochOf(ushort member) => _mapEpochs.GetValueOrDefault(member);
 
-    public ulong MapEpochOf(ushort of) => of == Self.Id ? node.MapEpochInShards : ReportedMapEpochOf(of);
+    public ulong MapEpochOf(ushort member) => member == Self.Id ? node.MapEpochInShards : ReportedMapEpochOf(member);
 
-    public bool IsComplete(ushort of, int partition)
+    public bool IsInSync(ushort member, int partition)
     {
-        if (of == Self.Id)
-            return node.IsCompleteHere(partition);
-        ImmutableArray<bool> incomplete = IncompleteOf(of);
-        return partition >= incomplete.Length || !incomplete[partition];
+        if (member == Self.Id)
+            return node.IsInSyncHere(partition);
+        ImmutableArray<bool> catchingUp = CatchingUpOf(member);
+        return partition >= catchingUp.Length || !catchingUp[partition];
     }
 
-    public bool IsBehind(ushort of, int partition)
+    public bool IsBehind(ushort member, int partition)
     {
-        if (of == Self.Id)
+        if (member == Self.Id)
             return node.IsBehindHere(partition);
-        ImmutableArray<bool> behind = FlagsOf(_behind, of);
+        ImmutableArray<bool> behind = FlagsOf(_behind, member);
         return partition < behind.Length && behind[partition];
     }
 
-    public bool KeepsHints(ushort of) => of == Self.Id ? node.HasHints : _withHints.Contains(of);
+    public bool KeepsHints(ushort member) => member == Self.Id ? node.HasHints : _withHints.Contains(member);
 
-    public bool HasFullDisk(ushort of) => of == Self.Id ? node.HasFullDisk : _fullDisks.Contains(of);
+    public bool HasFullDisk(ushort member) => member == Self.Id ? node.HasFullDisk : _fullDisks.Contains(member);
 
-    public bool IsStopping(ushort of) => _stopping.Contains(of);
+    public bool IsStopping(ushort member) => _stopping.Contains(member);
 
-    public int OutagesReportedBy(ushort of) => _outages.GetValueOrDefault(of);
+    public int OutagesReportedBy(ushort member) => _outages.GetValueOrDefault(member);
 
-    public bool IsAlive(ushort of) => of == Self.Id || isAlive(of);
+    public bool IsAlive(ushort member) => member == Self.Id || isAlive(member);
 
-    public byte LevelOf(ushort of) => of == Self.Id ? levelMax : _levels.GetValueOrDefault(of);
+    public byte LevelOf(ushort member) => member == Self.Id ? levelMax : _levels.GetValueOrDefault(member);
 
-    public ulong BirthOf(ushort of)
+    public ulong BirthOf(ushort member)
     {
-        if (of == Self.Id)
+        if (member == Self.Id)
             return Self.Birth;
-        return _linked.Contains(of) ? _greeted[of].Birth : node.View.Map!.NodeOf(of)!.Birth;
+        return _linked.Contains(member) ? _greeted[member].Birth : node.View.Map!.NodeOf(member)!.Birth;
     }
 
-    private static ImmutableArray<bool> FlagsOf(Dictionary<ushort, ImmutableArray<bool>> all, ushort of) =>
-        all.GetValueOrDefault(of) is { IsDefault: false } flags ? flags : [];
+    private static ImmutableArray<bool> FlagsOf(Dictionary<ushort, ImmutableArray<bool>> all, ushort member) =>
+        all.GetValueOrDefault(member) is { IsDefault: false } flags ? flags : [];
 
-    private static void Take(HashSet<ushort> all, ushort from, bool belongs)
+    private static void Record(HashSet<ushort> all, ushort from, bool belongs)
     {
         if (belongs)
             all.Add(from);
@@ -168,7 +168,7 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     /// Stores a peer's bitmap as flags. It keeps the old array if nothing has changed, because views compare these
     /// arrays by reference.
     /// </summary>
-    private void Take(Dictionary<ushort, ImmutableArray<bool>> all, ushort from, ReadOnlySpan<byte> bits)
+    private void Record(Dictionary<ushort, ImmutableArray<bool>> all, ushort from, ReadOnlySpan<byte> bits)
     {
         ImmutableArray<bool> known = all.GetValueOrDefault(from);
         var flags = new bool[Math.Min(bits.Length * 8, node.PartitionCount)];
@@ -182,12 +182,12 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
             all[from] = [.. flags];
     }
 
-    private void TakeLocalBits(ushort from, ReadOnlySpan<byte> bits)
+    private void RecordLocalBits(ushort from, ReadOnlySpan<byte> bits)
     {
         if (bits.IsEmpty)
             _locallyInSync.Remove(from);
         else
-            Take(_locallyInSync, from, bits);
+            Record(_locallyInSync, from, bits);
     }
 
     private ReadOnlySpan<byte> BitsOf(Func<TorcNode, int, bool> isSet)

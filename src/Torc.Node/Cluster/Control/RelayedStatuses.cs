@@ -90,14 +90,14 @@ internal sealed class RelayedStatuses(TorcNode node, Func<ushort, Instant, bool>
             _merged[id] = newest;
             changed.Add((ushort)id);
             if (newest is not null)
-                TakePorts((ushort)id, newest);
+                UpdatePorts((ushort)id, newest);
         }
     }
 
-    private void TakePorts(ushort member, RelayedStatus status)
+    private void UpdatePorts(ushort member, RelayedStatus status)
     {
         if (node.ClusterPorts.Of(member) != status.ClusterPort)
-            node.ClusterPorts.Hear(member, status.ClusterPort);
+            node.ClusterPorts.Set(member, status.ClusterPort);
         if (node.SentinelPeers[member] != status.Sentinel)
             node.SentinelPeers[member] = status.Sentinel;
     }

@@ -19,11 +19,11 @@ public sealed class SplitWatch
     /// <summary>The name of the fenced data center that is still running, or null. Thread-safe.</summary>
     public string? OtherSide => _otherSide;
 
-    internal void OnHeard(ushort link, string dataCentre, Instant now, Outbox outbox)
+    internal void OnHeard(ushort link, string dataCenter, Instant now, Outbox outbox)
     {
         if (_otherSide is null)
-            outbox.Events.Add(new NodeEvent(NodeEventKind.SplitBrain, Detail: dataCentre));
-        _otherSide = dataCentre;
+            outbox.Events.Add(new NodeEvent(NodeEventKind.SplitBrain, Detail: dataCenter));
+        _otherSide = dataCenter;
         _linkedMicros = now.MonotonicMicros;
         _links.Add(link);
     }

@@ -70,7 +70,7 @@ internal sealed class StatusRelay(TorcNode node, Func<ushort, Instant, bool> isH
         return changed;
     }
 
-    private RelayedStatus StatusOf(PeerState peer) => new(peer.MapEpoch, peer.Incomplete.IsEmpty ? [] : peer.Incomplete)
+    private RelayedStatus StatusOf(PeerState peer) => new(peer.MapEpoch, peer.CatchingUp.IsEmpty ? [] : peer.CatchingUp)
     {
         HasSlowDisk = peer.HasSlowDisk,
         HasHints = peer.HasHints,

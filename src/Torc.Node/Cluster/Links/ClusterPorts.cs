@@ -12,5 +12,5 @@ public sealed class ClusterPorts
     /// <summary>Returns the node's port, or 0 if it has none or runs a version that does not report it.</summary>
     public int Of(ushort node) => _ports.GetValueOrDefault(node);
 
-    public void Hear(ushort node, int port) => _ports[node] = port;
+    public void Set(ushort node, int port) => _ports[node] = port;
 }

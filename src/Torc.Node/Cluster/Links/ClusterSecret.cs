@@ -21,30 +21,30 @@ public sealed class ClusterSecret(string text)
     /// The recommended minimum length. An eavesdropper could brute-force a shorter secret from the proofs in a
     /// handshake.
     /// </summary>
-    public const int LengthAdvised = 16;
+    public const int RecommendedLength = 16;
 
     private readonly byte[] _key = Encoding.UTF8.GetBytes(text);
 
     /// <summary>Computes the proof that one side of a link sends.</summary>
-    /// <param name="byDialler">Whether the prover is the dialer, the side that opened the connection.</param>
-    /// <param name="dialler">The encoded greeting of the dialer.</param>
+    /// <param name="byDialer">Whether the prover is the dialer, the side that opened the connection.</param>
+    /// <param name="dialer">The encoded greeting of the dialer.</param>
     /// <param name="acceptor">The encoded greeting of the acceptor.</param>
     /// <param name="proof">Receives <see cref="ProofBytes"/> bytes.</param>
-    public void Prove(bool byDialler, ReadOnlySpan<byte> dialler, ReadOnlySpan<byte> acceptor, Span<byte> proof)
+    public void Prove(bool byDialer, ReadOnlySpan<byte> dialer, ReadOnlySpan<byte> acceptor, Span<byte> proof)
     {
         using var bytes = new ByteWriter();
-        bytes.Write(byDialler ? "torc link, dialler proves"u8 : "torc link, acceptor proves"u8);
-        bytes.Write(dialler);
+        bytes.Write(byDialer ? "torc link, dialler proves"u8 : "torc link, acceptor proves"u8);
+        bytes.Write(dialer);
         bytes.Write(acceptor);
         HMACSHA256.HashData(_key, bytes.Written, proof);
     }
 
     /// <summary>Checks a proof with a constant-time comparison.</summary>
-    public bool Verify(bool byDialler, ReadOnlySpan<byte> dialler, ReadOnlySpan<byte> acceptor, ReadOnlySpan<byte> proof)
+    public bool Verify(bool byDialer, ReadOnlySpan<byte> dialer, ReadOnlySpan<byte> acceptor, ReadOnlySpan<byte> proof)
     {
-        Span<byte> right = stackalloc byte[ProofBytes];
-        Prove(byDialler, dialler, acceptor, right);
-        return CryptographicOperations.FixedTimeEquals(right, proof);
+        Span<byte> expected = stackalloc byte[ProofBytes];
+        Prove(byDialer, dialer, acceptor, expected);
+        return CryptographicOperations.FixedTimeEquals(expected, proof);
     }
 
     /// <summary>Returns a placeholder, so that the secret cannot leak into a log.</summary>

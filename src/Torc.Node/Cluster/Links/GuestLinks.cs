@@ -22,5 +22,5 @@ public static class GuestLinks
     /// Returns the node's index in per-node arrays. Guests come first, so that the arrays of a small cluster stay
     /// small.
     /// </summary>
-    public static int PlaceOf(ushort node) => node >= First ? node - First : node + Max;
+    public static int IndexOf(ushort node) => node >= First ? node - First : node + Max;
 }

@@ -22,7 +22,7 @@ public sealed record KnownRuns(ulong Birth, ulong Current, ImmutableArray<ulong>
     /// <summary>
     /// Returns the state after a message from the given run. The runs of a different data directory are forgotten.
     /// </summary>
-    public static KnownRuns Hear(KnownRuns? known, ulong birth, ulong run)
+    public static KnownRuns Observe(KnownRuns? known, ulong birth, ulong run)
     {
         if (known is null || known.Birth != birth)
             return new KnownRuns(birth, run, []);

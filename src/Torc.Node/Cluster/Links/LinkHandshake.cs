@@ -75,7 +75,7 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
     /// once its node has started to catch up (<see cref="Torc.Node.Cluster.Control.LogPositions"/>), or another process
     /// runs with a copy of the log.
     /// </summary>
-    public bool IsAboutLogs { get; private set; }
+    public bool IsLogRefusal { get; private set; }
 
     /// <summary>Whether the peer's greeting shows that this node's log was rolled back.</summary>
     public bool OwnLogRolledBack { get; private set; }
@@ -141,7 +141,7 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
         if (!Fill(ref input, ClusterSecret.ProofBytes))
             return LinkHandshakeOutcome.NeedMore;
         IsJoinInProgress = false;
-        if (!HasProved())
+        if (!VerifyPeerProof())
             return Refuse($"{Peer.Name} has a different cluster secret");
         IsSecretInDoubt = false;
         if (!IsDialer)
@@ -149,11 +149,11 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
         return Conclude();
     }
 
-    private void Greet(ushort? peer, ByteWriter to, PeerGreeting? heard = null)
+    private void Greet(ushort? peer, ByteWriter to, PeerGreeting? received = null)
     {
         _own = _own with { LogOfPeer = peer is { } node ? policy.Logs.GetValueOrDefault(node) : default };
-        if (heard is not null && policy.IsReplaced(heard))
-            _own = _own with { LogOfPeer = LogPosition.ReplacedBy(policy.Runs[heard.Node]) };
+        if (received is not null && policy.IsReplaced(received))
+            _own = _own with { LogOfPeer = LogPosition.ReplacedBy(policy.Runs[received.Node]) };
         int start = to.Length;
         _own.Encode(to);
         _ownBytes = to.Written[start..].ToArray();
@@ -165,7 +165,7 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
     /// </summary>
     private LinkHandshakeOutcome Conclude()
     {
-        IsReplaced = Peer!.LogOfPeer.SaysReplaced(_own);
+        IsReplaced = Peer!.LogOfPeer.IndicatesReplacement(_own);
         if (IsReplaced)
             return RefuseLog(
                 $"node {Peer.Node} has accepted another process that runs with a copy of this node's data directory");
@@ -176,31 +176,31 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
         OwnLogRolledBack = !_own.DistrustsLog && Peer.LogOfPeer.IsBeyond(_own);
         if (OwnLogRolledBack)
             return RefuseLog(
-                $"the log of this node ended at {_own.Runs.FoundAfter(Peer.LogOfPeer.Incarnation)} when it started, "
+                $"the log of this node ended at {_own.Runs.RecoveredAfter(Peer.LogOfPeer.Incarnation)} when it started, "
                 + $"but it had reported {Peer.LogOfPeer.Offset} to node {Peer.Node}");
-        LogPosition told = policy.Logs.GetValueOrDefault(Peer.Node);
-        return Peer.DistrustsLog || !told.IsBeyond(Peer)
+        LogPosition reported = policy.Logs.GetValueOrDefault(Peer.Node);
+        return Peer.DistrustsLog || !reported.IsBeyond(Peer)
             ? LinkHandshakeOutcome.Done
             : RefuseLog(
-                $"the log of node {Peer.Node} ended at {Peer.Runs.FoundAfter(told.Incarnation)} when it started, "
-                + $"but it had reported {told.Offset}; it has lost the end of its log and will catch up");
+                $"the log of node {Peer.Node} ended at {Peer.Runs.RecoveredAfter(reported.Incarnation)} when it started, "
+                + $"but it had reported {reported.Offset}; it has lost the end of its log and will catch up");
     }
 
     private LinkHandshakeOutcome RefuseLog(string problem)
     {
-        IsAboutLogs = true;
+        IsLogRefusal = true;
         return Refuse(problem);
     }
 
     /// <summary>Verifies the peer's proof against every accepted secret, without stopping at the first match.</summary>
-    private bool HasProved()
+    private bool VerifyPeerProof()
     {
         ClusterSecret? proved = null;
         ReadOnlySpan<byte> proof = _pending.AsSpan(0, ClusterSecret.ProofBytes);
-        foreach (ClusterSecret one in IsDialer ? [secret!] : AlsoAccepted.Prepend(secret!))
+        foreach (ClusterSecret candidate in IsDialer ? [secret!] : AlsoAccepted.Prepend(secret!))
         {
-            if (one.Verify(!IsDialer, IsDialer ? _ownBytes : _peerBytes, IsDialer ? _peerBytes : _ownBytes, proof))
-                proved = one;
+            if (candidate.Verify(!IsDialer, IsDialer ? _ownBytes : _peerBytes, IsDialer ? _peerBytes : _ownBytes, proof))
+                proved = candidate;
         }
         _proved = proved;
         return proved is not null;

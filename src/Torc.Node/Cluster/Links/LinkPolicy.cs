@@ -71,8 +71,8 @@ public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, Clust
                 : null;
         if (peer.Node == NodeInfo.NoId)
             return Map is null ? "the peer wants to join this cluster, which has not formed yet" : null;
-        bool canBe = peer.Node != own.Node && (peer.ClusterId != 0 || peer.Node < FirstNodes || Map?.PlaceOf(peer.Node) >= 0);
-        return canBe
+        bool isPlausible = peer.Node != own.Node && (peer.ClusterId != 0 || peer.Node < FirstNodes || Map?.IndexOf(peer.Node) >= 0);
+        return isPlausible
             ? null
             : $"the peer claims to be node {peer.Node}, which is impossible; "
                 + "check --first-nodes for a duplicate address";

@@ -16,7 +16,7 @@ public readonly record struct LogPosition(ulong Birth, ulong Incarnation, long O
     /// Whether the greeting's sender has recovered less of its log than this position, which another run of the same
     /// data directory had reported.
     /// </summary>
-    public bool IsBeyond(PeerGreeting run) => Birth == run.Birth && Incarnation != run.Incarnation && Offset > run.Runs.FoundAfter(Incarnation);
+    public bool IsBeyond(PeerGreeting run) => Birth == run.Birth && Incarnation != run.Incarnation && Offset > run.Runs.RecoveredAfter(Incarnation);
 
     /// <summary>
     /// Returns the special position that notifies a node that another run has replaced it (<see cref="KnownRuns"/>). No
@@ -24,7 +24,7 @@ public readonly record struct LogPosition(ulong Birth, ulong Incarnation, long O
     /// </summary>
     public static LogPosition ReplacedBy(KnownRuns other) => new(other.Birth, other.Current, long.MaxValue);
 
-    public bool SaysReplaced(PeerGreeting run) => Birth == run.Birth && Incarnation != run.Incarnation && Offset == long.MaxValue;
+    public bool IndicatesReplacement(PeerGreeting run) => Birth == run.Birth && Incarnation != run.Incarnation && Offset == long.MaxValue;
 
     public void Encode(ByteWriter to)
     {

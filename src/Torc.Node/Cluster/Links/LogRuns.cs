@@ -2,15 +2,15 @@ namespace Torc.Node.Cluster.Links;
 
 /// <summary>One run of a node, from a start of the process to its end: <c>incarnation u64 | found i64</c>.</summary>
 /// <param name="Incarnation">The ID of the run.</param>
-/// <param name="Found">The log offset that the run recovered when it started.</param>
-public readonly record struct LogRun(ulong Incarnation, long Found)
+/// <param name="Recovered">The log offset that the run recovered when it started.</param>
+public readonly record struct LogRun(ulong Incarnation, long Recovered)
 {
     public const int Bytes = 16;
 
     public void Encode(ByteWriter to)
     {
         to.WriteUInt64(Incarnation);
-        to.WriteInt64(Found);
+        to.WriteInt64(Recovered);
     }
 
     public static LogRun Decode(ref ByteReader from) => new(from.ReadUInt64(), from.ReadInt64());
@@ -43,26 +43,26 @@ public sealed class LogRuns : IEquatable<LogRuns>
     /// Returns these runs followed by a new run. If the list is full, the two oldest runs merge into an anonymous entry
     /// with the older offset. A peer that still remembers either run then assumes that its writes were lost.
     /// </summary>
-    public LogRuns Then(LogRun run) => _runs.Length < CountMax ? new([.. _runs, run]) : new([_runs[0] with { Incarnation = 0 }, .. _runs[2..], run]);
+    public LogRuns Append(LogRun run) => _runs.Length < CountMax ? new([.. _runs, run]) : new([_runs[0] with { Incarnation = 0 }, .. _runs[2..], run]);
 
     /// <summary>
     /// Replaces the newest run, which never reported a position, with its successor. No peer will ask about the
     /// replaced run, and its recovered offset carries over to the successor.
     /// </summary>
-    public LogRuns Instead(ulong incarnation) => new([.. Earlier, Newest with { Incarnation = incarnation }]);
+    public LogRuns ReplaceNewest(ulong incarnation) => new([.. Earlier, Newest with { Incarnation = incarnation }]);
 
     /// <summary>
     /// Returns how much of a run's log survived, which is the offset that the next run recovered. An unknown run
     /// predates this list or was dropped from it, so the result is then the offset of the oldest entry.
     /// </summary>
-    public long FoundAfter(ulong incarnation)
+    public long RecoveredAfter(ulong incarnation)
     {
         for (int index = 0; index + 1 < _runs.Length; index++)
         {
             if (_runs[index].Incarnation == incarnation)
-                return _runs[index + 1].Found;
+                return _runs[index + 1].Recovered;
         }
-        return _runs[0].Found;
+        return _runs[0].Recovered;
     }
 
     /// <summary>
@@ -75,23 +75,23 @@ public sealed class LogRuns : IEquatable<LogRuns>
         ulong? before = null;
         foreach (LogRun run in logs[0]._runs)
         {
-            long found = 0;
+            long recovered = 0;
             bool isKnown = true;
             foreach (LogRuns log in logs)
             {
-                found += before is null ? log._runs[0].Found : log.FoundAfter(before.Value);
+                recovered += before is null ? log._runs[0].Recovered : log.RecoveredAfter(before.Value);
                 isKnown &= Array.Exists(log._runs, other => other.Incarnation == run.Incarnation);
             }
             if (!isKnown)
                 continue;
-            runs.Add(run with { Found = found });
+            runs.Add(run with { Recovered = recovered });
             before = run.Incarnation;
         }
         return new LogRuns([.. runs]);
     }
 
     /// <summary>The same runs, for a log that adds nothing to their <see cref="Sum"/>.</summary>
-    public LogRuns WithoutOffsets() => new([.. _runs.Select(static run => run with { Found = 0 })]);
+    public LogRuns WithoutOffsets() => new([.. _runs.Select(static run => run with { Recovered = 0 })]);
 
     public bool Equals(LogRuns? other) => other is not null && _runs.AsSpan().SequenceEqual(other._runs);
 

@@ -43,7 +43,7 @@ public sealed record PeerGreeting(
     private const int VersionEnd = 10;
     private const int HeadBytes = 12;
     private const int SecretFlag = 1;
-    private const int DoubtsFlag = 2;
+    private const int DistrustsLogFlag = 2;
 
     /// <summary>How messages refer to the node.</summary>
     public string Name => Node == NodeInfo.NoId ? "a node that has not joined yet" : $"node {Node}";
@@ -107,10 +107,10 @@ public sealed record PeerGreeting(
         to.WriteByte(OldestLevel);
         to.WriteByte(NewestLevel);
         to.WriteByte(LevelOfCluster);
-        to.WriteByte((byte)((HasSecret ? SecretFlag : 0) | (DistrustsLog ? DoubtsFlag : 0)));
+        to.WriteByte((byte)((HasSecret ? SecretFlag : 0) | (DistrustsLog ? DistrustsLogFlag : 0)));
         to.WriteUInt64((ulong)Nonce);
         to.WriteUInt64((ulong)(Nonce >> 64));
-        to.WriteInt64(Runs.Newest.Found);
+        to.WriteInt64(Runs.Newest.Recovered);
         LogOfPeer.Encode(to);
         to.WriteByte((byte)Runs.Earlier.Length);
         foreach (LogRun run in Runs.Earlier)
@@ -161,7 +161,7 @@ public sealed record PeerGreeting(
             != Crc32C.Compute(bytes[..(length - sizeof(uint))]))
             return null;
         PeerGreeting greeting = Decode(ref reader, out int flags);
-        bool isValid = flags <= (SecretFlag | DoubtsFlag) && greeting.OldestLevel <= greeting.NewestLevel && reader.Remaining >= sizeof(uint);
+        bool isValid = flags <= (SecretFlag | DistrustsLogFlag) && greeting.OldestLevel <= greeting.NewestLevel && reader.Remaining >= sizeof(uint);
         problem = isValid ? "" : "a greeting with invalid fields";
         return isValid ? greeting : null;
     }
@@ -185,7 +185,7 @@ public sealed record PeerGreeting(
             OldestLevel = oldest,
             NewestLevel = newest,
             LevelOfCluster = ofCluster,
-            DistrustsLog = (flags & DoubtsFlag) != 0,
+            DistrustsLog = (flags & DistrustsLogFlag) != 0,
             LogOfPeer = logOfPeer,
             Runs = DecodeRuns(ref reader, new LogRun(incarnation, found)),
             ClusterPort = reader.Remaining >= sizeof(ushort) + sizeof(uint) ? reader.ReadUInt16() : 0,

@@ -15,9 +15,9 @@ public static class CausalTimeMessage
     {
         Span<byte> message = frame[PeerFrame.HeaderBytes..FrameBytes];
         message[0] = (byte)PeerMessageKind.CausalTime;
-        BinaryPrimitives.WriteUInt16LittleEndian(message[PeerFrame.PartitionPlace..], PeerFrame.ControlPartition);
-        BinaryPrimitives.WriteUInt64LittleEndian(message[PeerFrame.EpochPlace..], 0);
-        BinaryPrimitives.WriteInt32LittleEndian(message[PeerFrame.LengthPlace..], sizeof(long));
+        BinaryPrimitives.WriteUInt16LittleEndian(message[PeerFrame.PartitionOffset..], PeerFrame.ControlPartition);
+        BinaryPrimitives.WriteUInt64LittleEndian(message[PeerFrame.EpochOffset..], 0);
+        BinaryPrimitives.WriteInt32LittleEndian(message[PeerFrame.LengthOffset..], sizeof(long));
         BinaryPrimitives.WriteInt64LittleEndian(message[PeerFrame.MessageHeaderBytes..], timeMs);
         PeerFrame.WriteHeader(frame, message);
     }

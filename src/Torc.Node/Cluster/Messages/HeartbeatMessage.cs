@@ -17,7 +17,7 @@ public readonly ref struct HeartbeatMessage
 {
     private const int SlowDiskFlag = 1;
     private const int HintsFlag = 2;
-    private const int StopsFlag = 4;
+    private const int StoppingFlag = 4;
     private const int FullDiskFlag = 8;
     private const int OutagesShift = 4;
 
@@ -62,7 +62,7 @@ public readonly ref struct HeartbeatMessage
     /// One bit per partition, low bit first, that is set if the sender's replica is catching up as of
     /// <see cref="MapEpoch"/>, and so does not count toward a quorum.
     /// </summary>
-    public ReadOnlySpan<byte> IncompleteBits { get; init; }
+    public ReadOnlySpan<byte> CatchingUpBits { get; init; }
 
     /// <summary>A similar bitmap of the replicas that must catch up before their replica set may shrink.</summary>
     public ReadOnlySpan<byte> BehindBits { get; init; }
@@ -73,7 +73,7 @@ public readonly ref struct HeartbeatMessage
     public ReadOnlySpan<byte> LocalBits { get; init; }
 
     internal int StatusFlags => (HasSlowDisk ? SlowDiskFlag : 0) | (HasHints ? HintsFlag : 0)
-        | (IsStopping ? StopsFlag : 0) | (HasFullDisk ? FullDiskFlag : 0);
+        | (IsStopping ? StoppingFlag : 0) | (HasFullDisk ? FullDiskFlag : 0);
 
     public void Write(PeerBuffer to, PeerMessageKind kind)
     {
@@ -85,7 +85,7 @@ public readonly ref struct HeartbeatMessage
         body.WriteByte(unchecked((byte)(StatusFlags | (Outages << OutagesShift))));
         body.WriteByte(Level);
         Log.Encode(body);
-        body.WriteBlob(IncompleteBits);
+        body.WriteBlob(CatchingUpBits);
         body.WriteBlob(BehindBits);
         if (!LocalBits.IsEmpty)
             body.WriteBlob(LocalBits);
@@ -108,11 +108,11 @@ public readonly ref struct HeartbeatMessage
             HasSlowDisk = (flags & SlowDiskFlag) != 0,
             HasHints = (flags & HintsFlag) != 0,
             HasFullDisk = (flags & FullDiskFlag) != 0,
-            IsStopping = (flags & StopsFlag) != 0,
+            IsStopping = (flags & StoppingFlag) != 0,
             Outages = flags >> OutagesShift,
             Level = reader.ReadByte(),
             Log = LogPosition.Decode(ref reader),
-            IncompleteBits = reader.ReadBlob(),
+            CatchingUpBits = reader.ReadBlob(),
             BehindBits = reader.ReadBlob(),
             LocalBits = reader.Complete ? default : reader.ReadBlob(),
         };

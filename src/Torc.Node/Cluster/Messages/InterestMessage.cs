@@ -2,7 +2,7 @@ namespace Torc.Node.Cluster.Messages;
 
 /// <summary>
 /// Announces how many subscribers a node has for some topics: <c>number u64 | is reset u8 | { kind u8 | subscribers u32
-/// | name blob } ...</c>. The receiver acknowledges a nonzero number with <see cref="InterestHeard"/>. A reset replaces
+/// | name blob } ...</c>. The receiver acknowledges a nonzero number with <see cref="InterestAck"/>. A reset replaces
 /// all of the sender's earlier announcements. See <c>Announcements</c>.
 /// </summary>
 public ref struct InterestMessage
@@ -18,14 +18,14 @@ public ref struct InterestMessage
 
     public ulong Number { get; private init; }
 
-    public bool Begins { get; private init; }
+    public bool IsReset { get; private init; }
 
     /// <summary>Starts a message; add topics with <see cref="Add"/>, then call <see cref="PeerBuffer.End"/>.</summary>
-    public static ByteWriter Begin(PeerBuffer to, ulong number, bool begins)
+    public static ByteWriter Begin(PeerBuffer to, ulong number, bool isReset)
     {
         ByteWriter body = to.Begin(PeerMessageKind.Interest, PeerFrame.BrokerPartition);
         body.WriteUInt64(number);
-        body.WriteByte(begins ? (byte)1 : (byte)0);
+        body.WriteByte(isReset ? (byte)1 : (byte)0);
         return body;
     }
 
@@ -39,7 +39,7 @@ public ref struct InterestMessage
     public static InterestMessage Read(ReadOnlySpan<byte> body)
     {
         var reader = new ByteReader(body);
-        return new InterestMessage { Number = reader.ReadUInt64(), Begins = reader.ReadByte() != 0, _topics = reader };
+        return new InterestMessage { Number = reader.ReadUInt64(), IsReset = reader.ReadByte() != 0, _topics = reader };
     }
 
     /// <summary>
@@ -65,7 +65,7 @@ public ref struct InterestMessage
 }
 
 /// <summary>Acknowledges all subscription announcements up to a number: <c>number u64</c>.</summary>
-public readonly record struct InterestHeard(ulong Number)
+public readonly record struct InterestAck(ulong Number)
 {
     public void Write(PeerBuffer to)
     {
@@ -73,10 +73,10 @@ public readonly record struct InterestHeard(ulong Number)
         to.End();
     }
 
-    public static bool TryRead(ReadOnlySpan<byte> body, out InterestHeard message)
+    public static bool TryRead(ReadOnlySpan<byte> body, out InterestAck message)
     {
         var reader = new ByteReader(body);
-        message = new InterestHeard(reader.ReadUInt64());
+        message = new InterestAck(reader.ReadUInt64());
         return reader.Complete;
     }
 }

@@ -22,7 +22,7 @@ public readonly record struct ListMessage(ulong Operation, byte Keyspace, ulong 
     {
         var reader = new ByteReader(body);
         message = new ListMessage(reader.ReadUInt64(), reader.ReadByte(), reader.ReadUInt64(), reader.ReadUInt64(), (int)reader.ReadUInt32());
-        return reader.Complete && Torc.Core.Repair.HashRange.IsProper(message.From, message.To) && message.Budget is > 0 and <= ScanMessage.BudgetMax;
+        return reader.Complete && Torc.Core.Repair.HashRange.IsNonEmpty(message.From, message.To) && message.Budget is > 0 and <= ScanMessage.BudgetMax;
     }
 }
 
@@ -36,7 +36,7 @@ public readonly ref struct ListReply
 
     public ReadStatus Status { get; private init; }
 
-    public bool Complete => Sync == SyncByte.InSync;
+    public bool IsInSync => Sync == SyncByte.InSync;
 
     public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync;
 
@@ -47,13 +47,13 @@ public readonly ref struct ListReply
     public ReadOnlySpan<byte> Listing { get; private init; }
 
     public static ByteWriter Begin(
-        PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool complete, ulong end,
+        PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool isInSync, ulong end,
         bool isLocallyInSync = false)
     {
         ByteWriter body = to.Begin(PeerMessageKind.ListReply, partition);
         body.WriteUInt64(operation);
         body.WriteByte((byte)status);
-        body.WriteByte(SyncByte.Of(complete, isLocallyInSync));
+        body.WriteByte(SyncByte.Of(isInSync, isLocallyInSync));
         body.WriteUInt64(end);
         return body;
     }

@@ -23,10 +23,10 @@ public sealed record LoadMessage(NodeLoad Load, string Provisioner, string Reaso
     public void Write(PeerBuffer to)
     {
         ByteWriter body = to.Begin(PeerMessageKind.Load, PeerFrame.ControlPartition);
-        foreach (double figure in (ReadOnlySpan<double>)[
+        foreach (double metric in (ReadOnlySpan<double>)[
             Load.Processor * Millionths, Load.MemoryFill * Millionths, Load.DiskFill * Millionths,
             Load.RequestsPerSecond, Load.P99Micros])
-            body.WriteUInt32((uint)Math.Clamp(Math.Round(figure), 0, uint.MaxValue));
+            body.WriteUInt32((uint)Math.Clamp(Math.Round(metric), 0, uint.MaxValue));
         foreach (long bytes in (ReadOnlySpan<long>)[Load.MemoryBytes, Load.MemoryBytesMax, Load.DiskBytes, Load.DiskBytesMax])
             body.WriteInt64(bytes);
         body.WriteBlob(Encoding.UTF8.GetBytes(Provisioner));

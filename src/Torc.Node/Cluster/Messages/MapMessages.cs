@@ -23,9 +23,9 @@ public static class MapMessages
     }
 
     /// <summary>Sends the map if it is newer than the requester's. Returns false if the request is malformed.</summary>
-    public static bool TryAnswer(ReadOnlySpan<byte> question, ClusterMap? map, ushort from, Outbox outbox)
+    public static bool TryAnswer(ReadOnlySpan<byte> request, ClusterMap? map, ushort from, Outbox outbox)
     {
-        var reader = new ByteReader(question);
+        var reader = new ByteReader(request);
         ulong epoch = reader.ReadUInt64();
         if (reader.Complete && map is not null && map.Epoch > epoch)
             WriteMap(outbox.Immediate(from), map);

@@ -23,9 +23,9 @@ public static class PeerFrame
 {
     public const int HeaderBytes = 8;
     public const int MessageHeaderBytes = 15;
-    internal const int PartitionPlace = 1; // in a message's header
-    internal const int EpochPlace = 3;
-    internal const int LengthPlace = 11;
+    internal const int PartitionOffset = 1; // in a message's header
+    internal const int EpochOffset = 3;
+    internal const int LengthOffset = 11;
     public const ushort ControlPartition = ushort.MaxValue;
 
     /// <summary>The partition number of pub/sub messages, which go to the node's broker.</summary>
@@ -91,7 +91,7 @@ public ref struct PeerMessageReader(ReadOnlySpan<byte> messages)
         message = default;
         if (rest.IsEmpty)
             return false;
-        uint length = rest.Length < PeerFrame.MessageHeaderBytes ? 0 : BinaryPrimitives.ReadUInt32LittleEndian(rest[PeerFrame.LengthPlace..]);
+        uint length = rest.Length < PeerFrame.MessageHeaderBytes ? 0 : BinaryPrimitives.ReadUInt32LittleEndian(rest[PeerFrame.LengthOffset..]);
         if (rest.Length < PeerFrame.MessageHeaderBytes || length > (uint)(rest.Length - PeerFrame.MessageHeaderBytes))
         {
             Failed = true;
@@ -99,8 +99,8 @@ public ref struct PeerMessageReader(ReadOnlySpan<byte> messages)
             return false;
         }
         message = new PeerMessage(
-            (PeerMessageKind)rest[0], BinaryPrimitives.ReadUInt16LittleEndian(rest[PeerFrame.PartitionPlace..]),
-            BinaryPrimitives.ReadUInt64LittleEndian(rest[PeerFrame.EpochPlace..]), rest.Slice(PeerFrame.MessageHeaderBytes, (int)length));
+            (PeerMessageKind)rest[0], BinaryPrimitives.ReadUInt16LittleEndian(rest[PeerFrame.PartitionOffset..]),
+            BinaryPrimitives.ReadUInt64LittleEndian(rest[PeerFrame.EpochOffset..]), rest.Slice(PeerFrame.MessageHeaderBytes, (int)length));
         _rest = rest[(PeerFrame.MessageHeaderBytes + (int)length)..];
         return true;
     }
@@ -135,8 +135,8 @@ public sealed class PeerBuffer(Outbox? owner = null)
         ulong epoch = owner?.Map is { } map && PeerFrame.IsForShard(partition) ? map.EpochOf(partition) : 0;
         Span<byte> header = _bytes.GetSpan(PeerFrame.MessageHeaderBytes)[..PeerFrame.MessageHeaderBytes];
         header[0] = (byte)kind;
-        BinaryPrimitives.WriteUInt16LittleEndian(header[PeerFrame.PartitionPlace..], partition);
-        BinaryPrimitives.WriteUInt64LittleEndian(header[PeerFrame.EpochPlace..], epoch);
+        BinaryPrimitives.WriteUInt16LittleEndian(header[PeerFrame.PartitionOffset..], partition);
+        BinaryPrimitives.WriteUInt64LittleEndian(header[PeerFrame.EpochOffset..], epoch);
         _bytes.Advance(PeerFrame.MessageHeaderBytes);
         return _bytes;
     }
@@ -144,7 +144,7 @@ public sealed class PeerBuffer(Outbox? owner = null)
     public void End()
     {
         int length = _bytes.Length - _messageStart - PeerFrame.MessageHeaderBytes;
-        Span<byte> lengthField = _bytes.Patch(_messageStart + PeerFrame.LengthPlace, sizeof(int));
+        Span<byte> lengthField = _bytes.Patch(_messageStart + PeerFrame.LengthOffset, sizeof(int));
         BinaryPrimitives.WriteInt32LittleEndian(lengthField, length);
         EndMessage();
     }

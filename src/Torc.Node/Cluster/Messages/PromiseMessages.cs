@@ -14,19 +14,19 @@ public readonly ref struct PromiseMessage
     /// <summary>The version that the update will have.</summary>
     public Version Stamp { get; private init; }
 
-    public RequestId Change { get; private init; }
+    public RequestId RequestId { get; private init; }
 
     public ReadMessage Read { get; private init; }
 
     public static void Write(
         PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key,
-            Version stamp, RequestId change, bool mindsFlush, RequesterWatermarks? floors = null)
+            Version stamp, RequestId requestId, bool checksFlush, RequesterWatermarks? watermarks = null)
     {
         ByteWriter body = to.Begin(PeerMessageKind.Promise, partition);
         body.WriteVersion(stamp);
-        body.WriteUInt16(change.Node);
-        body.WriteUInt64(change.Number);
-        ReadMessage.WriteBody(body, operation, keyspace, wantsData, key, floors, mindsFlush);
+        body.WriteUInt16(requestId.Node);
+        body.WriteUInt64(requestId.Number);
+        ReadMessage.WriteBody(body, operation, keyspace, wantsData, key, watermarks, checksFlush);
         to.End();
     }
 
@@ -36,7 +36,7 @@ public readonly ref struct PromiseMessage
         if (body.Length < HeadBytes || !ReadMessage.TryRead(body[HeadBytes..], out ReadMessage read))
             return false;
         var reader = new ByteReader(body);
-        message = new PromiseMessage { Stamp = reader.ReadVersion(), Change = new RequestId(reader.ReadUInt16(), reader.ReadUInt64()), Read = read };
+        message = new PromiseMessage { Stamp = reader.ReadVersion(), RequestId = new RequestId(reader.ReadUInt16(), reader.ReadUInt64()), Read = read };
         return message.Stamp.IsValid;
     }
 }

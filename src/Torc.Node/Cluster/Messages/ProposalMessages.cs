@@ -20,7 +20,7 @@ public readonly record struct ProposalBase(Version Version, bool IsDeleted, ulon
 /// </summary>
 public ref struct ProposalMessage
 {
-    private const int DeletedPlace = 16, WatermarkPlace = 17, BaseBytes = 25;
+    private const int DeletedOffset = 16, WatermarkOffset = 17, BaseBytes = 25;
 
     private WriteMessage _write;
 
@@ -39,8 +39,8 @@ public ref struct ProposalMessage
         ByteWriter body = to.Begin(PeerMessageKind.Proposal, partition);
         Span<byte> head = body.GetSpan(BaseBytes)[..BaseBytes];
         VersionCodec.Write(head, basis.Version);
-        head[DeletedPlace] = basis.IsDeleted ? (byte)1 : (byte)0;
-        BinaryPrimitives.WriteUInt64LittleEndian(head[WatermarkPlace..], basis.GcWatermark);
+        head[DeletedOffset] = basis.IsDeleted ? (byte)1 : (byte)0;
+        BinaryPrimitives.WriteUInt64LittleEndian(head[WatermarkOffset..], basis.GcWatermark);
         body.Advance(BaseBytes);
         WriteMessage.WriteBody(body, operation, keyspace, key, row.MaxVersion, row.Encoded);
         to.End();
@@ -51,8 +51,8 @@ public ref struct ProposalMessage
         message = default;
         if (!WriteMessage.TryRead(WriteBodyOf(body), out message._write))
             return false;
-        ulong watermark = BinaryPrimitives.ReadUInt64LittleEndian(body[WatermarkPlace..]);
-        var basis = new ProposalBase(VersionCodec.Read(body), body[DeletedPlace] != 0, watermark);
+        ulong watermark = BinaryPrimitives.ReadUInt64LittleEndian(body[WatermarkOffset..]);
+        var basis = new ProposalBase(VersionCodec.Read(body), body[DeletedOffset] != 0, watermark);
         message.Base = basis;
         Version version = message._write.Delta.MaxVersion;
         return basis.Version < version && basis.GcWatermark < version.Stamp;

@@ -34,12 +34,12 @@ public readonly record struct RequesterWatermarks(ulong Watermark, ulong Proven)
 /// </summary>
 /// <remarks>
 /// Flag 1 asks for the row. From cluster level 5 on, flag 2 says that the sender reports its tombstone GC watermarks,
-/// and flag 4 that they follow the key; otherwise they are 0. Flag 8 (<see cref="MindsFlush"/>) occurs only within a
+/// and flag 4 that they follow the key; otherwise they are 0. Flag 8 (<see cref="ChecksFlush"/>) occurs only within a
 /// <see cref="PromiseMessage"/>.
 /// </remarks>
 public readonly ref struct ReadMessage
 {
-    private const byte WantsDataFlag = 1, ReportsWatermarksFlag = 2, HasWatermarksFlag = 4, MindsFlushFlag = 8;
+    private const byte WantsDataFlag = 1, ReportsWatermarksFlag = 2, HasWatermarksFlag = 4, ChecksFlushFlag = 8;
 
     public ulong Operation { get; private init; }
 
@@ -56,39 +56,39 @@ public readonly ref struct ReadMessage
     /// Set if another attempt may already have applied the update. A replica whose database was flushed since then has
     /// lost the request ID, and must reply that the outcome is unknown.
     /// </summary>
-    public bool MindsFlush { get; private init; }
+    public bool ChecksFlush { get; private init; }
 
     public static void Write(
         PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key,
-        RequesterWatermarks? floors = null)
+        RequesterWatermarks? watermarks = null)
     {
-        WriteBody(to.Begin(PeerMessageKind.Read, partition), operation, keyspace, wantsData, key, floors);
+        WriteBody(to.Begin(PeerMessageKind.Read, partition), operation, keyspace, wantsData, key, watermarks);
         to.End();
     }
 
     /// <summary>Writes only the body, for embedding in another message.</summary>
     public static void WriteBody(
         ByteWriter body, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key,
-        RequesterWatermarks? floors = null, bool mindsFlush = false)
+        RequesterWatermarks? watermarks = null, bool checksFlush = false)
     {
         body.WriteUInt64(operation);
         body.WriteByte(keyspace);
-        body.WriteByte((byte)((wantsData ? WantsDataFlag : 0) | (floors is null ? 0 : ReportsWatermarksFlag)
-            | (floors?.Proven > 0 ? HasWatermarksFlag : 0) | (mindsFlush ? MindsFlushFlag : 0)));
+        body.WriteByte((byte)((wantsData ? WantsDataFlag : 0) | (watermarks is null ? 0 : ReportsWatermarksFlag)
+            | (watermarks?.Proven > 0 ? HasWatermarksFlag : 0) | (checksFlush ? ChecksFlushFlag : 0)));
         body.WriteBlob(key);
-        if (floors is not { Proven: > 0 } told)
+        if (watermarks is not { Proven: > 0 } reported)
             return;
-        body.WriteUInt64(told.Watermark);
-        body.WriteUInt64(told.Proven);
+        body.WriteUInt64(reported.Watermark);
+        body.WriteUInt64(reported.Proven);
     }
 
     /// <summary>Reads only the keyspace and the key. Returns false if the message is malformed.</summary>
     public static bool TryReadKey(ReadOnlySpan<byte> body, out byte keyspace, out ReadOnlySpan<byte> key)
     {
-        bool complete = TryRead(body, out ReadMessage message);
+        bool isValid = TryRead(body, out ReadMessage message);
         keyspace = message.Keyspace;
         key = message.Key;
-        return complete;
+        return isValid;
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out ReadMessage message)
@@ -101,7 +101,7 @@ public readonly ref struct ReadMessage
             Operation = operation,
             Keyspace = keyspace,
             WantsData = (flags & WantsDataFlag) != 0,
-            MindsFlush = (flags & MindsFlushFlag) != 0,
+            ChecksFlush = (flags & ChecksFlushFlag) != 0,
             Key = reader.ReadBlob(),
             Watermarks = (flags & HasWatermarksFlag) != 0
                 ? new RequesterWatermarks(reader.ReadUInt64(), reader.ReadUInt64())
@@ -121,7 +121,7 @@ public readonly ref struct ReadReply
 
     public ReadStatus Status { get; private init; }
 
-    public bool Complete => Sync == SyncByte.InSync;
+    public bool IsInSync => Sync == SyncByte.InSync;
 
     public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync;
 
@@ -143,10 +143,10 @@ public readonly ref struct ReadReply
     public RowView Row { get; private init; }
 
     public static void Write(
-        PeerBuffer to, ushort partition, ulong operation, bool complete, bool withData, in RowView row,
+        PeerBuffer to, ushort partition, ulong operation, bool isInSync, bool withData, in RowView row,
         bool isLocallyInSync = false)
     {
-        ByteWriter body = Header(to, partition, operation, ReadStatus.Answered, complete, withData, isLocallyInSync);
+        ByteWriter body = Header(to, partition, operation, ReadStatus.Answered, isInSync, withData, isLocallyInSync);
         body.WriteUInt64(row.Digest);
         body.WriteVersion(row.MaxVersion);
         int lengthAt = body.Length;
@@ -159,18 +159,18 @@ public readonly ref struct ReadReply
         to.End();
     }
 
-    public static void WriteFailure(PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool complete, Version newer = default)
+    public static void WriteFailure(PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool isInSync, Version newer = default)
     {
-        ByteWriter body = Header(to, partition, operation, status, complete, withData: false);
+        ByteWriter body = Header(to, partition, operation, status, isInSync, withData: false);
         body.WriteUInt64(0);
         body.WriteVersion(newer);
         body.WriteUInt32(0);
         to.End();
     }
 
-    public static void WriteMade(PeerBuffer to, ushort partition, ulong operation, ReadOnlySpan<byte> answer)
+    public static void WriteAlreadyApplied(PeerBuffer to, ushort partition, ulong operation, ReadOnlySpan<byte> answer)
     {
-        ByteWriter body = Header(to, partition, operation, ReadStatus.Made, complete: true, withData: false);
+        ByteWriter body = Header(to, partition, operation, ReadStatus.Made, isInSync: true, withData: false);
         body.WriteUInt64(0);
         body.WriteVersion(Version.None);
         body.WriteBlob(answer);
@@ -206,13 +206,13 @@ public readonly ref struct ReadReply
     }
 
     private static ByteWriter Header(
-        PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool complete, bool withData,
+        PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool isInSync, bool withData,
         bool isLocallyInSync = false)
     {
         ByteWriter body = to.Begin(PeerMessageKind.ReadReply, partition);
         body.WriteUInt64(operation);
         body.WriteByte((byte)status);
-        body.WriteByte(SyncByte.Of(complete, isLocallyInSync));
+        body.WriteByte(SyncByte.Of(isInSync, isLocallyInSync));
         body.WriteByte(withData ? (byte)1 : (byte)0);
         return body;
     }

@@ -12,7 +12,7 @@ namespace Torc.Node.Cluster.Messages;
 /// port u16 and start time i64 | count u16 | partitions that are not in sync, u16 each | count u16 | those of them that
 /// are locally in sync</c>.
 /// </remarks>
-internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Incomplete)
+internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> CatchingUp)
 {
     private const int SlowDiskFlag = 1, HintsFlag = 2, StoppingFlag = 4, FullDiskFlag = 8;
 
@@ -40,7 +40,7 @@ internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Incomp
             | (status.IsStopping ? StoppingFlag : 0) | (status.HasFullDisk ? FullDiskFlag : 0)));
         to.WriteUInt16((ushort)status.ClusterPort);
         (status.Sentinel ?? new SentinelInfo(0, 0)).Encode(to);
-        WritePartitions(to, status.Incomplete);
+        WritePartitions(to, status.CatchingUp);
         WritePartitions(to, status.LocallyInSync);
     }
 
@@ -53,10 +53,10 @@ internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Incomp
             return !from.Failed;
         int flags = from.ReadByte(), clusterPort = from.ReadUInt16();
         SentinelInfo? sentinel = SentinelInfo.Decode(ref from);
-        if (!TryReadPartitions(ref from, partitions, out ImmutableArray<bool> incomplete)
+        if (!TryReadPartitions(ref from, partitions, out ImmutableArray<bool> catchingUp)
             || !TryReadPartitions(ref from, partitions, out ImmutableArray<bool> locallyInSync))
             return false;
-        status = new RelayedStatus(epoch, incomplete)
+        status = new RelayedStatus(epoch, catchingUp)
         {
             LocallyInSync = locallyInSync,
             HasSlowDisk = (flags & SlowDiskFlag) != 0,

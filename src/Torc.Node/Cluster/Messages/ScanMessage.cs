@@ -36,15 +36,15 @@ public readonly record struct ScanMessage(ulong Operation, byte Keyspace, ulong 
 public static class ScanReply
 {
     public static void Write(
-        PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool complete, ulong end, Version floor,
+        PeerBuffer to, ushort partition, ulong operation, ReadStatus status, bool isInSync, ulong end, Version flushVersion,
         int count, ReadOnlySpan<byte> entries, bool isLocallyInSync = false)
     {
         ByteWriter body = to.Begin(PeerMessageKind.ScanReply, partition);
         body.WriteUInt64(operation);
         body.WriteByte((byte)status);
-        body.WriteByte(SyncByte.Of(complete, isLocallyInSync));
+        body.WriteByte(SyncByte.Of(isInSync, isLocallyInSync));
         body.WriteUInt64(end);
-        body.WriteVersion(floor);
+        body.WriteVersion(flushVersion);
         body.WriteUInt32((uint)count);
         body.Write(entries);
         to.End();
@@ -84,7 +84,7 @@ public readonly ref struct ScanReplyView
 
     public ReadStatus Status { get; init; }
 
-    public bool Complete => Sync == SyncByte.InSync;
+    public bool IsInSync => Sync == SyncByte.InSync;
 
     public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync;
 

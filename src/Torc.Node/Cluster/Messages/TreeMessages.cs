@@ -39,7 +39,7 @@ public readonly ref struct TreeRootsReply
 {
     public ulong Operation { get; private init; }
 
-    public bool Complete => Sync == SyncByte.InSync;
+    public bool IsInSync => Sync == SyncByte.InSync;
 
     public bool IsLocallyInSync => Sync == SyncByte.LocallyInSync;
 
@@ -49,16 +49,16 @@ public readonly ref struct TreeRootsReply
     public ReadOnlySpan<byte> Rest { get; private init; }
 
     public static ByteWriter Begin(
-        PeerBuffer to, ushort partition, in TreeRootsMessage question, bool complete,
-        in Torc.Core.Repair.ReplicaWatermark floor, bool isLocallyInSync = false)
+        PeerBuffer to, ushort partition, in TreeRootsMessage request, bool isInSync,
+        in Torc.Core.Repair.ReplicaWatermark watermark, bool isLocallyInSync = false)
     {
         ByteWriter body = to.Begin(PeerMessageKind.TreeRootsReply, partition);
-        body.WriteUInt64(question.Operation);
-        body.WriteByte(SyncByte.Of(complete, isLocallyInSync));
-        if (question.WantsWatermarks)
+        body.WriteUInt64(request.Operation);
+        body.WriteByte(SyncByte.Of(isInSync, isLocallyInSync));
+        if (request.WantsWatermarks)
         {
-            body.WriteUInt64(floor.Floor);
-            body.WriteUInt64(floor.Proven);
+            body.WriteUInt64(watermark.Floor);
+            body.WriteUInt64(watermark.Proven);
         }
         return body;
     }
@@ -79,13 +79,13 @@ public readonly ref struct TreeRootsReply
     /// Splits the remainder into the sender's GC watermark, the timestamp up to which its rows are proven not to be
     /// deleted (see <c>ReplicaWatermark</c>), and the roots. Both timestamps are 0 unless they were requested.
     /// </summary>
-    public bool TryReadRest(bool hasFloors, out ulong floor, out ulong proven, out ReadOnlySpan<byte> roots)
+    public bool TryReadRest(bool hasWatermarks, out ulong watermark, out ulong proven, out ReadOnlySpan<byte> roots)
     {
         var reader = new ByteReader(Rest);
-        floor = hasFloors ? reader.ReadUInt64() : 0;
-        proven = hasFloors ? reader.ReadUInt64() : 0;
+        watermark = hasWatermarks ? reader.ReadUInt64() : 0;
+        proven = hasWatermarks ? reader.ReadUInt64() : 0;
         roots = reader.TakeRest();
-        return !reader.Failed && floor <= proven;
+        return !reader.Failed && watermark <= proven;
     }
 }
 
@@ -122,7 +122,7 @@ public readonly ref struct TreeNodesMessage
             Level = reader.ReadByte(),
             Nodes = reader.TakeRest(),
         };
-        bool isBounded = message.Nodes.Length <= Torc.Core.Repair.TreeDescent.NodesPerQuestionMax * sizeof(uint);
+        bool isBounded = message.Nodes.Length <= Torc.Core.Repair.TreeDescent.NodesPerRequestMax * sizeof(uint);
         return !reader.Failed && isBounded && message.Nodes.Length % sizeof(uint) == 0;
     }
 }

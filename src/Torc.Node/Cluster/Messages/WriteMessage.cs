@@ -43,10 +43,10 @@ public enum WriteStatus : byte
 /// </remarks>
 public readonly ref struct WriteMessage
 {
-    private const int KeyspacePlace = 8;
-    private const int StampPlace = 9;
-    private const int ActorPlace = 17;
-    private const int KeyPlace = 25; // the key starts with its length
+    private const int KeyspaceOffset = 8;
+    private const int StampOffset = 9;
+    private const int ActorOffset = 17;
+    private const int KeyOffset = 25; // the key starts with its length
     private const int LengthBytes = 4;
 
     public ulong Operation { get; private init; }
@@ -67,17 +67,17 @@ public readonly ref struct WriteMessage
     /// <summary>Writes only the body, for sending to several replicas or embedding in another message.</summary>
     public static void WriteBody(ByteWriter body, ulong operation, byte keyspace, ReadOnlySpan<byte> key, Version version, ReadOnlySpan<byte> row)
     {
-        int rowPlace = KeyPlace + LengthBytes + key.Length;
-        int length = checked(rowPlace + LengthBytes + row.Length);
+        int rowOffset = KeyOffset + LengthBytes + key.Length;
+        int length = checked(rowOffset + LengthBytes + row.Length);
         Span<byte> to = body.GetSpan(length);
         BinaryPrimitives.WriteUInt64LittleEndian(to, operation);
-        to[KeyspacePlace] = keyspace;
-        BinaryPrimitives.WriteUInt64LittleEndian(to[StampPlace..], version.Stamp);
-        BinaryPrimitives.WriteUInt64LittleEndian(to[ActorPlace..], version.ActorValue);
-        BinaryPrimitives.WriteInt32LittleEndian(to[KeyPlace..], key.Length);
-        key.CopyTo(to[(KeyPlace + LengthBytes)..]);
-        BinaryPrimitives.WriteInt32LittleEndian(to[rowPlace..], row.Length);
-        row.CopyTo(to[(rowPlace + LengthBytes)..]);
+        to[KeyspaceOffset] = keyspace;
+        BinaryPrimitives.WriteUInt64LittleEndian(to[StampOffset..], version.Stamp);
+        BinaryPrimitives.WriteUInt64LittleEndian(to[ActorOffset..], version.ActorValue);
+        BinaryPrimitives.WriteInt32LittleEndian(to[KeyOffset..], key.Length);
+        key.CopyTo(to[(KeyOffset + LengthBytes)..]);
+        BinaryPrimitives.WriteInt32LittleEndian(to[rowOffset..], row.Length);
+        row.CopyTo(to[(rowOffset + LengthBytes)..]);
         body.Advance(length);
     }
 
@@ -86,13 +86,13 @@ public readonly ref struct WriteMessage
     {
         keyspace = 0;
         key = default;
-        if (body.Length < KeyPlace + LengthBytes)
+        if (body.Length < KeyOffset + LengthBytes)
             return false;
-        uint length = BinaryPrimitives.ReadUInt32LittleEndian(body[KeyPlace..]);
-        if (length > (uint)(body.Length - KeyPlace - LengthBytes))
+        uint length = BinaryPrimitives.ReadUInt32LittleEndian(body[KeyOffset..]);
+        if (length > (uint)(body.Length - KeyOffset - LengthBytes))
             return false;
-        keyspace = body[KeyspacePlace];
-        key = body.Slice(KeyPlace + LengthBytes, (int)length);
+        keyspace = body[KeyspaceOffset];
+        key = body.Slice(KeyOffset + LengthBytes, (int)length);
         return true;
     }
 
@@ -101,10 +101,10 @@ public readonly ref struct WriteMessage
         message = default;
         if (!TryReadKey(body, out byte keyspace, out ReadOnlySpan<byte> key))
             return false;
-        ReadOnlySpan<byte> rest = body[(KeyPlace + LengthBytes + key.Length)..];
+        ReadOnlySpan<byte> rest = body[(KeyOffset + LengthBytes + key.Length)..];
         if (rest.Length < LengthBytes || BinaryPrimitives.ReadUInt32LittleEndian(rest) != (uint)(rest.Length - LengthBytes))
             return false;
-        var version = new Version(BinaryPrimitives.ReadUInt64LittleEndian(body[StampPlace..]), BinaryPrimitives.ReadUInt64LittleEndian(body[ActorPlace..]));
+        var version = new Version(BinaryPrimitives.ReadUInt64LittleEndian(body[StampOffset..]), BinaryPrimitives.ReadUInt64LittleEndian(body[ActorOffset..]));
         if (!RowView.TryDecode(version, rest[LengthBytes..], out RowView delta) || delta.IsAbsent)
             return false;
         message = new WriteMessage { Operation = BinaryPrimitives.ReadUInt64LittleEndian(body), Keyspace = keyspace, Key = key, Delta = delta };
@@ -113,12 +113,12 @@ public readonly ref struct WriteMessage
 }
 
 /// <summary>A replica's reply to a write: <c>operation u64 | status u8 | in sync u8 | winning version 16</c>.</summary>
-public readonly record struct WriteReply(ulong Operation, WriteStatus Status, bool Complete, Version Winner)
+public readonly record struct WriteReply(ulong Operation, WriteStatus Status, bool IsInSync, Version Winner)
 {
-    private const int StatusPlace = 8;
-    private const int CompletePlace = 9;
-    private const int StampPlace = 10;
-    private const int ActorPlace = 18;
+    private const int StatusOffset = 8;
+    private const int SyncOffset = 9;
+    private const int StampOffset = 10;
+    private const int ActorOffset = 18;
     private const int Bytes = 26;
 
     public bool IsLocallyInSync { get; init; }
@@ -128,10 +128,10 @@ public readonly record struct WriteReply(ulong Operation, WriteStatus Status, bo
         ByteWriter body = to.Begin(PeerMessageKind.WriteReply, partition);
         Span<byte> bytes = body.GetSpan(Bytes);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, Operation);
-        bytes[StatusPlace] = (byte)Status;
-        bytes[CompletePlace] = SyncByte.Of(Complete, IsLocallyInSync);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[StampPlace..], Winner.Stamp);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[ActorPlace..], Winner.ActorValue);
+        bytes[StatusOffset] = (byte)Status;
+        bytes[SyncOffset] = SyncByte.Of(IsInSync, IsLocallyInSync);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[StampOffset..], Winner.Stamp);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[ActorOffset..], Winner.ActorValue);
         body.Advance(Bytes);
         to.End();
     }
@@ -139,12 +139,12 @@ public readonly record struct WriteReply(ulong Operation, WriteStatus Status, bo
     public static bool TryRead(ReadOnlySpan<byte> body, out WriteReply message)
     {
         message = default;
-        if (body.Length != Bytes || body[StatusPlace] > (byte)WriteStatus.Overlooked)
+        if (body.Length != Bytes || body[StatusOffset] > (byte)WriteStatus.Overlooked)
             return false;
-        var winner = new Version(BinaryPrimitives.ReadUInt64LittleEndian(body[StampPlace..]), BinaryPrimitives.ReadUInt64LittleEndian(body[ActorPlace..]));
+        var winner = new Version(BinaryPrimitives.ReadUInt64LittleEndian(body[StampOffset..]), BinaryPrimitives.ReadUInt64LittleEndian(body[ActorOffset..]));
         ulong operation = BinaryPrimitives.ReadUInt64LittleEndian(body);
-        byte sync = body[CompletePlace];
-        message = new WriteReply(operation, (WriteStatus)body[StatusPlace], sync == SyncByte.InSync, winner)
+        byte sync = body[SyncOffset];
+        message = new WriteReply(operation, (WriteStatus)body[StatusOffset], sync == SyncByte.InSync, winner)
         {
             IsLocallyInSync = sync == SyncByte.LocallyInSync,
         };

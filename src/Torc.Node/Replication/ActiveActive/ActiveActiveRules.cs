@@ -15,15 +15,15 @@ internal static class ActiveActiveRules
         + "of the replicas in every data center";
 
     /// <summary>Whether several data centers can write the database, given by its storage ID, independently.</summary>
-    public static bool Apply(ClusterMap map, byte place) =>
-        map.DataCentreCount > 1 && map.PolicyAt(place) == KeyspacePolicy.ActiveActive;
+    public static bool AppliesTo(ClusterMap map, byte keyspace) =>
+        map.DataCenterCount > 1 && map.PolicyAt(keyspace) == KeyspacePolicy.ActiveActive;
 
     /// <summary>
     /// The level by which replicas are counted. A plain majority, such as three replicas in one data center and one in
     /// the other, need not overlap a local quorum, so a local write could undo a transaction without having seen it.
     /// </summary>
-    public static ConsistencyLevel EffectiveLevel(ClusterMap map, byte place, ConsistencyLevel level) =>
-        level == ConsistencyLevel.Quorum && Apply(map, place) ? ConsistencyLevel.EachQuorum : level;
+    public static ConsistencyLevel EffectiveLevel(ClusterMap map, byte keyspace, ConsistencyLevel level) =>
+        level == ConsistencyLevel.Quorum && AppliesTo(map, keyspace) ? ConsistencyLevel.EachQuorum : level;
 
     /// <summary>
     /// Whether a command may write at a local consistency level. This includes reads, because some of them update time

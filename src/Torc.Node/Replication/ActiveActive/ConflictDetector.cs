@@ -33,7 +33,7 @@ internal sealed class ConflictDetector(Shard shard)
 
     /// <summary>Whether another data center wrote the row at a local level, and so without asking this one.</summary>
     public bool IsRemote(byte keyspace, in RowView row) =>
-        Covers(keyspace) && row.IsWhole && WriterOf(row) is not Lineage.AllSites and uint site && site != OwnSite;
+        Covers(keyspace) && row.IsSingleVersion && WriterOf(row) is not Lineage.AllSites and uint site && site != OwnSite;
 
     /// <summary>
     /// Whether some replica in the request's quorum regards the row as remote, and so may have accepted it despite a
@@ -69,7 +69,7 @@ internal sealed class ConflictDetector(Shard shard)
     public LostWrites Compare(in RowView older, in RowView newer)
     {
         // A tombstone without request IDs comes from expiry, eviction or a flush.
-        if (older.IsAbsent || older.BaseVersion >= newer.BaseVersion || (newer.IsDeleted && !newer.NamesChanges))
+        if (older.IsAbsent || older.BaseVersion >= newer.BaseVersion || (newer.IsDeleted && !newer.HasRequestIds))
             return default;
         Load(_older, older);
         Load(_newer, newer);
@@ -97,7 +97,7 @@ internal sealed class ConflictDetector(Shard shard)
     public void Report(in RecordKey key, LostWrites lost)
     {
         if (lost.Count > 0 && Log.TryAdd(key, lost))
-            shard.Keys.LoseToConflict(lost.Count);
+            shard.Keys.CountLostWrites(lost.Count);
     }
 
     private uint WriterOf(in RowView row)
@@ -124,5 +124,5 @@ internal sealed class ConflictDetector(Shard shard)
 
     /// <summary>Hashes the name, because the numbers of data centers change from one map to the next.</summary>
     private uint SiteOf(ushort node) =>
-        (uint)StableHash.Hash64(MemoryMarshal.AsBytes((shard.View.Map!.NodeOf(node)?.DataCentre).AsSpan())) | 1;
+        (uint)StableHash.Hash64(MemoryMarshal.AsBytes((shard.View.Map!.NodeOf(node)?.DataCenter).AsSpan())) | 1;
 }

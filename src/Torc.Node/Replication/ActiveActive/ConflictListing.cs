@@ -42,7 +42,7 @@ internal sealed record ConflictListing(bool HasOverflowed, List<Conflict> Confli
         foreach (Conflict conflict in Conflicts)
         {
             to.WriteUInt64(conflict.Id);
-            to.WriteByte(conflict.Place);
+            to.WriteByte(conflict.Keyspace);
             to.WriteBlob(conflict.Name);
             to.WriteByte(conflict.IsTruncated ? (byte)1 : (byte)0);
             to.WriteInt64(conflict.Writes);

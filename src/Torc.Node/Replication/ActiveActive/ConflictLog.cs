@@ -6,12 +6,12 @@ namespace Torc.Node.Replication.ActiveActive;
 
 /// <summary>A key on which writes of this data center lost to a concurrent write in another data center.</summary>
 /// <param name="Id">A hash of the whole key and its database.</param>
-/// <param name="Place">The ID under which the database is stored.</param>
+/// <param name="Keyspace">The ID under which the database is stored.</param>
 /// <param name="Name">The key, or its beginning.</param>
 /// <param name="IsTruncated">The key is longer than the name.</param>
 /// <param name="Writes">The number of lost writes, over all conflicts on the key.</param>
 /// <param name="LastStamp">The timestamp of the last lost write.</param>
-internal sealed record Conflict(ulong Id, byte Place, byte[] Name, bool IsTruncated, long Writes, ulong LastStamp);
+internal sealed record Conflict(ulong Id, byte Keyspace, byte[] Name, bool IsTruncated, long Writes, ulong LastStamp);
 
 /// <summary>
 /// The keys that have lost writes on one shard. Like the slow log, it is bounded and only in memory. Only the shard

@@ -15,15 +15,15 @@ internal sealed class ChunkCall : Operation
     private readonly ushort _node;
 
     public ChunkCall(
-        PendingIo errand, ushort node, IChunkStore store, ChunkId part, ReadOnlySpan<byte> given = default,
+        PendingIo task, ushort node, IChunkStore store, ChunkId chunk, ReadOnlySpan<byte> bytes = default,
         ChunkFlags flags = ChunkFlags.None)
-        : base(errand.Shard)
+        : base(task.Shard)
     {
-        (_task, _node) = (errand, node);
+        (_task, _node) = (task, node);
         var request = new Request { Kind = CommandKind.Chunk };
         request.Arguments.Add(ChunkCommand.NameBytes);
         flags |= store.HoldsNodes ? ChunkFlags.Node : ChunkFlags.None;
-        ChunkCommand.Add(request.Arguments, store.Owner.Key.Keyspace, store.Owner.Key.Key, part, flags, given);
+        ChunkCommand.Add(request.Arguments, store.Owner.Key.Keyspace, store.Owner.Key.Key, chunk, flags, bytes);
         request.RouteByKey(1, Shard.View.Map!);
         Shard.Operations.Add(this, Shard.Deadline(Shard.Options.OperationTimeoutMs));
         ForwardMessage.Write(Shard.Outbox.Immediate(node), Id, request);

@@ -70,18 +70,18 @@ internal static class ChunkCommand
     }
 
     public static int Issue(
-        PlanContext context, byte place, ReadOnlySpan<byte> key, ChunkId part, ReadOnlySpan<byte> bytes = default,
+        PlanContext context, byte keyspace, ReadOnlySpan<byte> key, ChunkId chunk, ReadOnlySpan<byte> bytes = default,
         ChunkFlags flags = ChunkFlags.None)
     {
         Request request = context.NewRequest(Name);
-        Add(request.Arguments, place, key, part, flags | ChunkFlags.ForAll, bytes);
+        Add(request.Arguments, keyspace, key, chunk, flags | ChunkFlags.ForAll, bytes);
         return context.Issue(request);
     }
 
-    public static void Add(CommandBuffer arguments, byte place, ReadOnlySpan<byte> key, ChunkId part, ChunkFlags flags, ReadOnlySpan<byte> bytes)
+    public static void Add(CommandBuffer arguments, byte keyspace, ReadOnlySpan<byte> key, ChunkId chunk, ChunkFlags flags, ReadOnlySpan<byte> bytes)
     {
         arguments.Add(key);
-        arguments.Add([.. part.ToArray(), place, (byte)flags]);
+        arguments.Add([.. chunk.ToArray(), keyspace, (byte)flags]);
         arguments.Add(bytes);
     }
 

@@ -14,13 +14,13 @@ namespace Torc.Node.Replication.Chunks;
 /// must not depend on another data center, so they bypass a remote fetch and get a local-only fetch beside it.
 /// </remarks>
 /// <param name="owner">The row's key.</param>
-/// <param name="parts">The row's chunks.</param>
+/// <param name="chunks">The row's chunks.</param>
 /// <param name="trees">The page trees of a paged collection, if they have to be checked for missing nodes.</param>
 /// <param name="current">The trees of the row that is being replaced, if they are complete.</param>
-internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? trees, TreeRoots? current)
+internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] chunks, TreeRoots? trees, TreeRoots? current)
     : PendingIo(owner.Shard)
 {
-    private const int AskedTogether = 8;
+    private const int ChunksPerBatch = 8;
 
     /// <summary>How long rows are refused after a chunk could not be fetched.</summary>
     private const int RefusalMs = 200;
@@ -43,7 +43,7 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
     /// <summary>Whether this fetch runs alongside a remote fetch, and asks only replicas in this data center.</summary>
     public bool IsLocalOnly { get; init; }
 
-    private bool IsActiveActive => ActiveActiveRules.Apply(Shard.View.Map!, owner.Key.Keyspace);
+    private bool IsActiveActive => ActiveActiveRules.AppliesTo(Shard.View.Map!, owner.Key.Keyspace);
 
     /// <summary>Whether a peer's messages about the key wait for this fetch.</summary>
     public bool Delays(ushort sender) => !IsRemote || IsInOtherSite(sender);
@@ -73,16 +73,16 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
 
     protected override IEnumerable<PendingIoWait> Run()
     {
-        foreach (ChunkId[] lacking in parts.Distinct().Where(part => !owner.Chunks.ContainsKey(part)).Chunk(AskedTogether))
+        foreach (ChunkId[] missing in chunks.Distinct().Where(chunk => !owner.Chunks.ContainsKey(chunk)).Chunk(ChunksPerBatch))
         {
             while (!Shard.RepairBudget.HasRoom)
                 yield return PendingIoWait.Later;
-            Shard.RepairBudget.Take(lacking.Sum(static part => part.Length));
-            foreach (PendingIoWait wait in new ChunkSearch(this, owner, lacking).Run(keeps: true))
+            Shard.RepairBudget.Take(missing.Sum(static chunk => chunk.Length));
+            foreach (PendingIoWait wait in new ChunkSearch(this, owner, missing).Run(stores: true))
                 yield return wait;
-            if (lacking.All(owner.Chunks.ContainsKey))
+            if (missing.All(owner.Chunks.ContainsKey))
                 continue;
-            Refuse(lacking.First(part => !owner.Chunks.ContainsKey(part)), null);
+            Refuse(missing.First(chunk => !owner.Chunks.ContainsKey(chunk)), null);
             yield break;
         }
         var fetch = new TreeFetch(this, owner, remindsPeers: true);
@@ -91,13 +91,13 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
         if (fetch.Missing is not null)
         {
             Refuse(null, trees);
-            owner.Trees.InUseUntilMicros = Shard.Deadline(ChunkSweep.UnusedMs(Shard)); // the next try needs most nodes
+            owner.Trees.InUseUntilMicros = Shard.Deadline(ChunkSweep.UnusedGraceMs(Shard)); // the next try needs most nodes
             Shard.Paging.Scrub.Request(owner.Key.Partition);
             yield break;
         }
         if (trees is not null)
-            owner.Trees.AddLease(trees, ChunkSweep.UnusedMs(Shard));
-        Array.ForEach([.. parts.Where(owner.Chunks.ContainsKey)], owner.Retain);
+            owner.Trees.AddLease(trees, ChunkSweep.UnusedGraceMs(Shard));
+        Array.ForEach([.. chunks.Where(owner.Chunks.ContainsKey)], owner.Retain);
         _hasAll = true;
         owner.OnArrived();
         // End only when the waiting writes resume, so that no later message overtakes them.

@@ -14,7 +14,7 @@ namespace Torc.Node.Replication.Chunks;
 /// </summary>
 internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, byte[] name) : IChunkStore
 {
-    public const int NameAt = ChunkId.Bytes + 1;
+    public const int KeyOffset = ChunkId.Bytes + 1;
 
     /// <summary>A special retention time for a chunk that the key's row referred to at the last check.</summary>
     public const long InUse = long.MaxValue;
@@ -28,13 +28,13 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     public OwnedTrees Trees => _trees ??= new OwnedTrees(this);
 
     /// <summary>Nothing would be lost if this object were dropped.</summary>
-    public bool IsIdle => Chunks.Count == 0 && !IsDamaged && _trees is not { IsIdle: false } && !Runs<PendingIo>()
-        && shard.Now.MonotonicMicros >= ExplainsDelaysUntilMicros;
+    public bool IsIdle => Chunks.Count == 0 && !IsDamaged && _trees is not { IsIdle: false } && !IsRunning<PendingIo>()
+        && shard.Now.MonotonicMicros >= IoDelayUntilMicros;
 
     public IEnumerable<PendingIo> Tasks => _tasks.Where(static task => !task.IsOver);
 
     /// <summary>At most one checkpoint runs at a time, because each replaces the manifest that it began with.</summary>
-    public bool IsCheckpointing => Runs<RowCheckpoint>() || Runs<TreeCheckpoint>();
+    public bool IsCheckpointing => IsRunning<RowCheckpoint>() || IsRunning<TreeCheckpoint>();
 
     ChunkOwner IChunkStore.Owner => this;
 
@@ -58,7 +58,7 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     public FetchRefusal? Refusal { get; set; }
 
     /// <summary>A request whose deadline is before this time may have waited for the row's disk I/O.</summary>
-    public long ExplainsDelaysUntilMicros { get; private set; }
+    public long IoDelayUntilMicros { get; private set; }
 
     /// <summary>Whether the row's chunks are unreadable, both here and on the other replicas.</summary>
     public bool IsDamaged { get; private set; }
@@ -70,7 +70,7 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     public Version SeenVersion { get; set; }
 
     /// <summary>Whether a task is storing chunks that no row refers to yet.</summary>
-    public bool IsGathering => Runs<RowCheckpoint>() || Runs<ChunkFetch>();
+    public bool IsGathering => IsRunning<RowCheckpoint>() || IsRunning<ChunkFetch>();
 
     /// <summary>
     /// The key's row if it is stored as a large row, or null. Reading this property briefly pins the row in memory.
@@ -86,11 +86,11 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
         }
     }
 
-    public bool Runs<T>()
+    public bool IsRunning<T>()
         where T : PendingIo
     {
-        _tasks.RemoveAll(static errand => errand.IsOver);
-        return _tasks.Exists(static errand => errand is T);
+        _tasks.RemoveAll(static task => task.IsOver);
+        return _tasks.Exists(static task => task is T);
     }
 
     public ChunkFetch? FetchThatDelays(ushort sender)
@@ -104,7 +104,7 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     }
 
     /// <summary>A load or a fetch has succeeded.</summary>
-    public void OnArrived() => ExplainsDelaysUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
+    public void OnArrived() => IoDelayUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
 
     /// <summary>
     /// A page has been read, or a checkpoint has advanced. That is recorded only if a request has already waited for a
@@ -118,39 +118,39 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
             OnArrived();
     }
 
-    public void Start(PendingIo errand) => _tasks.Add(errand.Start());
+    public void Start(PendingIo task) => _tasks.Add(task.Start());
 
     /// <summary>
     /// Like <see cref="Start"/>, but runs the task at once. The caller must not hold a record view, because the task
     /// may change the store.
     /// </summary>
-    public void RunNow(PendingIo errand)
+    public void RunNow(PendingIo task)
     {
-        _tasks.RemoveAll(static errand => errand.IsOver);
-        _tasks.Add(errand);
-        errand.Resume(null);
+        _tasks.RemoveAll(static task => task.IsOver);
+        _tasks.Add(task);
+        task.Resume(null);
     }
 
     /// <summary>Appends the record of <see cref="Row"/> to the log again.</summary>
     public bool TryRewrite() =>
         shard.Store.Find(Key, null, out RecordView record, out _) == FindOutcome.Found
-        && shard.Store.Rewrite(record.Place) == PutOutcome.Done;
+        && shard.Store.Rewrite(record.Location) == PutOutcome.Done;
 
     /// <summary>Updates the store's memory accounting for <see cref="Row"/>.</summary>
     public void Recount()
     {
         shard.Store.Find(Key, null, out RecordView record, out _);
-        shard.Store.LargeRows.Recount(record.Place);
+        shard.Store.LargeRows.Recount(record.Location);
     }
 
     /// <summary>The row cannot be loaded, so it counts as a corrupt record.</summary>
     public void OnUnreadable()
     {
-        bool isNews = !IsDamaged;
+        bool isNewDamage = !IsDamaged;
         IsDamaged = true;
         DueMicros = 0;
         _trees?.DistrustLeases();
-        if (isNews && shard.IsMemberOf(partition))
+        if (isNewDamage && shard.IsMemberOf(partition))
             shard.OnDamagedRecord(partition);
     }
 
@@ -162,17 +162,17 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     }
 
     /// <summary>Registers a stored chunk, and retains it long enough for a row that refers to it to arrive.</summary>
-    public void Retain(ChunkId part)
+    public void Retain(ChunkId chunk)
     {
-        Chunks[part] = shard.Deadline(ChunkSweep.UnusedMs(shard));
+        Chunks[chunk] = shard.Deadline(ChunkSweep.UnusedGraceMs(shard));
         DueMicros = 0;
     }
 
     /// <summary>Marks the chunks of a current or incoming manifest as in use.</summary>
-    public void Use(ChunkManifest parts)
+    public void Use(ChunkManifest manifest)
     {
-        foreach (ChunkId part in parts.All.Where(Chunks.ContainsKey))
-            Chunks[part] = InUse;
+        foreach (ChunkId chunk in manifest.All.Where(Chunks.ContainsKey))
+            Chunks[chunk] = InUse;
         DueMicros = 0;
     }
 
@@ -204,19 +204,19 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     }
 
     /// <summary>Deletes a chunk. Returns false if the task must wait and retry.</summary>
-    public bool TryForget(PendingIo errand, ChunkId part, out PendingIoWait wait)
+    public bool TryForget(PendingIo task, ChunkId chunk, out PendingIoWait wait)
     {
-        RecordKey key = KeyOf(part);
-        bool isGone = shard.Store.Find(key, errand.Finished, out _, out ColdRead? cold) != FindOutcome.Cold && shard.Store.Forget(key) == PutOutcome.Done;
+        RecordKey key = KeyOf(chunk);
+        bool isGone = shard.Store.Find(key, task.Finished, out _, out ColdRead? cold) != FindOutcome.Cold && shard.Store.Forget(key) == PutOutcome.Done;
         wait = new PendingIoWait(cold);
         if (isGone)
-            Chunks.Remove(part);
+            Chunks.Remove(chunk);
         return isGone;
     }
 
     /// <summary>Returns the key of the record that stores a chunk of the given key's value.</summary>
-    public static RecordKey KeyOf(ChunkId part, scoped in RecordKey key) =>
-        new(KeyspaceSettings.PartsId, key.Partition, (byte[])[.. part.ToArray(), key.Keyspace, .. key.Key]);
+    public static RecordKey KeyOf(ChunkId chunk, scoped in RecordKey key) =>
+        new(KeyspaceSettings.ChunksId, key.Partition, (byte[])[.. chunk.ToArray(), key.Keyspace, .. key.Key]);
 
-    private RecordKey KeyOf(ChunkId part) => KeyOf(part, Key);
+    private RecordKey KeyOf(ChunkId chunk) => KeyOf(chunk, Key);
 }

@@ -15,7 +15,7 @@ namespace Torc.Node.Replication.Chunks;
 /// </summary>
 internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingIo(owner.Shard)
 {
-    private readonly ChunkId _part = ChunkCommand.ChunkIdOf(request);
+    private readonly ChunkId _chunk = ChunkCommand.ChunkIdOf(request);
     private readonly IChunkStore _store = ChunkCommand.Has(request, ChunkFlags.Node) ? owner.Trees : owner;
 
     public static void Begin(Shard shard, Request request)
@@ -29,7 +29,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
         bool isGet = ChunkCommand.BytesOf(request).IsEmpty;
         if (_store.HoldsNodes)
         {
-            long until = Shard.Deadline(isGet ? ChunkSweep.FormerMs(Shard) : ChunkSweep.UnusedMs(Shard));
+            long until = Shard.Deadline(isGet ? ChunkSweep.ReleasedGraceMs(Shard) : ChunkSweep.UnusedGraceMs(Shard));
             owner.Trees.InUseUntilMicros = Math.Max(owner.Trees.InUseUntilMicros, until);
         }
         return ChunkCommand.Has(request, ChunkFlags.Roots) ? Stage() : isGet ? Get() : Put();
@@ -37,16 +37,16 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
 
     private IEnumerable<PendingIoWait> Get()
     {
-        if (owner.Chunks.TryGetValue(_part, out long until) && until != ChunkOwner.InUse)
-            owner.ReadUntilMicros = Shard.Deadline(ChunkSweep.FormerMs(Shard));
+        if (owner.Chunks.TryGetValue(_chunk, out long until) && until != ChunkOwner.InUse)
+            owner.ReadUntilMicros = Shard.Deadline(ChunkSweep.ReleasedGraceMs(Shard));
         bool isAnswered;
         while (!TryAnswerLocally(out isAnswered, out PendingIoWait read))
             yield return read;
         if (isAnswered)
             yield break;
-        var search = new ChunkSearch(this, _store, [_part]);
+        var search = new ChunkSearch(this, _store, [_chunk]);
         foreach (PendingIoWait wait in ChunkCommand.Has(request, ChunkFlags.ForAll)
-            ? search.AskOthers(keeps: false) : [])
+            ? search.AskOthers(stores: false) : [])
             yield return wait;
         if (search.Found[0] is { } bytes)
             Shard.Replies.Begin(request).Bulk(bytes);
@@ -63,7 +63,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
     /// </summary>
     private bool TryAnswerLocally(out bool isAnswered, out PendingIoWait wait)
     {
-        bool isKnown = _store.TryView(this, _part, out ReadOnlySpan<byte> bytes, out wait);
+        bool isKnown = _store.TryView(this, _chunk, out ReadOnlySpan<byte> bytes, out wait);
         wait.Cold?.UsesPool = true;
         isAnswered = !bytes.IsEmpty;
         if (isAnswered)
@@ -80,9 +80,9 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
     /// </summary>
     private IEnumerable<PendingIoWait> Put()
     {
-        while (!_store.TryPut(this, _part, ChunkCommand.BytesOf(request), out PendingIoWait wait))
+        while (!_store.TryPut(this, _chunk, ChunkCommand.BytesOf(request), out PendingIoWait wait))
         {
-            if (Shard.Chunks.Shortage is { } shortage)
+            if (Shard.Chunks.SpaceError is { } shortage)
             {
                 Shard.Replies.Error(request, MutationOperation.ErrorOf(shortage, Shard), refused: false);
                 yield break;
@@ -111,9 +111,9 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
             yield return PendingIoWait.ForPeers;
         while (staging is { IsWorthWaitingFor: true } && Shard.Now.MonotonicMicros < untilMicros)
             yield return PendingIoWait.Later;
-        bool goesOn = staging is { IsWorthWaitingFor: true }
+        bool isStillStaging = staging is { IsWorthWaitingFor: true }
             || Array.Exists(calls, static call => ChunkCommand.StillStaging.SequenceEqual(call.Bytes));
-        Shard.Replies.Begin(request).Bulk(goesOn ? ChunkCommand.StillStaging : default);
+        Shard.Replies.Begin(request).Bulk(isStillStaging ? ChunkCommand.StillStaging : default);
         Shard.Replies.End(request);
     }
 
@@ -123,7 +123,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
         return
         [
             .. others.TakeWhile(_ => !Shard.Operations.IsFull)
-                .Select(node => new ChunkCall(this, node, _store, _part, ChunkCommand.BytesOf(request), flags)),
+                .Select(node => new ChunkCall(this, node, _store, _chunk, ChunkCommand.BytesOf(request), flags)),
         ];
     }
 }

@@ -15,13 +15,13 @@ internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] i
     public int FetchedBytes { get; private set; }
 
     /// <summary>A fetched chunk could not be stored, because the disk or the memory is full.</summary>
-    public bool HasFailedToKeep { get; private set; }
+    public bool HasFailedToStore { get; private set; }
 
-    /// <param name="keeps">Whether to store fetched chunks locally, as long as there is room.</param>
-    public IEnumerable<PendingIoWait> Run(bool keeps) => ReadLocally().Concat(AskOthers(keeps));
+    /// <param name="stores">Whether to store fetched chunks locally, as long as there is room.</param>
+    public IEnumerable<PendingIoWait> Run(bool stores) => ReadLocally().Concat(AskOthers(stores));
 
     /// <summary>Asks the other replicas for the chunks that have not been found yet.</summary>
-    public IEnumerable<PendingIoWait> AskOthers(bool keeps)
+    public IEnumerable<PendingIoWait> AskOthers(bool stores)
     {
         foreach (ushort node in Found.Contains(null) ? task.SourcesFor(store.Owner) : [])
         {
@@ -35,9 +35,9 @@ internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] i
                 Found[index] = bytes;
                 FetchedBytes += bytes.Length;
                 task.Shard.Paging.FetchedNodes += store.HoldsNodes ? 1 : 0;
-                while (keeps && !HasFailedToKeep && !store.TryPut(task, ids[index], bytes, out PendingIoWait wait))
+                while (stores && !HasFailedToStore && !store.TryPut(task, ids[index], bytes, out PendingIoWait wait))
                 {
-                    HasFailedToKeep = task.Shard.Chunks.Shortage is not null;
+                    HasFailedToStore = task.Shard.Chunks.SpaceError is not null;
                     yield return wait;
                 }
             }

@@ -41,12 +41,12 @@ internal sealed class ChunkedRows(Shard shard)
     /// The chunk IDs of a checkpoint take at most 1/N of a record. The journal may have twice as many IDs, and its
     /// inline tail needs the remaining space.
     /// </summary>
-    private const int IdsOneIn = 16;
+    private const int IdSpaceDivisor = 16;
 
     /// <summary>The maximum size of a record header.</summary>
     private const int HeaderBytes = 40;
 
-    private const int KeyBytesMax = ushort.MaxValue - ChunkOwner.NameAt;
+    private const int KeyBytesMax = ushort.MaxValue - ChunkOwner.KeyOffset;
 
     private readonly Dictionary<ulong, List<ChunkOwner>> _owners = []; // by the hash of the key
     private PendingIo? _sweep;
@@ -65,15 +65,15 @@ internal sealed class ChunkedRows(Shard shard)
     /// <summary>
     /// The reason why the log is out of space, or null if it will accept writes, possibly after a wait.
     /// </summary>
-    public ApplyOutcome? Shortage => shard.Store.IsDiskFull ? ApplyOutcome.DiskFull : shard.Store.IsMemoryFull ? ApplyOutcome.MemoryFull : null;
+    public ApplyOutcome? SpaceError => shard.Store.IsDiskFull ? ApplyOutcome.DiskFull : shard.Store.IsMemoryFull ? ApplyOutcome.MemoryFull : null;
 
-    private int ChunkBytes => Math.Min(shard.Options.ChunkBytes, shard.RecordBytesMax / IdsOneIn);
+    private int ChunkBytes => Math.Min(shard.Options.ChunkBytes, shard.RecordBytesMax / IdSpaceDivisor);
 
     /// <summary>Returns the size limit of the key's row, allowing for chunking where possible. Thread-safe.</summary>
     public int BytesMaxOf(ReadOnlySpan<byte> key) =>
         MayChunk(key)
             ? (int)Math.Clamp(
-                (long)shard.RecordBytesMax / IdsOneIn / ChunkId.Bytes * ChunkBytes,
+                (long)shard.RecordBytesMax / IdSpaceDivisor / ChunkId.Bytes * ChunkBytes,
                 shard.RecordBytesMax, RowBytesMax)
             : shard.RecordBytesMax;
 
@@ -82,7 +82,7 @@ internal sealed class ChunkedRows(Shard shard)
     /// room in a record for the manifest.
     /// </summary>
     public bool MayGrow(ReadOnlySpan<byte> key, LargeEdit edit) =>
-        (edit.Parts is null && edit.Length + key.Length + HeaderBytes <= shard.RecordBytesMax)
+        (edit.Manifest is null && edit.Length + key.Length + HeaderBytes <= shard.RecordBytesMax)
         || (edit.IsAtMost((shard.RecordBytesMax / 2) - key.Length)
             && (edit.Row.IsPaged || edit.Length + key.Length + HeaderBytes <= BytesMaxOf(key)));
 
@@ -101,8 +101,8 @@ internal sealed class ChunkedRows(Shard shard)
             return ApplyOutcome.TooLarge;
         if (MustWaitForMemory(edit))
             return ApplyOutcome.Stalled;
-        long rowBytes = edit.Parts is { } parts
-            ? parts.StubBytes + edit.Row.Summary.Length + edit.Difference.Length
+        long rowBytes = edit.Manifest is { } manifest
+            ? manifest.EncodedBytes + edit.Row.Summary.Length + edit.Difference.Length
             : edit.Length;
         bool fits = rowBytes + key.Key.Length + HeaderBytes <= shard.RecordBytesMax;
         return fits ? ApplyOutcome.Applied : MakeRoom(key, edit.Row);
@@ -116,16 +116,16 @@ internal sealed class ChunkedRows(Shard shard)
         shard.Paging.Memory.IsFull && edit.Row is { IsPaged: false, IsLoaded: true } && edit.Length > edit.Row.Length;
 
     /// <summary>Whether the request needs the value of a row that is not loaded.</summary>
-    public bool Lacks(Request request, in RowView row) =>
+    public bool NeedsLoad(Request request, in RowView row) =>
         !row.IsLoaded && request is { Owner: null, Kind: not CommandKind.Write }
-        && !request.Spec.Has(CommandTraits.MetadataOnly) && !LongGet.Takes(shard, request, row);
+        && !request.Spec.Has(CommandTraits.MetadataOnly) && !LongGet.AppliesTo(shard, request, row);
 
     /// <summary>Whether the key's chunks are being loaded or fetched, so that its requests must wait.</summary>
-    public bool IsComing(in RecordKey key) => Find(key) is { IsDamaged: false } owner && (owner.Runs<RowLoad>() || owner.Runs<ChunkFetch>());
+    public bool IsLoading(in RecordKey key) => Find(key) is { IsDamaged: false } owner && (owner.IsRunning<RowLoad>() || owner.IsRunning<ChunkFetch>());
 
     /// <summary>Whether a request with this deadline may have spent its time waiting for the key's chunks.</summary>
     public bool HasDelayed(in RecordKey key, long deadlineMicros) =>
-        deadlineMicros <= Find(key)?.ExplainsDelaysUntilMicros;
+        deadlineMicros <= Find(key)?.IoDelayUntilMicros;
 
     /// <summary>Whether the key has a fetch for which the sender's messages wait.</summary>
     public bool IsFetching(in RecordKey key, ushort sender) => Find(key)?.FetchThatDelays(sender) is not null;
@@ -140,50 +140,50 @@ internal sealed class ChunkedRows(Shard shard)
 
     public bool IsDamaged(in RecordKey key) => Find(key) is { IsDamaged: true };
 
-    public bool IsBusy(in RecordKey key) => Find(key) is { } owner && owner.Runs<PendingIo>();
+    public bool IsBusy(in RecordKey key) => Find(key) is { } owner && owner.IsRunning<PendingIo>();
 
-    public bool IsDueAtRest(LargeRow row) => row.IsPaged
+    public bool IsDueWhenIdle(LargeRow row) => row.IsPaged
         ? row.IsLoaded && TreeCheckpoint.AppliedBytes(row) > ChunkBytes
-        : RowCheckpoint.IsDueAtRest(row);
+        : RowCheckpoint.IsDueWhenIdle(row);
 
     public void NoteUse(in RecordKey key, LargeCollection large)
     {
         if (large.Row is { Replay: null, IsPaged: true })
             shard.Paging.Open(key, large.Row);
         large.NoteAccess(shard);
-        large.Row.WholeBytesMax = Math.Max(FullValueLimit.BytesMax, shard.RecordBytesMax);
+        large.Row.FlattenedBytesMax = Math.Max(FullValueLimit.BytesMax, shard.RecordBytesMax);
     }
 
     public void Load(in RecordKey key)
     {
         ChunkOwner owner = OwnerOf(key);
-        if (!owner.Runs<RowLoad>())
+        if (!owner.IsRunning<RowLoad>())
             owner.Start(new RowLoad(owner));
     }
 
     /// <summary>Whether an incoming row can be stored. Stalled means that its chunks are being fetched.</summary>
     /// <param name="key">The row's key.</param>
-    /// <param name="parts">Its manifest.</param>
+    /// <param name="manifest">Its manifest.</param>
     /// <param name="replaced">The row that the key has now.</param>
-    public ApplyOutcome Gather(in RecordKey key, ChunkManifest parts, in RowView replaced)
+    public ApplyOutcome EnsureChunks(in RecordKey key, ChunkManifest manifest, in RowView replaced)
     {
         ChunkOwner owner = OwnerOf(key);
-        TreeRoots? current = owner.IsDamaged ? null : replaced.Large?.Parts?.Trees;
-        bool hasTrees = parts.Trees is null || parts.Trees == current || owner.Trees.HasComplete(parts.Trees);
-        if (hasTrees && parts.Trees is not null)
-            owner.Trees.AddLease(parts.Trees, ChunkSweep.FormerMs(shard));
-        if (hasTrees && parts.All.All(owner.Chunks.ContainsKey))
+        TreeRoots? current = owner.IsDamaged ? null : replaced.Large?.Manifest?.Trees;
+        bool hasTrees = manifest.Trees is null || manifest.Trees == current || owner.Trees.HasComplete(manifest.Trees);
+        if (hasTrees && manifest.Trees is not null)
+            owner.Trees.AddLease(manifest.Trees, ChunkSweep.ReleasedGraceMs(shard));
+        if (hasTrees && manifest.All.All(owner.Chunks.ContainsKey))
         {
-            owner.Use(parts);
+            owner.Use(manifest);
             return ApplyOutcome.Applied;
         }
-        if (owner.Refusal?.Covers(parts, shard.Now) == true)
-            return Shortage ?? ApplyOutcome.LacksBase;
+        if (owner.Refusal?.Covers(manifest, shard.Now) == true)
+            return SpaceError ?? ApplyOutcome.LacksBase;
         if (owner.FetchThatDelays(shard.View.Self) is null)
         {
-            owner.Start(new ChunkFetch(owner, [.. parts.All], hasTrees ? null : parts.Trees, current)
+            owner.Start(new ChunkFetch(owner, [.. manifest.All], hasTrees ? null : manifest.Trees, current)
             {
-                IsLocalOnly = owner.Runs<ChunkFetch>(),
+                IsLocalOnly = owner.IsRunning<ChunkFetch>(),
             });
         }
         return ApplyOutcome.Stalled;
@@ -217,7 +217,7 @@ internal sealed class ChunkedRows(Shard shard)
     {
         if (row is { Journal: null, IsOrderedByName: false } && (row.Length < BytesMin || !MayChunk(key)))
             return;
-        if (row.Journal?.Tail.Length >= Splitter.BytesMax && OwnerOf(key) is var sealing && !sealing.Runs<JournalSeal>())
+        if (row.Journal?.Tail.Length >= Splitter.BytesMax && OwnerOf(key) is var sealing && !sealing.IsRunning<JournalSeal>())
             sealing.Start(new JournalSeal(sealing, row));
         if (!row.IsPaged && shard.Paging.MustPage(key, row))
             shard.Paging.Page(OwnerOf(key), row);
@@ -234,9 +234,9 @@ internal sealed class ChunkedRows(Shard shard)
     /// </summary>
     public ApplyOutcome MakeRoom(in RecordKey key, LargeRow row)
     {
-        if (!OwnerOf(key).Runs<JournalSeal>())
+        if (!OwnerOf(key).IsRunning<JournalSeal>())
             Checkpoint(OwnerOf(key), row);
-        return Shortage ?? ApplyOutcome.Stalled;
+        return SpaceError ?? ApplyOutcome.Stalled;
     }
 
     /// <summary>Starts a checkpoint and returns it, or returns null if none can start now.</summary>
@@ -245,7 +245,7 @@ internal sealed class ChunkedRows(Shard shard)
         if (!row.IsLoaded)
             Load(owner.Key);
         bool canRun = row.IsPaged
-            ? row.Replay is { IsBroken: false } && Shortage is null && !owner.IsDamaged
+            ? row.Replay is { IsBroken: false } && SpaceError is null && !owner.IsDamaged
             : row.IsLoaded;
         if (!canRun || owner.IsCheckpointing)
             return null;
@@ -257,7 +257,7 @@ internal sealed class ChunkedRows(Shard shard)
     /// <summary>Called when the key's record has been replaced or deleted.</summary>
     public void OnReplaced(in RecordKey key, LargeValue? before)
     {
-        if (before?.Parts?.Trees is { } trees)
+        if (before?.Manifest?.Trees is { } trees)
             OwnerOf(key).Trees.Retire(trees, trees.Length);
         if (_owners.Count == 0 || Find(key) is not { } owner)
             return;
@@ -289,7 +289,7 @@ internal sealed class ChunkedRows(Shard shard)
         if (_sweep is not null && (!_sweep.IsOver || _owners.Count == 0 || shard.Now.MonotonicMicros < _sweepMicros))
             return;
         _sweepMicros = shard.Deadline(ChunkSweep.IntervalMs);
-        _sweep = new ChunkSweep(shard, surveys: _sweep is null);
+        _sweep = new ChunkSweep(shard, discovers: _sweep is null);
         _sweep.Resume(null);
     }
 
@@ -334,5 +334,5 @@ internal sealed class ChunkedRows(Shard shard)
 
     public bool MayChunk(ReadOnlySpan<byte> key) =>
         shard.View.Map?.Level >= ClusterLevel.Collections && shard.Store.LargeBytesMin < int.MaxValue
-            && key.Length <= Math.Min(KeyBytesMax, shard.RecordBytesMax / IdsOneIn);
+            && key.Length <= Math.Min(KeyBytesMax, shard.RecordBytesMax / IdSpaceDivisor);
 }

@@ -19,7 +19,7 @@ internal sealed class FetchedString(LargeRow row)
     private static WeakReference<byte[]>? _spare;
 
     private readonly RowLoader? _loader =
-        row.Parts!.JournalBytes == 0 && row.Parts.CheckpointBytes == row.TextLength ? null : new RowLoader(row);
+        row.Manifest!.JournalBytes == 0 && row.Manifest.CheckpointBytes == row.TextLength ? null : new RowLoader(row);
 
     private byte[]? _bytes;
     private long _takenBytes;
@@ -30,7 +30,7 @@ internal sealed class FetchedString(LargeRow row)
     public void Take(ReadOnlySpan<byte> chunk)
     {
         if (_loader is not null)
-            _loader.Take(chunk);
+            _loader.Consume(chunk);
         else if (_takenBytes + chunk.Length <= Length)
             chunk.CopyTo((_bytes ??= TakeArray()).AsSpan((int)_takenBytes));
         _takenBytes += chunk.Length;

@@ -10,39 +10,39 @@ internal sealed class JournalSeal(ChunkOwner owner, LargeRow row) : PendingIo(ow
     /// The manifest is logged again whenever the journal has grown by 1/N of the maximum record size, because a restart
     /// loads all edits since the last logged manifest into the tail.
     /// </summary>
-    private const int RewrittenOneIn = 8;
+    private const int RewriteDivisor = 8;
 
-    private const int ChunksPerTurn = 4;
+    private const int ChunksPerStep = 4;
 
     protected override IEnumerable<PendingIoWait> Run()
     {
-        Chunker cutter = Shard.Chunks.Splitter;
-        int partsApart = Math.Max(Shard.RecordBytesMax / RewrittenOneIn / cutter.BytesMax, 1);
+        Chunker splitter = Shard.Chunks.Splitter;
+        int chunksPerRewrite = Math.Max(Shard.RecordBytesMax / RewriteDivisor / splitter.BytesMax, 1);
         bool isRewriteDue = false;
-        while (owner.Row == row && row.Journal is { } parts)
+        while (owner.Row == row && row.Journal is { } manifest)
         {
-            if (parts.Tail.Length < cutter.BytesMax)
+            if (manifest.Tail.Length < splitter.BytesMax)
             {
-                if (isRewriteDue && row.Parts is not null)
+                if (isRewriteDue && row.Manifest is not null)
                     owner.TryRewrite(); // if this fails, a later rewrite catches up
                 yield break;
             }
-            bool isSealed = TrySeal(parts, cutter.First(parts.Tail), out PendingIoWait wait);
-            isRewriteDue |= parts.Journal.Count % partsApart == 0;
-            if (!isSealed && Shard.Chunks.Shortage is not null)
+            bool isSealed = TrySeal(manifest, splitter.First(manifest.Tail), out PendingIoWait wait);
+            isRewriteDue |= manifest.Journal.Count % chunksPerRewrite == 0;
+            if (!isSealed && Shard.Chunks.SpaceError is not null)
                 yield break;
-            if (!isSealed || parts.Journal.Count % ChunksPerTurn == 0)
-                yield return isSealed ? PendingIoWait.ForOthers : wait;
+            if (!isSealed || manifest.Journal.Count % ChunksPerStep == 0)
+                yield return isSealed ? PendingIoWait.Yield : wait;
         }
     }
 
-    private bool TrySeal(ChunkManifest parts, ReadOnlySpan<byte> bytes, out PendingIoWait wait)
+    private bool TrySeal(ChunkManifest manifest, ReadOnlySpan<byte> bytes, out PendingIoWait wait)
     {
-        var part = ChunkId.Of(bytes);
-        if (!owner.TryPut(this, part, bytes, out wait))
+        var chunk = ChunkId.Of(bytes);
+        if (!owner.TryPut(this, chunk, bytes, out wait))
             return false;
-        parts.Seal(part);
-        owner.Chunks[part] = ChunkOwner.InUse;
+        manifest.Seal(chunk);
+        owner.Chunks[chunk] = ChunkOwner.InUse;
         owner.OnProgress();
         return true;
     }

@@ -34,26 +34,26 @@ internal sealed class LongGet : CommandPlan
     private int _sent, _inFlightMax;
     private long _nextSliceMicros;
 
-    public LongGet(ReadOnlySpan<byte> stub)
+    public LongGet(ReadOnlySpan<byte> manifest)
     {
-        Check.That(RowView.TryDecode(new Version(1, 0), stub, out RowView row));
+        Check.That(RowView.TryDecode(new Version(1, 0), manifest, out RowView row));
         var large = (LargeRow)row.Large!;
         _text = new FetchedString(large);
-        _chunks = new Queue<ChunkId>(large.Parts!.All);
+        _chunks = new Queue<ChunkId>(large.Manifest!.All);
     }
 
     /// <summary>The error for a multi-step command that reads such a string in one of its steps.</summary>
-    public static ReadOnlySpan<byte> Refusal =>
+    public static ReadOnlySpan<byte> TooLongError =>
         "-ERR the value is too long for this command; read it with GET or GETRANGE\r\n"u8;
 
-    public static bool Takes(Shard shard, Request request, in RowView row) =>
+    public static bool AppliesTo(Shard shard, Request request, in RowView row) =>
         row.IsChunked && row.Length > shard.RecordBytesMax && row.Kind == RowKind.String
         && request.Spec.Has(CommandTraits.ReturnsString);
 
     /// <summary>Like <see cref="ReadContext.Run"/>, but answers a long string with its manifest.</summary>
     public static PageFaultException? Read(Shard shard, in ReadContext context, in PageFaults faults)
     {
-        if (context.Row.Large is null || !context.IsLive || !Takes(shard, context.Request, context.Row))
+        if (context.Row.Large is null || !context.IsLive || !AppliesTo(shard, context.Request, context.Row))
             return context.Run(faults);
         context.Reply.Write(context.Row.Encoded);
         return null;
@@ -118,8 +118,8 @@ internal sealed class LongGet : CommandPlan
     {
         if (_inFlightMax == 0)
             _inFlightMax = ChunkCommand.InFlightMaxFor(context.Session, stores: false);
-        while (_asked.Count < _inFlightMax && _chunks.TryDequeue(out ChunkId part))
-            _asked.Enqueue(ChunkCommand.Issue(context, context.Call.Keyspace, context.Arguments[1], part));
+        while (_asked.Count < _inFlightMax && _chunks.TryDequeue(out ChunkId chunk))
+            _asked.Enqueue(ChunkCommand.Issue(context, context.Call.Keyspace, context.Arguments[1], chunk));
         if (_asked.Count > 0)
             return;
         if (_sent == 0 && !_text.TryEnd())

@@ -15,10 +15,10 @@ internal readonly record struct PendingIoWait(ColdRead? Cold, bool IsForPeers = 
     public static PendingIoWait ForPeers => new(null, IsForPeers: true);
 
     /// <summary>Lets the shard's other work run first.</summary>
-    public static PendingIoWait ForOthers => Aside(static () => { });
+    public static PendingIoWait Yield => InBackground(static () => { });
 
-    /// <summary>Waits for work that runs outside the shard's lock. See <see cref="ColdRead.Aside"/>.</summary>
-    public static PendingIoWait Aside(Action work, bool buildsValue = false) => new(ColdRead.Aside(work, buildsValue));
+    /// <summary>Waits for work that runs outside the shard's lock. See <see cref="ColdRead.Offload"/>.</summary>
+    public static PendingIoWait InBackground(Action work, bool buildsValue = false) => new(ColdRead.Offload(work, buildsValue));
 }
 
 /// <summary>
@@ -45,7 +45,7 @@ internal abstract class PendingIo(Shard shard) : IResumable
     /// </summary>
     public PendingIo Start()
     {
-        shard.Park(this, PendingIoWait.ForOthers.Cold);
+        shard.Park(this, PendingIoWait.Yield.Cold);
         return this;
     }
 
@@ -74,7 +74,7 @@ internal abstract class PendingIo(Shard shard) : IResumable
                 yield return new PendingIoWait(cold);
                 continue;
             }
-            foreach (PendingIoWait wait in afterStep?.Invoke() ?? [PendingIoWait.ForOthers])
+            foreach (PendingIoWait wait in afterStep?.Invoke() ?? [PendingIoWait.Yield])
                 yield return wait;
             if ((from = end) == 0)
                 break;

@@ -13,24 +13,24 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
     /// The maximum ratio of journal size to checkpoint size. A higher ratio would write less to the log, but make
     /// loading slower.
     /// </summary>
-    private const int JournalTimesMax = 2;
+    private const int JournalRatioMax = 2;
 
     /// <summary>An idle row gets a checkpoint when its journal exceeds 1/N of the row's size.</summary>
-    private const int RestingOneIn = 8;
+    private const int IdleDivisor = 8;
 
     /// <summary>A row gets a checkpoint when it has shrunk below 1/N of its last checkpoint.</summary>
-    private const int ShrunkOneIn = 4;
+    private const int ShrinkDivisor = 4;
 
     /// <param name="row">A row that is chunked, or is about to be.</param>
     /// <param name="bytesMin">See <see cref="ChunkedRows.BytesMin"/>.</param>
     public static bool IsDue(LargeRow row, int bytesMin) =>
-        row.Parts is not { } parts
-        || row.Length < Math.Max(bytesMin / 2, parts.CheckpointBytes / ShrunkOneIn)
-        || parts.JournalBytes > (JournalTimesMax * parts.CheckpointBytes) + bytesMin;
+        row.Manifest is not { } manifest
+        || row.Length < Math.Max(bytesMin / 2, manifest.CheckpointBytes / ShrinkDivisor)
+        || manifest.JournalBytes > (JournalRatioMax * manifest.CheckpointBytes) + bytesMin;
 
-    public static bool IsDueAtRest(LargeRow row) =>
-        row is { IsLoaded: true, Parts: { } parts }
-        && parts.JournalBytes - parts.Skipped > row.Length / RestingOneIn;
+    public static bool IsDueWhenIdle(LargeRow row) =>
+        row is { IsLoaded: true, Manifest: { } manifest }
+        && manifest.JournalBytes - manifest.Skipped > row.Length / IdleDivisor;
 
     protected override IEnumerable<PendingIoWait> Run()
     {
@@ -41,22 +41,22 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
             yield break;
         }
         using ContentSnapshot snapshot = row.Freeze();
-        using IEnumerator<ReadOnlyMemory<byte>> cut = Shard.Chunks.Splitter.All(snapshot.Pieces).GetEnumerator();
+        using IEnumerator<ReadOnlyMemory<byte>> pieces = Shard.Chunks.Splitter.All(snapshot.Pieces).GetEnumerator();
         (byte[] header, long journalBytes) = (row.Header.ToArray(), row.Journal!.JournalBytes);
-        List<ChunkId> parts = [];
+        List<ChunkId> chunks = [];
         ChunkId? next = null;
         while (owner.Row == row)
         {
-            yield return PendingIoWait.Aside(() => next = cut.MoveNext() ? ChunkId.Of(cut.Current.Span) : null);
-            if (next is not { } part)
+            yield return PendingIoWait.InBackground(() => next = pieces.MoveNext() ? ChunkId.Of(pieces.Current.Span) : null);
+            if (next is not { } chunk)
                 break;
-            while (!owner.TryPut(this, part, cut.Current.Span, out PendingIoWait wait) && MayGoOn)
+            while (!owner.TryPut(this, chunk, pieces.Current.Span, out PendingIoWait wait) && CanContinue)
                 yield return wait;
-            if (!owner.Chunks.ContainsKey(part))
+            if (!owner.Chunks.ContainsKey(chunk))
                 yield break;
-            parts.Add(part);
+            chunks.Add(chunk);
         }
-        while (MayGoOn && !row.TryStoreIn(row.Journal.With(header, parts, journalBytes), owner.TryRewrite))
+        while (CanContinue && !row.TryStoreIn(row.Journal.With(header, chunks, journalBytes), owner.TryRewrite))
             yield return PendingIoWait.Later;
         owner.Use(row.Journal);
     }
@@ -65,5 +65,5 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
     /// False if the row was replaced or the log is full. Waiting for space would not help, because the key's unused
     /// chunks are not collected during a checkpoint.
     /// </summary>
-    private bool MayGoOn => Shard.Chunks.Shortage is null && owner.Row == row;
+    private bool CanContinue => Shard.Chunks.SpaceError is null && owner.Row == row;
 }

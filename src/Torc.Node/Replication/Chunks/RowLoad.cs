@@ -18,8 +18,8 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
     {
         while (Shard.Rows.Read(owner.Key, Finished, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
             yield return new PendingIoWait(cold);
-        if (owner.Row is { IsLoaded: false } absent)
-            Shard.Chunks.Maintain(owner.Key, absent); // first move a long journal tail into chunks
+        if (owner.Row is { IsLoaded: false } unloaded)
+            Shard.Chunks.Maintain(owner.Key, unloaded); // first move a long journal tail into chunks
         while (owner.Row is { IsLoaded: false, IsPaged: false } && owner.IsCheckpointing)
             yield return PendingIoWait.Later; // the checkpoint is about to replace the manifest
         if (owner.Row is not { IsLoaded: false } row || (row.IsPaged && row.Replay is null))
@@ -45,10 +45,10 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
 
     private IEnumerable<PendingIoWait> LoadWithinBudget(LargeRow row)
     {
-        long bytes = row.Length + (row.Length / 4), patientUntil = Shard.Deadline(Shard.Options.OperationTimeoutMs / 4);
-        while (!Shard.Paging.Memory.TryReserve(bytes, hasWaited: Shard.Now.MonotonicMicros > patientUntil))
+        long bytes = row.Length + (row.Length / 4), waitUntil = Shard.Deadline(Shard.Options.OperationTimeoutMs / 4);
+        while (!Shard.Paging.Memory.TryReserve(bytes, hasWaited: Shard.Now.MonotonicMicros > waitUntil))
             yield return PendingIoWait.Later;
-        foreach (PendingIoWait wait in owner.Row == row ? Load(row, row.Parts!) : [])
+        foreach (PendingIoWait wait in owner.Row == row ? Load(row, row.Manifest!) : [])
             yield return wait;
         Shard.Paging.Memory.EndReservation(bytes);
     }
@@ -56,10 +56,10 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
     private IEnumerable<PendingIoWait> Load(LargeRow row, ChunkManifest manifest)
     {
         RowLoader loader = null!;
-        yield return PendingIoWait.Aside(() => loader = new RowLoader(row));
+        yield return PendingIoWait.InBackground(() => loader = new RowLoader(row));
         for (int next = 0; owner.Row == row; next++)
         {
-            long position = loader.TakenBytes - manifest.CheckpointBytes;
+            long position = loader.ConsumedBytes - manifest.CheckpointBytes;
             (ChunkId Id, int Offset)? chunk = position < 0 ? (manifest.Checkpoint[next], 0) : manifest.Locate(position);
             int tailBytes = (int)Math.Min(manifest.JournalBytes - position, manifest.Tail.Length);
             if (chunk is null && (tailBytes == 0 || (tailBytes <= Shard.Chunks.Splitter.BytesMax && !loader.HasToSort)))
@@ -69,13 +69,13 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
             }
             var search = new ChunkSearch(this, owner, chunk is null ? [] : [chunk.Value.Id]);
             byte[]? bytes = chunk is null ? manifest.Tail[^tailBytes..].ToArray() : null;
-            foreach (PendingIoWait wait in search.Run(keeps: true))
+            foreach (PendingIoWait wait in search.Run(stores: true))
                 yield return wait;
             bytes ??= search.Found[0];
             _hasFailed = bytes is null;
             if (_hasFailed)
                 yield break;
-            yield return PendingIoWait.Aside(() => loader.Take(bytes.AsSpan(chunk?.Offset ?? 0)), buildsValue: true);
+            yield return PendingIoWait.InBackground(() => loader.Consume(bytes.AsSpan(chunk?.Offset ?? 0)), buildsValue: true);
         }
     }
 }

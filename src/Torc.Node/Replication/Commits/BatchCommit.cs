@@ -109,7 +109,7 @@ internal sealed class BatchCommit
 
     private bool PrefersReadLocks => !_isLastRound && _proposal!.Attempt == 0
         && _shard.View.SiteRoundTripMs >= ReadLockRoundTripMsMin && IsOptimistic
-        && _votes.Parts.DistinctBy(part => _map.DataCentreOf(part.Node)).Count() >= ReadLockSitesMin;
+        && _votes.Parts.DistinctBy(part => _map.DataCenterOf(part.Node)).Count() >= ReadLockSitesMin;
 
     /// <summary>This shard's part, if any one peer would complete the majority.</summary>
     private BatchPart? PartForEarlyCommit =>
@@ -153,7 +153,7 @@ internal sealed class BatchCommit
         foreach (ServedCatchUp served in vote.CatchUps)
         {
             if (_shard.Commits.CatchUps.Invalidates(served, _startedMicros))
-                Lose(served.Node);
+                MarkLost(served.Node);
         }
         _hasConflict |= !BatchVotes.IsInFavor(vote) && Array.Exists(vote.Votes, IsConflict);
         if (_phase == Phase.PreparingHere)
@@ -188,7 +188,7 @@ internal sealed class BatchCommit
 
     public void OnPeerDown(ushort node)
     {
-        Lose(node);
+        MarkLost(node);
         if (_phase == Phase.Preparing)
             CountVotes(mayShortenDeadline: false);
     }
@@ -230,7 +230,7 @@ internal sealed class BatchCommit
 
     private bool IsHere(BatchPart part) => _shard.Commits.Links.IsLocal(part.Node, part.Partition);
 
-    private void Lose(ushort node) => _votes.Parts.ForEach(part => part.IsLost |= part.Node == node);
+    private void MarkLost(ushort node) => _votes.Parts.ForEach(part => part.IsLost |= part.Node == node);
 
     private void Prepare(List<BatchPart> parts)
     {
@@ -250,7 +250,7 @@ internal sealed class BatchCommit
                 _map.EpochOf(Id.Home), proposal.Priority, keys)
             {
                 SlowAttempts = byte.CreateSaturating(proposal.SlowAttempts),
-                OtherBytes = _votes.BytesBeside(part),
+                OtherBytes = _votes.OtherBytesOf(part),
                 SiteParts = part.SiteParts,
             };
             if (IsHere(part))
@@ -299,7 +299,7 @@ internal sealed class BatchCommit
         {
             // The batch now depends on replicas that may be frozen, and a retry would not.
             bool isWorthWaiting = _votes.Parts.Exists(
-                part => part.IsAwaited && _shard.View.ReluctanceOf(part.Node) == 0);
+                part => part.IsAwaited && _shard.View.RoutingPenaltyOf(part.Node) == 0);
             int waitMs = (isWorthWaiting ? ConflictWaitMs : 1) << Math.Min(_proposal!.Attempt, BackoffShiftMax);
             long roundMicros = Math.Max(
                 _shard.Now.MonotonicMicros - _startedMicros, _shard.View.SiteRoundTripMs * Instant.MicrosPerMs);

@@ -21,7 +21,7 @@ namespace Torc.Node.Replication.Commits;
 internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte[] Row, Version Base = default)
 {
     /// <summary>The whole row is logged instead of an edit that has at least 1/N of the row's size.</summary>
-    private const int EditOneIn = 4;
+    private const int EditDivisor = 4;
 
     /// <summary>A hash of the database and the key, which identifies the key in locks and queues.</summary>
     public ulong GateKey => Request.GateKeyOf(Keyspace, KeyHash);
@@ -69,10 +69,10 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
     public BatchEntry AppliedTo(ReadOnlySpan<byte> value)
     {
         ReadOnlySpan<byte> patch = View().Value;
-        using var whole = new ByteWriter(value.Length + Row.Length);
-        whole.Write(Row.AsSpan(..^patch.Length));
-        ValuePatch.Apply(View().Kind, value, patch, whole);
-        return this with { Row = whole.Written.ToArray(), Base = Version.None };
+        using var fullRow = new ByteWriter(value.Length + Row.Length);
+        fullRow.Write(Row.AsSpan(..^patch.Length));
+        ValuePatch.Apply(View().Kind, value, patch, fullRow);
+        return this with { Row = fullRow.Written.ToArray(), Base = Version.None };
     }
 
     /// <summary>Like <see cref="WithFullRow"/>, using the row that the shard stores.</summary>
@@ -86,11 +86,11 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         if (row.Large is not LargeRow large)
             return WithFullRow(row).View();
         RowView patch = View();
-        LargeEdit edit = large.Patch(Stamp, patch.DeadlineMs, patch.Value);
-        edit.View(Stamp, out RowView made);
-        if (patch.NamesChanges)
-            edit.NameChanges(Stamp, patch.Changes, out made);
-        return made;
+        LargeEdit edit = large.Patch(Stamp, patch.ExpiryMs, patch.Value);
+        edit.View(Stamp, out RowView result);
+        if (patch.HasRequestIds)
+            edit.AddRequestIds(Stamp, patch.RequestIds, out result);
+        return result;
     }
 
     /// <summary>
@@ -101,36 +101,36 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         need = default;
         if (LacksBaseIn(row))
             return ApplyOutcome.LacksBase;
-        RowView made = IsFor(row) ? ResultOn(row) : View();
-        bool addsKey = made.HasValue && !row.HasValue;
-        bool grows = addsKey || (made.HasValue && (shard.IsPersistent || made.ValueLength > row.ValueLength));
-        int bytes = BytesOf(shard, row, made);
-        long freedBytes = grows || !row.HasValue ? 0 : row.ValueLength - (made.HasValue ? made.ValueLength : 0);
+        RowView result = IsFor(row) ? ResultOn(row) : View();
+        bool addsKey = result.HasValue && !row.HasValue;
+        bool grows = addsKey || (result.HasValue && (shard.IsPersistent || result.ValueLength > row.ValueLength));
+        int bytes = BytesOf(shard, row, result);
+        long freedBytes = grows || !row.HasValue ? 0 : row.ValueLength - (result.HasValue ? result.ValueLength : 0);
         need = Keyspace == FeedKeys.OutboxKeyspace
             ? new SpaceNeed(bytes, Grows: false, addsKey) { OutboxBytes = grows ? bytes : 0 }
             : new SpaceNeed(bytes, grows, addsKey) { FreedBytes = freedBytes };
-        return made.Large switch
+        return result.Large switch
         {
             LargeEdit edit => shard.Chunks.Admit(KeyIn(partition), edit),
-            LargeRow stub => shard.Chunks.Gather(KeyIn(partition), stub.Parts!, row),
-            _ => SpaceNeed.BytesMore(Key.Length, made.Length, 0) <= shard.RecordBytesMax
+            LargeRow manifest => shard.Chunks.EnsureChunks(KeyIn(partition), manifest.Manifest!, row),
+            _ => SpaceNeed.ExtraBytes(Key.Length, result.Length, 0) <= shard.RecordBytesMax
                 ? ApplyOutcome.Applied : ApplyOutcome.TooLarge,
         };
     }
 
     /// <summary>The memory or log space that storing the new row takes.</summary>
-    private int BytesOf(Shard shard, in RowView row, in RowView made)
+    private int BytesOf(Shard shard, in RowView row, in RowView result)
     {
-        if (made.Large is LargeEdit edit)
+        if (result.Large is LargeEdit edit)
         {
             int editBytes = edit.Difference.Length;
-            bool isLoggedWhole = shard.IsPersistent && edit.Parts is null && editBytes >= edit.Length / EditOneIn;
-            return SpaceNeed.BytesMore(Key.Length, isLoggedWhole ? (int)edit.Length : editBytes, 0);
+            bool isLoggedWhole = shard.IsPersistent && edit.Manifest is null && editBytes >= edit.Length / EditDivisor;
+            return SpaceNeed.ExtraBytes(Key.Length, isLoggedWhole ? (int)edit.Length : editBytes, 0);
         }
-        if (made.IsDeleted && shard.Rows.ForgetsDeletes)
+        if (result.IsDeleted && shard.Rows.ForgetsDeletes)
             return 0;
         int overwrittenBytes = shard.IsPersistent || row.Large is not null ? 0 : row.Length;
-        return SpaceNeed.BytesMore(Key.Length, made.Large is null ? made.Length : Row.Length, overwrittenBytes);
+        return SpaceNeed.ExtraBytes(Key.Length, result.Large is null ? result.Length : Row.Length, overwrittenBytes);
     }
 
     /// <summary>
@@ -139,23 +139,23 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
     /// <param name="shard">The shard that has the replica.</param>
     /// <param name="partition">The key's partition.</param>
     /// <param name="finished">The completed disk read of an earlier attempt, if any.</param>
-    /// <param name="counts">
+    /// <param name="isReplicated">
     /// Whether the write may use the store's reserved space, because other replicas have it too.
     /// </param>
-    public ApplyResult Apply(Shard shard, ushort partition, ColdRead? finished, bool counts = true)
+    public ApplyResult Apply(Shard shard, ushort partition, ColdRead? finished, bool isReplicated = true)
     {
         RecordKey key = KeyIn(partition);
-        RowView made = View();
+        RowView result = View();
         if (IsPatch)
         {
-            FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out _, out ColdRead? cold, forPart: true);
+            FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out _, out ColdRead? cold, forRangeUpdate: true);
             if (found == FindOutcome.Damaged)
                 shard.OnDamagedRecord(partition);
             if (!IsFor(row))
                 return new ApplyResult(found == FindOutcome.Cold ? ApplyOutcome.Cold : ApplyOutcome.Applied, false, row.MaxVersion, false, cold);
-            made = ResultOn(row);
+            result = ResultOn(row);
         }
-        return counts ? shard.ApplyReplicated(key, made, finished) : shard.Apply(key, made, finished);
+        return isReplicated ? shard.ApplyReplicated(key, result, finished) : shard.Apply(key, result, finished);
     }
 
     public RowView View() => RowView.OfDecoded(Stamp, Row);

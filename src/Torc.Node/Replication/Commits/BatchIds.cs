@@ -23,7 +23,7 @@ internal sealed class BatchIds(Shard shard)
         for (int index = _free.Count - 1; needsRecord && index >= 0; index--)
         {
             BatchId free = _free[index];
-            if (!AreTogether(free.Home, partition))
+            if (!AreColocated(free.Home, partition))
                 continue;
             _free.RemoveAt(index);
             return free with { Sequence = _sequence };
@@ -36,7 +36,7 @@ internal sealed class BatchIds(Shard shard)
 
     public void Release(BatchId batch) => _free.Add(batch);
 
-    private bool AreTogether(ushort home, ushort partition)
+    private bool AreColocated(ushort home, ushort partition)
     {
         ClusterMap map = shard.View.Map!;
         ReadOnlySpan<ushort> homeNodes = map.MembersOf(home), keyNodes = map.MembersOf(partition);

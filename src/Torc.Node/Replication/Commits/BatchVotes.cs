@@ -105,7 +105,7 @@ internal sealed class BatchVotes
     public bool CouldBeQuorum(Func<BatchPart, bool> isSelected) => FirstKeyWithoutQuorum(isSelected) < 0;
 
     /// <summary>The size of the other parts for the same shard.</summary>
-    public uint BytesBeside(BatchPart part) => IsUniform ? 0 : uint.CreateSaturating(Parts
+    public uint OtherBytesOf(BatchPart part) => IsUniform ? 0 : uint.CreateSaturating(Parts
         .Where(other => other != part && other.Node == part.Node && other.Partition == part.Partition)
         .Sum(static other => (long)other.Bytes));
 
@@ -134,10 +134,10 @@ internal sealed class BatchVotes
         var replicas = new ReplicaSet[_partitions.Length];
         foreach (BatchPart part in Parts.Where(isSelected))
         {
-            for (int place = 0; place < part.Keys.Count; place++)
+            for (int index = 0; index < part.Keys.Count; index++)
             {
-                int key = part.Keys[place];
-                if (part.Vote is null || part.Vote.Votes[place] == KeyVote.Prepared)
+                int key = part.Keys[index];
+                if (part.Vote is null || part.Vote.Votes[index] == KeyVote.Prepared)
                     replicas[key] = replicas[key].With(_map.MembersOf(_partitions[key]).IndexOf(part.Node));
             }
         }

@@ -82,9 +82,9 @@ internal sealed class CommitLinks(Shard shard)
     /// <summary>Takes the next message that this shard has sent to itself.</summary>
     public bool TryTakeLocal(out PeerMessage message)
     {
-        bool isThere = _local.TryDequeue(out (PeerMessageKind Kind, ushort Partition, byte[] Body) next);
+        bool hasNext = _local.TryDequeue(out (PeerMessageKind Kind, ushort Partition, byte[] Body) next);
         message = new PeerMessage(next.Kind, next.Partition, 0, next.Body);
-        return isThere;
+        return hasNext;
     }
 
     private PeerBuffer Gated(ushort node)

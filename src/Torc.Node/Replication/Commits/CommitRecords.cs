@@ -104,7 +104,7 @@ internal sealed class CommitRecords(Shard shard)
         {
             RecordKey key = KeyOf(request.Batch, request.IsAccept ? Accepted : Promised, stackalloc byte[NameBytes]);
             shard.Delta.Clear();
-            RowWriter.String(shard.Delta, version, default, deadlineMs: 0);
+            RowWriter.String(shard.Delta, version, default, expiryMs: 0);
             if (!RowView.TryDecode(version, shard.Delta.Written, out RowView row))
                 return false;
             shard.Store.Space.IsSpending = true;

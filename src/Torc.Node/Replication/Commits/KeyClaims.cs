@@ -34,7 +34,7 @@ internal enum Claimants : byte
 
     /// <summary>
     /// A pessimistic transaction, which makes other requests queue at the key's coordinator
-    /// (<see cref="LockOperation"/>).
+    /// (<see cref="HoldOperation"/>).
     /// </summary>
     Hold = 2,
 

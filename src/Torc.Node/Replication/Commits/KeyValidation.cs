@@ -60,7 +60,7 @@ internal sealed class KeyValidation(Shard shard)
         ClusterMap map = shard.View.Map!;
         if (map.IsFenced(key.Entry.Keyspace) || map.PolicyAt(key.Entry.Keyspace) == KeyspacePolicy.Siblings)
             return KeyVote.Conflict;
-        if (shard.Batches.BlocksPromise(key.GateKey, RequestId.None) || shard.Commits.Claims.Refuses(prepare, key))
+        if (shard.LegacyBatches.BlocksPromise(key.GateKey, RequestId.None) || shard.Commits.Claims.Refuses(prepare, key))
             return KeyVote.Conflict;
         if (key.IsWrite && shard.OneRound.RunningOn(key.GateKey) is { HoldsPromise: true })
             return KeyVote.Conflict; // preempting the proposal would leave its command in doubt
@@ -94,7 +94,7 @@ internal sealed class KeyValidation(Shard shard)
     }
 
     /// <summary>Records a read of the key. The coordinator counted it for eviction when it loaded the row.</summary>
-    public void CountAccess(PrepareMessage prepare, in BatchKey key, in RecordPlace place)
+    public void CountAccess(PrepareMessage prepare, in BatchKey key, in RecordLocation place)
     {
         shard.Store.NoteUse(place, shard.Accesses.Second);
         if (prepare.Batch.Node != shard.View.Self)
@@ -108,7 +108,7 @@ internal sealed class KeyValidation(Shard shard)
     {
         int source = coordinator != shard.View.Self && shard.View.Map!.IsReplica(key.Partition, coordinator)
             ? coordinator
-            : Router.Coordinator(shard.View, CommandKind.Lock, key.Partition, selfComplete: false, isLocal: false);
+            : Router.Coordinator(shard.View, CommandKind.Lock, key.Partition, isSelfInSync: false, isLocal: false);
         if (source != Router.None && source != shard.View.Self && MayRepair(isLarge))
             shard.Replicas.RequestRow((ushort)source, key.RecordKey, onlyIfChunked: false);
     }

@@ -51,7 +51,7 @@ internal sealed class PreparedLog(Shard shard)
             using var record = new ByteWriter();
             record.WriteByte(FormatVersion);
             parts[slot].Write(record);
-            log.AddOwn(KeyOf(slot, name), record.Written);
+            log.AddMetadata(KeyOf(slot, name), record.Written);
         }
     }
 

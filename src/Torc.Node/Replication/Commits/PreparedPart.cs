@@ -175,7 +175,7 @@ internal sealed class PreparedPart(Shard shard, PrepareMessage prepare) : IBatch
             return KeyVote.Conflict;
         }
         if (key.IsAccess && row.HasValue)
-            validation.CountAccess(prepare, key, record.Place);
+            validation.CountAccess(prepare, key, record.Location);
         vote = validation.CheckRow(prepare, key, row);
         if (vote != KeyVote.Prepared || !key.IsWrite)
             return vote;

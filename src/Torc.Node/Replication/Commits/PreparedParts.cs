@@ -42,7 +42,7 @@ internal sealed class PreparedParts(Shard shard)
             _restored.Add((message.Batch, message.Part));
             part.Restore(slot);
         }
-        return logged.TrueForAll(static one => one.Part is not null);
+        return logged.TrueForAll(static entry => entry.Part is not null);
     }
 
     /// <summary>

@@ -36,10 +36,10 @@ internal sealed class ServedCatchUps(Shard shard)
     public static void Write(ByteWriter to, ServedCatchUp[] served)
     {
         to.WriteUInt16((ushort)served.Length);
-        foreach (ServedCatchUp one in served)
+        foreach (ServedCatchUp catchUp in served)
         {
-            to.WriteUInt16(one.Node);
-            to.WriteInt64(one.AgeMicros);
+            to.WriteUInt16(catchUp.Node);
+            to.WriteInt64(catchUp.AgeMicros);
         }
     }
 

@@ -57,14 +57,14 @@ internal sealed class SiteCommit(Shard shard, ClusterMap map, BatchVotes votes)
     /// batch cannot be aborted, and its keys stay locked.
     /// </summary>
     private bool IsUsable(BatchPart part) =>
-        !part.IsLost && shard.View.ReluctanceOf(part.Node) == 0 && !shard.Stalls.IsSilent(part.Node);
+        !part.IsLost && shard.View.RoutingPenaltyOf(part.Node) == 0 && !shard.Stalls.IsSilent(part.Node);
 
     private bool IsUsableHere(BatchPart part) => !shard.IsRemote(map, part.Node) && IsUsable(part);
 
     private IEnumerable<BatchPart[]> SitesThatComplete(Func<BatchPart, bool> isCounted) => votes.Parts
         .Where(part => shard.IsRemote(map, part.Node) && IsUsable(part))
-        .GroupBy(part => map.DataCentreOf(part.Node))
+        .GroupBy(part => map.DataCenterOf(part.Node))
         .Where(site => votes.CouldBeQuorum(
-            part => map.DataCentreOf(part.Node) == site.Key ? IsUsable(part) : isCounted(part)))
+            part => map.DataCenterOf(part.Node) == site.Key ? IsUsable(part) : isCounted(part)))
         .Select(static site => site.ToArray());
 }

@@ -26,7 +26,7 @@ internal readonly record struct SpaceNeed(long Bytes, bool Grows, bool AddsKey)
     public bool MayUseReserve => !Grows && OutboxBytes <= FreedBytes;
 
     /// <summary>The space for a new row. It needs none if it fits in place of the former row.</summary>
-    public static int BytesMore(int keyBytes, int rowBytes, int formerBytes) =>
+    public static int ExtraBytes(int keyBytes, int rowBytes, int formerBytes) =>
         rowBytes > formerBytes ? keyBytes + rowBytes + RecordBytes : 0;
 
     public static SpaceNeed operator +(SpaceNeed left, SpaceNeed right) =>

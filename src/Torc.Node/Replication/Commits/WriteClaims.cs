@@ -113,7 +113,7 @@ internal sealed class WriteClaims(Shard shard)
     }
 
     private Request? RunningOn(ulong gateKey) =>
-        shard.Gate.HolderOf(gateKey) is MutationOperation operation and not LockOperation ? operation.Request : null;
+        shard.Gate.HolderOf(gateKey) is MutationOperation operation and not HoldOperation ? operation.Request : null;
 
     private WriteClaim Add(Request request) =>
         _claims[request.GateKey] = new WriteClaim(new ClaimedKey(request.Partition, request.GateKey));

@@ -43,7 +43,7 @@ public enum CommandKind
 
     /// <summary>
     /// Internal: takes or releases a transaction's hold on a key, which makes other requests queue at the key's
-    /// coordinator (<see cref="Torc.Node.Replication.Transactions.LockCommands"/>).
+    /// coordinator (<see cref="Torc.Node.Replication.Transactions.HoldCommands"/>).
     /// </summary>
     Lock = 8,
 

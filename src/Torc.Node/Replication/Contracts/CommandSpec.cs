@@ -270,7 +270,7 @@ public sealed record CommandSpec
         : MakePlan?.Invoke() ?? new LongSet();
 
     private static KeyspacePolicy PolicyOf(Request call, ClusterMap map) =>
-        map.PolicyAt(map.Places.PlaceOf(call.Keyspace));
+        map.PolicyAt(map.StorageIds.StorageIdOf(call.Keyspace));
 
     private bool IsAtomicAt(Request call, ClusterMap map) =>
         Has(CommandFlags.ReadOnly) ? IsAtomicRead(call, map) : IsAtomicWrite(call, map);
@@ -320,7 +320,7 @@ public sealed record CommandSpec
     /// Whether Redis would propagate the command to its replicas, because it writes keys or publishes a message.
     /// Scripts are classified separately.
     /// </summary>
-    public bool IsForReplicas => IsWrite || Has(CommandTraits.Propagated);
+    public bool IsPropagated => IsWrite || Has(CommandTraits.Propagated);
 
     /// <summary>The subcommand that a client named, in any letter case; null when there is none.</summary>
     public CommandSpec? FindSubcommand(ReadOnlySpan<byte> name)

@@ -25,11 +25,11 @@ public sealed class CommandTable
         foreach (CommandSpec spec in All)
         {
             Verify(spec);
-            foreach (CommandSpec one in spec.Subcommands.Prepend(spec))
+            foreach (CommandSpec command in spec.Subcommands.Prepend(spec))
             {
-                one.Number = Count++;
-                one.EventNumber = KeyEvents.NumberOf(one);
-                one.KeyNeeds = KeyNeeds.Of(one);
+                command.Number = Count++;
+                command.EventNumber = KeyEvents.NumberOf(command);
+                command.KeyNeeds = KeyNeeds.Of(command);
             }
         }
         Public = [.. All.Where(static spec => !spec.Has(CommandFlags.Internal)).SelectMany(static spec => spec.Subcommands.Prepend(spec))];

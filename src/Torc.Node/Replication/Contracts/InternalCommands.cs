@@ -156,12 +156,12 @@ public static class InternalCommands
             context.Reply.Null(context.Request.Protocol);
             return;
         }
-        long deadlineMs = ArgumentText.Integer(context.Arguments[4]);
+        long expiryMs = ArgumentText.Integer(context.Arguments[4]);
         long kind = ArgumentText.Integer(arguments[2]);
         if (kind >= ManifestKind)
-            context.SetManifest((RowKind)(kind - ManifestKind), deadlineMs, arguments[3]);
+            context.SetManifest((RowKind)(kind - ManifestKind), expiryMs, arguments[3]);
         else
-            context.SetValue((RowKind)kind, deadlineMs).Write(arguments[3]);
+            context.SetValue((RowKind)kind, expiryMs).Write(arguments[3]);
         context.Reply.Integer(1);
     }
 
@@ -173,7 +173,7 @@ public static class InternalCommands
 
     private static void OnExpire(ref WriteContext context)
     {
-        bool expired = context.Row.HasEnded(context.Now.WallMs);
+        bool expired = context.Row.IsFullyExpired(context.Now.WallMs);
         if (expired)
             context.CollapseExpired();
         context.Reply.Integer(expired ? 1 : 0);
@@ -187,18 +187,18 @@ public static class InternalCommands
             context.Reply.NullArray(context.Request.Protocol);
             return;
         }
-        bool isStub = context.Row.IsChunked
+        bool isManifest = context.Row.IsChunked
             && context.Request is { Spec.Name: Row, Arguments: { Count: 3 } arguments }
             && context.Row.Length > ArgumentText.Integer(arguments[2]);
-        if (context.Request.Spec.Name != Head && !isStub && !FullValueLimit.Fits(context.Row, context.Reply))
+        if (context.Request.Spec.Name != Head && !isManifest && !FullValueLimit.Fits(context.Row, context.Reply))
             return;
         context.Reply.ArrayHeader(5);
-        context.Reply.BulkInteger((int)context.Row.Kind + (isStub ? ManifestKind : 0));
+        context.Reply.BulkInteger((int)context.Row.Kind + (isManifest ? ManifestKind : 0));
         if (context.Request.Spec.Name == Head)
             WriteLastChange(context);
         else
-            context.Reply.Bulk(isStub ? context.Row.Encoded : context.Row.Value);
-        context.Reply.BulkInteger(context.Row.DeadlineMs);
+            context.Reply.Bulk(isManifest ? context.Row.Encoded : context.Row.Value);
+        context.Reply.BulkInteger(context.Row.ExpiryMs);
         context.Reply.Bulk(Number(context.Row.MaxVersion.Stamp));
         context.Reply.Bulk(Number(context.Row.MaxVersion.ActorValue));
     }

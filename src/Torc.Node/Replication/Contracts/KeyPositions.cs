@@ -25,7 +25,7 @@ public readonly record struct KeyPositions(
     public static readonly KeyPositions Two = new(1, 2, 1);
     public static readonly KeyPositions All = new(1, -1, 1);
 
-    public static KeyPositions Behind(string word, int from) => new(0, 0, 0, Word: word, WordFrom: from);
+    public static KeyPositions AfterKeyword(string word, int from) => new(0, 0, 0, Word: word, WordFrom: from);
 
     public bool IsNone => First == 0 && CountAt == 0 && Word is null;
 
@@ -33,29 +33,29 @@ public readonly record struct KeyPositions(
     public int FirstIn(CommandBuffer arguments) => First > 0 ? First : FindFirst(arguments);
 
     /// <summary>Enumerates the key indexes of a command that begins at argument <paramref name="from"/>.</summary>
-    public Places Of(CommandBuffer arguments, int from = 0) => new(this, arguments, from);
+    public KeyIndexEnumerator Of(CommandBuffer arguments, int from = 0) => new(this, arguments, from);
 
     /// <summary>The number of arguments that are keys.</summary>
     internal int CountIn(CommandBuffer arguments)
     {
         int count = 0;
-        for (Places places = Of(arguments); places.MoveNext();)
+        for (KeyIndexEnumerator indexes = Of(arguments); indexes.MoveNext();)
             count++;
         return count;
     }
 
     private int FindFirst(CommandBuffer arguments)
     {
-        Places places = Of(arguments);
-        return places.MoveNext() ? places.Current : 0;
+        KeyIndexEnumerator indexes = Of(arguments);
+        return indexes.MoveNext() ? indexes.Current : 0;
     }
 
-    public struct Places
+    public struct KeyIndexEnumerator
     {
         private readonly int _last, _step, _countedLast;
         private int _next, _nextCounted, _found;
 
-        internal Places(in KeyPositions keys, CommandBuffer arguments, int from)
+        internal KeyIndexEnumerator(in KeyPositions keys, CommandBuffer arguments, int from)
         {
             int count = arguments.Count - from;
             _step = Math.Max(keys.Step, 1);
@@ -63,7 +63,7 @@ public readonly record struct KeyPositions(
             _next = from + keys.First;
             _countedLast = -1;
             if (keys.Word is not null)
-                (_next, _last, _step) = FindBehindWord(keys, arguments, from);
+                (_next, _last, _step) = FindAfterKeyword(keys, arguments, from);
             if (keys.FindRange is not null)
                 (_next, _last) = keys.FindRange(arguments, from);
             _found = keys.FindLast?.Invoke(arguments, from) ?? 0;
@@ -76,7 +76,7 @@ public readonly record struct KeyPositions(
 
         public int Current { get; private set; }
 
-        public readonly Places GetEnumerator() => this;
+        public readonly KeyIndexEnumerator GetEnumerator() => this;
 
         public bool MoveNext()
         {
@@ -94,7 +94,7 @@ public readonly record struct KeyPositions(
             return Current > 0;
         }
 
-        private static (int First, int Last, int Step) FindBehindWord(in KeyPositions keys, CommandBuffer arguments, int from)
+        private static (int First, int Last, int Step) FindAfterKeyword(in KeyPositions keys, CommandBuffer arguments, int from)
         {
             int at = from + 1;
             while (at < arguments.Count && !Ascii.EqualsIgnoreCase(arguments[at], keys.Word))

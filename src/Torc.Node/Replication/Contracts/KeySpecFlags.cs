@@ -4,13 +4,13 @@ namespace Torc.Node.Replication.Contracts;
 internal static class KeySpecFlags
 {
     /// <summary>Prefixes the flags of keys that have no fixed position among the arguments.</summary>
-    public const char UnknownPlace = '?';
+    public const char UnknownPosition = '?';
 
     /// <summary>Returns the flags that a command declares for its key with the given index.</summary>
-    public static string[] Declared(CommandSpec spec, int place = 0)
+    public static string[] Declared(CommandSpec spec, int index = 0)
     {
         if (spec.KeyUses.Count > 0)
-            return spec.KeyUses[Math.Min(place, spec.KeyUses.Count - 1)].Split(' ');
+            return spec.KeyUses[Math.Min(index, spec.KeyUses.Count - 1)].Split(' ');
         if (!spec.IsWrite)
             return ["RO", "access"];
         return spec.Kind == CommandKind.ReadModifyWrite ? ["RW", "access", "update"] : ["OW", "update"];
@@ -20,6 +20,6 @@ internal static class KeySpecFlags
     /// Returns the flags for a key of an actual call. A key that an option names, such as the destination of SORT, uses
     /// the last declared entry.
     /// </summary>
-    public static string[] OfKey(CommandSpec spec, int place) =>
-        Declared(spec, place) is [not [UnknownPlace], ..] flags ? flags : Declared(spec, int.MaxValue)[1..];
+    public static string[] OfKey(CommandSpec spec, int index) =>
+        Declared(spec, index) is [not [UnknownPosition], ..] flags ? flags : Declared(spec, int.MaxValue)[1..];
 }

@@ -10,9 +10,9 @@ namespace Torc.Node.Replication.Contracts;
 /// </summary>
 internal static class NumberArgument
 {
-    public static ulong At(CommandBuffer arguments, int place)
+    public static ulong At(CommandBuffer arguments, int index)
     {
-        bool isNumber = Utf8Parser.TryParse(arguments[place], out ulong value, out _);
+        bool isNumber = Utf8Parser.TryParse(arguments[index], out ulong value, out _);
         Check.That(isNumber);
         return value;
     }

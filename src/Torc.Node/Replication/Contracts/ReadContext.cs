@@ -72,11 +72,11 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     /// </summary>
     public readonly bool TryElements(RowKind kind, out ElementReader elements)
     {
-        bool isOther = IsLive && _row.Kind != kind;
-        if (isOther)
+        bool isWrongType = IsLive && _row.Kind != kind;
+        if (isWrongType)
             Reply.Error(CommandErrors.WrongType);
-        elements = IsLive && !isOther ? new ElementReader(_row, Now.WallMs) : new ElementReader(kind, default, Now.WallMs);
-        return !isOther;
+        elements = IsLive && !isWrongType ? new ElementReader(_row, Now.WallMs) : new ElementReader(kind, default, Now.WallMs);
+        return !isWrongType;
     }
 
     /// <summary>
@@ -84,9 +84,9 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     /// </summary>
     public readonly bool TryElements(RowKind kind, out ElementTable elements)
     {
-        bool isRight = TryElements(kind, out ElementReader _);
-        elements = isRight ? new ElementTable(kind, IsLive ? _row.Value : default, Now.WallMs) : default;
-        return isRight;
+        bool isRightType = TryElements(kind, out ElementReader _);
+        elements = isRightType ? new ElementTable(kind, IsLive ? _row.Value : default, Now.WallMs) : default;
+        return isRightType;
     }
 
     /// <summary>

@@ -153,7 +153,7 @@ public sealed class Request
 
     public ulong OriginOperation { get; set; }
 
-    /// <summary>Identifies a read-modify-write over all its attempts (<see cref="RowChanges"/>), or is none.</summary>
+    /// <summary>Identifies a read-modify-write over all its attempts (<see cref="RowRequestIds"/>), or is none.</summary>
     internal RequestId RequestId { get; set; }
 
     /// <summary>See <see cref="AttemptState.InProgressNumber"/>.</summary>
@@ -260,7 +260,7 @@ public sealed class Request
     internal void LeaveSession(ClusterMap map)
     {
         RouteByKey(Spec.FirstKeyIn(Arguments), map);
-        Keyspace = map.Places.PlaceOf(Keyspace);
+        Keyspace = map.StorageIds.StorageIdOf(Keyspace);
         ApplyPolicy(map);
     }
 

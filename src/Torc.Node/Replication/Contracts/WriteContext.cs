@@ -32,7 +32,7 @@ public ref struct WriteContext
     /// <summary>
     /// The zero padding before a written range is not stored if it exceeds 1/N of the maximum record size.
     /// </summary>
-    private const int GapOneIn = 4;
+    private const int GapDivisor = 4;
 
     private readonly ByteWriter _delta;
     private readonly Shard _shard;
@@ -120,7 +120,7 @@ public ref struct WriteContext
     /// node's own total instead of storing the sum (<see cref="Totals"/>). The value is the lowest timestamp at which a
     /// new counter may begin, just above the tombstone GC watermark.
     /// </summary>
-    public ulong CountsAbove { get; init; }
+    public ulong CounterStampMin { get; init; }
 
     /// <summary>The write, if it changes only some elements of a large row.</summary>
     public LargeEdit? Edit { readonly get; private set; }
@@ -180,33 +180,33 @@ public ref struct WriteContext
     }
 
     /// <summary>
-    /// SET: replaces whatever the key holds. <paramref name="deadlineMs"/>: Unix time in ms, 0 for none.
+    /// SET: replaces whatever the key holds. <paramref name="expiryMs"/>: Unix time in ms, 0 for none.
     /// </summary>
-    public void SetString(scoped ReadOnlySpan<byte> value, long deadlineMs)
+    public void SetString(scoped ReadOnlySpan<byte> value, long expiryMs)
     {
         Check.That(!Changed);
-        DeltaVersion = ChunkManifest.IsStub(value) && Request.Spec.Name == InternalCommands.SetLong
-            ? ChunkManifest.Renew(_delta, value, _stamp, RowKind.String, deadlineMs)
-            : RowWriter.String(_delta, _stamp, value, deadlineMs);
+        DeltaVersion = ChunkManifest.IsManifest(value) && Request.Spec.Name == InternalCommands.SetLong
+            ? ChunkManifest.Renew(_delta, value, _stamp, RowKind.String, expiryMs)
+            : RowWriter.String(_delta, _stamp, value, expiryMs);
         Changed = true;
     }
 
     /// <summary>
     /// Replaces the key's value with a value of any type. The caller appends the value to the returned buffer.
     /// </summary>
-    public ByteWriter SetValue(RowKind kind, long deadlineMs)
+    public ByteWriter SetValue(RowKind kind, long expiryMs)
     {
         Check.That(!Changed);
-        DeltaVersion = RowWriter.BeginValue(_delta, _stamp, kind, deadlineMs);
+        DeltaVersion = RowWriter.BeginValue(_delta, _stamp, kind, expiryMs);
         Changed = true;
         return _delta;
     }
 
     /// <summary>Like <see cref="SetValue"/>, for a string with memcached attributes.</summary>
-    internal ByteWriter SetItem(ItemAttributes attributes, long deadlineMs, bool isRelative)
+    internal ByteWriter SetItem(ItemAttributes attributes, long expiryMs, bool isRelative)
     {
         Check.That(!Changed);
-        DeltaVersion = RowWriter.BeginValue(_delta, _stamp, RowKind.String, deadlineMs, attributes);
+        DeltaVersion = RowWriter.BeginValue(_delta, _stamp, RowKind.String, expiryMs, attributes);
         (Changed, IsRelative) = (true, isRelative);
         return _delta;
     }
@@ -220,10 +220,10 @@ public ref struct WriteContext
     }
 
     /// <summary>Replaces the key's value with a chunked value, whose chunks the replicas have or can fetch.</summary>
-    internal void SetManifest(RowKind kind, long deadlineMs, scoped ReadOnlySpan<byte> stub)
+    internal void SetManifest(RowKind kind, long expiryMs, scoped ReadOnlySpan<byte> manifest)
     {
         Check.That(!Changed);
-        DeltaVersion = ChunkManifest.Renew(_delta, stub, _stamp, kind, deadlineMs);
+        DeltaVersion = ChunkManifest.Renew(_delta, manifest, _stamp, kind, expiryMs);
         Changed = true;
     }
 
@@ -231,7 +231,7 @@ public ref struct WriteContext
     public ByteWriter UpdateValue(RowKind kind)
     {
         IsRelative = true;
-        return SetValue(kind, IsLive ? Row.DeadlineMs : 0);
+        return SetValue(kind, IsLive ? Row.ExpiryMs : 0);
     }
 
     /// <summary>
@@ -243,7 +243,7 @@ public ref struct WriteContext
         IsRelative = true;
         if (!IsLive || WritesFullRow)
         {
-            SetString(value, IsLive ? Row.DeadlineMs : 0);
+            SetString(value, IsLive ? Row.ExpiryMs : 0);
             return;
         }
         Check.That(!Changed);
@@ -251,11 +251,11 @@ public ref struct WriteContext
         {
             // Write the full row, and mark it as derived from the old row, so that the increments that it includes are
             // not applied again.
-            using var made = new ByteWriter();
-            RowWriter.String(made, _stamp, value, Row.DeadlineMs);
-            bool isRow = RowView.TryDecode(_stamp, made.Written, out RowView whole);
+            using var encoded = new ByteWriter();
+            RowWriter.String(encoded, _stamp, value, Row.ExpiryMs);
+            bool isRow = RowView.TryDecode(_stamp, encoded.Written, out RowView fullRow);
             Check.That(isRow);
-            RowWriter.WithChanges(_delta, whole, default);
+            RowWriter.WithRequestIds(_delta, fullRow, default);
             DeltaVersion = _stamp;
             Changed = true;
             return;
@@ -265,41 +265,41 @@ public ref struct WriteContext
     }
 
     /// <summary>Stores a string that was computed from the old value, together with a new expiry time.</summary>
-    public void UpdateString(scoped ReadOnlySpan<byte> value, long deadlineMs)
+    public void UpdateString(scoped ReadOnlySpan<byte> value, long expiryMs)
     {
         IsRelative = true;
-        SetString(value, deadlineMs);
+        SetString(value, expiryMs);
     }
 
     /// <summary>
     /// Overwrites a byte range of a string, as SETRANGE, SETBIT and APPEND do. A missing or shorter string is padded
     /// with zeros.
     /// </summary>
-    public void UpdateRange(int offset, scoped ReadOnlySpan<byte> part)
+    public void UpdateRange(int offset, scoped ReadOnlySpan<byte> range)
     {
-        if (offset - (IsLive ? Row.ValueLength : 0) > ValueBytesMax / GapOneIn && Chunks?.BytesMaxOf(Request.Key) > ValueBytesMax)
+        if (offset - (IsLive ? Row.ValueLength : 0) > ValueBytesMax / GapDivisor && Chunks?.BytesMaxOf(Request.Key) > ValueBytesMax)
         {
-            ChunkManifest.WriteExtended(_delta, IsLive ? Row : RowView.Absent, _stamp, offset, part);
+            ChunkManifest.WriteExtended(_delta, IsLive ? Row : RowView.Absent, _stamp, offset, range);
             (DeltaVersion, Changed, IsRelative) = (_stamp, true, true);
             return;
         }
         // A large range may not fit in the row's journal of edits, so rewrite the string if it fits in a record.
-        bool isWrittenAnew = part.Length > ValueBytesMax / GapOneIn && Math.Max(Row.ValueLength, offset + part.Length) < ValueBytesMax - ChunkedRows.HeadBytes;
-        if (!isWrittenAnew && TryLarge(RowKind.String, out LargeRow? large))
+        bool isRewritten = range.Length > ValueBytesMax / GapDivisor && Math.Max(Row.ValueLength, offset + range.Length) < ValueBytesMax - ChunkedRows.HeadBytes;
+        if (!isRewritten && TryLarge(RowKind.String, out LargeRow? large))
         {
-            SetEdit(large.Overwrite(_stamp, Row.DeadlineMs, offset, part));
+            SetEdit(large.Overwrite(_stamp, Row.ExpiryMs, offset, range));
             return;
         }
         ReadOnlySpan<byte> old = IsLive ? Row.Value : default;
-        int length = Math.Max(old.Length, offset + part.Length);
+        int length = Math.Max(old.Length, offset + range.Length);
         using var value = new ByteWriter(length);
         Span<byte> bytes = value.GetSpan(length)[..length];
         old.CopyTo(bytes);
         bytes[old.Length..].Clear();
-        part.CopyTo(bytes[offset..]);
+        range.CopyTo(bytes[offset..]);
         IsRelative = true;
         if (AllowsEdits) // later edits need a row that consists of a single write
-            SetString(bytes, IsLive ? Row.DeadlineMs : 0);
+            SetString(bytes, IsLive ? Row.ExpiryMs : 0);
         else
             UpdateString(bytes);
     }
@@ -307,13 +307,13 @@ public ref struct WriteContext
     /// <summary>Stores the result of INCR or a similar command, given both the new value and the increment.</summary>
     public void UpdateNumber(scoped ReadOnlySpan<byte> sum, scoped ReadOnlySpan<byte> increment)
     {
-        if (CountsAbove == 0)
+        if (CounterStampMin == 0)
         {
             UpdateString(sum);
             return;
         }
         Check.That(!Changed);
-        DeltaVersion = Totals.Add(_delta, _stamp, Row, IsLive, CountsAbove, increment);
+        DeltaVersion = Totals.Add(_delta, _stamp, Row, IsLive, CounterStampMin, increment);
         Changed = IsRelative = true;
     }
 
@@ -342,9 +342,9 @@ public ref struct WriteContext
     /// </summary>
     public readonly bool TryElements(RowKind kind, out ElementTable elements)
     {
-        bool isRight = TryElements(kind, out ReadOnlySpan<byte> packed);
-        elements = isRight ? new ElementTable(kind, packed, Now.WallMs) : default;
-        return isRight;
+        bool isRightType = TryElements(kind, out ReadOnlySpan<byte> packed);
+        elements = isRightType ? new ElementTable(kind, packed, Now.WallMs) : default;
+        return isRightType;
     }
 
     /// <summary>
@@ -371,32 +371,32 @@ public ref struct WriteContext
         if (removed == large.Count && addedCount == 0)
             Delete();
         else
-            SetEdit(large.Replace(_stamp, Row.DeadlineMs, rank, removed, added, addedCount));
+            SetEdit(large.Replace(_stamp, Row.ExpiryMs, rank, removed, added, addedCount));
     }
 
     /// <summary>Applies a <see cref="ValuePatch"/> to the row's value, even if the row has expired.</summary>
-    public void Patch(RowKind kind, long deadlineMs, scoped ReadOnlySpan<byte> patch)
+    public void Patch(RowKind kind, long expiryMs, scoped ReadOnlySpan<byte> patch)
     {
         IsRelative = true;
         if (AllowsEdits && _row.Large is LargeRow large)
-            SetEdit(large.Patch(_stamp, deadlineMs, patch));
+            SetEdit(large.Patch(_stamp, expiryMs, patch));
         else
-            ValuePatch.Apply(kind, Row.Value, patch, SetValue(kind, deadlineMs));
+            ValuePatch.Apply(kind, Row.Value, patch, SetValue(kind, expiryMs));
     }
 
     /// <summary>Applies <see cref="LargeRow.Push"/>.</summary>
     public void Push(LargeRow large, bool atHead, scoped ReadOnlySpan<byte> element) =>
-        SetEdit(large.Push(_stamp, Row.DeadlineMs, atHead, element));
+        SetEdit(large.Push(_stamp, Row.ExpiryMs, atHead, element));
 
     /// <summary>Applies <see cref="LargeRow.Rotate"/>, and returns the element that moves.</summary>
     public ReadOnlySpan<byte> Rotate(LargeRow large, bool fromHead)
     {
-        SetEdit(large.Rotate(_stamp, Row.DeadlineMs, fromHead, out ReadOnlySpan<byte> element));
+        SetEdit(large.Rotate(_stamp, Row.ExpiryMs, fromHead, out ReadOnlySpan<byte> element));
         return element;
     }
 
     /// <summary>Trims a large row to a range of elements.</summary>
-    public void RetainRange(LargeRow large, int rank, int count) => SetEdit(large.Keep(_stamp, Row.DeadlineMs, rank, count));
+    public void RetainRange(LargeRow large, int rank, int count) => SetEdit(large.Trim(_stamp, Row.ExpiryMs, rank, count));
 
     /// <summary>
     /// Stores the elements and keeps the expiry time, or deletes the key if no element is left. Disposes of the table.
@@ -404,7 +404,7 @@ public ref struct WriteContext
     public void Store(RowKind kind, ref ElementTable elements)
     {
         if (elements.Count > 0 && elements.IsPartial)
-            SetEdit(elements.PackEdit(_stamp, Row.DeadlineMs));
+            SetEdit(elements.PackEdit(_stamp, Row.ExpiryMs));
         else if (elements.Count > 0)
             elements.Pack(UpdateValue(kind));
         else if (IsLive)
@@ -424,23 +424,23 @@ public ref struct WriteContext
     }
 
     /// <summary>Sets the expiry time of a live key, in Unix milliseconds, or removes it with 0.</summary>
-    public void SetDeadline(long deadlineMs)
+    public void SetExpiry(long expiryMs)
     {
         Check.That(!Changed && IsLive);
         if (TryLarge(Row.Kind, out LargeRow? large))
         {
-            SetEdit(large.Renew(_stamp, deadlineMs));
+            SetEdit(large.Renew(_stamp, expiryMs));
             IsRelative = false;
             return;
         }
         if (WritesFullRow && Row.HasValue)
         {
-            (DeltaVersion, Changed) = (RowWriter.WithDeadline(_delta, _stamp, Row, deadlineMs), true);
+            (DeltaVersion, Changed) = (RowWriter.WithExpiry(_delta, _stamp, Row, expiryMs), true);
             return;
         }
-        DeltaVersion = Row.HasDeadline && Row.HasValue && !Row.HasTotals
-            ? RowWriter.Renewed(_delta, _stamp, Row, deadlineMs)
-            : RowWriter.Expiry(_delta, _stamp, Row.BaseVersion, Row.Kind, deadlineMs);
+        DeltaVersion = Row.HasExpiry && Row.HasValue && !Row.HasTotals
+            ? RowWriter.ChangeExpiry(_delta, _stamp, Row, expiryMs)
+            : RowWriter.Expiry(_delta, _stamp, Row.BaseVersion, Row.Kind, expiryMs);
         Changed = true;
     }
 
@@ -465,13 +465,13 @@ public ref struct WriteContext
     /// </summary>
     public void CollapseExpired()
     {
-        Check.That(!Changed && Row.HasEnded(Now.WallMs));
-        DeltaVersion = RowWriter.Collapsed(_delta, Row);
+        Check.That(!Changed && Row.IsFullyExpired(Now.WallMs));
+        DeltaVersion = RowWriter.ExpiredTombstone(_delta, Row);
         Changed = true;
     }
 
     /// <summary>Applies <see cref="LargeRow.OrderByName"/>.</summary>
-    internal void OrderByName(LargeRow large) => SetEdit(large.OrderByName(_stamp, Row.DeadlineMs));
+    internal void OrderByName(LargeRow large) => SetEdit(large.OrderByName(_stamp, Row.ExpiryMs));
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private PageFaultException? RunOn(PagedValue paged, scoped in PageFaults faults)

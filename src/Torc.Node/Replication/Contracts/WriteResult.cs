@@ -59,7 +59,7 @@ internal readonly record struct WriteStatistics(bool? IsHit, bool IsChange, Expi
     public void AddTo(KeyCounters keys)
     {
         if (IsHit is { } isHit)
-            keys.LookedUp(isHit);
+            keys.CountLookup(isHit);
         if (IsChange)
             keys.Change();
         if (!Expired.IsNone)

@@ -24,7 +24,7 @@ public sealed class ShardEviction : IKeyOwner
     private long _bytesMax, _usedBytes, _largeBytes;
     private long _largeBytesMax = long.MaxValue;
     private long _spareHeapBytes = long.MaxValue;
-    private bool _needsDeadline, _isConfigured;
+    private bool _needsExpiry, _isConfigured;
 
     internal ShardEviction(Shard shard) => _shard = shard;
 
@@ -64,10 +64,10 @@ public sealed class ShardEviction : IKeyOwner
     {
         // Treat a counter with per-node totals as having no TTL under a volatile policy. Another data center may have
         // changed its expiry time, and that write does not carry the totals, so evicting would lose them.
-        if (!RowView.TryDecode(Version.FromNumber(version), row, out RowView view) || !view.HasDeadline
-            || (_needsDeadline && ExpirySweep.MayHaveTotals(_shard, view)))
+        if (!RowView.TryDecode(Version.FromNumber(version), row, out RowView view) || !view.HasExpiry
+            || (_needsExpiry && ExpirySweep.MayHaveTotals(_shard, view)))
             return long.MaxValue;
-        return Math.Max(0, view.DeadlineMs - _shard.Now.WallMs);
+        return Math.Max(0, view.ExpiryMs - _shard.Now.WallMs);
     }
 
     /// <summary>
@@ -81,17 +81,17 @@ public sealed class ShardEviction : IKeyOwner
     {
         if (_shard.View is not { Refusal: null, Map: { } map } || !_shard.IsMemberOf(key.Partition) || _shard.Gate.HolderOf(Promises.GateOf(key)) is not null)
             return false;
-        if (map.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable || !_shard.Rows.TryFindValue(key, _shard.Outbox, out RowView row, out RecordPlace place))
+        if (map.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable || !_shard.Rows.TryFindValue(key, _shard.Outbox, out RowView row, out RecordLocation place))
             return false;
         bool isExpired = row.IsExpired(_shard.Now.WallMs);
         _delete.Clear();
-        Version version = RowWriter.Collapsed(_delete, row);
+        Version version = RowWriter.ExpiredTombstone(_delete, row);
         if (!RowView.TryDecode(version, _delete.Written, out RowView delete))
             throw new InvariantException("the delete of an evicted row does not decode");
         // A key of the last logged transaction needs a tombstone, or replaying that transaction after a restart would
         // bring the key back.
-        bool forgets = map is { ReplicasPerPartition: 1, Nodes.Count: 1 } && !_shard.Turns.Names(Promises.GateOf(key));
-        if (!_shard.Rows.TryEvict(key, row, place, delete, isAlone: forgets, _shard.Outbox))
+        bool skipsTombstone = map is { ReplicasPerPartition: 1, Nodes.Count: 1 } && !_shard.Turns.Contains(Promises.GateOf(key));
+        if (!_shard.Rows.TryEvict(key, row, place, delete, isAlone: skipsTombstone, _shard.Outbox))
             return false;
         foreach (ushort node in map.MembersOf(key.Partition))
         {
@@ -102,18 +102,18 @@ public sealed class ShardEviction : IKeyOwner
             _shard.Keys.Expire();
         else
             _shard.Keys.Evict();
-        _shard.Notify(key.Keyspace, key.Key, KeyEvents.Gone(isExpired));
+        _shard.Notify(key.Keyspace, key.Key, KeyEvents.OfEviction(isExpired));
         return true;
     }
 
     internal void OnTick()
     {
         EvictionPolicy policy = _shard.Options.Eviction;
-        (_needsDeadline, _isConfigured) = (policy.NeedsDeadline, true);
+        (_needsExpiry, _isConfigured) = (policy.NeedsExpiry, true);
         _shard.Store.Cache.LimitHeap(LargeBytesMax);
-        _shard.Store.Cache.Configure(BytesMax, policy.Rule with { Spared = _shard.View.Map?.LinearizablePlaces ?? 0 }, _shard.Now);
-        ulong underWayFrom = (ulong)Math.Max(0, _shard.Now.WallMs - _shard.Options.OperationTimeoutMs) << Version.CounterBits;
-        _shard.Promises.ProtectsValuesFrom = _shard.Store.Cache.Evicts ? underWayFrom : null;
+        _shard.Store.Cache.Configure(BytesMax, policy.Rule with { ExemptKeyspaces = _shard.View.Map?.LinearizableMask ?? 0 }, _shard.Now);
+        ulong inFlightFrom = (ulong)Math.Max(0, _shard.Now.WallMs - _shard.Options.OperationTimeoutMs) << Version.CounterBits;
+        _shard.Promises.ProtectsValuesFrom = _shard.Store.Cache.Evicts ? inFlightFrom : null;
     }
 
     /// <summary>

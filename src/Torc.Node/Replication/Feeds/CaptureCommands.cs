@@ -54,10 +54,10 @@ internal static class CaptureCommands
     private static void OnWrite(ref WriteContext context)
     {
         long wallMs = context.Now.WallMs;
-        if (context.HidesExpiredValue || context.Row.HasEnded(wallMs))
+        if (context.HidesExpiredValue || context.Row.IsFullyExpired(wallMs))
             context.Delete();
-        else if (Expirations.HaveCome(context.Row, wallMs))
-            context.UpdateValue(context.Row.Kind).Write(Expirations.ValueLeft(context.Row, wallMs));
+        else if (Expirations.HasExpiredData(context.Row, wallMs))
+            context.UpdateValue(context.Row.Kind).Write(Expirations.UnexpiredValue(context.Row, wallMs));
         context.Reply.Integer((IsSnapshot(context.Request.Spec) ? context.IsLive : context.Changed) ? 1 : 0);
     }
 }

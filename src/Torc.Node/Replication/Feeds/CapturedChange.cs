@@ -14,11 +14,11 @@ namespace Torc.Node.Replication.Feeds;
 /// An event number from <see cref="KeyEvents"/>, or 0 if the enclosing command determines the event.
 /// </param>
 /// <param name="Kind">The type of the key afterward.</param>
-/// <param name="DeadlineMs">Its expiry time afterward, or 0.</param>
+/// <param name="ExpiryMs">Its expiry time afterward, or 0.</param>
 /// <param name="SnapshotFeed">The ID of the only feed that gets this as a snapshot, or 0 for a real change.</param>
 /// <param name="Values">The values that any of the feeds needs.</param>
 internal sealed record CapturedChange(
-    byte Event, RowKind Kind, long DeadlineMs, ulong SnapshotFeed, ChangeValues Values)
+    byte Event, RowKind Kind, long ExpiryMs, ulong SnapshotFeed, ChangeValues Values)
 {
     public static byte[] Encode(IEnumerable<CapturedChange> changes)
     {
@@ -27,7 +27,7 @@ internal sealed record CapturedChange(
         {
             to.WriteByte(change.Event);
             to.WriteByte((byte)change.Kind);
-            to.WriteInt64(change.DeadlineMs);
+            to.WriteInt64(change.ExpiryMs);
             to.WriteUInt64(change.SnapshotFeed);
             WritePart(to, change.Values.Old);
             WritePart(to, change.Values.Deleted);

@@ -22,7 +22,7 @@ internal sealed class ColdExpirySweep(Shard shard, ExpirySweep sweep) : IScanVis
     /// <summary>A scan is repeated after this long anyway, because a record may have been unreadable.</summary>
     private const int PauseMsMax = 3_600_000;
 
-    private readonly Queue<(byte Keyspace, ushort Partition)> _places = new();
+    private readonly Queue<(byte Keyspace, ushort Partition)> _partitions = new();
     private readonly HashSet<(byte Keyspace, ushort Partition)> _queued = [];
     private readonly Dictionary<(byte Keyspace, ushort Partition), long> _dueMs = [];
     private FeedTable _feeds = FeedTable.None; // the feeds for which _dueMs was computed
@@ -34,11 +34,11 @@ internal sealed class ColdExpirySweep(Shard shard, ExpirySweep sweep) : IScanVis
         if (_feeds != shard.View.Map!.Feeds)
             _dueMs.Clear();
         _feeds = shard.View.Map.Feeds;
-        (byte, ushort) place = (keyspace, partition);
-        if (!HasFeeds(keyspace) || _dueMs.GetValueOrDefault(place) > shard.Now.WallMs || !_queued.Add(place))
+        (byte, ushort) target = (keyspace, partition);
+        if (!HasFeeds(keyspace) || _dueMs.GetValueOrDefault(target) > shard.Now.WallMs || !_queued.Add(target))
             return;
-        _places.Enqueue(place);
-        _dueMs[place] = shard.Now.WallMs + PauseMsMax;
+        _partitions.Enqueue(target);
+        _dueMs[target] = shard.Now.WallMs + PauseMsMax;
         shard.Rows.ColdExpiries = this;
     }
 
@@ -48,20 +48,20 @@ internal sealed class ColdExpirySweep(Shard shard, ExpirySweep sweep) : IScanVis
     /// </summary>
     public void OnRow(in RecordKey key, in RowView row)
     {
-        if (Expirations.MayCome(row) && _feeds.Covers(key.Keyspace, key.Key)
+        if (Expirations.CanExpire(row) && _feeds.Covers(key.Keyspace, key.Key)
             && _dueMs.TryGetValue((key.Keyspace, key.Partition), out long dueMs))
             _dueMs[(key.Keyspace, key.Partition)] = Math.Min(dueMs, Expirations.EarliestMs(row));
     }
 
     public void OnTick()
     {
-        if (!_isReading && _places.Count > 0 && sweep.Outstanding < shard.Options.ExpiriesOutstandingMax)
+        if (!_isReading && _partitions.Count > 0 && sweep.Outstanding < shard.Options.ExpiriesOutstandingMax)
             Resume(null);
     }
 
     public void Resume(ColdRead? finished)
     {
-        (byte keyspace, ushort partition) = _places.Peek();
+        (byte keyspace, ushort partition) = _partitions.Peek();
         ulong end = 0;
         ColdRead? cold = null;
         _isReading = HasFeeds(keyspace) && ScanOutcome.Cold
@@ -73,12 +73,12 @@ internal sealed class ColdExpirySweep(Shard shard, ExpirySweep sweep) : IScanVis
         }
         _from = end;
         if (end == 0)
-            _queued.Remove(_places.Dequeue());
+            _queued.Remove(_partitions.Dequeue());
     }
 
     public void Visit(in RecordView record)
     {
-        (byte keyspace, ushort partition) = _places.Peek();
+        (byte keyspace, ushort partition) = _partitions.Peek();
         if (!shard.View.Map!.Feeds.Covers(keyspace, record.Key)
             || !ExpirySweep.TryReadExpiring(record, out RowView row))
             return;

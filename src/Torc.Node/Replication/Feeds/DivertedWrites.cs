@@ -64,8 +64,8 @@ internal sealed class DivertedWrites(Shard shard)
     });
 
     /// <summary>Runs <see cref="CaptureCommands.Expire"/>.</summary>
-    public void Expire(byte place, byte[] key, BackgroundReply onReply) =>
-        shard.Background.Run(shard.View.Map!.Places.NameOf(place), CaptureCommands.Expire, [key], onReply);
+    public void Expire(byte keyspace, byte[] key, BackgroundReply onReply) =>
+        shard.Background.Run(shard.View.Map!.StorageIds.DatabaseOf(keyspace), CaptureCommands.Expire, [key], onReply);
 
     /// <summary>Starts the next request of each key. Returns false if there was nothing to do.</summary>
     public bool Advance()

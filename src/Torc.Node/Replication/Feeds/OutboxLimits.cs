@@ -20,5 +20,5 @@ internal static class OutboxLimits
     public static int FullBytes(Shard shard) => Math.Min(FeedEntry.OutboxBytesMax, shard.RecordBytesMax / 8);
 
     /// <summary>The hard limit on an outbox's size after a transaction.</summary>
-    public static int MostBytes(Shard shard) => Math.Min(TransactionBytesMax, shard.RecordBytesMax / 4);
+    public static int BytesMax(Shard shard) => Math.Min(TransactionBytesMax, shard.RecordBytesMax / 4);
 }

@@ -34,15 +34,15 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
     public List<CapturedChange> Pending { get; } = [];
 
     /// <summary>Returns null if no feed covers the key. A feed that is still starting gets no entries.</summary>
-    public static RowCapture? Of(FeedTable table, byte place, ReadOnlySpan<byte> key)
+    public static RowCapture? Of(FeedTable table, byte keyspace, ReadOnlySpan<byte> key)
     {
-        if (!table.Covers(place, key))
+        if (!table.Covers(keyspace, key))
             return null;
         FeedDefinition[] covering = [];
         FeedValues wanted = FeedValues.None;
-        foreach (FeedDefinition feed in table.At(place))
+        foreach (FeedDefinition feed in table.At(keyspace))
         {
-            if (!feed.HasStreams || !feed.Covers(place, key))
+            if (!feed.HasStreams || !feed.Covers(keyspace, key))
                 continue;
             covering = [.. covering, feed];
             wanted |= feed.Values;
@@ -57,7 +57,7 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
     /// <summary>
     /// Describes a stored row that has expired entirely. For a short paged value, this may block on a disk read.
     /// </summary>
-    public static CapturedChange DescribeEnded(Shard shard, in RowView row)
+    public static CapturedChange DescribeExpiredRow(Shard shard, in RowView row)
     {
         if (row.Large is not LargeRow { Paged: { } paged })
             return DescribeExpiry(shard, row, shard.Now.WallMs);
@@ -71,12 +71,12 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
         long wallMs = context.Now.WallMs;
         try
         {
-            if (write.IsChanged && isFirstChange && (Expired is not null || Expirations.HaveCome(context.Row, wallMs)))
+            if (write.IsChanged && isFirstChange && (Expired is not null || Expirations.HasExpiredData(context.Row, wallMs)))
                 Pending.Add(Expired ?? DescribeExpiry(shard, context.Row, wallMs));
             if (CaptureCommands.SnapshotFeedOf(context.Request) is not 0 and ulong feed && context.IsLive)
             {
-                var whole = new ValueChange(RowView.Absent, wallMs, context.Row, wallMs);
-                Pending.Add(Describe(shard, keyEvent: 0, whole, FeedValues.New) with { SnapshotFeed = feed });
+                var fullValue = new ValueChange(RowView.Absent, wallMs, context.Row, wallMs);
+                Pending.Add(Describe(shard, keyEvent: 0, fullValue, FeedValues.New) with { SnapshotFeed = feed });
             }
             if (write.Statistics.IsChange && !CaptureCommands.Is(context.Request.Spec)
                 && !context.Request.Spec.Has(CommandTraits.KeepsValue))
@@ -95,11 +95,11 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
     /// exceeds the entry size limit.
     /// </summary>
     public void RecordWithoutValues(in WriteContext context, in RowView after) => Pending.Add(new CapturedChange(
-        KeyEvents.ForFeed(context, after), after.Kind, after.DeadlineMs, SnapshotFeed: 0, ChangeValues.Truncated));
+        KeyEvents.ForFeed(context, after), after.Kind, after.ExpiryMs, SnapshotFeed: 0, ChangeValues.Truncated));
 
     private static CapturedChange DescribeExpiry(Shard shard, in RowView row, long wallMs)
     {
-        var change = new ValueChange(row, beforeMs: 0, row.HasEnded(wallMs) ? RowView.Absent : row, wallMs);
+        var change = new ValueChange(row, beforeMs: 0, row.IsFullyExpired(wallMs) ? RowView.Absent : row, wallMs);
         byte keyEvent = row.IsExpired(wallMs) ? KeyEvents.Expired : KeyEvents.FieldsExpired;
         return Describe(shard, keyEvent, change, FeedValues.Old);
     }
@@ -116,7 +116,7 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
         {
             // The value is damaged or needs too much memory, which must not keep the key from being deleted.
         }
-        return new CapturedChange(keyEvent, change.After.Kind, change.After.DeadlineMs, SnapshotFeed: 0, described);
+        return new CapturedChange(keyEvent, change.After.Kind, change.After.ExpiryMs, SnapshotFeed: 0, described);
     }
 
     private void RecordChange(Shard shard, in WriteContext context, in RowView delta)

@@ -48,7 +48,7 @@ internal sealed class HintDelivery(
         if (reply.Status is WriteStatus.Refused or WriteStatus.Promised)
             End();
         else
-            Answered(owner);
+            OnAcknowledged(owner);
     }
 
     public override void OnPeerDown(ushort node)
@@ -83,12 +83,12 @@ internal sealed class HintDelivery(
         if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
             Shard.Park(this, applied.Cold);
         else if (applied.Outcome == ApplyOutcome.Applied)
-            Answered(Array.IndexOf(_owners, Shard.View.Self));
+            OnAcknowledged(Array.IndexOf(_owners, Shard.View.Self));
         else
             End();
     }
 
-    private void Answered(int owner)
+    private void OnAcknowledged(int owner)
     {
         _answered = _answered.With(owner);
         if (_answered.Count < _required)
@@ -100,14 +100,14 @@ internal sealed class HintDelivery(
     private void Remove(ColdRead? finished)
     {
         var key = new RecordKey(KeyspaceSettings.HintsId, partition, name);
-        FindOutcome found = Shard.Store.Find(key, finished, out RecordView kept, out ColdRead? cold);
+        FindOutcome found = Shard.Store.Find(key, finished, out RecordView stored, out ColdRead? cold);
         if (found == FindOutcome.Cold)
         {
             Shard.Park(this, cold);
             return;
         }
         bool isSame = found == FindOutcome.Found
-            && RowView.TryDecode(Version.FromNumber(kept.Version), kept.Row, out RowView now) && now.Digest == digest;
+            && RowView.TryDecode(Version.FromNumber(stored.Version), stored.Row, out RowView current) && current.Digest == digest;
         if (isSame && Shard.Store.Forget(key) == PutOutcome.Done)
         {
             Shard.Hints.OnDelivered(target, partition, name, row);

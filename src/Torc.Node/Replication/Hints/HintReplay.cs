@@ -28,14 +28,14 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
     private readonly List<HintDelivery> _found = [];
     private ColdRead? _finished;
     private ulong _from;
-    private ulong _cutAt;
+    private ulong _resumeHash;
     private ulong _walkedEpoch;
     private long _nextWalkMicros;
     private long _bytesLeft;
     private int _partition;
-    private int _underWay;
+    private int _inFlight;
     private bool _isWalking;
-    private bool _isCut;
+    private bool _stoppedEarly;
     private bool _isParked;
     private bool _mayHaveIntact; // the current partition may have a readable hint
 
@@ -54,7 +54,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
 
     public void OnEnded(bool delivered)
     {
-        _underWay--;
+        _inFlight--;
         if (!delivered)
             _walkedEpoch = 0;
     }
@@ -68,12 +68,12 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
     public void Visit(in RecordView record)
     {
         _mayHaveIntact = true;
-        if (record.Hash < _from || _isCut || !HintStore.TryReadName(record.Key, out ushort target, out _, out _) || !IsDeliverable(target))
+        if (record.Hash < _from || _stoppedEarly || !HintStore.TryReadName(record.Key, out ushort target, out _, out _) || !IsDeliverable(target))
             return;
         if (!HasRoom)
         {
-            _isCut = true;
-            _cutAt = record.Hash;
+            _stoppedEarly = true;
+            _resumeHash = record.Hash;
             return;
         }
         Version version = Version.FromNumber(record.Version);
@@ -83,11 +83,11 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
         _found.Add(new HintDelivery(shard, (ushort)_partition, target, record.Key.ToArray(), version, record.Row.ToArray(), row.Digest));
     }
 
-    private bool HasRoom => _underWay + _found.Count < shard.Options.HintReplaysMax && _bytesLeft > 0 && !shard.Operations.IsFull;
+    private bool HasRoom => _inFlight + _found.Count < shard.Options.HintReplaysMax && _bytesLeft > 0 && !shard.Operations.IsFull;
 
     private bool TryBeginWalk()
     {
-        if (_underWay > 0 || shard.Now.MonotonicMicros < _nextWalkMicros || !HasDeliverable())
+        if (_inFlight > 0 || shard.Now.MonotonicMicros < _nextWalkMicros || !HasDeliverable())
             return false;
         _isWalking = true;
         _walkedEpoch = Map.Epoch;
@@ -121,7 +121,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
             return;
         }
         long bytesLeft = _bytesLeft;
-        _isCut = false;
+        _stoppedEarly = false;
         _mayHaveIntact &= _from != 0;
         ScanOutcome outcome = shard.Store.Scan(
             KeyspaceSettings.HintsId, (ushort)_partition, _from, RowsPerScan, _finished, this, out ulong end, out ColdRead? cold);
@@ -135,10 +135,10 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
             shard.Park(this, cold);
             return;
         }
-        _from = _isCut ? _cutAt : end;
-        if (!_isCut && end == 0)
+        _from = _stoppedEarly ? _resumeHash : end;
+        if (!_stoppedEarly && end == 0)
             EndPartition();
-        _underWay += _found.Count;
+        _inFlight += _found.Count;
         foreach (HintDelivery delivery in _found)
         {
             shard.Operations.Add(delivery, shard.Deadline(shard.Options.OperationTimeoutMs));

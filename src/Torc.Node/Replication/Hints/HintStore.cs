@@ -40,7 +40,7 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
 {
     private const int NameHeaderBytes = 3;
     private const int RecordsPerScan = 256;
-    private const int CacheOneIn = 16;
+    private const int CacheShareDivisor = 16;
 
     /// <summary>Peers dial a missing node at least once a second, and the handshake takes some more time.</summary>
     private const int ConnectingMsMax = 1_500;
@@ -71,7 +71,7 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
     /// </summary>
     private long BytesMax => Math.Min(
         shard.Options.HintBytesPerTargetMax / shard.ShardCount,
-        shard.Store.Cache.Evicts ? shard.Store.Cache.BytesMax / CacheOneIn : long.MaxValue);
+        shard.Store.Cache.Evicts ? shard.Store.Cache.BytesMax / CacheShareDivisor : long.MaxValue);
 
     /// <summary>
     /// Counts the hints from before the restart. Reads the disk synchronously, because nothing else is running yet.
@@ -139,20 +139,20 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
         if (!shard.View.IsFormed || hint.Target == shard.View.Self || isClosed || !AcceptsHintsFor(hint.Target))
             return Refuse(hint.Target, partition);
         RecordKey key = KeyOf(partition, hint.Target, hint.Keyspace, hint.Key);
-        FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView kept, out RecordView record, out ColdRead? cold);
+        FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView stored, out RecordView record, out ColdRead? cold);
         if (found == FindOutcome.Cold)
             return new HintResult(WriteStatus.Refused, Version.None, Waits: true, cold);
-        long before = found == FindOutcome.Found ? BytesOf(key.Key, kept.Encoded) : 0;
+        long before = found == FindOutcome.Found ? BytesOf(key.Key, stored.Encoded) : 0;
         long waiting = WaitingBytes.GetValueOrDefault(hint.Target);
         if (waiting - before + BytesOf(key.Key, hint.Delta.Encoded) > BytesMax)
             return RefuseOverBudget(hint.Target, partition, waiting);
-        ApplyResult applied = shard.Rows.Apply(key, hint.Delta, kept, record.Place, shard.Outbox);
+        ApplyResult applied = shard.Rows.Apply(key, hint.Delta, stored, record.Location, shard.Outbox);
         if (applied.Outcome == ApplyOutcome.Stalled)
             return new HintResult(WriteStatus.Refused, Version.None, Waits: true);
         if (applied.Outcome != ApplyOutcome.Applied)
             return Refuse(hint.Target, partition);
-        if (shard.Store.Find(key, finished, out RecordView now, out _) == FindOutcome.Found)
-            _counts.Add(partition, hint.Target, BytesOf(key.Key, now.Row) - before);
+        if (shard.Store.Find(key, finished, out RecordView merged, out _) == FindOutcome.Found)
+            _counts.Add(partition, hint.Target, BytesOf(key.Key, merged.Row) - before);
         Keep(partition); // a scan in progress may have passed the new hint
         shard.Emit(new NodeEvent(NodeEventKind.HintStored, partition, Node: hint.Target));
         return new HintResult(applied.Reflected ? WriteStatus.Applied : WriteStatus.Superseded, applied.Winner);

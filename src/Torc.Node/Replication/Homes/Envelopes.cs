@@ -23,9 +23,9 @@ internal sealed class Envelopes(Shard shard)
     /// <summary>After this many canceled envelopes, a series runs on this node.</summary>
     private const int CancelsMax = 2;
 
-    private readonly Dictionary<ushort, Line> _lines = [];
+    private readonly Dictionary<ushort, HomeQueue> _queues = [];
     private readonly Dictionary<Version, Envelope> _sent = [];
-    private readonly Queue<Line> _due = new();
+    private readonly Queue<HomeQueue> _due = new();
     private readonly ByteWriter _calls = new();
 
     public EnvelopeCounts Counts { get; private set; }
@@ -33,10 +33,10 @@ internal sealed class Envelopes(Shard shard)
     /// <summary>Queues a series for the home of a partition. The next <see cref="Advance"/> sends it.</summary>
     public void Add(TransactionSeries series, ushort partition)
     {
-        if (!_lines.TryGetValue(partition, out Line? line))
-            _lines.Add(partition, line = new Line(partition, RequestRecord.TagOf(shard.View.Map!, partition)));
-        line.Waiting.Enqueue(new Entry(series));
-        Schedule(line);
+        if (!_queues.TryGetValue(partition, out HomeQueue? queue))
+            _queues.Add(partition, queue = new HomeQueue(partition, RequestRecord.TagOf(shard.View.Map!, partition)));
+        queue.Waiting.Enqueue(new Entry(series));
+        Schedule(queue);
     }
 
     /// <summary>
@@ -45,11 +45,11 @@ internal sealed class Envelopes(Shard shard)
     public bool Advance()
     {
         bool hasWork = _due.Count > 0;
-        while (_due.TryDequeue(out Line? line))
+        while (_due.TryDequeue(out HomeQueue? queue))
         {
-            line.IsDue = false;
-            while (line.Waiting.Count > 0 && line.FreeRecords.Count > 0)
-                Send(line);
+            queue.IsDue = false;
+            while (queue.Waiting.Count > 0 && queue.FreeRecords.Count > 0)
+                Send(queue);
         }
         return hasWork;
     }
@@ -66,7 +66,7 @@ internal sealed class Envelopes(Shard shard)
         if (reply.Outcome == EnvelopeOutcome.Returned)
             End(envelope, RunHere);
         else if (reply.Outcome == EnvelopeOutcome.UnknownScript)
-            End(envelope, entry => SendWithScripts(envelope.Line, entry));
+            End(envelope, entry => SendWithScripts(envelope.Queue, entry));
         else if (reply.Outcome == EnvelopeOutcome.Unknown || !TryDeliver(envelope, reply.Results))
             Settle(envelope);
         return true;
@@ -100,21 +100,21 @@ internal sealed class Envelopes(Shard shard)
         }
     }
 
-    private void Schedule(Line line)
+    private void Schedule(HomeQueue queue)
     {
-        if (!line.IsDue)
-            _due.Enqueue(line);
-        line.IsDue = true;
+        if (!queue.IsDue)
+            _due.Enqueue(queue);
+        queue.IsDue = true;
     }
 
     /// <summary>Builds and sends one envelope. It always removes at least one series from the queue.</summary>
-    private void Send(Line line)
+    private void Send(HomeQueue queue)
     {
         List<(Entry Entry, int Calls)> members = [];
         ushort? home = null;
         int calls = 0;
         _calls.ClearAndKeep(BytesMax);
-        while (calls < CallsMax && _calls.Length < BytesMax && line.Waiting.TryDequeue(out Entry? entry))
+        while (calls < CallsMax && _calls.Length < BytesMax && queue.Waiting.TryDequeue(out Entry? entry))
         {
             ushort? own = entry.Series.IsAbandoned ? null : shard.Homes.RemoteHomeOf(entry.Series);
             int written = own is null ? 0 : WriteCalls(entry, CallsMax - calls);
@@ -129,7 +129,7 @@ internal sealed class Envelopes(Shard shard)
             calls += written;
         }
         if (home is { } node)
-            Send(line, node, members);
+            Send(queue, node, members);
     }
 
     private int WriteCalls(Entry entry, int countMax)
@@ -149,16 +149,16 @@ internal sealed class Envelopes(Shard shard)
         return count;
     }
 
-    private void Send(Line line, ushort home, List<(Entry Entry, int Calls)> members)
+    private void Send(HomeQueue queue, ushort home, List<(Entry Entry, int Calls)> members)
     {
-        int number = line.FreeRecords.Pop();
-        byte[] name = RequestRecord.NameOf(line.Tag, shard.View.Self, shard.Index, number);
-        var record = new RequestRecord(line.Partition, name, shard.Clock.Stamp(shard.Now, Version.None));
+        int number = queue.FreeRecords.Pop();
+        byte[] name = RequestRecord.NameOf(queue.Tag, shard.View.Self, shard.Index, number);
+        var record = new RequestRecord(queue.Partition, name, shard.Clock.Stamp(shard.Now, Version.None));
         long deadlineMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
-        _sent.Add(record.Id, new Envelope(line, number, record, home, members, deadlineMicros));
+        _sent.Add(record.Id, new Envelope(queue, number, record, home, members, deadlineMicros));
         Counts = Counts with { Sent = Counts.Sent + 1 };
         PeerBuffer to = shard.Outbox.Immediate(home);
-        ByteWriter body = to.Begin(PeerMessageKind.Envelope, line.Partition);
+        ByteWriter body = to.Begin(PeerMessageKind.Envelope, queue.Partition);
         new EnvelopeHeader(record, (ushort)shard.Index, shard.Homes.SettingsDigest).Write(body);
         body.Write(_calls.Written);
         to.End();
@@ -179,7 +179,7 @@ internal sealed class Envelopes(Shard shard)
         if (results is [])
         {
             shard.WriteCounts.CountSettlement(SettlementResult.Cancelled);
-            End(envelope, entry => OnCancelled(envelope.Line, entry));
+            End(envelope, entry => OnCanceled(envelope.Queue, entry));
         }
         else if (results is not null && TryDeliver(envelope, results))
         {
@@ -212,7 +212,7 @@ internal sealed class Envelopes(Shard shard)
             entry.SendsScripts &= first >= results.Count;
             first += calls;
         }
-        End(envelope, entry => Continue(envelope.Line, entry));
+        End(envelope, entry => Continue(envelope.Queue, entry));
         return true;
     }
 
@@ -226,31 +226,31 @@ internal sealed class Envelopes(Shard shard)
     private void Free(Envelope envelope)
     {
         _sent.Remove(envelope.Record.Id);
-        envelope.Line.FreeRecords.Push(envelope.Number);
-        Schedule(envelope.Line);
+        envelope.Queue.FreeRecords.Push(envelope.Number);
+        Schedule(envelope.Queue);
     }
 
-    private static void Continue(Line line, Entry entry)
+    private static void Continue(HomeQueue queue, Entry entry)
     {
         if (entry.Series.Committed < entry.Series.Count)
-            line.Waiting.Enqueue(entry);
+            queue.Waiting.Enqueue(entry);
         else
             entry.Series.OnEnded(unknown: 0);
     }
 
-    private void SendWithScripts(Line line, Entry entry)
+    private void SendWithScripts(HomeQueue queue, Entry entry)
     {
         if (entry.SendsScripts)
             RunHere(entry);
         else
-            line.Waiting.Enqueue(entry);
+            queue.Waiting.Enqueue(entry);
         entry.SendsScripts = true;
     }
 
-    private void OnCancelled(Line line, Entry entry)
+    private void OnCanceled(HomeQueue queue, Entry entry)
     {
         if (++entry.Cancels < CancelsMax)
-            line.Waiting.Enqueue(entry);
+            queue.Waiting.Enqueue(entry);
         else
             RunHere(entry);
     }
@@ -258,7 +258,7 @@ internal sealed class Envelopes(Shard shard)
     private void RunHere(Entry entry) => shard.Transactions.Add(entry.Series);
 
     /// <summary>The series that wait for one partition's home.</summary>
-    private sealed class Line(ushort partition, int tag)
+    private sealed class HomeQueue(ushort partition, int tag)
     {
         public ushort Partition => partition;
 
@@ -283,7 +283,7 @@ internal sealed class Envelopes(Shard shard)
     }
 
     private sealed record Envelope(
-        Line Line, int Number, RequestRecord Record, ushort Home, List<(Entry Entry, int Calls)> Members,
+        HomeQueue Queue, int Number, RequestRecord Record, ushort Home, List<(Entry Entry, int Calls)> Members,
         long DeadlineMicros)
     {
         public Settlement? Settlement { get; set; }

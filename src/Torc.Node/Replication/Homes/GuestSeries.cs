@@ -22,7 +22,7 @@ internal sealed class GuestSeries : TransactionSeries
     private readonly List<(PortableCall Call, IGuestTransaction Transaction)> _calls;
     private readonly Run[] _runs;
     private readonly ByteWriter _results = new();
-    private bool _isCancelled;
+    private bool _isCanceled;
 
     public GuestSeries(
         Shard shard, ushort origin, EnvelopeHeader header,
@@ -47,7 +47,7 @@ internal sealed class GuestSeries : TransactionSeries
     /// Whether the calls must no longer run. An origin that cannot determine the outcome replies TIMEOUT to its
     /// clients, and the calls must not take effect long after that, for example when a frozen home wakes up.
     /// </summary>
-    public override bool IsAbandoned => _isCancelled || !_shard.View.IsUp(_origin)
+    public override bool IsAbandoned => _isCanceled || !_shard.View.IsUp(_origin)
         || _shard.Now.WallMs - _header.Record.Id.WallMs
         > _shard.Options.OperationTimeoutMs + _shard.Options.ClockSkewMsMax;
 
@@ -81,7 +81,7 @@ internal sealed class GuestSeries : TransactionSeries
     /// the envelope, or its clock was further ahead before a restart. In the second case the origin could not cancel
     /// the envelope either, so the calls are returned to it.
     /// </summary>
-    public override void OnConflict(BatchResult result) => _isCancelled |= result.Refusals.Any(refusal =>
+    public override void OnConflict(BatchResult result) => _isCanceled |= result.Refusals.Any(refusal =>
         refusal is { Vote: KeyVote.Newer, Key.Entry.Keyspace: KeyspaceSettings.SystemId }
         && refusal.Key.Entry.Stamp == _header.Record.Id);
 

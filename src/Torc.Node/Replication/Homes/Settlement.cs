@@ -29,13 +29,13 @@ internal sealed class Settlement(Shard shard, RequestRecord record, Action<byte[
     {
         /// <summary>The next attempt begins on the next tick.</summary>
         Pausing,
-        Cancelling,
+        Canceling,
         Ended,
     }
 
     public void Begin()
     {
-        _phase = Phase.Cancelling;
+        _phase = Phase.Canceling;
         BatchKey cancel = record.Cancel(shard.Clock.Stamp(shard.Now, record.Id), shard.Now.WallMs);
         shard.Commits.Commit(new BatchProposal([cancel], ConsistencyLevel.Quorum, OnCancelEnded)
         {
@@ -60,7 +60,7 @@ internal sealed class Settlement(Shard shard, RequestRecord record, Action<byte[
 
     private void OnCancelEnded(BatchResult result)
     {
-        if (_phase != Phase.Cancelling)
+        if (_phase != Phase.Canceling)
             return;
         if (result.Outcome == BatchOutcome.Committed)
             End([]);

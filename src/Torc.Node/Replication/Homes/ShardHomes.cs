@@ -33,7 +33,7 @@ internal sealed class ShardHomes(Shard shard)
     /// back.
     /// </summary>
     public ulong SettingsDigest => StableHash.Hash64(
-        shard.View.Map!.Places.All, seed: ReferenceEquals(shard.Options.Dialect, Dialect.Valkey) ? 1UL : 0);
+        shard.View.Map!.StorageIds.All, seed: ReferenceEquals(shard.Options.Dialect, Dialect.Valkey) ? 1UL : 0);
 
     private IGuestRunner Runner => field ??= shard.Node.NewGuestRunner(shard.Index);
 
@@ -108,7 +108,7 @@ internal sealed class ShardHomes(Shard shard)
     /// </summary>
     private int HomeOf(ushort partition, HomeRoute? route)
     {
-        bool isInSync = shard.Node.IsCompleteHere(partition);
+        bool isInSync = shard.Node.IsInSyncHere(partition);
         if (route is not { IsBusy: true } && isInSync && shard.View.Map!.IsReplica(partition, shard.View.Self))
             return shard.View.Self;
         ushort origin = route is { IsBusy: true } ? route.Since.Actor.NodeId : shard.View.Self;

@@ -60,7 +60,7 @@ internal sealed class UntaggedKeyDetector(Shard shard)
         [
             .. _tallies.Where(static entry => entry.Value.IsSustained)
                 .OrderByDescending(static entry => entry.Value.Transactions).Take(ReportedMax)
-                .Select(entry => entry.Value.Describe(shard.View.Map!.Places.NameOf(entry.Key.Place))),
+                .Select(entry => entry.Value.Describe(shard.View.Map!.StorageIds.DatabaseOf(entry.Key.Place))),
         ];
         _tallies.Clear();
         if (found.Count > 0)

@@ -43,7 +43,7 @@ public sealed record HotKey(int Database, byte[] Name, bool IsTruncated, KeyLoad
 
     /// <summary>Adds up the loads that several nodes report for the same key.</summary>
     public static IEnumerable<HotKey> Sums(IEnumerable<HotKey> keys) => keys.GroupBy(static key => key.Id)
-        .Select(static same => same.Aggregate(static (sum, key) => sum with
+        .Select(static reports => reports.Aggregate(static (sum, key) => sum with
         {
             Reads = sum.Reads + key.Reads,
             Writes = sum.Writes + key.Writes,

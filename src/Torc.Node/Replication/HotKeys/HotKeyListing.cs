@@ -18,7 +18,7 @@ internal static class HotKeyListing
     /// The number of keys to report beyond those requested, because a key can be among the hottest in the cluster
     /// without being among the hottest on any single node.
     /// </summary>
-    private const int KeysMore = 16;
+    private const int ExtraKeys = 16;
 
     /// <summary>
     /// Returns this node's candidates for the cluster's <paramref name="count"/> hottest keys: its top keys by each
@@ -27,7 +27,7 @@ internal static class HotKeyListing
     public static IEnumerable<HotKey> Of(NodeHotKeys hot, int count)
     {
         HotKey[] all = [.. hot.All];
-        return Enum.GetValues<HotKeyOrder>().SelectMany(order => HotKey.Top(all, count + KeysMore, order)).DistinctBy(static key => key.Id);
+        return Enum.GetValues<HotKeyOrder>().SelectMany(order => HotKey.Top(all, count + ExtraKeys, order)).DistinctBy(static key => key.Id);
     }
 
     public static void Write(ByteWriter reply, NodeHotKeys hot, int count)
@@ -55,8 +55,8 @@ internal static class HotKeyListing
         var keys = new List<HotKey>();
         while (from.Remaining > 0 && !from.Failed)
         {
-            (ulong id, byte database, bool isCut, bool isTamed) = (from.ReadUInt64(), from.ReadByte(), from.ReadByte() != 0, from.ReadByte() != 0);
-            keys.Add(new HotKey(database, from.ReadBlob().ToArray(), isCut, ReadLoad(ref from), ReadLoad(ref from), isTamed) { Id = id });
+            (ulong id, byte database, bool isTruncated, bool isCoalesced) = (from.ReadUInt64(), from.ReadByte(), from.ReadByte() != 0, from.ReadByte() != 0);
+            keys.Add(new HotKey(database, from.ReadBlob().ToArray(), isTruncated, ReadLoad(ref from), ReadLoad(ref from), isCoalesced) { Id = id });
         }
         if (!from.Failed)
             into.AddRange(keys);

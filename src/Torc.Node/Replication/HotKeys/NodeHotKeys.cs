@@ -19,7 +19,7 @@ public sealed class NodeHotKeys(TorcNode node)
     internal HotKeyTracking? Tracking => Volatile.Read(ref _tracking);
 
     /// <summary>The keys in all shards' sketches, with their load per second.</summary>
-    internal IEnumerable<HotKey> All => Shards.SelectMany(shard => shard.Sampler.Sketch.Keys(Places, 1 / shard.Sampler.Seconds));
+    internal IEnumerable<HotKey> All => Shards.SelectMany(shard => shard.Sampler.Sketch.Keys(Databases, 1 / shard.Sampler.Seconds));
 
     /// <summary>The approximate period over which the figures are averaged.</summary>
     internal double Seconds => Shards.Select(static shard => shard.Sampler.Seconds).DefaultIfEmpty(1).Max();
@@ -30,13 +30,13 @@ public sealed class NodeHotKeys(TorcNode node)
     /// <summary>The highest sampling ratio among the shards. A ratio of N samples one in N inputs.</summary>
     internal int SampleRatio => Shards.Select(static shard => shard.Sampler.Ratio).DefaultIfEmpty(1).Max();
 
-    internal DatabaseMapping Places => node.View.Map?.Places ?? DatabaseMapping.Own;
+    internal DatabaseMapping Databases => node.View.Map?.StorageIds ?? DatabaseMapping.Identity;
 
     /// <summary>The shards that have been opened so far.</summary>
     private IEnumerable<Shard> Shards => node.Shards.Where(static shard => shard is not null);
 
     /// <summary>Returns this node's hottest keys, in descending order of load.</summary>
-    public IReadOnlyList<HotKey> Now(int count, HotKeyOrder order) => HotKey.Top(All, count, order);
+    public IReadOnlyList<HotKey> Top(int count, HotKeyOrder order) => HotKey.Top(All, count, order);
 
     /// <summary>
     /// Returns whether the request's key has a lane, the queue in which a hot key's requests wait to be coalesced. See
@@ -45,5 +45,5 @@ public sealed class NodeHotKeys(TorcNode node)
     internal bool HasLane(Request request) => node.Shards[node.ShardOf(request.Partition)].Coalescing.HasLane(request.GateKey);
 
     /// <summary>Replaces the current measurement. Returns false if another connection replaced it first.</summary>
-    internal bool TryReplace(HotKeyTracking? seen, HotKeyTracking? next) => Interlocked.CompareExchange(ref _tracking, next, seen) == seen;
+    internal bool TryReplace(HotKeyTracking? expected, HotKeyTracking? next) => Interlocked.CompareExchange(ref _tracking, next, expected) == expected;
 }

@@ -6,11 +6,11 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.LegacyCommits;
 
 /// <summary>Sends a step of a write batch to the replicas of its partition, and counts their replies.</summary>
-internal abstract class BatchOperation(Shard shard, WriteBatch set, ConsistencyLevel level) : Operation(shard)
+internal abstract class BatchOperation(Shard shard, LegacyBatch batch, ConsistencyLevel level) : Operation(shard)
 {
     private readonly QuorumWrite _quorum = new();
 
-    protected WriteBatch Batch => set;
+    protected LegacyBatch Batch => batch;
 
     protected ClusterMap Map { get; set; } = shard.View.Map!;
 
@@ -23,11 +23,11 @@ internal abstract class BatchOperation(Shard shard, WriteBatch set, ConsistencyL
 
     public override void OnWriteReply(ushort from, in WriteReply reply)
     {
-        int replica = Map.MembersOf(set.Partition).IndexOf(from);
+        int replica = Map.MembersOf(batch.Partition).IndexOf(from);
         if (!IsSent || replica < 0 || (reply.Status == WriteStatus.NeedsWhole && TrySendFullRows(from)))
             return;
         if (reply.Status == WriteStatus.Applied)
-            Acknowledge(replica, from, reply.Complete);
+            Acknowledge(replica, from, reply.IsInSync);
         else
             _quorum.Fail(replica);
         Decide();
@@ -35,7 +35,7 @@ internal abstract class BatchOperation(Shard shard, WriteBatch set, ConsistencyL
 
     public override void OnPeerDown(ushort node)
     {
-        int replica = Map.MembersOf(set.Partition).IndexOf(node);
+        int replica = Map.MembersOf(batch.Partition).IndexOf(node);
         if (!IsSent || replica < 0)
             return;
         _quorum.Fail(replica);
@@ -46,16 +46,16 @@ internal abstract class BatchOperation(Shard shard, WriteBatch set, ConsistencyL
     protected void Send()
     {
         IsSent = true;
-        ReadOnlySpan<ushort> replicas = Map.MembersOf(set.Partition);
-        _quorum.Begin(replicas.Length, JointRules.Of(Map, level, set.Partition, Self));
+        ReadOnlySpan<ushort> replicas = Map.MembersOf(batch.Partition);
+        _quorum.Begin(replicas.Length, JointRules.Of(Map, level, batch.Partition, Self));
         for (int replica = 0; replica < replicas.Length; replica++)
         {
             if (replicas[replica] == Self)
-                Acknowledge(replica, Self, Shard.IsInSync(set.Partition));
+                Acknowledge(replica, Self, Shard.IsInSync(batch.Partition));
             else if (!Shard.View.IsUp(replicas[replica]))
                 _quorum.Fail(replica);
             else
-                WriteBatchMessage.Write(Shard.Outbox.Immediate(replicas[replica]), Id, Step, set);
+                LegacyBatchMessage.Write(Shard.Outbox.Immediate(replicas[replica]), Id, Step, batch);
         }
         Decide();
     }
@@ -63,9 +63,9 @@ internal abstract class BatchOperation(Shard shard, WriteBatch set, ConsistencyL
     /// <summary>Called when enough replicas have acknowledged the step, or when too many have failed.</summary>
     protected abstract void OnDecided(bool isAcknowledged);
 
-    private void Acknowledge(int replica, ushort node, bool isComplete)
+    private void Acknowledge(int replica, ushort node, bool isInSync)
     {
-        bool counts = JointRules.Counts(Map, set.Partition, node, isComplete);
+        bool counts = JointRules.Counts(Map, batch.Partition, node, isInSync);
         _quorum.Acknowledge(replica, reflected: true, Version.None, counts);
     }
 
@@ -75,11 +75,11 @@ internal abstract class BatchOperation(Shard shard, WriteBatch set, ConsistencyL
     /// </summary>
     private bool TrySendFullRows(ushort node)
     {
-        WriteBatch whole = set.WithFullRowsFrom(Shard);
-        if (whole.HasPatches || whole.Entries.Sum(static part => (long)part.Row.Length) > PeerFrame.LengthMax / 2)
+        LegacyBatch fullBatch = batch.WithFullRowsFrom(Shard);
+        if (fullBatch.HasPatches || fullBatch.Entries.Sum(static entry => (long)entry.Row.Length) > PeerFrame.LengthMax / 2)
             return false;
         BatchStep step = Step == BatchStep.Apply ? BatchStep.ApplyFull : Step;
-        WriteBatchMessage.Write(Shard.Outbox.Immediate(node), Id, step, whole);
+        LegacyBatchMessage.Write(Shard.Outbox.Immediate(node), Id, step, fullBatch);
         return true;
     }
 

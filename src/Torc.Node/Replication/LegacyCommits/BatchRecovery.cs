@@ -25,62 +25,62 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.LegacyCommits;
 
-internal sealed class BatchRecovery(Shard shard, WriteBatch set, Request? client) : IRequestOwner, IResumable
+internal sealed class BatchRecovery(Shard shard, LegacyBatch batch, Request? client) : IRequestOwner, IResumable
 {
     /// <summary>The state of a key's current row, relative to the batch.</summary>
-    public enum Found
+    public enum RowState
     {
         /// <summary>The row is older than the batch.</summary>
-        Before,
+        Older,
 
         /// <summary>The row contains the batch's write.</summary>
-        Made,
+        Applied,
 
         /// <summary>A later plain write has replaced the row.</summary>
         Replaced,
 
         /// <summary>A later read-modify-write has changed the row, or may have deleted it.</summary>
-        Passed,
+        Superseded,
 
         /// <summary>The batch's entry is a patch, and this is not the row that it applies to.</summary>
-        WithoutBase,
+        LacksBase,
     }
 
-    private readonly ulong _lockId = StableHash.Combine(set.Name.Number, shard.Clock.Stamp(shard.Now, Version.None).Stamp);
+    private readonly ulong _holdId = StableHash.Combine(batch.Id.Number, shard.Clock.Stamp(shard.Now, Version.None).Stamp);
     private int _waiting;
     private bool _isCommitting, _isCommitted;
 
     /// <summary>Reconstructs the batch from the arguments of a retried commit request.</summary>
-    public static WriteBatch BatchOf(Request request)
+    public static LegacyBatch BatchOf(Request request)
     {
-        var parts = new BatchEntry[CommitBatchCommand.EntryCountOf(request)];
-        for (int part = 0; part < parts.Length; part++)
+        var entries = new BatchEntry[CommitBatchCommand.EntryCountOf(request)];
+        for (int index = 0; index < entries.Length; index++)
         {
-            ReadOnlySpan<byte> key = CommitBatchCommand.KeyOf(request, part, out byte keyspace);
-            parts[part] = BatchEntry.Of(keyspace, key, CommitBatchCommand.VersionOf(request, part), CommitBatchCommand.ValueOf(request, part));
+            ReadOnlySpan<byte> key = CommitBatchCommand.KeyOf(request, index, out byte keyspace);
+            entries[index] = BatchEntry.Of(keyspace, key, CommitBatchCommand.VersionOf(request, index), CommitBatchCommand.ValueOf(request, index));
         }
-        return new WriteBatch(request.RequestId, request.Partition, parts);
+        return new LegacyBatch(request.RequestId, request.Partition, entries);
     }
 
     /// <summary>Fills in a request to commit the batch, without naming the holds that it was first run under.</summary>
-    public static void Ask(Request request, WriteBatch set, Shard shard)
+    public static void BuildCommitRequest(Request request, LegacyBatch batch, Shard shard)
     {
-        foreach (BatchEntry part in set.Entries)
-            CommitBatchCommand.Add(request.Arguments, part.Keyspace, part.Key, hold: 0, part.ValueAt(shard.Now.WallMs), part.Stamp);
-        (request.RequestId, request.MayBeApplied) = (set.Name, true);
+        foreach (BatchEntry entry in batch.Entries)
+            CommitBatchCommand.Add(request.Arguments, entry.Keyspace, entry.Key, hold: 0, entry.ValueAt(shard.Now.WallMs), entry.Stamp);
+        (request.RequestId, request.MayBeApplied) = (batch.Id, true);
         request.RouteByKey(1, shard.View.Map!);
     }
 
     public void Begin()
     {
-        _waiting = set.Entries.Length;
-        foreach (BatchEntry part in set.Entries)
+        _waiting = batch.Entries.Length;
+        foreach (BatchEntry entry in batch.Entries)
         {
-            Request request = NewRequest(LockCommands.Lock);
-            request.Keyspace = part.Keyspace;
-            request.RequestId = WriteBatch.FinisherOf(set.Name);
-            request.Arguments.Add(part.Key);
-            NumberArgument.Add(request.Arguments, _lockId);
+            Request request = NewRequest(HoldCommands.Hold);
+            request.Keyspace = entry.Keyspace;
+            request.RequestId = LegacyBatch.RecoveryIdOf(batch.Id);
+            request.Arguments.Add(entry.Key);
+            NumberArgument.Add(request.Arguments, _holdId);
             request.RouteByKey(1, shard.View.Map!);
             shard.RunHere(request);
         }
@@ -103,96 +103,96 @@ internal sealed class BatchRecovery(Shard shard, WriteBatch set, Request? client
 
     private void Decide()
     {
-        LockOperation?[] held = [.. set.Entries.Select(part => LockOperation.Find(shard, part.GateKey, _lockId))];
-        BatchEntry[] parts = [.. set.Entries.Select((part, index) =>
-            held[index] is { } key && part.LacksBaseIn(key.Row)
-            ? part.WithFullRowFrom(shard, set.Partition)
-            : part)];
-        Found[] found = [.. parts.Select((part, index) => held[index] is { } key ? Look(part, key.Row) : Found.Passed)];
-        bool isOver = IsOver(found);
-        bool isLacking = Array.IndexOf(held, null) >= 0 || (!isOver && Array.IndexOf(found, Found.WithoutBase) >= 0);
-        Request keep = NewRequest(CommitBatchCommand.Name);
+        HoldOperation?[] held = [.. batch.Entries.Select(entry => HoldOperation.Find(shard, entry.GateKey, _holdId))];
+        BatchEntry[] entries = [.. batch.Entries.Select((entry, index) =>
+            held[index] is { } key && entry.LacksBaseIn(key.Row)
+            ? entry.WithFullRowFrom(shard, batch.Partition)
+            : entry)];
+        RowState[] found = [.. entries.Select((entry, index) => held[index] is { } key ? Classify(entry, key.Row) : RowState.Superseded)];
+        bool isObsolete = IsObsolete(found);
+        bool isMissingRows = Array.IndexOf(held, null) >= 0 || (!isObsolete && Array.IndexOf(found, RowState.LacksBase) >= 0);
+        Request commit = NewRequest(CommitBatchCommand.Name);
         for (int index = 0; index < held.Length; index++)
         {
-            BatchEntry part = parts[index];
-            bool isWritten = !isLacking && !isOver && found[index] is Found.Before or Found.Made;
+            BatchEntry entry = entries[index];
+            bool isWritten = !isMissingRows && !isObsolete && found[index] is RowState.Older or RowState.Applied;
             if (isWritten)
                 CommitBatchCommand.Add(
-                    keep.Arguments, part.Keyspace, part.Key, _lockId,
-                    found[index] == Found.Made ? held[index]!.Value : part.ValueAt(shard.Now.WallMs), part.Stamp);
+                    commit.Arguments, entry.Keyspace, entry.Key, _holdId,
+                    found[index] == RowState.Applied ? held[index]!.Value : entry.ValueAt(shard.Now.WallMs), entry.Stamp);
             else
                 held[index]?.Unlock();
         }
-        if (isLacking)
+        if (isMissingRows)
         {
             End(isDone: false);
         }
-        else if (isOver || keep.Arguments.Count == 1)
+        else if (isObsolete || commit.Arguments.Count == 1)
         {
             Drop();
-            End(isDone: !isOver);
+            End(isDone: !isObsolete);
         }
         else
         {
             _isCommitting = true;
             _waiting = 1;
-            keep.RequestId = set.Name;
-            keep.RouteByKey(1, shard.View.Map!);
-            CommitBatchOperation.Run(shard, keep);
+            commit.RequestId = batch.Id;
+            commit.RouteByKey(1, shard.View.Map!);
+            CommitBatchOperation.Run(shard, commit);
         }
     }
 
     /// <summary>
     /// Returns true if the batch finished earlier or never committed, so that none of it may be written.
     /// </summary>
-    public static bool IsOver(Found[] found) => Array.IndexOf(found, Found.Made) < 0 && Array.IndexOf(found, Found.Passed) >= 0;
+    public static bool IsObsolete(RowState[] found) => Array.IndexOf(found, RowState.Applied) < 0 && Array.IndexOf(found, RowState.Superseded) >= 0;
 
     /// <summary>
     /// Classifies a row. A replica that stores the batch can lose a patch's base row only to a flush or to expiry, so
     /// on such a replica a missing base counts as replaced.
     /// </summary>
-    private Found Look(BatchEntry part, in RowView row) =>
-        Look(set.Name, part, row, shard.GcWatermarks.InEffect(set.Partition)) is var found
-            && found == Found.WithoutBase && client is null ? Found.Replaced : found;
+    private RowState Classify(BatchEntry entry, in RowView row) =>
+        Classify(batch.Id, entry, row, shard.GcWatermarks.InEffect(batch.Partition)) is var found
+            && found == RowState.LacksBase && client is null ? RowState.Replaced : found;
 
-    public static Found Look(RequestId name, BatchEntry part, in RowView row, ulong garbageFloor)
+    public static RowState Classify(RequestId batchId, BatchEntry entry, in RowView row, ulong gcWatermark)
     {
-        if (row.MaxVersion == part.Stamp || RowChanges.TryFind(row.Changes, name, out _))
-            return Found.Made;
+        if (row.MaxVersion == entry.Stamp || RowRequestIds.TryFind(row.RequestIds, batchId, out _))
+            return RowState.Applied;
         // The tombstone of a later delete may already have been collected.
-        if (row.IsAbsent && part.Stamp.Stamp <= garbageFloor)
-            return Found.Passed;
-        if (part.LacksBaseIn(row))
-            return Found.WithoutBase;
-        if (row.MaxVersion < part.Stamp)
-            return Found.Before;
-        return row.NamesChanges ? Found.Passed : Found.Replaced;
+        if (row.IsAbsent && entry.Stamp.Stamp <= gcWatermark)
+            return RowState.Superseded;
+        if (entry.LacksBaseIn(row))
+            return RowState.LacksBase;
+        if (row.MaxVersion < entry.Stamp)
+            return RowState.Older;
+        return row.HasRequestIds ? RowState.Superseded : RowState.Replaced;
     }
 
     /// <summary>Discards the batch on all replicas, so that none of them tries to recover it again.</summary>
     private void Drop()
     {
-        shard.Batches.Forget(set.Name);
-        Send(shard, BatchStep.Drop, set);
+        shard.LegacyBatches.Forget(batch.Id);
+        Send(shard, BatchStep.Drop, batch);
         // A former replica that handed the batch over is not covered by Send. Unless it is notified too, it retries
         // forever and keeps renewing the promises.
-        if (client is { Session: null, Owner: null } && !shard.View.Map!.IsMember(set.Partition, client.OriginNode))
-            WriteBatchMessage.Write(shard.Outbox.Immediate(client.OriginNode), 0, BatchStep.Drop, set);
+        if (client is { Session: null, Owner: null } && !shard.View.Map!.IsMember(batch.Partition, client.OriginNode))
+            LegacyBatchMessage.Write(shard.Outbox.Immediate(client.OriginNode), 0, BatchStep.Drop, batch);
     }
 
     /// <summary>Sends a step to all other replicas, without waiting for their replies.</summary>
-    public static void Send(Shard shard, BatchStep step, WriteBatch set)
+    public static void Send(Shard shard, BatchStep step, LegacyBatch batch)
     {
-        foreach (ushort node in shard.View.Map!.MembersOf(set.Partition))
+        foreach (ushort node in shard.View.Map!.MembersOf(batch.Partition))
         {
             if (node != shard.View.Self && shard.View.IsUp(node))
-                WriteBatchMessage.Write(shard.Outbox.Immediate(node), 0, step, set);
+                LegacyBatchMessage.Write(shard.Outbox.Immediate(node), 0, step, batch);
         }
     }
 
     private void End(bool isDone)
     {
-        shard.Batches.Tried(set.Name);
+        shard.LegacyBatches.OnAttemptEnded(batch.Id);
         if (client is null)
             return;
         if (isDone)

@@ -7,7 +7,7 @@ using Torc.Storage;
 namespace Torc.Node.Replication.LegacyCommits;
 
 /// <summary>
-/// The replica's side of a write batch: handles each <see cref="WriteBatchMessage"/> that <see cref="ReplicaRequests"/>
+/// The replica's side of a write batch: handles each <see cref="LegacyBatchMessage"/> that <see cref="ReplicaRequests"/>
 /// receives, using <see cref="PendingBatches"/>.
 /// </summary>
 internal sealed class BatchRequests(Shard shard)
@@ -15,38 +15,38 @@ internal sealed class BatchRequests(Shard shard)
     /// <summary>Performs the step that a message requests. Returns false if the message is malformed.</summary>
     public bool TryHandle(ushort from, in PeerMessage message, ColdRead? finished)
     {
-        if (!WriteBatchMessage.TryRead(message, out WriteBatchMessage step))
+        if (!LegacyBatchMessage.TryRead(message, out LegacyBatchMessage step))
             return false;
-        PendingBatches sets = shard.Batches;
+        PendingBatches batches = shard.LegacyBatches;
         switch (step.Step)
         {
             case BatchStep.Store:
-                foreach (BatchEntry part in step.Batch!.Entries)
-                    shard.Clock.Observe(part.Stamp);
-                Answer(from, message, step, sets.Take(step.Batch, from, isHere: false, finished));
+                foreach (BatchEntry entry in step.Batch!.Entries)
+                    shard.Clock.Observe(entry.Stamp);
+                Answer(from, message, step, batches.Accept(step.Batch, from, isLocal: false, finished));
                 break;
             case BatchStep.Apply or BatchStep.ApplyFull:
-                if ((step.Batch ?? sets.Find(step.Name)) is { } set)
-                    Answer(from, message, step, sets.Apply(set, finished));
+                if ((step.Batch ?? batches.Find(step.BatchId)) is { } batch)
+                    Answer(from, message, step, batches.Apply(batch, finished));
                 else
                     Answer(from, message, step.Operation, WriteStatus.NeedsWhole, Version.None);
                 break;
-            case BatchStep.End when sets.Find(step.Name) is { } over:
-                ApplyResult made = sets.Apply(over, finished);
-                if (made.Outcome == ApplyOutcome.Applied)
-                    sets.Forget(step.Name);
+            case BatchStep.End when batches.Find(step.BatchId) is { } ended:
+                ApplyResult applied = batches.Apply(ended, finished);
+                if (applied.Outcome == ApplyOutcome.Applied)
+                    batches.Forget(step.BatchId);
                 else
                     // if the message cannot wait, recovery finishes the batch later
-                    shard.Replicas.TryPark(from, message, made.Cold);
+                    shard.Replicas.TryPark(from, message, applied.Cold);
                 break;
             case BatchStep.Drop:
-                sets.Forget(step.Name);
+                batches.Forget(step.BatchId);
                 break;
         }
         return true;
     }
 
-    private void Answer(ushort from, in PeerMessage message, in WriteBatchMessage step, in ApplyResult result)
+    private void Answer(ushort from, in PeerMessage message, in LegacyBatchMessage step, in ApplyResult result)
     {
         bool waits = result.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled;
         if (waits && shard.Replicas.TryPark(from, message, result.Cold))

@@ -14,12 +14,12 @@ internal static class CommitBatchCommand
 {
     public const string Name = "torc.keepset";
 
-    private const int First = 1, Arguments = 7;
+    private const int First = 1, ArgumentsPerEntry = 7;
 
     public static CommandSpec Spec => new()
     {
         Name = Name,
-        Arity = -First - Arguments,
+        Arity = -First - ArgumentsPerEntry,
         Kind = CommandKind.ReadModifyWrite,
         Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
         Keys = KeyPositions.One,
@@ -29,38 +29,38 @@ internal static class CommitBatchCommand
 
     public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
 
-    public static int EntryCountOf(Request request) => (request.Arguments.Count - First) / Arguments;
+    public static int EntryCountOf(Request request) => (request.Arguments.Count - First) / ArgumentsPerEntry;
 
-    public static void Add(CommandBuffer to, byte keyspace, ReadOnlySpan<byte> key, ulong hold, in LockedValue value, Version change)
+    public static void Add(CommandBuffer to, byte keyspace, ReadOnlySpan<byte> key, ulong hold, in LockedValue value, Version version)
     {
         to.Add(key);
         NumberArgument.Add(to, keyspace);
         NumberArgument.Add(to, hold);
         value.AddTo(to);
-        NumberArgument.Add(to, change.Stamp);
-        NumberArgument.Add(to, change.ActorValue);
+        NumberArgument.Add(to, version.Stamp);
+        NumberArgument.Add(to, version.ActorValue);
     }
 
-    public static ReadOnlySpan<byte> KeyOf(Request request, int part, out byte keyspace)
+    public static ReadOnlySpan<byte> KeyOf(Request request, int entry, out byte keyspace)
     {
-        int at = PlaceOf(part);
+        int at = FirstArgumentOf(entry);
         keyspace = (byte)NumberArgument.At(request.Arguments, at + 1);
         return request.Arguments[at];
     }
 
-    public static ulong LockIdOf(Request request, int part) => NumberArgument.At(request.Arguments, PlaceOf(part) + 2);
+    public static ulong HoldIdOf(Request request, int entry) => NumberArgument.At(request.Arguments, FirstArgumentOf(entry) + 2);
 
-    public static LockedValue ValueOf(Request request, int part)
+    public static LockedValue ValueOf(Request request, int entry)
     {
-        int at = PlaceOf(part);
+        int at = FirstArgumentOf(entry);
         return LockedValue.Read(request.Arguments[at + 3], request.Arguments[at + 4]);
     }
 
-    public static Version VersionOf(Request request, int part)
+    public static Version VersionOf(Request request, int entry)
     {
-        int at = PlaceOf(part);
+        int at = FirstArgumentOf(entry);
         return new Version(NumberArgument.At(request.Arguments, at + 5), NumberArgument.At(request.Arguments, at + 6));
     }
 
-    private static int PlaceOf(int part) => First + part * Arguments;
+    private static int FirstArgumentOf(int entry) => First + entry * ArgumentsPerEntry;
 }

@@ -21,30 +21,30 @@ namespace Torc.Node.Replication.LegacyCommits;
 internal sealed class CommitBatchOperation : BatchOperation, IResumable
 {
     private readonly Request _request;
-    private readonly LockOperation[] _keys;
-    private readonly long _author;
-    private long _takenOffset;
+    private readonly HoldOperation[] _keys;
+    private readonly long _clientId;
+    private long _storedOffset;
     private bool _isCommitted; // a quorum has stored the batch
     private bool _hasEnded;
 
-    private CommitBatchOperation(Shard shard, Request request, LockOperation[] keys)
+    private CommitBatchOperation(Shard shard, Request request, HoldOperation[] keys)
         : base(shard, Join(request, keys), request.WriteLevel)
     {
         _request = request;
         _keys = keys;
-        _author = request.Session?.Id ?? 0; // saved now, because the request is recycled after its reply
+        _clientId = request.Session?.Id ?? 0; // saved now, because the request is recycled after its reply
     }
 
     protected override BatchStep Step => _isCommitted ? BatchStep.Apply : BatchStep.Store;
 
     /// <summary>Returns the hold on each key of the batch, with null for a hold that has been lost.</summary>
-    public static LockOperation?[] LocksOf(Shard shard, Request request)
+    public static HoldOperation?[] HoldsOf(Shard shard, Request request)
     {
-        var keys = new LockOperation?[CommitBatchCommand.EntryCountOf(request)];
-        for (int part = 0; part < keys.Length; part++)
+        var keys = new HoldOperation?[CommitBatchCommand.EntryCountOf(request)];
+        for (int index = 0; index < keys.Length; index++)
         {
-            ulong keyHash = StableHash.Hash64(CommitBatchCommand.KeyOf(request, part, out byte keyspace)), gateKey = Request.GateKeyOf(keyspace, keyHash);
-            keys[part] = LockOperation.Find(shard, gateKey, CommitBatchCommand.LockIdOf(request, part));
+            ulong keyHash = StableHash.Hash64(CommitBatchCommand.KeyOf(request, index, out byte keyspace)), gateKey = Request.GateKeyOf(keyspace, keyHash);
+            keys[index] = HoldOperation.Find(shard, gateKey, CommitBatchCommand.HoldIdOf(request, index));
         }
         return keys;
     }
@@ -52,13 +52,13 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
     public static void Run(Shard shard, Request request)
     {
         shard.InDoubt.AssignId(request);
-        LockOperation?[] keys = LocksOf(shard, request);
+        HoldOperation?[] keys = HoldsOf(shard, request);
         if (Array.IndexOf(keys, null) < 0)
         {
             Begin(shard, request, keys!);
             return;
         }
-        foreach (LockOperation? held in keys)
+        foreach (HoldOperation? held in keys)
             held?.Unlock();
         if (request.MayBeApplied)
             new BatchRecovery(shard, BatchRecovery.BatchOf(request), request).Begin();
@@ -67,26 +67,26 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
             shard.Replies.Send(request, "$-1\r\n"u8, refused: false);
     }
 
-    private static WriteBatch Join(Request request, LockOperation[] keys)
+    private static LegacyBatch Join(Request request, HoldOperation[] keys)
     {
-        var parts = new BatchEntry[keys.Length];
-        for (int part = 0; part < parts.Length; part++)
-            parts[part] = keys[part].Join(request, CommitBatchCommand.ValueOf(request, part));
-        return new WriteBatch(request.RequestId, request.Partition, parts);
+        var entries = new BatchEntry[keys.Length];
+        for (int index = 0; index < entries.Length; index++)
+            entries[index] = keys[index].Join(request, CommitBatchCommand.ValueOf(request, index));
+        return new LegacyBatch(request.RequestId, request.Partition, entries);
     }
 
-    private static void Begin(Shard shard, Request request, LockOperation[] keys)
+    private static void Begin(Shard shard, Request request, HoldOperation[] keys)
     {
         if (keys[0].RefusalOf(request) is { } refusal)
         {
-            foreach (LockOperation held in keys)
+            foreach (HoldOperation held in keys)
                 held.Unlock();
             shard.Replies.Error(request, refusal, refused: true);
             return;
         }
         var operation = new CommitBatchOperation(shard, request, keys);
         shard.Operations.Add(operation, shard.Deadline(shard.Options.OperationTimeoutMs));
-        operation.Take(null);
+        operation.StoreBatch(null);
     }
 
     public void Resume(ColdRead? finished)
@@ -96,21 +96,21 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
         if (_isCommitted)
             ApplyRows(finished);
         else
-            Take(finished);
+            StoreBatch(finished);
     }
 
-    private void Take(ColdRead? finished)
+    private void StoreBatch(ColdRead? finished)
     {
-        ApplyResult taken = Shard.Batches.Take(Batch, Self, isHere: true, finished);
-        switch (taken.Outcome)
+        ApplyResult stored = Shard.LegacyBatches.Accept(Batch, Self, isLocal: true, finished);
+        switch (stored.Outcome)
         {
             case ApplyOutcome.Applied:
                 RememberObserved();
-                _takenOffset = Shard.Outbox.Barrier;
+                _storedOffset = Shard.Outbox.Barrier;
                 Send();
                 break;
             case ApplyOutcome.Cold or ApplyOutcome.Stalled:
-                Shard.Park(this, taken.Cold);
+                Shard.Park(this, stored.Cold);
                 break;
             case ApplyOutcome.Promised or ApplyOutcome.LacksBase:
                 End();
@@ -121,7 +121,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
                 break;
             default:
                 End();
-                Shard.Replies.Error(_request, LockOperation.ErrorOf(taken.Outcome, Shard), refused: true);
+                Shard.Replies.Error(_request, HoldOperation.ErrorOf(stored.Outcome, Shard), refused: true);
                 break;
         }
     }
@@ -155,27 +155,27 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
     {
         _isCommitted = true;
         Shard.Operations.Renew(this); // a new operation ID discards late replies to the previous step
-        Shard.Outbox.Observe(_takenOffset);
+        Shard.Outbox.Observe(_storedOffset);
         Shard.Replies.Send(_request, "+OK\r\n"u8, refused: false);
         ApplyRows(null);
     }
 
     private void ApplyRows(ColdRead? finished)
     {
-        Shard.Rows.Author = _author;
-        ApplyResult made = Shard.Batches.Apply(Batch, finished);
+        Shard.Rows.Author = _clientId;
+        ApplyResult applied = Shard.LegacyBatches.Apply(Batch, finished);
         Shard.Rows.Author = 0;
-        if (made.Outcome == ApplyOutcome.Applied)
+        if (applied.Outcome == ApplyOutcome.Applied)
             Send();
         else
-            Shard.Park(this, made.Cold);
+            Shard.Park(this, applied.Cold);
     }
 
     /// <summary>Finishes the batch once a quorum has applied all of its rows.</summary>
     private void EndBatch()
     {
         BatchRecovery.Send(Shard, BatchStep.End, Batch);
-        Shard.Batches.Forget(Batch.Name);
+        Shard.LegacyBatches.Forget(Batch.Id);
         End();
     }
 
@@ -184,7 +184,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
     /// </summary>
     private void GiveUp()
     {
-        Shard.Batches.Leave(Batch.Name);
+        Shard.LegacyBatches.Abandon(Batch.Id);
         End();
         if (_isCommitted)
             return;
@@ -200,7 +200,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
         _hasEnded = true;
         IsSent = false;
         Leave();
-        foreach (LockOperation held in _keys)
+        foreach (HoldOperation held in _keys)
             held.EndBatch();
     }
 }

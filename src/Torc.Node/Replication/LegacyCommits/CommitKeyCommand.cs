@@ -13,7 +13,7 @@ internal static class CommitKeyCommand
 {
     public const string Name = "torc.keep";
 
-    private const int ValueAt = 3, StampAt = ValueAt + LockedValue.Strings;
+    private const int ValueAt = 3, StampAt = ValueAt + LockedValue.StringCount;
 
     public static CommandSpec Spec => new()
     {
@@ -46,8 +46,8 @@ internal static class CommitKeyCommand
         var value = LockedValue.Read(arguments[ValueAt], arguments[ValueAt + 1]);
         if (expected.IsNone ? context.IsLive : context.Row.MaxVersion != expected || (value.IsPatch && !value.IsFor(context.Row)))
         {
-            var change = new Version(NumberArgument.At(arguments, StampAt + 2), NumberArgument.At(arguments, StampAt + 3));
-            bool isReplaced = !context.Row.NamesChanges && context.Row.BaseVersion > change;
+            var newVersion = new Version(NumberArgument.At(arguments, StampAt + 2), NumberArgument.At(arguments, StampAt + 3));
+            bool isReplaced = !context.Row.HasRequestIds && context.Row.BaseVersion > newVersion;
             if (isReplaced)
                 context.Reply.Ok();
             else

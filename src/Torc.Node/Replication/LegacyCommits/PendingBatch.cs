@@ -5,26 +5,26 @@ namespace Torc.Node.Replication.LegacyCommits;
 /// <summary>
 /// The state of one unfinished batch in <see cref="PendingBatches"/>, and the peer messages that wait for it.
 /// </summary>
-internal sealed class PendingBatch(WriteBatch set, int slot)
+internal sealed class PendingBatch(LegacyBatch batch, int slot)
 {
     private readonly List<(IBatchWaiter Waiter, long SinceMicros)> _waiting = [];
     private int _next; // the index of the next entry to apply
 
-    public WriteBatch Batch { get; set; } = set;
+    public LegacyBatch Batch { get; set; } = batch;
 
     /// <summary>The number in the key of the log record that stores the batch.</summary>
     public int Slot { get; } = slot;
 
     /// <summary>The value of <see cref="From"/> for a batch that was loaded from the log after a restart.</summary>
-    public const ushort Nobody = ushort.MaxValue;
+    public const ushort UnknownSender = ushort.MaxValue;
 
     /// <summary>The node that sent the batch.</summary>
-    public ushort From { get; set; } = Nobody;
+    public ushort From { get; set; } = UnknownSender;
 
     /// <summary>
     /// Whether the batch is coordinated by an operation on this shard, which has locked the keys itself.
     /// </summary>
-    public bool IsHere { get; set; }
+    public bool IsLocal { get; set; }
 
     /// <summary>Whether the batch is committed, and this replica has applied all of its rows.</summary>
     public bool IsApplied { get; private set; }
@@ -40,16 +40,16 @@ internal sealed class PendingBatch(WriteBatch set, int slot)
     /// <summary>The next entry to apply, or null if all are applied.</summary>
     public BatchEntry? Next => _next < Batch.Entries.Length ? Batch.Entries[_next] : null;
 
-    public void Written()
+    public void Advance()
     {
         _next++;
         IsApplied = _next == Batch.Entries.Length;
     }
 
     /// <summary>Replaces the batch with a retry that has new versions, so all entries must be applied again.</summary>
-    public void Replace(WriteBatch set)
+    public void Replace(LegacyBatch batch)
     {
-        Batch = set;
+        Batch = batch;
         _next = 0;
         IsApplied = false;
     }

@@ -57,9 +57,9 @@ internal sealed class PendingBatches(Shard shard)
     /// <summary>Loads the batches left by the previous run. It reads the disk synchronously, during startup.</summary>
     public void Load(IDisk disk)
     {
-        foreach (PendingBatch kept in Read(shard.Store, disk).OrderBy(static kept => kept.Batch.Newest))
-            Track(kept);
-        RenewFree();
+        foreach (PendingBatch pending in Read(shard.Store, disk).OrderBy(static pending => pending.Batch.Newest))
+            Track(pending);
+        RebuildFreeSlots();
     }
 
     /// <summary>Returns the unfinished batches in a log. Reads the disk synchronously.</summary>
@@ -73,14 +73,14 @@ internal sealed class PendingBatches(Shard shard)
             if (ShardRecovery.Find(store, disk, KeyOf(slot), out RecordView record, out _) != FindOutcome.Found)
                 continue;
             var reader = new ByteReader(record.Row);
-            if (reader.ReadByte() != FormatVersion || WriteBatch.Read(ref reader, reader.ReadUInt16()) is not { } set)
+            if (reader.ReadByte() != FormatVersion || LegacyBatch.Read(ref reader, reader.ReadUInt16()) is not { } batch)
                 continue;
-            found.Add(new PendingBatch(set, slot));
+            found.Add(new PendingBatch(batch, slot));
         }
         return found;
     }
 
-    public static void Write(LogBuilder log, List<WriteBatch> batches)
+    public static void Write(LogBuilder log, List<LegacyBatch> batches)
     {
         if (batches.Count > SlotsMax)
             throw new CopyRefusedException($"one shard would have {batches.Count} unfinished transactions");
@@ -88,7 +88,7 @@ internal sealed class PendingBatches(Shard shard)
         for (int slot = 0; slot < batches.Count; slot++)
         {
             Encode(batches[slot], record);
-            log.AddOwn(KeyOf(slot), record.Written);
+            log.AddMetadata(KeyOf(slot), record.Written);
         }
     }
 
@@ -96,22 +96,22 @@ internal sealed class PendingBatches(Shard shard)
     /// Returns whether a request for a promise must wait for the key's unfinished batch. The batch's own recovery does
     /// not wait.
     /// </summary>
-    public bool BlocksPromise(ulong gateKey, RequestId asker) =>
-        _byKey.TryGetValue(gateKey, out PendingBatch? kept) && asker != WriteBatch.FinisherOf(kept.Batch.Name);
+    public bool BlocksPromise(ulong gateKey, RequestId requester) =>
+        _byKey.TryGetValue(gateKey, out PendingBatch? pending) && requester != LegacyBatch.RecoveryIdOf(pending.Batch.Id);
 
     /// <summary>
     /// Returns whether an unfinished batch of the partition writes at or below the timestamp. Raising the GC watermark
     /// that far would cause the batch's rows to be rejected.
     /// </summary>
     public bool HasUpTo(ushort partition, ulong stamp) =>
-        !IsEmpty && _batches.Values.Any(kept => kept.Batch.Partition == partition && Array.Exists(kept.Batch.Entries, part => part.Stamp.Stamp <= stamp));
+        !IsEmpty && _batches.Values.Any(pending => pending.Batch.Partition == partition && Array.Exists(pending.Batch.Entries, entry => entry.Stamp.Stamp <= stamp));
 
     /// <summary>Whether an unfinished write batch has a key in the database.</summary>
     public bool HasAnyIn(byte keyspace) =>
-        _batches.Values.Any(kept => Array.Exists(kept.Batch.Entries, part => part.Keyspace == keyspace));
+        _batches.Values.Any(pending => Array.Exists(pending.Batch.Entries, entry => entry.Keyspace == keyspace));
 
     /// <summary>Returns whether a plain read of the key must wait, because its batch is not yet applied.</summary>
-    public bool Hides(ulong gateKey) => _byKey.TryGetValue(gateKey, out PendingBatch? kept) && !kept.IsApplied;
+    public bool BlocksRead(ulong gateKey) => _byKey.TryGetValue(gateKey, out PendingBatch? pending) && !pending.IsApplied;
 
     /// <summary>
     /// Queues the request if its key is in a batch that another node coordinates. Returns false if the request can run
@@ -119,55 +119,55 @@ internal sealed class PendingBatches(Shard shard)
     /// </summary>
     public bool TryDefer(Request request)
     {
-        if (!_byKey.TryGetValue(request.GateKey, out PendingBatch? kept) || kept.IsHere || request.RequestId == WriteBatch.FinisherOf(kept.Batch.Name))
+        if (!_byKey.TryGetValue(request.GateKey, out PendingBatch? pending) || pending.IsLocal || request.RequestId == LegacyBatch.RecoveryIdOf(pending.Batch.Id))
             return false;
         shard.Queues.Add(request, WaitReason.LegacyBatch);
         return true;
     }
 
     /// <summary>
-    /// Queues a peer's message for which <see cref="BlocksPromise"/> or <see cref="Hides"/> returned true.
+    /// Queues a peer's message for which <see cref="BlocksPromise"/> or <see cref="BlocksRead"/> returned true.
     /// </summary>
     public void Defer(ulong gateKey, IBatchWaiter message) => _byKey[gateKey].Add(message, shard.Now.MonotonicMicros);
 
     /// <summary>Validates and stores a batch. It is accepted or refused as a whole.</summary>
-    public ApplyResult Take(WriteBatch set, ushort from, bool isHere, ColdRead? finished)
+    public ApplyResult Accept(LegacyBatch batch, ushort from, bool isLocal, ColdRead? finished)
     {
-        ForgetOlder(set);
-        ApplyResult admitted = Admit(set, isHere, finished);
-        return admitted.Outcome == ApplyOutcome.Applied ? Store(set, from, isHere, finished) : admitted;
+        ForgetOlder(batch);
+        ApplyResult admitted = Admit(batch, isLocal, finished);
+        return admitted.Outcome == ApplyOutcome.Applied ? Store(batch, from, isLocal, finished) : admitted;
     }
 
     /// <summary>Makes every check that could refuse a batch. Nothing is written.</summary>
-    /// <param name="set">The batch.</param>
-    /// <param name="isHere">Whether this node coordinates the batch, and so has already promised its versions.</param>
+    /// <param name="batch">The batch.</param>
+    /// <param name="isLocal">Whether this node coordinates the batch, and so has already promised its versions.</param>
     /// <param name="finished">The disk read that the caller waited for.</param>
-    private ApplyResult Admit(WriteBatch set, bool isHere, ColdRead? finished)
+    private ApplyResult Admit(LegacyBatch batch, bool isLocal, ColdRead? finished)
     {
         SpaceNeed needs = default;
         long recordBytes = 2 * SpaceNeed.RecordBytes;
-        foreach (BatchEntry part in set.Entries)
+        foreach (BatchEntry entry in batch.Entries)
         {
-            RecordKey key = part.KeyIn(set.Partition);
-            Version promised = Version.Max(shard.Promises.MinUpdateVersion(key), shard.Replicas.Fence.Of(set.Partition));
-            if (_byKey.TryGetValue(part.GateKey, out PendingBatch? other) && other.Batch.Name != set.Name)
-                promised = Version.Max(promised, StampOf(other, part.GateKey));
-            if (promised <= part.Stamp)
+            RecordKey key = entry.KeyIn(batch.Partition);
+            Version promised = Version.Max(shard.Promises.MinUpdateVersion(key), shard.Replicas.Fence.Of(batch.Partition));
+            if (_byKey.TryGetValue(entry.GateKey, out PendingBatch? other) && other.Batch.Id != batch.Id)
+                promised = Version.Max(promised, StampOf(other, entry.GateKey));
+            if (promised <= entry.Stamp)
             {
                 if (shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out ColdRead? cold) == FindOutcome.Cold)
                     return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
                 // A newer plain write is no conflict, because it is ordered after the batch.
-                promised = row.NamesChanges ? row.MaxVersion : Version.None;
-                ApplyOutcome outcome = part.Prepare(shard, set.Partition, row, out SpaceNeed need);
+                promised = row.HasRequestIds ? row.MaxVersion : Version.None;
+                ApplyOutcome outcome = entry.Prepare(shard, batch.Partition, row, out SpaceNeed need);
                 if (outcome != ApplyOutcome.Applied)
                     return ResultOf(outcome);
-                bool isLogged = shard.IsPersistent && set.Entries.Length > 1;
-                int loggedBytes = isLogged ? EntryList.BytesOfEntry(part.Key.Length, part.Row.Length) : 0;
+                bool isLogged = shard.IsPersistent && batch.Entries.Length > 1;
+                int loggedBytes = isLogged ? EntryList.BytesOfEntry(entry.Key.Length, entry.Row.Length) : 0;
                 recordBytes += loggedBytes;
-                if (row.MaxVersion < part.Stamp)
+                if (row.MaxVersion < entry.Stamp)
                     needs += need with { Bytes = need.Bytes + loggedBytes };
             }
-            if (promised > part.Stamp)
+            if (promised > entry.Stamp)
                 return new ApplyResult(ApplyOutcome.Promised, false, promised, false, null);
         }
         if (recordBytes > shard.RecordBytesMax)
@@ -175,10 +175,10 @@ internal sealed class PendingBatches(Shard shard)
         ApplyOutcome room = ApplyOutcomes.Of(shard.Store.Space.Admit(needs.Bytes, needs.Grows, needs.AddsKey));
         if (room != ApplyOutcome.Applied)
             return ResultOf(room);
-        foreach (BatchEntry part in set.Entries)
+        foreach (BatchEntry entry in batch.Entries)
         {
-            if (!isHere && shard.Promises.Give(part.KeyIn(set.Partition), part.Stamp, finished, shard.Outbox, out ColdRead? cold) == PromiseOutcome.Waits)
-                return Waits(cold);
+            if (!isLocal && shard.Promises.Give(entry.KeyIn(batch.Partition), entry.Stamp, finished, shard.Outbox, out ColdRead? cold) == PromiseOutcome.Waits)
+                return WaitResult(cold);
         }
         return new ApplyResult(ApplyOutcome.Applied, true, Version.None, false, null);
     }
@@ -187,60 +187,60 @@ internal sealed class PendingBatches(Shard shard)
     /// Applies the rows of a committed batch. If the outcome is Cold (a disk read is needed) or Stalled, call it again
     /// later to continue.
     /// </summary>
-    /// <param name="set">
+    /// <param name="batch">
     /// The batch. It need not be stored here, because this replica may have refused it, or another replica may have
     /// finished it.
     /// </param>
-    public ApplyResult Apply(WriteBatch set, ColdRead? finished)
+    public ApplyResult Apply(LegacyBatch batch, ColdRead? finished)
     {
-        PendingBatch kept = _batches.GetValueOrDefault(set.Name) ?? new PendingBatch(set, slot: -1);
-        while (kept.Next is { } part)
+        PendingBatch pending = _batches.GetValueOrDefault(batch.Id) ?? new PendingBatch(batch, slot: -1);
+        while (pending.Next is { } entry)
         {
             shard.Store.Space.IsSpending = true;
-            ApplyResult applied = part.Apply(shard, kept.Batch.Partition, finished);
+            ApplyResult applied = entry.Apply(shard, pending.Batch.Partition, finished);
             shard.Store.Space.IsSpending = false;
             if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.LacksBase)
                 return applied;
             if (applied.Outcome is ApplyOutcome.Stalled or ApplyOutcome.DiskFull or ApplyOutcome.MemoryFull)
-                return Waits(null);
-            kept.Written(); // if a newer promise rejected the row, another coordinator finishes the batch
+                return WaitResult(null);
+            pending.Advance(); // if a newer promise rejected the row, another coordinator finishes the batch
         }
         return new ApplyResult(ApplyOutcome.Applied, true, Version.None, false, null);
     }
 
-    public WriteBatch? Find(RequestId name) => _batches.GetValueOrDefault(name)?.Batch;
+    public LegacyBatch? Find(RequestId id) => _batches.GetValueOrDefault(id)?.Batch;
 
     /// <summary>Records that the local coordinator has given up, so that recovery may finish the batch.</summary>
-    public void Leave(RequestId name)
+    public void Abandon(RequestId id)
     {
-        if (!_batches.TryGetValue(name, out PendingBatch? kept))
+        if (!_batches.TryGetValue(id, out PendingBatch? pending))
             return;
-        kept.IsHere = false;
-        kept.SinceMicros = shard.Now.MonotonicMicros;
+        pending.IsLocal = false;
+        pending.SinceMicros = shard.Now.MonotonicMicros;
     }
 
     /// <summary>Removes a batch that has finished or never committed, and resumes its waiters.</summary>
-    public void Forget(RequestId name)
+    public void Forget(RequestId id)
     {
-        if (!_batches.Remove(name, out PendingBatch? kept))
+        if (!_batches.Remove(id, out PendingBatch? pending))
             return;
-        Unlink(kept);
-        if (!TryForget(kept.Slot))
-            _toForget.Add(kept.Slot);
-        foreach (BatchEntry entry in kept.Batch.Entries)
+        Unlink(pending);
+        if (!TryForget(pending.Slot))
+            _toForget.Add(pending.Slot);
+        foreach (BatchEntry entry in pending.Batch.Entries)
             shard.Queues.Resume(entry.GateKey, WaitReason.LegacyBatch);
-        foreach (IResumable waiter in kept.TakeWaiting())
+        foreach (IResumable waiter in pending.TakeWaiting())
             waiter.Resume(null);
     }
 
     /// <summary>Records the end of an attempt to finish a batch.</summary>
-    public void Tried(RequestId name)
+    public void OnAttemptEnded(RequestId id)
     {
-        if (!_batches.TryGetValue(name, out PendingBatch? kept))
+        if (!_batches.TryGetValue(id, out PendingBatch? pending))
             return;
-        kept.IsBeingFinished = false;
-        kept.Attempts++;
-        kept.SinceMicros = shard.Now.MonotonicMicros;
+        pending.IsBeingFinished = false;
+        pending.Attempts++;
+        pending.SinceMicros = shard.Now.MonotonicMicros;
     }
 
     /// <summary>Starts the recovery of abandoned batches, and fails the waiters that have timed out.</summary>
@@ -250,20 +250,20 @@ internal sealed class PendingBatches(Shard shard)
         if (IsEmpty)
             return;
         long lateMicros = shard.Now.MonotonicMicros - shard.Options.OperationTimeoutMs * Instant.MicrosPerMs;
-        foreach (PendingBatch kept in _batches.Values.ToArray())
+        foreach (PendingBatch pending in _batches.Values.ToArray())
         {
-            foreach (IBatchWaiter waiter in kept.TakeWaiting(lateMicros))
+            foreach (IBatchWaiter waiter in pending.TakeWaiting(lateMicros))
                 waiter.GiveUp();
-            if (kept.IsHere || kept.IsBeingFinished || !IsDue(kept))
+            if (pending.IsLocal || pending.IsBeingFinished || !IsDue(pending))
                 continue;
-            kept.IsBeingFinished = true;
-            if (kept.Attempts > 0)
+            pending.IsBeingFinished = true;
+            if (pending.Attempts > 0)
                 // Resending the batch makes a replica drop any older batch that still blocks one of its keys.
-                BatchRecovery.Send(shard, BatchStep.Store, kept.Batch);
-            if (shard.View.Map!.IsReplica(kept.Batch.Partition, shard.View.Self) && shard.IsInSync(kept.Batch.Partition))
-                new BatchRecovery(shard, kept.Batch, client: null).Begin();
+                BatchRecovery.Send(shard, BatchStep.Store, pending.Batch);
+            if (shard.View.Map!.IsReplica(pending.Batch.Partition, shard.View.Self) && shard.IsInSync(pending.Batch.Partition))
+                new BatchRecovery(shard, pending.Batch, client: null).Begin();
             else
-                new BatchHandoff(shard, kept.Batch).Begin();
+                new BatchHandoff(shard, pending.Batch).Begin();
         }
     }
 
@@ -271,22 +271,22 @@ internal sealed class PendingBatches(Shard shard)
     /// Returns whether recovery should start. The replicas' delays are staggered so that they do not preempt each
     /// other.
     /// </summary>
-    private bool IsDue(PendingBatch kept)
+    private bool IsDue(PendingBatch pending)
     {
-        int afterMs = shard.View.IsUp(kept.From) ? FinishAfterMs : FinishAfterDownMs;
-        afterMs += StaggerMs * Math.Max(shard.View.Map!.ReplicasOf(kept.Batch.Partition).IndexOf(shard.View.Self), 0);
-        return shard.Now.MonotonicMicros - kept.SinceMicros >= ((long)afterMs << Math.Min(kept.Attempts, AttemptsShiftMax)) * Instant.MicrosPerMs;
+        int afterMs = shard.View.IsUp(pending.From) ? FinishAfterMs : FinishAfterDownMs;
+        afterMs += StaggerMs * Math.Max(shard.View.Map!.ReplicasOf(pending.Batch.Partition).IndexOf(shard.View.Self), 0);
+        return shard.Now.MonotonicMicros - pending.SinceMicros >= ((long)afterMs << Math.Min(pending.Attempts, AttemptsShiftMax)) * Instant.MicrosPerMs;
     }
 
-    private ApplyResult Store(WriteBatch set, ushort from, bool isHere, ColdRead? finished)
+    private ApplyResult Store(LegacyBatch batch, ushort from, bool isLocal, ColdRead? finished)
     {
-        _batches.TryGetValue(set.Name, out PendingBatch? kept);
-        if (kept is null && _free.Count == 0)
-            return Waits(null);
-        int slot = kept?.Slot ?? _free.Peek();
+        _batches.TryGetValue(batch.Id, out PendingBatch? pending);
+        if (pending is null && _free.Count == 0)
+            return WaitResult(null);
+        int slot = pending?.Slot ?? _free.Peek();
         if (shard.IsPersistent)
         {
-            Encode(set, _record);
+            Encode(batch, _record);
             // The store requires a Find of the key before a Put.
             if (shard.Store.Find(KeyOf(slot), finished, out _, out ColdRead? cold) == FindOutcome.Cold)
                 return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
@@ -297,33 +297,33 @@ internal sealed class PendingBatches(Shard shard)
                 return ResultOf(ApplyOutcomes.Of(put));
             shard.Outbox.Observe(shard.Store.AppendedOffset);
         }
-        if (kept is null)
+        if (pending is null)
         {
             _free.Pop();
-            kept = new PendingBatch(set, slot);
+            pending = new PendingBatch(batch, slot);
         }
         else
         {
-            Unlink(kept);
-            kept.Replace(set);
+            Unlink(pending);
+            pending.Replace(batch);
         }
-        kept.From = from;
-        kept.IsHere = isHere;
-        Track(kept);
+        pending.From = from;
+        pending.IsLocal = isLocal;
+        Track(pending);
         return new ApplyResult(ApplyOutcome.Applied, true, Version.None, false, null);
     }
 
-    private void Track(PendingBatch kept)
+    private void Track(PendingBatch pending)
     {
-        kept.SinceMicros = shard.Now.MonotonicMicros;
-        _batches[kept.Batch.Name] = kept;
-        ForgetOlder(kept.Batch);
-        foreach (BatchEntry part in kept.Batch.Entries)
+        pending.SinceMicros = shard.Now.MonotonicMicros;
+        _batches[pending.Batch.Id] = pending;
+        ForgetOlder(pending.Batch);
+        foreach (BatchEntry entry in pending.Batch.Entries)
         {
-            _byKey[part.GateKey] = kept;
-            if (part.IsPatch)
+            _byKey[entry.GateKey] = pending;
+            if (entry.IsPatch)
                 // No other write may change the base row before the patch is applied.
-                shard.Promises.Pin(part.GateKey, part.Stamp);
+                shard.Promises.Pin(entry.GateKey, entry.Stamp);
         }
     }
 
@@ -333,21 +333,21 @@ internal sealed class PendingBatches(Shard shard)
     /// before it learned the outcome. Waiting for that batch could deadlock, because the newer batch may need this
     /// replica.
     /// </summary>
-    private void ForgetOlder(WriteBatch set)
+    private void ForgetOlder(LegacyBatch batch)
     {
-        foreach (BatchEntry part in set.Entries)
+        foreach (BatchEntry entry in batch.Entries)
         {
-            if (_byKey.TryGetValue(part.GateKey, out PendingBatch? other) && other.Batch.Name != set.Name && StampOf(other, part.GateKey) <= part.Stamp)
-                Forget(other.Batch.Name);
+            if (_byKey.TryGetValue(entry.GateKey, out PendingBatch? other) && other.Batch.Id != batch.Id && StampOf(other, entry.GateKey) <= entry.Stamp)
+                Forget(other.Batch.Id);
         }
     }
 
-    private void Unlink(PendingBatch kept)
+    private void Unlink(PendingBatch pending)
     {
-        foreach (BatchEntry part in kept.Batch.Entries)
+        foreach (BatchEntry entry in pending.Batch.Entries)
         {
-            _byKey.Remove(part.GateKey);
-            shard.Promises.Unpin(part.GateKey);
+            _byKey.Remove(entry.GateKey);
+            shard.Promises.Unpin(entry.GateKey);
         }
     }
 
@@ -360,9 +360,9 @@ internal sealed class PendingBatches(Shard shard)
     }
 
     /// <summary>Rebuilds the stack of free slots after the batches have been loaded.</summary>
-    private void RenewFree()
+    private void RebuildFreeSlots()
     {
-        HashSet<int> taken = [.. _batches.Values.Select(static kept => kept.Slot)];
+        HashSet<int> taken = [.. _batches.Values.Select(static pending => pending.Slot)];
         _free.Clear();
         for (int slot = SlotsMax - 1; slot >= 0; slot--)
         {
@@ -371,13 +371,13 @@ internal sealed class PendingBatches(Shard shard)
         }
     }
 
-    private static Version StampOf(PendingBatch kept, ulong gateKey) => kept.Batch.Entries.First(part => part.GateKey == gateKey).Stamp;
+    private static Version StampOf(PendingBatch pending, ulong gateKey) => pending.Batch.Entries.First(entry => entry.GateKey == gateKey).Stamp;
 
     private static ApplyResult ResultOf(ApplyOutcome outcome) => new(outcome, false, Version.None, false, null);
 
-    private static ApplyResult Waits(ColdRead? cold) => new(cold is null ? ApplyOutcome.Stalled : ApplyOutcome.Cold, false, Version.None, false, cold);
+    private static ApplyResult WaitResult(ColdRead? cold) => new(cold is null ? ApplyOutcome.Stalled : ApplyOutcome.Cold, false, Version.None, false, cold);
 
-    private static void Encode(WriteBatch batch, ByteWriter record)
+    private static void Encode(LegacyBatch batch, ByteWriter record)
     {
         record.Clear();
         record.WriteByte(FormatVersion);

@@ -28,7 +28,7 @@ internal enum BatchStep : byte
 }
 
 /// <summary>
-/// The peer message for one step of a <see cref="WriteBatch"/>. The first three
+/// The peer message for one step of a <see cref="LegacyBatch"/>. The first three
 /// steps are answered with a <see cref="WriteReply"/>.
 /// </summary>
 /// <remarks>
@@ -37,35 +37,35 @@ internal enum BatchStep : byte
 /// operation u64 | step u8 | node u16 | number u64    other steps
 /// </code>
 /// </remarks>
-internal readonly record struct WriteBatchMessage(ulong Operation, BatchStep Step, RequestId Name, WriteBatch? Batch)
+internal readonly record struct LegacyBatchMessage(ulong Operation, BatchStep Step, RequestId BatchId, LegacyBatch? Batch)
 {
-    public static void Write(PeerBuffer to, ulong operation, BatchStep step, WriteBatch set)
+    public static void Write(PeerBuffer to, ulong operation, BatchStep step, LegacyBatch batch)
     {
-        ByteWriter body = to.Begin(PeerMessageKind.ChangeSet, set.Partition);
+        ByteWriter body = to.Begin(PeerMessageKind.ChangeSet, batch.Partition);
         body.WriteUInt64(operation);
         body.WriteByte((byte)step);
         if (HasEntries(step))
         {
-            set.Write(body);
+            batch.Write(body);
         }
         else
         {
-            body.WriteUInt16(set.Name.Node);
-            body.WriteUInt64(set.Name.Number);
+            body.WriteUInt16(batch.Id.Node);
+            body.WriteUInt64(batch.Id.Number);
         }
         to.End();
     }
 
-    public static bool TryRead(in PeerMessage message, out WriteBatchMessage read)
+    public static bool TryRead(in PeerMessage message, out LegacyBatchMessage read)
     {
         var reader = new ByteReader(message.Body);
         ulong operation = reader.ReadUInt64();
         var step = (BatchStep)reader.ReadByte();
-        WriteBatch? set = HasEntries(step) ? WriteBatch.Read(ref reader, message.Partition) : null;
-        RequestId name = set?.Name ?? new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
-        read = new WriteBatchMessage(operation, step, name, set);
-        return reader.Complete && step is >= BatchStep.Store and <= BatchStep.Drop && !name.IsNone
-            && HasEntries(step) == set is not null;
+        LegacyBatch? batch = HasEntries(step) ? LegacyBatch.Read(ref reader, message.Partition) : null;
+        RequestId batchId = batch?.Id ?? new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
+        read = new LegacyBatchMessage(operation, step, batchId, batch);
+        return reader.Complete && step is >= BatchStep.Store and <= BatchStep.Drop && !batchId.IsNone
+            && HasEntries(step) == batch is not null;
     }
 
     private static bool HasEntries(BatchStep step) =>

@@ -53,10 +53,10 @@ public static class KeyEventLetters
         kinds = KeyEventKinds.None;
         foreach (char letter in text)
         {
-            KeyEventKinds meant = letter == 'A' ? KeyEventKinds.All : Array.Find(Letters, known => known.Letter == letter).Kinds;
-            if (meant == KeyEventKinds.None)
+            KeyEventKinds parsed = letter == 'A' ? KeyEventKinds.All : Array.Find(Letters, known => known.Letter == letter).Kinds;
+            if (parsed == KeyEventKinds.None)
                 return false;
-            kinds |= meant;
+            kinds |= parsed;
         }
         return true;
     }

@@ -6,7 +6,7 @@ namespace Torc.Node.Replication.Notifications;
 /// </summary>
 internal readonly struct KeyEventList(ulong numbers)
 {
-    private const int BitsOfNumber = 8;
+    private const int BitsPerEvent = 8;
 
     /// <summary>The packed event numbers, with the first event in the lowest byte.</summary>
     public ulong Numbers => numbers;
@@ -15,16 +15,16 @@ internal readonly struct KeyEventList(ulong numbers)
 
     public KeyEventList With(byte number)
     {
-        int place = 0;
-        while (numbers >> place != 0)
-            place += BitsOfNumber;
-        return new KeyEventList(numbers | ((ulong)number << place));
+        int shift = 0;
+        while (numbers >> shift != 0)
+            shift += BitsPerEvent;
+        return new KeyEventList(numbers | ((ulong)number << shift));
     }
 
     /// <summary>Extracts the first event's number, and returns the rest of the list.</summary>
     public KeyEventList TakeFirst(out byte number)
     {
         number = (byte)numbers;
-        return new KeyEventList(numbers >> BitsOfNumber);
+        return new KeyEventList(numbers >> BitsPerEvent);
     }
 }

@@ -32,15 +32,15 @@ public readonly ref struct KeyEventRecord
 
     public ReadOnlySpan<byte> Key { get; private init; }
 
-    /// <summary>The client's ID. Set only if <see cref="IsOfTracking"/> is true.</summary>
+    /// <summary>The client's ID. Set only if <see cref="IsTrackingEvent"/> is true.</summary>
     internal long Client { get; private init; }
 
     /// <summary>
-    /// A sequence number from <see cref="ChangeNumbers"/>. Set only if <see cref="IsOfTracking"/> is true.
+    /// A sequence number from <see cref="ChangeNumbers"/>. Set only if <see cref="IsTrackingEvent"/> is true.
     /// </summary>
     internal long Change { get; private init; }
 
-    internal bool IsOfTracking => Number >= WasRead;
+    internal bool IsTrackingEvent => Number >= WasRead;
 
     public static void Write(ByteWriter to, byte number, byte keyspace, ReadOnlySpan<byte> key)
     {
@@ -59,6 +59,6 @@ public readonly ref struct KeyEventRecord
     public static KeyEventRecord Read(ref ByteReader from)
     {
         var record = new KeyEventRecord { Number = from.ReadByte(), Keyspace = from.ReadByte(), Key = from.ReadBlob() };
-        return record.IsOfTracking ? record with { Client = (long)from.ReadUInt64(), Change = (long)from.ReadUInt64() } : record;
+        return record.IsTrackingEvent ? record with { Client = (long)from.ReadUInt64(), Change = (long)from.ReadUInt64() } : record;
     }
 }

@@ -137,7 +137,7 @@ internal static class KeyEvents
     /// <summary>
     /// The notification for an evicted key: "expired" if its TTL had already passed, otherwise "evicted".
     /// </summary>
-    public static KeyEventList Gone(bool wasExpired) => new KeyEventList().With(wasExpired ? Expired : Evicted);
+    public static KeyEventList OfEviction(bool wasExpired) => new KeyEventList().With(wasExpired ? Expired : Evicted);
 
     /// <summary>The notifications for removing what has expired from a row.</summary>
     public static KeyEventList Of(ExpiredParts expired) =>
@@ -177,43 +177,43 @@ internal static class KeyEvents
     public static KeyEventList Of(in WriteContext context, in RowView delta)
     {
         Request request = context.Request;
-        byte own = context.Event != 0 ? context.Event : request.Spec.EventNumber;
-        if (own == 0 || own == Silent)
+        byte commandEvent = context.Event != 0 ? context.Event : request.Spec.EventNumber;
+        if (commandEvent == 0 || commandEvent == Silent)
             return default;
-        KeyEventList events = Expirations.MayCome(context.Row) ? OfExpiry(context, own) : default;
-        if (own == Expired)
+        KeyEventList events = Expirations.CanExpire(context.Row) ? OfExpiry(context, commandEvent) : default;
+        if (commandEvent == Expired)
             return events;
         if (!context.Expired.IsNone)
-            return OfPastTtl(context, own, events, delta.IsDeleted);
+            return OfPastTtl(context, commandEvent, events, delta.IsDeleted);
         if (delta.IsDeleted)
         {
-            if (own != Created && KindOf(own) != KeyEventKinds.Generic)
-                events = events.With(own).With(context.NextEvent);
-            return own == Created ? events : events.With(Deleted);
+            if (commandEvent != Created && KindOf(commandEvent) != KeyEventKinds.Generic)
+                events = events.With(commandEvent).With(context.NextEvent);
+            return commandEvent == Created ? events : events.With(Deleted);
         }
         if (!context.IsLive)
             events = events.With(Created);
-        if (own == Restored)
+        if (commandEvent == Restored)
             events = events.With(Restored);
-        if (context.IsLive && (own == Set || own == Created || own == Restored))
+        if (context.IsLive && (commandEvent == Set || commandEvent == Created || commandEvent == Restored))
             events = events.With(Overwritten).With(delta.Kind == context.Row.Kind ? default : TypeChanged);
-        if (own == Created || own == Restored)
+        if (commandEvent == Created || commandEvent == Restored)
             return events;
-        if (own == Expiry && !delta.HasDeadline)
+        if (commandEvent == Expiry && !delta.HasExpiry)
             return events.With(Persisted);
-        events = events.With(own).With(context.NextEvent);
-        return context.SetsExpiry && delta.HasDeadline ? events.With(Expiry) : events;
+        events = events.With(commandEvent).With(context.NextEvent);
+        return context.SetsExpiry && delta.HasExpiry ? events.With(Expiry) : events;
     }
 
     /// <summary>The single event that describes a write in a change feed, or 0 if the handler causes none.</summary>
     public static byte ForFeed(in WriteContext context, in RowView delta)
     {
-        byte own = context.Event != 0 ? context.Event : context.Request.Spec.EventNumber;
-        if (own == Silent || own == Created)
+        byte commandEvent = context.Event != 0 ? context.Event : context.Request.Spec.EventNumber;
+        if (commandEvent == Silent || commandEvent == Created)
             return 0;
-        if (delta.IsDeleted && KindOf(own) == KeyEventKinds.Generic)
+        if (delta.IsDeleted && KindOf(commandEvent) == KeyEventKinds.Generic)
             return Deleted;
-        return own == Expiry && !delta.HasDeadline ? Persisted : own;
+        return commandEvent == Expiry && !delta.HasExpiry ? Persisted : commandEvent;
     }
 
     /// <summary>Whether a command stores a whole value that comes from another key or from a dump.</summary>
@@ -223,12 +223,12 @@ internal static class KeyEvents
     /// Returns the notifications of a command that set an expiry time in the past. The expiry replaces the command's
     /// own event, unless the command also wrote values.
     /// </summary>
-    private static KeyEventList OfPastTtl(in WriteContext context, byte own, KeyEventList events, bool isDeleted)
+    private static KeyEventList OfPastTtl(in WriteContext context, byte commandEvent, KeyEventList events, bool isDeleted)
     {
         if (context.Expired.Fields == 0)
             return events.With(Expired);
         if (context.NextEvent != 0)
-            events = events.With(own).With(context.NextEvent);
+            events = events.With(commandEvent).With(context.NextEvent);
         return events.With(FieldsExpired).With(isDeleted ? Deleted : default);
     }
 
@@ -236,8 +236,8 @@ internal static class KeyEvents
     /// Returns the notifications for the expired data that a write removes. Any write replaces an expired key, but only
     /// hash commands remove individual expired fields.
     /// </summary>
-    private static KeyEventList OfExpiry(in WriteContext context, byte own) =>
-        !context.IsLive || own == Expired || KindOf(own) == KeyEventKinds.Hash
+    private static KeyEventList OfExpiry(in WriteContext context, byte commandEvent) =>
+        !context.IsLive || commandEvent == Expired || KindOf(commandEvent) == KeyEventKinds.Hash
             ? Of(Expirations.Find(context.Row, context.Now.WallMs))
             : default;
 

@@ -7,48 +7,48 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Operations;
 
 /// <summary>
-/// The blocked clients (BLPOP, XREAD BLOCK) that wait at a key's coordinator. Each is a <see cref="LockOperation"/>, a
+/// The blocked clients (BLPOP, XREAD BLOCK) that wait at a key's coordinator. Each is a <see cref="HoldOperation"/>, a
 /// request for a hold (an exclusive lock at the coordinator). When <see cref="AwaitedKeys"/> reports a write, the
 /// client that has waited longest is woken and takes the hold. The next client is woken only after the first has taken
 /// its element.
 /// </summary>
 internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
 {
-    private readonly Dictionary<ulong, List<LockOperation>> _byKey = [];
+    private readonly Dictionary<ulong, List<HoldOperation>> _byKey = [];
     private HashSet<ulong> _cancelled = [], _cancelledBefore = [];
-    private long _turnedMicros;
+    private long _rotatedMicros;
     private long _redirectsUntilMicros;
 
-    public IEnumerable<LockOperation> All => _byKey.Values.SelectMany(static waiting => waiting);
+    public IEnumerable<HoldOperation> All => _byKey.Values.SelectMany(static waiting => waiting);
 
-    public void Add(LockOperation operation)
+    public void Add(HoldOperation operation)
     {
-        if (!_byKey.TryGetValue(operation.GateKey, out List<LockOperation>? waiting))
+        if (!_byKey.TryGetValue(operation.GateKey, out List<HoldOperation>? waiting))
             _byKey.Add(operation.GateKey, waiting = []);
-        int place = waiting.Count;
-        while (place > 0 && operation.CameBefore(waiting[place - 1]))
-            place--;
-        waiting.Insert(place, operation);
+        int index = waiting.Count;
+        while (index > 0 && operation.CameBefore(waiting[index - 1]))
+            index--;
+        waiting.Insert(index, operation);
     }
 
-    public void Remove(LockOperation operation)
+    public void Remove(HoldOperation operation)
     {
-        List<LockOperation> waiting = _byKey[operation.GateKey];
+        List<HoldOperation> waiting = _byKey[operation.GateKey];
         waiting.Remove(operation);
         if (waiting.Count == 0)
             _byKey.Remove(operation.GateKey);
     }
 
     /// <summary>Returns the waiting operation with the given hold ID, or null.</summary>
-    public LockOperation? Find(ulong key, ulong hold) =>
-        _byKey.TryGetValue(key, out List<LockOperation>? waiting)
-        ? waiting.Find(operation => operation.LockId == hold)
+    public HoldOperation? Find(ulong key, ulong holdId) =>
+        _byKey.TryGetValue(key, out List<HoldOperation>? waiting)
+        ? waiting.Find(operation => operation.LockId == holdId)
         : null;
 
     /// <summary>Makes all waits end by the deadline, so that the clients' nodes request them again.</summary>
     public void EndSoon(long deadlineMicros)
     {
-        foreach (LockOperation operation in All)
+        foreach (HoldOperation operation in All)
             operation.DeadlineMicros = Math.Min(operation.DeadlineMicros, deadlineMicros);
     }
 
@@ -68,7 +68,7 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
     {
         if (shard.Now.MonotonicMicros >= _redirectsUntilMicros)
             return;
-        foreach (LockOperation operation in All)
+        foreach (HoldOperation operation in All)
         {
             Request request = operation.Request;
             int coordinator = Router.Coordinator(
@@ -82,21 +82,21 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
     /// Records the release of a hold that has not been granted, because its request is still in flight or queued for
     /// the key.
     /// </summary>
-    public void Cancel(ulong key, ulong hold) => _cancelled.Add(StableHash.Combine(key, hold));
+    public void Cancel(ulong key, ulong holdId) => _cancelled.Add(StableHash.Combine(key, holdId));
 
-    public bool IsCancelled(ulong key, ulong hold) =>
+    public bool IsCancelled(ulong key, ulong holdId) =>
         (_cancelled.Count > 0 || _cancelledBefore.Count > 0)
-            && StableHash.Combine(key, hold) is var name
-            && (_cancelled.Contains(name) || _cancelledBefore.Contains(name));
+            && StableHash.Combine(key, holdId) is var hash
+            && (_cancelled.Contains(hash) || _cancelledBefore.Contains(hash));
 
     /// <summary>
     /// Discards old cancellations. A hold request is never in flight for longer than <paramref name="lifeMicros"/>.
     /// </summary>
     public void OnTick(Instant now, long lifeMicros)
     {
-        if (now.MonotonicMicros - _turnedMicros < lifeMicros)
+        if (now.MonotonicMicros - _rotatedMicros < lifeMicros)
             return;
-        _turnedMicros = now.MonotonicMicros;
+        _rotatedMicros = now.MonotonicMicros;
         (_cancelledBefore, _cancelled) = (_cancelled, _cancelledBefore);
         _cancelled.Clear();
     }
@@ -106,10 +106,10 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
     {
         while (awaited.TryTake(out ulong key, out RowKind kind))
         {
-            if (!_byKey.TryGetValue(key, out List<LockOperation>? waiting) || waiting.Find(operation => operation.AwaitedKind == kind) is not { } first)
+            if (!_byKey.TryGetValue(key, out List<HoldOperation>? waiting) || waiting.Find(operation => operation.AwaitedKind == kind) is not { } first)
                 continue;
             // A client that was already woken wakes the next one when it is done, and must not be overtaken.
-            if (gate.WaitersOf(key).First?.Value is LockOperation { WasWoken: true })
+            if (gate.WaitersOf(key).First?.Value is HoldOperation { WasWoken: true })
                 continue;
             Remove(first);
             first.Wake(gate.EnterFirst(first));

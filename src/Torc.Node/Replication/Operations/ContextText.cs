@@ -12,16 +12,16 @@ internal static class ContextText
 {
     private const int BytesMax = 64 * 1024;
 
-    public static byte[] Of(SiblingSet siblings, byte place, ReadOnlySpan<byte> key)
+    public static byte[] Of(SiblingSet siblings, byte keyspace, ReadOnlySpan<byte> key)
     {
         using var bytes = new ByteWriter();
         siblings.WriteContext(bytes);
-        bytes.WriteUInt32(ChecksumOf(bytes.Written, place, key));
+        bytes.WriteUInt32(ChecksumOf(bytes.Written, keyspace, key));
         return Base64Url.EncodeToUtf8(bytes.Written);
     }
 
     /// <summary>Parses a context. Returns null if the text is malformed or belongs to another key.</summary>
-    public static CausalContext? Read(ReadOnlySpan<byte> text, byte place, ReadOnlySpan<byte> key)
+    public static CausalContext? Read(ReadOnlySpan<byte> text, byte keyspace, ReadOnlySpan<byte> key)
     {
         var context = new CausalContext();
         if (text.IsEmpty)
@@ -31,9 +31,9 @@ internal static class ContextText
         byte[] bytes = Base64Url.DecodeFromUtf8(text);
         var from = new ByteReader(bytes);
         context.Read(ref from);
-        return from.ReadUInt32() == ChecksumOf(bytes.AsSpan(..^sizeof(uint)), place, key) && from.Complete ? context : null;
+        return from.ReadUInt32() == ChecksumOf(bytes.AsSpan(..^sizeof(uint)), keyspace, key) && from.Complete ? context : null;
     }
 
-    private static uint ChecksumOf(ReadOnlySpan<byte> bytes, byte place, ReadOnlySpan<byte> key) =>
-        (uint)StableHash.Hash64(bytes, StableHash.Hash64(key, place));
+    private static uint ChecksumOf(ReadOnlySpan<byte> bytes, byte keyspace, ReadOnlySpan<byte> key) =>
+        (uint)StableHash.Hash64(bytes, StableHash.Hash64(key, keyspace));
 }

@@ -88,7 +88,7 @@ internal sealed class DirectRead(Shard shard)
     public void OnWitnessReply(ushort from, in ReadReply reply)
     {
         _unanswered = _unanswered.Without(Replicas.IndexOf(from));
-        _isUnconfirmable |= reply is not { Status: ReadStatus.Answered, Complete: true };
+        _isUnconfirmable |= reply is not { Status: ReadStatus.Answered, IsInSync: true };
         Compare(reply.Digest);
     }
 
@@ -152,7 +152,7 @@ internal sealed class DirectRead(Shard shard)
     private bool IsSuitable(ushort node, ushort partition)
     {
         ClusterView view = shard.View;
-        return view.IsUp(node) && view.IsPeerComplete(node, partition) && view.ReluctanceOf(node) == 0
+        return view.IsUp(node) && view.IsPeerInSync(node, partition) && view.RoutingPenaltyOf(node) == 0
             && !shard.IsRemote(view.Map!, node) && !shard.Stalls.IsLate(node, shard.Now);
     }
 }

@@ -144,11 +144,11 @@ public readonly ref struct ForwardReply
 
     public static void Write(
         PeerBuffer to, ushort partition, ulong operation, bool refused, ReadOnlySpan<byte> reply,
-        bool mayBeMade = false, UnconfirmedRow? unconfirmed = null)
+        bool mayBeApplied = false, UnconfirmedRow? unconfirmed = null)
     {
         ByteWriter body = to.Begin(PeerMessageKind.ForwardReply, partition);
         body.WriteUInt64(operation);
-        byte code = !refused ? (byte)0 : mayBeMade ? MayBeAppliedCode : (byte)1;
+        byte code = !refused ? (byte)0 : mayBeApplied ? MayBeAppliedCode : (byte)1;
         body.WriteByte(unconfirmed is null ? code : UnconfirmedCode);
         body.WriteBlob(reply);
         if (unconfirmed is { } row)

@@ -13,9 +13,9 @@ namespace Torc.Node.Replication.Operations;
 /// A sequence of requests that must stay in order: those of one connection or one peer on one key. Keys whose hashes
 /// collide share a sequence.
 /// </summary>
-internal readonly record struct ForwardLine(Session? Session, ushort Origin, ulong GateKey)
+internal readonly record struct ForwardSequence(Session? Session, ushort Origin, ulong GateKey)
 {
-    public static ForwardLine Of(Request request) => new(request.Session, request.OriginNode, request.GateKey);
+    public static ForwardSequence Of(Request request) => new(request.Session, request.OriginNode, request.GateKey);
 
     /// <summary>
     /// Returns whether the request is a client's write, which its session may overlap with earlier writes.
@@ -52,7 +52,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     private bool _isOffer;
     private bool _waitsForMove;
 
-    public ForwardLine Line { get; private set; }
+    public ForwardSequence Sequence { get; private set; }
 
     /// <summary>Whether the request concerns a hold, a transaction's lock at the key's coordinator.</summary>
     public bool IsForHold { get; private set; }
@@ -93,7 +93,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
         _forwards = 0;
         _direct = null;
         _hasRequestId = false;
-        Line = ForwardLine.Of(request);
+        Sequence = ForwardSequence.Of(request);
         IsForHold = request.Kind == CommandKind.Lock;
         IsReusable = false;
     }
@@ -103,7 +103,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     {
         _directRead.Reset();
         _request = null!;
-        Line = default;
+        Sequence = default;
     }
 
     public override void Prefetch() => CpuCache.Prefetch(_request, Request.PrefetchBytes);
@@ -128,10 +128,10 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     /// </summary>
     public void SetRerouted(bool isRerouted)
     {
-        if (isRerouted == _isRerouted || (isRerouted && !ForwardLine.IsOrdered(_request)))
+        if (isRerouted == _isRerouted || (isRerouted && !ForwardSequence.IsOrdered(_request)))
             return;
         _isRerouted = isRerouted;
-        Shard.RefusedForwards.CountRerouted(Line, isRerouted ? 1 : -1);
+        Shard.RefusedForwards.CountRerouted(Sequence, isRerouted ? 1 : -1);
     }
 
     /// <summary>Sends the first attempt, which is the only one that can be a <see cref="DirectRead"/>.</summary>
@@ -153,7 +153,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
         _direct = direct;
         _node = node;
         _forwards++;
-        Shard.LockLocations.OnRouted(_request, node);
+        Shard.HoldLocations.OnRouted(_request, node);
         PeerBuffer to = Shard.Outbox.Immediate(node);
         if (!_hasRequestId)
         {
@@ -178,11 +178,11 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
         if (_isHedged)
             FirstReply = reply.Refused || CoalescedWrites.IsUnknown(reply.Reply) ? [] : reply.Reply.ToArray();
         else if (_isOffer && reply.Refused)
-            LeaveShortcut();
+            ForwardNormally();
         else if (!Shard.RefusedForwards.Defer(this, reply))
             RelayReply(reply);
-        else if (!WasOfferedToAll)
-            Shard.RefusedForwards.Resume(Line);
+        else if (!RetriesOnTick)
+            Shard.RefusedForwards.Resume(Sequence);
     }
 
     public override void OnReadReply(ushort from, in ReadReply reply)
@@ -195,27 +195,27 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     {
         if (_direct is { IsConfirmed: true })
         {
-            Shard.Keys.LookedUp(_direct.FoundKey);
+            Shard.Keys.CountLookup(_direct.FoundKey);
             OnForwardReply(_node, new ForwardReply { Reply = _direct.Reply });
         }
         else if (_direct is { HasFailed: true })
         {
-            LeaveShortcut();
+            ForwardNormally();
         }
     }
 
     /// <summary>Forwards the request in the ordinary way after a direct read or an offer has failed.</summary>
-    private void LeaveShortcut()
+    private void ForwardNormally()
     {
         _forwards--; // this attempt does not count as a refusal
         Shard.RefusedForwards.Defer(this);
-        Shard.RefusedForwards.Resume(Line);
+        Shard.RefusedForwards.Resume(Sequence);
     }
 
     /// <summary>
     /// Whether a write that may have been applied has used up its immediate retries. It is then retried once per tick.
     /// </summary>
-    private bool WasOfferedToAll => _request.MayBeApplied && _forwards >= Shard.Options.ForwardsMax;
+    private bool RetriesOnTick => _request.MayBeApplied && _forwards >= Shard.Options.ForwardsMax;
 
     public override void OnTick()
     {
@@ -230,11 +230,11 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
             _waitsForMove = false;
             _excluded.Clear();
             _forwards = 0;
-            Shard.RefusedForwards.Resume(Line);
+            Shard.RefusedForwards.Resume(Sequence);
         }
-        else if (WasOfferedToAll)
+        else if (RetriesOnTick)
         {
-            Shard.RefusedForwards.Resume(Line);
+            Shard.RefusedForwards.Resume(Sequence);
         }
     }
 
@@ -253,10 +253,10 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     /// </summary>
     public void LeaveStalledCoordinator()
     {
-        if (LockCommands.IsLock(_request.Spec))
+        if (HoldCommands.IsHold(_request.Spec))
         {
-            Shard.LockLocations.OnAbandoned(_request, _node);
-            Shard.Replies.SendReady(_request, LockCommands.Nothing);
+            Shard.HoldLocations.OnAbandoned(_request, _node);
+            Shard.Replies.SendReady(_request, HoldCommands.Nothing);
             End();
         }
         else if (CoordinatorWithout(_excluded) is not Router.None and int next && !Shard.View.IsStalled((ushort)next))
@@ -290,7 +290,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
             AdvanceDirectRead();
             return;
         }
-        Shard.LockLocations.OnAbandoned(_request, _node);
+        Shard.HoldLocations.OnAbandoned(_request, _node);
         _excluded.Add(_node);
         if (_isHedged)
             FirstReply ??= [];
@@ -314,7 +314,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
         }
         Shard.RefusedForwards.Forget(this);
         if (!IsWaiting)
-            Shard.LockLocations.OnAbandoned(_request, _node);
+            Shard.HoldLocations.OnAbandoned(_request, _node);
         if (IsWaiting && _refusal is not null)
             Refuse();
         else
@@ -329,7 +329,7 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     {
         _request.MayBeApplied = true;
         Shard.RefusedForwards.Defer(this);
-        Shard.RefusedForwards.Resume(Line);
+        Shard.RefusedForwards.Resume(Sequence);
     }
 
     /// <summary>
@@ -424,6 +424,6 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     {
         SetRerouted(false);
         Leave();
-        Shard.RefusedForwards.Resume(Line);
+        Shard.RefusedForwards.Resume(Sequence);
     }
 }

@@ -26,14 +26,14 @@ internal sealed class KeyAccessTracker
     /// Returns whether a request counts as an access to its key, as in Redis. An existence check does not count, and
     /// with CLIENT NO-TOUCH only TOUCH does.
     /// </summary>
-    public static bool Counts(Request request) =>
+    public static bool IsAccess(Request request) =>
         !request.Spec.Has(CommandFlags.Passive)
         && (request.Session is not { NoTouch: true } || request.Spec.Has(CommandTraits.AlwaysTouches));
 
     /// <summary>
     /// Returns the approximate access frequency of the request's key, or null unless the eviction policy is LFU.
     /// </summary>
-    public static int? Lately(Shard shard, Request request) =>
+    public static int? FrequencyOf(Shard shard, Request request) =>
         shard.Options.Eviction.Order == EvictionOrder.Frequency ? shard.Store.Cache.UsesOf(request.KeyHash) : null;
 
     /// <summary>Returns the idle time since an access, or null if the key was never accessed (0).</summary>

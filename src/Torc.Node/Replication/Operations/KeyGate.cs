@@ -27,7 +27,7 @@ internal sealed class KeyGate(int waitersPerKeyMax)
     private sealed class WaitQueue
     {
         public readonly LinkedList<KeyOperation> Waiters = new();
-        public bool IsPassedOn; // the waiters are being started one by one, until one of them holds the key
+        public bool IsDraining; // the waiters are being started one by one, until one of them holds the key
     }
 
     private readonly Dictionary<ulong, Held> _held = [];
@@ -61,9 +61,9 @@ internal sealed class KeyGate(int waitersPerKeyMax)
     /// </summary>
     public bool IsWantedByTransactions(ulong gateKey)
     {
-        bool isWanted = HolderOf(gateKey) is LockOperation { MayWaitForOthers: true };
+        bool isWanted = HolderOf(gateKey) is HoldOperation { MayWaitForOthers: true };
         foreach (KeyOperation waiter in WaitersOf(gateKey))
-            isWanted |= waiter is LockOperation;
+            isWanted |= waiter is HoldOperation;
         return isWanted;
     }
 
@@ -119,16 +119,16 @@ internal sealed class KeyGate(int waitersPerKeyMax)
         if (held.Queue is not { } queue)
             return;
         EntryOf(gateKey).Queue = queue;
-        if (queue.IsPassedOn)
+        if (queue.IsDraining)
             return; // reentrant call: the loop below is already running, and starts the next waiter
-        queue.IsPassedOn = true;
+        queue.IsDraining = true;
         while (HolderOf(gateKey) is null && queue.Waiters.First?.Value is { } next)
         {
             queue.Waiters.RemoveFirst();
             next.Start();
             operation.Shard.Pool.Return(next);
         }
-        queue.IsPassedOn = false;
+        queue.IsDraining = false;
         if (HolderOf(gateKey) is not null)
             return;
         _held.Remove(gateKey);

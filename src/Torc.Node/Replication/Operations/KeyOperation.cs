@@ -98,25 +98,25 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     {
         get
         {
-            ReplicaSet whole = ReplicaSet.Empty;
+            ReplicaSet inSync = ReplicaSet.Empty;
             for (int i = 0; i < Replicas.Length; i++)
             {
                 bool counts = Replicas[i] == Shard.View.Self ? Counts(i, IsSelfInSync) : CanAsk(i);
                 if (counts)
-                    whole = whole.With(i);
+                    inSync = inSync.With(i);
             }
-            return whole;
+            return inSync;
         }
     }
 
     /// <summary>Whether a peer is up and its answer can count.</summary>
     public bool CanAsk(int replica) => Shard.View.IsUp(Replicas[replica])
         && Shard.View.PeerOf(Replicas[replica]) is { } peer
-        && Counts(replica, peer.IsComplete(Request.Partition), peer.IsLocallyInSync(Request.Partition));
+        && Counts(replica, peer.IsInSync(Request.Partition), peer.IsLocallyInSync(Request.Partition));
 
     /// <summary>Whether a replica's data counts toward a quorum; see <see cref="JointRules"/>.</summary>
-    public bool Counts(int replica, bool complete, bool isLocallyInSync = false) =>
-        JointRules.Counts(Map, Request.Partition, Replicas[replica], complete || (isLocallyInSync && HasLocalQuorums));
+    public bool Counts(int replica, bool isInSync, bool isLocallyInSync = false) =>
+        JointRules.Counts(Map, Request.Partition, Replicas[replica], isInSync || (isLocallyInSync && HasLocalQuorums));
 
     /// <summary>Every quorum of this operation lies within this data center.</summary>
     protected virtual bool HasLocalQuorums => Request.IsLocal;
@@ -285,9 +285,9 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     /// </summary>
     public override void OnDeadline()
     {
-        bool isExcused = Shard.Chunks.IsComing(RecordKey) || Shard.Chunks.HasDelayed(RecordKey, DeadlineMicros)
+        bool wasDelayed = Shard.Chunks.IsLoading(RecordKey) || Shard.Chunks.HasDelayed(RecordKey, DeadlineMicros)
             || Shard.Paging.Memory.HasDelayed(DeadlineMicros);
-        if (!IsUnstarted || (HoldsKey && !IsParked) || !isExcused)
+        if (!IsUnstarted || (HoldsKey && !IsParked) || !wasDelayed)
         {
             OnTimeout();
         }
@@ -376,7 +376,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         FindOutcome outcome = Shard.Rows.Read(
             RecordKey, finished, Shard.Outbox, out row, out record, out ColdRead? cold,
             Request.Spec.Has(CommandFlags.UpdatesRange));
-        if (row.Large is not null && Shard.Chunks.Lacks(Request, row))
+        if (row.Large is not null && Shard.Chunks.NeedsLoad(Request, row))
         {
             Shard.Chunks.Load(RecordKey);
             outcome = FindOutcome.Cold;

@@ -123,7 +123,7 @@ internal sealed class KeyQueues(Shard shard)
 
     private string TimeoutErrorOf(Request request, WaitReason reason) => reason switch
     {
-        WaitReason.Fence => $"BUSY the conflict policy of database {shard.View.Map!.Places.NameOf(request.Keyspace)} "
+        WaitReason.Fence => $"BUSY the conflict policy of database {shard.View.Map!.StorageIds.DatabaseOf(request.Keyspace)} "
             + "is being changed; try again in a few seconds",
         WaitReason.Transactions when shard.Locks.HolderOf(request.GateKey) is null => ErrorKinds.KeyLockedForClients,
         _ => UnfinishedBatchError,

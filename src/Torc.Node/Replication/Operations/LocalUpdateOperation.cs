@@ -51,8 +51,8 @@ internal sealed class LocalUpdateOperation(Shard shard) : ReadThenWriteOperation
 
     protected override void OnRead(in RowView row)
     {
-        if (!TryPassOn(row))
-            Change(row);
+        if (!TryUpgrade(row))
+            RunUpdate(row);
     }
 
     /// <summary>
@@ -60,7 +60,7 @@ internal sealed class LocalUpdateOperation(Shard shard) : ReadThenWriteOperation
     /// updates, like those of collections, need one order across all data centers. Returns true if this operation has
     /// ended.
     /// </summary>
-    private bool TryPassOn(in RowView row)
+    private bool TryUpgrade(in RowView row)
     {
         if (!row.IsChunked || Replicas.Length == 1 || Request.Owner is not null)
             return false;
@@ -98,14 +98,14 @@ internal sealed class LocalUpdateOperation(Shard shard) : ReadThenWriteOperation
 
     private void Run(ColdRead? finished)
     {
-        if (!MayStamp())
+        if (!MayWrite())
             return;
-        if (!TryRead(finished, out RowView row, out RecordView record) || TryPassOn(row))
+        if (!TryRead(finished, out RowView row, out RecordView record) || TryUpgrade(row))
             return;
         QuorumRule rule = RuleOf(ReadLevel);
         if (rule.Required == 1 && !row.LacksValue)
         {
-            ChangeHere(row, record.Place);
+            RunLocalUpdate(row, record.Location);
             return;
         }
         Phase = UpdatePhase.Reading;

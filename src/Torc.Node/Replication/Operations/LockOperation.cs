@@ -19,12 +19,12 @@ namespace Torc.Node.Replication.Operations;
 
 /// <summary>
 /// A hold: the lock that a transaction or script, running elsewhere, takes on one key at the key's coordinator
-/// (<see cref="LockCommands"/>). It is a <see cref="ReadModifyWriteOperation"/> that pauses in the middle: it reads the
+/// (<see cref="HoldCommands"/>). It is a <see cref="ReadModifyWriteOperation"/> that pauses in the middle: it reads the
 /// row from a quorum, whose replicas promise to reject older writes, and returns it. The transaction's commit is the
 /// write. Until then, this coordinator lets nothing else read or write the key. A write through another coordinator
 /// preempts the promise.
 /// </summary>
-internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shard)
+internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shard)
 {
     /// <summary>How often a long-held lock renews its promise on the replicas outside its quorum.</summary>
     private const int RenewAllMs = 4_000;
@@ -39,7 +39,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     private long _sinceMicros; // when the hold was requested, and later when it was granted or extended
     private ushort _origin;
     private State _state;
-    private bool _isOfPeer, _isAwaiting;
+    private bool _isFromPeer, _isAwaiting;
     private bool _isLarge; // the row is large and stored locally, so only its header is copied
     private RequestId _sought; // the ID of a request that the transaction checks for an earlier attempt
     private byte[]? _soughtReply; // that request's reply, from a replica whose row no longer records it
@@ -141,7 +141,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     }
 
     /// <summary>Runs one of the transaction's commands on the held row. See <see cref="RemoteRunCommand"/>.</summary>
-    public static void Try(Shard shard, Request request, PageFaults faults = default)
+    public static void RunRemote(Shard shard, Request request, PageFaults faults = default)
     {
         ByteWriter reply = shard.Replies.Begin(request);
         if (Find(shard, request) is not { } held || !held.TryReadLocked(out RowView row))
@@ -151,13 +151,13 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         else if (!row.IsLoaded)
         {
             shard.Chunks.Load(held.RecordKey);
-            shard.Park(new RepeatedTry(shard, request, faults), null);
+            shard.Park(new RemoteRunRetry(shard, request, faults), null);
             return;
         }
         else if (RemoteRunCommand.Answer(shard, request, row, reply, faults) is { } fault)
         {
             faults.Add(fault, shard.Now);
-            shard.Park(new RepeatedTry(shard, request, faults), shard.Paging.Load(held.RecordKey, fault));
+            shard.Park(new RemoteRunRetry(shard, request, faults), shard.Paging.Load(held.RecordKey, fault));
             return;
         }
         shard.Replies.End(request);
@@ -165,7 +165,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
 
     public static void Release(Shard shard, Request request)
     {
-        LockOperation? held = Find(shard, request) ?? shard.BlockedClients.Find(request.GateKey, LockCommands.LockIdOf(request));
+        HoldOperation? held = Find(shard, request) ?? shard.BlockedClients.Find(request.GateKey, HoldCommands.HoldIdOf(request));
         if (held is not null)
         {
             held.GiveUp();
@@ -173,43 +173,43 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         }
         else
         {
-            shard.BlockedClients.Cancel(request.GateKey, LockCommands.LockIdOf(request));
+            shard.BlockedClients.Cancel(request.GateKey, HoldCommands.HoldIdOf(request));
         }
         shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
     }
 
     /// <summary>Returns the hold with the given ID if it currently holds the key, otherwise null.</summary>
-    public static LockOperation? Find(Shard shard, ulong gateKey, ulong hold) =>
-        shard.Gate.HolderOf(gateKey) is LockOperation { _state: State.Locked } held && held.LockId == hold ? held : null;
+    public static HoldOperation? Find(Shard shard, ulong gateKey, ulong holdId) =>
+        shard.Gate.HolderOf(gateKey) is HoldOperation { _state: State.Locked } held && held.LockId == holdId ? held : null;
 
     /// <summary>Returns the error if the replicas cannot accept a write batch now, otherwise null.</summary>
-    public string? RefusalOf(Request set)
+    public string? RefusalOf(Request commit)
     {
-        Request.WriteLevel = set.WriteLevel;
-        if (!RuleOf(set.WriteLevel).IsMetBy(InSyncReplicas))
-            return QuorumError("the write", set.WriteLevel);
+        Request.WriteLevel = commit.WriteLevel;
+        if (!RuleOf(commit.WriteLevel).IsMetBy(InSyncReplicas))
+            return QuorumError("the write", commit.WriteLevel);
         bool isFull = Shard.View.HasFullPeer && !CanBeStored();
         return isFull ? ErrorOf(Shard.IsPersistent ? ApplyOutcome.DiskFull : ApplyOutcome.MemoryFull, Shard) : null;
     }
 
     /// <summary>Builds this key's entry for a write batch, and transfers the hold to that batch.</summary>
-    /// <param name="set">The request that commits the batch.</param>
+    /// <param name="commit">The request that commits the batch.</param>
     /// <param name="value">The new value. A value of kind None deletes the key.</param>
-    public BatchEntry Join(Request set, in LockedValue value)
+    public BatchEntry Join(Request commit, in LockedValue value)
     {
         _state = State.InBatch;
         DeadlineMicros = long.MaxValue;
-        (Request.RequestId, Request.Session, Request.OriginNode) = (set.RequestId, set.Session, set.OriginNode);
-        Request.Attempt.FirstUnsettled = set.Attempt.FirstUnsettled;
+        (Request.RequestId, Request.Session, Request.OriginNode) = (commit.RequestId, commit.Session, commit.OriginNode);
+        Request.Attempt.FirstUnsettled = commit.Attempt.FirstUnsettled;
         Delta.Clear();
         value.WriteRow(Delta, _stamp);
         Reply.Clear();
         Reply.Ok();
         var row = new ByteWriter(Delta.Length + 64);
         WriteWithRequestIds(Row, _stamp, isNew: true, row);
-        var part = new BatchEntry(Request.Keyspace, Request.Key.ToArray(), _stamp, row.Written.ToArray(), value.Base);
+        var entry = new BatchEntry(Request.Keyspace, Request.Key.ToArray(), _stamp, row.Written.ToArray(), value.Base);
         // Send the full row, because the base may have come from other replicas and be missing here.
-        return _isLarge ? part : part.WithFullRow(Row);
+        return _isLarge ? entry : entry.WithFullRow(Row);
     }
 
     /// <summary>Ends the hold after its write batch has finished or has been left to recovery.</summary>
@@ -227,7 +227,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     }
 
     /// <summary>Returns whether this blocked client began to wait before another client on the same key.</summary>
-    public bool CameBefore(LockOperation other) => _awaited.SinceMs < other._awaited.SinceMs;
+    public bool CameBefore(HoldOperation other) => _awaited.SinceMs < other._awaited.SinceMs;
 
     /// <summary>Wakes a blocked client because its key may now have data.</summary>
     public void Wake(KeyGate.Entry entry)
@@ -254,10 +254,10 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     {
         if (!Shard.Gate.Acquire(this))
             return;
-        LockId = LockCommands.LockIdOf(Request);
-        _isOfPeer = Request.Session is null;
+        LockId = HoldCommands.HoldIdOf(Request);
+        _isFromPeer = Request.Session is null;
         _origin = Request.OriginNode;
-        _sought = LockCommands.SoughtRequestOf(Request);
+        _sought = HoldCommands.SoughtRequestOf(Request);
         _awaited = AwaitedRow.Of(Request.Arguments);
         if (!_isAwaiting && _awaited.Kind != RowKind.None)
         {
@@ -267,7 +267,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         if (_claim.MustYield(Request, LockId))
             Park(null);
         else
-            RunToRead();
+            RunWithRead();
     }
 
     protected override void OnResume(ColdRead? finished)
@@ -306,34 +306,34 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     private void Grant(in RowView row, Version stamp)
     {
         Check.That(HoldsKey && !WasSent);
-        Request asked = Request;
+        Request holdRequest = Request;
         _stamp = stamp;
         _sinceMicros = Shard.Now.MonotonicMicros;
         _renewsAllMicros = Shard.Deadline(RenewAllMs);
         // A change feed's outbox row is sent in full, so that the transaction can append to it without another round
         // trip.
-        _isLarge = row is { Large: not null, IsLoaded: true } && asked.Keyspace != FeedKeys.OutboxKeyspace;
+        _isLarge = row is { Large: not null, IsLoaded: true } && holdRequest.Keyspace != FeedKeys.OutboxKeyspace;
         _state = State.Locked;
         Shard.WriteCounts.CountHold();
         Register();
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
-        Request = new Request { Spec = asked.Spec, Kind = asked.Kind, Keyspace = asked.Keyspace, WriteLevel = asked.WriteLevel };
-        Request.Arguments.Add(asked.Arguments[0]);
-        Request.Arguments.Add(asked.Key);
+        Request = new Request { Spec = holdRequest.Spec, Kind = holdRequest.Kind, Keyspace = holdRequest.Keyspace, WriteLevel = holdRequest.WriteLevel };
+        Request.Arguments.Add(holdRequest.Arguments[0]);
+        Request.Arguments.Add(holdRequest.Key);
         Request.RouteByKey(1, Map);
         Request.ApplyPolicy(Map);
-        bool isAgreed = (Replicas.Length == 1 || Reading.IsAgreed || row.HasTotals) && Shard.Registers.MayLend(this, row);
+        bool isAgreed = (Replicas.Length == 1 || Reading.IsAgreed || row.HasTotals) && Shard.Registers.MayShowToTransaction(this, row);
         // If the replicas disagree, the row may have to be written back, which requires its value.
-        bool omitsValue = LockCommands.IsNoValue(asked) && isAgreed && Request.Policy == KeyspacePolicy.Lww
+        bool omitsValue = HoldCommands.IsNoValue(holdRequest) && isAgreed && Request.Policy == KeyspacePolicy.Lww
             && LockedValue.HasUsableHeader(row, Shard.Now.WallMs);
         _version = omitsValue
             ? LockedValue.HeaderOf(row).WriteRow(_row, row.MaxVersion)
             : RowWriter.Copy(_row, _isLarge ? row.WithoutElements : row);
         // The transaction reports expired data to the key's change feeds, so it must receive that data too.
-        bool isCovered = Map.Feeds.Covers(asked.Keyspace, asked.Key), hasEnded = row.HasEnded(Shard.Now.WallMs);
-        byte[]? expired = isCovered && hasEnded ? CapturedChange.Encode([RowCapture.DescribeEnded(Shard, row)]) : null;
+        bool isCovered = Map.Feeds.Covers(holdRequest.Keyspace, holdRequest.Key), hasEnded = row.IsFullyExpired(Shard.Now.WallMs);
+        byte[]? expired = isCovered && hasEnded ? CapturedChange.Encode([RowCapture.DescribeExpiredRow(Shard, row)]) : null;
         LockedValue value = hasEnded ? LockedValue.Expired
-            : isCovered && row.HasFieldDeadlines ? new LockedValue(row.Kind, row.Value, row.DeadlineMs)
+            : isCovered && row.HasFieldExpiries ? new LockedValue(row.Kind, row.Value, row.ExpiryMs)
             : Value;
         if (value.Kind == RowKind.None && Map.Level >= ClusterLevel.Absences)
         {
@@ -345,8 +345,8 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
             Map.Level >= ClusterLevel.AtomicCommits ? RowBase.Encode(Shard, RecordKey, row, promised) : null;
         if (!_sought.IsNone)
             rowBase = [.. rowBase!, .. RecordOfSought(row)];
-        LockCommands.Answer(Shard.Replies.Begin(asked), row, value, stamp, isAgreed, rowBase, expired);
-        Shard.Replies.End(asked);
+        HoldCommands.WriteReply(Shard.Replies.Begin(holdRequest), row, value, stamp, isAgreed, rowBase, expired);
+        Shard.Replies.End(holdRequest);
         RememberObserved();
     }
 
@@ -371,7 +371,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         _claim.Withdraw();
         Register();
         Shard.Operations.Renew(this);
-        DeadlineMicros = Shard.Deadline(_awaited.ForMs);
+        DeadlineMicros = Shard.Deadline(_awaited.TimeoutMs);
         Shard.BlockedClients.Add(this);
         Shard.Gate.Release(this);
     }
@@ -394,8 +394,8 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
 
     public override void OnPeerDown(ushort node)
     {
-        bool isOfNode = _state is State.Acquiring or State.Waiting ? Request.Session is null && Request.OriginNode == node : _isOfPeer && _origin == node;
-        if (isOfNode && _state is not (State.Committing or State.InBatch))
+        bool isFromNode = _state is State.Acquiring or State.Waiting ? Request.Session is null && Request.OriginNode == node : _isFromPeer && _origin == node;
+        if (isFromNode && _state is not (State.Committing or State.InBatch))
             GiveUp();
         else if (_state is State.Acquiring or State.Committing || _confirming is not null)
             base.OnPeerDown(node);
@@ -403,11 +403,11 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
 
     public override void OnTick()
     {
-        if (_isOfPeer && Shard.View.IsStalled(_origin))
+        if (_isFromPeer && Shard.View.IsStalled(_origin))
             _claim.Withdraw();
         else if (HoldsKey)
             _claim.Make(Request);
-        if (_state == State.Locked && _isOfPeer)
+        if (_state == State.Locked && _isFromPeer)
             Shard.Stalls.Watch(_origin);
         if (Shard.View.HasStalledPeer && BlocksOthersForStalledNode())
             GiveUp();
@@ -425,13 +425,13 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     /// </summary>
     private bool MayBeDeadlocked()
     {
-        if (!IsQueued || Shard.Gate.HolderOf(GateKey) is not LockOperation { _state: State.Locked } holder)
+        if (!IsQueued || Shard.Gate.HolderOf(GateKey) is not HoldOperation { _state: State.Locked } holder)
             return false;
-        ulong lockId = LockCommands.LockIdOf(Request);
+        ulong lockId = HoldCommands.HoldIdOf(Request);
         long timeoutMicros = Shard.Options.OperationTimeoutMs * Instant.MicrosPerMs;
         long patienceMicros = (timeoutMicros / 4) + (long)(lockId % (ulong)(timeoutMicros / 8));
         long waitedMicros = Shard.Now.MonotonicMicros - Math.Max(_sinceMicros, holder._sinceMicros);
-        return LockCommands.IsNoWait(Request)
+        return HoldCommands.IsNoWait(Request)
             || ((lockId & (HoldClaim.HoldsOthers | HoldClaim.AsksForOthers)) != 0 && waitedMicros > patienceMicros);
     }
 
@@ -442,7 +442,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     private bool BlocksOthersForStalledNode() => _state switch
     {
         State.Acquiring or State.Waiting => Request.Session is null && Shard.View.IsStalled(Request.OriginNode),
-        State.Locked => _isOfPeer && Shard.View.IsStalled(_origin)
+        State.Locked => _isFromPeer && Shard.View.IsStalled(_origin)
             && (Shard.Gate.WaitersOf(GateKey).Count > 0 || Shard.Awaited.Has(GateKey)),
         _ => false,
     };
@@ -471,9 +471,9 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         if (_state == State.Waiting)
             Shard.BlockedClients.Remove(this);
         else if (_awaited.Kind != RowKind.None)
-            Shard.Awaited.Note(GateKey, _awaited.Kind);
+            Shard.Awaited.MarkReady(GateKey, _awaited.Kind);
         if (_state != State.Locked)
-            Shard.Replies.Send(Request, LockCommands.Nothing, refused: false);
+            Shard.Replies.Send(Request, HoldCommands.Nothing, refused: false);
         else if (_confirming is not null)
             EndConfirming(isHeld: false);
         End();
@@ -494,11 +494,11 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         bool isPromised = Replicas.Length == 1
             ? Shard.Locks.HolderOf(GateKey) is null
             : Shard.Promises.Give(RecordKey, _stamp, CompletedRead, Shard.Outbox, out _) == PromiseOutcome.Given;
-        bool isHere = Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView row, out _) is FindOutcome.Found or FindOutcome.NotFound
-            && row.MaxVersion <= _version && isPromised && !Shard.Batches.BlocksPromise(GateKey, RequestId.None);
-        if (!isHere || Replicas.Length == 1)
+        bool isValidLocally = Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView row, out _) is FindOutcome.Found or FindOutcome.NotFound
+            && row.MaxVersion <= _version && isPromised && !Shard.LegacyBatches.BlocksPromise(GateKey, RequestId.None);
+        if (!isValidLocally || Replicas.Length == 1)
         {
-            EndConfirming(isHere);
+            EndConfirming(isValidLocally);
             return;
         }
         Phase = UpdatePhase.Reading;
@@ -550,7 +550,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
             EndConfirming(isHeld: false);
     }
 
-    private static LockOperation? Find(Shard shard, Request request) => Find(shard, request.GateKey, LockCommands.LockIdOf(request));
+    private static HoldOperation? Find(Shard shard, Request request) => Find(shard, request.GateKey, HoldCommands.HoldIdOf(request));
 
     private void Commit(Request request)
     {
@@ -562,7 +562,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
             End();
             return;
         }
-        OnOtherRequest();
+        OnRequestReplaced();
         if (TryReadLocked(out RowView row))
             base.OnReady(row, _stamp);
         else
@@ -578,8 +578,8 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         return !_isLarge || (Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out row, out _) == FindOutcome.Found && row.Digest == Row.Digest);
     }
 
-    private sealed class RepeatedTry(Shard shard, Request request, PageFaults faults) : IResumable
+    private sealed class RemoteRunRetry(Shard shard, Request request, PageFaults faults) : IResumable
     {
-        public void Resume(ColdRead? finished) => Try(shard, request, faults);
+        public void Resume(ColdRead? finished) => RunRemote(shard, request, faults);
     }
 }

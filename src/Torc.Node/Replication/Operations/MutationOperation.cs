@@ -73,8 +73,8 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
             shard.Rows.Author = request.Author;
             // Commands that Redis allows when memory is full may use the memory reserve.
             ApplyResult applied = request.Spec.Has(CommandFlags.DenyOutOfMemory)
-                ? shard.Rows.Apply(key, result.Delta, context.Row, record.Place, shard.Outbox)
-                : shard.Rows.ApplyReplicated(key, result.Delta, context.Row, record.Place, shard.Outbox);
+                ? shard.Rows.Apply(key, result.Delta, context.Row, record.Location, shard.Outbox)
+                : shard.Rows.ApplyReplicated(key, result.Delta, context.Row, record.Location, shard.Outbox);
             shard.Rows.Author = 0;
             if (applied.Outcome != ApplyOutcome.Applied || !applied.Reflected)
             {
@@ -231,7 +231,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// <summary>
     /// Refuses or delays the request, and returns false, if its level cannot be met or this node's clock is wrong.
     /// </summary>
-    protected bool MayStamp()
+    protected bool MayWrite()
     {
         if (WasSent)
             return true;
@@ -260,12 +260,12 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// Runs the handler on the row that a quorum read returned, and replicates its change. The view is invalid after
     /// this call.
     /// </summary>
-    protected void Change(in RowView row) => Change(row, isLocal: false, default);
+    protected void RunUpdate(in RowView row) => RunUpdate(row, isLocal: false, default);
 
     /// <summary>Runs the handler on the local row, which was just read from the given position in the store.</summary>
-    protected void ChangeHere(in RowView row, in RecordPlace place) => Change(row, isLocal: true, place);
+    protected void RunLocalUpdate(in RowView row, in RecordLocation place) => RunUpdate(row, isLocal: true, place);
 
-    private void Change(in RowView row, bool isLocal, in RecordPlace place)
+    private void RunUpdate(in RowView row, bool isLocal, in RecordLocation place)
     {
         if ((_wasRelative && TryEndRelative(row)) || TryLeaveForFeed())
             return;
@@ -274,7 +274,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         _delta.Clear();
         _reply.Clear();
         WriteMode mode = isLocal && Replicas.Length == 1 ? WriteMode.OnlyReplica : WriteMode.Delta;
-        var context = new WriteContext(Shard, Request, mode, Shard.Now, _delta, _reply) { CountsAbove = CountsAbove };
+        var context = new WriteContext(Shard, Request, mode, Shard.Now, _delta, _reply) { CounterStampMin = CountsAbove };
         context.Found = row;
         WriteResult result = context.Run(stamp, Faults);
         if (result.Fault is { } fault)
@@ -298,7 +298,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
             return;
         }
         ref readonly RowView delta = ref result.Delta;
-        if (Request.Policy == KeyspacePolicy.Siblings && delta.HasDeadline)
+        if (Request.Policy == KeyspacePolicy.Siblings && delta.HasExpiry)
         {
             Refuse(SiblingRules.ExpiryError);
             return;
@@ -440,7 +440,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
 
     /// <summary>
     /// Nonzero if other coordinators may increment the key concurrently, so that a counter stores this node's
-    /// increments instead of the sum. See <see cref="WriteContext.CountsAbove"/>.
+    /// increments instead of the sum. See <see cref="WriteContext.CounterStampMin"/>.
     /// </summary>
     protected virtual ulong CountsAbove => 0;
 
@@ -462,12 +462,12 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// </summary>
     protected bool CanBeStored()
     {
-        ReplicaSet takers = InSyncReplicas;
+        ReplicaSet writable = InSyncReplicas;
         for (int replica = 0; replica < Replicas.Length; replica++)
         {
             if (Replicas[replica] != Shard.View.Self && Shard.View.PeerOf(Replicas[replica]) is { HasFullDisk: true })
-                takers = takers.Without(replica);
+                writable = writable.Without(replica);
         }
-        return RuleOf(Request.WriteLevel).IsMetBy(HintsCount ? takers.Or(Shard.Fallbacks.Hintable(Map, Request.Partition)) : takers);
+        return RuleOf(Request.WriteLevel).IsMetBy(HintsCount ? writable.Or(Shard.Fallbacks.Hintable(Map, Request.Partition)) : writable);
     }
 }

@@ -21,7 +21,7 @@ internal sealed class OperationPool(Shard shard)
     private readonly Stack<LocalUpdateOperation> _localUpdates = new();
     private readonly Stack<ReadModifyWriteOperation> _readModifyWrites = new();
     private readonly Stack<OneRoundOperation> _oneRounds = new();
-    private readonly Stack<LockOperation> _locks = new();
+    private readonly Stack<HoldOperation> _holds = new();
     private readonly Stack<ForwardOperation> _forwards = new();
 
     public ReadOperation TakeRead() => _reads.TryPop(out ReadOperation? free) ? free : new ReadOperation(shard);
@@ -42,7 +42,7 @@ internal sealed class OperationPool(Shard shard)
         return free;
     }
 
-    public LockOperation TakeLock() => _locks.TryPop(out LockOperation? free) ? free : new LockOperation(shard);
+    public HoldOperation TakeHold() => _holds.TryPop(out HoldOperation? free) ? free : new HoldOperation(shard);
 
     public ForwardOperation TakeForward() => _forwards.TryPop(out ForwardOperation? free) ? free : new(shard);
 
@@ -84,12 +84,12 @@ internal sealed class OperationPool(Shard shard)
                 break;
             case SupersededWriteOperation:
                 break; // too rare to pool
-            case LockOperation hold:
-                if (_locks.Count < FreeMax)
-                    _locks.Push(hold);
+            case HoldOperation hold:
+                if (_holds.Count < FreeMax)
+                    _holds.Push(hold);
                 break;
-            case ReadModifyWriteOperation exact when _readModifyWrites.Count < FreeMax:
-                _readModifyWrites.Push(exact);
+            case ReadModifyWriteOperation atomicUpdate when _readModifyWrites.Count < FreeMax:
+                _readModifyWrites.Push(atomicUpdate);
                 break;
         }
     }

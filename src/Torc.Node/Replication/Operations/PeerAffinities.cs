@@ -31,15 +31,15 @@ internal sealed class PeerAffinities
             _grades = Grade(map, self);
             _map = map;
         }
-        return map.PlaceOf(peer) is >= 0 and int place ? _grades[place] : 0;
+        return map.IndexOf(peer) is >= 0 and int index ? _grades[index] : 0;
     }
 
     /// <summary>
     /// Returns a peer's rank; the lowest rank is asked first. The top byte is the affinity, and the rest is a hash that
     /// breaks ties.
     /// </summary>
-    public ulong RankOf(ClusterView view, ushort peer, ulong turn) =>
-        ((ulong)(GradeMax - GradeOf(view.Map!, view.Self, peer)) << 56) | (StableHash.Combine(turn, peer) >> 8);
+    public ulong RankOf(ClusterView view, ushort peer, ulong tieBreakSeed) =>
+        ((ulong)(GradeMax - GradeOf(view.Map!, view.Self, peer)) << 56) | (StableHash.Combine(tieBreakSeed, peer) >> 8);
 
     private static int[] Grade(ClusterMap map, ushort self)
     {
@@ -52,7 +52,7 @@ internal sealed class PeerAffinities
             if (!replicas.Contains(self))
                 continue;
             foreach (ushort peer in replicas[0] == self ? replicas[1..] : replicas[..1])
-                shared[map.PlaceOf(peer)]++;
+                shared[map.IndexOf(peer)]++;
         }
         int most = Math.Max(shared.Max(), 1);
         return Array.ConvertAll(shared, count => (count * GradeMax + most / 2) / most);

@@ -37,7 +37,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     private readonly List<(ReadOperation Operation, ulong Id)> _followers = [];
     private readonly ByteWriter _earlyReply = new(0); // the reply, built early because a large row may change
     private ulong _rowDigest;
-    private bool _isLiveAhead, _lacksAhead;
+    private bool _earlyReplyIsLive, _lackedChunks;
     private int _followersEnded;
     private bool _isFollowing;
     private int _preemptions, _rereads;
@@ -53,7 +53,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         _earlyReply.ClearAndKeep(RetainedBytesMax);
         _followers.Clear();
         _followersEnded = 0;
-        _isFollowing = _lacksAhead = false;
+        _isFollowing = _lackedChunks = false;
         _preemptions = _rereads = 0;
         _seen = Version.None;
         _asksAllUntilMicros = 0;
@@ -85,13 +85,13 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out context.Found, out RecordView record, out _);
         if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;
-        if (request.Owner is ExpirySweep || (request.IsLinearizable && Expirations.HaveCome(context.Row, shard.Now.WallMs)))
+        if (request.Owner is ExpirySweep || (request.IsLinearizable && Expirations.HasExpiredData(context.Row, shard.Now.WallMs)))
             return false;
         context.EvaluateLiveness();
-        if (KeyAccessTracker.Counts(request))
-            shard.Store.NoteUse(record.Place, shard.Accesses.Second);
+        if (KeyAccessTracker.IsAccess(request))
+            shard.Store.NoteUse(record.Location, shard.Accesses.Second);
         else
-            (context.UnusedSeconds, context.Uses) = (shard.Accesses.SecondsSince(shard.Store.LastUse(record.Place)), KeyAccessTracker.Lately(shard, request));
+            (context.UnusedSeconds, context.Uses) = (shard.Accesses.SecondsSince(shard.Store.LastUse(record.Location)), KeyAccessTracker.FrequencyOf(shard, request));
         if (LongGet.Read(shard, context, default) is not null)
             return false;
         Count(shard, request, context.IsLive);
@@ -115,7 +115,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     {
         if (request.Spec.Has(CommandFlags.Internal))
             return;
-        shard.Keys.LookedUp(found);
+        shard.Keys.CountLookup(found);
         if (!found && shard.WantedEvents != KeyEventKinds.None)
             shard.Notify(request, KeyEvents.Missed);
     }
@@ -157,16 +157,16 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
             ReadAsReadModifyWrite();
             return;
         }
-        bool isAhead = _earlyReply.Length > 0 && row.Digest == _rowDigest;
-        if (!isAhead && (_lacksAhead || Shard.Chunks.Lacks(Request, row)))
+        bool usesEarlyReply = _earlyReply.Length > 0 && row.Digest == _rowDigest;
+        if (!usesEarlyReply && (_lackedChunks || Shard.Chunks.NeedsLoad(Request, row)))
         {
-            _isFollowing = _lacksAhead = false;
+            _isFollowing = _lackedChunks = false;
             OnPreempted(row.MaxVersion); // the chunks can be loaded once the row is stored here
             return;
         }
         ByteWriter reply = Shard.Replies.Begin(Request);
-        bool isLive = _isLiveAhead;
-        if (isAhead)
+        bool isLive = _earlyReplyIsLive;
+        if (usesEarlyReply)
             reply.Write(_earlyReply.Written);
         else if (Answer(row, reply, PageFaults.Blocking, out isLive) is not null)
             PageFaults.WriteRetryError(reply);
@@ -188,7 +188,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         context.Found = row;
         context.EvaluateLiveness();
         if (Request.Spec.Has(CommandFlags.Passive) && Shard.Store.Find(RecordKey, CompletedRead, out RecordView record, out _) == FindOutcome.Found)
-            (context.UnusedSeconds, context.Uses) = (Shard.Accesses.SecondsSince(Shard.Store.LastUse(record.Place)), KeyAccessTracker.Lately(Shard, Request));
+            (context.UnusedSeconds, context.Uses) = (Shard.Accesses.SecondsSince(Shard.Store.LastUse(record.Location)), KeyAccessTracker.FrequencyOf(Shard, Request));
         isLive = context.IsLive;
         return LongGet.Read(Shard, context, faults);
     }
@@ -201,8 +201,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     {
         _rowDigest = row.Digest;
         _earlyReply.Clear();
-        _lacksAhead = Shard.Chunks.Lacks(Request, row);
-        if (row.Large is not null && !_lacksAhead && Answer(row, _earlyReply, faults, out _isLiveAhead) is { } fault)
+        _lackedChunks = Shard.Chunks.NeedsLoad(Request, row);
+        if (row.Large is not null && !_lackedChunks && Answer(row, _earlyReply, faults, out _earlyReplyIsLive) is { } fault)
             return fault;
         for (int next = _followersEnded; next < _followers.Count; next++)
         {
@@ -251,11 +251,11 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     /// flight, and waiting is faster than fetching the entire row. Returns false if the local row has not changed since
     /// the last try, which means that one of the replicas really is stale.
     /// </summary>
-    public bool TryReread(Version here)
+    public bool TryReread(Version localVersion)
     {
-        if (here == _seen || ++_rereads > RereadsMax)
+        if (localVersion == _seen || ++_rereads > RereadsMax)
             return false;
-        _seen = here;
+        _seen = localVersion;
         _read.Reset(RetainedBytesMax);
         Shard.Operations.Renew(this);
         Park(null);
@@ -298,8 +298,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     {
         if (!TryRead(finished, out RowView row, out RecordView record))
             return;
-        if (KeyAccessTracker.Counts(Request))
-            Shard.Store.NoteUse(record.Place, Shard.Accesses.Second);
+        if (KeyAccessTracker.IsAccess(Request))
+            Shard.Store.NoteUse(record.Location, Shard.Accesses.Second);
         QuorumRule rule = RuleOf(Request.ReadLevel);
         if (rule.Required > 1 && TryWaitForMove(rule))
             return;

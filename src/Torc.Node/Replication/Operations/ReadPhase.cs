@@ -106,15 +106,15 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// <param name="local">The local row.</param>
     /// <param name="rule">The quorum to reach.</param>
     /// <param name="promise">The timestamp that replicas must promise, or none for a plain read.</param>
-    /// <param name="change">The request ID, unless no other attempt can have been applied.</param>
-    /// <param name="mindsFlush">
+    /// <param name="requestId">The request ID, unless no other attempt can have been applied.</param>
+    /// <param name="checksFlush">
     /// Whether a replica that was flushed after the request began must report that it cannot know the outcome.
     /// </param>
-    public void Begin(in RowView local, in QuorumRule rule, Version promise = default, RequestId change = default, bool mindsFlush = false)
+    public void Begin(in RowView local, in QuorumRule rule, Version promise = default, RequestId requestId = default, bool checksFlush = false)
     {
         _promise = promise;
-        _requestId = change;
-        _checksFlush = mindsFlush;
+        _requestId = requestId;
+        _checksFlush = checksFlush;
         _idsWithRequest = null;
         _local.Clear();
         _isHeaderOnly = local.Large is not null;
@@ -136,8 +136,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _asksAll = true;
         _watermarks = Shard.Replicas.Fence.WatermarksToSend(operation.Map, operation.Request.Partition);
         _isHeaderOnly = false;
-        ReplicaSet whole = operation.InSyncReplicas.With(operation.LocalIndex);
-        Begin(QuorumRule.Of(whole, whole.Count));
+        ReplicaSet inSync = operation.InSyncReplicas.With(operation.LocalIndex);
+        Begin(QuorumRule.Of(inSync, inSync.Count));
     }
 
     /// <summary>Also asks the replicas that the quorum does not need. The read does not wait for them.</summary>
@@ -170,7 +170,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             if (i != localIndex && !operation.CanAsk(i))
                 _quorum.Fail(i);
         }
-        _quorum.Answer(localIndex, local.Digest, local.MaxVersion, complete: true, hasData: true);
+        _quorum.Answer(localIndex, local.Digest, local.MaxVersion, inSync: true, hasData: true);
         while (!rule.IsMetBy(_asked) && AskAnother())
         {
         }
@@ -202,9 +202,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         // counts, so its row must be merged.
         if (reply.HasData && _quorum.Decision is ReadDecision.FetchData or ReadDecision.Waiting)
             MergeRow(reply.Row);
-        if (RowChanges.TryFind(reply.Row.Changes, _requestId, out _))
-            _idsWithRequest = reply.Row.Changes.ToArray();
-        bool counts = operation.Counts(replica, reply.Complete, reply.IsLocallyInSync);
+        if (RowRequestIds.TryFind(reply.Row.RequestIds, _requestId, out _))
+            _idsWithRequest = reply.Row.RequestIds.ToArray();
+        bool counts = operation.Counts(replica, reply.IsInSync, reply.IsLocallyInSync);
         if (counts && _isHeaderOnly && _promise.IsNone && TryEndWithCurrentRow(replica, reply.Digest))
             return;
         bool isCovered = _isHeaderOnly && reply.MaxVersion < _localVersion; // a large row covers all its older versions
@@ -245,7 +245,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             Fail(replica);
             return;
         }
-        _quorum.RepairAcknowledged(replica, operation.Counts(replica, reply.Complete, reply.IsLocallyInSync));
+        _quorum.RepairAcknowledged(replica, operation.Counts(replica, reply.IsInSync, reply.IsLocallyInSync));
         Decide();
     }
 
@@ -279,7 +279,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// after it do include it.
     /// </summary>
     private bool MayLack(Version newer) =>
-        View(_mergedVersion, _merged).NamesChanges && !IsRemote(_mergedVersion, _merged)
+        View(_mergedVersion, _merged).HasRequestIds && !IsRemote(_mergedVersion, _merged)
         && (newer.Stamp != _mergedVersion.Stamp || newer.ActorValue - _mergedVersion.ActorValue > ushort.MaxValue);
 
     /// <summary>
@@ -317,7 +317,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         long patienceMicros = Shard.Options.SpeculativeReadMs * Instant.MicrosPerMs;
         if (!_isActive || !MayAskAnother || waited < patienceMicros / EarlySpeculationFactor)
             return;
-        if (waited < patienceMicros && !HasPrompterReplica())
+        if (waited < patienceMicros && !HasFasterReplica())
             return;
         _startedMicros = Shard.Now.MonotonicMicros;
         if (AskAnother())
@@ -329,7 +329,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// answering is never late, and after a pause of this node all peers are, so load alone rarely adds reads. While
     /// a replica has a slow disk, the others do its share of the work, and are often late without being frozen.
     /// </summary>
-    private bool HasPrompterReplica()
+    private bool HasFasterReplica()
     {
         if (!_promise.IsNone || _quorum.Decision != ReadDecision.Waiting || _asked.Count > _rule.Required)
             return false;
@@ -348,7 +348,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             bool isLate = Shard.Stalls.IsLate(node, Shard.Now);
             if (isLate && _asked.Contains(replica))
                 lateDistance = Math.Max(lateDistance, distance);
-            else if (!isLate && !_asked.Contains(replica) && Shard.View.ReluctanceOf(node) == 0)
+            else if (!isLate && !_asked.Contains(replica) && Shard.View.RoutingPenaltyOf(node) == 0)
                 promptDistance = Math.Min(promptDistance, distance);
         }
         return promptDistance < int.MaxValue && promptDistance <= lateDistance;
@@ -543,7 +543,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// </summary>
     private bool TryFindReplaced(scoped in RowView merged, out ReadOnlySpan<byte> recorded)
     {
-        ReadOnlySpan<byte> older = _idsWithRequest is null ? View(_localVersion, _local).Changes : _idsWithRequest;
+        ReadOnlySpan<byte> older = _idsWithRequest is null ? View(_localVersion, _local).RequestIds : _idsWithRequest;
         return Shard.ReplacedRequests.TryFindOverwritten(older, merged, _requestId, out recorded);
     }
 
@@ -573,7 +573,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             operation.RememberObserved();
             if (applied.Outcome != ApplyOutcome.Applied && TryEndWithoutRepair())
                 return false;
-            bool isOutbid = (applied.Outcome == ApplyOutcome.Promised && !IsFullAndDispensable(replica))
+            bool isPreempted = (applied.Outcome == ApplyOutcome.Promised && !IsFullAndDispensable(replica))
                 || (applied is { Outcome: ApplyOutcome.Applied, Reflected: false }
                     && (MayLack(applied.Winner)
                         || OverlookedWrites.IsOverlooked(Shard, operation.RecordKey, merged, operation.CompletedRead)));
@@ -581,7 +581,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             // The chunks of a remote row are worth waiting for too, because other local replicas may also lack them.
             bool mustWait = applied.Outcome == ApplyOutcome.Stalled
                 && (Shard.Locks.Blocks(operation.RecordKey) || operation.Request.HasLocalOrder);
-            if ((isOutbid || mustWait) && _quorum.Decision == ReadDecision.Repair)
+            if ((isPreempted || mustWait) && _quorum.Decision == ReadDecision.Repair)
             {
                 owner.OnPreempted(applied.Winner);
                 return false;

@@ -114,10 +114,10 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
         Phase = UpdatePhase.Local;
         Shard.Operations.Renew(this);
         if (row.IsChunked
-            && Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView here, out _)
+            && Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView local, out _)
             == Torc.Storage.FindOutcome.Found
-            && here.Digest == row.Digest)
-            OnRead(here);
+            && local.Digest == row.Digest)
+            OnRead(local);
         else if (!Reading.LacksElements)
             OnRead(row);
         else if (TryRead(CompletedRead, out RowView large, out _) && large.MaxVersion == row.MaxVersion)

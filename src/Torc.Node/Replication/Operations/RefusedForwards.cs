@@ -9,7 +9,7 @@ namespace Torc.Node.Replication.Operations;
 /// <remarks>
 /// A connection can have several requests for one key in flight. When one is refused, later ones may still run; for
 /// example, a node with a wrong clock still serves reads. So a refused request waits until all requests of its
-/// connection and key (its <see cref="ForwardLine"/>) are answered, and the refused ones are then resent in order. If a
+/// connection and key (its <see cref="ForwardSequence"/>) are answered, and the refused ones are then resent in order. If a
 /// later write has run, the earlier request stays refused.
 /// <para>
 /// A session lets writes of a key overlap as long as it expects one coordinator for them
@@ -20,7 +20,7 @@ namespace Torc.Node.Replication.Operations;
 internal sealed class RefusedForwards(Shard shard)
 {
     private readonly List<ForwardOperation> _waiting = []; // sorted by operation number
-    private readonly Dictionary<ForwardLine, int> _reroutedCounts = [];
+    private readonly Dictionary<ForwardSequence, int> _reroutedCounts = [];
     private Request? _resumed; // the request being resent, which stays first in its sequence if it is routed again
 
     /// <summary>No request is being rerouted.</summary>
@@ -30,20 +30,20 @@ internal sealed class RefusedForwards(Shard shard)
     public bool CouldOvertake(Request request, int coordinator)
     {
         bool isExpected = coordinator == request.Coordinator;
-        if ((isExpected && _reroutedCounts.Count == 0) || request == _resumed || !ForwardLine.IsOrdered(request))
+        if ((isExpected && _reroutedCounts.Count == 0) || request == _resumed || !ForwardSequence.IsOrdered(request))
             return false;
-        ForwardLine line = ForwardLine.Of(request);
-        return _reroutedCounts.ContainsKey(line) || (!isExpected && shard.Operations.IsForwarding(line));
+        ForwardSequence sequence = ForwardSequence.Of(request);
+        return _reroutedCounts.ContainsKey(sequence) || (!isExpected && shard.Operations.IsForwarding(sequence));
     }
 
     /// <summary>Adjusts the number of rerouted writes in a sequence.</summary>
-    public void CountRerouted(in ForwardLine line, int change)
+    public void CountRerouted(in ForwardSequence sequence, int delta)
     {
-        int count = _reroutedCounts.GetValueOrDefault(line) + change;
+        int count = _reroutedCounts.GetValueOrDefault(sequence) + delta;
         if (count == 0)
-            _reroutedCounts.Remove(line);
+            _reroutedCounts.Remove(sequence);
         else
-            _reroutedCounts[line] = count;
+            _reroutedCounts[sequence] = count;
     }
 
     /// <summary>
@@ -57,7 +57,7 @@ internal sealed class RefusedForwards(Shard shard)
             Add(answered, reply.Reply);
             return true;
         }
-        if (!HasWaiting(answered.Line, before: answered.Number))
+        if (!HasWaiting(answered.Sequence, before: answered.Number))
             return false;
         if (answered.ChangesNothing)
         {
@@ -82,11 +82,11 @@ internal sealed class RefusedForwards(Shard shard)
     /// Fails the waiting requests that precede a write which has or may have run, because resending them would reorder
     /// the sequence.
     /// </summary>
-    public void RefuseBefore(ForwardOperation change)
+    public void RefuseBefore(ForwardOperation write)
     {
         if (_waiting.Count == 0)
             return;
-        foreach (ForwardOperation earlier in _waiting.FindAll(waiting => IsBefore(waiting, change)))
+        foreach (ForwardOperation earlier in _waiting.FindAll(waiting => IsBefore(waiting, write)))
         {
             _waiting.Remove(earlier);
             earlier.Refuse();
@@ -94,15 +94,15 @@ internal sealed class RefusedForwards(Shard shard)
     }
 
     /// <summary>Resends the waiting requests of a sequence, in order, once none of its requests is in flight.</summary>
-    public void Resume(in ForwardLine line)
+    public void Resume(in ForwardSequence sequence)
     {
-        if (!HasWaiting(line) || shard.Operations.IsForwarding(line))
+        if (!HasWaiting(sequence) || shard.Operations.IsForwarding(sequence))
             return;
         int? target = null;
         for (int index = 0; index < _waiting.Count;)
         {
             ForwardOperation waiting = _waiting[index];
-            if (waiting.Line != line)
+            if (waiting.Sequence != sequence)
             {
                 index++;
                 continue;
@@ -110,7 +110,7 @@ internal sealed class RefusedForwards(Shard shard)
             int next = waiting.NextCoordinator();
             if (next == Router.None && waiting.TryWaitForMove())
                 return;
-            if (target is not null && next != target && shard.Operations.IsForwarding(line))
+            if (target is not null && next != target && shard.Operations.IsForwarding(sequence))
                 return; // a request for another node waits until those ahead of it are answered
             target = next;
             _waiting.RemoveAt(index);
@@ -122,22 +122,22 @@ internal sealed class RefusedForwards(Shard shard)
 
     public void Forget(ForwardOperation ended) => _waiting.Remove(ended);
 
-    private bool HasWaiting(in ForwardLine line, ulong before = ulong.MaxValue)
+    private bool HasWaiting(in ForwardSequence sequence, ulong before = ulong.MaxValue)
     {
         foreach (ForwardOperation waiting in _waiting)
         {
-            if (waiting.Line == line)
+            if (waiting.Sequence == sequence)
                 return waiting.Number < before;
         }
         return false;
     }
 
-    private static bool IsBefore(ForwardOperation waiting, ForwardOperation answered) => waiting.Line == answered.Line && waiting.Number < answered.Number;
+    private static bool IsBefore(ForwardOperation waiting, ForwardOperation answered) => waiting.Sequence == answered.Sequence && waiting.Number < answered.Number;
 
     private void Add(ForwardOperation answered, ReadOnlySpan<byte> refusal)
     {
         answered.Wait(refusal);
-        int place = _waiting.FindLastIndex(waiting => waiting.Number < answered.Number) + 1;
-        _waiting.Insert(place, answered);
+        int index = _waiting.FindLastIndex(waiting => waiting.Number < answered.Number) + 1;
+        _waiting.Insert(index, answered);
     }
 }

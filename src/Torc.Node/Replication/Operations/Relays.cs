@@ -44,7 +44,7 @@ internal sealed class Relays(Shard shard)
     /// Returns whether to relay writes. The cluster must have several data centers, and all of its nodes must support
     /// relaying.
     /// </summary>
-    public bool IsUsed(ClusterMap map) => map.DataCentreCount > 1 && map.Level >= ClusterLevel.RelayedWrites && shard.Options.RelaysWrites && _bytes < BytesMax;
+    public bool IsUsed(ClusterMap map) => map.DataCenterCount > 1 && map.Level >= ClusterLevel.RelayedWrites && shard.Options.RelaysWrites && _bytes < BytesMax;
 
     /// <summary>
     /// Sends a write to replicas in other data centers, once per data center. All of these replicas must be up.
@@ -63,18 +63,18 @@ internal sealed class Relays(Shard shard)
         Span<ushort> others = stackalloc ushort[ReplicaSet.ReplicasMax];
         while (!remote.IsEmpty)
         {
-            ReplicaSet together = LevelRules.In(operation.Map, replicas, remote, operation.Map.DataCentreOf(replicas[remote.First]));
-            remote = remote.Except(together);
-            int relay = together.Count == 1 ? -1 : Best(replicas, together);
+            ReplicaSet sameDataCenter = LevelRules.In(operation.Map, replicas, remote, operation.Map.DataCenterOf(replicas[remote.First]));
+            remote = remote.Except(sameDataCenter);
+            int relay = sameDataCenter.Count == 1 ? -1 : ChooseRelay(replicas, sameDataCenter);
             if (relay < 0)
             {
-                foreach (int replica in together)
+                foreach (int replica in sameDataCenter)
                     SendDirectly(replicas[replica], partition, _body.Written);
                 continue;
             }
             relayed ??= Remember(operation, replicas[relay]);
             int count = 0;
-            foreach (int replica in together.Without(relay))
+            foreach (int replica in sameDataCenter.Without(relay))
             {
                 relayed.Add(replicas[replica], replicas[relay]);
                 others[count++] = replicas[replica];
@@ -152,11 +152,11 @@ internal sealed class Relays(Shard shard)
     /// Returns the first replica in preference order that is not slow, shutting down or in backoff, or -1. That order
     /// spreads the work, and makes all coordinators use the same relay for a key.
     /// </summary>
-    private int Best(ReadOnlySpan<ushort> replicas, ReplicaSet together)
+    private int ChooseRelay(ReadOnlySpan<ushort> replicas, ReplicaSet sameDataCenter)
     {
-        foreach (int replica in together)
+        foreach (int replica in sameDataCenter)
         {
-            if (shard.View.ReluctanceOf(replicas[replica]) == 0 && !IsBackingOff(replicas[replica]))
+            if (shard.View.RoutingPenaltyOf(replicas[replica]) == 0 && !IsBackingOff(replicas[replica]))
                 return replica;
         }
         return -1;

@@ -28,7 +28,7 @@ public sealed class RemoteWrites
     public const long AgeMaxMicros = 600 * 1_000_000L;
 
     private readonly SortedDictionary<ushort, Lag> _nodes = [];
-    private readonly List<ushort> _gone = [];
+    private readonly List<ushort> _removed = [];
 
     public bool IsEmpty => _nodes.Count == 0;
 
@@ -62,11 +62,11 @@ public sealed class RemoteWrites
         {
             lag.RemoveChanged(previous, map);
             if (map.NodeOf(node) is null)
-                _gone.Add(node);
+                _removed.Add(node);
         }
-        foreach (ushort node in _gone)
+        foreach (ushort node in _removed)
             _nodes.Remove(node);
-        _gone.Clear();
+        _removed.Clear();
     }
 
     /// <summary>

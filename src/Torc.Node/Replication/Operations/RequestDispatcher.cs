@@ -12,7 +12,7 @@ namespace Torc.Node.Replication.Operations;
 /// Starts the right operation for a request that <see cref="RequestRouting"/> has assigned to this node:
 /// <see cref="ReadOperation"/> for a read, <see cref="WriteOperation"/> for a plain write,
 /// <see cref="Operations.ReadModifyWrite.ReadModifyWriteOperation"/> or <see cref="LocalUpdateOperation"/> for an
-/// update, and <see cref="LockOperation"/> for a hold (a transaction's lock at the coordinator).
+/// update, and <see cref="HoldOperation"/> for a hold (a transaction's lock at the coordinator).
 /// </summary>
 /// <remarks>
 /// A request that needs neither a peer nor the disk is answered without an operation, but only while no key is held, so
@@ -33,10 +33,10 @@ internal sealed class RequestDispatcher(Shard shard)
             shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
             return;
         }
-        bool isOfHold = IsOfHold(request);
-        if (!shard.Batches.IsEmpty && !request.IsPartitionRequest && !isOfHold && request.Kind != CommandKind.Chunk && shard.Batches.TryDefer(request))
+        bool isForHeldKey = IsForHeldKey(request);
+        if (!shard.LegacyBatches.IsEmpty && !request.IsPartitionRequest && !isForHeldKey && request.Kind != CommandKind.Chunk && shard.LegacyBatches.TryDefer(request))
             return;
-        if (!shard.Commits.IsIdle && !isOfHold && shard.Commits.TryDefer(request))
+        if (!shard.Commits.IsIdle && !isForHeldKey && shard.Commits.TryDefer(request))
             return;
         switch (request.Kind)
         {
@@ -50,7 +50,7 @@ internal sealed class RequestDispatcher(Shard shard)
                 if (!shard.Gate.IsEmpty || !MutationOperation.TryApply(shard, request))
                     Begin(shard.Pool.TakeWrite(), request);
                 break;
-            case CommandKind.Lock when ReferenceEquals(request.Spec.Name, LockCommands.Logged):
+            case CommandKind.Lock when ReferenceEquals(request.Spec.Name, HoldCommands.Logged):
                 shard.Outbox.Observe(shard.Store.AppendedOffset);
                 shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
                 break;
@@ -58,7 +58,7 @@ internal sealed class RequestDispatcher(Shard shard)
                 RunLock(request);
                 break;
             case CommandKind.ReadModifyWrite when CommitKeyCommand.Is(request.Spec)
-                && LockOperation.TryCommit(shard, request):
+                && HoldOperation.TryCommit(shard, request):
                 break;
             case CommandKind.ReadModifyWrite when CommitBatchCommand.Is(request.Spec):
                 CommitBatchOperation.Run(shard, request);
@@ -103,7 +103,7 @@ internal sealed class RequestDispatcher(Shard shard)
     /// </summary>
     private bool TryJoinWaitingWrites(Request request) =>
         request.Kind is CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite
-        && shard.Commits.Writes.HasWaiting(request.GateKey) && !IsOfHold(request)
+        && shard.Commits.Writes.HasWaiting(request.GateKey) && !IsForHeldKey(request)
         && shard.Commits.Writes.TryDefer(request);
 
     /// <summary>
@@ -113,30 +113,30 @@ internal sealed class RequestDispatcher(Shard shard)
     private bool TryRefuseFlush(Request request)
     {
         ClusterMap map = shard.View.Map!;
-        byte database = map.Places.NameOf(FlushWatermarks.KeyspaceOf(request.Key));
+        byte database = map.StorageIds.DatabaseOf(FlushWatermarks.KeyspaceOf(request.Key));
         if (map.Feeds.FindObstacle(database, "be flushed") is not { } obstacle)
             return false;
         shard.Replies.Error(request, $"TIMEOUT the flush may have emptied some partitions: {obstacle}", refused: false);
         return true;
     }
 
-    private bool IsOfHold(Request request) => LockCommands.IsForLockedKey(request.Spec)
-        || CommitBatchCommand.Is(request.Spec) || LockOperation.IsLockedFor(shard, request);
+    private bool IsForHeldKey(Request request) => HoldCommands.IsForHeldKey(request.Spec)
+        || CommitBatchCommand.Is(request.Spec) || HoldOperation.IsLockedFor(shard, request);
 
     private void RunLock(Request request)
     {
-        if (LockCommands.IsRelease(request.Spec))
-            LockOperation.Release(shard, request);
-        else if (LockCommands.IsExtend(request.Spec))
-            LockOperation.Extend(shard, request);
+        if (HoldCommands.IsRelease(request.Spec))
+            HoldOperation.Release(shard, request);
+        else if (HoldCommands.IsExtend(request.Spec))
+            HoldOperation.Extend(shard, request);
         else if (RemoteRunCommand.Is(request.Spec))
-            LockOperation.Try(shard, request);
+            HoldOperation.RunRemote(shard, request);
         else if (request.Policy == KeyspacePolicy.Siblings)
             shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
-        else if (LockCommands.IsNoWait(request) && shard.Gate.IsWantedByTransactions(request.GateKey))
+        else if (HoldCommands.IsNoWait(request) && shard.Gate.IsWantedByTransactions(request.GateKey))
             shard.Replies.Error(request, ErrorKinds.KeyLocked, refused: false);
         else
-            Begin(shard.Pool.TakeLock(), request);
+            Begin(shard.Pool.TakeHold(), request);
     }
 
     private void Begin(KeyOperation operation, Request request)

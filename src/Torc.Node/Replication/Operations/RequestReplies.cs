@@ -123,9 +123,9 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
     {
         if (request.SampleWeight > 0)
             shard.Sampler.OnReply(request, reply.Length);
-        IReplyListener? taker = request.ReplyListener;
+        IReplyListener? listener = request.ReplyListener;
         request.ReplyListener = null;
-        taker?.OnReply(request, reply, isReady);
+        listener?.OnReply(request, reply, isReady);
         return request.IsCoalesced;
     }
 }

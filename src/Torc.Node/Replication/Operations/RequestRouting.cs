@@ -81,7 +81,7 @@ internal sealed class RequestRouting(Shard shard)
     /// rewriting the entire row would keep only one of them.
     /// </summary>
     public static bool SupportsAtomicUpdate(ClusterMap map, Request request) =>
-        map.Level >= ClusterLevel.ExactChanges && !StaysInDataCenter(map, request)
+        map.Level >= ClusterLevel.AtomicUpdates && !StaysInDataCenter(map, request)
             && request.Owner is null or OrderCommand
         && request.Keyspace < KeyspaceSettings.DataKeyspacesMax && request.Policy != KeyspacePolicy.Siblings;
 
@@ -96,11 +96,11 @@ internal sealed class RequestRouting(Shard shard)
 
     /// <summary>Runs, forwards or refuses a request.</summary>
     /// <param name="request">A local or forwarded request.</param>
-    /// <param name="maySendOn">
+    /// <param name="mayForwardAgain">
     /// The sender has an older map, so the request may be forwarded again. Each hop has a newer map, so this ends.
     /// </param>
     /// <param name="chosen">A replica to use instead of the usual coordinator.</param>
-    public void Route(Request request, bool maySendOn, int chosen = Router.None)
+    public void Route(Request request, bool mayForwardAgain, int chosen = Router.None)
     {
         if ((shard.View.Refusal ?? (IsTooBusyFor(request) ? BusyError : null)) is { } refusal)
         {
@@ -121,23 +121,23 @@ internal sealed class RequestRouting(Shard shard)
         request.ApplyPolicy(shard.View.Map!);
         bool forwarded = request.Session is null && request.Owner is null;
         if (chosen == Router.None && request.Kind == CommandKind.Lock)
-            chosen = shard.LockLocations.Locate(request);
+            chosen = shard.HoldLocations.Locate(request);
         int coordinator = chosen != Router.None
             ? chosen
             : Router.Coordinator(
             shard.View, request.RoutedKind, request.Partition, shard.CanServe(request), request.IsLocal);
-        bool here = coordinator == shard.View.Self || request.Kind == CommandKind.Tick
-            || ReferenceEquals(request.Spec.Name, LockCommands.Logged)
+        bool runsHere = coordinator == shard.View.Self || request.Kind == CommandKind.Tick
+            || ReferenceEquals(request.Spec.Name, HoldCommands.Logged)
             || (forwarded && (request.Kind == CommandKind.Chunk || CanRunForwarded(request)));
         bool mustWait = chosen == Router.None && shard.RefusedForwards.CouldOvertake(request, coordinator);
         // Behind a write that is still forwarded, this one is forwarded and refused too, which keeps their order.
-        if (!here && !mustWait && shard.Diverted.Wants(request))
-            here = !shard.Operations.IsForwarding(ForwardLine.Of(request));
-        if (here && !mustWait)
+        if (!runsHere && !mustWait && shard.Diverted.Wants(request))
+            runsHere = !shard.Operations.IsForwarding(ForwardSequence.Of(request));
+        if (runsHere && !mustWait)
             shard.RunHere(request);
         else if (SiblingRules.Refuses(request)) // forwarding would drop its request ID
             shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
-        else if (forwarded && !(maySendOn && coordinator != Router.None))
+        else if (forwarded && !(mayForwardAgain && coordinator != Router.None))
             shard.Replies.Error(request, NotCoordinatorError, refused: true);
         else if (coordinator == Router.None && (forwarded || !shard.HasJustMoved(request.Partition)))
             shard.Replies.Error(request, NoCoordinatorError(request), refused: true);
@@ -155,7 +155,7 @@ internal sealed class RequestRouting(Shard shard)
     {
         ForwardOperation operation = NewForward(request);
         shard.RefusedForwards.Defer(operation, Encoding.ASCII.GetBytes($"-{NoCoordinatorError(request)}\r\n"));
-        shard.RefusedForwards.Resume(operation.Line);
+        shard.RefusedForwards.Resume(operation.Sequence);
     }
 
     /// <summary>Requests that finish a transaction are never refused, because its keys would stay locked.</summary>
@@ -164,7 +164,7 @@ internal sealed class RequestRouting(Shard shard)
         OperationTable operations = shard.Operations;
         if (request.Kind != CommandKind.Lock)
             return operations.IsFull && !IsCommit(request);
-        if (LockCommands.IsLock(request.Spec))
+        if (HoldCommands.IsHold(request.Spec))
             return operations.IsFull || operations.Holds - ExtraHoldsMax >= shard.Options.OperationsMax;
         return operations.IsFull && request.Work is not null;
     }
@@ -194,12 +194,12 @@ internal sealed class RequestRouting(Shard shard)
             return;
         }
         request.OriginNode = from;
-        shard.InDoubt.Arrived(request);
+        shard.InDoubt.OnForwarded(request);
         Forwarded++;
         if (request.Spec.IsWrite && shard.Now.MonotonicMicros < _freshFromMicros)
             shard.Replies.Error(request, PausedError, refused: true);
         else
-            Route(request, maySendOn: !request.IsUnwrittenHedge && shard.Placement.IsStale(from, message));
+            Route(request, mayForwardAgain: !request.IsUnwrittenHedge && shard.Placement.IsStale(from, message));
     }
 
     /// <summary>

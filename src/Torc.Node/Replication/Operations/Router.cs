@@ -22,28 +22,28 @@ public static class Router
     public const int None = -1;
 
     /// <summary>The coordinator's node id, or <see cref="None"/> when no replica qualifies.</summary>
-    /// <param name="selfComplete">Whether this node's replica of the partition is in sync.</param>
+    /// <param name="isSelfInSync">Whether this node's replica of the partition is in sync.</param>
     /// <param name="isLocal">Whether the coordinator must be in this node's data center.</param>
     /// <param name="excluded">Nodes that refused this request before.</param>
     public static int Coordinator(
-        ClusterView view, CommandKind kind, int partition, bool selfComplete, bool isLocal,
+        ClusterView view, CommandKind kind, int partition, bool isSelfInSync, bool isLocal,
         ReadOnlySpan<ushort> excluded = default) =>
-        excluded.IsEmpty && selfComplete && IsBestChoice(view, kind, partition)
+        excluded.IsEmpty && isSelfInSync && IsBestChoice(view, kind, partition)
             ? view.Self
-            : Compare(view, kind, partition, selfComplete, isLocal, excluded);
+            : Compare(view, kind, partition, isSelfInSync, isLocal, excluded);
 
     /// <summary>
     /// The first healthy replica in a member's data center, or <see cref="None"/>. It is the coordinator of that data
     /// center's read-modify-writes at local consistency levels.
     /// </summary>
-    internal static int FirstInSiteOf(ushort member, ClusterView view, int partition, bool selfComplete)
+    internal static int FirstInSiteOf(ushort member, ClusterView view, int partition, bool isSelfInSync)
     {
         ClusterMap map = view.Map!;
-        foreach (ushort node in map.PlaceOf(member) < 0 ? [] : map.ReplicasOf(partition))
+        foreach (ushort node in map.IndexOf(member) < 0 ? [] : map.ReplicasOf(partition))
         {
-            if (map.DataCentreOf(node) != map.DataCentreOf(member) || !view.IsUp(node) || view.ReluctanceOf(node) > 0)
+            if (map.DataCenterOf(node) != map.DataCenterOf(member) || !view.IsUp(node) || view.RoutingPenaltyOf(node) > 0)
                 continue;
-            if (node == view.Self ? selfComplete && view.ClockIsTrusted : view.IsPeerComplete(node, partition))
+            if (node == view.Self ? isSelfInSync && view.ClockIsTrusted : view.IsPeerInSync(node, partition))
                 return node;
         }
         return None;
@@ -68,28 +68,28 @@ public static class Router
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static int Compare(
-        ClusterView view, CommandKind kind, int partition, bool selfComplete, bool isLocal,
+        ClusterView view, CommandKind kind, int partition, bool isSelfInSync, bool isLocal,
         ReadOnlySpan<ushort> excluded)
     {
         ClusterMap map = view.Map!;
         ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
         bool first = kind is CommandKind.ReadModifyWrite or CommandKind.Lock;
-        int own = map.DataCentreOf(view.Self);
+        int ownDataCenter = map.DataCenterOf(view.Self);
         int best = None;
         bool bestIsNear = false;
         int bestReluctance = 0;
         long bestLatency = long.MaxValue;
         foreach (ushort node in replicas)
         {
-            bool isNear = map.DataCentreOf(node) == own;
+            bool isNear = map.DataCenterOf(node) == ownDataCenter;
             if (excluded.Contains(node) || (isLocal && !isNear))
                 continue;
             bool qualifies = node == view.Self
-                ? selfComplete && (view.ClockIsTrusted || kind is CommandKind.Read or CommandKind.PartitionCount or CommandKind.PartitionScan)
+                ? isSelfInSync && (view.ClockIsTrusted || kind is CommandKind.Read or CommandKind.PartitionCount or CommandKind.PartitionScan)
                 : view.IsUp(node) && view.CanPeerServe(node, partition, isLocal);
             if (!qualifies)
                 continue;
-            int reluctance = view.ReluctanceOf(node);
+            int reluctance = view.RoutingPenaltyOf(node);
             if (reluctance == 0 && (first || node == view.Self))
                 return node;
             long latency = view.PeerOf(node) is { IsRelayed: false } peer ? peer.LatencyMicros : long.MaxValue;
@@ -110,22 +110,22 @@ public static class Router
     /// Chooses the coordinator for a read of a hot key. If the read must be forwarded, <paramref name="choice"/>
     /// spreads the load over the replicas that are in the same data center as the nearest replica, and equally healthy.
     /// </summary>
-    public static int AnyReader(ClusterView view, int partition, bool selfComplete, bool isLocal, ulong choice)
+    public static int AnyReader(ClusterView view, int partition, bool isSelfInSync, bool isLocal, ulong choice)
     {
-        int nearest = Coordinator(view, CommandKind.Read, partition, selfComplete, isLocal);
+        int nearest = Coordinator(view, CommandKind.Read, partition, isSelfInSync, isLocal);
         if (nearest == None || nearest == view.Self)
             return nearest;
         ClusterMap map = view.Map!;
         ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
-        Span<ushort> alike = stackalloc ushort[replicas.Length];
+        Span<ushort> candidates = stackalloc ushort[replicas.Length];
         int count = 0;
         foreach (ushort node in replicas)
         {
             bool qualifies = node != view.Self && view.IsUp(node) && view.CanPeerServe(node, partition, isLocal);
-            if (qualifies && map.DataCentreOf(node) == map.DataCentreOf((ushort)nearest) && view.ReluctanceOf(node) == view.ReluctanceOf((ushort)nearest))
-                alike[count++] = node;
+            if (qualifies && map.DataCenterOf(node) == map.DataCenterOf((ushort)nearest) && view.RoutingPenaltyOf(node) == view.RoutingPenaltyOf((ushort)nearest))
+                candidates[count++] = node;
         }
-        return count == 0 ? nearest : alike[(int)(choice % (uint)count)];
+        return count == 0 ? nearest : candidates[(int)(choice % (uint)count)];
     }
 
     /// <summary>
@@ -137,7 +137,7 @@ public static class Router
         ClusterMap map = view.Map!;
         foreach (ushort node in map.ReplicasOf(partition))
         {
-            if (excluded.Contains(node) || (isLocal && map.DataCentreOf(node) != map.DataCentreOf(view.Self)))
+            if (excluded.Contains(node) || (isLocal && map.DataCenterOf(node) != map.DataCenterOf(view.Self)))
                 continue;
             if (view.PeerOf(node) is { IsUp: true, MapEpoch: > 0 } peer && peer.MapEpoch < map.EpochOf(partition))
                 return node;

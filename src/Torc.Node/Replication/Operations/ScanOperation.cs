@@ -37,7 +37,7 @@ internal sealed class ScanOperation : Operation, IResumable
     private ulong _end;
     private Version _flushWatermark;
     private bool _hasRange;
-    private ReplicaSet _asked, _passed, _answered;
+    private ReplicaSet _asked, _failed, _answered;
     private bool _isEnded;
     private long _askedMicros;
 
@@ -69,7 +69,7 @@ internal sealed class ScanOperation : Operation, IResumable
             Shard.Route(_request);
             return;
         }
-        _asked = _passed = _answered = ReplicaSet.Empty;
+        _asked = _failed = _answered = ReplicaSet.Empty;
         _hasRange = false;
         _joined.Clear();
         _flushWatermark = Version.None;
@@ -101,7 +101,7 @@ internal sealed class ScanOperation : Operation, IResumable
             Shard.Park(this, cold);
             return;
         }
-        if (_scan.MetDamage && (Replicas.Length == 1 || !Shard.CanServe(_request)))
+        if (_scan.FoundDamage && (Replicas.Length == 1 || !Shard.CanServe(_request)))
         {
             if (Replicas.Length == 1)
             {
@@ -123,7 +123,7 @@ internal sealed class ScanOperation : Operation, IResumable
         int replica = Replicas.IndexOf(from);
         if (replica < 0 || _answered.Contains(replica))
             return;
-        bool canServe = reply.Complete || (reply.IsLocallyInSync && _request.IsLocal);
+        bool canServe = reply.IsInSync || (reply.IsLocallyInSync && _request.IsLocal);
         if (reply.Status != ReadStatus.Answered || !Counts(replica, canServe))
         {
             AskInsteadOf(replica);
@@ -167,27 +167,27 @@ internal sealed class ScanOperation : Operation, IResumable
 
     private void AskInsteadOf(int replica)
     {
-        _passed = _passed.With(replica);
-        if (!AskAnother() && !Rule.IsMetBy(_asked.Except(_passed)))
+        _failed = _failed.With(replica);
+        if (!AskAnother() && !Rule.IsMetBy(_asked.Except(_failed)))
             Refuse();
     }
 
     private bool AskAnother()
     {
         QuorumRule rule = Rule;
-        ReplicaSet lacking = rule.Lacking(_asked.Except(_passed)).Except(_asked);
-        return AskOneOf(Willing(lacking)) || AskOneOf(lacking) || AskOneOf(rule.Members.Except(_asked).Except(lacking));
+        ReplicaSet lacking = rule.Lacking(_asked.Except(_failed)).Except(_asked);
+        return AskOneOf(HealthyAmong(lacking)) || AskOneOf(lacking) || AskOneOf(rule.Members.Except(_asked).Except(lacking));
     }
 
-    private ReplicaSet Willing(ReplicaSet candidates)
+    private ReplicaSet HealthyAmong(ReplicaSet candidates)
     {
-        ReplicaSet willing = ReplicaSet.Empty;
+        ReplicaSet healthy = ReplicaSet.Empty;
         foreach (int replica in candidates)
         {
-            if (Shard.View.ReluctanceOf(Replicas[replica]) == 0)
-                willing = willing.With(replica);
+            if (Shard.View.RoutingPenaltyOf(Replicas[replica]) == 0)
+                healthy = healthy.With(replica);
         }
-        return willing;
+        return healthy;
     }
 
     private bool AskOneOf(ReplicaSet candidates)
@@ -209,8 +209,8 @@ internal sealed class ScanOperation : Operation, IResumable
     /// Returns whether a replica's listing counts toward the quorum. During a move, a new replica counts toward the new
     /// replica set even while it is catching up; see <see cref="JointRules"/>.
     /// </summary>
-    private bool Counts(int replica, bool complete) =>
-        JointRules.Counts(Shard.View.Map!, _request.Partition, Replicas[replica], complete);
+    private bool Counts(int replica, bool isInSync) =>
+        JointRules.Counts(Shard.View.Map!, _request.Partition, Replicas[replica], isInSync);
 
     private bool CanAsk(int replica) => Shard.View.IsUp(Replicas[replica])
         && Counts(replica, Shard.View.CanPeerServe(Replicas[replica], _request.Partition, _request.IsLocal));
@@ -224,7 +224,7 @@ internal sealed class ScanOperation : Operation, IResumable
             if (isSelf ? Shard.CanServe(_request) : CanAsk(replica))
                 inSync = inSync.With(replica);
         }
-        var shortage = new ReplicaShortage(Shard.View.Map!, _request.Partition, inSync, _passed);
+        var shortage = new ReplicaShortage(Shard.View.Map!, _request.Partition, inSync, _failed);
         string error = $"UNAVAILABLE the scan of partition {_request.Partition} needs {shortage.Describe(Rule)}";
         Shard.Replies.Error(_request, $"{error}; {shortage.Remedy(Rule, Shard.View)}", refused: true);
         End();
@@ -241,10 +241,10 @@ internal sealed class ScanOperation : Operation, IResumable
     /// <summary>
     /// Merges one replica's sorted range into the result so far, and truncates the result to the shorter range.
     /// </summary>
-    private void Join(ReadOnlySpan<byte> entries, ulong end, Version floor)
+    private void Join(ReadOnlySpan<byte> entries, ulong end, Version flushWatermark)
     {
         if (!_listsAnyReplica)
-            _flushWatermark = Version.Max(_flushWatermark, floor);
+            _flushWatermark = Version.Max(_flushWatermark, flushWatermark);
         _end = _hasRange ? HashRange.NearerEnd(_end, end) : end;
         _next.Clear();
         var left = new ByteReader(_joined.Written);

@@ -51,6 +51,6 @@ internal static class SiblingRules
         ? newest
         : Version.None;
 
-    public static CausalContext? SeenBy(Request put, byte place) =>
-        ContextText.Read(put.Arguments.Count > ContextAt ? put.Arguments[ContextAt] : default, place, put.Arguments[1]);
+    public static CausalContext? SeenBy(Request put, byte keyspace) =>
+        ContextText.Read(put.Arguments.Count > ContextAt ? put.Arguments[ContextAt] : default, keyspace, put.Arguments[1]);
 }

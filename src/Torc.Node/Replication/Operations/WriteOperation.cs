@@ -74,9 +74,9 @@ internal sealed class WriteOperation(Shard shard) : MutationOperation(shard)
         }
         // The key's waiters arrived after this write, unless they are superseded writes too.
         bool isNext = Shard.Gate.WaitersOf(GateKey).First?.Value is not SupersededWriteOperation;
-        var change = new SupersededWriteOperation(Shard, WasSent ? Stamp : Shard.Clock.Stamp(Shard.Now, VersionLowerBound), _merged);
+        var update = new SupersededWriteOperation(Shard, WasSent ? Stamp : Shard.Clock.Stamp(Shard.Now, VersionLowerBound), _merged);
         _merged = null;
-        change.Begin(request, isNext);
+        update.Begin(request, isNext);
         End();
     }
 
@@ -105,7 +105,7 @@ internal sealed class WriteOperation(Shard shard) : MutationOperation(shard)
 
     private void Run(ColdRead? finished)
     {
-        if ((Shard.Hints.IsConnecting && TryWaitForLinks()) || !MayStamp())
+        if ((Shard.Hints.IsConnecting && TryWaitForLinks()) || !MayWrite())
             return;
         if (SiblingRules.IsPut(Request))
             VersionLowerBound = Version.Max(VersionLowerBound, SiblingRules.NewestSeenBy(Request, Shard.Now.WallMs));
@@ -122,13 +122,13 @@ internal sealed class WriteOperation(Shard shard) : MutationOperation(shard)
             case FindOutcome.Damaged:
                 // The old row cannot be recovered here, so replace it. The clock is above every version that this node
                 // recovered.
-                ChangeHere(RowView.Absent, record.Place);
+                RunLocalUpdate(RowView.Absent, record.Location);
                 break;
             default:
                 if (WasSent && IsReplacedBy(row))
                     AnswerUnknown(ReplacedReason);
                 else
-                    ChangeHere(row, record.Place);
+                    RunLocalUpdate(row, record.Location);
                 break;
         }
     }

@@ -83,7 +83,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
     {
         ReadOnlySpan<ushort> replicas = operation.Replicas;
         bool relays = Shard.Relays.IsUsed(operation.Map) && !last.IsLarge; // relays forward only entire rows
-        ReplicaSet across = ReplicaSet.Empty;
+        ReplicaSet remote = ReplicaSet.Empty;
         (_isActive, _beganMicros) = (true, Shard.Now.MonotonicMicros);
         _hasHints = false;
         _version = version;
@@ -101,12 +101,12 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
             else if (!Shard.View.IsUp(node))
                 FailOver(i);
             else if (relays && Shard.IsRemote(operation.Map, node))
-                across = across.With(i);
+                remote = remote.With(i);
             else
                 Send(node);
         }
-        if (!across.IsEmpty)
-            SendToRemoteDataCenters(across);
+        if (!remote.IsEmpty)
+            SendToRemoteDataCenters(remote);
         Decide();
     }
 
@@ -117,13 +117,13 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
             Shard.RemoteWrites.Sent(operation.Id, operation.Replicas[replica], operation.Request.Partition, Shard.Now.MonotonicMicros);
     }
 
-    private void Send(ushort node, bool isWhole = false)
+    private void Send(ushort node, bool sendFullRow = false)
     {
         PeerBuffer to = Shard.Outbox.Immediate(node);
         Request request = operation.Request;
         if (_last.Version.IsNone)
             WriteMessage.Write(to, request.Partition, operation.Id, request.Keyspace, request.Key, _version, _delta.Written);
-        else if (_last.Difference is not null && !isWhole && (_last.IsLarge || !Shard.LaggingReplicas.Has(node, Shard.Now)))
+        else if (_last.Difference is not null && !sendFullRow && (_last.IsLarge || !Shard.LaggingReplicas.Has(node, Shard.Now)))
             SendDifference(to, operation.Id, _version, _last);
         else if (_last.IsPromised)
             WriteMessage.Write(to, request.Partition, operation.Id, request.Keyspace, request.Key, _version, _delta.Written);
@@ -163,7 +163,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         {
             if (TryEncodeFullRow(out Version newer))
             {
-                Send(from, isWhole: true);
+                Send(from, sendFullRow: true);
                 return;
             }
             _quorum.Acknowledge(replica, reflected: false, newer, Counts(replica, reply));
@@ -214,11 +214,11 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         if (!_isActive)
             return;
         int replica = operation.Replicas.IndexOf(node);
-        int keptFor = _hasHints ? Array.IndexOf(_fallbacks, node) : -1;
+        int hintTarget = _hasHints ? Array.IndexOf(_fallbacks, node) : -1;
         if (replica >= 0 && _quorum.Outstanding.Contains(replica))
             FailOver(replica);
-        else if (keptFor >= 0 && !_quorum.Hinted.Contains(keptFor))
-            TryNextFallback(keptFor);
+        else if (hintTarget >= 0 && !_quorum.Hinted.Contains(hintTarget))
+            TryNextFallback(hintTarget);
         Decide();
     }
 
@@ -244,7 +244,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
     {
         // A hint holds an entire row, so large rows are left to a repair exchange, which transfers them once. A
         // linearizable key accepts data only from its coordinator or from another replica.
-        if (_last.IsLarge || operation.Request.IsLinearizable || ChunkManifest.IsStub(_delta.Written))
+        if (_last.IsLarge || operation.Request.IsLinearizable || ChunkManifest.IsManifest(_delta.Written))
             return false;
         if (!_hasHints)
         {
@@ -294,5 +294,5 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
     }
 
     private bool Counts(int replica, in WriteReply reply) =>
-        operation.Counts(replica, reply.Complete, reply.IsLocallyInSync);
+        operation.Counts(replica, reply.IsInSync, reply.IsLocallyInSync);
 }

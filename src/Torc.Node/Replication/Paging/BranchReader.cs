@@ -10,7 +10,7 @@ namespace Torc.Node.Replication.Paging;
 /// </summary>
 internal sealed class BranchReader(PendingIo task, OwnedTrees trees)
 {
-    private const int ReadsPerTurn = 32;
+    private const int ReadsPerYield = 32;
 
     private int _reads;
 
@@ -19,8 +19,8 @@ internal sealed class BranchReader(PendingIo task, OwnedTrees trees)
 
     public IEnumerable<PendingIoWait> Read(ChunkId branch)
     {
-        if (++_reads % ReadsPerTurn == 0)
-            yield return PendingIoWait.ForOthers;
+        if (++_reads % ReadsPerYield == 0)
+            yield return PendingIoWait.Yield;
         while (!TryRead(branch, out PendingIoWait wait))
             yield return wait;
     }

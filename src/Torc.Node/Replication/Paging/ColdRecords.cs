@@ -18,11 +18,11 @@ internal sealed class ColdRecords(Shard shard, PagedRows paging)
 {
     /// <summary>The maximum number of concurrent conversions. More would delay requests.</summary>
     private const int RunningMax = 8;
-    private const int RunningBytesOneIn = 16;
-    private const int QueueBytesOneIn = 64;
+    private const int RunningBudgetDivisor = 16;
+    private const int QueueBudgetDivisor = 64;
     private const int EntryOverheadBytes = 80;
     private const int RereadsMax = 64;
-    private const int SkippedPerTurnMax = 256;
+    private const int SkippedPerCallMax = 256;
 
     private readonly Queue<Entry> _written = new();
     private readonly Queue<Entry> _reread = new();
@@ -36,7 +36,7 @@ internal sealed class ColdRecords(Shard shard, PagedRows paging)
     public void OnWritten(in RecordKey key, Version version, long length)
     {
         AddWritten(new Entry(key.Keyspace, key.Partition, key.Key.ToArray(), version, length));
-        while (_written.Count > 1 && _writtenEntryBytes > shard.Store.LargeRows.BytesMax / QueueBytesOneIn)
+        while (_written.Count > 1 && _writtenEntryBytes > shard.Store.LargeRows.BytesMax / QueueBudgetDivisor)
             TakeWritten();
     }
 
@@ -50,17 +50,17 @@ internal sealed class ColdRecords(Shard shard, PagedRows paging)
     /// <summary>Starts the next conversion, if one is due. The caller must not hold a view of any record.</summary>
     public void Advance()
     {
-        _running.RemoveAll(static running => !running.Owner.Runs<PendingIo>());
+        _running.RemoveAll(static running => !running.Owner.IsRunning<PendingIo>());
         long budget = paging.Memory.BytesMax;
-        if (_running.Count == RunningMax || shard.Store.LargeRows.Bytes > budget || shard.Chunks.Shortage is not null
-            || _running.Sum(static running => running.Bytes) > budget / RunningBytesOneIn)
+        if (_running.Count == RunningMax || shard.Store.LargeRows.Bytes > budget || shard.Chunks.SpaceError is not null
+            || _running.Sum(static running => running.Bytes) > budget / RunningBudgetDivisor)
             return;
         while (_reread.TryDequeue(out Entry reread))
         {
             if (TryStart(reread, mayStayInMemory: true))
                 return;
         }
-        for (int skipped = 0; skipped < SkippedPerTurnMax && _written.TryPeek(out Entry first); skipped++)
+        for (int skipped = 0; skipped < SkippedPerCallMax && _written.TryPeek(out Entry first); skipped++)
         {
             long? residentEnd = shard.Store.ResidentEndOf(first.Key, first.Version.ToNumber());
             if (residentEnd <= first.LogOffset || shard.Chunks.IsBusy(first.Key))

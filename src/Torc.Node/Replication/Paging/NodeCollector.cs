@@ -12,11 +12,11 @@ namespace Torc.Node.Replication.Paging;
 /// </summary>
 internal sealed class NodeCollector(Shard shard)
 {
-    private const int GarbageOneIn = 8;
-    private const int DeletesPerTurn = 128;
+    private const int GarbageThresholdDivisor = 8;
+    private const int DeletesPerYield = 128;
 
     /// <summary>While checkpoints write nodes, a sweep has to outpace them, or garbage would fill the disk.</summary>
-    private const int BusyDeletesPerTurn = 512;
+    private const int BusyDeletesPerYield = 512;
 
     /// <summary>
     /// The cost of a delete, in lookups. Replaced trees share most of their leaves, so many lookups find a node already
@@ -45,16 +45,16 @@ internal sealed class NodeCollector(Shard shard)
     {
         OwnedTrees trees = owner.Trees;
         long oldest = trees.Leases.Min(static lease => lease.UntilMicros), now = shard.Now.MonotonicMicros;
-        bool pays = trees.GarbageBytes >= trees.Leases[^1].Roots.Length / GarbageOneIn
-            || shard.Chunks.Shortage is not null;
-        return now >= trees.InUseUntilMicros && oldest < (pays ? now : shard.Deadline(-ChunkSweep.UnusedMs(shard)));
+        bool isWorthwhile = trees.GarbageBytes >= trees.Leases[^1].Roots.Length / GarbageThresholdDivisor
+            || shard.Chunks.SpaceError is not null;
+        return now >= trees.InUseUntilMicros && oldest < (isWorthwhile ? now : shard.Deadline(-ChunkSweep.UnusedGraceMs(shard)));
     }
 
     private sealed class Sweep(Shard shard, ChunkOwner[] owners) : PendingIo(shard)
     {
         private int _lookups; // since the last yield; a delete counts as several
         private long _writtenBytes = shard.Paging.WrittenBytes;
-        private int _deletesMax = DeletesPerTurn;
+        private int _deletesMax = DeletesPerYield;
 
         protected override IEnumerable<PendingIoWait> Run() => owners.SelectMany(SweepKey);
 
@@ -73,9 +73,9 @@ internal sealed class NodeCollector(Shard shard)
             int leases = owner.Trees.Leases.Count;
             owner.Trees.GarbageBytes = owner.Trees.GarbageBytes * leases / Math.Max(leases + marks.Expired.Count, 1);
             var reader = new BranchReader(this, owner.Trees);
-            var doomed = new Stack<NodeAddress>(marks.Expired.SelectMany(static lease => lease.Roots.Nodes));
+            var toDelete = new Stack<NodeAddress>(marks.Expired.SelectMany(static lease => lease.Roots.Nodes));
             HashSet<ChunkId> visited = [];
-            while (doomed.TryPop(out NodeAddress node))
+            while (toDelete.TryPop(out NodeAddress node))
             {
                 if (marks.Reaches(node.Id) || (node.Level > 0 && !visited.Add(node.Id)))
                     continue;
@@ -83,25 +83,25 @@ internal sealed class NodeCollector(Shard shard)
                     yield return wait;
                 if (node.Level > 0 && reader.Children.Length == 0)
                     Shard.Paging.Scrub.Request(owner.Key.Partition); // only a scrub can find its children now
-                Array.ForEach(node.Level > 0 ? reader.Children : [], doomed.Push);
+                Array.ForEach(node.Level > 0 ? reader.Children : [], toDelete.Push);
                 bool wasStored = false;
                 while (!marks.Keeps(node.Id)
                     && !owner.Trees.TryDelete(this, node.Id, out wasStored, out PendingIoWait wait))
                     yield return wait;
-                if (EndsTurn(wasStored))
-                    yield return PendingIoWait.ForOthers;
+                if (ShouldYield(wasStored))
+                    yield return PendingIoWait.Yield;
             }
             if (marks.IsStale)
                 Shard.Paging.Scrub.Request(owner.Key.Partition);
         }
 
-        private bool EndsTurn(bool hasDeleted)
+        private bool ShouldYield(bool hasDeleted)
         {
             _lookups += hasDeleted ? LookupsPerDelete : 1;
             if (_lookups < _deletesMax * LookupsPerDelete)
                 return false;
             _lookups = 0;
-            _deletesMax = Shard.Paging.WrittenBytes > _writtenBytes ? BusyDeletesPerTurn : DeletesPerTurn;
+            _deletesMax = Shard.Paging.WrittenBytes > _writtenBytes ? BusyDeletesPerYield : DeletesPerYield;
             _writtenBytes = Shard.Paging.WrittenBytes;
             return true;
         }

@@ -11,9 +11,9 @@ internal sealed class NodeLoad(ChunkOwner owner, ChunkId node) : PendingIo(owner
 {
     protected override IEnumerable<PendingIoWait> Run()
     {
-        ChunkManifest? manifest = owner.Row?.Parts;
+        ChunkManifest? manifest = owner.Row?.Manifest;
         var search = new ChunkSearch(this, owner.Trees, [node]);
-        foreach (PendingIoWait wait in search.Run(keeps: true))
+        foreach (PendingIoWait wait in search.Run(stores: true))
             yield return wait;
         if (search.Found[0] is { } bytes)
         {
@@ -22,8 +22,8 @@ internal sealed class NodeLoad(ChunkOwner owner, ChunkId node) : PendingIo(owner
         }
         else
         {
-            yield return PendingIoWait.ForOthers; // yield first, because a transaction may still be using the row
-            if (owner.Row is LargeRow { IsPaged: true } row && row.Parts == manifest)
+            yield return PendingIoWait.Yield; // yield first, because a transaction may still be using the row
+            if (owner.Row is LargeRow { IsPaged: true } row && row.Manifest == manifest)
                 owner.Trees.OnLost(node, row);
         }
         owner.Trees.OnLoaded(node);

@@ -73,7 +73,7 @@ internal sealed class NodeMarks : IDisposable
     public IEnumerable<PendingIoWait> Walk(PendingIo task, bool expiresLeases)
     {
         Func<bool> isBlocked = EarlierWork();
-        for (long end = Shard.Deadline(ChunkSweep.FormerMs(Shard)); isBlocked() && Shard.Now.MonotonicMicros < end;)
+        for (long end = Shard.Deadline(ChunkSweep.ReleasedGraceMs(Shard)); isBlocked() && Shard.Now.MonotonicMicros < end;)
             yield return PendingIoWait.Later;
         FindOutcome found;
         while ((found = ReadRoots(task, out ColdRead? cold)) == FindOutcome.Cold)
@@ -90,7 +90,7 @@ internal sealed class NodeMarks : IDisposable
         bool hasGap = HasGap;
         foreach (PendingIoWait wait in Mark(task, leased, visited))
             yield return wait;
-        yield return PendingIoWait.Aside(_reached.Seal);
+        yield return PendingIoWait.InBackground(_reached.Seal);
         IsComplete = !HasGap;
         HasGap = hasGap;
     }
@@ -105,7 +105,7 @@ internal sealed class NodeMarks : IDisposable
         object? holder = Shard.Locks.HolderOf(gateKey);
         return () => Array.Exists(tasks, static task => !task.IsOver)
             || (holder is not null && Shard.Locks.HolderOf(gateKey) == holder)
-            || Shard.Batches.BlocksPromise(gateKey, RequestId.None);
+            || Shard.LegacyBatches.BlocksPromise(gateKey, RequestId.None);
     }
 
     private FindOutcome ReadRoots(PendingIo task, out ColdRead? cold)
@@ -115,7 +115,7 @@ internal sealed class NodeMarks : IDisposable
             return found;
         if (!LocalRows.TryDecode(record, out RowView row))
             return FindOutcome.Damaged;
-        Current = row.Large?.Parts?.Trees;
+        Current = row.Large?.Manifest?.Trees;
         Version flushed = Shard.FlushWatermarkOf(_owner.Key.Keyspace, _owner.Key.Partition);
         IsFlushed = Current is not null && row.MaxVersion <= flushed;
         return found;
@@ -129,7 +129,7 @@ internal sealed class NodeMarks : IDisposable
         {
             _reached.Add(node.Id);
             if (_reached.HasDoubled)
-                yield return PendingIoWait.Aside(_reached.Seal); // leased trees share most of their leaves
+                yield return PendingIoWait.InBackground(_reached.Seal); // leased trees share most of their leaves
             if (node.Level == 0 || !visited.Add(node.Id))
                 continue;
             foreach (PendingIoWait wait in reader.Read(node.Id))

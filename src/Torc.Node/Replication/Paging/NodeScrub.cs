@@ -62,7 +62,7 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
     }
 
     private void Schedule(ushort partition) =>
-        _dueMicros.TryAdd(partition, shard.Deadline(2 * ChunkSweep.FormerMs(shard)));
+        _dueMicros.TryAdd(partition, shard.Deadline(2 * ChunkSweep.ReleasedGraceMs(shard)));
 
     private sealed class Pass(Shard shard, ushort partition, bool readsRows) : PendingIo(shard), IScanVisitor
     {
@@ -80,7 +80,7 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
             {
                 if (!marks.IsComplete || marks.IsFlushed)
                     Shard.Paging.Scrub.Request(partition);
-                foreach (PendingIoWait wait in marks.HasGap || seen < marks.ReachedCount ? Complete(owner) : [])
+                foreach (PendingIoWait wait in marks.HasGap || seen < marks.ReachedCount ? FetchMissing(owner) : [])
                     yield return wait;
                 marks.Dispose();
             }
@@ -95,7 +95,7 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
                 yield return wait;
             _names.Clear();
             long nextMicros = _hasDeleted ? 0 : Shard.Deadline(Shard.Options.TickIntervalMs / 2);
-            yield return PendingIoWait.ForOthers;
+            yield return PendingIoWait.Yield;
             while (Shard.Now.MonotonicMicros < nextMicros)
                 yield return PendingIoWait.Later;
         }
@@ -111,7 +111,7 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
                 if (_keys.ContainsKey(owner))
                     continue;
                 using var marks = new NodeMarks(owner); // keeps the owner from being dropped as idle during the fetch
-                foreach (PendingIoWait wait in Complete(owner))
+                foreach (PendingIoWait wait in FetchMissing(owner))
                     yield return wait;
             }
         }
@@ -120,7 +120,7 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
         {
             ChunkId node = ChunkId.Read(name);
             ChunkOwner owner =
-                Shard.Chunks.OwnerOf(new RecordKey(name[ChunkId.Bytes], partition, name.AsSpan(ChunkOwner.NameAt)));
+                Shard.Chunks.OwnerOf(new RecordKey(name[ChunkId.Bytes], partition, name.AsSpan(ChunkOwner.KeyOffset)));
             if (!_keys.TryGetValue(owner, out (NodeMarks Marks, int Seen) known) || known.Marks.IsStale)
             {
                 known.Marks?.Dispose();
@@ -140,21 +140,21 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
         /// <summary>
         /// Fetches the row's missing nodes. Usually there are none, and a concurrent sweep only deleted old ones.
         /// </summary>
-        private IEnumerable<PendingIoWait> Complete(ChunkOwner owner)
+        private IEnumerable<PendingIoWait> FetchMissing(ChunkOwner owner)
         {
             while (Shard.Rows.Read(owner.Key, Finished, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
                 yield return new PendingIoWait(cold);
-            if (owner.Row is not LargeRow { Parts.Trees: { } roots } row || owner.IsDamaged)
+            if (owner.Row is not LargeRow { Manifest.Trees: { } roots } row || owner.IsDamaged)
                 yield break;
             var fetch = new TreeFetch(this, owner);
             foreach (PendingIoWait wait in fetch.Run(roots))
             {
-                owner.Trees.AddLease(roots, ChunkSweep.FormerMs(Shard), isComplete: false);
+                owner.Trees.AddLease(roots, ChunkSweep.ReleasedGraceMs(Shard), isComplete: false);
                 yield return wait;
             }
-            if (fetch.Missing is not null && Shard.Chunks.Shortage is not null)
+            if (fetch.Missing is not null && Shard.Chunks.SpaceError is not null)
                 Shard.Paging.Scrub.Repeat(partition);
-            if (fetch.Missing is { } node && Shard.Chunks.Shortage is null && owner.Row == row && row.IsPaged)
+            if (fetch.Missing is { } node && Shard.Chunks.SpaceError is null && owner.Row == row && row.IsPaged)
                 owner.Trees.OnLost(node, row);
         }
     }

@@ -28,11 +28,11 @@ internal sealed class NodeSource(Shard shard, scoped in RecordKey key) : INodeSo
         FindOutcome outcome = shard.Store.ReadNow(KeyOf(id), id.Length, mayBlock, out bytes);
         if (outcome != FindOutcome.NotFound)
             return outcome == FindOutcome.Found ? PageFault.None : PageFault.Cold;
-        var key = new RecordKey(_name[ChunkId.Bytes], _partition, _name.AsSpan(ChunkOwner.NameAt));
+        var key = new RecordKey(_name[ChunkId.Bytes], _partition, _name.AsSpan(ChunkOwner.KeyOffset));
         OwnedTrees trees = shard.Chunks.OwnerOf(key).Trees;
         if (trees.IsLost(id))
             return PageFault.Damaged;
-        trees.Load(id, isLookingAtRecord: true);
+        trees.Load(id, holdsRecordView: true);
         return PageFault.Missing;
     }
 }

@@ -44,8 +44,8 @@ internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), I
     /// </summary>
     public static OrderCommand? TryStart(ChunkOwner owner, LargeRow row)
     {
-        if (!MayCoordinate(owner) || owner.Runs<OrderCommand>()
-            || (row.Parts is null && row.Length >= owner.Shard.Chunks.BytesMin))
+        if (!MayCoordinate(owner) || owner.IsRunning<OrderCommand>()
+            || (row.Manifest is null && row.Length >= owner.Shard.Chunks.BytesMin))
             return null;
         var command = new OrderCommand(owner);
         owner.Start(command);
@@ -56,14 +56,14 @@ internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), I
     {
         _isAnswered = true;
         if (ReplyReader.IsError(reply))
-            owner.Trees.PagesFromMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+            owner.Trees.NextPagingMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
         Shard.Paging.Memory.WakeWaiters();
     }
 
     protected override IEnumerable<PendingIoWait> Run()
     {
         int rank = Shard.View.Map!.ReplicasOf(owner.Key.Partition).IndexOf(Shard.View.Self);
-        for (long turn = Shard.Deadline(rank * StaggerMs); Shard.Now.MonotonicMicros < turn;)
+        for (long startMicros = Shard.Deadline(rank * StaggerMs); Shard.Now.MonotonicMicros < startMicros;)
             yield return PendingIoWait.Later;
         if (owner.Row is not { NeedsNameOrder: true } || !MayCoordinate(owner))
             yield break;
@@ -81,7 +81,7 @@ internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), I
         while (Shard.Rows.Enlarge(owner.Key, Finished) is { } cold)
             yield return new PendingIoWait(cold); // opening the ordered row starts its conversion
         if (owner.Row is { NeedsNameOrder: true })
-            owner.Trees.PagesFromMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+            owner.Trees.NextPagingMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
     }
 
     /// <summary>
@@ -93,7 +93,7 @@ internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), I
         bool isOneDown = false;
         foreach (ushort replica in map.ReplicasOf(owner.Key.Partition))
             isOneDown |= !Shard.View.IsUp(replica);
-        bool reachesQuorum = map.DataCentreCount == 1 && map.KeyspaceOf(owner.Key.Keyspace)?.Write
+        bool reachesQuorum = map.DataCenterCount == 1 && map.KeyspaceOf(owner.Key.Keyspace)?.Write
             is not (ConsistencyLevel.One or ConsistencyLevel.LocalOne or ConsistencyLevel.Two);
         return isOneDown && reachesQuorum ? ConsistencyLevel.Quorum : ConsistencyLevel.All;
     }
@@ -105,11 +105,11 @@ internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), I
     {
         context.Reply.Ok();
         RowView row = context.Row;
-        if (!context.IsLive || !NameOrder.AppliesTo(row.Kind) || row.HasFieldDeadlines || context.Chunks is null
+        if (!context.IsLive || !NameOrder.AppliesTo(row.Kind) || row.HasFieldExpiries || context.Chunks is null
             || NameOrder.IsFlagged(row.Kind, row.WithoutElements.Value))
             return;
         context.IsBookkeeping = true;
-        if (row.Large is LargeRow { Parts: not null } chunked)
+        if (row.Large is LargeRow { Manifest: not null } chunked)
             context.OrderByName(chunked);
         else if (row.Length + context.Request.Key.Length + ChunkedRows.HeadBytes <= context.ValueBytesMax)
             NameOrder.Write(context.UpdateValue(row.Kind), row.Kind, row.Value);

@@ -51,7 +51,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     /// <summary>
     /// The earliest time for the next attempt to page the row, after an attempt has started or failed.
     /// </summary>
-    public long PagesFromMicros { get; set; }
+    public long NextPagingMicros { get; set; }
 
     /// <summary>The missing node that made the row count as damaged, if any.</summary>
     public ChunkId? Missing { get; set; }
@@ -61,7 +61,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
         lease.IsComplete && lease.Roots == _staged && Shard.Now.MonotonicMicros < lease.UntilMicros) ? _staged : null;
 
     public bool IsIdle => Leases.Count == 0 && Marks.Count == 0
-        && Shard.Now.MonotonicMicros > Math.Max(InUseUntilMicros, PagesFromMicros);
+        && Shard.Now.MonotonicMicros > Math.Max(InUseUntilMicros, NextPagingMicros);
 
     private Shard Shard => owner.Shard;
 
@@ -81,14 +81,14 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     public void Stage(TreeRoots roots)
     {
         _staged = roots;
-        AddLease(roots, ChunkSweep.UnusedMs(Shard));
+        AddLease(roots, ChunkSweep.UnusedGraceMs(Shard));
     }
 
     /// <summary>Schedules the collection of trees that the row no longer uses.</summary>
     public void Retire(TreeRoots roots, long garbageBytes)
     {
         GarbageBytes += garbageBytes;
-        AddLease(roots, ChunkSweep.FormerMs(Shard), isComplete: !owner.IsDamaged);
+        AddLease(roots, ChunkSweep.ReleasedGraceMs(Shard), isComplete: !owner.IsDamaged);
     }
 
     public bool HasComplete(TreeRoots roots) => Leases.Exists(lease => lease.IsComplete && lease.Roots == roots);
@@ -134,12 +134,12 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     }
 
     /// <summary>Reads a node into the cache, and returns the disk read that it is waiting for, if any.</summary>
-    public ColdRead? Load(ChunkId node, bool isLookingAtRecord)
+    public ColdRead? Load(ChunkId node, bool holdsRecordView)
     {
         if (_loads.TryGetValue(node, out NodeLoad? load))
             return load.Awaited;
         _loads.Add(node, load = new NodeLoad(owner, node));
-        if (isLookingAtRecord)
+        if (holdsRecordView)
             owner.Start(load);
         else
             owner.RunNow(load);

@@ -16,7 +16,7 @@ internal struct PageFaults
     private const int CountMax = 64;
 
     /// <summary>A search by name or rank takes this many faults, and gains nothing from reading ahead.</summary>
-    private const int FaultsOfSearch = 3;
+    private const int FaultsPerSearch = 3;
     private const int ReadAheadBitsMax = 6;
 
     /// <summary>
@@ -60,7 +60,7 @@ internal struct PageFaults
     /// <summary>Configures how the cache handles this attempt's misses, until the scope is disposed.</summary>
     public readonly Scope Enter(NodeCache cache, ByteWriter? reply)
     {
-        int bits = Math.Min((_missed?.Count ?? 0) - FaultsOfSearch, ReadAheadBitsMax);
+        int bits = Math.Min((_missed?.Count ?? 0) - FaultsPerSearch, ReadAheadBitsMax);
         return new Scope(cache, new NodeAccess(!_blocks, bits < 0 ? 0 : 1 << bits, reply, reply?.Length ?? 0)
         {
             WaitsForRoom = reply is not null && !_ignoresRoom,

@@ -28,7 +28,7 @@ internal sealed class PagedKeys(PendingIo task, ushort partition) : IScanVisitor
 
     public void Visit(in RecordView record)
     {
-        if (LocalRows.TryDecode(record, out RowView row) && row.Large?.Parts?.Trees is not null)
+        if (LocalRows.TryDecode(record, out RowView row) && row.Large?.Manifest?.Trees is not null)
             Found.Add((_keyspace, record.Key.ToArray()));
     }
 }

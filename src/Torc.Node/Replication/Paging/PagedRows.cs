@@ -38,8 +38,8 @@ internal sealed class PagedRows
         Memory = new RowMemory(shard, this);
         Cache = new NodeCache(options.Shape)
         {
-            Brake = bytes => shard.Node.MemoryBrake(bytes),
-            TryTakeRoom = Memory.TryTakeRoom,
+            ShouldThrottle = bytes => shard.Node.MemoryBrake(bytes),
+            TryReserveMemory = Memory.TryTakeRoom,
         };
         Records = new ColdRecords(shard, this);
         Collector = new NodeCollector(shard);
@@ -83,8 +83,8 @@ internal sealed class PagedRows
     public bool MayPage(in RecordKey key, LargeRow row) => MayPage(key, row.Kind, row.Length);
 
     /// <summary>Whether a row that is stored as one record could be paged.</summary>
-    public bool MayPage(in RecordKey key, in RowView row) => row.Large?.Parts is null && row.IsWhole
-        && !row.HasFieldDeadlines && MayPage(key, row.Kind, row.Length);
+    public bool MayPage(in RecordKey key, in RowView row) => row.Large?.Manifest is null && row.IsSingleVersion
+        && !row.HasFieldExpiries && MayPage(key, row.Kind, row.Length);
 
     /// <summary>
     /// Returns whether a row must be paged even if memory is not short: it is too long, or a replica has already had
@@ -98,8 +98,8 @@ internal sealed class PagedRows
     /// <summary>Takes the next step to page a row. Returns the work that it has started, if any.</summary>
     public PendingIo? Page(ChunkOwner owner, LargeRow row)
     {
-        if (!TreeCheckpoint.CanConvert(row) || owner.IsCheckpointing || _shard.Chunks.Shortage is not null
-            || _shard.Now.MonotonicMicros < owner.Trees.PagesFromMicros)
+        if (!TreeCheckpoint.CanConvert(row) || owner.IsCheckpointing || _shard.Chunks.SpaceError is not null
+            || _shard.Now.MonotonicMicros < owner.Trees.NextPagingMicros)
             return null;
         if (row.NeedsNameOrder)
             return OrderCommand.TryStart(owner, row);
@@ -123,7 +123,7 @@ internal sealed class PagedRows
         ColdRead? first = null;
         foreach (ChunkId node in fault.Nodes)
         {
-            ColdRead? read = owner.Trees.Load(node, isLookingAtRecord: false);
+            ColdRead? read = owner.Trees.Load(node, holdsRecordView: false);
             first = node == fault.Nodes[0] ? read : first;
         }
         return first;

@@ -19,9 +19,9 @@ internal sealed class RereadFilter
     /// </summary>
     public bool Note(in RecordKey key, ColdRead read)
     {
-        if (read.IsNoted)
+        if (read.IsCountedByOwner)
             return false;
-        read.IsNoted = true;
+        read.IsCountedByOwner = true;
         _marks ??= new uint[Slots];
         uint mark = (uint)(key.Hash >> 32) | 1;
         bool isKnown = _marks[key.Hash % Slots] == mark;

@@ -20,14 +20,14 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     /// <summary>
     /// The cache always gets the budget divided by this number, and up to half of the budget while it is evicting.
     /// </summary>
-    private const int CacheOneIn = 8;
-    private const int CommandOneIn = 4;
+    private const int CacheDivisor = 8;
+    private const int CommandDivisor = 4;
 
     /// <summary>
     /// Sorting a hash or set for paging copies it, so no further sort starts while those in progress exceed the budget
     /// divided by this number.
     /// </summary>
-    private const int OrderingOneIn = 16;
+    private const int OrderingDivisor = 16;
     private const int VisitsPerTurnMax = 16;
     private const int ReleasesMax = 32;
     private const int EvictingMs = 1_000;
@@ -37,7 +37,7 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     private long _evictions;
     private long _evictingUntilMicros;
     private long _loadWaitsUntilMicros;
-    private long _explainsDelaysUntilMicros;
+    private long _delayedDeadlineMaxMicros;
     private bool _wakesWaiters;
     private int _hand;
 
@@ -62,7 +62,7 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     private long UsedBytes => Rows.Bytes + _reservedBytes;
 
     /// <summary>Whether a request with this deadline may have spent its time waiting for memory.</summary>
-    public bool HasDelayed(long deadlineMicros) => deadlineMicros <= _explainsDelaysUntilMicros;
+    public bool HasDelayed(long deadlineMicros) => deadlineMicros <= _delayedDeadlineMaxMicros;
 
     /// <summary>Resumes the parked operations at the end of this turn, instead of at the next tick.</summary>
     public void WakeWaiters() => _wakesWaiters = true;
@@ -83,12 +83,12 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
         return true;
     }
 
-    /// <summary>See <see cref="NodeCache.TryTakeRoom"/>.</summary>
+    /// <summary>See <see cref="NodeCache.TryReserveMemory"/>.</summary>
     public bool TryTakeRoom(long bytes)
     {
         if (shard.Node.TransactionMemory.TryTakeRoom(bytes, shard.Now.MonotonicMicros))
             return true;
-        _explainsDelaysUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
+        _delayedDeadlineMaxMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
         return false;
     }
 
@@ -109,9 +109,9 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
         bool wasFull = IsFull;
         // Do not wait for an OrderCommand. It is a write, so it may be queued behind a write that waits for memory.
         bool isOverBudget = Rows.Bytes > budget && _releases.Exists(static release => release.Work is not OrderCommand);
-        cache.DefersChanges = isOverBudget || (wasFull && cache.Brake(0));
+        cache.DefersChanges = isOverBudget || (wasFull && cache.ShouldThrottle(0));
         if (IsFull)
-            _explainsDelaysUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
+            _delayedDeadlineMaxMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
         if (_wakesWaiters || (wasFull && !IsFull))
         {
             _wakesWaiters = false;
@@ -120,8 +120,8 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
         if (shard.IsPersistent)
             Release(budget);
         Rows.IsReleasing = _releases.Count > 0 || paging.Records.IsRunning;
-        cache.CommandBytesMax = Math.Max(budget / CommandOneIn, paging.Options.CommandBytesMin);
-        cache.EndTurn(Math.Max(budget - UsedBytes, budget / CacheOneIn));
+        cache.CommandBytesMax = Math.Max(budget / CommandDivisor, paging.Options.CommandBytesMin);
+        cache.EndTurn(Math.Max(budget - UsedBytes, budget / CacheDivisor));
         Rows.CacheBytes = cache.Bytes;
     }
 
@@ -131,19 +131,19 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
             _evictingUntilMicros = shard.Deadline(EvictingMs);
         _evictions = paging.Cache.Evictions;
         bool isLoadWaiting = shard.Now.MonotonicMicros < _loadWaitsUntilMicros;
-        long aim = budget - (budget / (isLoadWaiting || IsEvicting ? 2 : CacheOneIn));
-        IsShort = UsedBytes > aim;
+        long target = budget - (budget / (isLoadWaiting || IsEvicting ? 2 : CacheDivisor));
+        IsShort = UsedBytes > target;
         if (!IsShort || shard.View.Map is null)
             return;
         long releasing = _releases.Sum(static release => release.Bytes);
         for (int visits = Math.Min(VisitsPerTurnMax, Rows.Count); visits > 0 && Rows.Count > 0; visits--)
         {
-            if (UsedBytes - releasing <= aim || _releases.Count == ReleasesMax)
+            if (UsedBytes - releasing <= target || _releases.Count == ReleasesMax)
                 return;
             _hand = _hand + 1 < Rows.Count ? _hand + 1 : 0;
             var large = (LargeCollection)Rows.RowAt(_hand, out RecordKey key);
             long bytes = large.MemoryBytes;
-            if (large.Row is { NeedsNameOrder: true, Parts: null } && OrderingBytes > budget / OrderingOneIn)
+            if (large.Row is { NeedsNameOrder: true, Manifest: null } && OrderingBytes > budget / OrderingDivisor)
                 continue;
             if (Visit(key, large, isLoadWaiting || (UsedBytes > budget && bytes <= budget)) is not { } work)
                 continue;
@@ -157,17 +157,17 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     {
         LargeRow row = large.Row;
         if (row.IsPaged && row.Paged is { DirtyBytes: > 0 })
-            return shard.Chunks.Checkpoint(shard.Chunks.OwnerOf(key), row) ?? Adopt(shard.Chunks.OwnerOf(key));
+            return shard.Chunks.Checkpoint(shard.Chunks.OwnerOf(key), row) ?? FindUntrackedRelease(shard.Chunks.OwnerOf(key));
         if (!row.IsPaged && TreeCheckpoint.CanConvert(row) && paging.MayPage(key, row))
         {
             ChunkOwner owner = shard.Chunks.OwnerOf(key);
-            if (Rows.TakeUse(_hand) && !isUrgent)
+            if (Rows.TestAndClearUsed(_hand) && !isUrgent)
                 return null;
-            if ((paging.Page(owner, row) ?? Adopt(owner)) is { } work)
+            if ((paging.Page(owner, row) ?? FindUntrackedRelease(owner)) is { } work)
                 return work;
         }
-        bool mayGo = large.IsStub && !large.IsPinned && (row.IsPaged || isUrgent || !large.Stays);
-        if (mayGo && !IsInUse(key) && !Rows.TakeUse(_hand))
+        bool mayUnload = large.IsManifest && !large.IsPinned && (row.IsPaged || isUrgent || !large.MustStayLoaded);
+        if (mayUnload && !IsInUse(key) && !Rows.TestAndClearUsed(_hand))
             Rows.TryUnload(_hand);
         return null;
     }
@@ -180,6 +180,6 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     /// <summary>
     /// Finds running work on the key, such as a checkpoint, that will release memory and is not tracked yet.
     /// </summary>
-    private PendingIo? Adopt(ChunkOwner owner) => owner.Tasks.FirstOrDefault(task =>
+    private PendingIo? FindUntrackedRelease(ChunkOwner owner) => owner.Tasks.FirstOrDefault(task =>
         task is TreeCheckpoint or RowCheckpoint or OrderCommand && !_releases.Exists(release => release.Work == task));
 }

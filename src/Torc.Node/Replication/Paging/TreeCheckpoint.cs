@@ -11,8 +11,8 @@ namespace Torc.Node.Replication.Paging;
 /// </summary>
 internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(owner.Shard)
 {
-    private const int BytesPerTurn = 512 << 10;
-    private const int BuiltTogether = 64;
+    private const int BytesPerYield = 512 << 10;
+    private const int BuildBatchSize = 64;
 
     /// <summary>
     /// The write amplification limit: a checkpoint may write this many times the bytes of its edits, unless memory is
@@ -24,7 +24,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
     private long _writtenBytes;
     private bool _isStored;
 
-    private bool MayGoOn => Shard.Chunks.Shortage is null && owner.Row == row && row.Replay == _replay;
+    private bool MayContinue => Shard.Chunks.SpaceError is null && owner.Row == row && row.Replay == _replay;
 
     /// <param name="row">A paged row that is open.</param>
     /// <param name="journalBytesMin">Shorter journals are not worth a checkpoint.</param>
@@ -35,17 +35,17 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
         AppliedBytes(row) > Math.Max(journalBytesMin, row.Paged!.DirtyBytes / AmplificationMax)
             || IsShort(row, options);
 
-    public static bool CanConvert(LargeRow row) => row.IsLoaded || row.Unsorted?.BelongsTo(row.Parts) == true;
+    public static bool CanConvert(LargeRow row) => row.IsLoaded || row.Unsorted?.BelongsTo(row.Manifest) == true;
 
     public static long AppliedBytes(LargeRow row) =>
-        row.Parts!.JournalBytes - row.Parts.Skipped - (row.Replay?.BacklogBytes ?? long.MaxValue / 2);
+        row.Manifest!.JournalBytes - row.Manifest.Skipped - (row.Replay?.BacklogBytes ?? long.MaxValue / 2);
 
     protected override IEnumerable<PendingIoWait> Run()
     {
         _replay = row.Replay;
-        if (!MayGoOn || _replay is { IsBroken: true } || (_replay is null && !CanConvert(row)) || TryUnpage())
+        if (!MayContinue || _replay is { IsBroken: true } || (_replay is null && !CanConvert(row)) || TryUnpage())
             yield break;
-        TreeRoots? before = row.Parts?.Trees;
+        TreeRoots? before = row.Manifest?.Trees;
         foreach (PendingIoWait wait in _replay is null ? Convert() : Update())
             yield return wait;
         if (_isStored && before is not null)
@@ -64,7 +64,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
 
     private IEnumerable<PendingIoWait> Update()
     {
-        (INodeSequence nodes, byte[] header, long journalBytes) = _replay!.Freeze(row.Parts!);
+        (INodeSequence nodes, byte[] header, long journalBytes) = _replay!.Freeze(row.Manifest!);
         return Store(nodes, header, journalBytes);
     }
 
@@ -82,15 +82,15 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
 
     private IEnumerable<PendingIoWait> Store(INodeSequence nodes, byte[] header, long journalBytes)
     {
-        for (long turnEnd = BytesPerTurn; ; _writtenBytes += nodes.Id.Length)
+        for (long yieldAt = BytesPerYield; ; _writtenBytes += nodes.Id.Length)
         {
             bool builds = nodes is TreeConversion { HasBuilt: false };
-            if (builds || _writtenBytes >= turnEnd)
+            if (builds || _writtenBytes >= yieldAt)
             {
-                turnEnd = _writtenBytes + BytesPerTurn;
+                yieldAt = _writtenBytes + BytesPerYield;
                 owner.Recount();
-                yield return PendingIoWait.Aside(() => (nodes as TreeConversion)?.BuildAhead(BuiltTogether));
-                if (!MayGoOn)
+                yield return PendingIoWait.InBackground(() => (nodes as TreeConversion)?.BuildAhead(BuildBatchSize));
+                if (!MayContinue)
                     yield break;
             }
             if (!nodes.MoveNext())
@@ -100,7 +100,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
             while (!owner.Trees.TryPut(this, nodes.Id, nodes.Bytes, out PendingIoWait wait))
             {
                 yield return wait;
-                if (!MayGoOn)
+                if (!MayContinue)
                     yield break;
             }
             Shard.Paging.WrittenBytes += nodes.Id.Length;
@@ -109,7 +109,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
         while (!row.TryStoreIn(row.Journal!.With(header, nodes.Roots, journalBytes), owner.TryRewrite))
         {
             yield return PendingIoWait.Later;
-            if (!MayGoOn)
+            if (!MayContinue)
                 yield break;
         }
         _isStored = true;
@@ -129,7 +129,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
             row.Reopen();
         row.Unsorted = null;
         if (_replay is null)
-            owner.Trees.PagesFromMicros = Shard.Deadline(ChunkSweep.FormerMs(Shard));
+            owner.Trees.NextPagingMicros = Shard.Deadline(ChunkSweep.ReleasedGraceMs(Shard));
         if (_writtenBytes > 0)
             Shard.Paging.Scrub.Request(owner.Key.Partition);
     }
@@ -138,7 +138,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
     {
         if (_replay is null || !IsShort(row, Shard.Paging.Options))
             return false;
-        TreeRoots roots = row.Parts!.Trees!;
+        TreeRoots roots = row.Manifest!.Trees!;
         try
         {
             if (!row.TryUnpage(owner.TryRewrite))

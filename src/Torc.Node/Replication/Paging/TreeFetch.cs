@@ -18,8 +18,8 @@ namespace Torc.Node.Replication.Paging;
 /// </param>
 internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool remindsPeers = false)
 {
-    private const int AskedTogether = 64;
-    private const int AskedBytesMax = 1 << 20;
+    private const int BatchNodesMax = 64;
+    private const int BatchBytesMax = 1 << 20;
 
     private long _nextReminderMicros = owner.Shard.Deadline(owner.Shard.Options.OperationTimeoutMs / 2);
 
@@ -44,7 +44,7 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool remindsPe
             foreach (PendingIoWait wait in added.Length == 0 && fresh.Count == 0 ? [] : ReadKnown(replaced, onKnown))
                 yield return wait;
             if (level == 1)
-                yield return PendingIoWait.Aside(knownLeaves.Seal);
+                yield return PendingIoWait.InBackground(knownLeaves.Seal);
             foreach (PendingIoWait wait in FetchBranches(added, fresh, level == 1 ? knownLeaves : null))
                 yield return wait;
         }
@@ -76,10 +76,10 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool remindsPe
     /// </summary>
     private IEnumerable<PendingIoWait> FetchBranches(ChunkId[] branches, List<NodeAddress> next, NodeSet? knownLeaves)
     {
-        foreach (ChunkId[] some in branches.Chunk(AskedTogether))
+        foreach (ChunkId[] batch in branches.Chunk(BatchNodesMax))
         {
             List<NodeAddress> children = knownLeaves is null ? next : [];
-            foreach (PendingIoWait wait in Fetch([.. some], children))
+            foreach (PendingIoWait wait in Fetch([.. batch], children))
                 yield return wait;
             List<ChunkId> leaves = knownLeaves is null ? []
                 : [.. children.Select(static leaf => leaf.Id).Where(leaf => !knownLeaves.Contains(leaf)).Distinct()];
@@ -108,7 +108,7 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool remindsPe
         for (int start = 0, end; start < nodes.Count && Missing is null; start = end)
         {
             long bytes = 0;
-            for (end = start; end < nodes.Count && end - start < AskedTogether && bytes < AskedBytesMax; end++)
+            for (end = start; end < nodes.Count && end - start < BatchNodesMax && bytes < BatchBytesMax; end++)
                 bytes += nodes[end].Length;
             ChunkId[] asked = [.. nodes[start..end]];
             Array.ForEach(asked, owner.Trees.Claim);
@@ -121,14 +121,14 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool remindsPe
                 yield return PendingIoWait.Later;
             }
             var search = new ChunkSearch(task, owner.Trees, asked);
-            foreach (PendingIoWait wait in search.Run(keeps: true))
+            foreach (PendingIoWait wait in search.Run(stores: true))
                 yield return wait;
             Shard.RepairBudget.Take(search.FetchedBytes);
-            if (search.HasFailedToKeep || Array.IndexOf(search.Found, null) >= 0)
+            if (search.HasFailedToStore || Array.IndexOf(search.Found, null) >= 0)
                 Missing = asked[Math.Max(Array.IndexOf(search.Found, null), 0)];
             else
                 children?.AddRange(search.Found.SelectMany(static node => NodeCodec.ChildrenOf(node)));
-            yield return PendingIoWait.ForOthers;
+            yield return PendingIoWait.Yield;
         }
     }
 }

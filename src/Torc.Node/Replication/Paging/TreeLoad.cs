@@ -40,7 +40,7 @@ internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
             ReplayStep step = row.StepReplay();
             _faults = default;
             return step == ReplayStep.NeedsChunk ? LoadChunk()
-                : step == ReplayStep.Done ? [] : [PendingIoWait.ForOthers];
+                : step == ReplayStep.Done ? [] : [PendingIoWait.Yield];
         }
         catch (PageFaultException fault)
         {
@@ -50,7 +50,7 @@ internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
             Paging.Faults++;
             _faults = row.Replay.BacklogBytes < backlog ? default : _faults;
             _faults.Add(fault, owner.Shard.Now);
-            return LoadNode(fault.Nodes[0]).Append(PendingIoWait.ForOthers);
+            return LoadNode(fault.Nodes[0]).Append(PendingIoWait.Yield);
         }
         finally
         {
@@ -61,11 +61,11 @@ internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
     private IEnumerable<PendingIoWait> LoadChunk()
     {
         JournalReplay replay = row.Replay!;
-        (ChunkId chunk, int offset) = replay.NextChunk(row.Parts!);
+        (ChunkId chunk, int offset) = replay.NextChunk(row.Manifest!);
         foreach (PendingIoWait wait in Search(owner, chunk))
             yield return wait;
         if (_found is not null)
-            replay.Take(_found.AsSpan(offset));
+            replay.AddBytes(_found.AsSpan(offset));
     }
 
     private IEnumerable<PendingIoWait> LoadNode(ChunkId node)
@@ -82,7 +82,7 @@ internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
     private IEnumerable<PendingIoWait> Search(IChunkStore store, ChunkId id)
     {
         var search = new ChunkSearch(task, store, [id]);
-        foreach (PendingIoWait wait in search.Run(keeps: true))
+        foreach (PendingIoWait wait in search.Run(stores: true))
             yield return wait;
         _found = search.Found[0];
         HasFailed = _found is null;

@@ -15,7 +15,7 @@ namespace Torc.Node.Replication.Paging;
 internal sealed class TreeStaging(ChunkOwner owner, TreeRoots roots) : PendingIo(owner.Shard)
 {
     private long _askedMicros;
-    private long _stalledMicros = owner.Shard.Deadline(ChunkSweep.FormerMs(owner.Shard));
+    private long _stalledMicros = owner.Shard.Deadline(ChunkSweep.ReleasedGraceMs(owner.Shard));
 
     /// <summary>
     /// Whether the staging is unfinished and making progress. It is false if the disk has stalled, because the other
@@ -45,15 +45,15 @@ internal sealed class TreeStaging(ChunkOwner owner, TreeRoots roots) : PendingIo
         var fetch = new TreeFetch(this, owner);
         foreach (PendingIoWait wait in fetch.Run(roots, owner.Trees.Staged))
         {
-            if (!WasAskedWithin(ChunkSweep.UnusedMs(Shard)))
+            if (!WasAskedWithin(ChunkSweep.UnusedGraceMs(Shard)))
                 yield break;
-            _stalledMicros = Shard.Deadline(ChunkSweep.FormerMs(Shard));
+            _stalledMicros = Shard.Deadline(ChunkSweep.ReleasedGraceMs(Shard));
             yield return wait;
         }
         _stalledMicros = 0;
         if (fetch.Missing is null)
             owner.Trees.Stage(roots);
-        while (WasAskedWithin(ChunkSweep.FormerMs(Shard))) // so that the next request does not start over
+        while (WasAskedWithin(ChunkSweep.ReleasedGraceMs(Shard))) // so that the next request does not start over
             yield return PendingIoWait.Later;
     }
 

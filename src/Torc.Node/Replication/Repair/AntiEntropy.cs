@@ -16,7 +16,7 @@ namespace Torc.Node.Replication.Repair;
 internal sealed class AntiEntropy(Shard shard, CatchUp catchUp)
 {
     private RepairRequest? _request;
-    private int _partition, _replica, _underWay;
+    private int _partition, _replica, _inProgress;
     private bool _isRoundOpen;
     private long _nextMicros;
 
@@ -30,7 +30,7 @@ internal sealed class AntiEntropy(Shard shard, CatchUp catchUp)
         {
             // The current round may be past the requested partitions, so start a new round once its exchanges have
             // ended.
-            if (_underWay > 0)
+            if (_inProgress > 0)
                 return;
             _isRoundOpen = false;
             _request = request;
@@ -39,18 +39,18 @@ internal sealed class AntiEntropy(Shard shard, CatchUp catchUp)
             return;
         if (!_isRoundOpen)
             BeginRound();
-        int underWayMax = _request is null ? 1 : shard.Options.ExchangesMax;
-        PairOutcome last = PairOutcome.Passed;
-        while (last != PairOutcome.Waits && _underWay < underWayMax && _partition < shard.View.Map!.PartitionCount)
+        int inProgressMax = _request is null ? 1 : shard.Options.ExchangesMax;
+        PairOutcome last = PairOutcome.Skipped;
+        while (last != PairOutcome.Waits && _inProgress < inProgressMax && _partition < shard.View.Map!.PartitionCount)
             last = NextPair();
-        if (_underWay == 0 && _partition >= shard.View.Map!.PartitionCount)
+        if (_inProgress == 0 && _partition >= shard.View.Map!.PartitionCount)
             EndRound();
     }
 
     /// <summary>Called when an exchange that this class started has ended.</summary>
     public void OnExchanged(bool wasCompared)
     {
-        _underWay--;
+        _inProgress--;
         Tally.Ended(wasCompared);
     }
 
@@ -61,7 +61,7 @@ internal sealed class AntiEntropy(Shard shard, CatchUp catchUp)
         long pairs = 0;
         ClusterMap map = shard.View.Map!;
         for (int partition = 0; partition < map.PartitionCount; partition++)
-            pairs += IsOfRound(partition) ? map.ReplicasOf(partition).Length - 1 : 0;
+            pairs += IsInRound(partition) ? map.ReplicasOf(partition).Length - 1 : 0;
         Tally.Begin(pairs);
     }
 
@@ -79,23 +79,23 @@ internal sealed class AntiEntropy(Shard shard, CatchUp catchUp)
         Progress.RequestEnded();
     }
 
-    private bool IsOfRound(int partition) => shard.IsReplicaOf(partition) && (_request?.Includes(partition) ?? true);
+    private bool IsInRound(int partition) => shard.IsReplicaOf(partition) && (_request?.Includes(partition) ?? true);
 
     private PairOutcome NextPair()
     {
         var partition = (ushort)_partition;
         ReadOnlySpan<ushort> replicas = shard.View.Map!.ReplicasOf(partition);
-        if (!IsOfRound(partition) || _replica >= replicas.Length)
+        if (!IsInRound(partition) || _replica >= replicas.Length)
         {
             _partition++;
             _replica = 0;
-            return PairOutcome.Passed;
+            return PairOutcome.Skipped;
         }
         ushort peer = replicas[_replica];
         if (peer == shard.View.Self)
         {
             _replica++;
-            return PairOutcome.Passed;
+            return PairOutcome.Skipped;
         }
         // Wait for the partition's other exchange to end.
         if (catchUp.IsInProgress(partition))
@@ -105,13 +105,13 @@ internal sealed class AntiEntropy(Shard shard, CatchUp catchUp)
         {
             _replica++;
             Tally.Ended(wasCompared: false);
-            return PairOutcome.Passed;
+            return PairOutcome.Skipped;
         }
         // Count the exchange before starting it, because it may end synchronously.
-        _underWay++;
+        _inProgress++;
         if (!catchUp.TryCompare(partition, peer, onlyTrees: _request is null))
         {
-            _underWay--;
+            _inProgress--;
             return PairOutcome.Waits;
         }
         _replica++;
@@ -122,7 +122,7 @@ internal sealed class AntiEntropy(Shard shard, CatchUp catchUp)
     private enum PairOutcome
     {
         /// <summary>The pair cannot or need not be compared, so continue with the next.</summary>
-        Passed,
+        Skipped,
         Begun,
 
         /// <summary>The pair must be tried again on a later tick.</summary>

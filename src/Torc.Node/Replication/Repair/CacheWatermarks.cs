@@ -18,7 +18,7 @@ internal sealed class CacheWatermarks(Shard shard)
     /// raised. Above the second, nodes that are down are left out. Replicas that are catching up are left out only
     /// above the third, because each watermark without them restarts their catch-up.
     /// </summary>
-    private const int RaisedOneIn = 64, DownOneIn = 16, IncompleteOneIn = 8;
+    private const int RaiseDivisor = 64, DownDivisor = 16, CatchingUpDivisor = 8;
 
     private const int AttemptsMax = 16, PartitionsPerTickMax = 64;
 
@@ -32,7 +32,7 @@ internal sealed class CacheWatermarks(Shard shard)
     private const long StepMs = 250, StaggerMs = 2_000;
 
     /// <summary>A partition is quiet when no tombstone has arrived for this long.</summary>
-    private const long RestMs = 5_000;
+    private const long QuietMs = 5_000;
 
     private readonly List<ushort> _leftOut = [];
     private long _ageMs = AgeMsMin;
@@ -52,19 +52,19 @@ internal sealed class CacheWatermarks(Shard shard)
     {
         if (!shard.Store.Cache.Evicts)
             return;
-        bool isShort = Takes(RaisedOneIn);
-        int scale = isShort ? map.PartitionScale : 1;
-        int lookedMax = Math.Min(PartitionsPerTickMax * scale, map.PartitionCount);
-        for (int looked = 0; looked < lookedMax && attempts.InProgress < AttemptsMax * scale; looked++)
+        bool isMemoryShort = TombstonesExceed(RaiseDivisor);
+        int scale = isMemoryShort ? map.PartitionScale : 1;
+        int examinedMax = Math.Min(PartitionsPerTickMax * scale, map.PartitionCount);
+        for (int examined = 0; examined < examinedMax && attempts.InProgress < AttemptsMax * scale; examined++)
         {
             _next = (_next + 1) % map.PartitionCount;
             var partition = (ushort)_next;
-            if ((isShort || HasLeftovers(partition)) && attempts.MayBegin(map, partition) && TryLeaveOut(map, partition) && IsDue(map, partition))
+            if ((isMemoryShort || HasLeftovers(partition)) && attempts.MayBegin(map, partition) && TryLeaveOut(map, partition) && IsDue(map, partition))
                 attempts.Begin(partition, _ageMs, [.. _leftOut], WatermarkAttemptKind.Cache);
         }
     }
 
-    private bool Takes(int oneIn) => shard.Tombstones.Young.Bytes > shard.Store.Cache.BytesMax / oneIn;
+    private bool TombstonesExceed(int divisor) => shard.Tombstones.Young.Bytes > shard.Store.Cache.BytesMax / divisor;
 
     /// <summary>
     /// Returns whether a quiet partition needs one more watermark. A replica collects only the tombstones that it had
@@ -72,17 +72,17 @@ internal sealed class CacheWatermarks(Shard shard)
     /// </summary>
     private bool HasLeftovers(ushort partition)
     {
-        long floorMs = (long)(shard.GcWatermarks.Of(partition).Floor >> Version.CounterBits), cameMs = shard.Tombstones.Young.LastCameMs(partition);
-        return floorMs > 0 && floorMs <= cameMs && shard.Now.WallMs - cameMs >= RestMs;
+        long watermarkMs = (long)(shard.GcWatermarks.Of(partition).Floor >> Version.CounterBits), arrivalMs = shard.Tombstones.Young.LastArrivalMs(partition);
+        return watermarkMs > 0 && watermarkMs <= arrivalMs && shard.Now.WallMs - arrivalMs >= QuietMs;
     }
 
     private bool IsDue(ClusterMap map, ushort partition)
     {
-        int place = 0;
+        int rank = 0;
         foreach (ushort node in map.ReplicasOf(partition)[..map.ReplicasOf(partition).IndexOf(shard.View.Self)])
-            place += _leftOut.Contains(node) ? 0 : 1;
+            rank += _leftOut.Contains(node) ? 0 : 1;
         long closedMs = (long)(shard.GcWatermarks.Of(partition).Closed >> Version.CounterBits);
-        return shard.Now.WallMs - _ageMs - closedMs >= StepMs + (place * StaggerMs) && shard.Tombstones.Young.CountTombstones(partition) > 0;
+        return shard.Now.WallMs - _ageMs - closedMs >= StepMs + (rank * StaggerMs) && shard.Tombstones.Young.CountTombstones(partition) > 0;
     }
 
     /// <summary>Finds the nodes that cannot take part. Returns false if the attempt has to wait for them.</summary>
@@ -94,12 +94,12 @@ internal sealed class CacheWatermarks(Shard shard)
             if (node.Id == shard.View.Self || WatermarkScheduler.IsReady(shard, map, partition, node.Id))
                 continue;
             PeerState? peer = shard.View.PeerOf(node.Id);
-            if (peer is { IsUp: true } ? peer.MapEpoch != map.Epoch || !Takes(IncompleteOneIn) : !Takes(DownOneIn))
+            if (peer is { IsUp: true } ? peer.MapEpoch != map.Epoch || !TombstonesExceed(CatchingUpDivisor) : !TombstonesExceed(DownDivisor))
                 return false;
             _leftOut.Add(node.Id);
         }
         ReadOnlySpan<ushort> leftOut = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_leftOut);
-        bool mayLoseKeys = !shard.Options.Eviction.NeedsDeadline && map.LinearizablePlaces == 0;
+        bool mayLoseKeys = !shard.Options.Eviction.NeedsExpiry && map.LinearizableMask == 0;
         return leftOut.IsEmpty || (LeftOutRule.LeavesMajority(map, partition, leftOut) && (mayLoseKeys || LeftOutRule.KeepsAllWrites(map, partition, leftOut)));
     }
 }

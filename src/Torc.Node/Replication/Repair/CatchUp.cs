@@ -10,7 +10,7 @@ namespace Torc.Node.Replication.Repair;
 /// </summary>
 /// <remarks>
 /// First come the replicas that are not in sync, which count again once <see cref="Core.Repair.CompletionRule"/> is
-/// met, and in-sync replicas that remain in a shrinking set (<see cref="StayerRule"/>). Next come in-sync
+/// met, and in-sync replicas that remain in a shrinking set (<see cref="RetainedReplicaRule"/>). Next come in-sync
 /// replicas that may have missed writes while this node or a peer was unreachable. Those count all along, because a
 /// quorum has what they lack; the exchange restores the replication factor and corrects DBSIZE. All of them wait for
 /// the local Merkle trees, which take no messages to build, so that only the differences are transferred.
@@ -51,14 +51,14 @@ internal sealed class CatchUp(Shard shard)
     /// Called when the shard gets its first cluster map. A partition of a new cluster, or one without other replicas,
     /// is in sync immediately.
     /// </summary>
-    public void OnFormed(bool wasBornWithMap)
+    public void OnFormed(bool joinedInThisRun)
     {
         for (ushort partition = 0; partition < Map.PartitionCount; partition++)
         {
             if (!shard.IsMemberOf(partition))
                 continue;
             // A node that joins an existing cluster starts at a later epoch, and has to catch up.
-            bool isNew = wasBornWithMap && Map.Epoch == Planner.FirstEpoch;
+            bool isNew = joinedInThisRun && Map.Epoch == Planner.FirstEpoch;
             if (isNew || Map.MembersOf(partition).Length == 1)
                 shard.SetInSync(partition, true);
             else
@@ -114,11 +114,11 @@ internal sealed class CatchUp(Shard shard)
     /// Starts an exchange with one replica before a GC watermark is raised. Returns false if the caller must try again
     /// later.
     /// </summary>
-    public bool TryHold(ushort partition, ushort peer)
+    public bool TryPullForWatermark(ushort partition, ushort peer)
     {
         if (_inProgress.ContainsKey(partition) || _inProgress.Count >= ExchangesMax)
             return false;
-        Start(partition, [peer], ExchangePurpose.Hold);
+        Start(partition, [peer], ExchangePurpose.Watermark);
         return true;
     }
 
@@ -257,19 +257,19 @@ internal sealed class CatchUp(Shard shard)
         {
             ExchangeOperation exchange = _awaitingLog[partition].Exchange;
             // Adopt the peers' GC watermark first, because an in-sync replica must enforce it too.
-            if (exchange.Completes
+            if (exchange.RestoresSync
                 && !shard.GcWatermarks.TryComplete(shard, partition, exchange.PeerWatermarkMax, exchange.PeerProvenMax))
                 continue;
             _awaitingLog.Remove(partition);
             if (exchange.Purpose == ExchangePurpose.CompleteLocally)
             {
-                shard.Rows.OnComplete(partition);
+                shard.Rows.OnCaughtUp(partition);
                 shard.SetLocallyInSync(partition, true);
                 continue;
             }
             if (exchange.Purpose == ExchangePurpose.Complete)
             {
-                shard.Rows.OnComplete(partition);
+                shard.Rows.OnCaughtUp(partition);
                 shard.SetInSync(partition, true);
             }
             else if (!shard.IsInSync(partition))

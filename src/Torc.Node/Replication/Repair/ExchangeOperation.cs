@@ -38,7 +38,7 @@ internal enum ExchangePurpose
     CompareTrees,
 
     /// <summary>Like <see cref="CompareTrees"/>, as the step before a GC watermark is raised.</summary>
-    Hold,
+    Watermark,
 
     /// <summary>Pulls once from the replicas in this data center; see <see cref="LocalCatchUp"/>.</summary>
     CompleteLocally,
@@ -74,10 +74,10 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     private readonly RangeScan _scan = new(shard);
     private readonly RangeListing _local = new();
     private PartitionExchange? _exchange;
-    private ReplicaSet _finished, _completeAtStart;
+    private ReplicaSet _finished, _inSyncAtStart;
     private int _nextFetch, _merged, _fetchedInTick, _restFailures, _rowFailures;
-    private ulong _holding, _peerWatermark, _peerProven;
-    private bool _wantsWatermarks, _wantsPromises, _asksAgain;
+    private ulong _proposedWatermark, _peerWatermark, _peerProven;
+    private bool _wantsWatermarks, _wantsPromises, _isRecheckingWatermark;
     private bool _waitsForLog; // the log had no room, so the exchange restarts on the next tick
     private bool _isEnded;
 
@@ -105,12 +105,12 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     public bool EndsByRule => purpose is ExchangePurpose.Complete or ExchangePurpose.CatchUp;
 
     /// <summary>Whether the local replica is out of sync, and so uses the GC watermarks of its in-sync peers.</summary>
-    public bool Completes => purpose is ExchangePurpose.Complete or ExchangePurpose.CompleteLocally;
+    public bool RestoresSync => purpose is ExchangePurpose.Complete or ExchangePurpose.CompleteLocally;
 
     /// <summary>Whether all peers that the exchange still needs are down.</summary>
     public bool IsWaitingForPeers => _exchange is null;
 
-    public bool IsLocallyComplete => CompletionRule.IsLocallyComplete(replicas, _finished.And(_completeAtStart).Count);
+    public bool IsLocallyComplete => CompletionRule.IsLocallyInSync(replicas, _finished.And(_inSyncAtStart).Count);
 
     private bool IsInSync(bool complete, bool isLocallyInSync) =>
         complete || (isLocallyInSync && purpose == ExchangePurpose.CompleteLocally);
@@ -125,7 +125,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     /// </summary>
     public void Begin()
     {
-        Forget();
+        EndPeerExchange();
         bool isComplete = EndsByRule && IsComplete();
         if (isComplete && !PullsFromRest)
         {
@@ -133,7 +133,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
             return;
         }
         Shard.Operations.Renew(this);
-        if (Completes)
+        if (RestoresSync)
             Shard.GcWatermarks.ObservePeer(partition, PeerWatermarkMax);
         for (int tried = 0; tried < sources.Length; tried++)
         {
@@ -141,14 +141,14 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
             if (_finished.Contains(i) || !Shard.View.IsUp(sources[i]))
                 continue;
             _exchange = new PartitionExchange(
-                partition, sources[i], KeyspaceOrder, this, onlyTrees: purpose is ExchangePurpose.CompareTrees or ExchangePurpose.Hold);
-            _holding = Shard.Tombstones.Participant.HoldingOf(partition);
+                partition, sources[i], KeyspaceOrder, this, onlyTrees: purpose is ExchangePurpose.CompareTrees or ExchangePurpose.Watermark);
+            _proposedWatermark = Shard.Tombstones.Participant.HoldStampOf(partition);
             break;
         }
         if (_exchange is not null)
             Advance();
         else if (EndsByRule && !isComplete)
-            Wait();
+            ExtendDeadline();
         else
             End();
     }
@@ -163,10 +163,10 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     {
         if (_finished.Count == sources.Length)
             return true;
-        int complete = _finished.And(_completeAtStart).Count;
+        int complete = _finished.And(_inSyncAtStart).Count;
         return purpose == ExchangePurpose.CatchUp
             ? CompletionRule.HasCaughtUp(replicas, complete) && IsMetInDataCenter(CompletionRule.HasCaughtUp)
-            : CompletionRule.IsComplete(replicas, sources.Length, _finished, _completeAtStart) && IsMetInDataCenter(CompletionRule.MeetsLocalQuorums);
+            : CompletionRule.IsInSync(replicas, sources.Length, _finished, _inSyncAtStart) && IsMetInDataCenter(CompletionRule.MeetsLocalQuorums);
     }
 
     /// <summary>
@@ -175,16 +175,16 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     private bool IsMetInDataCenter(Func<int, int, bool> rule)
     {
         ClusterMap map = Shard.View.Map!;
-        int own = map.DataCentreOf(Shard.View.Self), near = 0, complete = 0;
+        int own = map.DataCenterOf(Shard.View.Self), near = 0, complete = 0;
         bool areAllFinished = true;
         foreach (ushort node in map.ReplicasOf(partition))
-            near += map.DataCentreOf(node) == own ? 1 : 0;
+            near += map.DataCenterOf(node) == own ? 1 : 0;
         for (int source = 0; source < sources.Length; source++)
         {
-            if (map.DataCentreOf(sources[source]) != own)
+            if (map.DataCenterOf(sources[source]) != own)
                 continue;
             areAllFinished &= _finished.Contains(source);
-            complete += _finished.And(_completeAtStart).Contains(source) ? 1 : 0;
+            complete += _finished.And(_inSyncAtStart).Contains(source) ? 1 : 0;
         }
         return areAllFinished || rule(near, complete);
     }
@@ -206,7 +206,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     {
         if (_exchange is not { Step: ExchangeStep.AskPeer } exchange || exchange.Peer != from)
             return;
-        bool isInSync = IsInSync(reply.Complete, reply.IsLocallyInSync);
+        bool isInSync = IsInSync(reply.IsInSync, reply.IsLocallyInSync);
         if (reply.Status == ReadStatus.Answered && exchange.PeerListed(reply.End, isInSync, reply.Listing))
             Advance();
         else
@@ -215,7 +215,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
 
     public override void OnTreeRootsReply(ushort from, in TreeRootsReply reply)
     {
-        if (_exchange is { } asked && _asksAgain && asked.Peer == from)
+        if (_exchange is { } asked && _isRecheckingWatermark && asked.Peer == from)
         {
             OnWatermarkRechecked(asked, reply);
             return;
@@ -230,14 +230,14 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
         _waitsForLog = _wantsPromises && !TryInherit(ref roots);
         if (_waitsForLog)
             return;
-        bool isInSync = IsInSync(reply.Complete, reply.IsLocallyInSync);
+        bool isInSync = IsInSync(reply.IsInSync, reply.IsLocallyInSync);
         if (!isInSync)
             _peerWatermark = _peerProven = 0;
         Shard.Tombstones.Participant.OnPeerWatermark(partition, _peerWatermark);
-        if (Completes)
+        if (RestoresSync)
             Shard.GcWatermarks.ObservePeer(partition, Math.Max(PeerWatermarkMax, _peerWatermark));
         ulong own = Math.Max(Shard.GcWatermarks.InEffect(partition), PeerWatermarkMax);
-        var watermarks = new ExchangeWatermarks(own, _peerProven, Completes ? _peerWatermark : 0);
+        var watermarks = new ExchangeWatermarks(own, _peerProven, RestoresSync ? _peerWatermark : 0);
         if (exchange.PeerRoots(isInSync, roots, watermarks))
             Advance();
         else
@@ -288,7 +288,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
             return;
         // No fetch is in flight because the budget is used up. The peer is not at fault, so extend the deadline.
         if (_nextFetch == _merged)
-            Wait();
+            ExtendDeadline();
         FetchMore();
     }
 
@@ -311,7 +311,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     public void OnRowInTransfer(PartitionExchange exchange)
     {
         if (exchange == _exchange)
-            Wait();
+            ExtendDeadline();
     }
 
     /// <summary>Called when a row could not be fetched or stored. Restarts with the same peer or another.</summary>
@@ -333,19 +333,19 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
         bool more = true;
         while (more)
         {
-            Wait();
+            ExtendDeadline();
             PartitionExchange exchange = _exchange!;
             more = false;
             switch (exchange.Step)
             {
                 case ExchangeStep.AskRoots:
-                    _wantsWatermarks = Shard.View.Map!.Level >= ClusterLevel.GarbageFloors;
-                    _wantsPromises = Shard.View.Map!.Level >= ClusterLevel.Policies && (EndsByRule || Completes);
+                    _wantsWatermarks = Shard.View.Map!.Level >= ClusterLevel.GcWatermarks;
+                    _wantsPromises = Shard.View.Map!.Level >= ClusterLevel.Policies && (EndsByRule || RestoresSync);
                     new TreeRootsMessage(Id, _wantsWatermarks, _wantsPromises).Write(Shard.Outbox.Immediate(exchange.Peer), partition);
                     break;
                 case ExchangeStep.AskNodes:
                     TreeNodesMessage.Write(
-                        Shard.Outbox.Immediate(exchange.Peer), partition, Id, exchange.Keyspace, exchange.Level, exchange.Question);
+                        Shard.Outbox.Immediate(exchange.Peer), partition, Id, exchange.Keyspace, exchange.Level, exchange.NodesToExpand);
                     break;
                 case ExchangeStep.AskPeer:
                     new ListMessage(Id, exchange.Keyspace, exchange.From, exchange.To, Shard.Options.ExchangeRowsPerRange)
@@ -373,9 +373,9 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     /// </summary>
     private void Finish(PartitionExchange exchange)
     {
-        if (_wantsWatermarks && exchange.PeerWasComplete && (Completes || purpose == ExchangePurpose.Hold))
+        if (_wantsWatermarks && exchange.PeerWasInSync && (RestoresSync || purpose == ExchangePurpose.Watermark))
         {
-            _asksAgain = true;
+            _isRecheckingWatermark = true;
             new TreeRootsMessage(Id, _wantsWatermarks).Write(Shard.Outbox.Immediate(exchange.Peer), partition);
             return;
         }
@@ -384,8 +384,8 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
 
     private void OnWatermarkRechecked(PartitionExchange exchange, in TreeRootsReply reply)
     {
-        bool isSame = reply.TryReadRest(_wantsWatermarks, out ulong floor, out _, out _) && floor == _peerWatermark
-            && IsInSync(reply.Complete, reply.IsLocallyInSync);
+        bool isSame = reply.TryReadRest(_wantsWatermarks, out ulong watermark, out _, out _) && watermark == _peerWatermark
+            && IsInSync(reply.IsInSync, reply.IsLocallyInSync);
         if (isSame)
             OnPeerFinished(exchange);
         else
@@ -396,20 +396,20 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     {
         int peer = Array.IndexOf(sources, exchange.Peer);
         _finished = _finished.With(peer);
-        if (exchange.PeerWasComplete)
-            _completeAtStart = _completeAtStart.With(peer);
-        ComparedEverything &= !exchange.LeftOut;
+        if (exchange.PeerWasInSync)
+            _inSyncAtStart = _inSyncAtStart.With(peer);
+        ComparedEverything &= !exchange.SkippedKeyspace;
         RecordPeerWatermarks(exchange);
         Begin();
     }
 
     private void RecordPeerWatermarks(PartitionExchange exchange)
     {
-        if (!exchange.PeerWasComplete || exchange.LeftOut)
+        if (!exchange.PeerWasInSync || exchange.SkippedKeyspace)
             return;
         PeerWatermarkMax = Math.Max(PeerWatermarkMax, _peerWatermark);
         PeerProvenMax = Math.Max(PeerProvenMax, _peerProven);
-        Shard.Tombstones.Participant.OnPulled(partition, exchange.Peer, _holding);
+        Shard.Tombstones.Participant.OnPulled(partition, exchange.Peer, _proposedWatermark);
     }
 
     /// <summary>Handles a failed pull from the current peer, by retrying or ending according to the purpose.</summary>
@@ -425,11 +425,11 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
         End();
     }
 
-    private void Forget()
+    private void EndPeerExchange()
     {
         if (_exchange is not { } exchange)
             return;
-        _asksAgain = _waitsForLog = false;
+        _isRecheckingWatermark = _waitsForLog = false;
         Shard.Repairs.ExchangeEnded(exchange);
         if (exchange.RowsFetched > 0)
             Shard.Emit(new NodeEvent(NodeEventKind.Repaired, partition, Count: (int)exchange.RowsFetched, Node: exchange.Peer));
@@ -471,7 +471,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
         {
             int row = exchange.ToPrune[index];
             var key = new RecordKey(keyspace, partition, _local[row].Hash, _local.KeyOf(row));
-            isDone = Shard.Rows.TryPrune(key, exchange.Floors.PruneBelow, finished, Shard.Outbox, out bool changed);
+            isDone = Shard.Rows.TryPrune(key, exchange.Watermarks.PruneBelow, finished, Shard.Outbox, out bool changed);
             pruned += changed ? 1 : 0;
         }
         if (pruned > 0)
@@ -481,13 +481,13 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
 
     /// <summary>
     /// Returns the timestamp up to which a fetched row may be deleted data
-    /// (<see cref="ExchangeWatermarks.DoubtedBelow"/>). It uses the current GC watermark, which may have risen since
+    /// (<see cref="ExchangeWatermarks.UntrustedBelow"/>). It uses the current GC watermark, which may have risen since
     /// the exchange began.
     /// </summary>
     public ulong DoubtedBelow(PartitionExchange exchange)
     {
-        ulong own = Math.Max(Shard.GcWatermarks.InEffect(partition), exchange.Floors.Own);
-        return (exchange.Floors with { Own = own }).DoubtedBelow;
+        ulong own = Math.Max(Shard.GcWatermarks.InEffect(partition), exchange.Watermarks.Own);
+        return (exchange.Watermarks with { Own = own }).UntrustedBelow;
     }
 
     private void FetchMore()
@@ -497,18 +497,18 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
             && _fetchedInTick < Shard.Options.ExchangeRowsPerTickMax && Shard.RepairBudget.HasRoom)
         {
             _fetchedInTick++;
-            Wait();
+            ExtendDeadline();
             new FetchOperation(this, exchange, exchange.KeyToFetch(_nextFetch++)).Begin();
         }
     }
 
     private void End()
     {
-        Forget();
+        EndPeerExchange();
         _isEnded = true;
         Leave();
         Shard.OnExchanged(this);
     }
 
-    private void Wait() => DeadlineMicros = Shard.Now.MonotonicMicros + Shard.Options.ExchangeTimeoutMs * Instant.MicrosPerMs;
+    private void ExtendDeadline() => DeadlineMicros = Shard.Now.MonotonicMicros + Shard.Options.ExchangeTimeoutMs * Instant.MicrosPerMs;
 }

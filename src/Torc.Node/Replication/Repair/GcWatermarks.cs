@@ -64,7 +64,7 @@ internal sealed class GcWatermarks
     /// late write to a range that was already compared could resurrect a key whose tombstone the peers have collected.
     /// This is not logged, because after a restart the comparison starts over.
     /// </summary>
-    public void ObservePeer(int partition, ulong floor) => _inEffect[partition] = Math.Max(_watermarks[partition].Floor, floor);
+    public void ObservePeer(int partition, ulong watermark) => _inEffect[partition] = Math.Max(_watermarks[partition].Floor, watermark);
 
     /// <summary>
     /// Returns the version of the implicit delete that replaces all tombstones collected under a watermark.
@@ -72,33 +72,33 @@ internal sealed class GcWatermarks
     public static Version VersionOf(ulong stamp) => new(stamp, ulong.MaxValue);
 
     /// <summary>Loads the watermarks from the log. It reads the disk synchronously, during startup.</summary>
-    public static GcWatermarks Open(ShardStore store, IDisk disk, HybridClock clock, SyncState completeness)
+    public static GcWatermarks Open(ShardStore store, IDisk disk, HybridClock clock, SyncState syncState)
     {
-        var floors = new GcWatermarks(store, completeness.Flags.Length);
-        floors.Load(disk, clock, completeness);
-        return floors;
+        var watermarks = new GcWatermarks(store, syncState.Flags.Length);
+        watermarks.Load(disk, clock, syncState);
+        return watermarks;
     }
 
     /// <summary>The number of records that <see cref="Open"/> has read.</summary>
     public int LoadedRecords { get; private set; }
 
-    public static void Write(LogBuilder log, int partition, ReplicaWatermark watermark) => log.AddOwn(
+    public static void Write(LogBuilder log, int partition, ReplicaWatermark watermark) => log.AddMetadata(
         KeyOf(partition, stackalloc byte[NamePrefix.Length + 2]), Encode(watermark, stackalloc byte[RecordBytes]));
 
-    private void Load(IDisk disk, HybridClock clock, SyncState completeness)
+    private void Load(IDisk disk, HybridClock clock, SyncState syncState)
     {
         for (int partition = 0; partition < _watermarks.Length; partition++)
         {
-            FindOutcome outcome = Find(disk, partition, out ReplicaWatermark floor);
+            FindOutcome outcome = Find(disk, partition, out ReplicaWatermark watermark);
             LoadedRecords += outcome == FindOutcome.Found ? 1 : 0;
             if (outcome == FindOutcome.Damaged)
-                completeness.Set(partition, false);
-            Set(partition, floor);
-            if (!completeness.IsInSync(partition) && completeness.LacksOnlyLogTail(partition))
-                OnIncomplete(partition);
-            else if (!completeness.IsInSync(partition))
+                syncState.Set(partition, false);
+            Set(partition, watermark);
+            if (!syncState.IsInSync(partition) && syncState.LacksOnlyLogTail(partition))
+                OnOutOfSync(partition);
+            else if (!syncState.IsInSync(partition))
                 OnUnknown(partition);
-            clock.Observe(VersionOf(Math.Max(floor.Closed, floor.Proven)));
+            clock.Observe(VersionOf(Math.Max(watermark.Closed, watermark.Proven)));
         }
         EndOffset = _store.AppendedOffset;
     }
@@ -106,9 +106,9 @@ internal sealed class GcWatermarks
     /// <summary>
     /// Logs a watermark and then puts it into effect. Returns false, with nothing changed, if storage is not ready.
     /// </summary>
-    public bool TrySave(Shard shard, int partition, in ReplicaWatermark floor)
+    public bool TrySave(Shard shard, int partition, in ReplicaWatermark watermark)
     {
-        if (floor == _watermarks[partition] && !_differsFromLog[partition])
+        if (watermark == _watermarks[partition] && !_differsFromLog[partition])
             return true;
         if (_coldReads.Remove(partition, out ColdRead? finished) && finished is null)
         {
@@ -122,14 +122,14 @@ internal sealed class GcWatermarks
         if (found == FindOutcome.Cold)
         {
             _coldReads.Add(partition, null);
-            shard.Park(new Waiting(this, partition), cold);
+            shard.Park(new WatermarkRecordRead(this, partition), cold);
             return false;
         }
-        if (_store.PutOwn(key, Encode(floor, stackalloc byte[RecordBytes])) != PutOutcome.Done)
+        if (_store.PutMetadata(key, Encode(watermark, stackalloc byte[RecordBytes])) != PutOutcome.Done)
             return false;
         EndOffset = _store.AppendedOffset;
         shard.Outbox.Observe(EndOffset);
-        Set(partition, floor);
+        Set(partition, watermark);
         _differsFromLog[partition] = false;
         return true;
     }
@@ -138,43 +138,43 @@ internal sealed class GcWatermarks
     /// Called when the replica falls out of sync. This is not logged, because a restart that finds the replica out of
     /// sync reaches the same state, and a new record is written before it is in sync again.
     /// </summary>
-    public void OnIncomplete(int partition) => Forget(partition, _watermarks[partition].BecameIncomplete());
+    public void OnOutOfSync(int partition) => SetUnlogged(partition, _watermarks[partition].FellOutOfSync());
 
     /// <summary>
     /// Clears the watermark of a partition that has left this node, is new to it, or has a damaged record. As in
-    /// <see cref="OnIncomplete"/>, this is not logged.
+    /// <see cref="OnOutOfSync"/>, this is not logged.
     /// </summary>
-    public void OnUnknown(int partition) => Forget(partition, _watermarks[partition].BecameUnknown());
+    public void OnUnknown(int partition) => SetUnlogged(partition, _watermarks[partition].BecameUnknown());
 
     /// <summary>
     /// Adopts and logs the peers' watermarks at the end of a catch-up, before the replica is declared in sync. Returns
     /// false if the caller must try again later.
     /// </summary>
-    public bool TryComplete(Shard shard, int partition, ulong floorMet, ulong provenMet)
+    public bool TryComplete(Shard shard, int partition, ulong peerWatermark, ulong peerProven)
     {
-        ReplicaWatermark floor = _watermarks[partition].BecameComplete(floorMet, provenMet);
-        if (!TrySave(shard, partition, floor))
+        ReplicaWatermark watermark = _watermarks[partition].CaughtUp(peerWatermark, peerProven);
+        if (!TrySave(shard, partition, watermark))
             return false;
-        shard.Clock.Observe(VersionOf(floor.Closed));
-        shard.Replicas.Fence.Recall((ushort)partition);
+        shard.Clock.Observe(VersionOf(watermark.Closed));
+        shard.Replicas.Fence.Restore((ushort)partition);
         return true;
     }
 
-    private void Forget(int partition, in ReplicaWatermark floor)
+    private void SetUnlogged(int partition, in ReplicaWatermark watermark)
     {
-        _differsFromLog[partition] |= floor != _watermarks[partition];
-        Set(partition, floor);
+        _differsFromLog[partition] |= watermark != _watermarks[partition];
+        Set(partition, watermark);
     }
 
-    private void Set(int partition, in ReplicaWatermark floor)
+    private void Set(int partition, in ReplicaWatermark watermark)
     {
-        _watermarks[partition] = floor;
-        _inEffect[partition] = floor.Floor;
+        _watermarks[partition] = watermark;
+        _inEffect[partition] = watermark.Floor;
     }
 
-    private FindOutcome Find(IDisk disk, int partition, out ReplicaWatermark floor)
+    private FindOutcome Find(IDisk disk, int partition, out ReplicaWatermark watermark)
     {
-        floor = default;
+        watermark = default;
         Span<byte> name = stackalloc byte[NamePrefix.Length + 2];
         RecordKey key = KeyOf(partition, name);
         FindOutcome outcome = ShardRecovery.Find(_store, disk, key, out RecordView record, out _);
@@ -183,19 +183,19 @@ internal sealed class GcWatermarks
         ReadOnlySpan<byte> row = record.Row;
         if (row.Length != RecordBytes || row[0] != FormatVersion)
             return FindOutcome.Damaged;
-        floor = new ReplicaWatermark(
+        watermark = new ReplicaWatermark(
             BinaryPrimitives.ReadUInt64LittleEndian(row[1..]),
             BinaryPrimitives.ReadUInt64LittleEndian(row[9..]),
             BinaryPrimitives.ReadUInt64LittleEndian(row[17..]));
         return outcome;
     }
 
-    private static Span<byte> Encode(ReplicaWatermark floor, Span<byte> row)
+    private static Span<byte> Encode(ReplicaWatermark watermark, Span<byte> row)
     {
         row[0] = FormatVersion;
-        BinaryPrimitives.WriteUInt64LittleEndian(row[1..], floor.Floor);
-        BinaryPrimitives.WriteUInt64LittleEndian(row[9..], floor.Held);
-        BinaryPrimitives.WriteUInt64LittleEndian(row[17..], floor.Closed);
+        BinaryPrimitives.WriteUInt64LittleEndian(row[1..], watermark.Floor);
+        BinaryPrimitives.WriteUInt64LittleEndian(row[9..], watermark.Held);
+        BinaryPrimitives.WriteUInt64LittleEndian(row[17..], watermark.Closed);
         return row;
     }
 
@@ -207,14 +207,14 @@ internal sealed class GcWatermarks
     }
 
     /// <summary>Keeps the result of a disk read until the caller retries <see cref="TrySave"/>.</summary>
-    private sealed class Waiting(GcWatermarks floors, int partition) : IResumable
+    private sealed class WatermarkRecordRead(GcWatermarks watermarks, int partition) : IResumable
     {
         public void Resume(ColdRead? finished)
         {
             if (finished is null)
-                floors._coldReads.Remove(partition);
+                watermarks._coldReads.Remove(partition);
             else
-                floors._coldReads[partition] = finished;
+                watermarks._coldReads[partition] = finished;
         }
     }
 }

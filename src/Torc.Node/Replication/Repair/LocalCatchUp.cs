@@ -19,11 +19,11 @@ internal sealed class LocalCatchUp(Shard shard)
     /// <summary>Partitions that may have missed writes of this data center since their last exchange began.</summary>
     private readonly HashSet<ushort> _stale = [];
 
-    public bool IsEnabled => Map is { DataCentreCount: > 1, Level: >= ClusterLevel.LocalCatchUp };
+    public bool IsEnabled => Map is { DataCenterCount: > 1, Level: >= ClusterLevel.LocalCatchUp };
 
     private ClusterMap Map => shard.View.Map!;
 
-    public bool IsNear(ushort node) => Map.DataCentreOf(node) == Map.DataCentreOf(shard.View.Self);
+    public bool IsNear(ushort node) => Map.DataCenterOf(node) == Map.DataCenterOf(shard.View.Self);
 
     public void OnOutageEnded(ushort partition, ushort node)
     {
@@ -52,10 +52,10 @@ internal sealed class LocalCatchUp(Shard shard)
             if (!view.IsUp(node))
                 continue;
             up = up.With(source);
-            inSync = view.IsPeerComplete(node, partition) ? inSync.With(source) : inSync;
+            inSync = view.IsPeerInSync(node, partition) ? inSync.With(source) : inSync;
             nearInSync += IsNear(node) && view.CanPeerServe(node, partition, isLocal: true) ? 1 : 0;
         }
-        return CompletionRule.IsLocallyComplete(near, nearInSync)
-            && !CompletionRule.IsComplete(replicas.Length, sources, up, inSync);
+        return CompletionRule.IsLocallyInSync(near, nearInSync)
+            && !CompletionRule.IsInSync(replicas.Length, sources, up, inSync);
     }
 }

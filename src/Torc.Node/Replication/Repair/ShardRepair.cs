@@ -44,7 +44,7 @@ internal sealed class ShardRepair
         StartExchanges();
         _builder.Awaited = CatchUp.AwaitsTrees;
         _builder.Run();
-        _shard.Store.MaySalvage = _shard.Store.HasDamage && IsHeldByOthers();
+        _shard.Store.MaySalvage = _shard.Store.HasDamage && IsDamageRepaired();
         int keyspaces = RowTrees.UsedKeyspaces(_shard.Store);
         for (int count = 0; count < RootsPerTick * scale; count++)
         {
@@ -84,7 +84,7 @@ internal sealed class ShardRepair
     /// <summary>
     /// Returns whether every partition has other replicas, and has caught up with them since the damage was found.
     /// </summary>
-    private bool IsHeldByOthers()
+    private bool IsDamageRepaired()
     {
         for (ushort partition = 0; partition < _shard.ClusterPartitionCount; partition++)
         {

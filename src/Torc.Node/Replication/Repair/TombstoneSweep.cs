@@ -47,21 +47,21 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
     private long _collectedTotal;
 
     /// <param name="partition">The partition whose watermark has risen.</param>
-    /// <param name="floor">The watermark now in effect.</param>
+    /// <param name="watermark">The watermark now in effect.</param>
     /// <param name="offset">
     /// The log offset at which this replica closed the timestamp. Later records may have arrived too late to be
     /// collected, even if <see cref="YoungTombstones"/> does not list them.
     /// </param>
-    public void Begin(ushort partition, ulong floor, long offset)
+    public void Begin(ushort partition, ulong watermark, long offset)
     {
-        _toSweep[partition] = (floor, offset);
-        _begun[partition] = floor;
+        _toSweep[partition] = (watermark, offset);
+        _begun[partition] = watermark;
     }
 
     /// <summary>
     /// Returns whether this process has swept, or is about to sweep, up to the watermark, and skipped nothing.
     /// </summary>
-    public bool Covers(ushort partition, ulong floor) => _begun.GetValueOrDefault(partition) >= floor;
+    public bool Covers(ushort partition, ulong watermark) => _begun.GetValueOrDefault(partition) >= watermark;
 
     /// <summary>
     /// Cancels a partition's sweep, because the replica's state has changed since the watermark was agreed.

@@ -47,9 +47,9 @@ public sealed class Tombstones
     }
 
     /// <summary>Called when the local replica of a partition falls out of sync.</summary>
-    internal void OnIncomplete(ushort partition)
+    internal void OnOutOfSync(ushort partition)
     {
-        _shard.GcWatermarks.OnIncomplete(partition);
+        _shard.GcWatermarks.OnOutOfSync(partition);
         Abandon(partition);
     }
 

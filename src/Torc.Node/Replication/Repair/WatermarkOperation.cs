@@ -54,7 +54,7 @@ internal sealed class WatermarkOperation : Operation
     /// The excluded nodes to list in messages. Listing any makes the replicas reject old writes, so the list stays
     /// empty until the hints are drained.
     /// </summary>
-    private ushort[] NamedLeftOut => _kind == WatermarkAttemptKind.DrainHints ? [] : _leftOut;
+    private ushort[] AnnouncedLeftOut => _kind == WatermarkAttemptKind.DrainHints ? [] : _leftOut;
 
     public void Begin() => Ask();
 
@@ -96,7 +96,7 @@ internal sealed class WatermarkOperation : Operation
             hasNext = _agreement.Awaits(Shard.View.Self)
                 && _agreement.Answered(
                     Shard.View.Self, _agreement.Step,
-                    Shard.Tombstones.Participant.Answer(_agreement.Step, _partition, _agreement.Stamp, NamedLeftOut));
+                    Shard.Tombstones.Participant.Answer(_agreement.Step, _partition, _agreement.Stamp, AnnouncedLeftOut));
         }
         if (_agreement.HasFailed || _agreement.IsFinished)
         {
@@ -108,10 +108,10 @@ internal sealed class WatermarkOperation : Operation
         // Pulls between data centers take seconds. Keep asking the replicas that have finished, or they would start a
         // competing attempt.
         bool asksAll = _agreement.Step == WatermarkStep.Hold && Shard.View.SiteRoundTripMs > 0;
-        foreach (ushort node in _agreement.Asked)
+        foreach (ushort node in _agreement.Participants)
         {
             if (node != Shard.View.Self && (asksAll || _agreement.Awaits(node)))
-                new WatermarkMessage(Id, _agreement.Step, _agreement.Stamp, NamedLeftOut).Write(Shard.Outbox.Gated(node), _partition);
+                new WatermarkMessage(Id, _agreement.Step, _agreement.Stamp, AnnouncedLeftOut).Write(Shard.Outbox.Gated(node), _partition);
         }
     }
 

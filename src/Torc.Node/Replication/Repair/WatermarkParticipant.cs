@@ -47,16 +47,16 @@ internal sealed class WatermarkParticipant(Shard shard)
     {
         ClusterMap map = shard.View.Map!;
         bool isReplica = map.IsReplica(partition, shard.View.Self);
-        bool isAsReplica = !isReplica || shard.IsInSync(partition);
+        bool canParticipate = !isReplica || shard.IsInSync(partition);
         // At an older cluster level, this node's repair exchanges would ignore watermarks.
-        if (map.Level < ClusterLevel.GarbageFloors || map.IsPending(partition) || !isAsReplica
+        if (map.Level < ClusterLevel.GcWatermarks || map.IsPending(partition) || !canParticipate
             || (leftOut.Length > 0 && !LeftOutRule.LeavesMajority(map, partition, leftOut)))
             return WatermarkAnswer.Refused;
         return step switch
         {
             WatermarkStep.Close => Close(partition, stamp, isReplica, leftOut),
             _ when !isReplica => WatermarkAnswer.Refused,
-            WatermarkStep.Hold => HoldUp(partition, stamp),
+            WatermarkStep.Hold => RunHold(partition, stamp),
             _ => Raise(partition, stamp),
         };
     }
@@ -65,26 +65,26 @@ internal sealed class WatermarkParticipant(Shard shard)
     /// Returns the timestamp of the partition's Hold step, or 0 if there is none. An exchange that begins now counts
     /// toward that step.
     /// </summary>
-    public ulong HoldingOf(ushort partition) => _holds.TryGetValue(partition, out Hold? hold) ? hold.Stamp : 0;
+    public ulong HoldStampOf(ushort partition) => _holds.TryGetValue(partition, out Hold? hold) ? hold.Stamp : 0;
 
     /// <summary>
     /// Records a finished pull from an in-sync peer. It counts only if it began during the current Hold step, which
-    /// <paramref name="holding"/> identifies.
+    /// <paramref name="holdStamp"/> identifies.
     /// </summary>
-    public void OnPulled(ushort partition, ushort peer, ulong holding)
+    public void OnPulled(ushort partition, ushort peer, ulong holdStamp)
     {
-        if (_holds.TryGetValue(partition, out Hold? hold) && hold.Stamp == holding)
+        if (_holds.TryGetValue(partition, out Hold? hold) && hold.Stamp == holdStamp)
             hold.Pulled.Add(peer);
     }
 
     /// <summary>Handles a watermark that an in-sync peer has already put into effect.</summary>
-    public void OnPeerWatermark(ushort partition, ulong floor)
+    public void OnPeerWatermark(ushort partition, ulong watermark)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
-        if (floor <= own.Floor || !shard.CanServe(partition, isLocal: true) || !shard.IsReplicaOf(partition))
+        if (watermark <= own.Floor || !shard.CanServe(partition, isLocal: true) || !shard.IsReplicaOf(partition))
             return;
-        if (own.MayRaise(floor))
-            PutIntoEffect(partition, floor);
+        if (own.MayRaise(watermark))
+            PutIntoEffect(partition, watermark);
         else
             // The watermark was agreed without this replica, which may still have rows whose tombstones the others have
             // collected. Catching up drops those rows.
@@ -116,7 +116,7 @@ internal sealed class WatermarkParticipant(Shard shard)
             foreach (ushort peer in shard.View.Map!.ReplicasOf(partition))
             {
                 if (peer != shard.View.Self && hold.Awaits(peer) && shard.View.IsUp(peer) && shard.Trees.IsReady(partition)
-                    && catchUp.TryHold(partition, peer))
+                    && catchUp.TryPullForWatermark(partition, peer))
                     break;
             }
         }
@@ -127,7 +127,7 @@ internal sealed class WatermarkParticipant(Shard shard)
         // A timestamp in the future comes from a wrong clock, and adopting it would skew this node's clock too.
         if ((long)(stamp >> Version.CounterBits) > shard.Now.WallMs)
             return WatermarkAnswer.Refused;
-        if (HasHints(partition, leftOut) || shard.Batches.HasUpTo(partition, stamp) || (!isReplica && MayStillSend(partition, stamp)))
+        if (HasHints(partition, leftOut) || shard.LegacyBatches.HasUpTo(partition, stamp) || (!isReplica && MayStillSend(partition, stamp)))
             return WatermarkAnswer.NotYet;
         if (shard.Commits.Parts.HasLock(key =>
             key.Partition == partition && key.IsWrite && key.Entry.Stamp.Stamp <= stamp))
@@ -150,7 +150,7 @@ internal sealed class WatermarkParticipant(Shard shard)
     private bool HasHints(ushort partition, ushort[] leftOut) =>
         shard.Store.Counts(KeyspaceSettings.HintsId, partition).Records > 0 && (leftOut.Length == 0 || shard.Hints.WaitingBytes.Keys.Except(leftOut).Any());
 
-    private WatermarkAnswer HoldUp(ushort partition, ulong stamp)
+    private WatermarkAnswer RunHold(ushort partition, ulong stamp)
     {
         _holds.TryGetValue(partition, out Hold? hold);
         if (hold?.Stamp != stamp)

@@ -69,7 +69,7 @@ internal sealed class WatermarkScheduler(Shard shard)
     /// not part of the agreement.
     /// </remarks>
     public static bool IsReady(Shard shard, ClusterMap map, ushort partition, ushort node) =>
-        shard.View.PeerOf(node) is { IsUp: true } peer && peer.MapEpoch == map.Epoch && (!map.IsReplica(partition, node) || peer.IsComplete(partition));
+        shard.View.PeerOf(node) is { IsUp: true } peer && peer.MapEpoch == map.Epoch && (!map.IsReplica(partition, node) || peer.IsInSync(partition));
 
     public bool MayBegin(ClusterMap map, ushort partition) =>
         shard.Now.MonotonicMicros >= _notBeforeMicros[partition] && shard.IsReplicaOf(partition)
@@ -91,10 +91,10 @@ internal sealed class WatermarkScheduler(Shard shard)
     public void OnHintsDrained(ushort partition, ulong stamp, ushort[] gone) =>
         Start(partition, LeftOutRule.MarkedAfter(stamp, OwnIndex(partition)), gone, WatermarkAttemptKind.Ordinary);
 
-    public void OnEnded(ushort partition, bool isOfCache, bool wasRaised)
+    public void OnEnded(ushort partition, bool isCacheAttempt, bool wasRaised)
     {
         _inProgress.Remove(partition);
-        Wait(partition, isOfCache ? _cache.OnEnded(wasRaised) : shard.Store.Cache.Evicts ? YieldMs : StepMs(partition));
+        Wait(partition, isCacheAttempt ? _cache.OnEnded(wasRaised) : shard.Store.Cache.Evicts ? YieldMs : StepMs(partition));
     }
 
     /// <summary>Defers this node's next attempt, because another replica is running one.</summary>
@@ -104,7 +104,7 @@ internal sealed class WatermarkScheduler(Shard shard)
     public void Run()
     {
         ClusterMap map = shard.View.Map!;
-        if (map.Level < ClusterLevel.GarbageFloors || shard.Options.TombstoneAgeMs <= 0 || !shard.View.ClockIsTrusted)
+        if (map.Level < ClusterLevel.GcWatermarks || shard.Options.TombstoneAgeMs <= 0 || !shard.View.ClockIsTrusted)
             return;
         if (_notBeforeMicros.Length == 0)
             (_notBeforeMicros, _seenCleanMs) = (new long[map.PartitionCount], new long[map.PartitionCount]);
@@ -112,8 +112,8 @@ internal sealed class WatermarkScheduler(Shard shard)
         _cache.Run(this, map);
         int startsLeft = map.PartitionScale;
         int attemptsMax = (IsSpaceShort ? AttemptsWhenFullMax : 1) * map.PartitionScale;
-        int lookedMax = Math.Min(PartitionsPerTickMax, map.PartitionCount);
-        for (int looked = 0; _inProgress.Count < attemptsMax && looked < lookedMax; looked++)
+        int examinedMax = Math.Min(PartitionsPerTickMax, map.PartitionCount);
+        for (int examined = 0; _inProgress.Count < attemptsMax && examined < examinedMax; examined++)
         {
             _next = (_next + 1) % map.PartitionCount;
             var partition = (ushort)_next;
@@ -185,19 +185,19 @@ internal sealed class WatermarkScheduler(Shard shard)
     /// </summary>
     private bool HasMissedEarlySweep(ushort partition)
     {
-        ulong floor = shard.GcWatermarks.Of(partition).Floor;
-        bool isEarly = (long)(floor >> Version.CounterBits) > shard.Now.WallMs - (shard.Options.TombstoneAgeMs / 2);
-        return isEarly && !shard.Tombstones.Young.ListsAll && !shard.Tombstones.Sweep.Covers(partition, floor);
+        ulong watermark = shard.GcWatermarks.Of(partition).Floor;
+        bool isEarly = (long)(watermark >> Version.CounterBits) > shard.Now.WallMs - (shard.Options.TombstoneAgeMs / 2);
+        return isEarly && !shard.Tombstones.Young.ListsAll && !shard.Tombstones.Sweep.Covers(partition, watermark);
     }
 
     private bool IsDue(ClusterMap map, ushort partition)
     {
         if (!MayBegin(map, partition))
             return false;
-        int place = OwnIndex(partition);
-        long floorMs = (long)(shard.GcWatermarks.Of(partition).Floor >> Version.CounterBits);
-        long risesByMs = shard.Now.WallMs - AgeMs(partition) - floorMs, stepMs = StepMs(partition);
-        return risesByMs >= stepMs * (place + 1) && MayHaveOldTombstones(partition)
+        int rank = OwnIndex(partition);
+        long watermarkMs = (long)(shard.GcWatermarks.Of(partition).Floor >> Version.CounterBits);
+        long risesByMs = shard.Now.WallMs - AgeMs(partition) - watermarkMs, stepMs = StepMs(partition);
+        return risesByMs >= stepMs * (rank + 1) && MayHaveOldTombstones(partition)
             && IsWorthReading(partition, risesByMs >= stepMs * StepsMax);
     }
 
@@ -208,7 +208,7 @@ internal sealed class WatermarkScheduler(Shard shard)
     /// </summary>
     private bool MayHaveOldTombstones(ushort partition)
     {
-        if (!IsWorthReading(partition, isLongAgo: true))
+        if (!IsWorthReading(partition, isOverdue: true))
         {
             _seenCleanMs[partition] = shard.Now.WallMs;
             return false;
@@ -218,13 +218,13 @@ internal sealed class WatermarkScheduler(Shard shard)
             || shard.Store.Cache.Evicts || IsSpaceShort || HasMissedEarlySweep(partition);
     }
 
-    private bool IsWorthReading(ushort partition, bool isLongAgo)
+    private bool IsWorthReading(ushort partition, bool isOverdue)
     {
         for (int keyspace = 0; keyspace < KeyspaceSettings.DataKeyspacesMax; keyspace++)
         {
             PartitionCounts counts = shard.Store.Counts((byte)keyspace, partition);
             long tombstones = counts.Records - counts.Live;
-            if (tombstones > 0 && (isLongAgo || counts.Records <= RecordsAlwaysMax || counts.Records / tombstones <= RecordsPerTombstoneMax))
+            if (tombstones > 0 && (isOverdue || counts.Records <= RecordsAlwaysMax || counts.Records / tombstones <= RecordsPerTombstoneMax))
                 return true;
         }
         return false;
@@ -240,7 +240,7 @@ internal sealed class WatermarkScheduler(Shard shard)
         {
             if (node.Id == shard.View.Self || IsReady(shard, map, partition, node.Id))
                 continue;
-            if (node.State != NodeState.Gone || map.Level < ClusterLevel.FloorsWithoutGone)
+            if (node.State != NodeState.Gone || map.Level < ClusterLevel.WatermarksWithoutGone)
                 return false;
             gone = [.. gone, node.Id];
         }

@@ -25,7 +25,7 @@ internal sealed class YoungTombstones(Shard shard)
     /// <summary>
     /// The memory that a tombstone takes besides its key: its record, its key directory slot, and its list entry.
     /// </summary>
-    private const int BytesBesideKey = 80;
+    private const int OverheadBytes = 80;
 
     /// <summary>
     /// The number of entries to process after each turn (batch of inputs), plus two for each entry that the turn added.
@@ -33,13 +33,13 @@ internal sealed class YoungTombstones(Shard shard)
     /// </summary>
     private const int EntriesPerTurn = 8, EntriesPerTick = 512;
 
-    private const int KeysInMean = 64;
+    private const int MeanWindow = 64;
 
     private readonly Dictionary<ushort, Arrivals> _byPartition = [];
     private readonly Queue<(ushort Partition, ulong Floor, long Mark, long Offset)> _due = [];
     private int _credit;
     private double _meanKeyBytes;
-    private int _nextLooked;
+    private int _cleanupCursor;
     private long _listsAllSinceMs;
 
     /// <summary>
@@ -53,7 +53,7 @@ internal sealed class YoungTombstones(Shard shard)
     private long _collected;
 
     /// <summary>The approximate memory of all tombstones in the shard.</summary>
-    public long Bytes => (long)(shard.Store.Cache.Tombstones * (BytesBesideKey + _meanKeyBytes));
+    public long Bytes => (long)(shard.Store.Cache.Tombstones * (OverheadBytes + _meanKeyBytes));
 
     public void OnStored(in RecordKey key, Version version)
     {
@@ -61,8 +61,8 @@ internal sealed class YoungTombstones(Shard shard)
             return;
         Arrivals arrivals = ArrivalsOf(key.Partition);
         arrivals.Entries.Enqueue(new Entry(key.Hash, version.Stamp, (uint)version.ActorValue, key.Keyspace));
-        arrivals.LastCameMs = shard.Now.WallMs;
-        _meanKeyBytes += (key.Key.Length - _meanKeyBytes) / KeysInMean;
+        arrivals.LastArrivalMs = shard.Now.WallMs;
+        _meanKeyBytes += (key.Key.Length - _meanKeyBytes) / MeanWindow;
         _credit += 2;
     }
 
@@ -70,7 +70,7 @@ internal sealed class YoungTombstones(Shard shard)
     /// Called when a tombstone could not be removed. It counts as a new arrival, so that <see cref="CacheWatermarks"/>
     /// raises the watermark once more.
     /// </summary>
-    public void OnLeftOver(ushort partition) => ArrivalsOf(partition).LastCameMs = shard.Now.WallMs;
+    public void OnLeftOver(ushort partition) => ArrivalsOf(partition).LastArrivalMs = shard.Now.WallMs;
 
     /// <summary>Returns a mark: the position in the partition's list after all arrivals so far.</summary>
     public long MarkOf(ushort partition) => _byPartition.TryGetValue(partition, out Arrivals? arrivals) ? arrivals.Taken + arrivals.Entries.Count : 0;
@@ -79,7 +79,7 @@ internal sealed class YoungTombstones(Shard shard)
     /// Returns the wall-clock time of the latest arrival. Unlisted tombstones count as having arrived when listing
     /// began.
     /// </summary>
-    public long LastCameMs(ushort partition) => Math.Max(_listsAllSinceMs, _byPartition.GetValueOrDefault(partition)?.LastCameMs ?? 0);
+    public long LastArrivalMs(ushort partition) => Math.Max(_listsAllSinceMs, _byPartition.GetValueOrDefault(partition)?.LastArrivalMs ?? 0);
 
     /// <summary>Copies the key hashes of the listed tombstones, which other replicas may not have yet.</summary>
     public void CopyHashes(ushort partition, HashSet<ulong> to)
@@ -92,9 +92,9 @@ internal sealed class YoungTombstones(Shard shard)
     /// <summary>
     /// Schedules collection for a new watermark, which this replica closed at the given mark and log offset.
     /// </summary>
-    public void OnRaised(ushort partition, ulong floor, long mark, long offset)
+    public void OnRaised(ushort partition, ulong watermark, long mark, long offset)
     {
-        _due.Enqueue((partition, floor, mark, offset));
+        _due.Enqueue((partition, watermark, mark, offset));
         _credit = Math.Max(_credit, EntriesPerTick);
     }
 
@@ -115,9 +115,9 @@ internal sealed class YoungTombstones(Shard shard)
         if (!ListsAll && shard.Store.Cache.Evicts)
             (ListsAll, _listsAllSinceMs) = (true, shard.Now.WallMs);
         _credit = Math.Max(_credit, EntriesPerTick);
-        _nextLooked = (_nextLooked + 1) % shard.ClusterPartitionCount;
-        if (!shard.IsMemberOf(_nextLooked) && !shard.Rows.Has((ushort)_nextLooked))
-            _byPartition.Remove((ushort)_nextLooked);
+        _cleanupCursor = (_cleanupCursor + 1) % shard.ClusterPartitionCount;
+        if (!shard.IsMemberOf(_cleanupCursor) && !shard.Rows.Has((ushort)_cleanupCursor))
+            _byPartition.Remove((ushort)_cleanupCursor);
     }
 
     public void OnTurnEnded()
@@ -156,7 +156,7 @@ internal sealed class YoungTombstones(Shard shard)
         return arrivals;
     }
 
-    private void Collect(ushort partition, ulong floor, Arrivals arrivals)
+    private void Collect(ushort partition, ulong watermark, Arrivals arrivals)
     {
         Entry entry = arrivals.Entries.Dequeue();
         if (!shard.Store.Cache.TryKeyOf(entry.Keyspace, partition, entry.Hash, out ReadOnlySpan<byte> name))
@@ -168,7 +168,7 @@ internal sealed class YoungTombstones(Shard shard)
             || (row.MaxVersion.Stamp, (uint)row.MaxVersion.ActorValue) != (entry.Stamp, entry.Actor))
             return; // the row has changed, and a newer tombstone has its own entry
         shard.Rows.JoinFlushWatermark(entry.Keyspace, partition, ref row, shard.Outbox);
-        if (row.MaxVersion.Stamp > floor)
+        if (row.MaxVersion.Stamp > watermark)
             arrivals.Entries.Enqueue(entry);
         else if (shard.Rows.TryForget(key, row.MaxVersion, row.Digest, null, shard.Outbox))
             Volatile.Write(ref _collected, _collected + 1);
@@ -183,6 +183,6 @@ internal sealed class YoungTombstones(Shard shard)
         /// <summary>The number of entries that have been dequeued.</summary>
         public long Taken { get; set; }
 
-        public long LastCameMs { get; set; }
+        public long LastArrivalMs { get; set; }
     }
 }

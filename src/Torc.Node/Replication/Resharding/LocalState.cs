@@ -30,10 +30,10 @@ internal sealed class LocalState(int partitionCount, int oldShards)
     private readonly ReplicaWatermark[] _watermarks = new ReplicaWatermark[partitionCount];
     private readonly List<LogRuns> _runs = [];
     private readonly List<PrepareMessage> _prepared = [];
-    private readonly List<WriteBatch> _legacyBatches = [];
+    private readonly List<LegacyBatch> _legacyBatches = [];
     private readonly List<BatchKey> _unwritten = [];
     private Version _promised;
-    private bool _isProved = true;
+    private bool _isLogProvedComplete = true;
 
     public void Read(int shard, ShardStore store, IDisk disk, RecoveryReport report)
     {
@@ -45,11 +45,11 @@ internal sealed class LocalState(int partitionCount, int oldShards)
             _watermarks[partition] = watermarks.Of(partition);
         }
         _runs.Add(sync.Runs);
-        _isProved &= sync.IsProved;
+        _isLogProvedComplete &= sync.IsProved;
         _promised = Version.Max(_promised, Promises.ReadBound(store, disk));
         _unwritten.AddRange(TurnLog.ReadUnwritten(store, disk, watermarks));
         PrepareMessage[] prepared =
-            [.. PreparedLog.Read(store, disk).Select(static one => one.Part).OfType<PrepareMessage>()];
+            [.. PreparedLog.Read(store, disk).Select(static entry => entry.Part).OfType<PrepareMessage>()];
         _prepared.AddRange(prepared);
         List<PendingBatch> legacy = PendingBatches.Read(store, disk);
         _legacyBatches.AddRange(legacy.Select(static pending => pending.Batch));
@@ -77,7 +77,7 @@ internal sealed class LocalState(int partitionCount, int oldShards)
 
     private void Write(LogBuilder log, LogRuns runs, Func<int, bool> isHere)
     {
-        SyncState.Write(log, [.. _wasInSync.Select((was, partition) => was && isHere(partition))], _isProved, runs);
+        SyncState.Write(log, [.. _wasInSync.Select((was, partition) => was && isHere(partition))], _isLogProvedComplete, runs);
         for (int partition = 0; partition < partitionCount; partition++)
         {
             if (isHere(partition) && _watermarks[partition] != default)

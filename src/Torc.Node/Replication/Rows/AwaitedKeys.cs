@@ -34,11 +34,11 @@ internal sealed class AwaitedKeys
     public void OnStored(in RecordKey key, RowKind kind)
     {
         if (_keys.Count > 0 && kind != RowKind.None)
-            Note(Promises.GateOf(key), kind);
+            MarkReady(Promises.GateOf(key), kind);
     }
 
     /// <summary>Marks a key as possibly having data for its next blocked client.</summary>
-    public void Note(ulong key, RowKind kind)
+    public void MarkReady(ulong key, RowKind kind)
     {
         if (_keys.ContainsKey(key))
             _changed.Enqueue((key, kind));
@@ -46,8 +46,8 @@ internal sealed class AwaitedKeys
 
     public bool TryTake(out ulong key, out RowKind kind)
     {
-        bool isThere = _changed.TryDequeue(out (ulong Key, RowKind Kind) changed);
+        bool found = _changed.TryDequeue(out (ulong Key, RowKind Kind) changed);
         (key, kind) = changed;
-        return isThere;
+        return found;
     }
 }

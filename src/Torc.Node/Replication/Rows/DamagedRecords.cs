@@ -30,15 +30,15 @@ public sealed class DamagedRecords
     /// The maximum number of tracked log offsets. At the limit the set is cleared, so every offset is a new discovery
     /// again. Such a disk is worn out, and its replicas should stay out of sync.
     /// </summary>
-    private const int PlacesMax = 65_536;
+    private const int OffsetsMax = 65_536;
 
     private readonly Dictionary<ushort, List<Entry>> _partitions = [];
-    private readonly HashSet<long> _places = [];
+    private readonly HashSet<long> _offsets = [];
 
     /// <summary>Whether no damage is known. It is cached because every read checks it.</summary>
     public bool IsEmpty { get; private set; } = true;
 
-    public void Met(in RecordKey key)
+    public void Add(in RecordKey key)
     {
         IsEmpty = false;
         if (!_partitions.TryGetValue(key.Partition, out List<Entry>? entries))
@@ -48,33 +48,33 @@ public sealed class DamagedRecords
     }
 
     /// <summary>Records an unreadable log offset. Returns true if it is a new discovery.</summary>
-    public bool Met(long place)
+    public bool Add(long offset)
     {
         IsEmpty = false;
-        if (_places.Count == PlacesMax)
-            _places.Clear();
-        return _places.Add(place);
+        if (_offsets.Count == OffsetsMax)
+            _offsets.Clear();
+        return _offsets.Add(offset);
     }
 
     /// <summary>
     /// Called when the replica has caught up. Keys that are still unreadable are lost, because no peer had them.
     /// </summary>
-    public void OnComplete(ushort partition)
+    public void OnCaughtUp(ushort partition)
     {
         foreach (Entry entry in _partitions.GetValueOrDefault(partition, []))
-            entry.IsNobodys = true;
+            entry.IsLost = true;
     }
 
-    public bool IsLost(in RecordKey key) => Find(key) is { IsNobodys: true };
+    public bool IsLost(in RecordKey key) => Find(key) is { IsLost: true };
 
     /// <summary>Called when a new, readable record has replaced the key's old record.</summary>
     public void OnStored(in RecordKey key) => Remove(key);
 
     /// <summary>Called when a record was read successfully. Returns true if it had been unreadable before.</summary>
-    public bool OnRead(in RecordKey key, long place)
+    public bool OnRead(in RecordKey key, long offset)
     {
-        bool wasKnown = Remove(key) | _places.Remove(place);
-        IsEmpty = _partitions.Count == 0 && _places.Count == 0;
+        bool wasKnown = Remove(key) | _offsets.Remove(offset);
+        IsEmpty = _partitions.Count == 0 && _offsets.Count == 0;
         return wasKnown;
     }
 
@@ -107,6 +107,6 @@ public sealed class DamagedRecords
 
         public ReadOnlySpan<byte> Key => key;
 
-        public bool IsNobodys { get; set; }
+        public bool IsLost { get; set; }
     }
 }

@@ -7,10 +7,10 @@ namespace Torc.Node.Replication.Rows;
 /// </summary>
 internal sealed class ExpiredPromises
 {
-    private const int Places = 1024;
+    private const int Buckets = 1024;
 
-    private readonly Dictionary<ushort, Version> _ofPartitions = [];
-    private Version[]? _ofKeys;
+    private readonly Dictionary<ushort, Version> _partitionBounds = [];
+    private Version[]? _keyBounds;
 
     /// <summary>An upper bound on all promises given before the last restart.</summary>
     public Version OfEarlierRuns { get; set; }
@@ -18,20 +18,20 @@ internal sealed class ExpiredPromises
     /// <summary>
     /// Returns the bound for all keys of a partition, from inherited promises and those before the restart.
     /// </summary>
-    public Version Of(ushort partition) => _ofPartitions.Count == 0 ? OfEarlierRuns : Version.Max(OfEarlierRuns, _ofPartitions.GetValueOrDefault(partition));
+    public Version Of(ushort partition) => _partitionBounds.Count == 0 ? OfEarlierRuns : Version.Max(OfEarlierRuns, _partitionBounds.GetValueOrDefault(partition));
 
     /// <summary>Returns an upper bound on the key's promises that have expired since the restart.</summary>
-    public Version OfKey(ulong gate) => _ofKeys is null ? Version.None : _ofKeys[gate % Places];
+    public Version OfKey(ulong keyHash) => _keyBounds is null ? Version.None : _keyBounds[keyHash % Buckets];
 
     /// <summary>
     /// Records an expired promise. The bound is just above it, so the update that obtained the promise is rejected too,
     /// because repair may now store data that the update has not seen.
     /// </summary>
-    public void Add(ulong gate, Version promised)
+    public void Add(ulong keyHash, Version promised)
     {
-        ref Version place = ref (_ofKeys ??= new Version[Places])[gate % Places];
-        place = Version.Max(place, promised.Next);
+        ref Version bound = ref (_keyBounds ??= new Version[Buckets])[keyHash % Buckets];
+        bound = Version.Max(bound, promised.Next);
     }
 
-    public void Inherit(ushort partition, Version promised) => _ofPartitions[partition] = Version.Max(_ofPartitions.GetValueOrDefault(partition), promised);
+    public void Inherit(ushort partition, Version promised) => _partitionBounds[partition] = Version.Max(_partitionBounds.GetValueOrDefault(partition), promised);
 }

@@ -17,7 +17,7 @@ namespace Torc.Node.Replication.Rows;
 internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
 {
     /// <summary>The number of (keyspace, partition) pairs examined per tick.</summary>
-    private const int PlacesPerTickMax = 16 * RowTrees.Keyspaces;
+    private const int PairsPerTickMax = 16 * RowTrees.Keyspaces;
 
     private const int NumberBytesMax = 20;
 
@@ -74,11 +74,11 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
     {
         OnDisk.OnTick();
         int budget = shard.Options.ExpiryRecordsPerTickMax;
-        int places = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
-        int lookedMax = Math.Min(places, PlacesPerTickMax * shard.View.Map.PartitionScale);
+        int pairs = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
+        int examinedMax = Math.Min(pairs, PairsPerTickMax * shard.View.Map.PartitionScale);
         // The extra bit is a sentinel that stops the skipping of unused keyspaces at the end of each partition.
         int used = RowTrees.UsedKeyspaces(shard.Store) | (1 << RowTrees.Keyspaces);
-        for (int looked = 0; looked < lookedMax && budget > 0;)
+        for (int examined = 0; examined < examinedMax && budget > 0;)
         {
             if (Outstanding >= shard.Options.ExpiriesOutstandingMax)
                 return;
@@ -86,11 +86,11 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
             byte keyspace = RowTrees.KeyspaceAt(_position % RowTrees.Keyspaces);
             int unused = int.TrailingZeroCount(used >> (_position % RowTrees.Keyspaces));
             if (unused == 0)
-                budget -= LookAt(keyspace, partition, budget);
-            int passed = Math.Clamp(unused, 1, lookedMax - looked);
-            looked += passed;
+                budget -= ScanPartition(keyspace, partition, budget);
+            int passed = Math.Clamp(unused, 1, examinedMax - examined);
+            examined += passed;
             if (_from == 0)
-                _position = (_position + passed) % places;
+                _position = (_position + passed) % pairs;
         }
     }
 
@@ -102,8 +102,8 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
         ExpiredParts parts = Expirations.Find(row, shard.Now.WallMs);
         if (parts != default)
             _expired.Add((record.Key.ToArray(), MayHaveTotals(shard, row), parts));
-        else if (row.HasDeadline && _keyspace < KeyspaceSettings.UserKeyspacesMax)
-            shard.Keys.SampleTtl(_keyspace, row.DeadlineMs - shard.Now.WallMs);
+        else if (row.HasExpiry && _keyspace < KeyspaceSettings.UserKeyspacesMax)
+            shard.Keys.SampleTtl(_keyspace, row.ExpiryMs - shard.Now.WallMs);
     }
 
     /// <summary>
@@ -111,13 +111,13 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
     /// writes have not arrived yet.
     /// </summary>
     public static bool MayHaveTotals(Shard shard, in RowView row) =>
-        row.HasTotals || (shard.View.Map?.DataCentreCount > 1 && row is { Kind: RowKind.String, IsLoaded: true }
+        row.HasTotals || (shard.View.Map?.DataCenterCount > 1 && row is { Kind: RowKind.String, IsLoaded: true }
             && row.ValueLength <= NumberBytesMax && ArgumentText.TryInteger(row.Value, out _));
 
-    private int LookAt(byte keyspace, ushort partition, int budget)
+    private int ScanPartition(byte keyspace, ushort partition, int budget)
     {
         // Most pairs have no key with a TTL, and that is the cheaper check.
-        if (shard.Store.Counts(keyspace, partition).WithDeadline == 0 || !IsCoordinator(partition))
+        if (shard.Store.Counts(keyspace, partition).WithExpiry == 0 || !IsCoordinator(partition))
         {
             _from = 0;
             return 0;

@@ -31,12 +31,12 @@ internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys)
 
     public FlushWatermark Of(byte keyspace, ushort partition)
     {
-        FlushWatermark[]? floors = keyspace < _watermarks.Length ? _watermarks[keyspace] : null;
-        return floors != null && partition < floors.Length ? floors[partition] : default;
+        FlushWatermark[]? watermarks = keyspace < _watermarks.Length ? _watermarks[keyspace] : null;
+        return watermarks != null && partition < watermarks.Length ? watermarks[partition] : default;
     }
 
     /// <summary>Returns whether the partition was flushed after the request ID was issued.</summary>
-    public bool IsAbove(byte keyspace, ushort partition, RequestId change) => Of(keyspace, partition).Version.Stamp > change.Number;
+    public bool IsAbove(byte keyspace, ushort partition, RequestId requestId) => Of(keyspace, partition).Version.Stamp > requestId.Number;
 
     /// <summary>
     /// Raises a watermark after its row was read or written. The partition's records are dropped immediately if all of
@@ -79,12 +79,12 @@ internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys)
 
     public void SweepFinished() => _toSweep.RemoveAt(0);
 
-    private void Set(byte keyspace, ushort partition, FlushWatermark floor)
+    private void Set(byte keyspace, ushort partition, FlushWatermark watermark)
     {
-        ref FlushWatermark[]? floors = ref _watermarks[keyspace];
-        if (floors == null || partition >= floors.Length)
-            Array.Resize(ref floors, Math.Max(16, (partition + 1) * 2));
-        floors[partition] = floor;
+        ref FlushWatermark[]? watermarks = ref _watermarks[keyspace];
+        if (watermarks == null || partition >= watermarks.Length)
+            Array.Resize(ref watermarks, Math.Max(16, (partition + 1) * 2));
+        watermarks[partition] = watermark;
     }
 
     private static int Index(byte keyspace, ushort partition) => keyspace << 16 | partition;

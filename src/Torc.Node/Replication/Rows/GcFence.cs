@@ -16,8 +16,8 @@ namespace Torc.Node.Replication.Rows;
 internal sealed class GcFence(Shard shard)
 {
     private readonly ulong[] _stamps = new ulong[shard.ClusterPartitionCount];
-    private bool _knowsEarlierRuns;
-    private bool _knowsEarlierEvictions;
+    private bool _isRestored;
+    private bool _isRestoredForEviction;
 
     /// <summary>
     /// Returns the fence: the version at or below which peers' writes are rejected. It is none if all nodes took part
@@ -25,8 +25,8 @@ internal sealed class GcFence(Shard shard)
     /// </summary>
     public Version Of(ushort partition)
     {
-        if (!_knowsEarlierRuns || (!_knowsEarlierEvictions && shard.Options.Eviction != EvictionPolicy.None))
-            RecallEarlierRuns();
+        if (!_isRestored || (!_isRestoredForEviction && shard.Options.Eviction != EvictionPolicy.None))
+            RestoreAll();
         return _stamps[partition] == 0 ? Version.None : GcWatermarks.VersionOf(_stamps[partition]);
     }
 
@@ -36,7 +36,7 @@ internal sealed class GcFence(Shard shard)
     /// <summary>
     /// Restores the fence from stored or inherited watermarks whose agreement left out permanently failed nodes.
     /// </summary>
-    public void Recall(ushort partition)
+    public void Restore(ushort partition)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
         foreach (ulong stamp in (ReadOnlySpan<ulong>)[own.Floor, own.Held, own.Closed])
@@ -50,7 +50,7 @@ internal sealed class GcFence(Shard shard)
     /// Returns whether a peer's write would add a value at or below the fence. A write that is already stored, or that
     /// the GC watermark covers, is handled normally.
     /// </summary>
-    public bool Stops(in RecordKey key, in RowView delta, ColdRead? finished)
+    public bool Rejects(in RecordKey key, in RowView delta, ColdRead? finished)
     {
         if (delta.MaxVersion > Of(key.Partition) || LocalRows.IsTombstone(delta))
             return false;
@@ -64,7 +64,7 @@ internal sealed class GcFence(Shard shard)
 
     /// <summary>Returns this replica's current watermarks, which a read sends to the other replicas.</summary>
     public RequesterWatermarks? WatermarksToSend(ClusterMap map, ushort partition) =>
-        map.Level >= ClusterLevel.FloorsOfMajorities && shard.GcWatermarks.Of(partition) is var own ? new RequesterWatermarks(own.Floor, own.Proven) : null;
+        map.Level >= ClusterLevel.MajorityWatermarks && shard.GcWatermarks.Of(partition) is var own ? new RequesterWatermarks(own.Floor, own.Proven) : null;
 
     /// <summary>
     /// Returns whether this replica's row may be merged with the requester's. If either replica was left out of a
@@ -72,17 +72,17 @@ internal sealed class GcFence(Shard shard)
     /// </summary>
     /// <param name="from">The requesting node.</param>
     /// <param name="partition">The key's partition.</param>
-    /// <param name="asker">The watermarks that the requester sent.</param>
+    /// <param name="requester">The watermarks that the requester sent.</param>
     /// <param name="hasRecord">Whether this replica has a record of the key.</param>
-    public bool MayAnswer(ushort from, ushort partition, in RequesterWatermarks asker, bool hasRecord)
+    public bool MayAnswer(ushort from, ushort partition, in RequesterWatermarks requester, bool hasRecord)
     {
         ReplicaWatermark own = shard.GcWatermarks.Of(partition);
-        if (asker.Watermark > own.Proven && shard.IsReplicaOf(partition))
+        if (requester.Watermark > own.Proven && shard.IsReplicaOf(partition))
         {
-            shard.Tombstones.Participant.OnPeerWatermark(partition, asker.Watermark);
+            shard.Tombstones.Participant.OnPeerWatermark(partition, requester.Watermark);
             return false;
         }
-        if (own.Floor <= asker.Proven)
+        if (own.Floor <= requester.Proven)
             return true;
         shard.Outbox.Observe(shard.GcWatermarks.EndOffset);
         new WatermarkMessage(HintMessage.NoOperation, WatermarkStep.Raise, own.Floor).Write(shard.Outbox.Gated(from), partition);
@@ -93,14 +93,14 @@ internal sealed class GcFence(Shard shard)
     /// Restores all fences after a restart. With eviction enabled, every agreement raises the fence, because the log
     /// does not record whether it left out any node.
     /// </summary>
-    private void RecallEarlierRuns()
+    private void RestoreAll()
     {
-        _knowsEarlierRuns = true;
-        _knowsEarlierEvictions = shard.Options.Eviction != EvictionPolicy.None;
+        _isRestored = true;
+        _isRestoredForEviction = shard.Options.Eviction != EvictionPolicy.None;
         for (ushort partition = 0; partition < _stamps.Length; partition++)
         {
-            Recall(partition);
-            if (_knowsEarlierEvictions)
+            Restore(partition);
+            if (_isRestoredForEviction)
                 Raise(partition, shard.GcWatermarks.Of(partition).Closed);
         }
     }

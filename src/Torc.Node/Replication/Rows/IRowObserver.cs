@@ -30,7 +30,7 @@ internal interface IRowObserver
     void OnDamaged(ushort partition);
 
     /// <summary>This replica of the partition has caught up.</summary>
-    void OnComplete(ushort partition);
+    void OnCaughtUp(ushort partition);
 
     void OnTick();
 

@@ -14,7 +14,7 @@ internal sealed class LargeCollection(LargeRow row) : ILargeRow
     /// <summary>
     /// How long a chunked row that can only be loaded in full stays in memory after its last use, if memory allows.
     /// </summary>
-    private const int StaysMs = 5_000;
+    private const int RetainedMs = 5_000;
 
     /// <summary>
     /// How long a row is pinned in memory after a task has worked on it, so that the requests that waited for its load
@@ -23,15 +23,15 @@ internal sealed class LargeCollection(LargeRow row) : ILargeRow
     private const int PinnedMs = 250;
 
     private Shard? _shard;
-    private long _staysUntilMicros, _pinnedUntilMicros;
+    private long _retainedUntilMicros, _pinnedUntilMicros;
 
     public LargeRow Row => row;
 
-    public int Length => row.Parts is { } parts ? parts.StubBytes + row.Summary.Length : (int)row.Length;
+    public int Length => row.Manifest is { } manifest ? manifest.EncodedBytes + row.Summary.Length : (int)row.Length;
 
-    public bool IsStub => row.Parts is not null;
+    public bool IsManifest => row.Manifest is not null;
 
-    public bool Stays => IsPinned || _shard?.Now.MonotonicMicros < _staysUntilMicros;
+    public bool MustStayLoaded => IsPinned || _shard?.Now.MonotonicMicros < _retainedUntilMicros;
 
     public bool IsPinned => _shard?.Now.MonotonicMicros < _pinnedUntilMicros;
 
@@ -39,21 +39,21 @@ internal sealed class LargeCollection(LargeRow row) : ILargeRow
 
     public ReadOnlySpan<byte> Summary => row.Summary;
 
-    public void NoteAccess(Shard shard) => (_shard, _staysUntilMicros) = (shard, shard.Deadline(StaysMs));
+    public void NoteAccess(Shard shard) => (_shard, _retainedUntilMicros) = (shard, shard.Deadline(RetainedMs));
 
     public void Pin(Shard shard) => (_shard, _pinnedUntilMicros) = (shard, shard.Deadline(PinnedMs));
 
     public void CopyTo(Span<byte> to)
     {
-        if (IsStub)
+        if (IsManifest)
             row.Encoded.CopyTo(to);
         else
             row.CopyTo(to);
     }
 
-    public void Rest() => row.Rest();
+    public void TrimBuffers() => row.ReleaseFlattened();
 
-    public bool Fits(Unsigned128 version, ReadOnlySpan<byte> difference) => row.Fits(Version.FromNumber(version), difference);
+    public bool CanApply(Unsigned128 version, ReadOnlySpan<byte> difference) => row.CanApply(Version.FromNumber(version), difference);
 
     public void Apply(ReadOnlySpan<byte> difference) => row.Apply(difference);
 }
@@ -65,23 +65,23 @@ internal sealed class LargeCollection(LargeRow row) : ILargeRow
 /// <param name="rowBytesMin">
 /// The size from which a collection is large. One that shrinks to half of it is stored in one piece again.
 /// </param>
-public sealed class LargeCollections(int rowBytesMin = LargeCollections.RowBytesMin) : ILargeRowMaker
+public sealed class LargeCollections(int rowBytesMin = LargeCollections.RowBytesMin) : ILargeRowFactory
 {
     /// <summary>The approximate size from which editing one page is cheaper than copying the row.</summary>
     public const int RowBytesMin = 16 * 1024;
 
     public int BytesMin => rowBytesMin;
 
-    public bool HoldsChunks(byte keyspace) => keyspace is KeyspaceSettings.PartsId or KeyspaceSettings.NodesId;
+    public bool HoldsChunks(byte keyspace) => keyspace is KeyspaceSettings.ChunksId or KeyspaceSettings.NodesId;
 
-    public bool IsStub(ReadOnlySpan<byte> row) => ChunkManifest.IsStub(row);
+    public bool IsManifest(ReadOnlySpan<byte> row) => ChunkManifest.IsManifest(row);
 
-    public bool IsFor(byte keyspace) => keyspace < KeyspaceSettings.DataKeyspacesMax;
+    public bool Supports(byte keyspace) => keyspace < KeyspaceSettings.DataKeyspacesMax;
 
-    public bool TryMake(Unsigned128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large)
+    public bool TryCreate(Unsigned128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large)
     {
         large = RowView.TryDecode(Version.FromNumber(version), row, out RowView view)
-            && LargeRow.TryMake(view, out LargeRow? made) ? new LargeCollection(made) : null;
+            && LargeRow.TryMake(view, out LargeRow? largeRow) ? new LargeCollection(largeRow) : null;
         return large is not null;
     }
 }

@@ -36,8 +36,8 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Rows;
 
 internal sealed class LocalRows(
-    ShardStore store, FlushWatermarks floors, RowTrees trees, GcWatermarks garbage, SyncState completeness,
-    Promises promises, ReplacedRequests replaced, AwaitedKeys awaited, ChunkedRows parted,
+    ShardStore store, FlushWatermarks flushWatermarks, RowTrees trees, GcWatermarks gcWatermarks, SyncState syncState,
+    Promises promises, ReplacedRequests replaced, AwaitedKeys awaited, ChunkedRows chunks,
     KeyLocks locks)
 {
     private bool _isReplicated; // the write being applied is already on other nodes
@@ -47,7 +47,7 @@ internal sealed class LocalRows(
     private readonly ByteWriter _joined = new();
     private readonly ByteWriter _merged = new();
 
-    public ChunkedRows Chunks => parted;
+    public ChunkedRows Chunks => chunks;
 
     /// <summary>Null unless a client tracks keys.</summary>
     public IKeyListener? Listener { get; set; }
@@ -100,7 +100,7 @@ internal sealed class LocalRows(
             trees.OnDropped(keyspace, partition);
             Observers.OnEmptied(keyspace, partition);
         }
-        parted.OnEmptied(partition);
+        chunks.OnEmptied(partition);
         return true;
     }
 
@@ -121,16 +121,16 @@ internal sealed class LocalRows(
     /// <param name="row">The row.</param>
     /// <param name="record">The record that holds the row.</param>
     /// <param name="cold">The disk read to wait for, if the outcome is Cold.</param>
-    /// <param name="forPart">
+    /// <param name="forRangeUpdate">
     /// Some bytes of the value will change, so a long string is worth splitting into blocks.
     /// </param>
     public FindOutcome Read(
         scoped in RecordKey key, ColdRead? finished, Outbox outbox, out RowView row, out RecordView record,
-        out ColdRead? cold, bool forPart = false)
+        out ColdRead? cold, bool forRangeUpdate = false)
     {
         FindOutcome outcome = store.Find(key, finished, out record, out cold);
         if (outcome != FindOutcome.Found || !_damaged.IsEmpty || !TryDecodeSmall(record, out row))
-            return ReadUnusual(key, outcome, finished, outbox, out row, ref record, ref cold, forPart);
+            return ReadSlowPath(key, outcome, finished, outbox, out row, ref record, ref cold, forRangeUpdate);
         outbox.Observe(record.EndOffset);
         JoinFlushWatermark(key, ref row, outbox);
         return FindOutcome.Found;
@@ -146,7 +146,7 @@ internal sealed class LocalRows(
         FindOutcome outcome = store.Find(key, null, out RecordView record, out _);
         bool isPlain = outcome == FindOutcome.NotFound || (outcome == FindOutcome.Found && _damaged.IsEmpty
             && (record.Large is null ? TryDecodeSmall(record, out row) : TryDecode(record, out row) && !row.IsChunked));
-        Version flushed = floors.Of(key.Keyspace, key.Partition).Version;
+        Version flushed = flushWatermarks.Of(key.Keyspace, key.Partition).Version;
         if (!isPlain || flushed.IsNone || row.BaseVersion > flushed)
             return isPlain;
         row = RowView.Tombstone(flushed);
@@ -158,7 +158,7 @@ internal sealed class LocalRows(
     private bool TryDecodeSmall(scoped in RecordView record, out RowView row)
     {
         ReadOnlySpan<byte> bytes = record.Row;
-        if (!record.IsLarge && bytes.Length < store.LargeBytesMin && !ChunkManifest.IsStub(bytes))
+        if (!record.IsLarge && bytes.Length < store.LargeBytesMin && !ChunkManifest.IsManifest(bytes))
             return RowView.TryDecodeStored(Version.FromNumber(record.Version), bytes, out row);
         row = default;
         return false;
@@ -166,32 +166,32 @@ internal sealed class LocalRows(
 
     /// <summary>Completes a read whose record is missing, on disk, large or damaged.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private FindOutcome ReadUnusual(
+    private FindOutcome ReadSlowPath(
         scoped in RecordKey key, FindOutcome outcome, ColdRead? finished, Outbox outbox, out RowView row,
-        scoped ref RecordView record, scoped ref ColdRead? cold, bool forPart)
+        scoped ref RecordView record, scoped ref ColdRead? cold, bool forRangeUpdate)
     {
         if (outcome == FindOutcome.Found)
         {
             outbox.Observe(record.EndOffset);
             bool isRow = TryDecode(record, out row);
-            bool isToBeLarge = row.Large is null
+            bool shouldEnlarge = row.Large is null
                 ? record.Row.Length >= store.LargeBytesMin && row.Kind != RowKind.Json
-                && (forPart || row.Kind != RowKind.String)
+                && (forRangeUpdate || row.Kind != RowKind.String)
                 : record.Large is null;
-            isToBeLarge &= isRow && IsDataKeyspace(key.Keyspace);
-            if (isToBeLarge && store.TryEnlarge(key, record))
+            shouldEnlarge &= isRow && IsDataKeyspace(key.Keyspace);
+            if (shouldEnlarge && store.TryConvertToLarge(key, record))
             {
                 store.Find(key, finished, out record, out cold);
                 isRow = TryDecode(record, out row);
-                if (row.Large is LargeRow { Parts: null } enlarged)
-                    parted.Maintain(key, enlarged);
+                if (row.Large is LargeRow { Manifest: null } enlarged)
+                    chunks.Maintain(key, enlarged);
             }
-            else if (isToBeLarge && finished is not null)
+            else if (shouldEnlarge && finished is not null)
             {
-                parted.OnReadWhole(key, row, finished);
+                chunks.OnReadWhole(key, row, finished);
             }
             if (row.IsChunked && record.Large is LargeCollection used)
-                parted.NoteUse(key, used);
+                chunks.NoteUse(key, used);
             if (!isRow || IsDamaged(key, ref row))
                 outcome = FindOutcome.Damaged;
             else if (!_damaged.IsEmpty)
@@ -217,17 +217,17 @@ internal sealed class LocalRows(
     {
         if (store.Find(key, finished, out RecordView record, out ColdRead? cold) != FindOutcome.Found)
             return cold;
-        if (!record.IsLarge && TryDecode(record, out RowView row) && parted.MayPage(key, row))
-            store.TryEnlarge(key, record, isForPaging: true);
-        if (parted.OwnerOf(key).Row is { } large)
-            parted.Maintain(key, large);
+        if (!record.IsLarge && TryDecode(record, out RowView row) && chunks.MayPage(key, row))
+            store.TryConvertToLarge(key, record, isForPaging: true);
+        if (chunks.OwnerOf(key).Row is { } large)
+            chunks.Maintain(key, large);
         return null;
     }
 
     /// <summary>A row with unreadable chunks is treated like an unreadable record.</summary>
     private bool IsDamaged(scoped in RecordKey key, ref RowView row)
     {
-        if (row.IsLoaded || !parted.IsDamaged(key))
+        if (row.IsLoaded || !chunks.IsDamaged(key))
             return false;
         row = RowView.Absent;
         return true;
@@ -243,17 +243,17 @@ internal sealed class LocalRows(
 
     private void JoinFlushWatermark(scoped in RecordKey key, ref RowView row, Outbox outbox)
     {
-        FlushWatermark floor = floors.Of(key.Keyspace, key.Partition);
-        if (!floor.Version.IsNone)
-            JoinAndRemember(key, floor, ref row, outbox);
+        FlushWatermark watermark = flushWatermarks.Of(key.Keyspace, key.Partition);
+        if (!watermark.Version.IsNone)
+            JoinAndRemember(key, watermark, ref row, outbox);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void JoinAndRemember(scoped in RecordKey key, FlushWatermark floor, ref RowView row, Outbox outbox)
+    private void JoinAndRemember(scoped in RecordKey key, FlushWatermark watermark, ref RowView row, Outbox outbox)
     {
-        ReadOnlySpan<byte> changes = row.Changes;
-        Join(floor, ref row, outbox);
-        if (!changes.IsEmpty && !row.NamesChanges)
+        ReadOnlySpan<byte> changes = row.RequestIds;
+        Join(watermark, ref row, outbox);
+        if (!changes.IsEmpty && !row.HasRequestIds)
             replaced.Add(key, changes);
     }
 
@@ -270,7 +270,7 @@ internal sealed class LocalRows(
     }
 
     /// <summary>Applies a delta that other replicas already have to a row that was just read.</summary>
-    public ApplyResult ApplyReplicated(in RecordKey key, in RowView delta, in RowView current, in RecordPlace place, Outbox outbox)
+    public ApplyResult ApplyReplicated(in RecordKey key, in RowView delta, in RowView current, in RecordLocation place, Outbox outbox)
     {
         _isReplicated = true;
         ApplyResult applied = Apply(key, delta, current, place, outbox);
@@ -287,8 +287,8 @@ internal sealed class LocalRows(
         if (found == FindOutcome.Cold)
             return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
         if (found == FindOutcome.Damaged)
-            return MergeWithFlushWatermark(key, delta, record.Place, outbox) with { WasDamaged = true };
-        return Apply(key, delta, current, record.Place, outbox);
+            return MergeWithFlushWatermark(key, delta, record.Location, outbox) with { WasDamaged = true };
+        return Apply(key, delta, current, record.Location, outbox);
     }
 
     /// <summary>
@@ -298,7 +298,7 @@ internal sealed class LocalRows(
     /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public ApplyResult Apply(
-        in RecordKey key, in RowView delta, in RowView current, in RecordPlace place, Outbox outbox) =>
+        in RecordKey key, in RowView delta, in RowView current, in RecordLocation place, Outbox outbox) =>
         SimplyReplaces(key, delta, current)
             ? new ApplyResult(Store(key, place, current, delta, outbox), true, delta.MaxVersion, false, null)
             : CheckAndMerge(key, delta, current, place, outbox);
@@ -308,22 +308,22 @@ internal sealed class LocalRows(
     /// promise nor a watermark stands in its way.
     /// </summary>
     private bool SimplyReplaces(in RecordKey key, in RowView delta, in RowView current) =>
-        !current.IsAbsent && delta.IsWhole && delta.MaxVersion > current.MaxVersion && IsDataKeyspace(key.Keyspace)
-        && promises.IsEmpty && delta.MaxVersion.Stamp > garbage.InEffect(key.Partition);
+        !current.IsAbsent && delta.IsSingleVersion && delta.MaxVersion > current.MaxVersion && IsDataKeyspace(key.Keyspace)
+        && promises.IsEmpty && delta.MaxVersion.Stamp > gcWatermarks.InEffect(key.Partition);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private ApplyResult CheckAndMerge(
-        in RecordKey key, in RowView delta, in RowView current, in RecordPlace place, Outbox outbox)
+        in RecordKey key, in RowView delta, in RowView current, in RecordLocation place, Outbox outbox)
     {
         if (IsPromised(key, delta, current, outbox, out ApplyResult refused))
             return refused;
-        ulong garbageFloor = garbage.InEffect(key.Partition);
-        if (garbageFloor != 0 && delta.BaseVersion.Stamp <= garbageFloor && IsBelowGcWatermark(key, delta, current, garbageFloor))
+        ulong gcWatermark = gcWatermarks.InEffect(key.Partition);
+        if (gcWatermark != 0 && delta.BaseVersion.Stamp <= gcWatermark && IsBelowGcWatermark(key, delta, current, gcWatermark))
         {
-            outbox.Observe(garbage.EndOffset);
-            RowView forgotten = RowView.Tombstone(GcWatermarks.VersionOf(garbageFloor));
-            JoinFlushWatermark(key.Keyspace, key.Partition, ref forgotten, outbox);
-            return Merge(key, delta, forgotten, RowView.Absent, place, outbox);
+            outbox.Observe(gcWatermarks.EndOffset);
+            RowView collected = RowView.Tombstone(GcWatermarks.VersionOf(gcWatermark));
+            JoinFlushWatermark(key.Keyspace, key.Partition, ref collected, outbox);
+            return Merge(key, delta, collected, RowView.Absent, place, outbox);
         }
         return current.IsAbsent ? MergeWithFlushWatermark(key, delta, place, outbox) : Merge(key, delta, current, current, place, outbox);
     }
@@ -352,11 +352,11 @@ internal sealed class LocalRows(
     /// <summary>
     /// Merges into an absent or corrupt row. Unlike a row that was read, it is not yet merged with the flush watermark.
     /// </summary>
-    private ApplyResult MergeWithFlushWatermark(in RecordKey key, in RowView delta, in RecordPlace place, Outbox outbox)
+    private ApplyResult MergeWithFlushWatermark(in RecordKey key, in RowView delta, in RecordLocation place, Outbox outbox)
     {
-        RowView floor = RowView.Absent;
-        JoinFlushWatermark(key.Keyspace, key.Partition, ref floor, outbox);
-        return Merge(key, delta, floor, floor, place, outbox);
+        RowView watermark = RowView.Absent;
+        JoinFlushWatermark(key.Keyspace, key.Partition, ref watermark, outbox);
+        return Merge(key, delta, watermark, watermark, place, outbox);
     }
 
     /// <summary>
@@ -372,16 +372,16 @@ internal sealed class LocalRows(
         bool isDamaged = found == FindOutcome.Damaged;
         if (!IsDataKeyspace(key.Keyspace) || !(isDamaged || HasNoRecord(key, current)))
             return isDamaged
-                ? MergeWithFlushWatermark(key, fetched, record.Place, outbox) with { WasDamaged = true }
-                : Apply(key, fetched, current, record.Place, outbox);
+                ? MergeWithFlushWatermark(key, fetched, record.Location, outbox) with { WasDamaged = true }
+                : Apply(key, fetched, current, record.Location, outbox);
         if (IsPromised(key, fetched, current, outbox, out ApplyResult refused))
             return refused;
-        ulong floor = garbage.InEffect(key.Partition);
-        if (fetched.MaxVersion.Stamp <= doubtedBelow || (fetched.MaxVersion.Stamp <= floor && IsTombstone(fetched)))
+        ulong watermark = gcWatermarks.InEffect(key.Partition);
+        if (fetched.MaxVersion.Stamp <= doubtedBelow || (fetched.MaxVersion.Stamp <= watermark && IsTombstone(fetched)))
             return new ApplyResult(ApplyOutcome.Applied, false, current.MaxVersion, false, null);
         if (doubtedBelow != 0 && !isDamaged)
-            return Apply(key, fetched, current, record.Place, outbox);
-        return MergeWithFlushWatermark(key, fetched, record.Place, outbox);
+            return Apply(key, fetched, current, record.Location, outbox);
+        return MergeWithFlushWatermark(key, fetched, record.Location, outbox);
     }
 
     /// <summary>
@@ -399,7 +399,7 @@ internal sealed class LocalRows(
         changed = true;
         return row.MaxVersion.Stamp <= below
             ? TryForget(key, row.MaxVersion, row.Digest, finished, outbox)
-            : Apply(key, RowView.Tombstone(GcWatermarks.VersionOf(below)), row, record.Place, outbox).Outcome == ApplyOutcome.Applied;
+            : Apply(key, RowView.Tombstone(GcWatermarks.VersionOf(below)), row, record.Location, outbox).Outcome == ApplyOutcome.Applied;
     }
 
     /// <summary>
@@ -419,17 +419,17 @@ internal sealed class LocalRows(
             return false;
         outbox.Observe(store.AppendedOffset);
         trees.Removed(key, before);
-        parted.OnReplaced(key, row.Large);
-        Observers.OnForgotten(key);
+        chunks.OnReplaced(key, row.Large);
+        Observers.OnRemoved(key);
         return true;
     }
 
     /// <summary>Finds a row that has a value and is in memory. Unlike a read, this never converts the record.</summary>
-    public bool TryFindValue(scoped in RecordKey key, Outbox outbox, out RowView row, out RecordPlace place)
+    public bool TryFindValue(scoped in RecordKey key, Outbox outbox, out RowView row, out RecordLocation place)
     {
         row = default;
         bool isFound = store.Find(key, null, out RecordView record, out _) == FindOutcome.Found && TryDecode(record, out row) && !IsDamaged(key, ref row);
-        place = record.Place;
+        place = record.Location;
         if (isFound)
             JoinFlushWatermark(key, ref row, outbox);
         return isFound && row.Kind != RowKind.None;
@@ -439,7 +439,7 @@ internal sealed class LocalRows(
     /// Replaces the row from <see cref="TryFindValue"/> with a delete of its own versions. A single-node cluster stores
     /// no tombstone. Returns false if the key cannot be evicted now.
     /// </summary>
-    public bool TryEvict(in RecordKey key, in RowView row, in RecordPlace place, in RowView delete, bool isAlone, Outbox outbox)
+    public bool TryEvict(in RecordKey key, in RowView row, in RecordLocation place, in RowView delete, bool isAlone, Outbox outbox)
     {
         _isOnlyReplica = isAlone;
         bool isDone = !promises.ProtectsValueOf(key) && Store(key, place, row, delete, outbox) == ApplyOutcome.Applied;
@@ -458,7 +458,7 @@ internal sealed class LocalRows(
         return found switch
         {
             FindOutcome.Found => row.Large is not null || row.Encoded.SequenceEqual(record.Row)
-                || Store(key, record.Place, row, row, outbox) == ApplyOutcome.Applied,
+                || Store(key, record.Location, row, row, outbox) == ApplyOutcome.Applied,
             FindOutcome.Cold => false,
             _ => true,
         };
@@ -471,7 +471,7 @@ internal sealed class LocalRows(
     /// Whether the tombstone may be the remains of an expired or evicted row with the same version. A delete by a
     /// read-modify-write is not, and records its request ID.
     /// </summary>
-    public static bool IsUnstampedDelete(in RowView row) => IsTombstone(row) && !row.NamesChanges;
+    public static bool IsUnstampedDelete(in RowView row) => IsTombstone(row) && !row.HasRequestIds;
 
     private static bool IsDataKeyspace(byte keyspace) => keyspace < KeyspaceSettings.DataKeyspacesMax;
 
@@ -479,16 +479,16 @@ internal sealed class LocalRows(
     /// Whether the row is what a key without a record reads as: absent, or the flush watermark's tombstone.
     /// </summary>
     private bool HasNoRecord(in RecordKey key, in RowView current) =>
-        current.IsAbsent || (IsTombstone(current) && current.MaxVersion == floors.Of(key.Keyspace, key.Partition).Version);
+        current.IsAbsent || (IsTombstone(current) && current.MaxVersion == flushWatermarks.Of(key.Keyspace, key.Partition).Version);
 
     /// <summary>
     /// Whether the delta may be older than a collected tombstone. A replica that is catching up cannot tell for a delta
     /// that is only partly that old, and keeps it.
     /// </summary>
-    private bool IsBelowGcWatermark(in RecordKey key, in RowView delta, in RowView current, ulong floor) =>
+    private bool IsBelowGcWatermark(in RecordKey key, in RowView delta, in RowView current, ulong watermark) =>
         IsDataKeyspace(key.Keyspace) && HasNoRecord(key, current)
-        && (delta.MaxVersion.Stamp <= floor || completeness.IsInSync(key.Partition)
-            || completeness.LocalFlags[key.Partition]);
+        && (delta.MaxVersion.Stamp <= watermark || syncState.IsInSync(key.Partition)
+            || syncState.LocalFlags[key.Partition]);
 
     /// <summary>Merges the delta and stores the result.</summary>
     /// <param name="key">The row's key.</param>
@@ -497,7 +497,7 @@ internal sealed class LocalRows(
     /// <param name="counted">The row as the Merkle tree has it, which is absent for a delete without a record.</param>
     /// <param name="place">The position of the current record in the store.</param>
     /// <param name="outbox">The outbox, whose barrier is raised to cover the new record.</param>
-    private ApplyResult Merge(in RecordKey key, in RowView delta, in RowView current, in RowView counted, in RecordPlace place, Outbox outbox)
+    private ApplyResult Merge(in RecordKey key, in RowView delta, in RowView current, in RowView counted, in RecordLocation place, Outbox outbox)
     {
         _merged.Clear();
         Version newest = FlushWatermarks.IsWatermarkKey(key.Keyspace, key.Key) ? NewestIn(FlushWatermarks.KeyspaceOf(key.Key), key.Partition) : Version.None;
@@ -516,7 +516,7 @@ internal sealed class LocalRows(
     }
 
     private ApplyResult StoreMerged(
-        in RecordKey key, in RecordPlace place, in RowView counted, in RowView merged, bool isReflected, Version newest, Outbox outbox)
+        in RecordKey key, in RecordLocation place, in RowView counted, in RowView merged, bool isReflected, Version newest, Outbox outbox)
     {
         ApplyOutcome outcome = Store(key, place, counted, merged, outbox);
         if (outcome == ApplyOutcome.Applied && FlushWatermarks.IsWatermarkKey(key.Keyspace, key.Key))
@@ -539,16 +539,16 @@ internal sealed class LocalRows(
     /// <summary>Merges a row with its flush watermark. The result may point into a buffer of this object.</summary>
     public void JoinFlushWatermark(byte keyspace, ushort partition, ref RowView row, Outbox outbox)
     {
-        FlushWatermark floor = floors.Of(keyspace, partition);
-        if (!floor.Version.IsNone)
-            Join(floor, ref row, outbox);
+        FlushWatermark watermark = flushWatermarks.Of(keyspace, partition);
+        if (!watermark.Version.IsNone)
+            Join(watermark, ref row, outbox);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void Join(FlushWatermark floor, ref RowView row, Outbox outbox)
+    private void Join(FlushWatermark watermark, ref RowView row, Outbox outbox)
     {
-        outbox.Observe(floor.EndOffset);
-        RowView tombstone = RowView.Tombstone(floor.Version);
+        outbox.Observe(watermark.EndOffset);
+        RowView tombstone = RowView.Tombstone(watermark.Version);
         _joined.Clear();
         MergeOutcome outcome = RowMerge.Merge(row, tombstone, _joined, out Version max);
         if (outcome == MergeOutcome.TookRight)
@@ -558,10 +558,10 @@ internal sealed class LocalRows(
     }
 
     /// <summary>Called when the partition has caught up, and no corruption was found during the exchange.</summary>
-    public void OnComplete(ushort partition)
+    public void OnCaughtUp(ushort partition)
     {
-        _damaged.OnComplete(partition);
-        Observers.OnComplete(partition);
+        _damaged.OnCaughtUp(partition);
+        Observers.OnCaughtUp(partition);
         Watched.OnInterrupted();
     }
 
@@ -579,7 +579,7 @@ internal sealed class LocalRows(
     /// Reports an unreadable record at a log offset. Returns true if it is a new discovery, in which case the replica
     /// must catch up before it counts again.
     /// </summary>
-    public bool OnUnreadable(long place) => _damaged.Met(place);
+    public bool OnUnreadable(long offset) => _damaged.Add(offset);
 
     /// <summary>Discards the tree if this record was unreadable before, because the tree may lack it.</summary>
     private void OnRead(in RecordKey key, in RecordView record)
@@ -594,7 +594,7 @@ internal sealed class LocalRows(
     {
         if (_damaged.IsLost(key))
             return FindOutcome.NotFound;
-        _damaged.Met(key);
+        _damaged.Add(key);
         trees.OnDamaged(key.Keyspace, key.Partition);
         return FindOutcome.Damaged;
     }
@@ -605,16 +605,16 @@ internal sealed class LocalRows(
     /// </summary>
     public void RaiseFlushWatermark(byte keyspace, ushort partition, Version version)
     {
-        Version before = floors.Of(keyspace, partition).Version;
-        floors.Raise(keyspace, partition, version, store.AppendedOffset);
-        if (floors.Of(keyspace, partition).Version == before)
+        Version before = flushWatermarks.Of(keyspace, partition).Version;
+        flushWatermarks.Raise(keyspace, partition, version, store.AppendedOffset);
+        if (flushWatermarks.Of(keyspace, partition).Version == before)
             return;
         trees.OnFlushWatermarkRaised(keyspace, partition);
         Observers.OnEmptied(keyspace, partition);
-        parted.OnEmptied(partition);
+        chunks.OnEmptied(partition);
     }
 
-    private ApplyOutcome Store(in RecordKey key, in RecordPlace place, in RowView current, in RowView row, Outbox outbox)
+    private ApplyOutcome Store(in RecordKey key, in RecordLocation place, in RowView current, in RowView row, Outbox outbox)
     {
         if (locks.Blocks(key))
             return ApplyOutcome.Stalled;
@@ -625,7 +625,7 @@ internal sealed class LocalRows(
         bool isObserved = Observers.Observes(key.Keyspace);
         bool hasSameContent = isObserved && HaveSameContent(current, row);
         LostWrites lost = Conflicts.Covers(key.Keyspace) ? Conflicts.Compare(current, row) : default;
-        if (forgets || current.NamesChanges)
+        if (forgets || current.HasRequestIds)
             RememberRequests(key, current, row, forgets);
         ApplyOutcome outcome = forgets ? ApplyOutcomes.Of(store.Forget(key)) : row.Large is null ? Put(key, place, row) : StoreLarge(key, place, current, row);
         outbox.Observe(store.AppendedOffset);
@@ -639,7 +639,7 @@ internal sealed class LocalRows(
                 Outboxes.OnRow(key, row);
             ColdExpiries?.OnRow(key, row);
             if (row.Large is not LargeEdit edit || edit.Row != current.Large) // an edit may build on a peer's row
-                parted.OnReplaced(key, current.Large);
+                chunks.OnReplaced(key, current.Large);
             promises.OnWritten(key, row.MaxVersion);
             awaited.OnStored(key, row.Kind);
             NotifyWatchers(key, row.MaxVersion);
@@ -658,10 +658,10 @@ internal sealed class LocalRows(
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void RememberRequests(in RecordKey key, in RowView current, in RowView row, bool forgets)
     {
-        if (current.NamesChanges)
-            replaced.OnOverwritten(key, current.Changes, row);
+        if (current.HasRequestIds)
+            replaced.OnOverwritten(key, current.RequestIds, row);
         if (forgets)
-            replaced.Add(key, row.Changes);
+            replaced.Add(key, row.RequestIds);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
@@ -670,37 +670,37 @@ internal sealed class LocalRows(
 
     private void NotifyWatchers(in RecordKey key, Version written)
     {
-        if (Watched.Count > 0 && written != floors.Of(key.Keyspace, key.Partition).Version)
+        if (Watched.Count > 0 && written != flushWatermarks.Of(key.Keyspace, key.Partition).Version)
             Watched.OnWritten(key, written);
     }
 
-    private ApplyOutcome Put(in RecordKey key, in RecordPlace place, in RowView row)
+    private ApplyOutcome Put(in RecordKey key, in RecordLocation place, in RowView row)
     {
         RecordFlags flags = row.IsPlainString ? RecordFlags.None : FlagsOf(row);
         ReadOnlySpan<byte> encoded = row.Encoded;
         PutOutcome outcome = store.Put(key, place, flags, row.MaxVersion.ToNumber(), encoded, _isReplicated);
         if (encoded.Length >= store.LargeBytesMin && outcome == PutOutcome.Done && IsDataKeyspace(key.Keyspace))
-            parted.OnWrittenWhole(key, row);
+            chunks.OnWrittenWhole(key, row);
         return ApplyOutcomes.Of(outcome);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private ApplyOutcome StoreLarge(in RecordKey key, in RecordPlace place, in RowView current, in RowView row)
+    private ApplyOutcome StoreLarge(in RecordKey key, in RecordLocation place, in RowView current, in RowView row)
     {
         if (row.Large is not LargeEdit edit || !IsEditOf(key, place, edit))
-            return row.Large!.Parts is { } parts && parted.Gather(key, parts, current) is var lack and not ApplyOutcome.Applied ? lack : Put(key, place, row);
-        if (!parted.MayGrow(key.Key, edit))
+            return row.Large!.Manifest is { } manifest && chunks.EnsureChunks(key, manifest, current) is var failure and not ApplyOutcome.Applied ? failure : Put(key, place, row);
+        if (!chunks.MayGrow(key.Key, edit))
             return ApplyOutcome.TooLarge;
-        if (!_isReplicated && parted.MustWaitForMemory(edit))
+        if (!_isReplicated && chunks.MustWaitForMemory(edit))
             return ApplyOutcome.Stalled;
         PutOutcome put = store.Edit(place, FlagsOf(row), row.MaxVersion.ToNumber(), edit.Difference, _isReplicated);
-        parted.OnEdited(key, edit, put == PutOutcome.Done);
-        return put == PutOutcome.TooLarge ? parted.MakeRoom(key, edit.Row) : ApplyOutcomes.Of(put);
+        chunks.OnEdited(key, edit, put == PutOutcome.Done);
+        return put == PutOutcome.TooLarge ? chunks.MakeRoom(key, edit.Row) : ApplyOutcomes.Of(put);
     }
 
     /// <summary>Whether the edit applies to the stored row, and the result is still a large row.</summary>
-    private bool IsEditOf(in RecordKey key, in RecordPlace place, LargeEdit edit) =>
-        (edit.Length >= store.LargeBytesMin / 2 || edit.Parts is not null) && store.LargeAt(key, place) is LargeCollection large && large.Row == edit.Row;
+    private bool IsEditOf(in RecordKey key, in RecordLocation place, LargeEdit edit) =>
+        (edit.Length >= store.LargeBytesMin / 2 || edit.Manifest is not null) && store.LargeAt(key, place) is LargeCollection large && large.Row == edit.Row;
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private RecordFlags FlagsOf(in RowView row)
@@ -708,9 +708,9 @@ internal sealed class LocalRows(
         RecordFlags flags = RecordFlags.None;
         if (row.Kind == RowKind.None || row.LacksValue)
             flags |= RecordFlags.Tombstone;
-        if (row.HasDeadline)
+        if (row.HasExpiry)
             flags |= RecordFlags.HasDeadline;
-        if (row.HasFieldDeadlines)
+        if (row.HasFieldExpiries)
             flags |= RecordFlags.HasDeadline | (FlagsFieldDeadlines ? RecordFlags.HasFieldDeadlines : RecordFlags.None);
         return flags;
     }

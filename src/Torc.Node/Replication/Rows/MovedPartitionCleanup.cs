@@ -22,10 +22,10 @@ internal sealed class MovedPartitionCleanup(Shard shard)
     /// The delay before the partial replica of a postponed move is dropped. The move resumes after the drop, so the
     /// current replicas first get time to collect their tombstones.
     /// </summary>
-    private const int DropPutOffAfterMs = 15_000;
+    private const int DropPostponedAfterMs = 15_000;
 
     private ClusterMap? _map;
-    private long _dropPutOffMicros;
+    private long _dropPostponedMicros;
     private ushort _next;
 
     /// <summary>Called each tick.</summary>
@@ -36,9 +36,9 @@ internal sealed class MovedPartitionCleanup(Shard shard)
         {
             _map = map;
             _next = 0;
-            _dropPutOffMicros = shard.Deadline(DropPutOffAfterMs);
+            _dropPostponedMicros = shard.Deadline(DropPostponedAfterMs);
         }
-        if (map.IsChanging && (shard.Now.MonotonicMicros < _dropPutOffMicros || !shard.Node.HasFullDisk))
+        if (map.IsChanging && (shard.Now.MonotonicMicros < _dropPostponedMicros || !shard.Node.HasFullDisk))
             return;
         for (int left = map.PartitionScale; _next < map.PartitionCount; _next++)
         {

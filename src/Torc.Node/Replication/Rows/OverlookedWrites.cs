@@ -14,10 +14,10 @@ internal static class OverlookedWrites
     /// <summary>Whether the local row, which has just superseded a write, was built without that write.</summary>
     public static bool IsOverlooked(Shard shard, in RecordKey key, in RowView superseded, ColdRead? finished)
     {
-        if (superseded is not { Kind: RowKind.String, NamesChanges: false, HasTotals: false })
+        if (superseded is not { Kind: RowKind.String, HasRequestIds: false, HasTotals: false })
             return false;
         RequestId id = RequestId.OfWrite(superseded.BaseVersion);
         return shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out _) == FindOutcome.Found
-            && row.NamesChanges && !RowChanges.TryFind(row.Changes, id, out _);
+            && row.HasRequestIds && !RowRequestIds.TryFind(row.RequestIds, id, out _);
     }
 }

@@ -85,8 +85,8 @@ internal static class PartitionCount
         {
             PartitionCounts counts = store.Counts(keyspace, partition);
             live += counts.Live;
-            expiring += counts.WithDeadline;
-            hashes += counts.WithFieldDeadlines;
+            expiring += counts.WithExpiry;
+            hashes += counts.WithFieldExpiry;
         }
         return (live, expiring, hashes);
     }

@@ -21,7 +21,7 @@ internal sealed class PlacementGate(Shard shard)
     private const int RepeatMs = 200;
 
     private readonly Dictionary<ushort, long> _mapSentAt = [];
-    private readonly Dictionary<ushort, long> _asked = [];
+    private readonly Dictionary<ushort, long> _mapRequestedAt = [];
 
     /// <summary>
     /// Returns whether to handle a request now. If not, the request has been dropped or parked, and the node with the
@@ -81,7 +81,7 @@ internal sealed class PlacementGate(Shard shard)
 
     private void AskForMap(ushort node)
     {
-        if (IsDue(_asked, node))
+        if (IsDue(_mapRequestedAt, node))
             MapMessages.WriteRequest(shard.Outbox.Immediate(node), shard.View.Map?.Epoch ?? 0);
     }
 

@@ -69,7 +69,7 @@ internal sealed class PromisedRows(Shard shard) : IRequestOwner
     {
         foreach (ushort node in map.MembersOf(partition))
         {
-            if (node != shard.View.Self && !(shard.View.IsUp(node) && shard.View.IsPeerComplete(node, partition)))
+            if (node != shard.View.Self && !(shard.View.IsUp(node) && shard.View.IsPeerInSync(node, partition)))
                 return false;
         }
         return true;

@@ -55,7 +55,7 @@ internal sealed class Promises : IResumable
     private readonly ExpiredPromises _expired = new();
     private (ulong Gate, Version Promised) _last; // always agrees with _recent and _older
     private ColdRead? _finished; // the disk read of the reservation record
-    private long _turnedMicros;
+    private long _rotatedMicros;
     private ulong _reserved;
     private Version _restartBound, _newest;
     private long _restartBoundUntilMicros;
@@ -82,7 +82,7 @@ internal sealed class Promises : IResumable
             : Version.None;
 
     public static void WriteBound(LogBuilder log, ulong stamp) =>
-        log.AddOwn(Key, Encode(stamp, stackalloc byte[RecordBytes]));
+        log.AddMetadata(Key, Encode(stamp, stackalloc byte[RecordBytes]));
 
     /// <summary>
     /// The log offset after the reservation record. A message that reveals a promise must wait for it.
@@ -248,9 +248,9 @@ internal sealed class Promises : IResumable
             else if (now.MonotonicMicros > _restartBoundUntilMicros)
                 _restartBound = Version.None;
         }
-        if (now.MonotonicMicros - _turnedMicros < _lifeMicros)
+        if (now.MonotonicMicros - _rotatedMicros < _lifeMicros)
             return;
-        _turnedMicros = now.MonotonicMicros;
+        _rotatedMicros = now.MonotonicMicros;
         foreach ((ulong gate, Version promised) in _older)
             _expired.Add(gate, promised);
         (_older, _recent) = (_recent, _older);
@@ -277,7 +277,7 @@ internal sealed class Promises : IResumable
         if (_store.Find(Key, finished, out _, out cold) == FindOutcome.Cold)
             return false;
         ulong reserved = Math.Max(stamp, _expired.OfEarlierRuns.Stamp) + (AheadMs << Version.CounterBits);
-        if (_store.PutOwn(Key, Encode(reserved, stackalloc byte[RecordBytes])) != PutOutcome.Done)
+        if (_store.PutMetadata(Key, Encode(reserved, stackalloc byte[RecordBytes])) != PutOutcome.Done)
             return false;
         _reserved = reserved;
         EndOffset = _store.AppendedOffset;

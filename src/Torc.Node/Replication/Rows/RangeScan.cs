@@ -34,7 +34,7 @@ internal sealed class RangeScan(Shard shard) : IScanVisitor
     /// Whether records in or near the range are unreadable. If this replica is in sync, no other replica has their data
     /// either.
     /// </summary>
-    public bool MetDamage { get; private set; }
+    public bool FoundDamage { get; private set; }
 
     /// <summary>An optional pattern that keys must match to be listed.</summary>
     public GlobPattern? Pattern { get; init; }
@@ -65,7 +65,7 @@ internal sealed class RangeScan(Shard shard) : IScanVisitor
         _from = from;
         _entries.Clear();
         Count = 0;
-        MetDamage = _foundNewDamage = false;
+        FoundDamage = _foundNewDamage = false;
         ScanOutcome outcome = shard.Store.Scan(keyspace, partition, from, budget, finished, this, out ulong end, out cold);
         End = HashRange.NearerEnd(end, to);
         if (_foundNewDamage)
@@ -92,7 +92,7 @@ internal sealed class RangeScan(Shard shard) : IScanVisitor
 
     public void VisitUnreadable(long offset)
     {
-        MetDamage = true;
+        FoundDamage = true;
         _foundNewDamage |= shard.Rows.OnUnreadable(offset);
     }
 

@@ -16,9 +16,9 @@ namespace Torc.Node.Replication.Rows;
 /// another. So a later attempt replaces an earlier one here, and the current row takes precedence over both.
 /// </para>
 /// </remarks>
-internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
+internal sealed class ReplacedRequests(long lifeMicros, long clientIdLifeMicros)
 {
-    private readonly record struct Entry(ulong Key, RequestId Name, long UntilMicros);
+    private readonly record struct Entry(ulong Key, RequestId Id, long UntilMicros);
 
     private readonly record struct Record(byte[] Answer, long UntilMicros);
 
@@ -29,9 +29,9 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
     public bool IsEmpty => _answers.Count == 0;
 
     /// <summary>Remembers the request IDs of a row that has been removed.</summary>
-    public void Add(in RecordKey key, ReadOnlySpan<byte> changes)
+    public void Add(in RecordKey key, ReadOnlySpan<byte> requestIds)
     {
-        while (RowChanges.TryRead(ref changes, out RowChange change))
+        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry change))
             Add(key, change);
     }
 
@@ -39,10 +39,10 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
     /// Remembers the request IDs of a row that a plain write has replaced. This replica may have missed the plain write
     /// itself, and see only a newer row that was built on it.
     /// </summary>
-    public void OnOverwritten(in RecordKey key, ReadOnlySpan<byte> changes, in RowView newer)
+    public void OnOverwritten(in RecordKey key, ReadOnlySpan<byte> requestIds, in RowView newer)
     {
-        bool followsPlainWrite = RowChanges.FollowsPlainWrite(newer, changes);
-        while (RowChanges.TryRead(ref changes, out RowChange change))
+        bool followsPlainWrite = RowRequestIds.FollowsPlainWrite(newer, requestIds);
+        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry change))
         {
             if (WasReplaced(change, newer, followsPlainWrite))
                 Add(key, change);
@@ -51,15 +51,15 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
 
     /// <summary>Finds a request in an older row that <see cref="OnOverwritten"/> would remember.</summary>
     public bool TryFindOverwritten(
-        ReadOnlySpan<byte> changes, scoped in RowView newer, RequestId name, out ReadOnlySpan<byte> recorded)
+        ReadOnlySpan<byte> requestIds, scoped in RowView newer, RequestId id, out ReadOnlySpan<byte> recorded)
     {
-        bool followsPlainWrite = RowChanges.FollowsPlainWrite(newer, changes);
-        while (RowChanges.TryRead(ref changes, out RowChange change))
+        bool followsPlainWrite = RowRequestIds.FollowsPlainWrite(newer, requestIds);
+        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry change))
         {
-            if (change.Name != name)
+            if (change.Id != id)
                 continue;
-            recorded = change.Answer;
-            return !RowChanges.TryFind(newer.Changes, name, out _) && WasReplaced(change, newer, followsPlainWrite);
+            recorded = change.Reply;
+            return !RowRequestIds.TryFind(newer.RequestIds, id, out _) && WasReplaced(change, newer, followsPlainWrite);
         }
         recorded = default;
         return false;
@@ -71,16 +71,16 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
     /// </summary>
     public void AddIfRecent(in RecordKey key, in RowView row)
     {
-        if (_wallMs - row.MaxVersion.WallMs < Math.Max(lifeMicros, clientsLifeMicros) / Instant.MicrosPerMs)
-            Add(key, row.Changes);
+        if (_wallMs - row.MaxVersion.WallMs < Math.Max(lifeMicros, clientIdLifeMicros) / Instant.MicrosPerMs)
+            Add(key, row.RequestIds);
     }
 
     /// <summary>Finds the <see cref="RecordedReply"/> of a request, unless the key's current row has its ID.</summary>
-    public bool TryFind(in RecordKey key, in RowView row, RequestId name, out byte[] answer)
+    public bool TryFind(in RecordKey key, in RowView row, RequestId id, out byte[] answer)
     {
         answer = [];
-        if (IsEmpty || !_answers.TryGetValue((Promises.GateOf(key), name), out Record known)
-            || RowChanges.TryFind(row.Changes, name, out _))
+        if (IsEmpty || !_answers.TryGetValue((Promises.GateOf(key), id), out Record known)
+            || RowRequestIds.TryFind(row.RequestIds, id, out _))
             return false;
         answer = known.Answer;
         return true;
@@ -90,10 +90,10 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
     /// Forgets a first attempt that no replica has stored. A retry's record is kept, because its reply is tagged with a
     /// version and so does not match.
     /// </summary>
-    public void Withdraw(ulong gate, RequestId id, ReadOnlySpan<byte> reply)
+    public void Withdraw(ulong keyHash, RequestId id, ReadOnlySpan<byte> reply)
     {
-        if (_answers.TryGetValue((gate, id), out Record known) && reply.SequenceEqual(known.Answer))
-            _answers.Remove((gate, id));
+        if (_answers.TryGetValue((keyHash, id), out Record known) && reply.SequenceEqual(known.Answer))
+            _answers.Remove((keyHash, id));
     }
 
     public void OnTick(Instant now)
@@ -103,8 +103,8 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
         Forget(_byClients);
     }
 
-    private bool WasReplaced(in RowChange change, in RowView newer, bool followsPlainWrite) =>
-        (followsPlainWrite || MayFollowUnrecordedWrite(change, newer)) && !RowChanges.RulesOut(newer, change.Answer);
+    private bool WasReplaced(in RowRequestEntry change, in RowView newer, bool followsPlainWrite) =>
+        (followsPlainWrite || MayFollowUnrecordedWrite(change, newer)) && !RowRequestIds.RulesOut(newer, change.Reply);
 
     /// <summary>
     /// Returns whether an unrecorded plain write may have removed the ID. A client-supplied ID lives longer than a
@@ -112,24 +112,24 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
     /// between although the row does not show it. The row's version says nothing about its age, because an update that
     /// skips the read keeps the timestamp.
     /// </summary>
-    private bool MayFollowUnrecordedWrite(in RowChange change, in RowView newer)
+    private bool MayFollowUnrecordedWrite(in RowRequestEntry change, in RowView newer)
     {
-        if (change.Name.Node != RequestId.ByClient)
+        if (change.Id.Node != RequestId.ByClient)
             return false;
         long ageMicros = (_wallMs - change.WrittenMs) * Instant.MicrosPerMs;
         return ageMicros >= lifeMicros / 2 // leaves room for clocks that differ
-            && ageMicros < clientsLifeMicros && !RowChanges.TryFind(newer.Changes, change.Name, out _);
+            && ageMicros < clientIdLifeMicros && !RowRequestIds.TryFind(newer.RequestIds, change.Id, out _);
     }
 
-    private void Add(in RecordKey key, in RowChange change)
+    private void Add(in RecordKey key, in RowRequestEntry change)
     {
-        ulong gate = Promises.GateOf(key);
-        if (_answers.TryGetValue((gate, change.Name), out Record known) && change.Answer.SequenceEqual(known.Answer))
+        ulong keyHash = Promises.GateOf(key);
+        if (_answers.TryGetValue((keyHash, change.Id), out Record known) && change.Reply.SequenceEqual(known.Answer))
             return;
-        bool isByClient = change.Name.Node == RequestId.ByClient;
-        long untilMicros = _nowMicros + (isByClient ? clientsLifeMicros : lifeMicros);
-        _answers[(gate, change.Name)] = new Record(change.Answer.ToArray(), untilMicros);
-        (isByClient ? _byClients : _inOrder).Enqueue(new Entry(gate, change.Name, untilMicros));
+        bool isByClient = change.Id.Node == RequestId.ByClient;
+        long untilMicros = _nowMicros + (isByClient ? clientIdLifeMicros : lifeMicros);
+        _answers[(keyHash, change.Id)] = new Record(change.Reply.ToArray(), untilMicros);
+        (isByClient ? _byClients : _inOrder).Enqueue(new Entry(keyHash, change.Id, untilMicros));
     }
 
     private void Forget(Queue<Entry> inOrder)
@@ -137,8 +137,8 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
         while (inOrder.TryPeek(out Entry oldest) && oldest.UntilMicros < _nowMicros)
         {
             inOrder.Dequeue();
-            if (_answers.Remove((oldest.Key, oldest.Name), out Record known) && known.UntilMicros > oldest.UntilMicros)
-                _answers.Add((oldest.Key, oldest.Name), known); // a later attempt, which has its own place in the queue
+            if (_answers.Remove((oldest.Key, oldest.Id), out Record known) && known.UntilMicros > oldest.UntilMicros)
+                _answers.Add((oldest.Key, oldest.Id), known); // a later attempt, which has its own place in the queue
         }
     }
 }

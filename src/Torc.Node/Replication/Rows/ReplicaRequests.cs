@@ -26,7 +26,7 @@ namespace Torc.Node.Replication.Rows;
 internal sealed class ReplicaRequests(Shard shard)
 {
     /// <summary>The minimum interval between a shard's requests for a row whose edits it cannot apply.</summary>
-    private const int WantedApartMs = 100;
+    private const int RowRequestIntervalMs = 100;
 
     /// <summary>The rows of active-active databases that a shard may request in one such interval.</summary>
     private const int UrgentRowsMax = 16;
@@ -37,9 +37,9 @@ internal sealed class ReplicaRequests(Shard shard)
     private readonly ByteWriter _edited = new();
     private readonly BatchRequests _batchRequests = new(shard);
     private readonly HashSet<ulong> _wanted = []; // the keys that were requested in the current interval
-    private long _wantsFromMicros;
+    private long _nextRowRequestMicros;
 
-    public PendingBatches Batches { get; } = new(shard);
+    public PendingBatches LegacyBatches { get; } = new(shard);
 
     public GcFence Fence { get; } = new(shard);
 
@@ -82,11 +82,11 @@ internal sealed class ReplicaRequests(Shard shard)
     /// Handles a relayed write as if its coordinator had sent it. The coordinator gets the answer, or the newer map if
     /// its own is outdated.
     /// </summary>
-    public void HandlePassed(ushort from, in PeerMessage message)
+    public void HandleRelayed(ushort from, in PeerMessage message)
     {
         bool isValid = PassedWriteMessage.TryRead(message.Body, out PassedWriteMessage passed);
-        bool isOfMember = isValid && passed.Coordinator != shard.View.Self && shard.View.Map?.NodeOf(passed.Coordinator) is not null;
-        if (isOfMember)
+        bool isFromMember = isValid && passed.Coordinator != shard.View.Self && shard.View.Map?.NodeOf(passed.Coordinator) is not null;
+        if (isFromMember)
             Handle(passed.Coordinator, new PeerMessage(PeerMessageKind.Write, message.Partition, message.Epoch, passed.WriteBody), null);
         else
             shard.Emit(new NodeEvent(
@@ -97,7 +97,7 @@ internal sealed class ReplicaRequests(Shard shard)
     /// <summary>Defers a message until the write batches that have locked its keys are resolved.</summary>
     private bool TryWaitForLocks(ushort from, in PeerMessage message, ColdRead? finished)
     {
-        PreparedPart? holder = LockHolderOf(message) ?? ProposalAcceptor.OvertakenPartOf(shard, from, message);
+        PreparedPart? holder = LockHolderOf(message) ?? ProposalAcceptor.BlockingPartOf(shard, from, message);
         bool needsPartition = (message.Kind == PeerMessageKind.Scan && finished is null) || IsCatchUp(message);
         if (holder is null && !(needsPartition && shard.Commits.Parts.MustWaitForLocks(message.Partition)))
             return false;
@@ -154,7 +154,7 @@ internal sealed class ReplicaRequests(Shard shard)
                 WriteMessage.TryReadKey(EditMessage.WriteBodyOf(message.Body), out keyspace, out name),
             _ => false,
         };
-        use = known && message.Kind != PeerMessageKind.Read ? RecordUse.Change : RecordUse.Read;
+        use = known && message.Kind != PeerMessageKind.Read ? RecordUse.Write : RecordUse.Read;
         key = known ? new RecordKey(keyspace, message.Partition, name) : default;
         return known;
     }
@@ -176,7 +176,7 @@ internal sealed class ReplicaRequests(Shard shard)
         var key = new RecordKey(write.Keyspace, message.Partition, write.Key);
         Version least = MinWriteVersion(key);
         bool isPreempted = write.Delta.MaxVersion < least && !shard.Conflicts.IsRemote(key.Keyspace, write.Delta);
-        if (isPreempted || Fence.Stops(key, write.Delta, finished))
+        if (isPreempted || Fence.Rejects(key, write.Delta, finished))
         {
             Version promised = Version.Max(least, Fence.Of(key.Partition));
             AnswerWrite(from, message, write.Operation, new ApplyResult(ApplyOutcome.Promised, false, promised, false, null));
@@ -228,7 +228,7 @@ internal sealed class ReplicaRequests(Shard shard)
         else if (newest > follow.Last && row.MaxVersion != delta.MaxVersion)
             AnswerWrite(from, message, follow.Write.Operation, new ApplyResult(ApplyOutcome.Promised, false, newest, false, null));
         else
-            AnswerApplied(from, message, follow.Write.Operation, shard.Rows.ApplyReplicated(key, delta, row, record.Place, shard.Outbox));
+            AnswerApplied(from, message, follow.Write.Operation, shard.Rows.ApplyReplicated(key, delta, row, record.Location, shard.Outbox));
         return true;
     }
 
@@ -250,7 +250,7 @@ internal sealed class ReplicaRequests(Shard shard)
             return false;
         shard.Clock.Observe(edit.Version);
         var key = new RecordKey(edit.Keyspace, message.Partition, edit.Key);
-        FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold, forPart: edit.IsLarge);
+        FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold, forRangeUpdate: edit.IsLarge);
         Version newest = edit.IsPromised ? Version.Max(MinWriteVersion(key), Fence.Of(key.Partition)) : NewestFor(key, row);
         if (found == FindOutcome.Cold)
             AnswerApplied(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold));
@@ -260,7 +260,7 @@ internal sealed class ReplicaRequests(Shard shard)
             // A repair has already delivered this version.
             AnswerWrite(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Applied, true, row.MaxVersion, false, null));
         else if (edit.TryApplyTo(row, _edited, out RowView delta))
-            AnswerApplied(from, message, edit.Operation, shard.Rows.ApplyReplicated(key, delta, row, record.Place, shard.Outbox));
+            AnswerApplied(from, message, edit.Operation, shard.Rows.ApplyReplicated(key, delta, row, record.Location, shard.Outbox));
         else if (!TryWaitForChunks(from, message, key))
             AskForFullRow(from, message, edit, row.MaxVersion);
         return true;
@@ -279,18 +279,18 @@ internal sealed class ReplicaRequests(Shard shard)
     /// and ignore the answer. In an active-active database, no read in this data center would repair the row, so it
     /// is requested even if it is not chunked, and the interval applies to each key.
     /// </summary>
-    private void AskForFullRow(ushort from, in PeerMessage message, in EditMessage edit, Version here)
+    private void AskForFullRow(ushort from, in PeerMessage message, in EditMessage edit, Version localVersion)
     {
-        Answer(from, message, ReplyTo(message, edit.Operation, WriteStatus.NeedsWhole, here));
+        Answer(from, message, ReplyTo(message, edit.Operation, WriteStatus.NeedsWhole, localVersion));
         var key = new RecordKey(edit.Keyspace, message.Partition, edit.Key);
         if (!edit.IsLarge || shard.Chunks.IsFetching(key, from))
             return;
-        if (shard.Now.MonotonicMicros >= _wantsFromMicros)
+        if (shard.Now.MonotonicMicros >= _nextRowRequestMicros)
         {
-            _wantsFromMicros = shard.Deadline(WantedApartMs);
+            _nextRowRequestMicros = shard.Deadline(RowRequestIntervalMs);
             _wanted.Clear();
         }
-        bool isUrgent = shard.Conflicts.Covers(edit.Keyspace) && here < edit.Version;
+        bool isUrgent = shard.Conflicts.Covers(edit.Keyspace) && localVersion < edit.Version;
         if (_wanted.Count < (isUrgent ? UrgentRowsMax : 1) && _wanted.Add(Promises.GateOf(key)))
             RequestRow(from, key, onlyIfChunked: !isUrgent);
     }
@@ -331,7 +331,7 @@ internal sealed class ReplicaRequests(Shard shard)
         if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
         {
             if (!TryPark(from, message, applied.Cold))
-                Answer(from, message, new WriteReply(operation, WriteStatus.Refused, Complete: false, Version.None));
+                Answer(from, message, new WriteReply(operation, WriteStatus.Refused, IsInSync: false, Version.None));
             return;
         }
         AnswerWrite(from, message, operation, applied);
@@ -383,7 +383,7 @@ internal sealed class ReplicaRequests(Shard shard)
         ReadMessage read = promise.Read;
         shard.Clock.Observe(promise.Stamp);
         var key = new RecordKey(read.Keyspace, message.Partition, read.Key);
-        if (!Batches.IsEmpty && Batches.BlocksPromise(Promises.GateOf(key), promise.Change) && TryDefer(from, message, key))
+        if (!LegacyBatches.IsEmpty && LegacyBatches.BlocksPromise(Promises.GateOf(key), promise.RequestId) && TryDefer(from, message, key))
             return true;
         if (shard.OneRound.ProposerOf(key)?.TryDeferPromise(from, message) == true)
             return true;
@@ -395,12 +395,12 @@ internal sealed class ReplicaRequests(Shard shard)
                 return TryRead(from, message, read, promise, finished);
             case PromiseOutcome.Preempted:
                 ReadReply.WriteFailure(
-                    shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Preempted, complete: true,
+                    shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Preempted, isInSync: true,
                     shard.Promises.MinUpdateVersion(key));
                 return true;
             default:
                 if (!TryPark(from, message, cold))
-                    ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Refused, complete: false);
+                    ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
                 return true;
         }
     }
@@ -420,36 +420,36 @@ internal sealed class ReplicaRequests(Shard shard)
             return false;
         var key = new RecordKey(read.Keyspace, message.Partition, read.Key);
         // A request for the data is never deferred: its sender has already seen the digest, or is repairing a replica.
-        if (promise.Stamp.IsNone && !read.WantsData && !Batches.IsEmpty && Batches.Hides(Promises.GateOf(key)) && TryDefer(from, message, key))
+        if (promise.Stamp.IsNone && !read.WantsData && !LegacyBatches.IsEmpty && LegacyBatches.BlocksRead(Promises.GateOf(key)) && TryDefer(from, message, key))
             return true;
         FindOutcome outcome = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out ColdRead? cold);
         if (outcome == FindOutcome.Cold)
         {
             if (!TryPark(from, message, cold))
-                ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Refused, complete: false);
+                ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
             return true;
         }
         if (outcome == FindOutcome.Damaged)
         {
             shard.OnDamagedRecord(message.Partition);
-            ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Damaged, complete: false);
+            ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Damaged, isInSync: false);
             return true;
         }
-        if (read.Watermarks is { } asker && !Fence.MayAnswer(from, message.Partition, asker, hasRecord: outcome == FindOutcome.Found))
+        if (read.Watermarks is { } requester && !Fence.MayAnswer(from, message.Partition, requester, hasRecord: outcome == FindOutcome.Found))
         {
-            ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Refused, complete: false);
+            ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Refused, isInSync: false);
             return true;
         }
         if (!read.WantsData && promise.Stamp.IsNone && row.HasValue)
             shard.Store.Cache.CountUse(key.Hash);
-        bool mayHaveForgotten = read.MindsFlush
-            && shard.FlushWatermarks.IsAbove(read.Keyspace, message.Partition, promise.Change)
-            && !RowChanges.TryFind(row.Changes, promise.Change, out _);
+        bool mayHaveForgotten = read.ChecksFlush
+            && shard.FlushWatermarks.IsAbove(read.Keyspace, message.Partition, promise.RequestId)
+            && !RowRequestIds.TryFind(row.RequestIds, promise.RequestId, out _);
         // Reading the row may have revealed that it was replaced. An empty reply means that the outcome is unknown.
-        if (shard.ReplacedRequests.TryFind(key, row, promise.Change, out byte[] answer) || mayHaveForgotten)
-            ReadReply.WriteMade(shard.Outbox.Gated(from), message.Partition, read.Operation, answer);
+        if (shard.ReplacedRequests.TryFind(key, row, promise.RequestId, out byte[] answer) || mayHaveForgotten)
+            ReadReply.WriteAlreadyApplied(shard.Outbox.Gated(from), message.Partition, read.Operation, answer);
         else if (!promise.Stamp.IsNone && row.MaxVersion >= promise.Stamp)
-            ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Preempted, complete: true, row.MaxVersion);
+            ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Preempted, isInSync: true, row.MaxVersion);
         else
             ReadReply.Write(
                 shard.Outbox.Gated(from), message.Partition, read.Operation, shard.IsInSync(message.Partition),
@@ -477,7 +477,7 @@ internal sealed class ReplicaRequests(Shard shard)
         if (outcome == ScanOutcome.Cold)
         {
             if (!TryPark(from, message, cold))
-                ScanReply.Write(shard.Outbox.Gated(from), message.Partition, scan.Operation, ReadStatus.Refused, complete: false, 0, Version.None, 0, default);
+                ScanReply.Write(shard.Outbox.Gated(from), message.Partition, scan.Operation, ReadStatus.Refused, isInSync: false, 0, Version.None, 0, default);
             return true;
         }
         ScanReply.Write(
@@ -543,11 +543,11 @@ internal sealed class ReplicaRequests(Shard shard)
 
     private bool TryWatermark(ushort from, in PeerMessage message)
     {
-        bool isValid = WatermarkMessage.TryRead(message.Body, out WatermarkMessage floor) && shard.View.IsFormed
+        bool isValid = WatermarkMessage.TryRead(message.Body, out WatermarkMessage watermark) && shard.View.IsFormed
             && message.Partition < shard.ClusterPartitionCount;
         if (!isValid)
             return false;
-        shard.Tombstones.Participant.OnMessage(from, floor, message.Partition);
+        shard.Tombstones.Participant.OnMessage(from, watermark, message.Partition);
         return true;
     }
 
@@ -559,7 +559,7 @@ internal sealed class ReplicaRequests(Shard shard)
         if (Parked < shard.Options.ParkedMessagesMax)
         {
             Parked++;
-            Batches.Defer(Promises.GateOf(key), new ParkedMessage(shard, from, message));
+            LegacyBatches.Defer(Promises.GateOf(key), new ParkedMessage(shard, from, message));
         }
         return true;
     }

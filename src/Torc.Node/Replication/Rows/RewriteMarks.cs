@@ -9,7 +9,7 @@ namespace Torc.Node.Replication.Rows;
 /// rewrite. Comparing values instead would miss a key that was changed and changed back.
 /// </summary>
 /// <remarks>
-/// The mark has the form of a request ID (<see cref="RowChanges"/>) of a node that cannot exist, so earlier releases
+/// The mark has the form of a request ID (<see cref="RowRequestIds"/>) of a node that cannot exist, so earlier releases
 /// can read the row. They may copy the mark into later rows, which is why it also names the version that it is for.
 /// <code>
 /// node 0xFFFD | timestamp of the rewrite u64 | length 32 | version of the rewrite 16 | version of the last change 16
@@ -19,10 +19,10 @@ internal static class RewriteMarks
 {
     private const ushort Node = RequestId.ByVersion - 1;
 
-    public static bool IsMark(in RowChange change) => change.Name.Node == Node;
+    public static bool IsMark(in RowRequestEntry change) => change.Id.Node == Node;
 
-    public static bool IsMarkFor(Version version, in RowChange change) =>
-        IsMark(change) && new ByteReader(change.Answer) is var reader && reader.ReadVersion() == version;
+    public static bool IsMarkFor(Version version, in RowRequestEntry change) =>
+        IsMark(change) && new ByteReader(change.Reply) is var reader && reader.ReadVersion() == version;
 
     /// <summary>Appends a mark to the request IDs of a rewritten row.</summary>
     public static void Write(ByteWriter requestIds, Version rewrite, Version lastChange)
@@ -30,17 +30,17 @@ internal static class RewriteMarks
         using var versions = new ByteWriter();
         versions.WriteVersion(rewrite);
         versions.WriteVersion(lastChange);
-        RowChanges.Write(requestIds, new RowChange(new RequestId(Node, rewrite.Stamp), 0, versions.Written));
+        RowRequestIds.Write(requestIds, new RowRequestEntry(new RequestId(Node, rewrite.Stamp), 0, versions.Written));
     }
 
     /// <summary>The version of the last write that changed a row.</summary>
-    public static Version LastChangeOf(in RowView row) => LastChangeOf(row.MaxVersion, row.Changes);
+    public static Version LastChangeOf(in RowView row) => LastChangeOf(row.MaxVersion, row.RequestIds);
 
     public static Version LastChangeOf(Version version, ReadOnlySpan<byte> requestIds)
     {
-        while (RowChanges.TryRead(ref requestIds, out RowChange change))
+        while (RowRequestIds.TryRead(ref requestIds, out RowRequestEntry change))
         {
-            var reader = new ByteReader(change.Answer);
+            var reader = new ByteReader(change.Reply);
             if (IsMark(change) && reader.ReadVersion() == version)
                 return reader.ReadVersion();
         }

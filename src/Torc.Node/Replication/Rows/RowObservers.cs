@@ -49,7 +49,7 @@ internal sealed class RowObservers(IRowObserver[] all)
             observer.OnStored(key, row, hasSameContent);
     }
 
-    public void OnForgotten(in RecordKey key) => OnStored(key, RowView.Absent, hasSameContent: false);
+    public void OnRemoved(in RecordKey key) => OnStored(key, RowView.Absent, hasSameContent: false);
 
     public void OnEmptied(byte keyspace, ushort partition)
     {
@@ -69,10 +69,10 @@ internal sealed class RowObservers(IRowObserver[] all)
             observer.OnDamaged(partition);
     }
 
-    public void OnComplete(ushort partition)
+    public void OnCaughtUp(ushort partition)
     {
         foreach (IRowObserver observer in all)
-            observer.OnComplete(partition);
+            observer.OnCaughtUp(partition);
     }
 
     public void OnTick()

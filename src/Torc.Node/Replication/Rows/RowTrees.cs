@@ -19,7 +19,7 @@ namespace Torc.Node.Replication.Rows;
 /// affected rows are unknown. Trees are switched off, and cost nothing, when each key has only one replica.
 /// </para>
 /// </remarks>
-internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int partitions)
+internal sealed class RowTrees(ShardStore store, FlushWatermarks flushWatermarks, int partitions)
 {
     /// <summary>
     /// After damage has discarded a partition's trees more than this many times, the replica catches up by listing rows
@@ -71,7 +71,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
     public void ReadHash(in RecordKey key, in RowView row, out RowHashInput hash)
     {
         if (IsCompared(key.Keyspace))
-            RowHashInput.Read(key.Hash, row, floors.Of(key.Keyspace, key.Partition).Version, out hash);
+            RowHashInput.Read(key.Hash, row, flushWatermarks.Of(key.Keyspace, key.Partition).Version, out hash);
         else
             hash = default;
     }

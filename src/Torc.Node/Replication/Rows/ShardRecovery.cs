@@ -18,18 +18,18 @@ namespace Torc.Node.Replication.Rows;
 /// </remarks>
 internal static class ShardRecovery
 {
-    public static void Run(ShardStore store, IDisk disk, Shard shard, SyncState completeness, int partitionCount)
+    public static void Run(ShardStore store, IDisk disk, Shard shard, SyncState syncState, int partitionCount)
     {
         for (ushort partition = 0; partition < partitionCount; partition++)
         {
             for (byte keyspace = 0; keyspace < KeyspaceSettings.DataKeyspacesMax; keyspace++)
                 shard.Clock.Observe(Version.FromNumber(store.Counts(keyspace, partition).VersionMax));
             shard.Clock.Observe(Version.FromNumber(store.Counts(KeyspaceSettings.SystemId, partition).VersionMax));
-            LoadFlushWatermarks(store, disk, shard, completeness, partition);
+            LoadFlushWatermarks(store, disk, shard, syncState, partition);
         }
     }
 
-    private static void LoadFlushWatermarks(ShardStore store, IDisk disk, Shard shard, SyncState completeness, ushort partition)
+    private static void LoadFlushWatermarks(ShardStore store, IDisk disk, Shard shard, SyncState syncState, ushort partition)
     {
         if (store.Counts(KeyspaceSettings.SystemId, partition).Records == 0)
             return;
@@ -41,7 +41,7 @@ internal static class ShardRecovery
             FindOutcome outcome = Find(store, disk, key, out RecordView record, out _);
             if (outcome == FindOutcome.Damaged)
             {
-                completeness.Set(partition, false);
+                syncState.Set(partition, false);
                 shard.GcWatermarks.OnUnknown(partition);
             }
             if (outcome == FindOutcome.Found && RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row))

@@ -81,16 +81,16 @@ internal sealed class SyncState : IResumable
     /// </summary>
     public static SyncState Open(ShardStore store, IDisk disk, Durability durability, int partitionCount, RecoveryReport report, ulong incarnation)
     {
-        var completeness = new SyncState(store, durability, partitionCount, new LogRun(incarnation, report.EndOffset));
-        bool known = completeness.TryLoad(disk, out Durability previous, out bool[]? complete);
+        var state = new SyncState(store, durability, partitionCount, new LogRun(incarnation, report.EndOffset));
+        bool known = state.TryLoad(disk, out Durability previous, out bool[]? inSync);
         bool proved = report.Damages.Count == 0 && report.LogProvedComplete && (report.CleanStop || previous == Durability.Always);
         if (known && proved)
-            complete!.CopyTo(completeness.Flags, 0);
-        completeness.IsProved = known && proved;
+            inSync!.CopyTo(state.Flags, 0);
+        state.IsProved = known && proved;
         // An undamaged log is complete up to some point in time, even if its tail is lost.
         if (known && report.Damages.Count == 0)
-            complete!.CopyTo(completeness._wasInSync, 0);
-        return completeness;
+            inSync!.CopyTo(state._wasInSync, 0);
+        return state;
     }
 
     /// <summary>
@@ -101,7 +101,7 @@ internal sealed class SyncState : IResumable
     {
         using var row = new ByteWriter();
         Encode(row, isProved ? Durability.Always : Durability.OperatingSystem, flags, runs, isAdvertised: false);
-        log.AddOwn(Key, row.Written);
+        log.AddMetadata(Key, row.Written);
     }
 
     /// <summary>Whether the log is proved complete, so that replicas that were in sync at its end still are.</summary>
@@ -115,11 +115,11 @@ internal sealed class SyncState : IResumable
 
     public bool IsInSync(int partition) => Flags[partition];
 
-    public void Set(int partition, bool complete)
+    public void Set(int partition, bool inSync)
     {
-        if (Flags[partition] == complete)
+        if (Flags[partition] == inSync)
             return;
-        Flags[partition] = complete;
+        Flags[partition] = inSync;
         _unsaved = true;
     }
 
@@ -152,7 +152,7 @@ internal sealed class SyncState : IResumable
         }
         using var row = new ByteWriter();
         Encode(row, _durability, Flags.AsSpan(0, shard.ClusterPartitionCount), Runs, _isAdvertised);
-        _unsaved = _store.PutOwn(Key, row.Written) != PutOutcome.Done;
+        _unsaved = _store.PutMetadata(Key, row.Written) != PutOutcome.Done;
         shard.Outbox.Observe(_store.AppendedOffset);
         if (!_unsaved && _isAdvertised && _runsEndOffset == long.MaxValue)
             Volatile.Write(ref _runsEndOffset, _store.AppendedOffset);
@@ -160,10 +160,10 @@ internal sealed class SyncState : IResumable
 
     public static RecordKey Key => new(KeyspaceSettings.LocalId, 0, RecordName);
 
-    private bool TryLoad(IDisk disk, out Durability durability, [NotNullWhen(true)] out bool[]? complete)
+    private bool TryLoad(IDisk disk, out Durability durability, [NotNullWhen(true)] out bool[]? inSync)
     {
         durability = default;
-        complete = null;
+        inSync = null;
         // Keep the disk read for the first Save, which must finish synchronously because the host may start serving
         // right after it.
         FindOutcome outcome = ShardRecovery.Find(_store, disk, Key, out RecordView record, out _finished);
@@ -176,14 +176,14 @@ internal sealed class SyncState : IResumable
         var runs = new LogRun[format == FormatVersion ? row.ReadByte() : 0];
         for (int index = 0; index < runs.Length; index++)
             runs[index] = LogRun.Decode(ref row);
-        bool wasTold = format == FormatVersion && row.ReadByte() != 0;
+        bool wasAdvertised = format == FormatVersion && row.ReadByte() != 0;
         if (!row.Complete || runs.Length > LogRuns.CountMax || format is not (FormatVersion or FormatWithoutRuns))
             return false;
-        complete = new bool[Flags.Length];
-        for (int i = 0; i < complete.Length; i++)
-            complete[i] = (bits[i / 8] & 1 << i % 8) != 0;
+        inSync = new bool[Flags.Length];
+        for (int i = 0; i < inSync.Length; i++)
+            inSync[i] = (bits[i / 8] & 1 << i % 8) != 0;
         if (runs.Length > 0)
-            Runs = wasTold ? new LogRuns(runs).Then(Runs.Newest) : new LogRuns(runs).Instead(Runs.Newest.Incarnation);
+            Runs = wasAdvertised ? new LogRuns(runs).Append(Runs.Newest) : new LogRuns(runs).ReplaceNewest(Runs.Newest.Incarnation);
         return true;
     }
 

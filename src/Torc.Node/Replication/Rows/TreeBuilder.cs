@@ -24,7 +24,7 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
     /// <summary>
     /// The rows per tick when an existing tree is rebuilt. It is low because each may need a disk read.
     /// </summary>
-    private const int RowsReadAgainPerTick = 8;
+    private const int RebuildRowsPerTick = 8;
 
     /// <summary>The number of rows that one scan step adds to the tree.</summary>
     private const int RowsPerStepMax = 512;
@@ -33,14 +33,14 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
     /// The number of (partition, keyspace) pairs examined in a search for the next tree to build. It is low because the
     /// search runs on every tick and usually finds nothing.
     /// </summary>
-    private const int PlacesPerSearchMax = 32;
+    private const int PairsPerSearchMax = 32;
 
     private readonly List<(byte Keyspace, Version Version)> _flushWatermarks = [];
     private PartitionTree? _tree;
     private byte _keyspace;
     private ushort _partition;
-    private int _place, _placeAgain, _budget, _visited;
-    private bool _isParked, _foundNewDamage, _readsAgain;
+    private int _buildCursor, _rebuildCursor, _budget, _visited;
+    private bool _isParked, _foundNewDamage, _isRebuild;
 
     /// <summary>The partition whose catch-up waits for its trees, if any. It is set on every tick.</summary>
     public ushort? Awaited { get; set; }
@@ -49,10 +49,10 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
     {
         if (!shard.Trees.IsOn || _isParked)
             return;
-        bool builds = (IsBuilding && !_readsAgain) || TryBeginNext();
-        if (!builds && !IsBuilding && !TryBeginAgain())
+        bool builds = (IsBuilding && !_isRebuild) || TryBeginNext();
+        if (!builds && !IsBuilding && !TryBeginRebuild())
             return;
-        _budget = _readsAgain ? RowsReadAgainPerTick : Awaited is null ? RowsPerTickMax : RowsPerTickAwaitedMax;
+        _budget = _isRebuild ? RebuildRowsPerTick : Awaited is null ? RowsPerTickMax : RowsPerTickAwaitedMax;
         Work(null);
     }
 
@@ -74,11 +74,11 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
         }
         if (FlushWatermarks.IsWatermarkKey(_keyspace, record.Key))
             _flushWatermarks.Add((FlushWatermarks.KeyspaceOf(record.Key), row.BaseVersion));
-        Version floor = shard.FlushWatermarks.Of(_keyspace, _partition).Version;
-        if (row.MaxVersion <= floor)
+        Version flushWatermark = shard.FlushWatermarks.Of(_keyspace, _partition).Version;
+        if (row.MaxVersion <= flushWatermark)
             return;
         shard.Rows.JoinFlushWatermark(_keyspace, _partition, ref row, shard.Outbox);
-        _tree!.Count(record.Hash, RowHash.Of(record.Hash, row, floor));
+        _tree!.Count(record.Hash, RowHash.Of(record.Hash, row, flushWatermark));
     }
 
     public void VisitUnreadable(long offset) => _foundNewDamage |= shard.Rows.OnUnreadable(offset);
@@ -87,7 +87,7 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
     {
         while (_budget > 0)
         {
-            if (!IsBuilding && (_readsAgain || !TryBeginNext()))
+            if (!IsBuilding && (_isRebuild || !TryBeginNext()))
                 return;
             if (!Step(finished))
                 return;
@@ -104,12 +104,12 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
             if (TryBegin(awaited, RowTrees.KeyspaceAt(index)))
                 return true;
         }
-        int places = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
-        int lookedMax = Math.Min(places, PlacesPerSearchMax * shard.View.Map.PartitionScale);
-        for (int looked = 0; looked < lookedMax; looked++)
+        int pairs = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
+        int examinedMax = Math.Min(pairs, PairsPerSearchMax * shard.View.Map.PartitionScale);
+        for (int examined = 0; examined < examinedMax; examined++)
         {
-            _place = (_place + 1) % places;
-            if (TryBegin((ushort)(_place / RowTrees.Keyspaces), RowTrees.KeyspaceAt(_place % RowTrees.Keyspaces)))
+            _buildCursor = (_buildCursor + 1) % pairs;
+            if (TryBegin((ushort)(_buildCursor / RowTrees.Keyspaces), RowTrees.KeyspaceAt(_buildCursor % RowTrees.Keyspaces)))
                 return true;
         }
         return false;
@@ -119,34 +119,34 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
     {
         if (!shard.Trees.NeedsBuild(keyspace, partition) || !shard.IsMemberOf(partition))
             return false;
-        Begin(partition, keyspace, readsAgain: false);
+        Begin(partition, keyspace, isRebuild: false);
         return true;
     }
 
     /// <summary>Starts to rebuild the next existing tree. Returns false if it finds none.</summary>
-    private bool TryBeginAgain()
+    private bool TryBeginRebuild()
     {
-        int places = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
-        for (int looked = 0; looked < PlacesPerSearchMax; looked++)
+        int pairs = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
+        for (int examined = 0; examined < PairsPerSearchMax; examined++)
         {
-            _placeAgain = (_placeAgain + 1) % places;
-            var partition = (ushort)(_placeAgain / RowTrees.Keyspaces);
-            byte keyspace = RowTrees.KeyspaceAt(_placeAgain % RowTrees.Keyspaces);
+            _rebuildCursor = (_rebuildCursor + 1) % pairs;
+            var partition = (ushort)(_rebuildCursor / RowTrees.Keyspaces);
+            byte keyspace = RowTrees.KeyspaceAt(_rebuildCursor % RowTrees.Keyspaces);
             if (!shard.IsMemberOf(partition) || shard.Trees.Find(keyspace, partition)?.Tree is null)
                 continue;
-            Begin(partition, keyspace, readsAgain: true);
+            Begin(partition, keyspace, isRebuild: true);
             return true;
         }
         return false;
     }
 
-    private void Begin(ushort partition, byte keyspace, bool readsAgain)
+    private void Begin(ushort partition, byte keyspace, bool isRebuild)
     {
         if (IsBuilding)
             _tree!.AbandonBuild();
         _partition = partition;
         _keyspace = keyspace;
-        _readsAgain = readsAgain;
+        _isRebuild = isRebuild;
         _tree = shard.Trees.BeginBuild(keyspace, partition);
     }
 
@@ -157,7 +157,7 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
         _flushWatermarks.Clear();
         _foundNewDamage = false;
         ScanOutcome outcome = shard.Store.Scan(
-            _keyspace, _partition, _tree!.Reached, _readsAgain ? RowsReadAgainPerTick : RowsPerStepMax, finished, this, out ulong end, out ColdRead? cold);
+            _keyspace, _partition, _tree!.Reached, _isRebuild ? RebuildRowsPerTick : RowsPerStepMax, finished, this, out ulong end, out ColdRead? cold);
         if (outcome == ScanOutcome.Cold)
         {
             _isParked = true;
@@ -172,7 +172,7 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
             return true;
         // A new tree lacks the damaged rows, so a comparison finds them missing. A tree that is being rebuilt still
         // includes them, and must be discarded.
-        if (_readsAgain)
+        if (_isRebuild)
             shard.OnDamagedRecord(_partition);
         else
             shard.OnDamageScanned(_partition);

@@ -56,7 +56,7 @@ public sealed class KeyCounters
     /// </summary>
     public double MeanMsToLive(int keyspace) => Volatile.Read(ref _meanMsToLive[keyspace]);
 
-    internal void LookedUp(bool found)
+    internal void CountLookup(bool found)
     {
         if (found)
             _hits++;
@@ -90,7 +90,7 @@ public sealed class KeyCounters
 
     internal void Flush(long keys) => _flushed += keys;
 
-    internal void LoseToConflict(int writes) => _lostWrites += writes;
+    internal void CountLostWrites(int writes) => _lostWrites += writes;
 
     internal void Evict() => _evicted++;
 

@@ -28,7 +28,7 @@ internal static class KeyspaceFence
     /// <summary>Whether a request from before the fence may still write to the database.</summary>
     public static bool IsDraining(Shard shard, byte keyspace) =>
         shard.View.Map!.IsFenced(keyspace)
-        && (shard.Operations.HasKeyOperationIn(keyspace) || shard.Batches.HasAnyIn(keyspace)
+        && (shard.Operations.HasKeyOperationIn(keyspace) || shard.LegacyBatches.HasAnyIn(keyspace)
             || shard.Commits.Parts.HasLock(key => key.Entry.Keyspace == keyspace));
 
     /// <summary>
@@ -38,9 +38,9 @@ internal static class KeyspaceFence
     private static bool IsNewWork(Shard shard, Request request) => request.Owner is null && request.Kind switch
     {
         CommandKind.Read or CommandKind.Write => true,
-        CommandKind.Lock => request.Spec.Name == LockCommands.Lock,
+        CommandKind.Lock => request.Spec.Name == HoldCommands.Hold,
         CommandKind.ReadModifyWrite when CommitBatchCommand.Is(request.Spec) => request.MayBeApplied,
-        CommandKind.ReadModifyWrite => !LockOperation.IsLockedFor(shard, request),
+        CommandKind.ReadModifyWrite => !HoldOperation.IsLockedFor(shard, request),
         _ => false,
     };
 }

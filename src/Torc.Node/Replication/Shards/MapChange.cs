@@ -48,7 +48,7 @@ internal sealed class MapChange(Shard shard)
         shard.RemoteWrites.OnMapChanged(previous, map);
         shard.Relays.OnMapChanged(previous, map);
         shard.Operations.MapChanged(previous, map, shard.Pool);
-        if (!previous.Places.AreSame(map.Places))
+        if (!previous.StorageIds.AreSame(map.StorageIds))
             OnSwapped();
     }
 
@@ -96,7 +96,7 @@ internal sealed class MapChange(Shard shard)
         {
             shard.SetLocallyInSync(partition, false);
             shard.Tombstones.Abandon(partition);
-            shard.SetBehind(partition, StayerRule.MustCatchUp(map, partition, self));
+            shard.SetBehind(partition, RetainedReplicaRule.MustCatchUp(map, partition, self));
         }
     }
 }

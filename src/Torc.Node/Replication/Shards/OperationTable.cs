@@ -23,7 +23,7 @@ internal sealed class OperationTable(int operationsMax)
     private const int TickBytes = 128;
 
     private readonly Stack<int> _free = new();
-    private readonly List<Operation> _walk = [];
+    private readonly List<Operation> _snapshot = [];
     private readonly Dictionary<ulong, int> _forwardsByKey = [];
     private Operation?[] _operations = new Operation?[64];
     private uint[] _generations = new uint[64];
@@ -64,14 +64,14 @@ internal sealed class OperationTable(int operationsMax)
         Count++;
         Holds += IsHold(operation) ? 1 : 0;
         if (operation is ForwardOperation forward)
-            CountForward(forward.Line.GateKey, 1);
+            CountForward(forward.Sequence.GateKey, 1);
     }
 
     /// <summary>Whether a request on the key is at another coordinator, or waits to be sent to one.</summary>
     public bool HasForwardOn(ulong gateKey) => _forwardsByKey.Count > 0 && _forwardsByKey.ContainsKey(gateKey);
 
     private static bool IsHold(Operation operation) =>
-        operation is LockOperation or ForwardOperation { IsForHold: true };
+        operation is HoldOperation or ForwardOperation { IsForHold: true };
 
     private void CountForward(ulong gateKey, int change)
     {
@@ -99,7 +99,7 @@ internal sealed class OperationTable(int operationsMax)
     {
         for (int slot = 0; slot < _used; slot++)
         {
-            if (_operations[slot] is KeyOperation operation and not LockOperation { HoldsKey: false }
+            if (_operations[slot] is KeyOperation operation and not HoldOperation { HoldsKey: false }
                 && operation.Request.Keyspace == keyspace)
                 return true;
         }
@@ -124,11 +124,11 @@ internal sealed class OperationTable(int operationsMax)
     /// Whether a request of the given line (one connection's or peer's requests on one key) has been forwarded to
     /// another node and is still unanswered.
     /// </summary>
-    public bool IsForwarding(in ForwardLine line)
+    public bool IsForwarding(in ForwardSequence line)
     {
         for (int slot = 0; slot < _used; slot++)
         {
-            if (_operations[slot] is ForwardOperation { IsWaiting: false } forward && forward.Line == line)
+            if (_operations[slot] is ForwardOperation { IsWaiting: false } forward && forward.Sequence == line)
                 return true;
         }
         return false;
@@ -173,7 +173,7 @@ internal sealed class OperationTable(int operationsMax)
         Count--;
         Holds -= IsHold(operation) ? 1 : 0;
         if (operation is ForwardOperation forward)
-            CountForward(forward.Line.GateKey, -1);
+            CountForward(forward.Sequence.GateKey, -1);
     }
 
     /// <summary>Times out the operations whose deadline has passed, and delivers a tick to the others.</summary>
@@ -220,14 +220,14 @@ internal sealed class OperationTable(int operationsMax)
     /// </summary>
     private List<Operation> Snapshot()
     {
-        _walk.Clear();
+        _snapshot.Clear();
         for (int slot = 0; slot < _used; slot++)
         {
             if (slot + PrefetchDistance < _used && _operations[slot + PrefetchDistance] is { } ahead)
                 CpuCache.Prefetch(ahead, TickBytes);
             if (_operations[slot] is { } operation)
-                _walk.Add(operation);
+                _snapshot.Add(operation);
         }
-        return _walk;
+        return _snapshot;
     }
 }

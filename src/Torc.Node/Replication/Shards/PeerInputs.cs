@@ -23,7 +23,7 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                 shard.Replicas.Handle(from, message, null);
                 break;
             case PeerMessageKind.PassedWrite:
-                shard.Replicas.HandlePassed(from, message);
+                shard.Replicas.HandleRelayed(from, message);
                 break;
             case PeerMessageKind.Forward or PeerMessageKind.NamedForward:
                 routing.OnForward(from, message);

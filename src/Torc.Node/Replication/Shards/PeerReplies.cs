@@ -47,8 +47,8 @@ internal sealed class PeerReplies(Shard shard)
             case PeerMessageKind.TreeNodesReply when TreeNodesReply.TryRead(message.Body, out TreeNodesReply nodes):
                 shard.Operations.Find(nodes.Operation)?.OnTreeNodesReply(from, nodes);
                 break;
-            case PeerMessageKind.FloorReply when WatermarkReply.TryRead(message.Body, out WatermarkReply floor):
-                shard.Operations.Find(floor.Operation)?.OnWatermarkReply(from, floor);
+            case PeerMessageKind.FloorReply when WatermarkReply.TryRead(message.Body, out WatermarkReply watermark):
+                shard.Operations.Find(watermark.Operation)?.OnWatermarkReply(from, watermark);
                 break;
             case PeerMessageKind.ForwardReply when ForwardReply.TryRead(message.Body, out ForwardReply forward):
                 Operation? forwarding = shard.Operations.Find(forward.Operation);

@@ -45,16 +45,16 @@ public sealed class Prefetcher
             return count;
         // On the stack, because a field would move between the caches of the event loops that run this shard.
         Unsafe.SkipInit(out Scratch scratch);
-        Span<RecordPrefetch> approaches = scratch;
+        Span<RecordPrefetch> prefetches = scratch;
         bool namesElements = false;
         for (int index = 0; index < count; index++)
         {
             Request request = next[index];
             var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
-            Begin(key, request.Spec.IsWrite ? RecordUse.Change : RecordUse.Read, ref approaches[index]);
+            Begin(key, request.Spec.IsWrite ? RecordUse.Write : RecordUse.Read, ref prefetches[index]);
             namesElements |= request.Spec.ElementName is not null;
         }
-        _shard.Store.FinishPrefetch(approaches[..count]);
+        _shard.Store.FinishPrefetch(prefetches[..count]);
         _shard.Rows.Observers.FinishPrefetch();
         if (namesElements)
             PrefetchElements(next[..count]);
@@ -67,15 +67,15 @@ public sealed class Prefetcher
     /// </summary>
     public int Prefetch(ref PeerMessageReader next)
     {
-        Span<RecordPrefetch> approaches = _prefetches;
+        Span<RecordPrefetch> prefetches = _prefetches;
         int count = 0;
         for (; count < BatchMax && next.TryRead(out PeerMessage message); count++)
         {
-            approaches[count].End();
+            prefetches[count].End();
             if (_shard.IsFor(message))
-                Begin(message, ref approaches[count]);
+                Begin(message, ref prefetches[count]);
         }
-        _shard.Store.FinishPrefetch(approaches[..count]);
+        _shard.Store.FinishPrefetch(prefetches[..count]);
         if (_answeredCount > 0)
             PrefetchAnswered();
         _shard.Rows.Observers.FinishPrefetch();
@@ -91,7 +91,7 @@ public sealed class Prefetcher
         if (next % BatchMax != 0 || count <= 1)
             return;
         for (int index = 0; index < count; index++)
-            Begin(keys[next + index].RecordKey, RecordUse.Change, ref _prefetches[index]);
+            Begin(keys[next + index].RecordKey, RecordUse.Write, ref _prefetches[index]);
         _shard.Store.FinishPrefetch(_prefetches.AsSpan(0, count));
         _shard.Rows.Observers.FinishPrefetch();
     }
@@ -127,27 +127,27 @@ public sealed class Prefetcher
         _names.Finish();
     }
 
-    private void Begin(in PeerMessage message, ref RecordPrefetch approach)
+    private void Begin(in PeerMessage message, ref RecordPrefetch prefetch)
     {
         if (ReplicaRequests.TryKeyOf(message, out RecordKey key, out RecordUse use))
-            Begin(key, use, ref approach);
+            Begin(key, use, ref prefetch);
         else if (message.Kind == PeerMessageKind.Forward)
-            BeginForwarded(message.Partition, message.Body, ref approach);
+            BeginForwarded(message.Partition, message.Body, ref prefetch);
         else if (message.Kind == PeerMessageKind.NamedForward)
-            BeginForwarded(message.Partition, IdentifiedForwardMessage.ForwardBodyOf(message.Body), ref approach);
+            BeginForwarded(message.Partition, IdentifiedForwardMessage.ForwardBodyOf(message.Body), ref prefetch);
         else if (PeerReplies.TryOperationOf(message, out ulong operation))
             BeginAnswered(operation);
     }
 
-    private void BeginForwarded(ushort partition, ReadOnlySpan<byte> body, ref RecordPrefetch approach)
+    private void BeginForwarded(ushort partition, ReadOnlySpan<byte> body, ref RecordPrefetch prefetch)
     {
         if (!ForwardMessage.TryReadKey(body, out byte keyspace, out ReadOnlySpan<byte> key))
             return;
         CommandKind kind = ForwardMessage.KindOf(body);
         if (kind == CommandKind.Read)
-            Begin(new RecordKey(keyspace, partition, key), RecordUse.Read, ref approach);
+            Begin(new RecordKey(keyspace, partition, key), RecordUse.Read, ref prefetch);
         else if (kind is CommandKind.Write or CommandKind.ReadModifyWrite)
-            Begin(new RecordKey(keyspace, partition, key), RecordUse.Change, ref approach);
+            Begin(new RecordKey(keyspace, partition, key), RecordUse.Write, ref prefetch);
     }
 
     private void BeginAnswered(ulong id)
@@ -169,15 +169,15 @@ public sealed class Prefetcher
         foreach (ulong id in answered)
         {
             if (_shard.Operations.Find(id) is OneRoundOperation proposer && proposer.PrefetchForStore())
-                Begin(proposer.RecordKey, RecordUse.Change, ref _prefetches[count++]);
+                Begin(proposer.RecordKey, RecordUse.Write, ref _prefetches[count++]);
         }
         _shard.Store.FinishPrefetch(_prefetches.AsSpan(0, count));
     }
 
-    private void Begin(in RecordKey key, RecordUse use, ref RecordPrefetch approach)
+    private void Begin(in RecordKey key, RecordUse use, ref RecordPrefetch prefetch)
     {
-        _shard.Store.Prefetch(key, use, ref approach);
-        if (use == RecordUse.Change)
+        _shard.Store.Prefetch(key, use, ref prefetch);
+        if (use == RecordUse.Write)
             _shard.Rows.Observers.Prefetch(key);
     }
 

@@ -127,7 +127,7 @@ public sealed class Shard
         Tombstones = new Tombstones(this);
         Promises = new Promises(store, disk, node.Options, Locks);
         Clock.Observe(Promises.RestartBound);
-        ReplacedRequests = new ReplacedRequests(node.Options.UpdateLifetimeMs * Instant.MicrosPerMs, InDoubtRequests.ClientsLifeMs * Instant.MicrosPerMs);
+        ReplacedRequests = new ReplacedRequests(node.Options.UpdateLifetimeMs * Instant.MicrosPerMs, InDoubtRequests.ClientIdLifetimeMs * Instant.MicrosPerMs);
         IEnumerable<IRowObserver> observers =
             node.Commands.Families.Select(family => family.CreateObserver?.Invoke(this)).OfType<IRowObserver>();
         Conflicts = new ConflictDetector(this);
@@ -162,7 +162,7 @@ public sealed class Shard
         _parked = new ParkedOperations(Pool);
         RefusedForwards = new RefusedForwards(this);
         StalledForwards = new StalledForwards(this, _routing);
-        LockLocations = new LockLocations(this);
+        HoldLocations = new LockLocations(this);
         Contacts = new PeerContacts(this);
         InDoubt = new InDoubtRequests(this);
         OneRound = new OneRoundCommands(this);
@@ -184,7 +184,7 @@ public sealed class Shard
         FeedLifecycle = new FeedLifecycle(this, _repair.CatchUp);
         ShardRecovery.Run(store, disk, this, _syncState, node.PartitionCount);
         Hints.Load(disk, node.PartitionCount);
-        Batches.Load(disk);
+        LegacyBatches.Load(disk);
         Turns = new TurnLog(this);
         Turns.Load(disk);
         bool hasAllLocks = Commits.Parts.TryLoad(disk);
@@ -343,7 +343,7 @@ public sealed class Shard
 
     internal StalledForwards StalledForwards { get; }
 
-    internal LockLocations LockLocations { get; }
+    internal LockLocations HoldLocations { get; }
 
     internal PeerContacts Contacts { get; }
 
@@ -363,7 +363,7 @@ public sealed class Shard
 
     internal Registers Registers { get; } = new();
 
-    internal PendingBatches Batches => Replicas.Batches;
+    internal PendingBatches LegacyBatches => Replicas.LegacyBatches;
 
     internal DivertedWrites Diverted { get; }
 
@@ -428,7 +428,7 @@ public sealed class Shard
         Outbox = outbox;
         outbox.Map = View.Map;
         if (_mapChange.Epoch == 0 && View.IsFormed)
-            TakeMap(View.Map);
+            AdoptMap(View.Map);
     }
 
     public void EndTurn()
@@ -503,7 +503,7 @@ public sealed class Shard
             return;
         }
         if (request.IsCrowded || (request.Kind == CommandKind.ReadModifyWrite && Coalescing.NeedsBatches(request)))
-            Coalescing.OnHot(request, Heat.Changes);
+            Coalescing.OnHot(request, Heat.Writes);
         if (request.IsDelayed)
             Coalescing.OnDelayed(request);
         if ((Coalescing.IsEmpty && !request.IsAhead) || !Coalescing.TryTake(request))
@@ -518,7 +518,7 @@ public sealed class Shard
     }
 
     /// <summary>Sends a request to the given coordinator, or by default to the one that the router chooses.</summary>
-    internal void Route(Request request, int coordinator = Router.None) => _routing.Route(request, maySendOn: false, coordinator);
+    internal void Route(Request request, int coordinator = Router.None) => _routing.Route(request, mayForwardAgain: false, coordinator);
 
     internal void Offer(Request request, ushort proposer) => _routing.Offer(request, proposer);
 
@@ -555,7 +555,7 @@ public sealed class Shard
         ClusterView previous = View;
         View = view;
         if (view.IsFormed)
-            TakeMap(previous.Map);
+            AdoptMap(previous.Map);
         if (view.LogRolledBack && !IsLogSuspect)
             MarkLogSuspect();
         if (!view.IsFormed)
@@ -620,7 +620,7 @@ public sealed class Shard
         _flushSweep.Run();
         Tombstones.Run();
         _movedPartitions.Run();
-        Batches.OnTick();
+        LegacyBatches.OnTick();
         Chunks.OnTick();
         Rows.Observers.OnTick();
         HintReplay.Run();
@@ -679,15 +679,15 @@ public sealed class Shard
 
     internal void SetBehind(int partition, bool behind) => Volatile.Write(ref _behind[partition], behind);
 
-    internal void SetInSync(ushort partition, bool complete)
+    internal void SetInSync(ushort partition, bool isInSync)
     {
         SetLocallyInSync(partition, false);
-        if (_syncState.IsInSync(partition) == complete)
+        if (_syncState.IsInSync(partition) == isInSync)
             return;
-        _syncState.Set(partition, complete);
-        if (!complete)
-            Tombstones.OnIncomplete(partition);
-        Emit(new NodeEvent(complete ? NodeEventKind.PartitionComplete : NodeEventKind.PartitionIncomplete, partition));
+        _syncState.Set(partition, isInSync);
+        if (!isInSync)
+            Tombstones.OnOutOfSync(partition);
+        Emit(new NodeEvent(isInSync ? NodeEventKind.PartitionComplete : NodeEventKind.PartitionIncomplete, partition));
     }
 
     internal void OnExchanged(ExchangeOperation exchange) => _repair.OnExchanged(exchange);
@@ -772,7 +772,7 @@ public sealed class Shard
     /// <summary>Runs a request with this node as its coordinator.</summary>
     internal void RunHere(Request request)
     {
-        LockLocations.OnRouted(request, View.Self);
+        HoldLocations.OnRouted(request, View.Self);
         _dispatcher.Run(request);
         WakeWaiting();
     }
@@ -792,16 +792,16 @@ public sealed class Shard
     /// </summary>
     internal void Park(IResumable resumable, ColdRead? cold) => _parked.Park(resumable, cold, Outbox);
 
-    internal void Emit(in NodeEvent happened) => Outbox.Events.Add(happened);
+    internal void Emit(in NodeEvent nodeEvent) => Outbox.Events.Add(nodeEvent);
 
     /// <summary>
     /// Whether this shard or another node is out of memory or disk space, so that writes may be refused.
     /// </summary>
-    internal bool IsStorageFull() => View.HasFullPeer || Chunks.Shortage is not null;
+    internal bool IsStorageFull() => View.HasFullPeer || Chunks.SpaceError is not null;
 
     /// <summary>Whether a node is in another data center than this one.</summary>
     internal bool IsRemote(ClusterMap map, ushort node) =>
-        map.DataCentreCount > 1 && map.PlaceOf(View.Self) >= 0 && map.DataCentreOf(node) != map.DataCentreOf(View.Self);
+        map.DataCenterCount > 1 && map.IndexOf(View.Self) >= 0 && map.DataCenterOf(node) != map.DataCenterOf(View.Self);
 
     /// <summary>Reports every peer that was up in the previous view and is down now.</summary>
     private void OnPeersDown(ClusterView previous)
@@ -831,7 +831,7 @@ public sealed class Shard
     /// </summary>
     internal void TraceStamped(Request request, Version stamp, Version written)
     {
-        if (Options.TracesPromises && written == stamp)
+        if (Options.TracesWrites && written == stamp)
             Emit(new NodeEvent(NodeEventKind.Stamped, request.Partition, stamp));
     }
 
@@ -840,7 +840,7 @@ public sealed class Shard
         Request request, ClusterMap map, Version written, ReplicaSet counted, int required, ReplicaSet hinted = default,
         long ageMicros = 0)
     {
-        if (Options.TracesPromises && request.Kind != CommandKind.Read)
+        if (Options.TracesWrites && request.Kind != CommandKind.Read)
             Emit(new NodeEvent(
                 NodeEventKind.LevelMet, request.Partition, written, Replicas: counted.Bits, Count: required,
                 Level: request.WriteLevel, Hinted: hinted.Bits, Epoch: map.Epoch)
@@ -852,7 +852,7 @@ public sealed class Shard
     /// <summary>Emits an event for an unreadable record.</summary>
     private void ReportDamage(ushort partition)
     {
-        string where = Store.LastDamage is { } damage ? $"damage in {damage.File} at {damage.Offset}: {damage.What}" : "damage";
+        string where = Store.LastDamage is { } damage ? $"damage in {damage.File} at {damage.Offset}: {damage.Description}" : "damage";
         Emit(new NodeEvent(NodeEventKind.DamagedRead, partition, Detail: where));
     }
 
@@ -870,14 +870,14 @@ public sealed class Shard
         {
             events = events.TakeFirst(out byte number);
             if ((KeyEvents.KindOf(number) & WantedEvents) != 0)
-                KeyEventRecord.Write(Outbox.KeyEvents, number, View.Map!.Places.NameOf(keyspace), key);
+                KeyEventRecord.Write(Outbox.KeyEvents, number, View.Map!.StorageIds.DatabaseOf(keyspace), key);
         }
     }
 
     internal long Deadline(int timeoutMs) => Now.MonotonicMicros + timeoutMs * Instant.MicrosPerMs;
 
     /// <summary>Adopts the view's map if it is new. The first map may have been in the view from the start.</summary>
-    private void TakeMap(ClusterMap? previous)
+    private void AdoptMap(ClusterMap? previous)
     {
         ClusterMap map = View.Map!;
         if (_mapChange.Epoch == map.Epoch)
@@ -885,13 +885,13 @@ public sealed class Shard
         Outbox.Map = map;
         bool isFirst = _mapChange.Epoch == 0;
         if (isFirst)
-            Clock.Assume(Node.Actor);
+            Clock.SetActor(Node.Actor);
         Rows.ForgetsDeletes = !IsPersistent && map is { ReplicasPerPartition: 1, Nodes.Count: 1 };
-        Rows.FlagsFieldDeadlines = map.Level >= ClusterLevel.FieldDeadlineFlags;
+        Rows.FlagsFieldDeadlines = map.Level >= ClusterLevel.FieldExpiryFlags;
         Rows.Observers.OnMap(map);
         _mapChange.Apply(isFirst ? null : previous, map);
         if (isFirst)
-            _repair.CatchUp.OnFormed(Node.Control.WasBornWithMap);
+            _repair.CatchUp.OnFormed(Node.Control.IsFoundingRun);
         else
             _repair.CatchUp.OnMapChanged(previous!);
         OnStorageProgress();

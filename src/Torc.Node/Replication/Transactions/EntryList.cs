@@ -18,33 +18,33 @@ internal static class EntryList
     /// <summary>The maximum number of bytes that <see cref="WriteEntry"/> writes.</summary>
     public static int BytesOfEntry(int keyBytes, int rowBytes) => EntryBytesMin + PatchBaseBytes + keyBytes + rowBytes;
 
-    public static void WriteHead(ByteWriter to, RequestId name, int entries)
+    public static void WriteHeader(ByteWriter to, RequestId requestId, int entries)
     {
-        to.WriteUInt16(name.Node);
-        to.WriteUInt64(name.Number);
+        to.WriteUInt16(requestId.Node);
+        to.WriteUInt64(requestId.Number);
         to.WriteUInt32((uint)entries);
     }
 
     public static void WriteEntry(
-        ByteWriter to, byte keyspace, Version stamp, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, Version patched)
+        ByteWriter to, byte keyspace, Version stamp, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, Version baseVersion)
     {
         to.WriteByte(keyspace);
         to.WriteVersion(stamp);
         to.WriteBlob(key);
-        if (!patched.IsNone)
+        if (!baseVersion.IsNone)
         {
             to.WriteBlob(default);
-            to.WriteVersion(patched);
+            to.WriteVersion(baseVersion);
         }
         to.WriteBlob(row);
     }
 
     /// <summary>Returns null if the bytes are malformed.</summary>
-    public static BatchEntry[]? Read(ref ByteReader reader, out RequestId name)
+    public static BatchEntry[]? Read(ref ByteReader reader, out RequestId requestId)
     {
-        name = new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
+        requestId = new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
         uint count = reader.ReadUInt32();
-        if (reader.Failed || !name.HasTime || name.IsNone || count == 0 || count > reader.Remaining / EntryBytesMin)
+        if (reader.Failed || !requestId.HasTime || requestId.IsNone || count == 0 || count > reader.Remaining / EntryBytesMin)
             return null;
         var entries = new BatchEntry[count];
         for (int index = 0; index < entries.Length; index++)
@@ -52,10 +52,10 @@ internal static class EntryList
             byte keyspace = reader.ReadByte();
             Version stamp = reader.ReadVersion();
             byte[] key = reader.ReadBlob().ToArray(), bytes = reader.ReadBlob().ToArray();
-            Version patched = bytes.Length == 0 ? reader.ReadVersion() : Version.None;
-            if (!patched.IsNone)
+            Version baseVersion = bytes.Length == 0 ? reader.ReadVersion() : Version.None;
+            if (!baseVersion.IsNone)
                 bytes = reader.ReadBlob().ToArray();
-            entries[index] = new BatchEntry(keyspace, key, stamp, bytes, patched);
+            entries[index] = new BatchEntry(keyspace, key, stamp, bytes, baseVersion);
             if (reader.Failed || !stamp.IsValid || !RowView.TryDecode(stamp, bytes, out RowView row) || row.IsAbsent)
                 return null;
         }

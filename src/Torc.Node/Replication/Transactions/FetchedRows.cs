@@ -93,13 +93,13 @@ internal sealed class FetchedRows(Shard shard)
     /// <summary>
     /// The copies of all shards may use the <see cref="TransactionMemory"/> limit divided by this number.
     /// </summary>
-    private const int MemoryOneIn = 16;
+    private const int MemoryDivisor = 16;
 
     /// <summary>
     /// A new copy has a weight of 1 / SampleDivisor in the average size, and each tick reduces that average by 1 /
     /// DecayDivisor.
     /// </summary>
-    private const int SampleOneIn = 16, ForgottenOneIn = 64;
+    private const int SampleDivisor = 16, DecayDivisor = 64;
 
     private readonly Dictionary<ulong, FetchedRow> _byKey = [];
     private readonly List<FetchedRow> _direct = [];
@@ -113,10 +113,10 @@ internal sealed class FetchedRows(Shard shard)
     /// keys pessimistically, which reserves memory for the values.
     /// </summary>
     private bool IsMemoryFull =>
-        _byKey.Count * _averageBytes > shard.Node.TransactionMemory.BytesMax / MemoryOneIn / shard.Node.Shards.Count;
+        _byKey.Count * _averageBytes > shard.Node.TransactionMemory.BytesMax / MemoryDivisor / shard.Node.Shards.Count;
 
     public bool IsOnThisNode(ushort partition) =>
-        shard.Node.IsCompleteHere(partition) && shard.View.Map!.IsReplica(partition, shard.View.Self);
+        shard.Node.IsInSyncHere(partition) && shard.View.Map!.IsReplica(partition, shard.View.Self);
 
     /// <summary>Whether the copy has been requested, and the reply is still wanted.</summary>
     public bool IsAwaited(FetchedRow row) =>
@@ -177,7 +177,7 @@ internal sealed class FetchedRows(Shard shard)
         row.RequestedMicros = shard.Now.MonotonicMicros;
         int node = IsOnThisNode(row.Partition)
             ? shard.View.Self
-            : Router.Coordinator(shard.View, CommandKind.Read, row.Partition, selfComplete: false, isLocal: false);
+            : Router.Coordinator(shard.View, CommandKind.Read, row.Partition, isSelfInSync: false, isLocal: false);
         if (node == Router.None)
         {
             row.State = FetchState.Unavailable;
@@ -220,7 +220,7 @@ internal sealed class FetchedRows(Shard shard)
     public void OnTick()
     {
         Mirrors.OnTick();
-        _averageBytes -= _averageBytes / ForgottenOneIn;
+        _averageBytes -= _averageBytes / DecayDivisor;
         foreach ((ulong gateKey, FetchedRow row) in _byKey)
         {
             if (row.RequestedMicros is null && row.State != FetchState.InUse)
@@ -277,7 +277,7 @@ internal sealed class FetchedRows(Shard shard)
 
     private bool TryAdmitCopy(int bytes)
     {
-        _averageBytes += (bytes - _averageBytes) / SampleOneIn;
+        _averageBytes += (bytes - _averageBytes) / SampleDivisor;
         return !IsMemoryFull;
     }
 

@@ -6,7 +6,7 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
-/// The claim of a <see cref="LockOperation"/>. A hold reserves a key for a transaction, but blocks only the requests
+/// The claim of a <see cref="HoldOperation"/>. A hold reserves a key for a transaction, but blocks only the requests
 /// that pass through the key's coordinator. Under contention it therefore also claims the key, which makes newer
 /// optimistic transactions and plain writes on the other replicas wait.
 /// </summary>
@@ -40,13 +40,13 @@ internal sealed class HoldClaim(Shard shard)
     /// <summary>
     /// Claims the key if it is contended, and returns whether the hold should let older work go first.
     /// </summary>
-    public bool MustYield(Request request, ulong lockId)
+    public bool MustYield(Request request, ulong holdId)
     {
         KeyClaims claims = shard.Commits.Claims;
-        if ((lockId & IsRetry) == 0 && !claims.IsClaimed(request.GateKey))
+        if ((holdId & IsRetry) == 0 && !claims.IsClaimed(request.GateKey))
             return false;
         Make(request);
-        bool yields = (lockId & HoldsOthers) == 0 && shard.Now.MonotonicMicros < _yieldsUntilMicros
+        bool yields = (holdId & HoldsOthers) == 0 && shard.Now.MonotonicMicros < _yieldsUntilMicros
             && claims.HasOlder(_key.GateKey, _priority, own: Claimants.Group, others: ~Claimants.Watch);
         shard.Locks.HasParked |= yields;
         return yields;

@@ -22,7 +22,7 @@ internal interface ITurnRow
     bool IsPatch { get; }
 
     /// <summary>The approximate number of bytes by which the row grows.</summary>
-    int BytesMore { get; }
+    int GrowthBytes { get; }
 
     LockedValue ValueAt(long wallMs);
 }

@@ -10,11 +10,11 @@ namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
 /// The internal commands that a transaction or script sends to the coordinators of its keys
-/// (<see cref="Operations.LockOperation"/>). Each key is held while the transaction runs, which makes other commands on
+/// (<see cref="Operations.HoldOperation"/>). Each key is held while the transaction runs, which makes other commands on
 /// it queue at its coordinator. A hold has a numeric ID, and ends with the commit, a release, the failure of its node,
 /// or a timeout.
 /// </summary>
-internal static class LockCommands
+internal static class HoldCommands
 {
     /// <summary>
     /// <c>torc.hold key hold-id [[now] [novalue] | awaited]</c>: waits for the key and holds it. The reply has the
@@ -24,7 +24,7 @@ internal static class LockCommands
     /// a timeout. With <see cref="NoWait"/>, the request is refused if another transaction holds the key or waits for
     /// it.
     /// </summary>
-    public const string Lock = "torc.hold";
+    public const string Hold = "torc.hold";
 
     /// <summary>
     /// <c>torc.release key hold-id</c>: releases a key without changing it, or cancels the wait for it.
@@ -66,13 +66,13 @@ internal static class LockCommands
     /// </summary>
     public static ReadOnlySpan<byte> NoValue => "novalue"u8;
 
-    private const int LockIdAt = 2;
+    private const int HoldIdIndex = 2;
 
     public static IEnumerable<CommandSpec> Specs =>
     [
         new()
         {
-            Name = Lock, Arity = -3, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Keys = KeyPositions.One,
+            Name = Hold, Arity = -3, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Keys = KeyPositions.One,
             Summary = "Holds a key for a transaction.",
         },
         new()
@@ -104,20 +104,20 @@ internal static class LockCommands
             OnWrite = static (ref context) =>
             {
                 if (context.IsLive)
-                    context.SetDeadline(context.Row.DeadlineMs);
+                    context.SetExpiry(context.Row.ExpiryMs);
                 context.Reply.Ok();
             },
         },
     ];
 
-    public static bool IsLock(CommandSpec spec) => ReferenceEquals(spec.Name, Lock);
+    public static bool IsHold(CommandSpec spec) => ReferenceEquals(spec.Name, Hold);
 
     public static bool IsRelease(CommandSpec spec) => ReferenceEquals(spec.Name, Release);
 
     public static bool IsExtend(CommandSpec spec) => ReferenceEquals(spec.Name, Extend);
 
     /// <summary>Whether the command applies to a key that is already held, and so never waits for the key.</summary>
-    public static bool IsForLockedKey(CommandSpec spec) =>
+    public static bool IsForHeldKey(CommandSpec spec) =>
         IsRelease(spec) || IsExtend(spec) || RemoteRunCommand.Is(spec);
 
     public static bool IsNoWait(Request request) => HasOption(request, NoWait);
@@ -137,22 +137,22 @@ internal static class LockCommands
     }
 
     public static RequestId SoughtRequestOf(Request hold) =>
-        hold.Arguments.Count is LockIdAt + 2 or LockIdAt + 3
+        hold.Arguments.Count is HoldIdIndex + 2 or HoldIdIndex + 3
         && hold.Arguments[hold.Arguments.Count - 1] is { Length: sizeof(ulong) } number
             ? new RequestId(RequestId.ByClient, BinaryPrimitives.ReadUInt64LittleEndian(number))
             : RequestId.None;
 
-    public static ulong LockIdOf(Request request) => NumberArgument.At(request.Arguments, LockIdAt);
+    public static ulong HoldIdOf(Request request) => NumberArgument.At(request.Arguments, HoldIdIndex);
 
     /// <summary>Creates a request for one of these commands.</summary>
-    public static Request NewRequest(PlanContext context, string command, byte keyspace, ReadOnlySpan<byte> key, ulong hold)
+    public static Request NewRequest(PlanContext context, string command, byte keyspace, ReadOnlySpan<byte> key, ulong holdId)
     {
         Request request = context.NewRequest(command);
         request.Keyspace = keyspace;
         request.ReadLevel = ConsistencyLevel.Quorum;
         request.WriteLevel = Levels.AtLeastQuorumOfAll(request.WriteLevel);
         request.Arguments.Add(key);
-        NumberArgument.Add(request.Arguments, hold);
+        NumberArgument.Add(request.Arguments, holdId);
         return request;
     }
 
@@ -160,16 +160,16 @@ internal static class LockCommands
     /// Writes the reply to a hold request. From cluster level 7 it ends with the encoded <see cref="RowBase"/>. If a
     /// change feed covers the key and the key has expired, a <see cref="Feeds.CapturedChange"/> follows.
     /// </summary>
-    public static void Answer(
-        ByteWriter reply, in RowView row, in LockedValue value, Version change, bool isAgreed, byte[]? rowBase,
+    public static void WriteReply(
+        ByteWriter reply, in RowView row, in LockedValue value, Version newVersion, bool isOnQuorum, byte[]? rowBase,
         byte[]? expired)
     {
         reply.ArrayHeader(rowBase is null ? 8 : expired is null ? 9 : 10);
         reply.BulkInteger(row.Length);
-        value.Answer(reply);
-        Answer(reply, value.Kind == RowKind.None ? Version.None : row.MaxVersion);
-        Answer(reply, change);
-        reply.BulkInteger(isAgreed ? 1 : 0);
+        value.WriteReply(reply);
+        WriteVersion(reply, value.Kind == RowKind.None ? Version.None : row.MaxVersion);
+        WriteVersion(reply, newVersion);
+        reply.BulkInteger(isOnQuorum ? 1 : 0);
         if (rowBase is not null)
             reply.Bulk(rowBase);
         if (expired is not null)
@@ -179,11 +179,11 @@ internal static class LockCommands
     private static bool HasOption(Request request, ReadOnlySpan<byte> option)
     {
         CommandBuffer arguments = request.Arguments;
-        return arguments.Count is LockIdAt + 2 or LockIdAt + 3
-            && (arguments[LockIdAt + 1].SequenceEqual(option) || arguments[arguments.Count - 1].SequenceEqual(option));
+        return arguments.Count is HoldIdIndex + 2 or HoldIdIndex + 3
+            && (arguments[HoldIdIndex + 1].SequenceEqual(option) || arguments[arguments.Count - 1].SequenceEqual(option));
     }
 
-    private static void Answer(ByteWriter reply, Version version)
+    private static void WriteVersion(ByteWriter reply, Version version)
     {
         reply.Bulk(version.Stamp.ToString(CultureInfo.InvariantCulture));
         reply.Bulk(version.ActorValue.ToString(CultureInfo.InvariantCulture));

@@ -22,10 +22,10 @@ namespace Torc.Node.Replication.Transactions;
 /// <see cref="Rows.Absence"/>.
 /// </param>
 /// <param name="deadlineMs">The key's expiry time, or 0.</param>
-/// <param name="patched">The version that the patch applies to, or none if the value is not a patch.</param>
-internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value, long deadlineMs, Version patched = default)
+/// <param name="baseVersion">The version that the patch applies to, or none if the value is not a patch.</param>
+internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value, long deadlineMs, Version baseVersion = default)
 {
-    public const int Strings = 2;
+    public const int StringCount = 2;
 
     public RowKind Kind { get; } = kind;
 
@@ -33,7 +33,7 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
 
     public long DeadlineMs { get; } = deadlineMs;
 
-    public Version Base { get; } = patched;
+    public Version Base { get; } = baseVersion;
 
     /// <summary>Whether <see cref="Value"/> is the manifest of a large value that is stored in chunks.</summary>
     public bool IsManifest { get; private init; }
@@ -53,7 +53,7 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
     /// <summary>Returns a row's value at the given time, without any data that has expired.</summary>
     public static LockedValue Of(scoped in RowView row, long wallMs) =>
         row.IsLive(wallMs)
-            ? new LockedValue(row.Kind, row.IsChunked ? row.Encoded : Expirations.ValueLeft(row, wallMs), row.DeadlineMs)
+            ? new LockedValue(row.Kind, row.IsChunked ? row.Encoded : Expirations.UnexpiredValue(row, wallMs), row.ExpiryMs)
             {
                 IsManifest = row.IsChunked,
                 Attributes = row.Attributes
@@ -61,26 +61,26 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
             : default;
 
     /// <summary>Like <see cref="Of"/>, for a row whose value is a patch.</summary>
-    public static LockedValue OfPatch(scoped in RowView row, Version patched, long wallMs) =>
-        row.IsExpired(wallMs) ? default : new LockedValue(row.Kind, row.Value, row.DeadlineMs, patched);
+    public static LockedValue OfPatch(scoped in RowView row, Version baseVersion, long wallMs) =>
+        row.IsExpired(wallMs) ? default : new LockedValue(row.Kind, row.Value, row.ExpiryMs, baseVersion);
 
     /// <summary>Represents a large row as a patch that changes nothing, so that its value need not be copied.</summary>
     public static LockedValue Unchanged(scoped in RowView row, long wallMs) =>
-        row.IsExpired(wallMs) ? default : new LockedValue(row.Kind, ValuePatch.Keeping(row), row.DeadlineMs, row.MaxVersion);
+        row.IsExpired(wallMs) ? default : new LockedValue(row.Kind, ValuePatch.Unchanged(row), row.ExpiryMs, row.MaxVersion);
 
     /// <summary>Whether <see cref="HeaderOf"/> can stand in for a row, except where its elements are read.</summary>
     public static bool HasUsableHeader(scoped in RowView row, long wallMs) =>
-        row is { IsWhole: true, Large: null, HasTotals: false, HasFieldDeadlines: false } && row.IsLive(wallMs)
+        row is { IsSingleVersion: true, Large: null, HasTotals: false, HasFieldExpiries: false } && row.IsLive(wallMs)
         && row.Kind is RowKind.String or RowKind.Json or RowKind.Hash or RowKind.Set or RowKind.SortedSet
             or RowKind.List or RowKind.Stream;
 
     /// <summary>A row's type, expiry time and header, without its elements or bytes.</summary>
     public static LockedValue HeaderOf(scoped in RowView row) =>
-        new(row.Kind, row.Value[..ValuePatch.HeaderBytesOf(row.Kind, row.Value)], row.DeadlineMs);
+        new(row.Kind, row.Value[..ValuePatch.HeaderBytesOf(row.Kind, row.Value)], row.ExpiryMs);
 
-    public static LockedValue Read(ReadOnlySpan<byte> head, ReadOnlySpan<byte> value)
+    public static LockedValue Read(ReadOnlySpan<byte> header, ReadOnlySpan<byte> value)
     {
-        var reader = new ByteReader(head);
+        var reader = new ByteReader(header);
         return new LockedValue((RowKind)reader.ReadByte(), value, reader.ReadInt64(), reader.ReadVersion())
         {
             IsManifest = reader.ReadByte() != 0,
@@ -112,36 +112,36 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
             context.SetItem(Attributes, DeadlineMs, isRelative: false).Write(Value);
         else if (Kind != RowKind.None)
             context.SetValue(Kind, DeadlineMs).Write(Value);
-        else if (context.IsLive || context.Row.HasEnded(context.Now.WallMs)) // the transaction publishes "expired"
+        else if (context.IsLive || context.Row.IsFullyExpired(context.Now.WallMs)) // the transaction publishes "expired"
             context.Delete();
     }
 
     public void AddTo(CommandBuffer arguments)
     {
-        using ByteWriter head = Head();
-        arguments.Add(head.Written);
+        using ByteWriter header = EncodeHeader();
+        arguments.Add(header.Written);
         arguments.Add(Value);
     }
 
-    public void Answer(ByteWriter reply)
+    public void WriteReply(ByteWriter reply)
     {
-        using ByteWriter head = Head();
-        reply.Bulk(head.Written);
+        using ByteWriter header = EncodeHeader();
+        reply.Bulk(header.Written);
         reply.Bulk(Value);
     }
 
-    private ByteWriter Head()
+    private ByteWriter EncodeHeader()
     {
-        var head = new ByteWriter(32);
-        head.WriteByte((byte)Kind);
-        head.WriteInt64(DeadlineMs);
-        head.WriteVersion(Base);
-        head.WriteByte(IsManifest ? (byte)1 : (byte)0);
+        var header = new ByteWriter(32);
+        header.WriteByte((byte)Kind);
+        header.WriteInt64(DeadlineMs);
+        header.WriteVersion(Base);
+        header.WriteByte(IsManifest ? (byte)1 : (byte)0);
         if (Attributes.IsNone)
-            return head;
-        head.WriteUInt64(Attributes.Cas);
-        head.WriteUInt32(Attributes.Flags);
-        head.WriteByte((byte)Attributes.Marks);
-        return head;
+            return header;
+        header.WriteUInt64(Attributes.Cas);
+        header.WriteUInt32(Attributes.Flags);
+        header.WriteByte((byte)Attributes.Marks);
+        return header;
     }
 }

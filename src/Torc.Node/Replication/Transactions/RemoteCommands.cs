@@ -22,7 +22,7 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
     /// A round trip costs about as much as fetching BytesPerRound bytes. Once the rounds have cost more than fetching
     /// the row would, the row is fetched instead.
     /// </summary>
-    private const int BytesOfRound = 64 << 10, RoundsMin = 4, RoundsMax = 512;
+    private const int BytesPerRound = 64 << 10, RoundsMin = 4, RoundsMax = 512;
 
     private readonly record struct Answer(byte[] Reply, KeyEventList Events, RowKind Kind, byte[]? Captured)
     {
@@ -33,19 +33,19 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
     private readonly List<byte[]> _commands = [];
     private readonly List<Answer> _answers = [];
     private byte[] _head = [], _value = [];
-    private int _next, _tried, _rounds;
+    private int _next, _evaluated, _rounds;
     private int _leadingReads; // the commands before the first one that may write
     private int _skipped; // the commands that the current round has not sent
-    private bool _changes;
+    private bool _changesKey;
 
     /// <summary>The number of rounds after which the row is fetched instead.</summary>
-    public int RoundsAllowed => Math.Clamp(rowBytes / BytesOfRound, RoundsMin, RoundsMax);
+    public int RoundsAllowed => Math.Clamp(rowBytes / BytesPerRound, RoundsMin, RoundsMax);
 
     /// <summary>The last round has asked for the whole row, because no more rounds were allowed.</summary>
     public bool IsOutOfRounds => _rounds > RoundsAllowed;
 
     /// <summary>Whether this run has issued either no commands, or exactly those that were evaluated last.</summary>
-    public bool AreKnown => _next == 0 || (_next == _tried && !IsIncomplete);
+    public bool AreResultsKnown => _next == 0 || (_next == _evaluated && !IsIncomplete);
 
     /// <summary>Whether this run has issued a command whose reply is not known yet.</summary>
     public bool IsIncomplete => _next > _answers.Count;
@@ -53,7 +53,7 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
     /// <summary>Whether this run has issued no command yet.</summary>
     public bool IsUnused => _next == 0;
 
-    public bool WereTried => _rounds > 0;
+    public bool WereEvaluated => _rounds > 0;
 
     /// <summary>The size of the row. It serves as an upper estimate of the size of the replies.</summary>
     public int RowBytes => rowBytes;
@@ -72,7 +72,7 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
     public RowKind? Kind => _next == 0 || IsIncomplete ? null : _answers[_next - 1].Kind;
 
     /// <summary>Whether this run's commands change the key. The result is <see cref="Value"/>.</summary>
-    public bool Change => _changes && _next > 0;
+    public bool ChangesKey => _changesKey && _next > 0;
 
     public LockedValue Value => LockedValue.Read(_head, _value);
 
@@ -104,9 +104,9 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
     /// Appends the arguments of <see cref="RemoteRunCommand"/> that follow the hold ID: the time and the commands to
     /// evaluate.
     /// </summary>
-    public void Ask(CommandBuffer arguments, Instant now, bool forWhole)
+    public void AddArguments(CommandBuffer arguments, Instant now, bool fetchesRow)
     {
-        if (++_rounds > RoundsAllowed || forWhole)
+        if (++_rounds > RoundsAllowed || fetchesRow)
             _next = 0;
         ForgetRest();
         NumberArgument.Add(arguments, (ulong)now.MonotonicMicros);
@@ -123,20 +123,20 @@ internal sealed class RemoteCommands(int rowBytes, RowCapture? capture = null)
     /// Reads the coordinator's reply. Returns false if it has no command results, in which case <see cref="Value"/> is
     /// the row's entire original value.
     /// </summary>
-    public bool Take(ReadOnlySpan<byte> reply)
+    public bool ReadReply(ReadOnlySpan<byte> reply)
     {
         var reader = new ReplyReader(reply);
         reader.ArrayHeader();
         _answers.RemoveRange(_skipped, _answers.Count - _skipped);
-        for (_tried = _skipped; _tried < _commands.Count; _tried++)
+        for (_evaluated = _skipped; _evaluated < _commands.Count; _evaluated++)
         {
             _answers.Add(new Answer(
                 reader.Bulk().ToArray(), new KeyEventList(reader.BulkNumber()), (RowKind)reader.BulkNumber(),
                 capture is null ? null : reader.Bulk().ToArray()));
         }
-        _changes = reader.BulkNumber() != 0;
+        _changesKey = reader.BulkNumber() != 0;
         (_head, _value) = (reader.Bulk().ToArray(), reader.Bulk().ToArray());
-        return _tried > 0;
+        return _evaluated > 0;
     }
 
     private void ForgetRest()

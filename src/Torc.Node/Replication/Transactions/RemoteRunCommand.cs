@@ -33,12 +33,12 @@ internal static class RemoteRunCommand
 {
     public const string Name = "torc.try";
 
-    private const int TimeAt = 3, FirstAt = 5, StringsOfCommand = 3;
+    private const int TimeIndex = 3, FirstCommandIndex = 5, StringsPerCommand = 3;
 
     public static CommandSpec Spec => new()
     {
         Name = Name,
-        Arity = -FirstAt,
+        Arity = -FirstCommandIndex,
         Kind = CommandKind.Lock,
         Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
         Keys = KeyPositions.One,
@@ -71,18 +71,18 @@ internal static class RemoteRunCommand
         Shard shard, Request request, in RowView held, ByteWriter reply, in PageFaults faults)
     {
         CommandBuffer arguments = request.Arguments;
-        var now = new Instant((long)NumberArgument.At(arguments, TimeAt), (long)NumberArgument.At(arguments, TimeAt + 1));
-        if (arguments.Count == FirstAt && !FullValueLimit.Fits(held, reply))
+        var now = new Instant((long)NumberArgument.At(arguments, TimeIndex), (long)NumberArgument.At(arguments, TimeIndex + 1));
+        if (arguments.Count == FirstCommandIndex && !FullValueLimit.Fits(held, reply))
             return null;
-        RowCapture? capture = arguments.Count > FirstAt && arguments[FirstAt] is [byte values]
+        RowCapture? capture = arguments.Count > FirstCommandIndex && arguments[FirstCommandIndex] is [byte values]
             ? new RowCapture([], (FeedValues)values)
             : null;
-        int extra = capture is null ? 0 : 1, first = FirstAt + extra;
-        reply.ArrayHeader(((arguments.Count - first) * (StringsOfCommand + extra)) + 1 + LockedValue.Strings);
-        if (arguments.Count == FirstAt)
+        int extra = capture is null ? 0 : 1, first = FirstCommandIndex + extra;
+        reply.ArrayHeader(((arguments.Count - first) * (StringsPerCommand + extra)) + 1 + LockedValue.StringCount);
+        if (arguments.Count == FirstCommandIndex)
         {
             reply.BulkInteger(0);
-            new LockedValue(held.Kind, held.Value, held.DeadlineMs).Answer(reply);
+            new LockedValue(held.Kind, held.Value, held.ExpiryMs).WriteReply(reply);
             return null;
         }
         TransactionRow row = TransactionRow.Rent(request.Keyspace, request.Keyspace, request.Key, request.Partition);
@@ -116,7 +116,7 @@ internal static class RemoteRunCommand
         FreeList<Request>.Return(command);
         row.EndDraft();
         reply.BulkInteger(row.IsToBeWritten ? 1 : 0);
-        row.ValueAt(now.WallMs).Answer(reply);
+        row.ValueAt(now.WallMs).WriteReply(reply);
         PageFaultException? fault = row.Fault is { Fault: PageFault.TooLarge } ? null : row.Fault;
         row.Return();
         return fault;

@@ -39,7 +39,7 @@ internal readonly record struct RowBase(
     {
         Version version = row.IsDeleted ? Version.Max(row.MaxVersion, watermark) : row.MaxVersion;
         return new RowBase(
-            row.IsDeleted || (!isLive && row.IsWhole) ? version.Next : row.BaseVersion,
+            row.IsDeleted || (!isLive && row.IsSingleVersion) ? version.Next : row.BaseVersion,
             row.IsDeleted && version == watermark ? version.Next : Version.None,
             version,
             row.Digest,
@@ -80,17 +80,17 @@ internal readonly record struct RowBase(
     {
         ByteWriter kept = shard.Delta;
         kept.Clear();
-        for (ReadOnlySpan<byte> rest = row.Changes; RowChanges.TryRead(ref rest, out RowChange change);)
+        for (ReadOnlySpan<byte> rest = row.RequestIds; RowRequestIds.TryRead(ref rest, out RowRequestEntry change);)
         {
-            bool isByClient = change.Name.Node == RequestId.ByClient;
-            long lifetimeMs = isByClient ? InDoubtRequests.ClientsLifeMs : shard.Options.UpdateLifetimeMs;
+            bool isByClient = change.Id.Node == RequestId.ByClient;
+            long lifetimeMs = isByClient ? InDoubtRequests.ClientIdLifetimeMs : shard.Options.UpdateLifetimeMs;
             bool isSettled =
-                shard.IsHere(key.Partition) && shard.InDoubt.IsSettledHere(Promises.GateOf(key), change.Name);
+                shard.IsHere(key.Partition) && shard.InDoubt.IsSettledHere(Promises.GateOf(key), change.Id);
             bool isKept = RewriteMarks.IsMark(change)
                 ? RewriteMarks.IsMarkFor(row.MaxVersion, change)
                 : !isSettled && shard.Now.WallMs - change.WrittenMs < lifetimeMs;
             if (isKept)
-                RowChanges.Write(kept, change);
+                RowRequestIds.Write(kept, change);
         }
         AppliedRequests.WritePlainWrite(shard, row, kept);
         shard.Conflicts.WriteLineage(key.Keyspace, row, collectedUpTo, kept);

@@ -28,7 +28,7 @@ internal readonly record struct RowBounds(Version LowerBound, Version Watermark,
         // A single replica makes no Paxos promises, so only the key's queue protects commands that are in progress.
         bool isInUse = shard.Gate.HolderOf(gateKey) is not null && map.MembersOf(key.Partition).Length == 1;
         return shard.IsReplicaOf(key.Partition) && shard.IsInSync(key.Partition) && !map.IsFenced(key.Keyspace)
-            && !isInUse && !shard.Batches.BlocksPromise(gateKey, RequestId.None);
+            && !isInUse && !shard.LegacyBatches.BlocksPromise(gateKey, RequestId.None);
     }
 
     public static RowBounds Read(ref ByteReader from) =>

@@ -132,7 +132,7 @@ internal sealed class RowMirrors(Shard shard)
         while (differences.Remaining > 0)
         {
             ReadOnlySpan<byte> difference = differences.ReadBlob();
-            if (differences.Failed || !row.Fits(version, difference))
+            if (differences.Failed || !row.CanApply(version, difference))
                 return false;
             row.Apply(difference);
         }

@@ -27,7 +27,7 @@ internal sealed class SingleKeyCommit(Shard shard, TransactionSeries series, Act
     public static CommandSpec Spec => new()
     {
         Name = Name,
-        Arity = ValueAt + LockedValue.Strings,
+        Arity = ValueAt + LockedValue.StringCount,
         Kind = CommandKind.ReadModifyWrite,
         Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
         Traits = CommandTraits.MetadataOnly,
@@ -55,7 +55,7 @@ internal sealed class SingleKeyCommit(Shard shard, TransactionSeries series, Act
         Request request = FreeList<Request>.Rent();
         request.BeginStepOf(series.Client!, shard.Commands, Name);
         request.Kind = CommandKind.ReadModifyWrite;
-        request.Keyspace = row.Place;
+        request.Keyspace = row.StorageKeyspace;
         request.ReadLevel = request.WriteLevel = ConsistencyLevel.Quorum;
         request.Session = series.Client!.Session;
         request.IsCoalesced = true;

@@ -11,18 +11,18 @@ namespace Torc.Node.Replication.Transactions;
 internal sealed class TransactionGroup(Workspace workspace)
 {
     private readonly List<(TransactionSeries Series, int Count)> _members = [];
-    private bool _isSpoiled;
+    private bool _needsRerun;
 
     public IReadOnlyList<(TransactionSeries Series, int Count)> Members => _members;
 
     public int Size { get; private set; }
 
     /// <summary>The number of rows that the first transaction uses. They come first in the workspace.</summary>
-    public int RowsOfFirst { get; private set; }
+    public int FirstTransactionRows { get; private set; }
 
     public int SizeMax { get; set; } = int.MaxValue;
 
-    public bool IsFull => _isSpoiled || Size >= SizeMax || workspace.IsFull;
+    public bool IsFull => _needsRerun || Size >= SizeMax || workspace.IsFull;
 
     /// <summary>
     /// Runs the next transactions of a series (an ordered pipeline). Returns the obstacle if not even the first could
@@ -53,13 +53,13 @@ internal sealed class TransactionGroup(Workspace workspace)
     public bool TrySeal()
     {
         workspace.MayGuess = false;
-        while (_isSpoiled)
+        while (_needsRerun)
         {
             (TransactionSeries Series, int Count)[] earlier = [.. _members];
             Clear();
             foreach ((TransactionSeries series, int count) in earlier)
             {
-                if (!_isSpoiled)
+                if (!_needsRerun)
                     Add(series, count);
             }
         }
@@ -70,7 +70,7 @@ internal sealed class TransactionGroup(Workspace workspace)
     {
         workspace.Clear();
         _members.Clear();
-        _isSpoiled = false;
+        _needsRerun = false;
         Size = 0;
     }
 
@@ -83,10 +83,10 @@ internal sealed class TransactionGroup(Workspace workspace)
             && workspace.Obstacle == Obstacle.None)
         {
             if (Size++ == 0)
-                RowsOfFirst = workspace.Rows.Count;
+                FirstTransactionRows = workspace.Rows.Count;
             return Obstacle.None;
         }
-        _isSpoiled = workspace.HasChangedSharedRow;
+        _needsRerun = workspace.HasChangedSharedRow;
         // A dry run treats unfetched rows as missing keys, so a script may fail in a way that it would not on the real
         // rows.
         Obstacle failure = workspace.IsDryRun ? Obstacle.Fetching : Obstacle.NeedsHolds;

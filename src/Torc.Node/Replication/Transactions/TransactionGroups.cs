@@ -64,11 +64,11 @@ internal sealed class TransactionGroups
     public void Add(TransactionSeries series)
     {
         var waiter = new WaitingSeries(_shard, series) { DeadlineMicros = Deadline };
-        int place = _queue.Count;
-        while (place > 0 && _queue[place - 1].Priority > waiter.Priority)
-            place--;
-        _queue.Insert(place, waiter);
-        _scanned = Math.Min(_scanned, place);
+        int position = _queue.Count;
+        while (position > 0 && _queue[position - 1].Priority > waiter.Priority)
+            position--;
+        _queue.Insert(position, waiter);
+        _scanned = Math.Min(_scanned, position);
         _bySeries.Add(series, waiter);
         _returning.OnArrived(series.BusyClients);
     }
@@ -293,7 +293,7 @@ internal sealed class TransactionGroups
             _bySeries[series].DryRun = missing;
 
         static ClaimedKey ClaimOf(TransactionRow row) =>
-            new((ushort)row.Partition, Request.GateKeyOf(row.Place, StableHash.Hash64(row.Key)));
+            new((ushort)row.Partition, Request.GateKeyOf(row.StorageKeyspace, StableHash.Hash64(row.Key)));
     }
 
     private void Seal()
@@ -313,7 +313,7 @@ internal sealed class TransactionGroups
             return;
         }
         List<BatchKey> rows = _workspace.Rows.ConvertAll(row => row.ToBatchKey(_shard.Now.WallMs, _shard.Delta));
-        BatchKey[] ofFirst = [.. rows.Where((_, index) => _workspace.Rows[index].Number < _group.RowsOfFirst)];
+        BatchKey[] keysOfFirst = [.. rows.Where((_, index) => _workspace.Rows[index].Number < _group.FirstTransactionRows)];
         int aborts = 0, slowAborts = 0;
         foreach ((WaitingSeries waiter, int count) in members)
         {
@@ -337,7 +337,7 @@ internal sealed class TransactionGroups
 
         void OnResult(BatchResult result)
         {
-            AdaptGroupSize(result, ofFirst);
+            AdaptGroupSize(result, keysOfFirst);
             OnEnded(members, keys, result);
             int clients = members.Sum(static member =>
                 member.Waiter.State == SeriesState.Ended ? member.Waiter.Series.BusyClients : 0);

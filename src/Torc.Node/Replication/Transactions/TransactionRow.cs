@@ -29,7 +29,7 @@ namespace Torc.Node.Replication.Transactions;
 internal sealed class TransactionRow : ITurnRow
 {
     /// <summary>The lowest provisional version. Versions within a transaction only order its own writes.</summary>
-    private static readonly Version First = new(1, 0);
+    private static readonly Version FirstVersion = new(1, 0);
 
     /// <summary>Buffers that have grown beyond this size are freed before the object is reused.</summary>
     private const int RetainedBytesMax = 4096;
@@ -39,12 +39,12 @@ internal sealed class TransactionRow : ITurnRow
 
     private readonly ByteWriter _key = new(32);
     private ByteWriter _bytes = new(64), _delta = new(64);
-    private Version _version, _change;
+    private Version _version, _commitVersion;
     private RowKind _kind; // this field and the next three describe the row as it was read
     private byte[] _value = [];
     private long _deadlineMs;
     private ItemAttributes _attributes;
-    private bool _isAgreed, _isChanged;
+    private bool _isOnQuorum, _isChanged;
     private bool _wasExpired; // the key had already expired when it was read
     private int _readBytes;
     private int? _changes;
@@ -59,14 +59,14 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>
     /// The keyspace that stores the database's keys. It can differ from the database number after SWAPDB.
     /// </summary>
-    public byte Place { get; private set; }
+    public byte StorageKeyspace { get; private set; }
 
     public int Partition { get; private set; }
 
     /// <summary>
     /// Whether the database is linearizable. If so, data that a command finds expired must be removed by the commit.
     /// </summary>
-    public bool IsRegister { get; set; }
+    public bool IsLinearizable { get; set; }
 
     public ReadOnlySpan<byte> Key => _key.Written;
 
@@ -90,15 +90,15 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>The row's position in its <see cref="Workspace"/>.</summary>
     public int Number { get; set; }
 
-    public bool IsManifest => ChunkManifest.IsStub(_bytes.Written);
+    public bool IsManifest => ChunkManifest.IsManifest(_bytes.Written);
 
-    byte ITurnRow.Keyspace => Place;
+    byte ITurnRow.Keyspace => StorageKeyspace;
 
-    public Version Stamp => _change;
+    public Version Stamp => _commitVersion;
 
     bool ITurnRow.IsPatch => _isPatch;
 
-    int ITurnRow.BytesMore => SpaceNeed.BytesMore(Key.Length, _bytes.Length, _readBytes);
+    int ITurnRow.GrowthBytes => SpaceNeed.ExtraBytes(Key.Length, _bytes.Length, _readBytes);
 
     /// <summary>The current size of the encoded row.</summary>
     public int Bytes => _bytes.Length;
@@ -119,17 +119,17 @@ internal sealed class TransactionRow : ITurnRow
     public bool IsRemote => _isPatch && Remote is not null;
 
     /// <summary>The ID of the most recently requested hold.</summary>
-    public ulong LockId { get; set; }
+    public ulong HoldId { get; set; }
 
     /// <summary>
     /// The monotonic time at which that hold was requested. The hold's timeout starts no earlier than this.
     /// </summary>
-    public long AskedMicros { get; set; }
+    public long HoldRequestedMicros { get; set; }
 
     /// <summary>
     /// Whether the row has been read and may be used, either under a hold or within a turn of the shard.
     /// </summary>
-    public bool IsLocked { get; private set; }
+    public bool IsHeld { get; private set; }
 
     /// <summary>The sequence number, within the transaction, of the last command that used this row.</summary>
     public int LastCommand { get; set; }
@@ -138,7 +138,7 @@ internal sealed class TransactionRow : ITurnRow
     /// Whether the commit must write the row. It must if the transaction changed the row or has a request ID to record,
     /// or if an earlier write may not have reached a quorum and so has to be repeated before a reply reveals it.
     /// </summary>
-    public bool IsToBeWritten => _isChanged || !_isAgreed || NewRequest is not null;
+    public bool IsToBeWritten => _isChanged || !_isOnQuorum || NewRequest is not null;
 
     /// <summary>Whether the transaction has flushed the key's database since the key was held.</summary>
     public bool IsFlushed { get; private set; }
@@ -173,16 +173,16 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>
     /// Whether the replicas disagreed on the row when it was held, so that it may be a write that will be lost.
     /// </summary>
-    public bool MayBeIncomplete => !_isAgreed;
+    public bool MayBeIncomplete => !_isOnQuorum;
 
     /// <summary>The <see cref="LastChange"/> that a script had used before it flushed the key, if any.</summary>
     public Version? UsedBeforeFlush { get; set; }
 
     /// <summary>Takes an object from the pool for the given key. <see cref="Return"/> gives it back.</summary>
-    public static TransactionRow Rent(byte keyspace, byte place, ReadOnlySpan<byte> key, int partition)
+    public static TransactionRow Rent(byte keyspace, byte storageKeyspace, ReadOnlySpan<byte> key, int partition)
     {
         TransactionRow row = FreeList<TransactionRow>.Rent();
-        (row.Keyspace, row.Place, row.Partition) = (keyspace, place, partition);
+        (row.Keyspace, row.StorageKeyspace, row.Partition) = (keyspace, storageKeyspace, partition);
         row._key.Write(key);
         return row;
     }
@@ -194,8 +194,8 @@ internal sealed class TransactionRow : ITurnRow
         _bytes.ClearAndKeep(RetainedBytesMax);
         _delta.ClearAndKeep(RetainedBytesMax);
         (_value, _attributes) = ([], default);
-        (_version, _change, Version) = (Version.None, Version.None, Version.None);
-        (_kind, _deadlineMs, LockId, AskedMicros, LastCommand) = (RowKind.None, 0, 0, 0, 0);
+        (_version, _commitVersion, Version) = (Version.None, Version.None, Version.None);
+        (_kind, _deadlineMs, HoldId, HoldRequestedMicros, LastCommand) = (RowKind.None, 0, 0, 0, 0);
         (Remote, _draft, _fetched) = (null, null, null);
         Base = null;
         Capture = null;
@@ -204,33 +204,33 @@ internal sealed class TransactionRow : ITurnRow
         _rewritten = Version.None;
         UsedBeforeFlush = null;
         _changes = null;
-        IsAccessed = IsRegister = IsLocked = IsFlushed = _isAgreed = _isChanged = _isPatch = _wasExpired = false;
+        IsAccessed = IsLinearizable = IsHeld = IsFlushed = _isOnQuorum = _isChanged = _isPatch = _wasExpired = false;
         FreeList<TransactionRow>.Return(this);
     }
 
-    /// <summary>Loads the row from the coordinator's reply to <see cref="LockCommands.Lock"/>.</summary>
-    public void Take(ReadOnlySpan<byte> reply)
+    /// <summary>Loads the row from the coordinator's reply to <see cref="HoldCommands.Hold"/>.</summary>
+    public void TakeHoldReply(ReadOnlySpan<byte> reply)
     {
         var reader = new ReplyReader(reply);
         int strings = reader.ArrayHeader();
         _readBytes = (int)reader.BulkNumber();
         LengthWhenRead = _readBytes;
-        Take(LockedValue.Read(reader.Bulk(), reader.Bulk()));
+        SetOriginal(LockedValue.Read(reader.Bulk(), reader.Bulk()));
         Version = new Version(reader.BulkNumber(), reader.BulkNumber());
-        _change = new Version(reader.BulkNumber(), reader.BulkNumber());
-        _isAgreed = reader.BulkNumber() != 0 || (!Version.IsNone && Version == _rewritten);
-        Base = strings > 8 ? RowBase.Decode(reader.Bulk(), _change) : null;
+        _commitVersion = new Version(reader.BulkNumber(), reader.BulkNumber());
+        _isOnQuorum = reader.BulkNumber() != 0 || (!Version.IsNone && Version == _rewritten);
+        Base = strings > 8 ? RowBase.Decode(reader.Bulk(), _commitVersion) : null;
         Capture?.Expired = strings > 9 ? CapturedChange.Decode(reader.Bulk())[0] : null;
-        IsLocked = true;
+        IsHeld = true;
         Undo();
     }
 
     /// <summary>Handles the coordinator's reply to <see cref="RemoteRunCommand"/>.</summary>
     public void TakeRemoteReply(ReadOnlySpan<byte> reply)
     {
-        if (Remote!.Take(reply))
+        if (Remote!.ReadReply(reply))
             return;
-        Take(Remote.Value);
+        SetOriginal(Remote.Value);
         Undo();
         _fetched = LargeRow.TryMake(Head, out LargeRow? large) ? large : null;
     }
@@ -241,7 +241,7 @@ internal sealed class TransactionRow : ITurnRow
     public void EndRun()
     {
         EndDraft();
-        if (IsRemote && Remote!.Change)
+        if (IsRemote && Remote!.ChangesKey)
             Replace(Remote.Value);
     }
 
@@ -249,11 +249,11 @@ internal sealed class TransactionRow : ITurnRow
     /// Loads a row that cannot change before the shard's turn ends. Such a row does not support <see cref="Undo"/>, so
     /// read it again instead. The caller must call <see cref="EndDraft"/> before the turn ends.
     /// </summary>
-    public void Read(in RowView row, bool isLive, Version change, Absence absence)
+    public void Read(in RowView row, bool isLive, Version commitVersion, Absence absence)
     {
         Absence = absence;
         Version = isLive ? row.MaxVersion : Version.None;
-        _change = change;
+        _commitVersion = commitVersion;
         _bytes.Clear();
         _draft = isLive && row.Large is LargeRow large ? new LargeDraft(large) : null;
         _version = isLive && _draft is null ? RowWriter.Copy(_bytes, row) : Version;
@@ -261,7 +261,7 @@ internal sealed class TransactionRow : ITurnRow
         _readBytes = _draft is null ? LengthWhenRead : 0;
         _wasExpired = !isLive && row.HasValue;
         _isChanged = _isPatch = false;
-        IsLocked = _isAgreed = true;
+        IsHeld = _isOnQuorum = true;
     }
 
     /// <summary>
@@ -274,20 +274,20 @@ internal sealed class TransactionRow : ITurnRow
         if (_draft is not { } draft)
             return;
         RowView head = Head;
-        RowWriter.BeginValue(_bytes, _version, head.Kind, head.DeadlineMs);
+        RowWriter.BeginValue(_bytes, _version, head.Kind, head.ExpiryMs);
         draft.WritePatch(_bytes);
         draft.End();
         (_draft, _isPatch) = (null, true);
     }
 
     /// <summary>Records that the key is no longer held.</summary>
-    public void Drop() => IsLocked = false;
+    public void Drop() => IsHeld = false;
 
     /// <summary>Frees the value of a key that is not held. The next hold fetches it again.</summary>
     public void FreeValue()
     {
-        Check.That(!IsLocked);
-        Take(default(LockedValue));
+        Check.That(!IsHeld);
+        SetOriginal(default(LockedValue));
         Version = Version.None;
         Undo();
         _bytes.ClearAndKeep(RetainedBytesMax);
@@ -315,7 +315,7 @@ internal sealed class TransactionRow : ITurnRow
         _bytes.Clear();
         _version = Version.None;
         _isChanged = _isPatch = false;
-        IsFlushed = _isAgreed = true;
+        IsFlushed = _isOnQuorum = true;
     }
 
     /// <summary>Replaces the key's value, or deletes the key.</summary>
@@ -323,35 +323,35 @@ internal sealed class TransactionRow : ITurnRow
     {
         EndDraft();
         _bytes.Clear();
-        _version = value.WriteRow(_bytes, Version.Max(_version, First).Following);
+        _version = value.WriteRow(_bytes, Version.Max(_version, FirstVersion).Following);
         (_isChanged, _isPatch) = (true, value.IsPatch);
     }
 
     /// <summary>The chunk manifest if the transaction has stored the value in chunks, and otherwise null.</summary>
-    public ChunkManifest? Manifest => ChunkManifest.IsStub(_bytes.Written) ? Head.Large!.Parts : null;
+    public ChunkManifest? Manifest => ChunkManifest.IsManifest(_bytes.Written) ? Head.Large!.Manifest : null;
 
     /// <summary>The value without its header. These are the bytes that are split into chunks.</summary>
     public ReadOnlySpan<byte> Content => Head.Value[ValuePatch.HeaderBytesOf(Head.Kind, Head.Value)..];
 
     /// <summary>Whether the write is already chunked, or is too large for one log record.</summary>
-    public bool NeedsChunks(Shard limits) => ChunkManifest.IsStub(_bytes.Written) || IsBeyondRecord(limits);
+    public bool NeedsChunks(Shard shard) => ChunkManifest.IsManifest(_bytes.Written) || ExceedsRecordSize(shard);
 
     /// <summary>
     /// Whether the log would refuse the row even in chunks. This is checked in advance, so that the transaction does
     /// not write only some of its keys.
     /// </summary>
-    public bool IsTooLongFor(Shard limits) =>
-        NeedsChunks(limits) && (_isPatch || Head.HasFieldDeadlines || Head.Kind == RowKind.Json || (Head.IsChunked && IsBeyondRecord(limits))
+    public bool IsTooLongFor(Shard shard) =>
+        NeedsChunks(shard) && (_isPatch || Head.HasFieldExpiries || Head.Kind == RowKind.Json || (Head.IsChunked && ExceedsRecordSize(shard))
             || (Manifest?.Trees is null
-                && Head.Length + Key.Length + ChunkedRows.HeadBytes > limits.Chunks.BytesMaxOf(Key)));
+                && Head.Length + Key.Length + ChunkedRows.HeadBytes > shard.Chunks.BytesMaxOf(Key)));
 
     /// <summary>Replaces the value with a chunk manifest.</summary>
-    /// <param name="parts">The chunks that contain its <see cref="Content"/>.</param>
-    public void StoreIn(IReadOnlyList<ChunkId> parts)
+    /// <param name="chunks">The chunks that contain its <see cref="Content"/>.</param>
+    public void StoreInChunks(IReadOnlyList<ChunkId> chunks)
     {
         _delta.Clear();
-        new ChunkManifest().With(Head.Value[..^Content.Length].ToArray(), parts, journalBytes: 0)
-            .WriteStub(_delta, _bytes.Written[..^Content.Length], Content.Length);
+        new ChunkManifest().With(Head.Value[..^Content.Length].ToArray(), chunks, journalBytes: 0)
+            .WriteManifest(_delta, _bytes.Written[..^Content.Length], Content.Length);
         (_bytes, _delta) = (_delta, _bytes);
     }
 
@@ -364,7 +364,7 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>What is known about a key that was missing when it was read.</summary>
     public Absence Absence { get; private set; }
 
-    public bool Is(byte place, ReadOnlySpan<byte> key) => Place == place && Key.SequenceEqual(key);
+    public bool Is(byte storageKeyspace, ReadOnlySpan<byte> key) => StorageKeyspace == storageKeyspace && Key.SequenceEqual(key);
 
     /// <summary>Returns true once, after the first command that replaces an expired value.</summary>
     public bool TakeExpiry()
@@ -380,7 +380,7 @@ internal sealed class TransactionRow : ITurnRow
         RowBase read = Base!.Value;
         if (!IsToBeWritten)
         {
-            var unchanged = new BatchEntry(Place, Key.ToArray(), read.ReadVersion, []);
+            var unchanged = new BatchEntry(StorageKeyspace, Key.ToArray(), read.ReadVersion, []);
             return new((ushort)Partition, 0, read.ReadBelow, read.Digest, unchanged)
             {
                 IsPromised = read.IsPromised,
@@ -389,12 +389,12 @@ internal sealed class TransactionRow : ITurnRow
         }
         LockedValue value = ValueAt(wallMs);
         _delta.Clear();
-        bool isRow = RowView.TryDecode(value.WriteRow(_delta, _change), _delta.Written, out RowView row);
+        bool isRow = RowView.TryDecode(value.WriteRow(_delta, _commitVersion), _delta.Written, out RowView row);
         Check.That(isRow);
         scratch.Clear();
         byte[] ids = _isChanged ? read.RequestIds : RequestIdsOfRewrite(read, wallMs);
-        RowWriter.WithChanges(scratch, row, NewRequest is null ? ids : AppliedRequests.Append(ids, NewRequest));
-        var entry = new BatchEntry(Place, Key.ToArray(), _change, scratch.Written.ToArray(), value.Base);
+        RowWriter.WithRequestIds(scratch, row, NewRequest is null ? ids : AppliedRequests.Append(ids, NewRequest));
+        var entry = new BatchEntry(StorageKeyspace, Key.ToArray(), _commitVersion, scratch.Written.ToArray(), value.Base);
         return new BatchKey((ushort)Partition, 0, read.WriteBelow, read.Digest, entry)
         {
             IsPromised = read.IsPromised,
@@ -405,7 +405,7 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>
     /// Records that a batch has rewritten the row. If the next hold finds that version, a quorum has it.
     /// </summary>
-    public void OnRewritten() => _rewritten = _change;
+    public void OnRewritten() => _rewritten = _commitVersion;
 
     /// <summary>
     /// Returns the request IDs for rewriting an unchanged row, plus a marker that says that the value is the same. A
@@ -413,11 +413,11 @@ internal sealed class TransactionRow : ITurnRow
     /// </summary>
     private byte[] RequestIdsOfRewrite(in RowBase read, long wallMs)
     {
-        if (Version.IsNone || Expirations.HaveCome(Head, wallMs))
+        if (Version.IsNone || Expirations.HasExpiredData(Head, wallMs))
             return read.RequestIds;
         using var marked = new ByteWriter();
         marked.Write(read.RequestIds);
-        RewriteMarks.Write(marked, _change, LastChange);
+        RewriteMarks.Write(marked, _commitVersion, LastChange);
         return marked.Written.ToArray();
     }
 
@@ -445,12 +445,12 @@ internal sealed class TransactionRow : ITurnRow
     /// yet runs as if the key were missing.
     /// </summary>
     public KeyEventList Run(
-        Request request, Instant now, Shard limits, ByteWriter reply, in PageFaults faults = default)
+        Request request, Instant now, Shard shard, ByteWriter reply, in PageFaults faults = default)
     {
         if (_draft?.Paged is not { } paged)
-            return RunCommand(request, now, limits, reply, faults);
-        PageFaults ofCommand = faults.AfterReplies(reply.Length);
-        using PageFaults.Scope scope = ofCommand.Enter(paged.Cache, reply);
+            return RunCommand(request, now, shard, reply, faults);
+        PageFaults commandFaults = faults.AfterReplies(reply.Length);
+        using PageFaults.Scope scope = commandFaults.Enter(paged.Cache, reply);
         try
         {
             if (Fault is null)
@@ -460,29 +460,29 @@ internal sealed class TransactionRow : ITurnRow
         {
             Fault = fault;
         }
-        KeyEventList events = Fault is null ? RunCommand(request, now, limits, reply, ofCommand) : default;
+        KeyEventList events = Fault is null ? RunCommand(request, now, shard, reply, commandFaults) : default;
         if (Fault is not null)
             PageFaults.WriteRetryError(reply);
         return events;
     }
 
-    private KeyEventList RunCommand(Request request, Instant now, Shard limits, ByteWriter reply, in PageFaults faults)
+    private KeyEventList RunCommand(Request request, Instant now, Shard shard, ByteWriter reply, in PageFaults faults)
     {
         WasFound = request.Kind == CommandKind.Read ? true : null;
-        if (IsRegister && !_isPatch && _draft is null && Expirations.HaveCome(Head, now.WallMs))
-            _isAgreed = false;
+        if (IsLinearizable && !_isPatch && _draft is null && Expirations.HasExpiredData(Head, now.WallMs))
+            _isOnQuorum = false;
         bool skipsOldValue = IsRemote && Remote!.IsUnused && InternalCommands.Replaces(request)
             && (Capture is null
-                || (request.Arguments.ArgumentBytes > OutboxLimits.FullBytes(limits) && !Head.IsExpired(now.WallMs)));
+                || (request.Arguments.ArgumentBytes > OutboxLimits.FullBytes(shard) && !Head.IsExpired(now.WallMs)));
         if (skipsOldValue)
             // Run the command locally: it ignores the old value, and its new value would otherwise be sent twice.
             _isPatch = false;
-        if (IsRemote && Remote!.TryAnswer(request, reply, out KeyEventList told))
-            return told;
+        if (IsRemote && Remote!.TryAnswer(request, reply, out KeyEventList remoteEvents))
+            return remoteEvents;
         if (request.Kind == CommandKind.Read)
         {
             var read = new ReadContext(request, now, reply);
-            read.MapSource = limits;
+            read.MapSource = shard;
             View(out read.Found);
             read.EvaluateLiveness();
             WasFound = read.IsLive;
@@ -491,28 +491,28 @@ internal sealed class TransactionRow : ITurnRow
         }
         _delta.Clear();
         int replyStart = reply.Length;
-        var context = new WriteContext(limits, request, WriteMode.Transaction, now, _delta, reply);
+        var context = new WriteContext(shard, request, WriteMode.Transaction, now, _delta, reply);
         View(out context.Found);
         if (Capture is not null)
         {
             context.HidesExpiredValue = Capture.Expired is not null && !_isChanged;
-            context.StampSalt = StableHash.Combine(_change.Stamp, _change.ActorValue);
+            context.StampSalt = StableHash.Combine(_commitVersion.Stamp, _commitVersion.ActorValue);
         }
-        WriteResult write = context.Run(Version.Max(_version, First).Following, faults);
+        WriteResult write = context.Run(Version.Max(_version, FirstVersion).Following, faults);
         Fault = write.Fault;
         WasFound = write.Statistics.IsHit;
         if (Fault is not null || IsRemote)
             return default;
-        if (write.Edit is not null && !limits.Chunks.MayGrow(Key, write.Edit))
+        if (write.Edit is not null && !shard.Chunks.MayGrow(Key, write.Edit))
         {
             reply.Truncate(replyStart);
-            reply.Error($"{ErrorKinds.ValueTooLarge}: the limit is {limits.Chunks.BytesMaxOf(Key)} bytes");
+            reply.Error($"{ErrorKinds.ValueTooLarge}: the limit is {shard.Chunks.BytesMaxOf(Key)} bytes");
             return default;
         }
         if (skipsOldValue)
             Capture?.RecordWithoutValues(context, write.Delta);
         else
-            Fault = Capture?.Record(limits, context, write, isFirstChange: !_isChanged);
+            Fault = Capture?.Record(shard, context, write, isFirstChange: !_isChanged);
         if (Fault is not null)
             reply.Truncate(replyStart);
         if (Fault is not null || !write.IsChanged)
@@ -521,7 +521,7 @@ internal sealed class TransactionRow : ITurnRow
         _changes = _changes.GetValueOrDefault() + (write.Statistics.IsChange ? 1 : 0);
         if (write.Edit is { } edit)
         {
-            _draft!.Take(edit);
+            _draft!.AddEdit(edit);
             return write.Events;
         }
         _draft?.End();
@@ -540,10 +540,10 @@ internal sealed class TransactionRow : ITurnRow
     }
 
     /// <summary>Like <see cref="TryPop"/>, for a push. Near the size limit, it leaves the push to a command.</summary>
-    public bool TryPush(bool atHead, long wallMs, ReadOnlySpan<byte> element, Shard limits)
+    public bool TryPush(bool atHead, long wallMs, ReadOnlySpan<byte> element, Shard shard)
     {
         if (Capture is not null || _draft?.QueueRunAt(_version, wallMs, atHead, pops: false) is not { } run
-            || !limits.Chunks.HasAmpleRoom(Key, run.RowBytes + element.Length, run.PushedBytes + element.Length))
+            || !shard.Chunks.HasAmpleRoom(Key, run.RowBytes + element.Length, run.PushedBytes + element.Length))
             return false;
         run.Push(element);
         return _isChanged = true;
@@ -554,10 +554,10 @@ internal sealed class TransactionRow : ITurnRow
     {
         Check.That(!_isPatch && !IsManifest);
         View(out RowView row);
-        Version version = Version.Max(_version, First).Following;
-        LargeEdit? edit = (row.Large as LargeRow)?.Push(version, deadlineMs: 0, atHead: false, element);
+        Version version = Version.Max(_version, FirstVersion).Following;
+        LargeEdit? edit = (row.Large as LargeRow)?.Push(version, expiryMs: 0, atHead: false, element);
         if (edit is not null)
-            _draft!.Take(edit);
+            _draft!.AddEdit(edit);
         else
             AppendInPlace(row.Value, version, element);
         _version = version;
@@ -572,7 +572,7 @@ internal sealed class TransactionRow : ITurnRow
         var elements = new ElementReader(RowKind.List, packed, wallMs: 0);
         ReadOnlySpan<byte> content = packed[elements.End..];
         _delta.Clear();
-        RowWriter.BeginValue(_delta, version, RowKind.List, deadlineMs: 0);
+        RowWriter.BeginValue(_delta, version, RowKind.List, expiryMs: 0);
         ElementWriter.Header(_delta, elements.Left + 1);
         if (_isChanged && _delta.Length + content.Length == _bytes.Length)
         {
@@ -591,7 +591,7 @@ internal sealed class TransactionRow : ITurnRow
     /// key.
     /// </summary>
     public bool HasUnreportedExpiry(long wallMs) => Capture is not null && IsToBeWritten && !_isChanged
-        && (Capture.Expired is not null || (_isPatch ? Head.IsExpired(wallMs) : Expirations.HaveCome(Head, wallMs)));
+        && (Capture.Expired is not null || (_isPatch ? Head.IsExpired(wallMs) : Expirations.HasExpiredData(Head, wallMs)));
 
     /// <summary>
     /// Returns the key's type when it was read, and its type now. None means that the key does not exist.
@@ -603,7 +603,7 @@ internal sealed class TransactionRow : ITurnRow
     }
 
     /// <summary>The current expiry time, or 0 if there is none or only the coordinator knows it.</summary>
-    public long DeadlineMs => IsRemote ? 0 : Head.DeadlineMs;
+    public long DeadlineMs => IsRemote ? 0 : Head.ExpiryMs;
 
     /// <summary>The type of the current value.</summary>
     public RowKind Kind => _draft?.Kind ?? Head.Kind;
@@ -626,7 +626,7 @@ internal sealed class TransactionRow : ITurnRow
         }
     }
 
-    private bool IsBeyondRecord(Shard limits) => _isChanged && Key.Length + Bytes + ChunkedRows.HeadBytes > limits.RecordBytesMax / (_isPatch ? 2 : 1);
+    private bool ExceedsRecordSize(Shard shard) => _isChanged && Key.Length + Bytes + ChunkedRows.HeadBytes > shard.RecordBytesMax / (_isPatch ? 2 : 1);
 
     private void View(out RowView row)
     {
@@ -636,7 +636,7 @@ internal sealed class TransactionRow : ITurnRow
             row = _isPatch ? RowView.Absent : Head;
     }
 
-    private void Take(in LockedValue value)
+    private void SetOriginal(in LockedValue value)
     {
         (_kind, _value, _deadlineMs, _attributes) = (value.Kind, value.Value.ToArray(), value.DeadlineMs, value.Attributes);
         _wasExpired = value.IsExpired;

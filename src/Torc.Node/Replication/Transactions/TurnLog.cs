@@ -56,7 +56,7 @@ internal sealed class TurnLog(Shard shard) : IResumable
             return false;
         _unfinished = null;
         if (written < rows.Count) // the log has stalled
-            Finish([.. rows.Skip(written).Select(row => KeyOf((ushort)row.Partition, PartOf(row)))]);
+            Finish([.. rows.Skip(written).Select(row => KeyOf((ushort)row.Partition, EntryOf(row)))]);
         return true;
     }
 
@@ -72,7 +72,7 @@ internal sealed class TurnLog(Shard shard) : IResumable
     }
 
     /// <summary>Whether the current record contains a key, or another key with the same hash.</summary>
-    public bool Names(ulong gateKey)
+    public bool Contains(ulong gateKey)
     {
         if (!_isSorted)
             _gateKeys.Sort();
@@ -94,10 +94,10 @@ internal sealed class TurnLog(Shard shard) : IResumable
         {
             BatchEntry entry = key.Entry;
             record.WriteUInt16(key.Partition);
-            EntryList.WriteHead(record, new RequestId(entry.Stamp.Actor.NodeId, entry.Stamp.Stamp), entries: 1);
+            EntryList.WriteHeader(record, new RequestId(entry.Stamp.Actor.NodeId, entry.Stamp.Stamp), entries: 1);
             EntryList.WriteEntry(record, entry.Keyspace, entry.Stamp, entry.Key, entry.Row, entry.Base);
         }
-        log.AddOwn(Key, record.Written);
+        log.AddMetadata(Key, record.Written);
     }
 
     private static List<BatchKey> ReadKeys(ShardStore store, IDisk disk)
@@ -138,7 +138,7 @@ internal sealed class TurnLog(Shard shard) : IResumable
         for (int index = 0; index < rows.Count; index++)
         {
             ITurnRow row = rows[index];
-            long rowBytes = shard.IsPersistent ? SpaceNeed.BytesMore(row.Key.Length, row.Bytes, 0) : row.BytesMore;
+            long rowBytes = shard.IsPersistent ? SpaceNeed.ExtraBytes(row.Key.Length, row.Bytes, 0) : row.GrowthBytes;
             if (row.IsPatch && !TryPreparePatch(row, out rowBytes))
                 return false;
             bytes += rowBytes + (shard.IsPersistent ? EntryList.BytesOfEntry(row.Key.Length, row.Bytes) : 0);
@@ -149,9 +149,9 @@ internal sealed class TurnLog(Shard shard) : IResumable
     private bool TryPreparePatch(ITurnRow row, out long bytes)
     {
         var partition = (ushort)row.Partition;
-        BatchEntry part = PartOf(row);
-        shard.Rows.Read(part.KeyIn(partition), null, shard.Outbox, out RowView stored, out _);
-        ApplyOutcome outcome = part.Prepare(shard, partition, stored, out SpaceNeed need);
+        BatchEntry entry = EntryOf(row);
+        shard.Rows.Read(entry.KeyIn(partition), null, shard.Outbox, out RowView stored, out _);
+        ApplyOutcome outcome = entry.Prepare(shard, partition, stored, out SpaceNeed need);
         bytes = need.Bytes;
         return outcome == ApplyOutcome.Applied;
     }
@@ -160,10 +160,10 @@ internal sealed class TurnLog(Shard shard) : IResumable
     {
         LockedValue value = row.ValueAt(shard.Now.WallMs);
         if (value.IsPatch)
-            return PartOf(row).Apply(shard, (ushort)row.Partition, null, counts: false).Outcome == ApplyOutcome.Applied;
-        RowView made = Encode(value, row.Stamp);
+            return EntryOf(row).Apply(shard, (ushort)row.Partition, null, isReplicated: false).Outcome == ApplyOutcome.Applied;
+        RowView encoded = Encode(value, row.Stamp);
         var key = new RecordKey(row.Keyspace, (ushort)row.Partition, row.Key);
-        return shard.Apply(key, made, null).Outcome == ApplyOutcome.Applied;
+        return shard.Apply(key, encoded, null).Outcome == ApplyOutcome.Applied;
     }
 
     private bool TryLog(IReadOnlyList<ITurnRow> rows)
@@ -175,7 +175,7 @@ internal sealed class TurnLog(Shard shard) : IResumable
         {
             ITurnRow row = rows[index];
             _record.WriteUInt16((ushort)row.Partition);
-            EntryList.WriteHead(_record, NameOf(row), entries: 1);
+            EntryList.WriteHeader(_record, RequestIdOf(row), entries: 1);
             LockedValue value = row.ValueAt(shard.Now.WallMs);
             EntryList.WriteEntry(
                 _record, row.Keyspace, row.Stamp, row.Key, Encode(value, row.Stamp).Encoded, value.Base);
@@ -214,12 +214,12 @@ internal sealed class TurnLog(Shard shard) : IResumable
     {
         shard.Delta.Clear();
         value.WriteRow(shard.Delta, stamp);
-        bool isRow = RowView.TryDecode(stamp, shard.Delta.Written, out RowView made);
+        bool isRow = RowView.TryDecode(stamp, shard.Delta.Written, out RowView encoded);
         Check.That(isRow);
-        return made;
+        return encoded;
     }
 
-    private BatchEntry PartOf(ITurnRow row) => BatchEntry.Of(row.Keyspace, row.Key, row.Stamp, row.ValueAt(shard.Now.WallMs));
+    private BatchEntry EntryOf(ITurnRow row) => BatchEntry.Of(row.Keyspace, row.Key, row.Stamp, row.ValueAt(shard.Now.WallMs));
 
-    private RequestId NameOf(ITurnRow row) => new(shard.View.Self, row.Stamp.Stamp);
+    private RequestId RequestIdOf(ITurnRow row) => new(shard.View.Self, row.Stamp.Stamp);
 }

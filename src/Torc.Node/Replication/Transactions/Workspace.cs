@@ -52,7 +52,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// <summary>
     /// A transaction whose values exceed the memory limit divided by this number runs with holds, which reserve memory.
     /// </summary>
-    private const int LoadedOneIn = 8 * TransactionMemory.CopiesOfValue;
+    private const int LoadedBytesDivisor = 8 * TransactionMemory.CopiesOfValue;
 
     private readonly Dictionary<ulong, TransactionRow> _byKey = [];
     private readonly List<TransactionRow> _rows = [];
@@ -170,7 +170,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         if (_byKey.ContainsKey(gateKey) && (IsReading || !_sharedKeys.Contains(gateKey)))
             return;
         var record = new RecordKey(keyspace, PartitionOf(key), hash, key);
-        Want(record, gateKey, Locate(record, gateKey, mayGuess: false));
+        AddWantedKey(record, gateKey, Locate(record, gateKey, mayGuess: false));
     }
 
     /// <summary>
@@ -191,7 +191,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         row ??= FindOrLoad(keyspace, key);
         if (row is { IsManifest: false } && !(wasShared && Obstacle != Obstacle.None))
             return _last = row;
-        Meet(Obstacle == Obstacle.None ? Obstacle.NeedsHolds : Obstacle);
+        NoteObstacle(Obstacle == Obstacle.None ? Obstacle.NeedsHolds : Obstacle);
         _placeholder?.Return();
         return _placeholder = TransactionRow.Rent(keyspace, keyspace, key, partition: 0);
     }
@@ -203,9 +203,9 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         KeyEventList events = row.Run(request, shard.Now, shard, reply);
         if (row.Fault is { } fault)
         {
-            shard.Paging.Load(new RecordKey(row.Place, (ushort)row.Partition, row.Key), fault);
+            shard.Paging.Load(new RecordKey(row.StorageKeyspace, (ushort)row.Partition, row.Key), fault);
             HasChangedSharedRow |= row.Number < _rowsBefore;
-            Meet(Obstacle.NeedsHolds);
+            NoteObstacle(Obstacle.NeedsHolds);
         }
         int bytes = request.Arguments.ArgumentBytes + reply.Length - replyStart;
         CountCommand(row, bytes, mayHaveChanged: request.Kind != CommandKind.Read);
@@ -221,7 +221,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         _bytes += bytes + (row.Bytes / RowBytesPerByte);
         _isPagedFull |= row.IsDraftLarge;
         Changes += mayHaveChanged && row.IsChanged ? 1 : 0;
-        HasChangedSharedRow |= mayHaveChanged && row.IsLocked && row.Number < _rowsBefore;
+        HasChangedSharedRow |= mayHaveChanged && row.IsHeld && row.Number < _rowsBefore;
     }
 
     /// <summary>Counts a script's own work toward the limits of the group.</summary>
@@ -240,7 +240,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         foreach (TransactionRow row in CollectionsMarshal.AsSpan(_rows)[_rowsBefore..])
         {
             if (_rowsBefore > 0)
-                _byKey.Remove(Request.GateKeyOf(row.Place, StableHash.Hash64(row.Key)));
+                _byKey.Remove(Request.GateKeyOf(row.StorageKeyspace, StableHash.Hash64(row.Key)));
             row.EndDraft();
             row.Return();
         }
@@ -276,7 +276,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
 
     private ushort PartitionOf(ReadOnlySpan<byte> key) => (ushort)shard.View.Map!.PartitionOf(Slots.Of(key));
 
-    private void Meet(Obstacle obstacle) => Obstacle = obstacle > Obstacle ? obstacle : Obstacle;
+    private void NoteObstacle(Obstacle obstacle) => Obstacle = obstacle > Obstacle ? obstacle : Obstacle;
 
     private TransactionRow? FindAmongFew(byte keyspace, ReadOnlySpan<byte> key)
     {
@@ -296,7 +296,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         var key = new RecordKey(keyspace, PartitionOf(name), hash, name);
         FetchedRow? copy = Locate(key, gateKey, MayGuess);
         if (Obstacle != Obstacle.None)
-            Want(key, gateKey, copy);
+            AddWantedKey(key, gateKey, copy);
         if (Obstacle != Obstacle.None || Load(key, copy) is not { } loaded)
             return null;
         _hasAwaitedKey |= shard.Awaited.Has(gateKey) && shard.View.Map!.ReplicasPerPartition == 1;
@@ -311,7 +311,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// Adds a key to those that the transaction will claim if it has to wait. A reader claims a key only if a writer is
     /// in its way. Otherwise readers would wait for each other's claims, and would never share the key again.
     /// </summary>
-    private void Want(in RecordKey key, ulong gateKey, FetchedRow? copy)
+    private void AddWantedKey(in RecordKey key, ulong gateKey, FetchedRow? copy)
     {
         const Claimants writers = Claimants.Hold | Claimants.Writes;
         if (!IsReading || copy?.State == FetchState.Busy || shard.Locks.ExclusiveHolderOf(gateKey) is not null
@@ -331,10 +331,10 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
             ? isHere && policy != KeyspacePolicy.Siblings && map.MembersOf(key.Partition).Length == 1
             : policy is KeyspacePolicy.Lww or KeyspacePolicy.ActiveActive;
         Obstacle contention = isSupported ? ContentionOn(gateKey) : Obstacle.NeedsHolds;
-        Meet(contention);
+        NoteObstacle(contention);
         if (key.Keyspace == KeyspaceSettings.OutboxId && !EmptiesOutboxes && shard.FeedRelays.Outboxes.MustDelay(key))
-            Meet(Obstacle.Queued);
-        if (IsOnlyReplica && isSupported && shard.Gate.HolderOf(gateKey) is LockOperation)
+            NoteObstacle(Obstacle.Queued);
+        if (IsOnlyReplica && isSupported && shard.Gate.HolderOf(gateKey) is HoldOperation)
             HeldKey ??= key.Key.ToArray();
         IsContendedHere |= isHere && contention == Obstacle.Contended;
         if (contention == Obstacle.Contended)
@@ -348,7 +348,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         if (Obstacle >= Obstacle.Queued && fetched.IsOnThisNode(key.Partition))
             return null;
         FetchedRow? copy = fetched.FindOrAdd(key, Priority);
-        Meet(copy?.State switch
+        NoteObstacle(copy?.State switch
         {
             FetchState.Ready => Obstacle.None,
             FetchState.Requested => mayGuess ? Obstacle.None : Obstacle.Fetching,
@@ -369,7 +369,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     {
         if (_rows.Count >= TransactionRow.CountMax || (copy is null && !RowBounds.MayRunOn(shard, key)))
             return null;
-        if (_loadedBytes > shard.Node.TransactionMemory.BytesMax / LoadedOneIn)
+        if (_loadedBytes > shard.Node.TransactionMemory.BytesMax / LoadedBytesDivisor)
             return null;
         if (copy is not null)
             return Draft(key, copy.View(), copy.Bounds);
@@ -381,7 +381,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         }
         if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || found.LacksValue || !found.IsLoaded)
             return null;
-        if (shard.View.Map!.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable && Expirations.MayCome(found))
+        if (shard.View.Map!.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable && Expirations.CanExpire(found))
             return null;
         if (found.HasValue)
             shard.Store.Cache.CountUse(key.Hash);
@@ -398,7 +398,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         row.Read(found, isLive, stamp, bounds.Absence);
         row.Capture = RowCapture.Of(shard.View.Map!.Feeds, key.Keyspace, key.Key);
         if (row.Capture is not null && !isLive && found.HasValue)
-            row.Capture.Expired = RowCapture.DescribeEnded(shard, found);
+            row.Capture.Expired = RowCapture.DescribeExpiredRow(shard, found);
         if (!IsOnlyReplica)
             row.Base = RowBase.OfUnconfirmed(shard, key, found, isLive, bounds.Watermark);
         return row;

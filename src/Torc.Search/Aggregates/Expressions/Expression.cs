@@ -46,7 +46,7 @@ internal sealed class Property(string name, int slot, bool allowsMissing) : Expr
 internal sealed class Exists(Expression operand) : Expression
 {
     public override Value Evaluate(ReadOnlySpan<Value> row, Budget budget) =>
-        Value.Of(!(operand is Property property ? row[property.Slot] : operand.Evaluate(row, budget)).IsNothing);
+        Value.Of(!(operand is Property property ? row[property.Slot] : operand.Evaluate(row, budget)).IsNullOrMissing);
 }
 
 internal sealed class Case(Expression condition, Expression whenTrue, Expression whenFalse) : Expression
@@ -74,16 +74,16 @@ internal sealed class Arithmetic(Operator kind, Expression left, Expression righ
 {
     public override Value Evaluate(ReadOnlySpan<Value> row, Budget budget)
     {
-        if (!TryNumber(left.Evaluate(row, budget), budget, out double one) || !TryNumber(right.Evaluate(row, budget), budget, out double other))
+        if (!TryNumber(left.Evaluate(row, budget), budget, out double leftValue) || !TryNumber(right.Evaluate(row, budget), budget, out double rightValue))
             return Value.Missing;
         return Value.Of(kind switch
         {
-            Operator.Plus => one + other,
-            Operator.Minus => one - other,
-            Operator.Times => one * other,
-            Operator.Divide => one / other,
-            Operator.Remainder => one % other,
-            _ => Math.Pow(one, other),
+            Operator.Plus => leftValue + rightValue,
+            Operator.Minus => leftValue - rightValue,
+            Operator.Times => leftValue * rightValue,
+            Operator.Divide => leftValue / rightValue,
+            Operator.Remainder => leftValue % rightValue,
+            _ => Math.Pow(leftValue, rightValue),
         });
     }
 
@@ -109,30 +109,30 @@ internal sealed class Comparison(Operator kind, Expression left, Expression righ
 {
     public override Value Evaluate(ReadOnlySpan<Value> row, Budget budget)
     {
-        Value one = left.Evaluate(row, budget), other = right.Evaluate(row, budget);
-        if (one.IsNumber && other.IsNumber)
-            return Holds(one.Number, other.Number);
-        if (one.IsMissing || other.IsMissing || !budget.SpendBytes(one.Bytes + other.Bytes))
+        Value leftValue = left.Evaluate(row, budget), rightValue = right.Evaluate(row, budget);
+        if (leftValue.IsNumber && rightValue.IsNumber)
+            return Compare(leftValue.Number, rightValue.Number);
+        if (leftValue.IsMissing || rightValue.IsMissing || !budget.SpendBytes(leftValue.Bytes + rightValue.Bytes))
             return Value.Of(false);
-        if (one.IsNothing || other.IsNothing)
-            return Holds(one.IsNothing ? 0 : 1, other.IsNothing ? 0 : 1);
-        if (!one.IsNumber && !other.IsNumber)
-            return Holds(Values.Compare(one, other), 0);
-        if (one.TryOperand(out double first) && other.TryOperand(out double second))
-            return Holds(first, second);
+        if (leftValue.IsNullOrMissing || rightValue.IsNullOrMissing)
+            return Compare(leftValue.IsNullOrMissing ? 0 : 1, rightValue.IsNullOrMissing ? 0 : 1);
+        if (!leftValue.IsNumber && !rightValue.IsNumber)
+            return Compare(Values.Compare(leftValue, rightValue), 0);
+        if (leftValue.TryOperand(out double first) && rightValue.TryOperand(out double second))
+            return Compare(first, second);
         return kind is Operator.Equal or Operator.Unequal
             ? Value.Of(kind == Operator.Unequal)
-            : budget.Fail($"Error converting string '{(one.IsNumber ? other : one)}' to number");
+            : budget.Fail($"Error converting string '{(leftValue.IsNumber ? rightValue : leftValue)}' to number");
     }
 
-    private Value Holds(double one, double other) => Value.Of(kind switch
+    private Value Compare(double leftValue, double rightValue) => Value.Of(kind switch
     {
-        Operator.Equal => one == other,
-        Operator.Unequal => one != other,
-        Operator.Less => one < other,
-        Operator.AtMost => one <= other,
-        Operator.Greater => one > other,
-        _ => one >= other,
+        Operator.Equal => leftValue == rightValue,
+        Operator.Unequal => leftValue != rightValue,
+        Operator.Less => leftValue < rightValue,
+        Operator.AtMost => leftValue <= rightValue,
+        Operator.Greater => leftValue > rightValue,
+        _ => leftValue >= rightValue,
     });
 }
 
@@ -142,25 +142,25 @@ internal sealed class Comparison(Operator kind, Expression left, Expression righ
 /// </summary>
 internal sealed class Call(Function function, Expression[] arguments) : Expression
 {
-    private const int FewMax = 4;
+    private const int InlineArgumentsMax = 4;
 
     public override Value Evaluate(ReadOnlySpan<Value> row, Budget budget)
     {
-        Few few = default;
-        Span<Value> values = arguments.Length <= FewMax ? few[..arguments.Length] : new Value[arguments.Length];
+        ArgumentBuffer buffer = default;
+        Span<Value> values = arguments.Length <= InlineArgumentsMax ? buffer[..arguments.Length] : new Value[arguments.Length];
         for (int at = 0; at < values.Length; at++)
         {
             values[at] = arguments[at].Evaluate(row, budget);
             if (values[at].IsMissing || !budget.SpendBytes(values[at].Text.Length))
                 return Value.Missing;
-            if (at < function.TextsFirst && !values[at].IsText)
+            if (at < function.StringArguments && !values[at].IsText)
                 return budget.Fail($"Invalid type for argument {at + 1} of {function.Name}(): expected a string, got '{values[at]}'");
         }
         return function.Body(values, budget);
     }
 
-    [InlineArray(FewMax)]
-    private struct Few
+    [InlineArray(InlineArgumentsMax)]
+    private struct ArgumentBuffer
     {
         private Value _first;
     }

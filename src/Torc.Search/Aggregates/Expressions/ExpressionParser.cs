@@ -57,16 +57,16 @@ internal sealed class ExpressionParser
     {
         var parser = new ExpressionParser(text, scope);
         if (text.Length > TextBytesMax)
-            throw parser.Mistake(TextBytesMax, $"expected the end: an expression has at most {TextBytesMax} bytes");
+            throw parser.SyntaxError(TextBytesMax, $"expected the end: an expression has at most {TextBytesMax} bytes");
         Expression expression = parser.ReadOperations(0);
         nodes = parser._nodes;
-        return parser.Next < 0 ? expression : throw parser.Mistake(parser._at, "expected an operator or the end");
+        return parser.Next < 0 ? expression : throw parser.SyntaxError(parser._at, "expected an operator or the end");
     }
 
     private Expression ReadOperations(int strengthMin)
     {
         if (++_depth > DepthMax)
-            throw Mistake(_at, $"expected less nesting: the limit is {DepthMax}");
+            throw SyntaxError(_at, $"expected less nesting: the limit is {DepthMax}");
         Expression left = ReadOperand();
         while (FindOperator() is { } found && found.Strength >= strengthMin)
         {
@@ -99,7 +99,7 @@ internal sealed class ExpressionParser
         SkipSpaces();
         int start = _at;
         if (++_nodes > NodesMax)
-            throw Mistake(start, $"expected the end: an expression has at most {NodesMax} operands");
+            throw SyntaxError(start, $"expected the end: an expression has at most {NodesMax} operands");
         if (IsDigit(Next) || (Next is '-' or '+' or '.' && IsDigit(Peek(1))))
             return ReadNumber();
         if (char.IsAsciiLetter((char)Next))
@@ -110,7 +110,7 @@ internal sealed class ExpressionParser
         {
             case '(':
                 Expression inner = ReadOperations(0);
-                return Take(')') ? inner : throw Mistake(_at, "expected an operator or ')'");
+                return Take(')') ? inner : throw SyntaxError(_at, "expected an operator or ')'");
             case '!':
                 return new Not(ReadOperations(ComparisonStrength));
             case '-' or '+':
@@ -125,9 +125,9 @@ internal sealed class ExpressionParser
                     : throw new SearchException($"ERR Property `{name}` not loaded nor in pipeline, at offset {start}: LOAD it, or name it in GROUPBY");
             case '$':
                 string parameter = ReadName("expected the name of a parameter");
-                return new Literal(Value.Of(_scope.Parameter(parameter) ?? throw Mistake(start, $"No such parameter `{parameter}`: expected one of PARAMS")));
+                return new Literal(Value.Of(_scope.Parameter(parameter) ?? throw SyntaxError(start, $"No such parameter `{parameter}`: expected one of PARAMS")));
             default:
-                throw Mistake(start, "expected a number, a string, a @property, a $parameter, a function or '('");
+                throw SyntaxError(start, "expected a number, a string, a @property, a $parameter, a function or '('");
         }
     }
 
@@ -136,7 +136,7 @@ internal sealed class ExpressionParser
         int start = _at++;
         while (IsDigit(Next) || Next is '.' or 'e' or 'E' || (Next is '-' or '+' && Peek(-1) is 'e' or 'E'))
             _at++;
-        return RespDouble.TryParse(_text.AsSpan(start.._at), out double number) ? new Literal(Value.Of(number)) : throw Mistake(start, "expected a number");
+        return RespDouble.TryParse(_text.AsSpan(start.._at), out double number) ? new Literal(Value.Of(number)) : throw SyntaxError(start, "expected a number");
     }
 
     private Literal ReadText(int quote)
@@ -145,7 +145,7 @@ internal sealed class ExpressionParser
         while (Next != quote)
         {
             if (Next < 0)
-                throw Mistake(_at, $"expected the closing {(char)quote}");
+                throw SyntaxError(_at, $"expected the closing {(char)quote}");
             if (IsEscape())
                 _at++;
             text.Add(_text[_at++]);
@@ -157,15 +157,15 @@ internal sealed class ExpressionParser
     private string ReadName(string expected)
     {
         var name = new List<byte>();
-        while (IsInName(Next) || IsEscape())
+        while (IsNameChar(Next) || IsEscape())
         {
             if (IsEscape())
                 _at++;
             name.Add(_text[_at++]);
         }
         if (name.Count > NameBytesMax)
-            throw Mistake(_at - name.Count, $"expected a name of at most {NameBytesMax} bytes");
-        return name.Count > 0 ? Encoding.UTF8.GetString([.. name]) : throw Mistake(_at, expected);
+            throw SyntaxError(_at - name.Count, $"expected a name of at most {NameBytesMax} bytes");
+        return name.Count > 0 ? Encoding.UTF8.GetString([.. name]) : throw SyntaxError(_at, expected);
     }
 
     private Expression ReadSymbol()
@@ -178,10 +178,10 @@ internal sealed class ExpressionParser
             {
                 "NULL" => new Literal(Value.Null),
                 "inf" => new Literal(Value.Of(double.PositiveInfinity)),
-                _ => throw Mistake(start, $"Unknown symbol '{name}': expected '@' before a property, or quotes around a string"),
+                _ => throw SyntaxError(start, $"Unknown symbol '{name}': expected '@' before a property, or quotes around a string"),
             };
         }
-        Function function = Functions.Find(name) ?? throw Mistake(start, $"Unknown function name '{name}': expected one of {Functions.Names}");
+        Function function = Functions.Find(name) ?? throw SyntaxError(start, $"Unknown function name '{name}': expected one of {Functions.Names}");
         var arguments = new List<Expression>();
         if (!Take(')'))
         {
@@ -189,14 +189,14 @@ internal sealed class ExpressionParser
                 arguments.Add(ReadOperations(0));
             while (Take(','));
             if (!Take(')'))
-                throw Mistake(_at, "expected an operator, ',' or ')'");
+                throw SyntaxError(_at, "expected an operator, ',' or ')'");
         }
         if (arguments.Count < function.ArgumentsMin || arguments.Count > function.ArgumentsMax)
         {
             string count = function.ArgumentsMin == function.ArgumentsMax
                 ? $"{function.ArgumentsMin}"
                 : $"between {function.ArgumentsMin} and {function.ArgumentsMax}";
-            throw Mistake(start, $"Function '{function.Name}' expects {count} arguments, but got {arguments.Count}");
+            throw SyntaxError(start, $"Function '{function.Name}' expects {count} arguments, but got {arguments.Count}");
         }
         return function.Name switch
         {
@@ -227,13 +227,13 @@ internal sealed class ExpressionParser
     /// Whether the next byte starts an escape. A backslash escapes punctuation and spaces, but is literal before a
     /// letter or digit.
     /// </summary>
-    private bool IsEscape() => Next == '\\' && Peek(1) >= 0 && (Peek(1) == '_' || !IsInName(Peek(1)));
+    private bool IsEscape() => Next == '\\' && Peek(1) >= 0 && (Peek(1) == '_' || !IsNameChar(Peek(1)));
 
     private static bool IsDigit(int letter) => letter is >= '0' and <= '9';
 
-    private static bool IsInName(int letter) => letter is '_' or >= 0x80 || (letter > 0 && char.IsAsciiLetterOrDigit((char)letter));
+    private static bool IsNameChar(int letter) => letter is '_' or >= 0x80 || (letter > 0 && char.IsAsciiLetterOrDigit((char)letter));
 
-    private SearchException Mistake(int offset, string message)
+    private SearchException SyntaxError(int offset, string message)
     {
         string near = Encoding.UTF8.GetString(_text.AsSpan(offset, Math.Min(_text.Length - offset, ShownBytesMax)));
         return new SearchException($"ERR Syntax error at offset {offset} {(near.Length > 0 ? $"near '{near}'" : "at the end")}: {message}");

@@ -47,17 +47,17 @@ internal static class TextFunctions
     /// </summary>
     public static Value Contains(ReadOnlySpan<Value> arguments, Budget budget)
     {
-        ReadOnlySpan<byte> text = arguments[0].Text, sought = arguments[1].Text;
-        if (sought.IsEmpty || sought.Length > text.Length)
-            return Value.Of(sought.IsEmpty ? text.Length + 1 : 0);
-        Span<int> borders = sought.Length <= StackItemsMax ? stackalloc int[StackItemsMax] : new int[sought.Length];
-        for (int at = 1; at < sought.Length; at++)
-            borders[at] = Extend(sought, borders, borders[at - 1], sought[at]);
+        ReadOnlySpan<byte> text = arguments[0].Text, pattern = arguments[1].Text;
+        if (pattern.IsEmpty || pattern.Length > text.Length)
+            return Value.Of(pattern.IsEmpty ? text.Length + 1 : 0);
+        Span<int> borders = pattern.Length <= StackItemsMax ? stackalloc int[StackItemsMax] : new int[pattern.Length];
+        for (int at = 1; at < pattern.Length; at++)
+            borders[at] = Extend(pattern, borders, borders[at - 1], pattern[at]);
         int count = 0, matched = 0;
         foreach (byte letter in text)
         {
-            matched = Extend(sought, borders, matched, letter);
-            if (matched < sought.Length)
+            matched = Extend(pattern, borders, matched, letter);
+            if (matched < pattern.Length)
                 continue;
             count++;
             matched = borders[matched - 1];
@@ -80,7 +80,7 @@ internal static class TextFunctions
             else if (next == arguments.Length)
                 return budget.Fail("Not enough arguments for format");
             else
-                text.Write(arguments[next++] is { IsNothing: false } argument ? argument.AsText() : "(null)"u8);
+                text.Write(arguments[next++] is { IsNullOrMissing: false } argument ? argument.AsText() : "(null)"u8);
         }
         text.Write(format);
         return Value.Of(text.Written.ToArray());
@@ -104,10 +104,10 @@ internal static class TextFunctions
         return Value.Of([.. pieces]);
     }
 
-    private static int Extend(ReadOnlySpan<byte> sought, ReadOnlySpan<int> borders, int matched, byte letter)
+    private static int Extend(ReadOnlySpan<byte> pattern, ReadOnlySpan<int> borders, int matched, byte letter)
     {
-        while (matched > 0 && sought[matched] != letter)
+        while (matched > 0 && pattern[matched] != letter)
             matched = borders[matched - 1];
-        return sought[matched] == letter ? matched + 1 : 0;
+        return pattern[matched] == letter ? matched + 1 : 0;
     }
 }

@@ -11,7 +11,7 @@ internal ref struct TimeReader(ReadOnlySpan<byte> text)
     private ReadOnlySpan<byte> _rest = text;
     private long _year = 1900, _month = 1, _day = 1, _hour, _minute, _second, _zoneSeconds;
     private long? _sinceEpoch;
-    private bool _isOfTwelve, _isAfternoon;
+    private bool _isTwelveHour, _isAfternoon;
 
     private static ReadOnlySpan<byte> Spaces => " \t\n\r\f\v"u8;
 
@@ -22,7 +22,7 @@ internal ref struct TimeReader(ReadOnlySpan<byte> text)
     }
 
     private readonly long Seconds() => _sinceEpoch ?? TimeText.SecondsOf(new DateTime((int)_year, (int)_month, 1, 0, 0, 0, DateTimeKind.Utc))
-        + (((_day - 1) * 24 + (_isOfTwelve ? _hour % 12 + (_isAfternoon ? 12 : 0) : _hour)) * 60 + _minute) * 60 + _second - _zoneSeconds;
+        + (((_day - 1) * 24 + (_isTwelveHour ? _hour % 12 + (_isAfternoon ? 12 : 0) : _hour)) * 60 + _minute) * 60 + _second - _zoneSeconds;
 
     private bool Read(ReadOnlySpan<byte> format)
     {
@@ -57,8 +57,8 @@ internal ref struct TimeReader(ReadOnlySpan<byte> text)
                 _month = 1;
                 return ReadNumber(3, 1, 366, out _day);
             case 'H' or 'k' or 'I' or 'l':
-                _isOfTwelve = letter is 'I' or 'l';
-                return ReadNumber(2, _isOfTwelve ? 1 : 0, _isOfTwelve ? 12 : 23, out _hour);
+                _isTwelveHour = letter is 'I' or 'l';
+                return ReadNumber(2, _isTwelveHour ? 1 : 0, _isTwelveHour ? 12 : 23, out _hour);
             case 'p' when ReadName(["AM", "PM"], out long half):
                 _isAfternoon = half == 2;
                 return true;
@@ -78,7 +78,7 @@ internal ref struct TimeReader(ReadOnlySpan<byte> text)
             case '%':
                 return Take('%');
             default:
-                return TimeText.Expand(letter) is { IsEmpty: false } several && Read(several);
+                return TimeText.Expand(letter) is { IsEmpty: false } expansion && Read(expansion);
         }
     }
 

@@ -60,8 +60,8 @@ internal static class TimeText
             int start = at;
             char flag = format[at + 1] is (byte)'-' or (byte)'_' or (byte)'0' or (byte)'E' or (byte)'O' && at + 2 < format.Length ? (char)format[++at] : ' ';
             char letter = (char)format[++at];
-            if (Expand(letter) is { IsEmpty: false } several)
-                Append(to, time, several);
+            if (Expand(letter) is { IsEmpty: false } expansion)
+                Append(to, time, expansion);
             else if (NumberOf(letter, time) is (long number, int width, char padding))
                 to.Append(number.ToString(CultureInfo.InvariantCulture).PadLeft(flag == '-' ? 0 : width, flag switch { '_' => ' ', '0' => '0', _ => padding }));
             else

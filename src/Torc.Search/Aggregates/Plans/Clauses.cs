@@ -135,7 +135,7 @@ internal sealed class Clauses
         var fields = new List<(string, string)>();
         for (int at = 0; at < words.Count; at++)
         {
-            string path = Planner.Bare(words[at]);
+            string path = Planner.StripAtSign(words[at]);
             bool hasName = at + 1 < words.Count && Is(words[at + 1], "AS");
             if (hasName && (at += 2) >= words.Count)
                 throw new SearchException("ERR LOAD path AS name - must be accompanied with NAME: the count of LOAD includes AS and the name");
@@ -164,10 +164,10 @@ internal sealed class Clauses
             List<string> arguments = ReadWords("REDUCE", AggregateLimits.StepsMax);
             string name = _arguments.Take("AS")
                 ? _arguments.Text("AS")
-                : $"__generated_alias{function}{string.Join(',', arguments.Select(Planner.Bare))}".ToLowerInvariant();
+                : $"__generated_alias{function}{string.Join(',', arguments.Select(Planner.StripAtSign))}".ToLowerInvariant();
             reducers.Add(new ReduceClause(function, arguments, name));
         }
-        Steps.Add(new GroupClause([.. properties.Select(Planner.Bare)], reducers));
+        Steps.Add(new GroupClause([.. properties.Select(Planner.StripAtSign)], reducers));
         _arrange = null;
     }
 

@@ -9,13 +9,13 @@ namespace Torc.Search.Aggregates.Plans;
 /// </summary>
 internal readonly record struct RowStep(Expression Expression, int Slot, int Work);
 
-internal delegate RowStore StoreMaker(Budget budget, SeededRandom random);
+internal delegate RowStore RowStoreFactory(Budget budget, SeededRandom random);
 
 /// <summary>
 /// A stage of a pipeline: steps that process one row at a time, followed by a store that groups or sorts the rows. The
 /// last stage has no store, because its rows are the result.
 /// </summary>
-internal sealed record Stretch(RowStep[] Steps, StoreMaker? NewStore)
+internal sealed record PipelineStage(RowStep[] Steps, RowStoreFactory? NewStore)
 {
     /// <summary>Runs the steps on a row. Returns false if the row is filtered out, or an error occurs.</summary>
     public bool Passes(Span<Value> row, Budget budget)
@@ -47,7 +47,7 @@ internal sealed record Stretch(RowStep[] Steps, StoreMaker? NewStore)
 /// <param name="Outputs">
 /// The slots of those columns, followed by the slot of the entire document if the query has <c>LOAD *</c>.
 /// </param>
-internal sealed record Pipeline(int Width, Source[] Early, Source[] Late, int EarlyKeys, Stretch[] Stretches, byte[][] Names, int[] Outputs)
+internal sealed record Pipeline(int Width, Source[] Early, Source[] Late, int EarlyKeys, PipelineStage[] Stages, byte[][] Names, int[] Outputs)
 {
     /// <summary>The first field that an expression uses without the LOAD that Redis requires; otherwise null.</summary>
     public string? UnloadedField { get; init; }

@@ -24,7 +24,7 @@ internal sealed class Planner : IExpressionScope
     private readonly QueryOptions _options;
     private readonly List<SlotUse> _slots = [];
     private readonly List<Source> _sources = [];
-    private readonly List<Stretch> _stretches = [];
+    private readonly List<PipelineStage> _stages = [];
     private readonly List<RowStep> _steps = [];
     private readonly int _keySlot;
 
@@ -35,7 +35,7 @@ internal sealed class Planner : IExpressionScope
     private OrderedDictionary<string, (int Slot, int Shown)> _columns = [];
 
     private SortKey[] _order;
-    private int _everything = -1, _earlyKeys;
+    private int _loadAllSlot = -1, _earlyKeys;
     private bool _isGrouped, _isArranged;
     private string? _unloadedField;
 
@@ -61,7 +61,7 @@ internal sealed class Planner : IExpressionScope
         return planner.End();
     }
 
-    public static string Bare(string name) => name.StartsWith('@') ? name[1..] : name;
+    public static string StripAtSign(string name) => name.StartsWith('@') ? name[1..] : name;
 
     public byte[]? Parameter(string name) => _options.Parameters.GetValueOrDefault(name);
 
@@ -71,7 +71,7 @@ internal sealed class Planner : IExpressionScope
     /// </summary>
     int IExpressionScope.SlotOf(string name)
     {
-        bool isLoaded = _columns.ContainsKey(name) || (_everything >= 0 && !_definition.IsJson);
+        bool isLoaded = _columns.ContainsKey(name) || (_loadAllSlot >= 0 && !_definition.IsJson);
         if (!isLoaded && _definition.Find(name) is { IsSortable: false })
             _unloadedField ??= name;
         return SlotOf(name);
@@ -85,23 +85,23 @@ internal sealed class Planner : IExpressionScope
     {
         if (!_columns.ContainsKey(name))
         {
-            if (_isGrouped || (_definition.Find(name) is null && name != "__key" && (_everything < 0 || _definition.IsJson)))
+            if (_isGrouped || (_definition.Find(name) is null && name != "__key" && (_loadAllSlot < 0 || _definition.IsJson)))
                 return -1;
             bool isLower = !_definition.IsJson && _definition.Find(name)
                 is { Type: FieldType.Text or FieldType.Tag, IsSortable: true, IsUnnormalized: false, IsCaseSensitive: false };
-            Name(name, isLower ? AddSource(SourceKind.LowerText, _definition.Find(name)) : Load(name));
+            BindColumn(name, isLower ? AddSource(SourceKind.LowerText, _definition.Find(name)) : Load(name));
         }
-        return Read(_columns[name].Slot);
+        return MarkRead(_columns[name].Slot);
     }
 
     private void Begin(Query query, bool addsScores)
     {
-        for (int which = 0; which < query.DistanceNames.Count; which++)
-            Name(query.DistanceNames[which], AddSource(SourceKind.Distance, distance: which));
+        for (int index = 0; index < query.DistanceNames.Count; index++)
+            BindColumn(query.DistanceNames[index], AddSource(SourceKind.Distance, distance: index));
         if (addsScores)
-            Name("__score", AddSource(SourceKind.Score));
+            BindColumn("__score", AddSource(SourceKind.Score));
         if (query.NearestCount is { } count)
-            Arrange([new SortKey(Read(AddSource(SourceKind.Distance)))], 0, count);
+            Arrange([new SortKey(MarkRead(AddSource(SourceKind.Distance)))], 0, count);
         // Force another sort stage, so that a KNN query's total counts the overall nearest documents, and not those of
         // every shard.
         _isArranged = false;
@@ -114,21 +114,21 @@ internal sealed class Planner : IExpressionScope
             case LoadClause when _isGrouped:
                 throw new SearchException("ERR LOAD cannot be applied after projectors or reducers: put it before GROUPBY");
             case LoadClause { Fields: null }:
-                _everything = AddSource(SourceKind.Everything);
+                _loadAllSlot = AddSource(SourceKind.AllFields);
                 break;
             case LoadClause load:
                 foreach ((string path, string name) in load.Fields.Where(field => !_columns.ContainsKey(field.Name)))
-                    _columns[name] = (Load(path), _definition.IsJson && path != "__key" ? AddSource(SourceKind.Shown, path: PathOf(path)) : _slots.Count - 1);
+                    _columns[name] = (Load(path), _definition.IsJson && path != "__key" ? AddSource(SourceKind.Formatted, path: PathOf(path)) : _slots.Count - 1);
                 break;
             case ApplyClause apply:
                 Expression expression = ExpressionParser.Parse(apply.Expression, this, out int nodes);
-                _steps.Add(new RowStep(expression, apply.Name is null ? -1 : Name(apply.Name, NewSlot(_stretches.Count)), nodes));
+                _steps.Add(new RowStep(expression, apply.Name is null ? -1 : BindColumn(apply.Name, NewSlot(_stages.Count)), nodes));
                 break;
             case GroupClause group:
                 Group(group);
                 break;
             case ArrangeClause arrange:
-                SortKey[] keys = [.. (arrange.Keys ?? []).Select(key => new SortKey(Need(key.Name), key.IsDescending))];
+                SortKey[] keys = [.. (arrange.Keys ?? []).Select(key => new SortKey(RequireSlot(key.Name), key.IsDescending))];
                 Arrange(keys, arrange.Offset, arrange.Count ?? (keys.Length > 0 ? SortedRowsDefault : long.MaxValue));
                 break;
         }
@@ -138,14 +138,14 @@ internal sealed class Planner : IExpressionScope
     {
         if (!_isArranged)
             Arrange([], 0, long.MaxValue);
-        int[] outputs = [.. _columns.Values.Select(column => Read(column.Shown)), .. _everything < 0 ? [] : new[] { Read(_everything) }];
-        EndStretch(null);
+        int[] outputs = [.. _columns.Values.Select(column => MarkRead(column.Shown)), .. _loadAllSlot < 0 ? [] : new[] { MarkRead(_loadAllSlot) }];
+        EndStage(null);
         return new Pipeline(
             _slots.Count,
             [.. _sources.Where(source => _slots[source.Slot].IsReadEarly)],
             [.. _sources.Where(source => _slots[source.Slot] is { IsReadEarly: false, LastRead: >= 0 })],
             _earlyKeys,
-            [.. _stretches],
+            [.. _stages],
             [.. _columns.Keys.Select(Encoding.UTF8.GetBytes)],
             outputs)
         {
@@ -155,76 +155,76 @@ internal sealed class Planner : IExpressionScope
 
     private void Group(GroupClause group)
     {
-        int[] inputs = [.. group.Properties.Select(Need)];
-        ReducerMaker[] reducers = [.. group.Reducers.Select(reduce => ReducerTable.Parse(reduce, Need, TakeOrder))];
+        int[] inputs = [.. group.Properties.Select(RequireSlot)];
+        ReducerFactory[] reducers = [.. group.Reducers.Select(reduce => ReducerTable.Parse(reduce, RequireSlot, TakeOrder))];
         int first = _slots.Count;
         _columns = [];
         foreach (string name in group.Properties.Concat(group.Reducers.Select(reduce => reduce.Name)))
         {
             if (_columns.ContainsKey(name))
                 throw new SearchException($"ERR Property `{name}` specified more than once: give it another name with AS");
-            Name(name, NewSlot(_stretches.Count + 1));
+            BindColumn(name, NewSlot(_stages.Count + 1));
         }
-        EndStretch((budget, random) => new Groups(inputs, first, [.. reducers.Select(make => make(budget, random))], budget));
+        EndStage((budget, random) => new Groups(inputs, first, [.. reducers.Select(make => make(budget, random))], budget));
         _order = [.. Enumerable.Range(first, inputs.Length).Select(slot => new SortKey(slot))];
-        (_isGrouped, _isArranged, _everything) = (true, false, -1);
+        (_isGrouped, _isArranged, _loadAllSlot) = (true, false, -1);
     }
 
     /// <summary>
     /// Returns the current sort keys and marks them as read. It omits the document's key, which would cost a copy for
     /// each document although timestamps seldom tie.
     /// </summary>
-    private SortKey[] TakeOrder() => [.. _order.Where(key => key.Slot != _keySlot).Select(key => key with { Slot = Read(key.Slot) })];
+    private SortKey[] TakeOrder() => [.. _order.Where(key => key.Slot != _keySlot).Select(key => key with { Slot = MarkRead(key.Slot) })];
 
     private void Arrange(SortKey[] keys, long offset, long count)
     {
-        int stretch = _stretches.Count, known = keys.Length + TakeOrder().Length;
-        if (stretch == 0)
+        int stage = _stages.Count, known = keys.Length + TakeOrder().Length;
+        if (stage == 0)
             _earlyKeys = known;
-        _slots[_keySlot].LastRead = _isGrouped ? _slots[_keySlot].LastRead : stretch;
+        _slots[_keySlot].LastRead = _isGrouped ? _slots[_keySlot].LastRead : stage;
         var order = new RowOrder(_order = [.. keys, .. _order]);
         List<SlotUse> slots = _slots;
 
         // The slots to keep are computed when the store is created, because the later steps have not been planned yet.
-        EndStretch((budget, _) => new TopRows(order, KeptSlots(order, slots, stretch), offset, count, budget));
+        EndStage((budget, _) => new TopRows(order, KeptSlots(order, slots, stage), offset, count, budget));
         _isArranged = true;
     }
 
-    private static int[] KeptSlots(RowOrder order, List<SlotUse> slots, int stretch) =>
+    private static int[] KeptSlots(RowOrder order, List<SlotUse> slots, int stage) =>
         [
             .. order.Slots,
             .. Enumerable.Range(0, slots.Count)
-                .Where(slot => slots[slot].Written <= stretch && slots[slot].LastRead > stretch).Except(order.Slots)
+                .Where(slot => slots[slot].Written <= stage && slots[slot].LastRead > stage).Except(order.Slots)
         ];
 
-    private void EndStretch(StoreMaker? store)
+    private void EndStage(RowStoreFactory? store)
     {
-        _stretches.Add(new Stretch([.. _steps], store));
+        _stages.Add(new PipelineStage([.. _steps], store));
         _steps.Clear();
     }
 
     private int Load(string name) => _definition.Find(name) switch
     {
         null when name == "__key" => AddSource(SourceKind.Key),
-        { IsKept: true } field => AddSource(field.Type == FieldType.Numeric ? SourceKind.Number : SourceKind.Text, field),
+        { IsStored: true } field => AddSource(field.Type == FieldType.Numeric ? SourceKind.Number : SourceKind.Text, field),
         _ => AddSource(SourceKind.Path, path: PathOf(name)),
     };
 
     private FieldPath PathOf(string name) => _definition.Find(name)?.Path ?? FieldPath.Parse(name, _definition.IsJson);
 
-    private int Need(string name) => SlotOf(name) is >= 0 and int slot
+    private int RequireSlot(string name) => SlotOf(name) is >= 0 and int slot
         ? slot
         : throw new SearchException($"ERR Property `{name}` not loaded nor in schema: "
             + $"{(_isGrouped ? "after GROUPBY there are only its properties and reducers" : "LOAD it first")}");
 
-    private int Read(int slot)
+    private int MarkRead(int slot)
     {
-        _slots[slot].LastRead = _stretches.Count;
-        _slots[slot].IsReadEarly |= _stretches.Count == 0;
+        _slots[slot].LastRead = _stages.Count;
+        _slots[slot].IsReadEarly |= _stages.Count == 0;
         return slot;
     }
 
-    private int Name(string name, int slot)
+    private int BindColumn(string name, int slot)
     {
         _columns[name] = (slot, slot);
         return slot;

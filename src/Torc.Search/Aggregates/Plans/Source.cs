@@ -33,14 +33,14 @@ internal enum SourceKind : byte
     Path,
 
     /// <summary>A value from the document, formatted for the reply according to the query's DIALECT.</summary>
-    Shown,
+    Formatted,
 
     /// <summary>All fields of the document, as a list of alternating names and values (<c>LOAD *</c>).</summary>
-    Everything,
+    AllFields,
 }
 
 /// <summary>Describes how one slot of an aggregation row is filled from a document.</summary>
 internal sealed record Source(int Slot, SourceKind Kind, Field? Field = null, FieldPath? Path = null, int Distance = 0)
 {
-    public bool NeedsRow => Kind >= SourceKind.Path;
+    public bool NeedsDocument => Kind >= SourceKind.Path;
 }

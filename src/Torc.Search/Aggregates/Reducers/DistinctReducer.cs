@@ -20,10 +20,10 @@ internal sealed class DistinctReducer(int slot, bool isList, Budget budget) : Re
 
     public (int Group, Value Item) ItemAt(int number) => ((int)_items[number][0].Number, _items[number][1]);
 
-    public override void Open()
+    public override void AddGroup()
     {
         _groups.Add(default);
-        budget.Keep(2 * sizeof(int));
+        budget.AddMemory(2 * sizeof(int));
     }
 
     public override void Add(int group, ReadOnlySpan<Value> row)

@@ -13,10 +13,10 @@ internal sealed class EstimateReducer(int slot, Budget budget) : Reducer
 
     private readonly List<(List<ulong> Hashes, byte[]? Registers)> _groups = [];
 
-    public override void Open()
+    public override void AddGroup()
     {
         _groups.Add(([], null));
-        budget.Keep(GroupBytes);
+        budget.AddMemory(GroupBytes);
     }
 
     public override void Add(int group, ReadOnlySpan<Value> row)
@@ -62,7 +62,7 @@ internal sealed class EstimateReducer(int slot, Budget budget) : Reducer
         return Value.Of(Math.Round(estimate <= 2.5 * Registers && empty > 0 ? Registers * Math.Log((double)Registers / empty) : estimate));
     }
 
-    private static void Mark(byte[] registers, ulong hash)
+    private static void UpdateRegister(byte[] registers, ulong hash)
     {
         ref byte register = ref registers[hash % Registers];
         register = Math.Max(register, (byte)(BitOperations.LeadingZeroCount(hash | (Registers - 1)) + 1));
@@ -75,12 +75,12 @@ internal sealed class EstimateReducer(int slot, Budget budget) : Reducer
             return;
         if (registers is not null || hashes.Count == HashesMax)
         {
-            Mark(registers ?? RegistersOf(group), hash);
+            UpdateRegister(registers ?? RegistersOf(group), hash);
         }
         else
         {
             hashes.Add(hash);
-            budget.Keep(sizeof(ulong));
+            budget.AddMemory(sizeof(ulong));
         }
     }
 
@@ -91,9 +91,9 @@ internal sealed class EstimateReducer(int slot, Budget budget) : Reducer
             return registers;
         registers = new byte[Registers];
         foreach (ulong hash in hashes)
-            Mark(registers, hash);
+            UpdateRegister(registers, hash);
         _groups[group] = ([], registers);
-        budget.Keep(Registers - hashes.Count * sizeof(ulong));
+        budget.AddMemory(Registers - hashes.Count * sizeof(ulong));
         return registers;
     }
 }

@@ -11,21 +11,21 @@ internal sealed class FirstReducer(int slot, RowOrder order, Budget budget) : Re
     private const int GroupBytes = 32;
 
     private readonly List<Value[]?> _firsts = [];
-    private readonly Value[] _offered = new Value[order.Keys.Length + 1];
+    private readonly Value[] _candidate = new Value[order.Keys.Length + 1];
 
-    public override void Open()
+    public override void AddGroup()
     {
         _firsts.Add(null);
-        budget.Keep(GroupBytes);
+        budget.AddMemory(GroupBytes);
     }
 
     public override void Add(int group, ReadOnlySpan<Value> row)
     {
-        if (_firsts[group] is { } first && order.ComparePassing(row, first, order.Keys.Length) >= 0)
+        if (_firsts[group] is { } first && order.CompareIncoming(row, first, order.Keys.Length) >= 0)
             return;
         for (int at = 0; at < order.Slots.Length; at++)
-            _offered[at] = row[order.Slots[at]];
-        _offered[^1] = row[slot];
+            _candidate[at] = row[order.Slots[at]];
+        _candidate[^1] = row[slot];
         Replace(group);
     }
 
@@ -37,9 +37,9 @@ internal sealed class FirstReducer(int slot, RowOrder order, Budget budget) : Re
 
     public override void Merge(int group, ref ByteReader from)
     {
-        for (int at = 0; at < _offered.Length; at++)
-            _offered[at] = from.ReadValue();
-        if (_firsts[group] is not { } first || order.CompareKept(_offered, first) < 0)
+        for (int at = 0; at < _candidate.Length; at++)
+            _candidate[at] = from.ReadValue();
+        if (_firsts[group] is not { } first || order.CompareStored(_candidate, first) < 0)
             Replace(group);
     }
 
@@ -47,7 +47,7 @@ internal sealed class FirstReducer(int slot, RowOrder order, Budget budget) : Re
 
     private void Replace(int group)
     {
-        budget.Keep(Values.BytesOf(_offered) - Values.BytesOf(_firsts[group]));
-        _offered.CopyTo(_firsts[group] ??= new Value[_offered.Length], 0);
+        budget.AddMemory(Values.BytesOf(_candidate) - Values.BytesOf(_firsts[group]));
+        _candidate.CopyTo(_firsts[group] ??= new Value[_candidate.Length], 0);
     }
 }

@@ -29,10 +29,10 @@ internal sealed class NumberReducer<TState>(int slot, TState empty, Budget budge
 
     private Span<TState> States => CollectionsMarshal.AsSpan(_states);
 
-    public override void Open()
+    public override void AddGroup()
     {
         _states.Add(empty);
-        budget.Keep(Unsafe.SizeOf<TState>());
+        budget.AddMemory(Unsafe.SizeOf<TState>());
     }
 
     public override void Add(int group, ReadOnlySpan<Value> row)
@@ -90,13 +90,13 @@ internal struct SumState(bool isAverage) : INumberState
     public readonly double Result(Budget budget) => _count == 0 ? double.NaN : isAverage ? _sum / _count : _sum;
 }
 
-internal struct ExtremeState(bool isLeast) : INumberState
+internal struct ExtremeState(bool isMin) : INumberState
 {
-    private double _best = isLeast ? double.PositiveInfinity : double.NegativeInfinity;
+    private double _best = isMin ? double.PositiveInfinity : double.NegativeInfinity;
 
     public void Add(double number, Budget budget)
     {
-        if (isLeast ? number < _best : number > _best)
+        if (isMin ? number < _best : number > _best)
             _best = number;
     }
 

@@ -5,11 +5,11 @@ namespace Torc.Search.Aggregates.Reducers;
 /// <summary>
 /// Estimates a quantile with a hierarchy of buffers (Manku, Rajagopalan and Lindsay). A number at level n represents
 /// 2^n inputs. When a level is full, it is sorted and every second number moves up. The result is exact for fewer than
-/// <see cref="LevelMax"/> inputs, and for a million inputs its rank error is below 0.5%.
+/// <see cref="LevelCapacity"/> inputs, and for a million inputs its rank error is below 0.5%.
 /// </summary>
 internal struct QuantileState(double quantile) : INumberState
 {
-    private const int LevelMax = 2048, LevelsMax = 48, LevelBytes = 96;
+    private const int LevelCapacity = 2048, LevelsMax = 48, LevelBytes = 96;
 
     private List<List<double>>? _levels;
 
@@ -17,7 +17,7 @@ internal struct QuantileState(double quantile) : INumberState
     /// One bit per level, which selects whether the odd or the even positions move up. Alternating them makes the
     /// errors cancel out.
     /// </summary>
-    private ulong _turns;
+    private ulong _parities;
 
     public void Add(double number, Budget budget) => Add(0, number, budget);
 
@@ -62,19 +62,19 @@ internal struct QuantileState(double quantile) : INumberState
     private void Add(int height, double number, Budget budget)
     {
         _levels ??= [];
-        for (; _levels.Count <= height; budget.Keep(LevelBytes))
+        for (; _levels.Count <= height; budget.AddMemory(LevelBytes))
             _levels.Add([]);
         List<double> level = _levels[height];
         int capacity = level.Capacity;
         level.Add(number);
         if (level.Capacity != capacity)
-            budget.Keep((level.Capacity - capacity) * sizeof(double));
-        if (level.Count < LevelMax)
+            budget.AddMemory((level.Capacity - capacity) * sizeof(double));
+        if (level.Count < LevelCapacity)
             return;
         level.Sort();
-        budget.Count(LevelMax * 6);
-        _turns ^= 1UL << height;
-        for (int at = (int)(_turns >> height) & 1; at < LevelMax; at += 2)
+        budget.Count(LevelCapacity * 6);
+        _parities ^= 1UL << height;
+        for (int at = (int)(_parities >> height) & 1; at < LevelCapacity; at += 2)
             Add(height + 1, level[at], budget);
         level.Clear();
     }

@@ -9,7 +9,7 @@ namespace Torc.Search.Aggregates.Reducers;
 internal abstract class Reducer
 {
     /// <summary>Appends the initial state for a new group.</summary>
-    public abstract void Open();
+    public abstract void AddGroup();
 
     public abstract void Add(int group, ReadOnlySpan<Value> row);
 
@@ -21,7 +21,7 @@ internal abstract class Reducer
 
     /// <summary>Returns a list's items, no items for a null or missing value, and otherwise the value itself.</summary>
     protected static ReadOnlySpan<Value> ItemsOf(ref readonly Value value) =>
-        value.IsList ? value.Items : value.IsNothing ? default : new ReadOnlySpan<Value>(in value);
+        value.IsList ? value.Items : value.IsNullOrMissing ? default : new ReadOnlySpan<Value>(in value);
 }
 
 /// <summary>A reducer that can also take a column of numbers at once.</summary>
@@ -40,10 +40,10 @@ internal sealed class CountReducer(Budget budget) : ColumnReducer
 
     public override int Slot => -1;
 
-    public override void Open()
+    public override void AddGroup()
     {
         _counts.Add(0);
-        budget.Keep(sizeof(long));
+        budget.AddMemory(sizeof(long));
     }
 
     public override void Add(int group, ReadOnlySpan<Value> row) => _counts[group]++;

@@ -14,10 +14,10 @@ internal sealed class SampleReducer(int slot, int size, SeededRandom random, Bud
 
     private readonly List<PriorityQueue<Value, ulong>> _samples = [];
 
-    public override void Open()
+    public override void AddGroup()
     {
         _samples.Add(new PriorityQueue<Value, ulong>());
-        budget.Keep(GroupBytes);
+        budget.AddMemory(GroupBytes);
     }
 
     public override void Add(int group, ReadOnlySpan<Value> row)
@@ -29,10 +29,10 @@ internal sealed class SampleReducer(int slot, int size, SeededRandom random, Bud
     public override void Encode(int group, ByteWriter to)
     {
         to.WriteUInt32((uint)_samples[group].Count);
-        foreach ((Value value, ulong lot) in _samples[group].UnorderedItems)
+        foreach ((Value value, ulong priority) in _samples[group].UnorderedItems)
         {
             to.WriteValue(value);
-            to.WriteUInt64(lot);
+            to.WriteUInt64(priority);
         }
     }
 
@@ -48,16 +48,16 @@ internal sealed class SampleReducer(int slot, int size, SeededRandom random, Bud
         return Value.Of([.. _samples[group].UnorderedItems.Select(item => item.Element)]);
     }
 
-    private void Offer(PriorityQueue<Value, ulong> sample, in Value value, ulong lot)
+    private void Offer(PriorityQueue<Value, ulong> sample, in Value value, ulong priority)
     {
         if (sample.Count < size)
         {
-            sample.Enqueue(value, lot);
-            budget.Keep(value.Bytes + sizeof(ulong));
+            sample.Enqueue(value, priority);
+            budget.AddMemory(value.Bytes + sizeof(ulong));
         }
         else
         {
-            budget.Keep(value.Bytes - sample.EnqueueDequeue(value, lot).Bytes);
+            budget.AddMemory(value.Bytes - sample.EnqueueDequeue(value, priority).Bytes);
         }
     }
 }

@@ -15,6 +15,6 @@ internal abstract record PatternNode
 
     public sealed record Choice(List<Sequence> Branches) : PatternNode;
 
-    /// <param name="Most">The maximum number of repetitions, or null if there is no limit.</param>
-    public sealed record Repeat(PatternNode Part, int Least, int? Most) : PatternNode;
+    /// <param name="Max">The maximum number of repetitions, or null if there is no limit.</param>
+    public sealed record Repeat(PatternNode Part, int Min, int? Max) : PatternNode;
 }

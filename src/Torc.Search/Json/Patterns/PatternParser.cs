@@ -92,12 +92,12 @@ internal sealed class PatternParser
 
     private PatternNode.Repeat ReadCounts(PatternNode part)
     {
-        int least = ReadCount() ?? throw _scanner.Invalid("expected a number of repetitions");
-        int? most = _scanner.Take(",") ? ReadCount() : least;
-        if (most < least)
+        int min = ReadCount() ?? throw _scanner.Invalid("expected a number of repetitions");
+        int? max = _scanner.Take(",") ? ReadCount() : min;
+        if (max < min)
             throw _scanner.Invalid("the maximum number of repetitions is below the minimum");
         _scanner.Expect("}");
-        return new PatternNode.Repeat(part, least, most);
+        return new PatternNode.Repeat(part, min, max);
     }
 
     private int? ReadCount()

@@ -19,9 +19,9 @@ internal sealed class PatternScanner(string source)
 
     public bool Take(string token)
     {
-        bool isThere = Rest.StartsWith(token, StringComparison.Ordinal);
-        Position += isThere ? token.Length : 0;
-        return isThere;
+        bool found = Rest.StartsWith(token, StringComparison.Ordinal);
+        Position += found ? token.Length : 0;
+        return found;
     }
 
     public void Expect(string token)

@@ -27,7 +27,7 @@ internal sealed class TextPattern
     }
 
     /// <summary>Whether the pattern matches anywhere in a UTF-8 text.</summary>
-    public bool IsIn(ReadOnlySpan<byte> text, JsonLimits limits)
+    public bool IsMatch(ReadOnlySpan<byte> text, JsonLimits limits)
     {
         limits.Spend(4 + (_states.Count / 8));
         var seenAt = new int[_states.Count];
@@ -45,10 +45,10 @@ internal sealed class TextPattern
                     continue;
                 seenAt[number] = round;
                 State state = _states[number];
-                limits.Spend(state.Takes?.Steps ?? 1);
-                if (state.Takes is null && state.Holds?.Invoke(before, here) != false)
+                limits.Spend(state.Consumes?.Steps ?? 1);
+                if (state.Consumes is null && state.Holds?.Invoke(before, here) != false)
                     open.Push(state.Next);
-                else if (state.Takes is not null && here != NoRune && state.Takes.Contains(rune))
+                else if (state.Consumes is not null && here != NoRune && state.Consumes.Contains(rune))
                     moved.Push(state.Next);
                 if (state.Other is { } other)
                     open.Push(other);
@@ -67,10 +67,10 @@ internal sealed class TextPattern
     /// </summary>
     private int Compile(PatternNode node, int next) => node switch
     {
-        PatternNode.Character character => Add(new State(next, Takes: character)),
+        PatternNode.Character character => Add(new State(next, Consumes: character)),
         PatternNode.Assertion assertion => Add(new State(next, Holds: assertion.Holds)),
         PatternNode.Sequence sequence => Add(new State(
-            Enumerable.Reverse(sequence.Parts).Aggregate(next, (behind, part) => Compile(part, behind)))),
+            Enumerable.Reverse(sequence.Parts).Aggregate(next, (successor, part) => Compile(part, successor)))),
         PatternNode.Choice choice => choice.Branches
             .Select(branch => Compile(branch, next))
             .Aggregate((one, other) => Add(new State(one, other))),
@@ -80,15 +80,15 @@ internal sealed class TextPattern
     private int CompileRepeat(PatternNode.Repeat repeat, int next)
     {
         int first = next;
-        if (repeat.Most is null)
+        if (repeat.Max is null)
         {
             first = Add(default);
             int body = Compile(repeat.Part, first);
             _states[first] = new State(body, next);
         }
-        for (int optional = repeat.Least; optional < repeat.Most; optional++)
+        for (int optional = repeat.Min; optional < repeat.Max; optional++)
             first = Add(new State(Compile(repeat.Part, first), next));
-        for (int needed = 0; needed < repeat.Least; needed++)
+        for (int needed = 0; needed < repeat.Min; needed++)
             first = Compile(repeat.Part, first);
         return Add(new State(first));
     }
@@ -101,5 +101,5 @@ internal sealed class TextPattern
 
     /// <summary>A state consumes a character, tests the position between two, or leads to one or two others.</summary>
     private readonly record struct State(
-        int Next, int? Other = null, PatternNode.Character? Takes = null, Func<int, int, bool>? Holds = null);
+        int Next, int? Other = null, PatternNode.Character? Consumes = null, Func<int, int, bool>? Holds = null);
 }

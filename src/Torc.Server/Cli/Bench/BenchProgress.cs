@@ -4,7 +4,7 @@ using Torc.Server.Cli.Terminal;
 namespace Torc.Server.Cli.Bench;
 
 /// <summary>A snapshot of a benchmark's progress, for display in a progress bar.</summary>
-internal sealed record BenchProgress(bool IsMeasuring, double Share, double Seconds, long Done, long WarmUp, long Failed, long P99Nanoseconds)
+internal sealed record BenchProgress(bool IsMeasuring, double Fraction, double Seconds, long Done, long WarmUp, long Failed, long P99Nanoseconds)
 {
     internal const int IntervalMs = 250;
 
@@ -23,7 +23,7 @@ internal sealed record BenchProgress(bool IsMeasuring, double Share, double Seco
                 ProgressTask task = context.AddTask(Markup.Escape(title), maxValue: 1);
                 return run(progress =>
                 {
-                    task.Value = progress.Share;
+                    task.Value = progress.Fraction;
                     task.Description = Markup.Escape($"{title}: {progress.Text}");
                 });
             });

@@ -25,8 +25,8 @@ internal static class BenchReport
                 Ms(latency.P999), Ms(latency.P9999), Ms(latency.Max));
         }
         console.Write(table);
-        foreach ((string word, long count) in result.Errors)
-            console.WriteLine($"failed with {word}: {Screen.Count(count)}");
+        foreach ((string errorCode, long count) in result.Errors)
+            console.WriteLine($"failed with {errorCode}: {Screen.Count(count)}");
     }
 
     private static string Ms(double value) => value.ToString("0.000", CultureInfo.InvariantCulture);

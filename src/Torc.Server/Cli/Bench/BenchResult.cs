@@ -16,7 +16,7 @@ internal sealed record BenchLatency(long Count, double Mean, double P50, double 
         nanoseconds.Count, nanoseconds.Mean / NanosecondsPerMs, At(nanoseconds, 0.5), At(nanoseconds, 0.9), At(nanoseconds, 0.99),
         At(nanoseconds, 0.999), At(nanoseconds, 0.9999), nanoseconds.Max / NanosecondsPerMs);
 
-    private static double At(LogLinearHistogram nanoseconds, double share) => nanoseconds.Percentile(share) / NanosecondsPerMs;
+    private static double At(LogLinearHistogram nanoseconds, double quantile) => nanoseconds.Percentile(quantile) / NanosecondsPerMs;
 }
 
 /// <summary>
@@ -102,16 +102,16 @@ internal sealed record BenchResult
     private static SortedDictionary<string, BenchLatency> Latencies(Tally tally)
     {
         var all = new LogLinearHistogram();
-        var found = new SortedDictionary<string, BenchLatency>(StringComparer.Ordinal);
+        var latencies = new SortedDictionary<string, BenchLatency>(StringComparer.Ordinal);
         foreach (Operation operation in Enum.GetValues<Operation>())
         {
             LogLinearHistogram histogram = tally.Latencies[(int)operation];
             all.Add(histogram);
             if (histogram.Count > 0)
-                found[System.Text.Json.JsonNamingPolicy.CamelCase.ConvertName(operation.ToString())] = BenchLatency.Of(histogram);
+                latencies[System.Text.Json.JsonNamingPolicy.CamelCase.ConvertName(operation.ToString())] = BenchLatency.Of(histogram);
         }
-        found["all"] = BenchLatency.Of(all);
-        return found;
+        latencies["all"] = BenchLatency.Of(all);
+        return latencies;
     }
 }
 

@@ -69,13 +69,13 @@ internal sealed class BenchRun : IDisposable
     /// </summary>
     private Connection[] OpenForThread(int thread)
     {
-        var own = new List<Connection>();
+        var opened = new List<Connection>();
         try
         {
             for (int number = thread; number < _options.Connections; number += _options.Threads)
             {
-                own.Add(Dialer.Open(_options, _options.Targets[number % _options.Targets.Count], own.Count));
-                _connections.Add(own[^1]);
+                opened.Add(Dialer.Open(_options, _options.Targets[number % _options.Targets.Count], opened.Count));
+                _connections.Add(opened[^1]);
             }
         }
         catch
@@ -83,7 +83,7 @@ internal sealed class BenchRun : IDisposable
             Dispose();
             throw;
         }
-        return [.. own];
+        return [.. opened];
     }
 
     private BenchProgress Progress()
@@ -99,10 +99,10 @@ internal sealed class BenchRun : IDisposable
                 latencies.Add(histogram);
         }
         double measured = Math.Max(0, (now - _phase.MeasureFrom) / (double)Stopwatch.Frequency);
-        double share = _phase.HasRequests
+        double fraction = _phase.HasRequestLimit
             ? (done + failed) / (double)(_options.Workload.IsLoad ? _options.Keys : _options.Requests)
             : measured / _options.Seconds;
-        return new BenchProgress(_phase.IsMeasured(now), Math.Min(1, share), measured, done, warmUp, failed, latencies.Percentile(0.99));
+        return new BenchProgress(_phase.IsMeasured(now), Math.Min(1, fraction), measured, done, warmUp, failed, latencies.Percentile(0.99));
     }
 
     private static long Ticks(double seconds) => (long)(seconds * Stopwatch.Frequency);

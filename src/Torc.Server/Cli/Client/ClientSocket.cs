@@ -49,7 +49,7 @@ internal static class ClientSocket
         var ssl = new SslStream(new NetworkStream(socket, ownsSocket: true));
         try
         {
-            tls.Greet(ssl, host);
+            tls.Handshake(ssl, host);
             return ssl;
         }
         catch (TlsRejectedException error)

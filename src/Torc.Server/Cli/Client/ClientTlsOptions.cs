@@ -8,9 +8,9 @@ namespace Torc.Server.Cli.Client;
 /// <summary>A TLS command-line option, shared by all commands that connect to a node.</summary>
 /// <param name="Name">The option's name, which matches redis-cli's if it has such an option.</param>
 /// <param name="Value">The placeholder for the option's argument, or null for a flag.</param>
-/// <param name="Meaning">The help text.</param>
+/// <param name="Description">The help text.</param>
 /// <param name="Apply">Returns the options with this option's value applied.</param>
-internal sealed record TlsOption(string Name, string? Value, string Meaning, Func<ClientTlsOptions, string, ClientTlsOptions> Apply);
+internal sealed record TlsOption(string Name, string? Value, string Description, Func<ClientTlsOptions, string, ClientTlsOptions> Apply);
 
 /// <summary>The TLS options of a client command. Specifying any of them enables TLS.</summary>
 internal sealed record ClientTlsOptions
@@ -20,37 +20,37 @@ internal sealed record ClientTlsOptions
     /// table takes longer than a typical client command.
     /// </summary>
     internal const string ModeVariable = "TORC_TLS_MODE", ClientsVariable = "TORC_TLS_CLIENTS", HttpVariable = "TORC_TLS_HTTP",
-        AuthoritiesVariable = "TORC_TLS_CA_CERT_FILE", CertificateVariable = "TORC_TLS_CERT_FILE", KeyVariable = "TORC_TLS_KEY_FILE";
+        CaFileVariable = "TORC_TLS_CA_CERT_FILE", CertificateVariable = "TORC_TLS_CERT_FILE", KeyVariable = "TORC_TLS_KEY_FILE";
 
     private const string ClientPorts = "clients", HttpPorts = "http";
 
     internal static IReadOnlyList<TlsOption> Options { get; } =
     [
         new("--tls", null, $"Use TLS. Implied by each of the following options, and by {ModeVariable}=required.",
-            static (wish, _) => wish with { IsAsked = true }),
-        new("--cacert", "FILE", $"The CA certificates to trust. Default {AuthoritiesVariable}, or else the system's.",
-            static (wish, value) => wish with { IsAsked = true, Authorities = value }),
+            static (options, _) => options with { IsEnabled = true }),
+        new("--cacert", "FILE", $"The CA certificates to trust. Default {CaFileVariable}, or else the system's.",
+            static (options, value) => options with { IsEnabled = true, CaFile = value }),
         new("--cert", "FILE", $"The client certificate, for a node that requires one. Default {CertificateVariable}.",
-            static (wish, value) => wish with { IsAsked = true, Certificate = value }),
+            static (options, value) => options with { IsEnabled = true, Certificate = value }),
         new("--key", "FILE", "The private key of that certificate, if it is in a separate file.",
-            static (wish, value) => wish with { IsAsked = true, Key = value }),
+            static (options, value) => options with { IsEnabled = true, Key = value }),
         new("--sni", "NAME", "The name that the node's certificate must contain. Default: the host.",
-            static (wish, value) => wish with { IsAsked = true, ServerName = value }),
+            static (options, value) => options with { IsEnabled = true, ServerName = value }),
         new("--insecure", null, "Do not verify the node's certificate. Anyone on the network path can then read and "
-            + "change the traffic.", static (wish, _) => wish with { IsAsked = true, IsInsecure = true }),
+            + "change the traffic.", static (options, _) => options with { IsEnabled = true, IsInsecure = true }),
         new("--tls-only", $"{ClientPorts}|{HttpPorts}",
-            "Use TLS only for these ports, and plain connections for the others.", static (wish, value) =>
+            "Use TLS only for these ports, and plain connections for the others.", static (options, value) =>
                 value is ClientPorts or HttpPorts
-            ? wish with { IsAsked = true, Only = value }
+            ? options with { IsEnabled = true, OnlyPorts = value }
             : throw new SettingException($"--tls-only '{value}' is not valid. Use {ClientPorts} or {HttpPorts}.")),
     ];
 
-    internal bool IsAsked { get; init; }
+    internal bool IsEnabled { get; init; }
 
     /// <summary>
     /// The path of the CA certificates. This and the following strings are empty if they were not specified.
     /// </summary>
-    internal string Authorities { get; init; } = "";
+    internal string CaFile { get; init; } = "";
 
     internal string Certificate { get; init; } = "";
 
@@ -58,33 +58,33 @@ internal sealed record ClientTlsOptions
 
     internal string ServerName { get; init; } = "";
 
-    internal string Only { get; init; } = "";
+    internal string OnlyPorts { get; init; } = "";
 
     internal bool IsInsecure { get; init; }
 
     /// <summary>The file and port options, formatted as command-line arguments that a user can copy.</summary>
-    internal string Typed => string.Join(' ', new[] { ("--cacert", Authorities), ("--cert", Certificate), ("--key", Key), ("--tls-only", Only) }
+    internal string CommandLine => string.Join(' ', new[] { ("--cacert", CaFile), ("--cert", Certificate), ("--key", Key), ("--tls-only", OnlyPorts) }
         .Where(static option => option.Item2.Length > 0).Select(static option => $"{option.Item1} {SelfInvocation.Quoted(option.Item2)}").Prepend("--tls"));
 
     /// <summary>Returns options that enable TLS for the client ports, the HTTP port, both or neither.</summary>
     internal ClientTlsOptions For(bool clients, bool http) =>
-        this with { IsAsked = clients || http, Only = clients == http ? "" : clients ? ClientPorts : HttpPorts };
+        this with { IsEnabled = clients || http, OnlyPorts = clients == http ? "" : clients ? ClientPorts : HttpPorts };
 
     /// <summary>
     /// Fills in unspecified options from a node's environment variables, for example inside its container.
     /// </summary>
-    internal ClientTlsOptions Within(Func<string, string?> variable)
+    internal ClientTlsOptions WithEnvironment(Func<string, string?> variable)
     {
-        ClientTlsOptions wish = IsAsked ? this : For(IsRequired(ClientsVariable), IsRequired(HttpVariable));
-        if (wish.Authorities.Length == 0)
-            wish = wish with { Authorities = variable(AuthoritiesVariable) ?? "" };
-        return wish.Certificate.Length + wish.Key.Length > 0
-            ? wish
-            : wish with { Certificate = variable(CertificateVariable) ?? "", Key = variable(KeyVariable) ?? "" };
+        ClientTlsOptions options = IsEnabled ? this : For(IsRequired(ClientsVariable), IsRequired(HttpVariable));
+        if (options.CaFile.Length == 0)
+            options = options with { CaFile = variable(CaFileVariable) ?? "" };
+        return options.Certificate.Length + options.Key.Length > 0
+            ? options
+            : options with { Certificate = variable(CertificateVariable) ?? "", Key = variable(KeyVariable) ?? "" };
 
         bool IsRequired(string port) =>
-            (variable(port) is { Length: > 0 } own && !own.Equals("same", StringComparison.OrdinalIgnoreCase)
-                ? own
+            (variable(port) is { Length: > 0 } portMode && !portMode.Equals("same", StringComparison.OrdinalIgnoreCase)
+                ? portMode
                 : variable(ModeVariable))?.ToLowerInvariant() == "required";
     }
 
@@ -92,16 +92,16 @@ internal sealed record ClientTlsOptions
     /// <exception cref="SettingException">A file is missing or invalid.</exception>
     internal NodeAccess Open()
     {
-        if (!IsAsked)
+        if (!IsEnabled)
             return NodeAccess.Plain;
-        TlsClient tls = Authorities.Length == 0
-            ? new TlsClient(null, "those of the system; specify it with --cacert", ReadOwn())
-            : new TlsClient(PemFile.Read("--cacert", Authorities).Certificates(), $"those in {Authorities}", ReadOwn());
-        tls = tls with { ServerName = ServerName, TakesAnything = IsInsecure };
-        return new NodeAccess(Only == HttpPorts ? null : tls, Only == ClientPorts ? null : tls);
+        TlsClient tls = CaFile.Length == 0
+            ? new TlsClient(null, "those of the system; specify it with --cacert", ReadClientCertificate())
+            : new TlsClient(PemFile.Read("--cacert", CaFile).Certificates(), $"those in {CaFile}", ReadClientCertificate());
+        tls = tls with { ServerName = ServerName, SkipsVerification = IsInsecure };
+        return new NodeAccess(OnlyPorts == HttpPorts ? null : tls, OnlyPorts == ClientPorts ? null : tls);
     }
 
-    private SslStreamCertificateContext? ReadOwn()
+    private SslStreamCertificateContext? ReadClientCertificate()
     {
         if (Certificate.Length == 0)
             return Key.Length == 0 ? null : throw new SettingException("--key requires --cert.");

@@ -12,7 +12,7 @@ namespace Torc.Server.Cli.Client;
 internal sealed class ClusterChange(NodeConnection node, CancellationToken cancelled)
 {
     private const int PollMs = 200;
-    private const int PollsBeforeLine = 15;
+    private const int PollsBeforeNotice = 15;
 
     /// <summary>
     /// Set if the connected node has been removed from the cluster, and so can no longer report progress.
@@ -21,10 +21,10 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
 
     private bool _isFailingOver;
 
-    private const string Undecided =
+    private const string UnknownOutcomeHint =
         "The change may have been accepted, or may still be: check 'torc progress' and 'torc status' before you retry.";
 
-    private string Onward => "The change continues in the background. Watch it with 'torc progress'"
+    private string BackgroundHint => "The change continues in the background. Watch it with 'torc progress'"
         + (_isFailingOver ? "." : ", or stop it with 'torc cancel'.");
 
     /// <param name="change">The arguments of TORC.CLUSTER.</param>
@@ -33,23 +33,23 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
     /// <summary>Requests the change, prints its plan, and waits until it completes.</summary>
     internal async Task Run(string[] change)
     {
-        await Decide(change, static plan =>
+        await Submit(change, static plan =>
         {
             Print(plan);
             return plan["request"]!.Integer;
         });
-        await Watch(takesNodesOut: change[0] is "LEAVE" or "REMOVE" or "REPLACE");
+        await Watch(removesNodes: change[0] is "LEAVE" or "REMOVE" or "REPLACE");
     }
 
     /// <summary>
     /// Requests a change and waits until it is accepted, without printing a plan or waiting for data to move.
     /// </summary>
-    internal Task Set(string[] change) => Decide(change, static plan => plan["request"]!.Integer);
+    internal Task Set(string[] change) => Submit(change, static plan => plan["request"]!.Integer);
 
     /// <summary>Sets a database's conflict policy if one is given, and prints the current policy.</summary>
-    internal void RunPolicy(string[] words, string? policy, bool isPlan)
+    internal void RunPolicy(string[] arguments, string? policy, bool isPlan)
     {
-        if (words is not [string keyspace] || isPlan)
+        if (arguments is not [string keyspace] || isPlan)
             throw new RefusedException(
                 "a conflict policy cannot be combined with consistency levels or --plan. Use, for example: "
                     + "torc keyspace --db 1 --policy linearizable");
@@ -61,23 +61,23 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
 
     internal async Task Cancel()
     {
-        await Decide(["CANCEL"], static request => request.Integer);
+        await Submit(["CANCEL"], static request => request.Integer);
         Screen.Console.WriteLine(
             "Canceled. Partitions that have already moved stay on their new nodes; the others do not move.");
     }
 
     internal async Task RecoverVoters(string[] lost)
     {
-        await Decide(["RECOVER-VOTERS", .. lost], static request => request.Integer);
+        await Submit(["RECOVER-VOTERS", .. lost], static request => request.Integer);
         Screen.Console.WriteLine(
             "The cluster can make changes without those voters. Now remove them with 'torc remove'.");
     }
 
     /// <summary>Shows progress until no change is under way.</summary>
-    /// <param name="takesNodesOut">
+    /// <param name="removesNodes">
     /// Whether the change removes members, so that the removal of the connected node is not an error.
     /// </param>
-    internal async Task Watch(bool takesNodesOut = false)
+    internal async Task Watch(bool removesNodes = false)
     {
         (bool isChanging, long left, _) = Status();
         long total = Math.Max(1, left);
@@ -86,20 +86,20 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
             if (isChanging && !Console.IsErrorRedirected)
                 await WatchOnTerminal(total);
             else
-                await Follow(LineOfWaits());
+                await Follow(WaitReasonPrinter());
         }
         catch (OperationCanceledException)
         {
-            Screen.Console.WriteLine($"Stopped watching. {Onward}");
+            Screen.Console.WriteLine($"Stopped watching. {BackgroundHint}");
             throw;
         }
         catch (IOException error)
         {
-            throw new IOException($"{error.Message}. {Onward} You can use --node with any other node.", error);
+            throw new IOException($"{error.Message}. {BackgroundHint} You can use --node with any other node.", error);
         }
         if (_removed is not { } removed)
             Screen.Console.WriteLine("Done: no change is in progress.");
-        else if (takesNodesOut)
+        else if (removesNodes)
             Screen.Console.WriteLine($"Done: node {removed.Node} left.");
         else
             throw new RefusedException(removed.Why);
@@ -113,12 +113,12 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
             .StartAsync(async context =>
             {
                 ProgressTask task = context.AddTask("moving", maxValue: total);
-                await Follow((left, waits) =>
+                await Follow((left, waitReasons) =>
                 {
                     task.Value = total - Math.Min(left, total);
                     task.Description = Markup.Escape(
                         $"{Screen.Count(left)} of {Screen.Count(total)} partitions left to move"
-                        + $"{(waits.Length > 0 ? ". " : "")}{waits}");
+                        + $"{(waitReasons.Length > 0 ? ". " : "")}{waitReasons}");
                 });
             });
     }
@@ -127,16 +127,16 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
     /// Returns a progress callback for use without a terminal. It prints the reason why the change is waiting, once
     /// that reason has persisted for several polls.
     /// </summary>
-    private static Action<long, string> LineOfWaits()
+    private static Action<long, string> WaitReasonPrinter()
     {
         string last = "";
         int polls = 0;
-        return (_, waits) =>
+        return (_, waitReasons) =>
         {
-            polls = waits == last ? polls + 1 : 0;
-            last = waits;
-            if (polls == PollsBeforeLine && waits.Length > 0)
-                Console.Error.WriteLine($"torc: {waits}");
+            polls = waitReasons == last ? polls + 1 : 0;
+            last = waitReasons;
+            if (polls == PollsBeforeNotice && waitReasons.Length > 0)
+                Console.Error.WriteLine($"torc: {waitReasons}");
         };
     }
 
@@ -144,10 +144,10 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
     {
         while (true)
         {
-            (bool isChanging, long left, string waits) = Status();
+            (bool isChanging, long left, string waitReasons) = Status();
             if (!isChanging)
                 return;
-            show(left, waits);
+            show(left, waitReasons);
             await Task.Delay(PollMs, cancelled);
         }
     }
@@ -158,31 +158,31 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
     private (bool IsChanging, long Left, string Waits) Status()
     {
         RespValue status = node.Call(["TORC.CLUSTER", "STATUS"]);
-        string waits = string.Join(' ', status["waits"]!.Items.Select(static wait => wait.Text));
+        string waitReasons = string.Join(' ', status["waits"]!.Items.Select(static wait => wait.Text));
         _isFailingOver = status["failovers"]?.Items.Any(static entry => entry.Items[1].Text == "merging") == true;
         if (status["standing"]?.Text is "removed" or "lost")
-            _removed = (status["self"]!.Integer, waits);
-        return (status["changing"]!.Integer != 0, status["moves-planned"]!.Integer + status["moves-begun"]!.Integer, waits);
+            _removed = (status["self"]!.Integer, waitReasons);
+        return (status["changing"]!.Integer != 0, status["moves-planned"]!.Integer + status["moves-begun"]!.Integer, waitReasons);
     }
 
     /// <summary>
     /// Submits a request and waits until the cluster accepts or rejects it. If the wait is interrupted, warns the user
     /// that the request may still take effect.
     /// </summary>
-    private async Task Decide(string[] words, Func<RespValue, long> numberOf)
+    private async Task Submit(string[] arguments, Func<RespValue, long> requestIdOf)
     {
         try
         {
-            await AwaitDecision(numberOf(node.Call(["TORC.CLUSTER", .. words])));
+            await AwaitDecision(requestIdOf(node.Call(["TORC.CLUSTER", .. arguments])));
         }
         catch (OperationCanceledException)
         {
-            Screen.Console.WriteLine($"Stopped waiting. {Undecided}");
+            Screen.Console.WriteLine($"Stopped waiting. {UnknownOutcomeHint}");
             throw;
         }
         catch (IOException error)
         {
-            throw new IOException($"{error.Message}. {Undecided} You can use --node with any other node.", error);
+            throw new IOException($"{error.Message}. {UnknownOutcomeHint} You can use --node with any other node.", error);
         }
     }
 
@@ -204,11 +204,11 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
 
     internal static void Print(RespValue plan)
     {
-        long copies = plan["copies"]!.Integer, replicas = plan["replicas"]!.Integer;
-        Screen.Console.WriteLine(copies == 0
+        long toCopy = plan["copies"]!.Integer, replicas = plan["replicas"]!.Integer;
+        Screen.Console.WriteLine(toCopy == 0
             ? "Plan: no data will be copied."
-            : $"Plan: {Screen.Count(copies)} of {Screen.Count(replicas)} replicas will be copied "
-                + $"({100.0 * copies / replicas:0.0} %), about {ByteSize.Format(plan["bytes"]!.Integer)}, in "
+            : $"Plan: {Screen.Count(toCopy)} of {Screen.Count(replicas)} replicas will be copied "
+                + $"({100.0 * toCopy / replicas:0.0} %), about {ByteSize.Format(plan["bytes"]!.Integer)}, in "
                 + $"{Screen.Count(plan["partitions"]!.Integer)} partitions.");
         if (plan["peers-before"] is { } before)
         {

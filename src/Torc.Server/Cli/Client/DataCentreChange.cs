@@ -8,7 +8,7 @@ namespace Torc.Server.Cli.Client;
 /// Runs a failover or a failback: shows the plan, asks for confirmation, and follows the change. A repeated command
 /// only follows what the earlier one has started.
 /// </summary>
-internal sealed class DataCentreChange(NodeConnection node, string name, CancellationToken cancelled)
+internal sealed class DataCenterChange(NodeConnection node, string name, CancellationToken cancelled)
 {
     private readonly ClusterChange _change = new(node, cancelled);
 
@@ -18,7 +18,7 @@ internal sealed class DataCentreChange(NodeConnection node, string name, Cancell
 
     internal async Task FailOver(bool isForced)
     {
-        string[] words = isForced ? ["FAILOVER", name, "FORCE"] : ["FAILOVER", name];
+        string[] arguments = isForced ? ["FAILOVER", name, "FORCE"] : ["FAILOVER", name];
         string[] effects =
         [
             $"The nodes marked as gone are removed permanently, and any that return from {name} refuse clients.",
@@ -33,7 +33,7 @@ internal sealed class DataCentreChange(NodeConnection node, string name, Cancell
         if (state == "lost" || (state == "merging" && !(isForced && HasSurvivorDown(status))))
             Screen.Console.WriteLine($"Data center {name} is already declared lost.");
         else
-            await Start(words, effects, $"Declare data center {name} lost? This cannot be undone.");
+            await Start(arguments, effects, $"Declare data center {name} lost? This cannot be undone.");
         if (IsPlanOnly)
             return;
         await _change.Watch();
@@ -77,14 +77,14 @@ internal sealed class DataCentreChange(NodeConnection node, string name, Cancell
 
     private RespValue Status() => node.Call(["TORC.CLUSTER", "STATUS"]);
 
-    private RespValue Plan(string[] words) => node.Call(["TORC.CLUSTER", "PLAN", .. words]);
+    private RespValue Plan(string[] arguments) => node.Call(["TORC.CLUSTER", "PLAN", .. arguments]);
 
     private string? StateIn(RespValue status) =>
         status["failovers"]?.Items.FirstOrDefault(entry => entry.Items[0].Text == name)?.Items[1].Text;
 
-    private async Task Start(string[] words, string[] effects, string question)
+    private async Task Start(string[] arguments, string[] effects, string question)
     {
-        RespValue plan = Plan(words);
+        RespValue plan = Plan(arguments);
         ClusterChange.Print(plan);
         foreach (string effect in effects)
             Screen.Console.WriteLine(effect);
@@ -93,10 +93,10 @@ internal sealed class DataCentreChange(NodeConnection node, string name, Cancell
         if (!IsConfirmed)
         {
             await Confirm(question);
-            if (!TermsOf(Plan(words)).SequenceEqual(TermsOf(plan)))
+            if (!TermsOf(Plan(arguments)).SequenceEqual(TermsOf(plan)))
                 throw new RefusedException("the plan is out of date, so nothing was changed. Run the command again.");
         }
-        await _change.Set(words);
+        await _change.Set(arguments);
     }
 
     private async Task Confirm(string question)

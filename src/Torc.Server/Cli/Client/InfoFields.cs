@@ -12,8 +12,8 @@ internal sealed class InfoFields(string text)
     internal long Number(string name) => long.TryParse(this[name], out long number) ? number : 0;
 
     /// <summary>Reads one subfield of a field such as <c>db0:keys=5,expires=1</c>, or 0 if it is absent.</summary>
-    internal long Number(string name, string figure) => (this[name] ?? "").Split(',')
-        .Sum(pair => pair.Split('=') is [var key, var value] && key == figure && long.TryParse(value, out long number)
+    internal long Number(string name, string subfield) => (this[name] ?? "").Split(',')
+        .Sum(pair => pair.Split('=') is [var key, var value] && key == subfield && long.TryParse(value, out long number)
             ? number
             : 0);
 

@@ -121,14 +121,14 @@ internal sealed class AccessOptions
         command.Add(_timeout);
         command.Add(_password);
         command.Add(_user);
-        foreach (TlsOption meaning in ClientTlsOptions.Options)
+        foreach (TlsOption spec in ClientTlsOptions.Options)
         {
-            Option option = meaning.Value is null
-                ? new Option<bool>(meaning.Name) { Arity = ArgumentArity.Zero }
-                : new Option<string>(meaning.Name) { HelpName = meaning.Value };
-            option.Description = meaning.Meaning;
+            Option option = spec.Value is null
+                ? new Option<bool>(spec.Name) { Arity = ArgumentArity.Zero }
+                : new Option<string>(spec.Name) { HelpName = spec.Value };
+            option.Description = spec.Description;
             command.Add(option);
-            _tls.Add((meaning, option));
+            _tls.Add((spec, option));
         }
     }
 
@@ -147,13 +147,13 @@ internal sealed class AccessOptions
     internal NodeAccess Read(ParseResult parsed, bool usesVariables = true)
     {
         Func<string, string?> variable = usesVariables ? Environment.GetEnvironmentVariable : static _ => null;
-        var wish = new ClientTlsOptions();
-        foreach ((TlsOption meaning, Option option) in _tls)
+        var tlsOptions = new ClientTlsOptions();
+        foreach ((TlsOption spec, Option option) in _tls)
         {
             if (parsed.GetResult(option) is { Implicit: false })
-                wish = meaning.Apply(wish, option is Option<string> text ? parsed.GetValue(text) ?? "" : "");
+                tlsOptions = spec.Apply(tlsOptions, option is Option<string> text ? parsed.GetValue(text) ?? "" : "");
         }
-        return wish.Within(variable).Open() with
+        return tlsOptions.WithEnvironment(variable).Open() with
         {
             Password = parsed.GetValue(_password) ?? EnvironmentPassword.Read(variable) ?? "",
             User = parsed.GetValue(_user) ?? "",

@@ -61,8 +61,8 @@ internal static class NodeClient
         }
         catch (RefusedException error)
         {
-            bool lacksPermission = error.Words.StartsWith("NOPERM", StringComparison.Ordinal);
-            throw new IOException($"the node at {address} did not report its HTTP port: {error.Words.TrimEnd('.')}. "
+            bool lacksPermission = error.Reason.StartsWith("NOPERM", StringComparison.Ordinal);
+            throw new IOException($"the node at {address} did not report its HTTP port: {error.Reason.TrimEnd('.')}. "
                 + $"Use {(lacksPermission ? "a user who may run CONFIG GET" : "--password")}, or --node with the "
                 + "node's HTTP address");
         }

@@ -65,7 +65,7 @@ internal sealed class NodeConnection : IDisposable
         var connection = new NodeConnection(socket, address);
         try
         {
-            connection.Greet(address, access);
+            connection.Handshake(address, access);
             return connection;
         }
         catch
@@ -76,13 +76,13 @@ internal sealed class NodeConnection : IDisposable
     }
 
     /// <summary>Authenticates if there is a password, and verifies that the port speaks the Redis protocol.</summary>
-    private void Greet(HostAndPort address, NodeAccess access)
+    private void Handshake(HostAndPort address, NodeAccess access)
     {
         try
         {
             Call(access.Login ?? ["PING"]);
         }
-        catch (RefusedException error) when (error.Message.StartsWith(TlsRejectedException.Word, StringComparison.Ordinal))
+        catch (RefusedException error) when (error.Message.StartsWith(TlsRejectedException.ErrorPrefix, StringComparison.Ordinal))
         {
             throw new TlsRejectedException($"the node at {address} says: {error.Message}", error);
         }
@@ -142,7 +142,7 @@ internal sealed class OtherProtocolException(string message, Exception inner) : 
 internal sealed class RefusedException(string message) : Exception(message)
 {
     /// <summary>The message without a leading ERR or UNAVAILABLE error code.</summary>
-    internal string Words => Message.StartsWith("ERR ", StringComparison.Ordinal) || Message.StartsWith("UNAVAILABLE ", StringComparison.Ordinal)
+    internal string Reason => Message.StartsWith("ERR ", StringComparison.Ordinal) || Message.StartsWith("UNAVAILABLE ", StringComparison.Ordinal)
         ? Message[(Message.IndexOf(' ', StringComparison.Ordinal) + 1)..]
         : Message;
 }

@@ -42,7 +42,7 @@ internal sealed class KeyHistory(NodeConnection node, string key)
     /// Writes the value that the callback chooses based on the history. Returns the new version number, or null if the
     /// key already has that value.
     /// </summary>
-    internal long? Change(Func<List<KeyVersion>, (string? Value, string Note)> choose, string author)
+    internal long? Update(Func<List<KeyVersion>, (string? Value, string Note)> choose, string author)
     {
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {

@@ -16,12 +16,12 @@ namespace Torc.Server.Cli.Dev;
 /// <param name="console">Receives the status messages.</param>
 /// <param name="plans">The nodes to start.</param>
 /// <param name="access">The settings for connecting to the nodes.</param>
-/// <param name="letIn">Adds the nodes to a running cluster. Null if they form a new cluster.</param>
+/// <param name="joinCluster">Adds the nodes to a running cluster. Null if they form a new cluster.</param>
 internal sealed class DevCluster(
     IAnsiConsole console, IReadOnlyList<DevNodePlan> plans, NodeAccess access,
-    Func<CancellationToken, Task>? letIn = null) : IDisposable
+    Func<CancellationToken, Task>? joinCluster = null) : IDisposable
 {
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
     private const int ReadyPollMs = 100;
 
     private readonly IAnsiConsole _console = console;
@@ -29,7 +29,7 @@ internal sealed class DevCluster(
     private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Starts and stops nodes for the autoscaler. Null if autoscaling is off.</summary>
-    internal DevProvisioner? Supply { get; init; }
+    internal DevProvisioner? Provisioner { get; init; }
 
     internal async Task<int> Run()
     {
@@ -41,7 +41,7 @@ internal sealed class DevCluster(
             DurableFile.CreateDirectory(Path.GetDirectoryName(plan.Directory)!);
             _nodes.Add(DevNode.Start(plan));
         }
-        bool started = await TryLetIn() && await WaitUntilReady();
+        bool started = await TryJoin() && await WaitUntilReady();
         if (started)
         {
             await ShowEndpoints();
@@ -67,18 +67,18 @@ internal sealed class DevCluster(
     /// Joins the running cluster, if there is one. Returns false if that fails or is interrupted, after printing any
     /// error.
     /// </summary>
-    private async Task<bool> TryLetIn()
+    private async Task<bool> TryJoin()
     {
-        if (letIn is null)
+        if (joinCluster is null)
             return true;
         _console.WriteLine($"starting {Nodes(_nodes.Count)} for the running cluster");
         try
         {
-            return await WhileAllRun(letIn);
+            return await RunStartupStep(joinCluster);
         }
         catch (RefusedException error)
         {
-            _console.WriteLine($"The node could not join the cluster: {error.Words}");
+            _console.WriteLine($"The node could not join the cluster: {error.Reason}");
         }
         catch (IOException error)
         {
@@ -107,13 +107,13 @@ internal sealed class DevCluster(
     private async Task<bool> PollUntilReady(Action<DevNode> onReady, Action<IReadOnlyList<DevNode>> onWaiting)
     {
         var waiting = new List<DevNode>(_nodes);
-        return await WhileAllRun(cancelled => StartupWait.Until(AreReady, OnSlow, TimeProvider.System, cancelled));
+        return await RunStartupStep(cancelled => StartupWait.Until(AreReady, OnSlow, TimeProvider.System, cancelled));
 
         async Task<bool> AreReady()
         {
             foreach (DevNode node in waiting.ToArray())
             {
-                if (!await Answers(node, "/readyz"))
+                if (!await Responds(node, "/readyz"))
                     continue;
                 waiting.Remove(node);
                 onReady(node);
@@ -122,12 +122,12 @@ internal sealed class DevCluster(
             return waiting.Count == 0;
         }
 
-        void OnSlow() => WriteToCopy($"node {waiting[0].Plan.Number} is not ready after "
+        void OnSlow() => WriteUnwrapped($"node {waiting[0].Plan.Number} is not ready after "
             + $"{StartupWait.NoticeAfter.TotalSeconds} s; still waiting. Its log is {waiting[0].Plan.LogFile}");
     }
 
     /// <summary>Runs a step of the startup. Returns false if a node died or the user stopped it first.</summary>
-    private async Task<bool> WhileAllRun(Func<CancellationToken, Task> step)
+    private async Task<bool> RunStartupStep(Func<CancellationToken, Task> step)
     {
         using var ended = new CancellationTokenSource();
         Task running = step(ended.Token);
@@ -141,12 +141,12 @@ internal sealed class DevCluster(
         catch (OperationCanceledException)
         {
             if (!_stop.Task.IsCompleted && _nodes.Find(static node => node.Ended.IsCompleted) is { } dead)
-                ShowDeath(dead, "did not start");
+                ReportExit(dead, "did not start");
             return false;
         }
     }
 
-    private async Task<bool> Answers(DevNode node, string path) => await Get(node, path) is not null;
+    private async Task<bool> Responds(DevNode node, string path) => await Get(node, path) is not null;
 
     /// <summary>Null if the node did not answer with success.</summary>
     private Task<string?> Get(DevNode node, string path) => Task.Run(() =>
@@ -168,11 +168,11 @@ internal sealed class DevCluster(
             table.AddRow(
                 $"{node.Plan.Number}", $"{node.Plan.RespAddress}", await ClusterAddressOf(node),
                 $"{HttpScheme}://{node.Plan.HttpAddress}", $"{node.ProcessId}", Markup.Escape(node.Plan.Directory));
-        Screen.WriteWhole(table);
-        if (Supply is not null)
-            WriteToCopy(Supply.SwitchOn(plans));
-        foreach (string line in DevHints.Try(_nodes, SelfInvocation.Typed, isCluster: letIn is null, HttpScheme))
-            WriteToCopy(line);
+        Screen.WriteFullWidth(table);
+        if (Provisioner is not null)
+            WriteUnwrapped(Provisioner.EnableAutoscaling(plans));
+        foreach (string line in DevHints.Suggestions(_nodes, SelfInvocation.ShellCommand, isCluster: joinCluster is null, HttpScheme))
+            WriteUnwrapped(line);
     }
 
     private string HttpScheme => access.HttpTls is null ? "http" : "https";
@@ -185,30 +185,30 @@ internal sealed class DevCluster(
         : "";
 
     /// <summary>Writes a line without word wrapping, so that the user can copy the commands and paths in it.</summary>
-    private void WriteToCopy(string line) => _console.Profile.Out.Writer.WriteLine(line);
+    private void WriteUnwrapped(string line) => _console.Profile.Out.Writer.WriteLine(line);
 
     private async Task WatchUntilStopped()
     {
         var alive = new List<DevNode>(_nodes);
-        Task<Socket>? asked = Supply?.Accept();
+        Task<Socket>? nextRequest = Provisioner?.Accept();
         while (alive.Count > 0)
         {
-            await Task.WhenAny([.. alive.Select(static node => node.Ended), _stop.Task, asked ?? _stop.Task]);
+            await Task.WhenAny([.. alive.Select(static node => node.Ended), _stop.Task, nextRequest ?? _stop.Task]);
             if (_stop.Task.IsCompleted)
                 return;
-            if (asked is { IsCompleted: true })
+            if (nextRequest is { IsCompleted: true })
             {
-                await Supply!.Serve(await asked, plan => Add(plan, alive), address => GiveBack(address, alive));
-                asked = Supply.Accept();
+                await Provisioner!.Serve(await nextRequest, plan => Add(plan, alive), address => Decommission(address, alive));
+                nextRequest = Provisioner.Accept();
             }
             foreach (DevNode dead in alive.Where(static node => node.Ended.IsCompleted).ToArray())
             {
                 alive.Remove(dead);
-                ShowDeath(dead, "died");
+                ReportExit(dead, "died");
                 _console.WriteLine(alive.Count == 0 ? "No node is left." : $"{alive.Count} of {_nodes.Count} nodes are "
                     + "still running. To restart the node, run this in another terminal:");
                 if (alive.Count > 0)
-                    WriteToCopy($"  {DevHints.Serve(dead.Plan, SelfInvocation.Typed)}");
+                    WriteUnwrapped($"  {DevHints.ServeCommand(dead.Plan, SelfInvocation.ShellCommand)}");
             }
         }
     }
@@ -221,11 +221,11 @@ internal sealed class DevCluster(
         var node = DevNode.Start(plan);
         _nodes.Add(node);
         alive.Add(node);
-        while (!await Answers(node, "/healthz") && !node.Ended.IsCompleted && !_stop.Task.IsCompleted)
+        while (!await Responds(node, "/healthz") && !node.Ended.IsCompleted && !_stop.Task.IsCompleted)
             await Task.Delay(ReadyPollMs);
         if (node.Ended.IsCompleted)
             return $"node {plan.Number} did not start; its log is {plan.LogFile}";
-        WriteToCopy($"node {plan.Number} was started by the autoscaler: "
+        WriteUnwrapped($"node {plan.Number} was started by the autoscaler: "
             + $"Redis clients {plan.RespAddress}, process {node.ProcessId}");
         return null;
     }
@@ -234,23 +234,23 @@ internal sealed class DevCluster(
     /// Stops a node that has left the cluster, and deletes its data. Ignores nodes that were started elsewhere or
     /// restarted manually.
     /// </summary>
-    private async Task GiveBack(string peerAddress, List<DevNode> alive)
+    private async Task Decommission(string peerAddress, List<DevNode> alive)
     {
         if (alive.Find(node => $"{node.Plan.PeerAddress}" == peerAddress) is not { } node)
             return;
         alive.Remove(node);
         _nodes.Remove(node);
         using (node)
-            await node.Stop(StopPatience);
+            await node.Stop(StopTimeout);
         if (Directory.Exists(node.Plan.Directory))
             Directory.Delete(node.Plan.Directory, recursive: true);
-        WriteToCopy($"node {node.Plan.Number} has left: it was stopped, and its data was deleted");
+        WriteUnwrapped($"node {node.Plan.Number} has left: it was stopped, and its data was deleted");
     }
 
-    private void ShowDeath(DevNode node, string verb)
+    private void ReportExit(DevNode node, string verb)
     {
         _console.MarkupLine(
-            $"[red]node {node.Plan.Number} (process {node.ProcessId}) {verb}[/]: {Markup.Escape(node.HowItEnded())}. "
+            $"[red]node {node.Plan.Number} (process {node.ProcessId}) {verb}[/]: {Markup.Escape(node.DescribeExit())}. "
             + $"Its log is {Markup.Escape(node.Plan.LogFile)}; the last lines:");
         foreach (string line in node.LastLines)
             _console.WriteLine("  " + line);
@@ -261,7 +261,7 @@ internal sealed class DevCluster(
         if (_nodes.All(static node => node.Ended.IsCompleted))
             return;
         _console.WriteLine("stopping");
-        await Task.WhenAll(_nodes.Select(static node => node.Stop(StopPatience)));
+        await Task.WhenAll(_nodes.Select(static node => node.Stop(StopTimeout)));
         _console.WriteLine("all nodes are stopped");
     }
 }

@@ -18,7 +18,7 @@ internal static class DevClusterName
     /// <summary>
     /// Adds the cluster name stored in this directory to each node's arguments, and generates the name if necessary.
     /// </summary>
-    internal static IReadOnlyList<DevNodePlan> AddTo(IReadOnlyList<DevNodePlan> plans, string root) => Add(plans, Of(root));
+    internal static IReadOnlyList<DevNodePlan> AddTo(IReadOnlyList<DevNodePlan> plans, string root) => Add(plans, ReadOrCreate(root));
 
     /// <summary>Adds the given cluster name to each node's arguments.</summary>
     internal static IReadOnlyList<DevNodePlan> Add(IReadOnlyList<DevNodePlan> plans, string name)
@@ -27,7 +27,7 @@ internal static class DevClusterName
         return [.. plans.Select(plan => plan with { Arguments = [.. plan.Arguments, option] })];
     }
 
-    private static string Of(string root)
+    private static string ReadOrCreate(string root)
     {
         string path = Path.Combine(root, FileName);
         if (File.Exists(path) && File.ReadAllText(path).Trim() is { Length: > 0 } known)

@@ -17,7 +17,7 @@ namespace Torc.Server.Cli.Dev;
 internal sealed record DevData(string Root, string FirstNodes, IReadOnlyList<int> Members, IReadOnlyList<int> Joined, int Next)
 {
     /// <summary>The numbers of the founding nodes that have left the cluster.</summary>
-    internal IReadOnlyList<int> Left { get; init; } = [];
+    internal IReadOnlyList<int> Departed { get; init; } = [];
 
     private const string Prefix = "node-";
 
@@ -56,7 +56,7 @@ internal sealed record DevData(string Root, string FirstNodes, IReadOnlyList<int
         string[] founders = firstNodes.Split(',', StringSplitOptions.RemoveEmptyEntries);
         return new DevData(root, firstNodes, [.. members], [.. joined], Math.Max(next, newest?.NextNodeId() ?? 0))
         {
-            Left = [.. Enumerable.Range(0, founders.Length).Where(node => !members.Contains(node)
+            Departed = [.. Enumerable.Range(0, founders.Length).Where(node => !members.Contains(node)
                 && (found.ContainsKey(node)
                     || newest?.Nodes.Any(member => member.PeerAddress == founders[node]) == false))],
         };

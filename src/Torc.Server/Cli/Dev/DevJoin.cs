@@ -29,47 +29,47 @@ internal sealed class DevJoin
     /// <summary>
     /// Finds the cluster and plans the new nodes. Returns null, after printing the error, if its status cannot be read.
     /// </summary>
-    internal static async Task<DevJoin?> Find(DevOptions wish, CancellationToken cancelled)
+    internal static async Task<DevJoin?> Find(DevOptions options, CancellationToken cancelled)
     {
-        NodeAccess access = wish.AccessWithPassword;
-        int http = wish.Settings.Get(SettingTable.HttpPort);
-        HostAndPort[] doors = [.. Enumerable.Range(http, DevOptions.NodesMax).Select(wish.Address)];
-        HostAndPort door = Array.Find(doors, door => NodePorts.ForClients(door, access) is not null);
-        if (door == default)
+        NodeAccess access = options.AccessWithPassword;
+        int http = options.Settings.Get(SettingTable.HttpPort);
+        HostAndPort[] endpoints = [.. Enumerable.Range(http, DevOptions.NodesMax).Select(options.Address)];
+        HostAndPort endpoint = Array.Find(endpoints, endpoint => NodePorts.ForClients(endpoint, access) is not null);
+        if (endpoint == default)
             throw new SettingException(
-                $"no development cluster is running: no node answers at {doors[0]} or the following ports. Start one "
-                    + $"with '{SelfInvocation.Typed} dev', or pass the same --http-port, --port, --peer-port, --data "
+                $"no development cluster is running: no node answers at {endpoints[0]} or the following ports. Start one "
+                    + $"with '{SelfInvocation.ShellCommand} dev', or pass the same --http-port, --port, --peer-port, --data "
                     + "and --tls as the running cluster.");
-        if (await NodeClient.Get($"{door}", access, "/v1/status", StatusJson.Default.ClusterStatus, cancelled) is not { } answer)
+        if (await NodeClient.Get($"{endpoint}", access, "/v1/status", StatusJson.Default.ClusterStatus, cancelled) is not { } answer)
             return null;
         NodeStatus[] up = [.. answer.Value.Nodes.Where(static node => node.State is "up" or "incomplete")];
-        HostAndPort member = NodePorts.ForClients(door, access)
-            ?? throw new IOException($"the node at {door} no longer responds");
+        HostAndPort member = NodePorts.ForClients(endpoint, access)
+            ?? throw new IOException($"the node at {endpoint} no longer responds");
         // Put the new node's data next to the other nodes' data, even if the cluster was started from another
         // directory.
-        if (wish.Settings.IsDefault(SettingTable.Data)
-            && Path.GetDirectoryName(Ask(member, access, SettingTable.Data)) is { Length: > 0 } root
+        if (options.Settings.IsDefault(SettingTable.Data)
+            && Path.GetDirectoryName(ReadSetting(member, access, SettingTable.Data)) is { Length: > 0 } root
             && Directory.Exists(root))
-            wish = wish with { Root = root };
-        int first = Math.Max(DevData.Read(wish.Root).Next, answer.Value.Nodes.Max(static node => node.Id) + 1);
-        IReadOnlyList<DevNodePlan> plans = PlanNodes(wish, [.. up.Select(static node => node.PeerAddress)], first, wish.Nodes ?? 1);
-        return new DevJoin(member, access, wish.Settings.IsDefault(SettingTable.ClusterName)
-            ? DevClusterName.Add(plans, Ask(member, access, SettingTable.ClusterName))
+            options = options with { Root = root };
+        int first = Math.Max(DevData.Read(options.Root).Next, answer.Value.Nodes.Max(static node => node.Id) + 1);
+        IReadOnlyList<DevNodePlan> plans = PlanNodes(options, [.. up.Select(static node => node.PeerAddress)], first, options.Nodes ?? 1);
+        return new DevJoin(member, access, options.Settings.IsDefault(SettingTable.ClusterName)
+            ? DevClusterName.Add(plans, ReadSetting(member, access, SettingTable.ClusterName))
             : plans);
     }
 
     /// <summary>Plans <paramref name="count"/> nodes on free ports, numbered from <paramref name="first"/>.</summary>
-    internal static IReadOnlyList<DevNodePlan> PlanNodes(DevOptions wish, IReadOnlyList<string> seeds, int first, int count)
+    internal static IReadOnlyList<DevNodePlan> PlanNodes(DevOptions options, IReadOnlyList<string> seeds, int first, int count)
     {
         int[] numbers = [.. Enumerable.Range(first, count)];
-        IReadOnlyList<BindAddress> bind = wish.Settings.BindAddresses;
-        return DevPlanner.PlanJoin(wish, seeds, numbers, DevPorts.Wanted(numbers, wish.Settings).Free(port => ListeningPorts.IsFree(bind, port), out _));
+        IReadOnlyList<BindAddress> bind = options.Settings.BindAddresses;
+        return DevPlanner.PlanJoin(options, seeds, numbers, DevPorts.Requested(numbers, options.Settings).WithFreePorts(port => ListeningPorts.IsFree(bind, port), out _));
     }
 
     /// <summary>
     /// Waits until the new nodes ask to join, adds them to the cluster, and shows the progress of rebalancing.
     /// </summary>
-    internal async Task LetIn(CancellationToken cancelled)
+    internal async Task Join(CancellationToken cancelled)
     {
         string[] addresses = [.. Plans.Select(static plan => $"{plan.PeerAddress}")];
         using NodeConnection member = NodeConnection.Open($"{_member}", _access);
@@ -83,7 +83,7 @@ internal sealed class DevJoin
     }
 
     /// <summary>Reads a setting from a cluster member with CONFIG GET.</summary>
-    private static string Ask(HostAndPort member, NodeAccess access, Setting setting)
+    private static string ReadSetting(HostAndPort member, NodeAccess access, Setting setting)
     {
         using NodeConnection node = NodeConnection.Open($"{member}", access);
         return node.Call("CONFIG", "GET", setting.Name)[setting.Name]?.Text ?? "";

@@ -56,15 +56,15 @@ internal sealed class DevNode : IDisposable
     internal static DevNode Start(DevNodePlan plan)
     {
         var start = new ProcessStartInfo { RedirectStandardInput = true, RedirectStandardError = true, UseShellExecute = false };
-        (start.FileName, string[] first) = SelfInvocation.Executable();
-        foreach (string argument in first.Concat(["serve", ServerProcess.StopWithInputOption]).Concat(plan.Arguments))
+        (start.FileName, string[] leadingArguments) = SelfInvocation.Executable();
+        foreach (string argument in leadingArguments.Concat(["serve", ServerProcess.StopWithInputOption]).Concat(plan.Arguments))
             start.ArgumentList.Add(argument);
         Process process = Process.Start(start) ?? throw new InvalidOperationException("the node's process did not start");
         return new DevNode(plan, process);
     }
 
     /// <summary>Describes the exit status for the user.</summary>
-    internal string HowItEnded()
+    internal string DescribeExit()
     {
         int code = _process.ExitCode;
         return code switch
@@ -75,12 +75,12 @@ internal sealed class DevNode : IDisposable
         };
     }
 
-    internal async Task Stop(TimeSpan patience)
+    internal async Task Stop(TimeSpan timeout)
     {
         CloseInput();
         try
         {
-            await Ended.WaitAsync(patience);
+            await Ended.WaitAsync(timeout);
         }
         catch (TimeoutException)
         {

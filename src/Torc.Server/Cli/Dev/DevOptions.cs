@@ -5,11 +5,11 @@ namespace Torc.Server.Cli.Dev;
 
 /// <summary>The options of <c>torc dev</c>.</summary>
 /// <param name="Nodes">The number of nodes, or null if it was not specified.</param>
-/// <param name="DataCentres">The number of data centers to spread the nodes over.</param>
+/// <param name="DataCenters">The number of data centers to spread the nodes over.</param>
 /// <param name="Settings">The settings of node 0, including defaults.</param>
 /// <param name="Given">The explicitly specified settings by name, which are passed to every node.</param>
 /// <param name="ConfigFile">An optional settings file, which is also passed to every node.</param>
-internal sealed record DevOptions(int? Nodes, int DataCentres, SettingValues Settings, IReadOnlyDictionary<string, string> Given, string? ConfigFile)
+internal sealed record DevOptions(int? Nodes, int DataCenters, SettingValues Settings, IReadOnlyDictionary<string, string> Given, string? ConfigFile)
 {
     internal const int NodesDefault = 3;
     internal const int NodesMax = 32;
@@ -46,13 +46,13 @@ internal sealed record DevOptions(int? Nodes, int DataCentres, SettingValues Set
     internal HostAndPort Address(int port) => new(Host, port);
 
     /// <summary>Returns a copy with additional settings, as if the user had specified them.</summary>
-    internal DevOptions With(params (Setting Setting, string Text)[] more) => this with
+    internal DevOptions With(params (Setting Setting, string Text)[] overrides) => this with
     {
-        Settings = Settings.With(more.ToDictionary(
+        Settings = Settings.With(overrides.ToDictionary(
             static given => given.Setting.Name,
             static given => new WrittenValue(given.Setting.Parse(given.Text)!, "torc dev"))),
-        Given = Given.Where(given => more.All(other => other.Setting.Name != given.Key))
-            .Concat(more.Select(static given => KeyValuePair.Create(given.Setting.Name, given.Text)))
+        Given = Given.Where(given => overrides.All(other => other.Setting.Name != given.Key))
+            .Concat(overrides.Select(static given => KeyValuePair.Create(given.Setting.Name, given.Text)))
             .ToDictionary(),
     };
 }

@@ -27,14 +27,14 @@ internal sealed class DevPorts
     internal Setting<int>[] Kinds { get; }
 
     /// <summary>A port of the node at this index in the list of nodes to start.</summary>
-    internal int this[Setting<int> kind, int place] => _ports[kind.Name][place];
+    internal int this[Setting<int> kind, int index] => _ports[kind.Name][index];
 
     internal IEnumerable<int> All => _ports.Values.SelectMany(static ports => ports);
 
     /// <summary>Computes the ports that the settings request, and throws if any of them overlap.</summary>
     /// <param name="nodes">The node numbers, in ascending order.</param>
     /// <param name="settings">The settings, which contain the ports of node 0.</param>
-    internal static DevPorts Wanted(IReadOnlyList<int> nodes, SettingValues settings)
+    internal static DevPorts Requested(IReadOnlyList<int> nodes, SettingValues settings)
     {
         var owners = new Dictionary<int, string>();
         Setting<int>[] kinds = [.. SettingTable.Ports.Where(kind => settings.Get(kind) > 0)];
@@ -61,7 +61,7 @@ internal sealed class DevPorts
             return new DevPorts(kinds, ports);
 
         // The user did not choose the SQL port, so move it if it collides with another port.
-        ports[SqlSettings.Port.Name] = Rising([.. nodes.Select(static node => SqlSettings.DevPort + node)], port => !owners.ContainsKey(port))!;
+        ports[SqlSettings.Port.Name] = AssignAscending([.. nodes.Select(static node => SqlSettings.DevPort + node)], port => !owners.ContainsKey(port))!;
         return new DevPorts([.. kinds, SqlSettings.Port], ports);
     }
 
@@ -69,9 +69,9 @@ internal sealed class DevPorts
     /// Returns a copy in which ports that are in use are replaced by free ones. <paramref name="changes"/> describes
     /// the replacements for the user.
     /// </summary>
-    internal DevPorts Free(Func<int, bool> isFree, out IReadOnlyList<string> changes)
+    internal DevPorts WithFreePorts(Func<int, bool> isFree, out IReadOnlyList<string> changes)
     {
-        var told = new List<string>();
+        var notices = new List<string>();
         var chosen = new Dictionary<string, int[]>(StringComparer.Ordinal);
         foreach (Setting<int> kind in Kinds)
         {
@@ -81,23 +81,23 @@ internal sealed class DevPorts
                 .. _ports.Where(pair => pair.Key != kind.Name).SelectMany(static pair => pair.Value),
                 .. chosen.Values.SelectMany(static ports => ports)
             ];
-            int[] found = Rising(wanted, port => !others.Contains(port) && isFree(port))
+            int[] found = AssignAscending(wanted, port => !others.Contains(port) && isFree(port))
                 ?? throw new SettingException(
                     $"{kind.Name}: there are not {wanted.Length} free ports starting at {wanted[0]}. "
                         + $"Use a lower {kind.Option}.");
             chosen[kind.Name] = found;
             if (!found.SequenceEqual(wanted))
-                told.Add(Tell(kind, [.. wanted.Where(port => !isFree(port))], found));
+                notices.Add(DescribeChange(kind, [.. wanted.Where(port => !isFree(port))], found));
         }
-        changes = told;
+        changes = notices;
         return new DevPorts(Kinds, chosen);
     }
 
-    private static string Tell(Setting<int> kind, int[] taken, int[] found) =>
+    private static string DescribeChange(Setting<int> kind, int[] taken, int[] found) =>
         $"{kind.Name}: {string.Join(", ", taken)} {(taken.Length == 1 ? "is" : "are")} taken by another program, so "
             + $"the nodes use {string.Join(", ", found)}";
 
-    private static int[]? Rising(int[] wanted, Func<int, bool> isUsable)
+    private static int[]? AssignAscending(int[] wanted, Func<int, bool> isUsable)
     {
         int[] found = new int[wanted.Length];
         int next = 0;

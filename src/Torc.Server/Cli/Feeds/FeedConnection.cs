@@ -71,7 +71,7 @@ internal sealed class FeedConnection : IFeedConnection, IDisposable
     }
 
     private static bool IsTemporary(Exception error) =>
-        error is RefusedException && RestoreTarget.MayPass(error.Message);
+        error is RefusedException && RestoreTarget.IsTransient(error.Message);
 
     private static string? ClusterIdOf(NodeConnection node) =>
         TryCall(node, "INFO", "replication") is { } info ? new InfoFields(info.Text)["master_replid"] : null;

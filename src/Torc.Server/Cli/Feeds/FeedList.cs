@@ -26,7 +26,7 @@ internal static class FeedList
             }
             catch (RefusedException error)
             {
-                Console.Error.WriteLine($"torc: feed {name.Text}: {error.Words}");
+                Console.Error.WriteLine($"torc: feed {name.Text}: {error.Reason}");
             }
         }
         if (asJson)
@@ -66,9 +66,9 @@ internal static class FeedList
                     Screen.Count(group.Pending));
             }
         }
-        Screen.WriteWhole(sizes);
+        Screen.WriteFullWidth(sizes);
         if (groups.Rows.Count > 0)
-            Screen.WriteWhole(groups);
+            Screen.WriteFullWidth(groups);
     }
 
     private static string Escaped(string text) => Markup.Escape(TerminalEscaping.Text(text));

@@ -39,28 +39,28 @@ internal sealed class CommandMerger
 
     private static Shape? ShapeOf(PreparedWrite write)
     {
-        byte[][] words = write.Arguments;
+        byte[][] args = write.Arguments;
         return write.Name switch
         {
-            "xclaim" when words.Length >= 14 && Is(4, "0") && Is(6, "TIME") && Is(12, "LASTID") =>
+            "xclaim" when args.Length >= 14 && Is(4, "0") && Is(6, "TIME") && Is(12, "LASTID") =>
                 new Shape(Family.PendingEntries, 5, 6, LastIdAt: 13),
-            "xack" => Until(Family.PendingEntries, 3, 1),
-            "hdel" => Until(Family.DeletedFields, 2, 1),
-            "hset" => Until(Family.Fields, 2, 2),
-            "hsetex" when Is(2, "PXAT") => Counted(4, 2),
-            "hpexpireat" => Counted(Is(3, "FIELDS") ? 3 : 4, 1),
-            "hpersist" => Counted(2, 1),
+            "xack" => TrailingItems(Family.PendingEntries, 3, 1),
+            "hdel" => TrailingItems(Family.DeletedFields, 2, 1),
+            "hset" => TrailingItems(Family.Fields, 2, 2),
+            "hsetex" when Is(2, "PXAT") => CountedItems(4, 2),
+            "hpexpireat" => CountedItems(Is(3, "FIELDS") ? 3 : 4, 1),
+            "hpersist" => CountedItems(2, 1),
             _ => null,
         };
 
-        bool Is(int at, string word) => at < words.Length && Ascii.EqualsIgnoreCase(words[at], word);
+        bool Is(int at, string word) => at < args.Length && Ascii.EqualsIgnoreCase(args[at], word);
 
-        Shape? Until(Family family, int start, int step) => words.Length > start && (words.Length - start) % step == 0
-            ? new Shape(family, start, words.Length, step)
+        Shape? TrailingItems(Family family, int start, int step) => args.Length > start && (args.Length - start) % step == 0
+            ? new Shape(family, start, args.Length, step)
             : null;
 
-        Shape? Counted(int at, int step) => Is(at, "FIELDS") && Is(at + 1, $"{(words.Length - at - 2) / step}")
-            && Until(Family.Fields, at + 2, step) is { } shape ? shape with { CountAt = at + 1 } : null;
+        Shape? CountedItems(int at, int step) => Is(at, "FIELDS") && Is(at + 1, $"{(args.Length - at - 2) / step}")
+            && TrailingItems(Family.Fields, at + 2, step) is { } shape ? shape with { CountAt = at + 1 } : null;
     }
 
     private void Add(PreparedWrite write)
@@ -79,20 +79,20 @@ internal sealed class CommandMerger
 
     private void Join(PreparedWrite write, Shape shape)
     {
-        byte[][] words = write.Arguments;
-        var key = new KeyName(write.Command.Database, words[1]);
+        byte[][] args = write.Arguments;
+        var key = new KeyName(write.Command.Database, args[1]);
         if (!_runs.TryGetValue(key, out Run? run) || run.Family != shape.Family)
             _runs[key] = run = new Run(shape.Family);
-        byte[][] items = words[shape.Start..shape.End];
+        byte[][] items = args[shape.Start..shape.End];
         byte[][] names = [.. items.Where((_, at) => at % shape.Step == 0)];
-        byte[] signature = shape.Signature(words);
+        byte[] signature = shape.Signature(args);
         if (!run.BySignature.TryGetValue(signature, out int index)
             || names.Any(name => run.LastUse.GetValueOrDefault(name) > index))
         {
             run.BySignature[signature] = index = _commands.Count;
             _commands.Add(new Merged(write, shape));
         }
-        _commands[index].Add(items, words);
+        _commands[index].Add(items, args);
         Array.ForEach(names, name => run.LastUse[name] = index);
     }
 
@@ -110,13 +110,13 @@ internal sealed class CommandMerger
     private sealed record Shape(Family Family, int Start, int End, int Step = 1, int CountAt = 0, int LastIdAt = 0)
     {
         /// <summary>The arguments that must be equal in commands that are merged.</summary>
-        internal byte[] Signature(byte[][] words)
+        internal byte[] Signature(byte[][] args)
         {
             using ByteWriter signature = ByteWriter.Small();
-            for (int at = 0; at < words.Length; at++)
+            for (int at = 0; at < args.Length; at++)
             {
                 if (at == 0 || (at > 1 && (at < Start || at >= End) && at != CountAt && at != LastIdAt))
-                    signature.WriteBlob(words[at]);
+                    signature.WriteBlob(args[at]);
             }
             return signature.Written.ToArray();
         }
@@ -140,10 +140,10 @@ internal sealed class CommandMerger
 
         internal PreparedWrite First => first;
 
-        internal void Add(byte[][] items, byte[][] words)
+        internal void Add(byte[][] items, byte[][] args)
         {
             _items.AddRange(items);
-            _last = words;
+            _last = args;
         }
 
         internal ReplayedCommand[] Steps()
@@ -151,10 +151,10 @@ internal sealed class CommandMerger
             if (shape is null)
                 return first.Steps;
             int tail = first.Arguments.Length - shape.End;
-            byte[][] words = [.. _last[..shape.Start], .. _items, .. _last[^tail..]];
+            byte[][] args = [.. _last[..shape.Start], .. _items, .. _last[^tail..]];
             if (shape.CountAt > 0)
-                words[shape.CountAt] = Encoding.ASCII.GetBytes($"{_items.Count / shape.Step}");
-            return [first.Command with { Arguments = words }];
+                args[shape.CountAt] = Encoding.ASCII.GetBytes($"{_items.Count / shape.Step}");
+            return [first.Command with { Arguments = args }];
         }
     }
 }

@@ -8,7 +8,7 @@ internal sealed class ImportReport
 {
     private readonly ConcurrentDictionary<string, bool> _warnings = new();
     private readonly long[] _counts = new long[Enum.GetValues<Counter>().Length];
-    private ImportReport? _whole;
+    private ImportReport? _parent;
 
     internal enum Counter
     {
@@ -28,12 +28,12 @@ internal sealed class ImportReport
     /// <summary>
     /// Creates a child report for one source primary, whose counts and warnings are also added to this report.
     /// </summary>
-    internal ImportReport CreatePart() => new() { _whole = this };
+    internal ImportReport CreateChild() => new() { _parent = this };
 
     internal void Add(Counter counter, long count = 1)
     {
         Interlocked.Add(ref _counts[(int)counter], count);
-        _whole?.Add(counter, count);
+        _parent?.Add(counter, count);
     }
 
     /// <summary>Resets the counts after the imported keys were deleted for a full resynchronization.</summary>
@@ -46,7 +46,7 @@ internal sealed class ImportReport
 
     internal void WarnOnce(string text)
     {
-        if ((_whole ?? this)._warnings.TryAdd(text, true))
+        if ((_parent ?? this)._warnings.TryAdd(text, true))
             Console.Error.WriteLine($"torc: warning: {text}.");
     }
 
@@ -61,9 +61,9 @@ internal sealed class ImportReport
         Print(Counter.Deleted, "Deleted", "key of an earlier copy", "keys of an earlier copy");
     }
 
-    private void Print(Counter counter, string verb, string one, string? several = null)
+    private void Print(Counter counter, string verb, string singular, string? plural = null)
     {
         if (this[counter] > 0)
-            Console.WriteLine($"{verb} {RestoreText.Of(this[counter], one, several)}.");
+            Console.WriteLine($"{verb} {RestoreText.Of(this[counter], singular, plural)}.");
     }
 }

@@ -43,7 +43,7 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
                 added.AddRange(write.WrittenKeys.Where(Names.Add));
             }
         }
-        Change("SADD", added);
+        UpdateSet("SADD", added);
     }
 
     /// <summary>
@@ -51,7 +51,7 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
     /// </summary>
     internal void Prune()
     {
-        Change("SREM", _deleted.Where(name => !Names.Contains(name)));
+        UpdateSet("SREM", _deleted.Where(name => !Names.Contains(name)));
         _deleted.Clear();
     }
 
@@ -64,7 +64,7 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
         Clear();
         change();
         Names.UnionWith(remaining);
-        Change("SADD", remaining);
+        UpdateSet("SADD", remaining);
     }
 
     internal void Clear()
@@ -111,7 +111,7 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
         _ => false,
     };
 
-    private void Change(string command, IEnumerable<KeyName> names)
+    private void UpdateSet(string command, IEnumerable<KeyName> names)
     {
         foreach (KeyName[] chunk in names.Chunk(ClusterReader.BatchKeys))
             cluster.Require(0, [command, _setKey, .. chunk.Select(Encode)]);

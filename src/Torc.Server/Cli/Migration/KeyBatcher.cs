@@ -24,8 +24,8 @@ internal sealed class KeyBatcher(
 
     /// <summary>Whether the key, or the last of its fields, has expired.</summary>
     internal static bool HasExpired(SavedValue value, long nowMs) =>
-        (value.Head.DeadlineMs != 0 && value.Head.DeadlineMs <= nowMs)
-        || (value.Head.HasFieldDeadlines(value.Bytes) && !ElementReader.HasLive(value.Bytes, nowMs));
+        (value.Head.ExpiryMs != 0 && value.Head.ExpiryMs <= nowMs)
+        || (value.Head.HasFieldExpiries(value.Bytes) && !ElementReader.HasLive(value.Bytes, nowMs));
 
     /// <summary>Ignores records other than keys.</summary>
     /// <exception cref="InvalidDataException">The cluster cannot store the key.</exception>

@@ -33,7 +33,7 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
     /// The advice to print if <see cref="Run"/> fails at this point. Imported keys do not expire until the import
     /// finishes.
     /// </summary>
-    internal string Aftermath { get; private set; } = "Nothing was changed.";
+    internal string FailureAdvice { get; private set; } = "Nothing was changed.";
 
     /// <summary>Runs the import. Returns false if the final comparison with the source finds a difference.</summary>
     internal bool Run(bool verifies, CancellationToken cutOver)
@@ -49,13 +49,13 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
         if ((verifies || _evictions.IsUncertain) && !Compare(resumes))
         {
             CheckWrites();
-            Console.Error.WriteLine(Aftermath);
+            Console.Error.WriteLine(FailureAdvice);
             return false;
         }
         CheckWrites();
-        Aftermath = FinishAdvice;
+        FailureAdvice = FinishAdvice;
         new ClusterSweeps(cluster).FinishReplay(source.Name);
-        Aftermath = "The import has ended, and its keys expire again. To repeat it, run it with --flush.";
+        FailureAdvice = "The import has ended, and its keys expire again. To repeat it, run it with --flush.";
         _evictions.Refresh();
         _evictions.ThrowIfEvicted();
         CheckWrites();
@@ -82,7 +82,7 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
             flushes = true;
         }
         if (resumes || interrupted == ImportPhase.Flushing)
-            Aftermath = ResumeAdvice;
+            FailureAdvice = ResumeAdvice;
         else
             options.CheckReplay(cluster);
         target.RequirePermissions(
@@ -91,16 +91,16 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
             _evictions.Start(resumes: true);
         // The source may still refuse a replica, so nothing changes until a primary has agreed to send its snapshot.
         var unknown = new Checkpoint(source.Name);
-        var begun = new Lazy<Checkpoint>(() => resumes ? unknown : Begin(cluster, flushes));
+        var startCheckpoint = new Lazy<Checkpoint>(() => resumes ? unknown : Begin(cluster, flushes));
         _followers = [.. source.Shares.Select(share => new PrimaryFollower(
-            source, share, target, resumes ? Checkpoint.Read(cluster, share.First) ?? unknown : null, begun, options,
-            _report.CreatePart()))];
+            source, share, target, resumes ? Checkpoint.Read(cluster, share.First) ?? unknown : null, startCheckpoint, options,
+            _report.CreateChild()))];
         return resumes;
     }
 
     private Checkpoint Begin(FailoverChannel cluster, bool flushes)
     {
-        Aftermath = ResumeAdvice;
+        FailureAdvice = ResumeAdvice;
         Checkpoint start = new ClusterSweeps(cluster).BeginReplay(source.Name, flushes);
         _evictions.Start(resumes: false);
         return start;
@@ -155,7 +155,7 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
         _evictions.Refresh();
         if (_evictions.Evicted == 0)
             return;
-        Aftermath = RestartAdvice;
+        FailureAdvice = RestartAdvice;
         OpenImport.Record(cluster, ImportPhase.Ended, source.Name);
         _evictions.ThrowIfEvicted();
     }

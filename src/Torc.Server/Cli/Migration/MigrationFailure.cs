@@ -10,8 +10,8 @@ internal static class MigrationFailure
     /// <param name="run">
     /// Runs the migration and returns whether it succeeded. Its token is canceled by the first Ctrl-C.
     /// </param>
-    /// <param name="aftermath">Describes the state that a failure leaves behind.</param>
-    internal static Task<int> Guard(Func<CancellationToken, bool> run, Func<string> aftermath) =>
+    /// <param name="failureAdvice">Describes the state that a failure leaves behind.</param>
+    internal static Task<int> Guard(Func<CancellationToken, bool> run, Func<string> failureAdvice) =>
         Interruption.Watch(cancelled =>
         {
             try
@@ -22,7 +22,7 @@ internal static class MigrationFailure
                 or InvalidDataException or UnauthorizedAccessException or OperationCanceledException)
             {
                 string cause = error is OperationCanceledException ? "interrupted" : error.Message.TrimEnd('.');
-                Console.Error.WriteLine($"torc: {TerminalEscaping.Text(cause)}.\n{aftermath()}");
+                Console.Error.WriteLine($"torc: {TerminalEscaping.Text(cause)}.\n{failureAdvice()}");
                 return Task.FromResult(ExitCode.Failed);
             }
         });

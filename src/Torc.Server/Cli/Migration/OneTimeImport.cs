@@ -19,7 +19,7 @@ internal sealed class OneTimeImport(
     private bool _hasCommands;
 
     /// <summary>The advice to print if <see cref="Run"/> fails at this point.</summary>
-    internal string Aftermath { get; private set; } = "Nothing was changed.";
+    internal string FailureAdvice { get; private set; } = "Nothing was changed.";
 
     internal void Run()
     {
@@ -95,7 +95,7 @@ internal sealed class OneTimeImport(
         var writes = new SourceWriteCheck(server, options.AllowsWrites);
         var replicas = new ReplicaCheck(server);
         Load(cluster);
-        Aftermath = "The keys were imported as they were in the source's snapshot. To replace them, add --flush.";
+        FailureAdvice = "The keys were imported as they were in the source's snapshot. To replace them, add --flush.";
         using (var status = new StatusLine())
             replicas.Run(status, cancelled.ThrowIfCancellationRequested);
         writes.Run("during the import", "Stop every client that writes to it, or use --follow");
@@ -132,7 +132,7 @@ internal sealed class OneTimeImport(
             if (hasBegun)
                 return;
             hasBegun = true;
-            Aftermath = "Some keys may have been imported. To complete the import, run it again"
+            FailureAdvice = "Some keys may have been imported. To complete the import, run it again"
                 + (options.Existing == ExistingKeys.Refuse ? " with --replace or --skip-existing." : ".");
             if (flushes)
             {
@@ -148,7 +148,7 @@ internal sealed class OneTimeImport(
         bool flushes = options.Existing == ExistingKeys.Flush;
         options.CheckReplay(cluster);
         target.RequirePermissions([.. Permissions.Replay, .. flushes ? Permissions.Flush : [], .. _commands]);
-        Aftermath = "The import is incomplete, and its keys do not expire. Run it again with --flush.";
+        FailureAdvice = "The import is incomplete, and its keys do not expire. Run it again with --flush.";
         var sweeps = new ClusterSweeps(cluster);
         Checkpoint start = sweeps.BeginReplay(source.Name, flushes);
         _evictions.Start(resumes: false);
@@ -159,7 +159,7 @@ internal sealed class OneTimeImport(
         source.Read("importing", Add, loader.Spool, cancelled);
         replay.Flush();
         sweeps.FinishReplay(source.Name);
-        Aftermath = "The import is incomplete. Run it again with --flush.";
+        FailureAdvice = "The import is incomplete. Run it again with --flush.";
         _evictions.Settle();
         _evictions.ThrowIfEvicted();
 

@@ -110,8 +110,8 @@ internal sealed record PreparedWrite(string Name, ReplayedCommand Command, Comma
         using var buffer = new CommandBuffer();
         Array.ForEach(Arguments, argument => buffer.Add(argument));
         List<KeyName> keys = [];
-        foreach (int place in Spec.Keys.Of(buffer))
-            keys.Add(new KeyName(Command.Database, Arguments[place]));
+        foreach (int index in Spec.Keys.Of(buffer))
+            keys.Add(new KeyName(Command.Database, Arguments[index]));
         return [.. keys];
     }
 }

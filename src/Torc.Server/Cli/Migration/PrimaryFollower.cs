@@ -12,10 +12,10 @@ namespace Torc.Server.Cli.Migration;
 /// again, as a Redis replica does.
 /// </summary>
 internal sealed class PrimaryFollower(
-    RedisSource source, SlotShare share, TargetCluster target, Checkpoint? resumed, Lazy<Checkpoint> begun,
+    RedisSource source, SlotShare share, TargetCluster target, Checkpoint? resumed, Lazy<Checkpoint> startCheckpoint,
     ImportOptions options, ImportReport report) : IDisposable
 {
-    private const int ReconnectPauseMs = 500, FailuresMax = 1_200, CopiesMax = 3, CaughtUpBytes = 1 << 20;
+    private const int ReconnectPauseMs = 500, FailuresMax = 1_200, FullSyncsMax = 3, CaughtUpBytes = 1 << 20;
 
     private readonly CommandReplay _replay = new(
         new FailoverChannel(target), target.ArgumentBytes, share, resumed ?? new Checkpoint(source.Name), options,
@@ -23,7 +23,7 @@ internal sealed class PrimaryFollower(
 
     private bool _hasKeys = resumed is not null;
     private volatile bool _isStreaming;
-    private int _failures, _copies;
+    private int _failures, _fullSyncs;
 
     internal SlotShare Share => share;
 
@@ -38,7 +38,7 @@ internal sealed class PrimaryFollower(
             return null;
         if (end.Offset - applied.Offset < CaughtUpBytes)
             // The follower has caught up, so a later full sync does not mean that it is too slow.
-            Volatile.Write(ref _copies, 0);
+            Volatile.Write(ref _fullSyncs, 0);
         return Math.Max(0, end.Offset - applied.Offset);
     }
 
@@ -76,7 +76,7 @@ internal sealed class PrimaryFollower(
         Checkpoint position = _replay.ResumePoint;
         (string id, long? snapshotOffset) = link.RequestChanges(position.ReplicationId, position.Offset);
         position = snapshotOffset is { } offset
-            ? new Checkpoint(source.Name, id, offset, Copy(link, stopped))
+            ? new Checkpoint(source.Name, id, offset, FullSync(link, stopped))
             : position with { ReplicationId = id };
         _replay.StartAt(position);
         link.Acknowledge(position.Offset, wasAsked: false);
@@ -95,16 +95,16 @@ internal sealed class PrimaryFollower(
     }
 
     /// <summary>Loads a full snapshot, and returns the database that is selected after it.</summary>
-    private int Copy(ReplicationLink link, CancellationToken stopped)
+    private int FullSync(ReplicationLink link, CancellationToken stopped)
     {
-        if (Interlocked.Increment(ref _copies) > CopiesMax)
+        if (Interlocked.Increment(ref _fullSyncs) > FullSyncsMax)
         {
-            throw new MigrationException($"the keys were copied {CopiesMax} times without catching up. On the source, "
+            throw new MigrationException($"the keys were copied {FullSyncsMax} times without catching up. On the source, "
                 + "raise client-output-buffer-limit for replicas and repl-backlog-size");
         }
         if (_hasKeys)
             DeleteEarlierCopy();
-        _replay.StartAt(begun.Value); // The first follower to get here prepares the cluster.
+        _replay.StartAt(startCheckpoint.Value); // The first follower to get here prepares the cluster.
         _hasKeys = true;
         using var loader = new SnapshotLoader(target, options, LoadMode.BeforeReplay, report);
         int database = link.ReadSnapshot(loader.Add, loader.Spool, source.Shares.Length, stopped);

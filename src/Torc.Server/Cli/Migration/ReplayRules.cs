@@ -103,10 +103,10 @@ internal static class ReplayRules
     {
         problem = "it is malformed";
         if (restore is not [_, var key, var ttl, var dump, .. var options]
-            || !long.TryParse(ttl, out long deadlineMs) || deadlineMs < 0)
+            || !long.TryParse(ttl, out long expiresAtMs) || expiresAtMs < 0)
             return null;
-        if (deadlineMs > 0 && !options.Any(static option => Ascii.EqualsIgnoreCase(option, "ABSTTL"u8)))
-            deadlineMs += HostClock.Now.WallMs;
-        return RdbValues.TryRestore(key, deadlineMs, dump, out problem) is { } value ? HeldExpiry.Hold(value) : null;
+        if (expiresAtMs > 0 && !options.Any(static option => Ascii.EqualsIgnoreCase(option, "ABSTTL"u8)))
+            expiresAtMs += HostClock.Now.WallMs;
+        return RdbValues.TryRestore(key, expiresAtMs, dump, out problem) is { } value ? HeldExpiry.Hold(value) : null;
     }
 }

@@ -47,7 +47,7 @@ internal sealed class SnapshotLoader : IDisposable
         _cluster = new FailoverChannel(cluster);
         _loader = new KeyLoader(cluster);
         _batcher = new KeyBatcher(options, cluster.Limits, OnBatch, OnSkipped);
-        Spool = cluster.Limits.Pages ? new SpoolOptions(() => TryCreateScratchFile(options.WorkDirectory)) : null;
+        Spool = cluster.Limits.SupportsPaging ? new SpoolOptions(() => TryCreateScratchFile(options.WorkDirectory)) : null;
     }
 
     /// <summary>

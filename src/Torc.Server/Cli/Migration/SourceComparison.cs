@@ -24,7 +24,7 @@ internal sealed class SourceComparison : IDisposable
     private readonly ImportOptions _options;
     private readonly ExpiryDrift? _drift;
     private readonly ImportReport _report;
-    private readonly bool _isHeld;
+    private readonly bool _isExpirySuspended;
 
     /// <summary>The hashes of the source's key names, which reveal the keys that only the cluster has.</summary>
     private readonly HashSet<ulong> _names = [];
@@ -42,7 +42,7 @@ internal sealed class SourceComparison : IDisposable
         _options = options;
         _drift = drift;
         _report = report;
-        _isHeld = OpenImport.Read(_cluster) is not null;
+        _isExpirySuspended = OpenImport.Read(_cluster) is not null;
     }
 
     /// <summary>A key that expires before this time may be gone on one side only, because the clocks differ.</summary>
@@ -75,7 +75,7 @@ internal sealed class SourceComparison : IDisposable
         : actual is null ? "is missing in Torc"
         : expected.Head.Kind != actual.Head.Kind ? "has another type in Torc"
         : ValueFingerprint.Of(expected, nowMs) != ValueFingerprint.Of(actual, nowMs) ? "has another value in Torc"
-        : expected.Head.DeadlineMs != actual.Head.DeadlineMs ? "has another expiry time in Torc"
+        : expected.Head.ExpiryMs != actual.Head.ExpiryMs ? "has another expiry time in Torc"
         : null;
 
     private static SavedValue? IfLive(SavedValue? value, long nowMs) =>
@@ -106,10 +106,10 @@ internal sealed class SourceComparison : IDisposable
     {
         // A key that has just expired in the source may outlive it here by the drift.
         long nowMs = HorizonMs + (expected is null ? _drift?.LargestMs ?? 0 : 0);
-        actual = _isHeld && actual is not null ? HeldExpiry.Release(actual) : actual;
-        if (expected?.Head.DeadlineMs is { } sourceMs && actual is not null
-            && _drift?.TryExplain(sourceMs, actual.Head.DeadlineMs) == true)
-            actual = actual with { Head = actual.Head with { DeadlineMs = sourceMs } };
+        actual = _isExpirySuspended && actual is not null ? HeldExpiry.Release(actual) : actual;
+        if (expected?.Head.ExpiryMs is { } sourceMs && actual is not null
+            && _drift?.TryExplain(sourceMs, actual.Head.ExpiryMs) == true)
+            actual = actual with { Head = actual.Head with { ExpiryMs = sourceMs } };
         _compared++;
         if (DifferenceOf(IfLive(expected, nowMs), IfLive(actual, nowMs), nowMs) is { } difference)
             Report(KeyText.Of(key, database), difference);

@@ -42,9 +42,9 @@ internal sealed class SourceKeys(Func<ICommandChannel> connect, ValueLimits limi
         var values = new Dictionary<KeyName, SourceRecord?>();
         foreach ((KeyName key, RespValue[] parts) in keys.Zip(replies.Skip(2).Chunk(RepliesPerKey)))
         {
-            long deadlineMs = parts[2].Integer < 0 ? 0 : ttlStartMs + parts[2].Integer;
+            long expiresAtMs = parts[2].Integer < 0 ? 0 : ttlStartMs + parts[2].Integer;
             bool isMissing = parts[1].IsNull || parts[2].Integer == -2;
-            values[key] = isMissing ? null : Decode(key, deadlineMs, parts[1].Bytes.Span);
+            values[key] = isMissing ? null : Decode(key, expiresAtMs, parts[1].Bytes.Span);
         }
         return long.TryParse(FieldOf(replies[0], "master_repl_offset"), out long offset)
             ? new KeyCopy(FieldOf(replies[0], "master_replid"), offset, values)
@@ -59,11 +59,11 @@ internal sealed class SourceKeys(Func<ICommandChannel> connect, ValueLimits limi
     private static void ThrowIfRefused(IEnumerable<RespValue> replies)
     {
         if (replies.FirstOrDefault(static reply => reply.IsError) is { } error)
-            throw RestoreTarget.MayPass(error.Text) ? new IOException(error.Text) : new RefusedException(error.Text);
+            throw RestoreTarget.IsTransient(error.Text) ? new IOException(error.Text) : new RefusedException(error.Text);
     }
 
-    private SourceRecord Decode(KeyName name, long deadlineMs, ReadOnlySpan<byte> dump) =>
-        RdbValues.TryRestore(name.Key, deadlineMs, dump, out string problem) is not { } value
+    private SourceRecord Decode(KeyName name, long expiresAtMs, ReadOnlySpan<byte> dump) =>
+        RdbValues.TryRestore(name.Key, expiresAtMs, dump, out string problem) is not { } value
             ? new UnsupportedRecord(name.Database, name.Key, problem)
         : limits.ExceededSetting(value) is { } setting
             ? new UnsupportedRecord(name.Database, name.Key, $"it is too large for the cluster's setting {setting}")

@@ -53,31 +53,31 @@ internal sealed class TransactionLimits(ICommandChannel cluster, int argumentByt
     /// <summary>Divides a command with a long list of keys or elements into commands with the same effect.</summary>
     internal IEnumerable<ReplayedCommand> Split(ReplayedCommand command)
     {
-        byte[][] words = command.Arguments;
-        string name = ReplayRules.NameOf(words);
+        byte[][] args = command.Arguments;
+        string name = ReplayRules.NameOf(args);
         (int start, int step) = name switch
         {
             "del" or "unlink" => (1, 1),
             "mset" or "msetnx" => (1, 2),
             "rpush" or "lpush" or "rpushx" or "lpushx" or "sadd" or "srem" or "hdel" or "zrem" or "pfadd" => (2, 1),
             "hset" or "hmset" => (2, 2),
-            "zadd" => (2 + words.Skip(2).TakeWhile(IsAddOption).Count(), 2),
-            _ => (words.Length, 1),
+            "zadd" => (2 + args.Skip(2).TakeWhile(IsAddOption).Count(), 2),
+            _ => (args.Length, 1),
         };
-        if (words.Length <= start || (words.Length - start) % step != 0)
+        if (args.Length <= start || (args.Length - start) % step != 0)
         {
             yield return command;
             yield break;
         }
-        for (int first = start, end; first < words.Length; first = end)
+        for (int first = start, end; first < args.Length; first = end)
         {
-            end = EndOfPiece(words, first, step);
+            end = EndOfPiece(args, first, step);
             // Redis replicates MSETNX only if it succeeded, and a piece would fail on a key that an earlier one set.
             // Unlike MSET, SET accepts a value of any size.
-            byte[][] head = name is not ("mset" or "msetnx") ? words[..start]
+            byte[][] head = name is not ("mset" or "msetnx") ? args[..start]
                 : end - first == step ? [[.. "SET"u8]]
                 : [[.. "MSET"u8]];
-            yield return command with { Arguments = [.. head, .. words[first..end]] };
+            yield return command with { Arguments = [.. head, .. args[first..end]] };
         }
 
         static bool IsAddOption(byte[] word) =>
@@ -110,16 +110,16 @@ internal sealed class TransactionLimits(ICommandChannel cluster, int argumentByt
 
     private bool DependsOnSize(PreparedWrite write) => MovesValue(write) || OffsetOf(write) >= _bytesMax;
 
-    private int EndOfPiece(byte[][] words, int first, int step)
+    private int EndOfPiece(byte[][] args, int first, int step)
     {
         long bytes = 0;
-        for (int at = first; at < words.Length; at += step)
+        for (int at = first; at < args.Length; at += step)
         {
-            bytes += words[at].LongLength + (step == 2 ? words[at + 1].Length : 0);
+            bytes += args[at].LongLength + (step == 2 ? args[at + 1].Length : 0);
             if (at > first && (bytes >= _bytesMax || at - first >= PieceArguments))
                 return at;
         }
-        return words.Length;
+        return args.Length;
     }
 
     private Dictionary<KeyName, long> SizesOf(KeyName[] keys)

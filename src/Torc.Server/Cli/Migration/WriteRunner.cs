@@ -74,7 +74,7 @@ internal sealed class WriteRunner(
             return;
         List<(ReplayedCommand Command, PreparedWrite Write)> commands = CommandMerger.Merge(sent);
         CommitResult result = checkpoints.Commit(
-            commands.ConvertAll(static one => one.Command), After(writes[^1], stream));
+            commands.ConvertAll(static merged => merged.Command), After(writes[^1], stream));
         foreach ((int index, string error) in result.Errors)
         {
             if (IsFatal(error) || (index < 0 && result.State == CommitState.PartlyFailed))
@@ -94,10 +94,10 @@ internal sealed class WriteRunner(
                 Transact(writes[..(writes.Count / 2)], stream);
                 Transact(writes[(writes.Count / 2)..], stream);
                 return;
-            case CommitState.FailedUnseen when stale is null:
+            case CommitState.FailedReplyLost when stale is null:
                 throw new MigrationException("the cluster refused a replayed command, and the reply that names it was "
                     + "lost. The keys have to be copied again");
-            case CommitState.FailedUnseen:
+            case CommitState.FailedReplyLost:
                 sent.ForEach(stale.Add);
                 break;
             default:

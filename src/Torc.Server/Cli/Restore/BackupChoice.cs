@@ -15,7 +15,7 @@ internal sealed record ChosenBackup(BackupFolder Folder, RestorePoint Point, str
     internal bool IsNamed { get; init; }
 
     /// <summary>Describes a newer backup that was skipped, and why. Empty if there is none.</summary>
-    internal string PassedOver { get; init; } = "";
+    internal string Skipped { get; init; } = "";
 
     /// <summary>The command-line options that select exactly this backup, even after newer ones are taken.</summary>
     internal string Options => $"--cluster {Folder.Cluster} --{Kind} {Name}";
@@ -26,15 +26,15 @@ internal sealed record ChosenBackup(BackupFolder Folder, RestorePoint Point, str
 /// <param name="Backup">
 /// The backup's ID. If both this and the time are null, the newest complete backup is used.
 /// </param>
-/// <param name="MomentMs">
+/// <param name="TimeMs">
 /// The point in time in Unix milliseconds, or <see cref="long.MaxValue"/> for the latest.
 /// </param>
-internal sealed record BackupChoice(string? Cluster, string? Backup, long? MomentMs)
+internal sealed record BackupChoice(string? Cluster, string? Backup, long? TimeMs)
 {
     internal const string Latest = "latest";
 
     /// <summary>Smaller timestamps are rejected, because they are probably in seconds or mistyped.</summary>
-    private const long MomentMsMin = 1_000_000_000_000;
+    private const long TimeMsMin = 1_000_000_000_000;
 
     private static readonly string[] TimeFormats =
     [
@@ -44,34 +44,34 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? Momen
 
     internal static BackupChoice Of(string? cluster, string? backup, string? moment) => backup is not null && moment is not null
         ? throw new SettingException("--backup and --moment cannot be used together.")
-        : new BackupChoice(cluster, backup, moment is null ? null : MomentOf(moment));
+        : new BackupChoice(cluster, backup, moment is null ? null : ParseTime(moment));
 
     internal static string TextOf(long wallMs) => DateTimeOffset.FromUnixTimeMilliseconds(wallMs)
         .ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
-    internal async Task<ChosenBackup> Find(IBackupDestination place, CancellationToken cancelled)
+    internal async Task<ChosenBackup> Find(IBackupDestination destination, CancellationToken cancelled)
     {
-        string[] clusters = await BackupFolder.Clusters(place, cancelled);
+        string[] clusters = await BackupFolder.Clusters(destination, cancelled);
         if (Cluster is not null && !clusters.Contains(Cluster))
             throw new RestoreException(
-                $"{place.Address} has no backups of cluster {Cluster}. "
+                $"{destination.Address} has no backups of cluster {Cluster}. "
                     + (clusters.Length == 0 ? "It has no backups at all" : $"It has: {string.Join(", ", clusters)}"));
-        (List<ChosenBackup> found, List<string> instead) = ([], []);
+        (List<ChosenBackup> found, List<string> alternatives) = ([], []);
         foreach (BackupFolder folder in clusters.Where(cluster => Cluster is null || cluster == Cluster)
-            .Select(cluster => new BackupFolder(place, cluster, cancelled)))
+            .Select(cluster => new BackupFolder(destination, cluster, cancelled)))
         {
-            if (await (MomentMs is null ? FindBackup(folder, instead) : FindMoment(folder, instead)) is { } chosen)
+            if (await (TimeMs is null ? FindBackup(folder, alternatives) : FindPointInTime(folder, alternatives)) is { } chosen)
                 found.Add(chosen);
         }
-        string wanted = MomentMs == long.MaxValue ? "point in time that covers all partitions"
-            : MomentMs is { } ms ? $"moment {TextOf(ms)}"
+        string wanted = TimeMs == long.MaxValue ? "point in time that covers all partitions"
+            : TimeMs is { } ms ? $"moment {TextOf(ms)}"
             : Backup is null ? "complete backup" : $"backup {Backup}";
         return found switch
         {
             [ChosenBackup only] => only,
-            [] => throw new RestoreException(string.Join(". ", instead.Prepend($"{place.Address} has no {wanted}"))),
+            [] => throw new RestoreException(string.Join(". ", alternatives.Prepend($"{destination.Address} has no {wanted}"))),
             _ => throw new RestoreException(
-                $"{place.Address} has backups of several clusters. Choose one of: "
+                $"{destination.Address} has backups of several clusters. Choose one of: "
                     + $"{string.Join("; ", found.Select(static chosen => chosen.Options))}"),
         };
     }
@@ -80,12 +80,12 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? Momen
     /// Parses the value of <c>--moment</c>. The time zone is required, because a wrong guess could silently drop hours
     /// of writes.
     /// </summary>
-    private static long MomentOf(string text)
+    private static long ParseTime(string text)
     {
         if (text == Latest)
             return long.MaxValue;
         if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long ms)
-            && ms >= MomentMsMin && ms <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
+            && ms >= TimeMsMin && ms <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
             return ms;
         bool hasZone = text is [.., 'Z'] or [.., '+' or '-', _, _, ':', _, _];
         return hasZone && DateTimeOffset.TryParseExact(text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTimeOffset time)
@@ -96,22 +96,22 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? Momen
     }
 
     /// <param name="folder">The folder with one cluster's backups.</param>
-    /// <param name="instead">If nothing matches, receives a description of the newest available backup.</param>
-    private async Task<ChosenBackup?> FindBackup(BackupFolder folder, List<string> instead)
+    /// <param name="alternatives">If nothing matches, receives a description of the newest available backup.</param>
+    private async Task<ChosenBackup?> FindBackup(BackupFolder folder, List<string> alternatives)
     {
         List<Manifest> manifests = await folder.Manifests(static problem => Console.Error.WriteLine($"torc: warning: {problem}"));
         if (manifests.FindLast(manifest => Backup is null ? manifest.IsComplete : manifest.Id == Backup) is { } chosen)
         {
             string newer = Backup is null && manifests[^1] != chosen ? $"backup {manifests[^1].Id}, which is newer and not complete" : "";
-            return new ChosenBackup(folder, await folder.Open(chosen), "backup", chosen.Id) { IsNamed = Backup is not null, PassedOver = newer };
+            return new ChosenBackup(folder, await folder.Open(chosen), "backup", chosen.Id) { IsNamed = Backup is not null, Skipped = newer };
         }
         if (manifests.Count > 0)
-            instead.Add($"The newest backup of cluster {folder.Cluster} is --backup "
+            alternatives.Add($"The newest backup of cluster {folder.Cluster} is --backup "
                 + $"{manifests[^1].Id}{(manifests[^1].IsComplete ? "" : ", which is not complete")}");
         return null;
     }
 
-    private async Task<ChosenBackup?> FindMoment(BackupFolder folder, List<string> instead)
+    private async Task<ChosenBackup?> FindPointInTime(BackupFolder folder, List<string> alternatives)
     {
         using var status = new StatusLine();
         var archive = new RecoveryWindows(folder, (node, done, all) =>
@@ -120,20 +120,20 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? Momen
                 status.Show("reading the archive", $"{node}, {done} of {all} increments");
         });
         Period[] periods = [.. (await archive.Periods()).Values.SelectMany(static periods => periods)];
-        long[] moments = MomentMs == long.MaxValue
+        long[] moments = TimeMs == long.MaxValue
             ? [.. periods.Select(static period => period.ToMs).Distinct().OrderDescending()]
-            : periods.Any(period => period.FromMs < MomentMs && MomentMs <= period.ToMs) ? [MomentMs!.Value] : [];
+            : periods.Any(period => period.FromMs < TimeMs && TimeMs <= period.ToMs) ? [TimeMs!.Value] : [];
         foreach (long moment in moments)
         {
             RestorePoint point = await archive.At(moment);
             string newer = moment < moments[0]
                 ? $"later points in time up to {TextOf(moments[0])}, for which the archive has too few replicas"
                 : "";
-            if (MomentMs == moment || point.Uncovered.Count == 0)
-                return new ChosenBackup(folder, point, "moment", TextOf(moment)) { IsNamed = MomentMs == moment, PassedOver = newer };
+            if (TimeMs == moment || point.Uncovered.Count == 0)
+                return new ChosenBackup(folder, point, "moment", TextOf(moment)) { IsNamed = TimeMs == moment, Skipped = newer };
         }
         if (periods.Length > 0)
-            instead.Add($"The archive of cluster {folder.Cluster} begins after "
+            alternatives.Add($"The archive of cluster {folder.Cluster} begins after "
                 + $"{TextOf(periods.Min(static period => period.FromMs))} and ends at "
                 + $"{TextOf(periods.Max(static period => period.ToMs))}; it may have gaps");
         return null;

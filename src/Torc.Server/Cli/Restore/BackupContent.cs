@@ -59,7 +59,7 @@ internal sealed class BackupContent : IDisposable
         : shard with { HintsSettledMs = shard.HintsSettledMs ?? long.MaxValue }).Count > 0;
 
     /// <summary>Whether the backup contains every acknowledged write, judging by the data read so far.</summary>
-    internal bool Suffices => Uncovered.Count == 0 && Cluster.LostValues == 0;
+    internal bool IsComplete => Uncovered.Count == 0 && Cluster.LostValues == 0;
 
     /// <summary>Fetches every log, and verifies each of its records.</summary>
     /// <param name="folder">The folder with the cluster's backups.</param>
@@ -70,8 +70,8 @@ internal sealed class BackupContent : IDisposable
     {
         StoredSegment[] segments = [.. point.Nodes.SelectMany(static node => node.Segments)];
         if (segments.Select(static segment => StoredName.Parse(segment.Name))
-            .FirstOrDefault(name => name.IsEncrypted && keys.Find(name.KeyId) is null) is { KeyId: { } lacking })
-            throw new DataDirectoryException($"the backup is encrypted with key {lacking}, {keys.WhyMissing()}");
+            .FirstOrDefault(name => name.IsEncrypted && keys.Find(name.KeyId) is null) is { KeyId: { } missingKey })
+            throw new DataDirectoryException($"the backup is encrypted with key {missingKey}, {keys.WhyMissing()}");
         long bytes = segments.Sum(static segment => (long)segment.Bytes);
         var content = new BackupContent(point);
         try
@@ -133,7 +133,7 @@ internal sealed class BackupContent : IDisposable
     }
 
     private static string Describe(IReadOnlyList<Damage> damages) =>
-        (damages[0].File.Length == 0 ? "" : $"{damages[0].File} at {damages[0].Offset}: ") + damages[0].What.TrimEnd('.');
+        (damages[0].File.Length == 0 ? "" : $"{damages[0].File} at {damages[0].Offset}: ") + damages[0].Description.TrimEnd('.');
 
     private bool IsDamaged(NodeSnapshot node, ShardSnapshot shard) =>
         _logs.Exists(log => log.Shard.Node == node.Id && log.Shard.Shard == shard.Index && log.Damages.Count > 0);

@@ -21,10 +21,10 @@ internal sealed class ExpectedRoots(int partitions, long beginMs, int level = Cl
 
     internal void Add(byte keyspace, SavedValue value)
     {
-        (byte, int) place = (keyspace, Slots.Of(value.Key) / (Slots.Count / partitions));
-        if (!_byHorizon.TryGetValue(place, out Dictionary<long, ContentRoot>? roots))
-            _byHorizon[place] = roots = [];
-        long horizonMs = HorizonFrom(value.Head.FirstEndMs(value.Bytes));
+        (byte, int) bucket = (keyspace, Slots.Of(value.Key) / (Slots.Count / partitions));
+        if (!_byHorizon.TryGetValue(bucket, out Dictionary<long, ContentRoot>? roots))
+            _byHorizon[bucket] = roots = [];
+        long horizonMs = HorizonFrom(value.Head.EarliestExpiryMs(value.Bytes));
         var root = ContentRoot.Of(value, level);
         roots[horizonMs] = roots.GetValueOrDefault(horizonMs) + root;
         All += root;

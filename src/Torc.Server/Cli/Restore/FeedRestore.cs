@@ -18,14 +18,14 @@ internal sealed class FeedRestore(RestorePlan plan, RestoreTarget target, Cancel
     internal string[] Existing { get; } =
     [
         .. from feed in target.Feeds
-           where plan.Wish.Keyspaces.Any(keyspace => keyspace.Into == feed.Database)
+           where plan.Request.Keyspaces.Any(keyspace => keyspace.Into == feed.Database)
            select feed.Name,
     ];
 
     internal FeedDefinition[] Restored => [.. Saved.Where(feed => WhyLeftOut(feed) is null)];
 
     private IEnumerable<FeedDefinition> Saved =>
-        plan.Feeds.All.Where(feed => plan.Wish.Keyspaces.Any(keyspace => keyspace.From == feed.Database));
+        plan.Feeds.All.Where(feed => plan.Request.Keyspaces.Any(keyspace => keyspace.From == feed.Database));
 
     internal void ShowPlan()
     {
@@ -53,7 +53,7 @@ internal sealed class FeedRestore(RestorePlan plan, RestoreTarget target, Cancel
             target.Call(cancelled, "SELECT", $"{feed.Database}");
             Ensure(
                 () => target.Call(FeedOptions.CommandFor(feed), cancelled),
-                error => !RestoreTarget.MayPass(error) && Exists(feed.Name));
+                error => !RestoreTarget.IsTransient(error) && Exists(feed.Name));
             foreach ((byte[] stream, byte[] group) in groups)
             {
                 Ensure(
@@ -82,7 +82,7 @@ internal sealed class FeedRestore(RestorePlan plan, RestoreTarget target, Cancel
 
     private string? WhyLeftOut(FeedDefinition feed) =>
         target.Level < ClusterLevel.Feeds ? $"the cluster is below level {ClusterLevel.Feeds}"
-        : plan.Wish.Keyspace is { } only && only.From != only.Into ? "its keys are restored into another database"
+        : plan.Request.Keyspace is { } only && only.From != only.Into ? "its keys are restored into another database"
         : target.Feeds.Any(other => other.Name == feed.Name) && !Existing.Contains(feed.Name)
             ? "another database has a feed of that name"
         : null;

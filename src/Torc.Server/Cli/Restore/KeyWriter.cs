@@ -76,13 +76,13 @@ internal sealed class KeyWriter(RestoreTarget target, CancellationToken cancelle
         }
     }
 
-    private bool Selects(int index) => index == 0 || _sent[index].Keyspace != _sent[index - 1].Keyspace;
+    private bool NeedsSelect(int index) => index == 0 || _sent[index].Keyspace != _sent[index - 1].Keyspace;
 
     private void Send()
     {
         foreach ((int index, (byte keyspace, SavedValue value)) in _sent.Index())
         {
-            if (Selects(index))
+            if (NeedsSelect(index))
                 _output.Command("SELECT", $"{keyspace}");
             LoadCommand.Write(_output, value, target.ArgumentBytes, FlushIfFull);
         }
@@ -110,11 +110,11 @@ internal sealed class KeyWriter(RestoreTarget target, CancellationToken cancelle
         (List<(byte, SavedValue)> failed, string? error) = ([], null);
         foreach ((int index, (byte keyspace, SavedValue value)) in _sent.Index())
         {
-            if (Selects(index) && target.Node.Socket.Read() is { IsError: true } refusal)
+            if (NeedsSelect(index) && target.Node.Socket.Read() is { IsError: true } refusal)
                 throw new RefusedException(refusal.Text);
             if (target.Node.Socket.Read() is not { IsError: true } reply)
                 continue;
-            error = RestoreTarget.MayPass(reply.Text)
+            error = RestoreTarget.IsTransient(reply.Text)
                 ? reply.Text
                 : throw new RestoreException(
                     $"the cluster refuses {KeyText.Of(value.Key)} in database {keyspace}: {reply.Text}");

@@ -30,7 +30,7 @@ internal sealed class PagedUpload(Func<CommandBatch, RespValue[]> call, int data
             Call(batch);
         }
         using CommandBatch commit =
-            CommandBatch.In(database).Add("TORC.RESTORE", "PAGED", value.Key, value.Head.Encode(), trees.Stub());
+            CommandBatch.In(database).Add("TORC.RESTORE", "PAGED", value.Key, value.Head.Encode(), trees.Manifest());
         while (Call(commit).Integer == 0)
         {
             // The replicas are still checking the nodes. Each call waits for them for a while.

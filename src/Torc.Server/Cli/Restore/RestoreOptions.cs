@@ -34,7 +34,7 @@ internal sealed record RestoreOptions
     /// <summary>Whether to proceed even if the backup may lack acknowledged writes.</summary>
     internal bool AcceptsLoss { get; init; }
 
-    internal bool IsWhole => Keyspace is null;
+    internal bool IsFull => Keyspace is null;
 
     internal IReadOnlyList<(byte From, byte Into)> Keyspaces =>
         Keyspace is { } only ? [only] : [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(static id => ((byte)id, (byte)id))];

@@ -12,19 +12,19 @@ namespace Torc.Server.Cli.Restore;
 /// Selects the data to restore from an opened backup. This is the part of a restore that does not depend on the target
 /// cluster.
 /// </summary>
-internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, BackupContent content)
+internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, BackupContent content)
 {
-    private const string MadeUpFor = "The other replicas make up for that.";
+    private const string CoveredByReplicas = "The other replicas make up for that.";
 
     private const string UnrecordedHints =
         "The other replicas make up for that, except for sloppy writes whose hints were being delivered at that time: "
         + "the version that took this backup did not record hint deliveries.";
 
     private readonly SavedDefinitions _definitions = new(content.Cluster);
-    private readonly HashSet<string> _told = [];
+    private readonly HashSet<string> _reported = [];
     private bool? _hasUnfinishedImport;
 
-    internal RestoreOptions Wish => wish;
+    internal RestoreOptions Request => request;
 
     internal BackupContent Content => content;
 
@@ -32,48 +32,48 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
 
     /// <summary>The command-line options that select the same backup and the same databases.</summary>
     internal string Options =>
-        chosen.Options + (wish.Keyspace is { } only ? $" --db {only.From} --into {only.Into}" : "");
+        chosen.Options + (request.Keyspace is { } only ? $" --db {only.From} --into {only.Into}" : "");
 
     /// <summary>
     /// <see cref="Options"/> as the cluster stores them during a restore. The stored form keeps the older name of
     /// <c>--db</c>, so that any version can resume a restore that another version began.
     /// </summary>
-    internal string NotedOptions => Options.Replace(" --db ", " --keyspace ", StringComparison.Ordinal);
+    internal string StoredOptions => Options.Replace(" --db ", " --keyspace ", StringComparison.Ordinal);
 
     internal string Source => $"{chosen.Kind} {chosen.Name} of cluster {chosen.Folder.Cluster} "
-        + $"({RestoreText.Shape(Map.Nodes.Count, Map.PartitionCount, Map.ReplicasPerPartition)})";
+        + $"({RestoreText.Topology(Map.Nodes.Count, Map.PartitionCount, Map.ReplicasPerPartition)})";
 
-    internal IReadOnlyList<Definition> Indexes => wish.IsWhole ? _definitions.Indexes : [];
+    internal IReadOnlyList<Definition> Indexes => request.IsFull ? _definitions.Indexes : [];
 
-    internal IReadOnlyList<Definition> Libraries => wish.IsWhole ? _definitions.Libraries : [];
+    internal IReadOnlyList<Definition> Libraries => request.IsFull ? _definitions.Libraries : [];
 
-    internal IReadOnlyList<Definition> Scripts => wish.IsWhole ? _definitions.Scripts : [];
+    internal IReadOnlyList<Definition> Scripts => request.IsFull ? _definitions.Scripts : [];
 
     internal SavedFeeds Feeds { get; } = new(content.Cluster);
 
-    internal IReadOnlyList<string> LimitedUsers => wish.WithUsers ? _definitions.LimitedUsers : [];
+    internal IReadOnlyList<string> LimitedUsers => request.WithUsers ? _definitions.LimitedUsers : [];
 
-    internal bool LeavesOutUsers => wish is { IsWhole: true, WithUsers: false } && !Map.Users.IsEmpty;
+    internal bool LeavesOutUsers => request is { IsFull: true, WithUsers: false } && !Map.Users.IsEmpty;
 
     private bool HasUnfinishedImport => _hasUnfinishedImport ??= _definitions.HasUnfinishedImport;
 
-    internal IReadOnlyList<Definition> UsersFor(int level) => wish.WithUsers ? _definitions.UsersFor(level) : [];
+    internal IReadOnlyList<Definition> UsersFor(int level) => request.WithUsers ? _definitions.UsersFor(level) : [];
 
     internal string LevelsOf(int keyspace) => Map.Keyspaces[keyspace].DescribeDefaults();
 
     /// <summary>Returns the keys in one partition of the backup, each with its target database.</summary>
     internal IEnumerable<(byte Into, SavedValue Value)> ValuesOf(int partition) =>
-        wish.Keyspaces.SelectMany(keyspace =>
+        request.Keyspaces.SelectMany(keyspace =>
             ValuesOf(keyspace.From, partition).Select(value => (keyspace.Into, value)));
 
     /// <summary>
     /// Prints the reasons why this may not be the backup that the user wants. Scheduled backups continue during a
     /// restore, so the newest may contain a partial restore. The user must select such a backup by name.
     /// </summary>
-    internal void TellDoubts()
+    internal void ReportWarnings()
     {
-        if (chosen.PassedOver.Length > 0)
-            Console.Out.WriteLine($"Skipped: {chosen.PassedOver}.");
+        if (chosen.Skipped.Length > 0)
+            Console.Out.WriteLine($"Skipped: {chosen.Skipped}.");
         WarnOfSplitTransactions();
         if (HasUnfinishedImport)
         {
@@ -82,30 +82,30 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
         }
         if (_definitions.RestoreNote.Split('|') is not [string options, _])
             return;
-        string doubt = $"{chosen.Kind} {chosen.Name} dates from a time when a restore into its cluster was unfinished";
+        string warning = $"{chosen.Kind} {chosen.Name} dates from a time when a restore into its cluster was unfinished";
         if (!chosen.IsNamed)
             throw new RestoreException(
-                $"{doubt}. Nothing was changed. To repeat that restore, use {options}; "
+                $"{warning}. Nothing was changed. To repeat that restore, use {options}; "
                     + $"to restore this one anyway, use {Options}");
-        Console.Out.WriteLine($"Note that {doubt}: {options}.");
+        Console.Out.WriteLine($"Note that {warning}: {options}.");
     }
 
     /// <summary>
     /// Prints the backup's problems that have not been reported yet. Returns true if the backup nevertheless contains
     /// every acknowledged write.
     /// </summary>
-    internal bool TellProblems()
+    internal bool ReportProblems()
     {
-        string[] news = [.. content.Problems.Where(_told.Add)];
-        foreach (string problem in news)
+        string[] newProblems = [.. content.Problems.Where(_reported.Add)];
+        foreach (string problem in newProblems)
             Console.Out.WriteLine($"Missing: {problem}.");
         string loss = $"{Screen.Count(content.Uncovered.Count)} of {RestoreText.Of(Map.PartitionCount, "partition")} "
             + "may lack acknowledged writes, or contain keys that were deleted.";
-        if (content.Uncovered.Count > 0 && _told.Add(loss))
+        if (content.Uncovered.Count > 0 && _reported.Add(loss))
             Console.Out.WriteLine(loss);
-        else if (news.Length > 0 && content.Suffices)
-            Console.Out.WriteLine(content.DependsOnUnrecordedHints ? UnrecordedHints : MadeUpFor);
-        return content.Suffices;
+        else if (newProblems.Length > 0 && content.IsComplete)
+            Console.Out.WriteLine(content.DependsOnUnrecordedHints ? UnrecordedHints : CoveredByReplicas);
+        return content.IsComplete;
     }
 
     /// <summary>
@@ -126,16 +126,16 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
                     cancelled.ThrowIfCancellationRequested();
                     root += ContentRoot.Of(value);
                     bytes += value.Key.Length + value.Length;
-                    if (value.Trees is null && !value.Head.Takes(value.Bytes) && malformed++ == 0)
+                    if (value.Trees is null && !value.Head.IsValidValue(value.Bytes) && malformed++ == 0)
                         Console.Out.WriteLine(
                             $"The value of {KeyText.Of(value.Key)} in database {keyspace} is malformed.");
                 }
             }
         }
-        bool isSound = TellProblems() && _told.Count == 0 && malformed == 0;
-        Console.Out.WriteLine($"{(isSound ? "Intact" : "Not intact")}: "
+        bool isIntact = ReportProblems() && _reported.Count == 0 && malformed == 0;
+        Console.Out.WriteLine($"{(isIntact ? "Intact" : "Not intact")}: "
             + $"{RestoreText.Of(root.Keys, "key")}, {ByteSize.Format(bytes)}, root {root.HashText}.");
-        return isSound;
+        return isIntact;
     }
 
     /// <summary>

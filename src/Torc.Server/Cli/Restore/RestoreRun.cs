@@ -24,16 +24,16 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
 {
     private const long NoteIntervalMicros = 1_000_000;
 
-    private readonly RestoreOptions _wish = plan.Wish;
+    private readonly RestoreOptions _request = plan.Request;
     private readonly ExpectedRoots _expected = new(target.Partitions, target.NowMs, target.Level);
     private readonly IReadOnlyList<Definition> _users = plan.UsersFor(target.Level);
     private readonly FeedRestore _feeds = new(plan, target, cancelled);
-    private readonly Dictionary<byte, long> _keysThere = [];
-    private byte[][] _indexesThere = [];
-    private int _librariesThere;
+    private readonly Dictionary<byte, long> _existingKeys = [];
+    private byte[][] _existingIndexes = [];
+    private int _existingLibraries;
 
     /// <summary>The databases whose default consistency levels differ between the backup and the target.</summary>
-    private int[] OtherLevels => _wish.IsWhole
+    private int[] LevelChanges => _request.IsFull
         ? [.. Enumerable.Range(0, plan.Map.Keyspaces.Count)
             .Where(keyspace => plan.LevelsOf(keyspace) != target.LevelsOf(keyspace))]
         : [];
@@ -42,9 +42,9 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     /// The target databases whose conflict policy must change, because keys keep their policy even when they are
     /// restored into another database.
     /// </summary>
-    private (byte Into, string Policy)[] OtherPolicies =>
+    private (byte Into, string Policy)[] PolicyChanges =>
     [
-        .. _wish.Keyspaces.Select(keyspace => (keyspace.Into, Policy: KeyspacePolicies.NameOf(plan.Map.Keyspaces[keyspace.From].Policy)))
+        .. _request.Keyspaces.Select(keyspace => (keyspace.Into, Policy: KeyspacePolicies.NameOf(plan.Map.Keyspaces[keyspace.From].Policy)))
             .Where(keyspace => keyspace.Policy != target.PolicyOf(keyspace.Into)),
     ];
 
@@ -53,49 +53,49 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     /// </summary>
     private int[] ResetLevels =>
     [
-        .. from change in OtherPolicies
-           where _wish.IsWhole && (change.Policy == ActiveActive || target.PolicyOf(change.Into) == ActiveActive)
+        .. from change in PolicyChanges
+           where _request.IsFull && (change.Policy == ActiveActive || target.PolicyOf(change.Into) == ActiveActive)
            select (int)change.Into,
     ];
 
     private static string ActiveActive => KeyspacePolicies.NameOf(KeyspacePolicy.ActiveActive);
 
-    private string Cluster => $"the cluster at {target.Address} ({RestoreText.Shape(target.Nodes, target.Partitions, target.Copies)})";
+    private string Cluster => $"the cluster at {target.Address} ({RestoreText.Topology(target.Nodes, target.Partitions, target.ReplicationFactor)})";
 
     /// <returns>False on a failure, which has already been reported to the operator.</returns>
     internal async Task<bool> Run()
     {
-        if (!target.Limits.Pages)
-            plan.Content.Cluster.FlatBytesMax = target.Limits.PartedBytes;
-        if (_wish.Mode == RestoreMode.Check)
+        if (!target.Limits.SupportsPaging)
+            plan.Content.Cluster.FlatBytesMax = target.Limits.ChunkedBytes;
+        if (_request.Mode == RestoreMode.Check)
         {
             Console.Out.WriteLine($"Comparing {Cluster} with {plan.Source}.");
             WriteKeys(from: plan.Map.PartitionCount);
-            plan.TellProblems();
-            return Prove();
+            plan.ReportProblems();
+            return Verify();
         }
         CheckRights();
         CheckRateLimits();
         CheckPolicies();
-        Look();
+        InspectTarget();
         (string notedOptions, int? written) = ReadNote();
         ShowPlan(written);
-        plan.TellDoubts();
-        if (_wish.Replaces && Held() is not null)
-            Rehearse();
-        bool suffices = plan.TellProblems();
-        if (written is null && !_wish.Replaces && Held() is { } held)
+        plan.ReportWarnings();
+        if (_request.Replaces && DescribeExistingData() is not null)
+            ValidateValues();
+        bool isComplete = plan.ReportProblems();
+        if (written is null && !_request.Replaces && DescribeExistingData() is { } existing)
         {
             throw new RestoreException(
-                $"the cluster holds {held}. Nothing was changed. Use --replace to delete the existing data first"
+                $"the cluster holds {existing}. Nothing was changed. Use --replace to delete the existing data first"
                 + (notedOptions.Length > 0
                     ? $". A restore into this cluster was interrupted; to resume it, use {notedOptions}"
                     : ""));
         }
-        if (!suffices && !_wish.AcceptsLoss)
+        if (!isComplete && !_request.AcceptsLoss)
             throw new RestoreException(
                 "the backup is not complete. Nothing was changed. Choose another backup, or use --accept-loss");
-        return _wish.Mode == RestoreMode.Plan || await Restore(written);
+        return _request.Mode == RestoreMode.Plan || await Restore(written);
     }
 
     private void CheckRateLimits()
@@ -110,7 +110,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
 
     private void CheckPolicies()
     {
-        foreach ((byte database, _) in _wish.Keyspaces)
+        foreach ((byte database, _) in _request.Keyspaces)
         {
             KeyspacePolicy policy = plan.Map.Keyspaces[database].Policy;
             byte required = KeyspacePolicies.LevelOf(policy);
@@ -129,15 +129,15 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         (bool IsNeeded, string Commands)[] needs =
         [
             (true, "select dbsize torc.consistency torc.load torc.restore|long torc.restore|note torc.restore|roots"),
-            (target.Limits.Pages, string.Join(' ', PagedUpload.Commands)),
-            (_wish.IsWhole, "ft._list function|list"),
-            (_wish.Replaces, _wish.IsWhole ? "flushall ft.dropindex function|flush" : "flushdb"),
-            (OtherLevels.Length + ResetLevels.Length > 0, "torc.cluster|keyspace torc.cluster|request"),
-            (OtherPolicies.Length > 0, "torc.cluster|policy"),
+            (target.Limits.SupportsPaging, string.Join(' ', PagedUpload.Commands)),
+            (_request.IsFull, "ft._list function|list"),
+            (_request.Replaces, _request.IsFull ? "flushall ft.dropindex function|flush" : "flushdb"),
+            (LevelChanges.Length + ResetLevels.Length > 0, "torc.cluster|keyspace torc.cluster|request"),
+            (PolicyChanges.Length > 0, "torc.cluster|policy"),
             (plan.Indexes.Count > 0, "ft.create ft.dropindex ft.synupdate ft.aliasupdate"),
             (plan.Libraries.Count > 0, "function|load"),
             (plan.Scripts.Count > 0, "script|load"),
-            (_wish.Replaces && _feeds.Existing.Length > 0, "torc.feed|drop torc.feed|list"),
+            (_request.Replaces && _feeds.Existing.Length > 0, "torc.feed|drop torc.feed|list"),
             (_feeds.Restored.Length > 0, "torc.feed|create torc.feed|list xgroup|create"),
             (_users.Count > 0, "acl|setuser"),
         ];
@@ -150,7 +150,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     /// <summary>
     /// Reads every value before anything is deleted, because a value may turn out to be lost or too large.
     /// </summary>
-    private void Rehearse()
+    private void ValidateValues()
     {
         ValueLimits limits = target.Limits;
         using var progress = new ProgressLine("reading", plan.Map.PartitionCount);
@@ -159,34 +159,34 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             foreach ((_, SavedValue value) in plan.ValuesOf(partition))
             {
                 cancelled.ThrowIfCancellationRequested();
-                if (!SavedCluster.HasEnded(value, target.NowMs) && limits.WhyRefused(value) is { } why)
+                if (!SavedCluster.HasExpired(value, target.NowMs) && limits.WhyRefused(value) is { } why)
                     throw new RestoreException($"the cluster would refuse {KeyText.Of(value.Key)}, "
                         + $"of {ByteSize.Format(value.Length)}: {why}. Nothing was changed");
             }
         }
     }
 
-    private void Look()
+    private void InspectTarget()
     {
-        foreach ((_, byte into) in _wish.Keyspaces)
+        foreach ((_, byte into) in _request.Keyspaces)
         {
             target.Call(cancelled, "SELECT", $"{into}");
-            _keysThere[into] = target.Call(cancelled, "DBSIZE").Integer;
+            _existingKeys[into] = target.Call(cancelled, "DBSIZE").Integer;
         }
-        if (!_wish.IsWhole)
+        if (!_request.IsFull)
             return;
         target.Call(cancelled, "SELECT", "0");
-        _indexesThere = [.. target.Call(cancelled, "FT._LIST").Items.Select(static name => name.Bytes.ToArray())];
-        _librariesThere = target.Call(cancelled, "FUNCTION", "LIST").Items.Count;
+        _existingIndexes = [.. target.Call(cancelled, "FT._LIST").Items.Select(static name => name.Bytes.ToArray())];
+        _existingLibraries = target.Call(cancelled, "FUNCTION", "LIST").Items.Count;
     }
 
     /// <summary>
     /// Describes the target's data that conflicts with this restore, or returns null if there is none.
     /// </summary>
-    private string? Held() => Listed((_keysThere.Values.Sum(), "key", null), (_indexesThere.Length, "index", "indexes"),
-        (_librariesThere, "function library", "function libraries"), (_feeds.Existing.Length, "feed", null));
+    private string? DescribeExistingData() => FormatCounts((_existingKeys.Values.Sum(), "key", null), (_existingIndexes.Length, "index", "indexes"),
+        (_existingLibraries, "function library", "function libraries"), (_feeds.Existing.Length, "feed", null));
 
-    private static string? Listed(params (long Count, string One, string? Several)[] things) =>
+    private static string? FormatCounts(params (long Count, string One, string? Several)[] things) =>
         things.Where(static thing => thing.Count > 0)
             .Select(static thing => RestoreText.Of(thing.Count, thing.One, thing.Several))
             .ToArray() is [_, ..] named ? string.Join(", ", named) : null;
@@ -199,36 +199,36 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     {
         if (target.Call(cancelled, "TORC.RESTORE", "NOTE").Text.Split('|') is not [string options, string count] || !int.TryParse(count, out int written))
             return ("", null);
-        bool isResumed = options == plan.NotedOptions && !_wish.Replaces;
-        return (options, !isResumed ? null : _keysThere.Values.Sum() == 0 ? 0 : written);
+        bool isResumed = options == plan.StoredOptions && !_request.Replaces;
+        return (options, !isResumed ? null : _existingKeys.Values.Sum() == 0 ? 0 : written);
     }
 
-    private void Note(int written) => target.Call(cancelled, "TORC.RESTORE", "NOTE", $"{plan.NotedOptions}|{written}");
+    private void SaveProgress(int written) => target.Call(cancelled, "TORC.RESTORE", "NOTE", $"{plan.StoredOptions}|{written}");
 
     private void ShowPlan(int? written)
     {
         Console.Out.WriteLine($"Plan: restore {plan.Source}");
         Console.Out.WriteLine($"      into {Cluster}.");
         Table table = Screen.Table("database", "into", "estimated keys", "existing keys");
-        foreach ((byte from, byte into) in _wish.Keyspaces)
+        foreach ((byte from, byte into) in _request.Keyspaces)
         {
             long keys = plan.Content.Cluster.EstimateKeys(from);
-            if (keys + _keysThere[into] > 0 || !_wish.IsWhole)
-                table.AddRow($"{from}", $"{into}", Screen.Count(keys), Screen.Count(_keysThere[into]));
+            if (keys + _existingKeys[into] > 0 || !_request.IsFull)
+                table.AddRow($"{from}", $"{into}", Screen.Count(keys), Screen.Count(_existingKeys[into]));
         }
-        Screen.WriteWhole(table);
-        string? beside = Listed((plan.Indexes.Count, "index or table", "indexes and tables"),
+        Screen.WriteFullWidth(table);
+        string? extras = FormatCounts((plan.Indexes.Count, "index or table", "indexes and tables"),
             (plan.Libraries.Count, "function library", "function libraries"),
             (plan.Scripts.Count, "script", null),
-                (OtherLevels.Length, "database's consistency levels", "databases' consistency levels"),
-            (OtherPolicies.Length, "conflict policy", "conflict policies"), (_users.Count, "user", null));
-        if (beside is not null)
-            Console.Out.WriteLine($"Also restored: {beside}.");
+                (LevelChanges.Length, "database's consistency levels", "databases' consistency levels"),
+            (PolicyChanges.Length, "conflict policy", "conflict policies"), (_users.Count, "user", null));
+        if (extras is not null)
+            Console.Out.WriteLine($"Also restored: {extras}.");
         _feeds.ShowPlan();
         if (plan.LeavesOutUsers)
             Console.Out.WriteLine("The backup contains users, which are restored only with --users.");
-        if (_wish.Replaces && Held() is { } held)
-            Console.Out.WriteLine($"Deleted first: {held}.");
+        if (_request.Replaces && DescribeExistingData() is { } existing)
+            Console.Out.WriteLine($"Deleted first: {existing}.");
         if (written is not null)
             Console.Out.WriteLine("This restore was interrupted. "
                 + $"It resumes after {written} of {RestoreText.Of(plan.Map.PartitionCount, "partition")}.");
@@ -254,29 +254,29 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     private async Task<bool> Restore(int? written)
     {
         target.RequireQuorums(cancelled);
-        if (OtherPolicies.Length > 0)
+        if (PolicyChanges.Length > 0)
             target.RequireAllNodes();
-        await SetDefaults(OtherLevels);
+        await SetDefaults(LevelChanges);
         target.BeginWrites();
-        string advice = $"Run it again with {plan.Options}{(_wish.Replaces ? " --replace" : "")}";
+        string advice = $"Run it again with {plan.Options}{(_request.Replaces ? " --replace" : "")}";
         try
         {
-            if (_wish.Replaces)
-                Empty();
-            foreach ((byte into, string policy) in OtherPolicies)
+            if (_request.Replaces)
+                ClearTarget();
+            foreach ((byte into, string policy) in PolicyChanges)
                 target.Call(cancelled, "TORC.CLUSTER", "POLICY", $"{into}", policy);
             await SetDefaults(ResetLevels);
-            Note(written ?? 0);
+            SaveProgress(written ?? 0);
             advice = $"To resume, run torc restore with {plan.Options} and without --replace";
             if (written is null or 0)
-                Define();
+                CreateDefinitions();
             WriteKeys(written ?? 0);
-            bool suffices = plan.TellProblems() || _wish.AcceptsLoss, isProved = Prove();
+            bool isComplete = plan.ReportProblems() || _request.AcceptsLoss, isVerified = Verify();
             _feeds.Create();
-            Make(_users.Where(user => user.Name != target.User));
+            Create(_users.Where(user => user.Name != target.User));
             target.Call(cancelled, "TORC.RESTORE", "NOTE", "");
-            Make(_users.Where(user => user.Name == target.User));
-            return suffices && isProved;
+            Create(_users.Where(user => user.Name == target.User));
+            return isComplete && isVerified;
         }
         catch (Exception error) when (error is RestoreException or RefusedException or IOException or OperationCanceledException)
         {
@@ -289,17 +289,17 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     /// Deletes the target's data. The flush also invalidates pending hints, and later writes get versions above the
     /// flush watermark.
     /// </summary>
-    private void Empty()
+    private void ClearTarget()
     {
         target.Call(cancelled, "TORC.RESTORE", "NOTE", "");
         _feeds.DropExisting();
-        Drop(_indexesThere);
-        _indexesThere = [];
-        if (_wish.Keyspace is { } only)
+        Drop(_existingIndexes);
+        _existingIndexes = [];
+        if (_request.Keyspace is { } only)
             target.Call(cancelled, "SELECT", $"{only.Into}");
         else
             target.Call(cancelled, "FUNCTION", "FLUSH");
-        target.Call(cancelled, _wish.IsWhole ? "FLUSHALL" : "FLUSHDB");
+        target.Call(cancelled, _request.IsFull ? "FLUSHALL" : "FLUSHDB");
     }
 
     private void Drop(IEnumerable<byte[]> indexes)
@@ -308,13 +308,13 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             target.Call(["FT.DROPINDEX"u8.ToArray(), index], cancelled);
     }
 
-    private void Define()
+    private void CreateDefinitions()
     {
-        Drop(_indexesThere.Where(there => plan.Indexes.Any(index => index.Name == Encoding.UTF8.GetString(there))));
-        Make([.. plan.Indexes, .. plan.Libraries, .. plan.Scripts]);
+        Drop(_existingIndexes.Where(existing => plan.Indexes.Any(index => index.Name == Encoding.UTF8.GetString(existing))));
+        Create([.. plan.Indexes, .. plan.Libraries, .. plan.Scripts]);
     }
 
-    private void Make(IEnumerable<Definition> definitions)
+    private void Create(IEnumerable<Definition> definitions)
     {
         foreach (Definition definition in definitions)
         {
@@ -325,7 +325,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             }
             catch (RefusedException error)
             {
-                throw new RestoreException($"the cluster refuses {Encoding.UTF8.GetString(definition.Commands[0][0])} of {definition.Name}: {error.Words}");
+                throw new RestoreException($"the cluster refuses {Encoding.UTF8.GetString(definition.Commands[0][0])} of {definition.Name}: {error.Reason}");
             }
         }
     }
@@ -344,7 +344,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
                 foreach ((byte into, SavedValue value) in plan.ValuesOf(partition))
                 {
                     cancelled.ThrowIfCancellationRequested();
-                    if (SavedCluster.HasEnded(value, target.NowMs))
+                    if (SavedCluster.HasExpired(value, target.NowMs))
                     {
                         expired++;
                         continue;
@@ -357,14 +357,14 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
                 if (partition < from || (partition + 1 < partitions && HostClock.MonotonicMicros - notedMicros < NoteIntervalMicros))
                     continue;
                 writer.Drain();
-                Note(partition + 1);
+                SaveProgress(partition + 1);
                 notedMicros = HostClock.MonotonicMicros;
             }
         }
-        if (_wish.Mode == RestoreMode.Restore)
+        if (_request.Mode == RestoreMode.Restore)
             Console.Out.WriteLine($"Restored {RestoreText.Of(_expected.All.Keys, "key")}, {ByteSize.Format(bytes)}."
                 + (expired > 0 ? $" Skipped because they have expired: {Screen.Count(expired)}." : ""));
     }
 
-    private bool Prove() => new RestoreVerifier(target, _expected, [.. _wish.Keyspaces.Select(static keyspace => keyspace.Into)], cancelled).Run();
+    private bool Verify() => new RestoreVerifier(target, _expected, [.. _request.Keyspaces.Select(static keyspace => keyspace.Into)], cancelled).Run();
 }

@@ -20,10 +20,10 @@ internal sealed class RestoreTarget : IDisposable
 
     private const int AttemptsMax = 30, PauseMs = 1_000;
 
-    private static readonly string[] Passing =
+    private static readonly string[] TransientErrors =
         ["TIMEOUT", "UNAVAILABLE", "LOADING", "TRYAGAIN", "BUSY", "CLUSTERDOWN", "THROTTLED"];
 
-    private readonly RespValue _facts;
+    private readonly RespValue _info;
     private readonly long _askedMicros;
     private bool _writesToAll;
 
@@ -33,21 +33,21 @@ internal sealed class RestoreTarget : IDisposable
         try
         {
             Node.WaitAtLeast(ReplyLimitMs);
-            (_facts, _askedMicros) = (Node.Call("TORC.RESTORE", "TARGET"), HostClock.MonotonicMicros);
-            if (Figure("on-cluster-port") != 0)
+            (_info, _askedMicros) = (Node.Call("TORC.RESTORE", "TARGET"), HostClock.MonotonicMicros);
+            if (GetInt("on-cluster-port") != 0)
                 throw new RestoreException(
                     $"{address} is the port for cluster clients, which serves one database and only some of the slots. "
                         + "Use --node with the node's Redis port or its HTTP port");
-            if (Figure("level") < ClusterLevel.Collections)
+            if (GetInt("level") < ClusterLevel.Collections)
                 throw new RestoreException(
                     $"a restore requires cluster level {ClusterLevel.Collections}, but the cluster at {address} is at "
-                        + $"level {Figure("level")}. Finish upgrading it first");
+                        + $"level {GetInt("level")}. Finish upgrading it first");
         }
         catch (Exception error)
         {
             Dispose();
             if (error is RefusedException refused)
-                throw new RestoreException($"the node at {address} refuses the restore: {refused.Words}");
+                throw new RestoreException($"the node at {address} refuses the restore: {refused.Reason}");
             throw;
         }
     }
@@ -58,30 +58,30 @@ internal sealed class RestoreTarget : IDisposable
 
     internal NodeConnection Node { get; }
 
-    internal int Nodes => Figure("nodes");
+    internal int Nodes => GetInt("nodes");
 
-    internal int Partitions => Figure("partitions");
+    internal int Partitions => GetInt("partitions");
 
-    internal int Copies => Figure("copies");
+    internal int ReplicationFactor => GetInt("copies");
 
     /// <summary>The maximum combined size of the key and value in a TORC.LOAD command.</summary>
-    internal int ArgumentBytes => Figure("argument-bytes");
+    internal int ArgumentBytes => GetInt("argument-bytes");
 
-    internal int Level => Figure("level");
+    internal int Level => GetInt("level");
 
     /// <summary>The cluster's change feeds when the restore started. Earlier releases do not report any.</summary>
     internal IEnumerable<(string Name, long Database)> Feeds =>
-        (_facts["feeds"]?.Items ?? []).Chunk(2).Select(static pair => (pair[0].Text, pair[1].Integer));
+        (_info["feeds"]?.Items ?? []).Chunk(2).Select(static pair => (pair[0].Text, pair[1].Integer));
 
-    internal ValueLimits Limits => field ??= ValueLimits.Of(_facts);
+    internal ValueLimits Limits => field ??= ValueLimits.Of(_info);
 
     /// <summary>The current time on the node's clock, which determines which keys have expired.</summary>
-    internal long NowMs => _facts["time"]!.Integer + ((HostClock.MonotonicMicros - _askedMicros) / Instant.MicrosPerMs);
+    internal long NowMs => _info["time"]!.Integer + ((HostClock.MonotonicMicros - _askedMicros) / Instant.MicrosPerMs);
 
     /// <summary>Returns a database's default consistency levels, as arguments of TORC.CLUSTER KEYSPACE.</summary>
-    internal string LevelsOf(int keyspace) => _facts["levels"]!.Items[keyspace].Text;
+    internal string LevelsOf(int keyspace) => _info["levels"]!.Items[keyspace].Text;
 
-    internal string PolicyOf(int keyspace) => _facts["policies"]!.Items[keyspace].Text;
+    internal string PolicyOf(int keyspace) => _info["policies"]!.Items[keyspace].Text;
 
     /// <summary>Returns the subset of the commands that the user is not allowed to run on all keys.</summary>
     internal string[] Denied(IEnumerable<string> commands) =>
@@ -108,7 +108,7 @@ internal sealed class RestoreTarget : IDisposable
     /// </summary>
     internal void RequireAllNodes()
     {
-        if (Figure("level") < ClusterLevel.KeyspaceFences)
+        if (GetInt("level") < ClusterLevel.KeyspaceFences)
             return;
         if (Node.Call("TORC.RESTORE", "TARGET")["nodes-down"]!.Integer is > 0 and long down)
         {
@@ -156,13 +156,13 @@ internal sealed class RestoreTarget : IDisposable
             cancelled.ThrowIfCancellationRequested();
             Node.Socket.Send(batch.Bytes);
             RespValue[] replies = [.. Enumerable.Range(0, batch.Count).Select(_ => Node.Socket.Read())];
-            if (Array.Find(replies, static reply => reply.IsError) is not { } error || !MayPass(error.Text))
+            if (Array.Find(replies, static reply => reply.IsError) is not { } error || !IsTransient(error.Text))
                 return replies;
             PrepareRetry(error.Text, attempt, cancelled);
         }
     }
 
-    internal static bool MayPass(string error) => Passing.Contains(error.Split(' ')[0]);
+    internal static bool IsTransient(string error) => TransientErrors.Contains(error.Split(' ')[0]);
 
     /// <summary>
     /// Prepares for a retry by lowering the write level or by pausing. Throws if the error is permanent or the attempts
@@ -170,7 +170,7 @@ internal sealed class RestoreTarget : IDisposable
     /// </summary>
     internal void PrepareRetry(string error, int attempt, CancellationToken cancelled)
     {
-        if (!MayPass(error) || attempt >= AttemptsMax)
+        if (!IsTransient(error) || attempt >= AttemptsMax)
             throw new RefusedException(error);
         if (_writesToAll)
             Node.Call("TORC.CONSISTENCY", "WRITE", "QUORUM");
@@ -182,5 +182,5 @@ internal sealed class RestoreTarget : IDisposable
 
     public void Dispose() => Node.Dispose();
 
-    private int Figure(string name) => (int)_facts[name]!.Integer;
+    private int GetInt(string name) => (int)_info[name]!.Integer;
 }

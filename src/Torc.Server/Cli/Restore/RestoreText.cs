@@ -6,8 +6,8 @@ namespace Torc.Server.Cli.Restore;
 internal static class RestoreText
 {
     /// <summary>Formats a count with its noun, such as "1 key" or "2,000 keys".</summary>
-    internal static string Of(long count, string one, string? several = null) => $"{Screen.Count(count)} {(count == 1 ? one : several ?? one + "s")}";
+    internal static string Of(long count, string singular, string? plural = null) => $"{Screen.Count(count)} {(count == 1 ? singular : plural ?? singular + "s")}";
 
-    internal static string Shape(int nodes, int partitions, int copies) =>
-        $"{Of(nodes, "node")}, {Of(partitions, "partition")}, {Of(copies, "replica")}";
+    internal static string Topology(int nodes, int partitions, int replicas) =>
+        $"{Of(nodes, "node")}, {Of(partitions, "partition")}, {Of(replicas, "replica")}";
 }

@@ -20,8 +20,8 @@ internal sealed class RestoreVerifier(RestoreTarget target, ExpectedRoots expect
     private const int IdleRoundsMax = 3, PauseMs = 500;
 
     private readonly SortedDictionary<int, List<string>> _differences = [];
-    private ContentRoot _proved;
-    private long _copies;
+    private ContentRoot _verified;
+    private long _replicas;
 
     /// <summary>
     /// Only keys that outlive a future time, the horizon, are compared, so that none expires while a replica is
@@ -32,23 +32,23 @@ internal sealed class RestoreVerifier(RestoreTarget target, ExpectedRoots expect
     /// <summary>Runs the comparison and prints the result. Returns true if all replicas match the backup.</summary>
     internal bool Run()
     {
-        int[] open = [.. Enumerable.Range(0, target.Partitions)];
+        int[] pending = [.. Enumerable.Range(0, target.Partitions)];
         for (int idle = 0; ; cancelled.WaitHandle.WaitOne(PauseMs))
         {
-            using var progress = new ProgressLine("comparing", open.Length);
-            foreach (int[] some in open.Chunk(PartitionsAtOnceMax))
+            using var progress = new ProgressLine("comparing", pending.Length);
+            foreach (int[] batch in pending.Chunk(PartitionsAtOnceMax))
             {
                 cancelled.ThrowIfCancellationRequested();
-                Compare(some);
-                progress.Add(some.Length);
+                Compare(batch);
+                progress.Add(batch.Length);
             }
-            idle = _differences.Count < open.Length ? 0 : idle + 1;
-            open = [.. _differences.Keys];
-            if (open.Length == 0 || idle == IdleRoundsMax)
+            idle = _differences.Count < pending.Length ? 0 : idle + 1;
+            pending = [.. _differences.Keys];
+            if (pending.Length == 0 || idle == IdleRoundsMax)
                 break;
         }
-        Tell();
-        return open.Length == 0;
+        PrintResult();
+        return pending.Length == 0;
     }
 
     private void Compare(int[] partitions)
@@ -66,20 +66,20 @@ internal sealed class RestoreVerifier(RestoreTarget target, ExpectedRoots expect
             if (_differences[partition].Count > 0)
                 continue;
             _differences.Remove(partition);
-            _proved = roots.Aggregate(_proved, static (sum, root) => sum + root);
-            _copies += replicas.Items.Count;
+            _verified = roots.Aggregate(_verified, static (sum, root) => sum + root);
+            _replicas += replicas.Items.Count;
         }
         _marginMs = Math.Max(_marginMs, 2 * (target.NowMs - askedMs));
     }
 
     private IEnumerable<string> DifferencesOf(RespValue replica, ContentRoot[] roots)
     {
-        (long node, RespValue held) = (replica.Items[0].Integer, replica.Items[1]);
-        if (held.IsError)
-            yield return $"node {node} was not compared: {held.Text}";
-        for (int index = 0; index < roots.Length && !held.IsError; index++)
+        (long node, RespValue actual) = (replica.Items[0].Integer, replica.Items[1]);
+        if (actual.IsError)
+            yield return $"node {node} was not compared: {actual.Text}";
+        for (int index = 0; index < roots.Length && !actual.IsError; index++)
         {
-            (long keys, string hash) = (held.Items[2 * index].Integer, held.Items[(2 * index) + 1].Text);
+            (long keys, string hash) = (actual.Items[2 * index].Integer, actual.Items[(2 * index) + 1].Text);
             if (keys != roots[index].Keys)
                 yield return $"node {node} has {RestoreText.Of(keys, "key")} in database {keyspaces[index]}, but the "
                     + $"backup has {Screen.Count(roots[index].Keys)}";
@@ -88,15 +88,15 @@ internal sealed class RestoreVerifier(RestoreTarget target, ExpectedRoots expect
         }
     }
 
-    private void Tell()
+    private void PrintResult()
     {
         if (_differences.Count == 0)
         {
-            Console.Out.WriteLine($"Verified: all {RestoreText.Of(_copies, "replica")} of "
+            Console.Out.WriteLine($"Verified: all {RestoreText.Of(_replicas, "replica")} of "
                 + $"{RestoreText.Of(target.Partitions, "partition")} match the backup: "
-                + $"{RestoreText.Of(_proved.Keys, "key")}, root {_proved.HashText}.");
-            if (expected.All.Keys > _proved.Keys)
-                Console.Out.WriteLine($"Not compared: {RestoreText.Of(expected.All.Keys - _proved.Keys, "key")} that "
+                + $"{RestoreText.Of(_verified.Keys, "key")}, root {_verified.HashText}.");
+            if (expected.All.Keys > _verified.Keys)
+                Console.Out.WriteLine($"Not compared: {RestoreText.Of(expected.All.Keys - _verified.Keys, "key")} that "
                     + "expired or will expire soon, or with a field that does.");
             return;
         }

@@ -50,13 +50,13 @@ internal sealed class StagedSegments(WorkDirectory directory, string node, Shard
 
     public IDiskFile Open(string name) => new Staged(_files[name].File, _files[name].Bytes);
 
-    public DiskOutcome Create(string name, long length, out IDiskFile? file) => throw OnlyRead();
+    public DiskOutcome Create(string name, long length, out IDiskFile? file) => throw ReadOnlyError();
 
-    public void Rename(string from, string to) => throw OnlyRead();
+    public void Rename(string from, string to) => throw ReadOnlyError();
 
-    public void Delete(string name) => throw OnlyRead();
+    public void Delete(string name) => throw ReadOnlyError();
 
-    public void SyncDirectory() => throw OnlyRead();
+    public void SyncDirectory() => throw ReadOnlyError();
 
     public void Dispose()
     {
@@ -64,7 +64,7 @@ internal sealed class StagedSegments(WorkDirectory directory, string node, Shard
             file.Dispose();
     }
 
-    private static DiskFailedException OnlyRead() => new("the copy of a backup is read-only");
+    private static DiskFailedException ReadOnlyError() => new("the copy of a backup is read-only");
 
     private string KeyOf(StoredSegment segment) => $"{node}/{shard.Index}/{segment.Name}";
 

@@ -13,7 +13,7 @@ namespace Torc.Server.Cli.Restore;
 /// </summary>
 internal sealed class WorkDirectory : IDisposable
 {
-    private const string LargeFiles = "/var/tmp", LockName = "lock";
+    private const string VarTmp = "/var/tmp", LockName = "lock";
     private const string Advice = "choose another directory with --work-dir";
     private const int NameDigits = 24;
 
@@ -35,8 +35,8 @@ internal sealed class WorkDirectory : IDisposable
 
     /// <summary>TMPDIR, or else /var/tmp, which unlike /tmp is rarely kept in memory.</summary>
     internal static string DefaultParent =>
-        Environment.GetEnvironmentVariable("TMPDIR") is null && Directory.Exists(LargeFiles)
-            ? LargeFiles
+        Environment.GetEnvironmentVariable("TMPDIR") is null && Directory.Exists(VarTmp)
+            ? VarTmp
             : System.IO.Path.GetTempPath();
 
     internal string Path { get; }
@@ -79,19 +79,19 @@ internal sealed class WorkDirectory : IDisposable
     internal void Prepare(IEnumerable<string> keys, long bytes)
     {
         HashSet<string> wanted = [LockName, .. keys.Select(NameOf)];
-        long room = 0;
+        long available = 0;
         foreach (FileInfo file in new DirectoryInfo(Path).GetFiles())
         {
             if (wanted.Contains(file.Name))
-                room += file.Length;
+                available += file.Length;
             else
                 file.Delete();
         }
-        room += new DriveInfo(Path).AvailableFreeSpace;
-        if (room <= bytes)
+        available += new DriveInfo(Path).AvailableFreeSpace;
+        if (available <= bytes)
         {
             throw new RestoreException($"a copy of the backup needs {ByteSize.Format(bytes)}, but "
-                + $"{System.IO.Path.GetDirectoryName(Path)} has only {ByteSize.Format(room)} free: {Advice}");
+                + $"{System.IO.Path.GetDirectoryName(Path)} has only {ByteSize.Format(available)} free: {Advice}");
         }
     }
 

@@ -39,73 +39,73 @@ internal static class ServerProcess
     internal const string StopWithInputOption = "--stop-with-input";
 
     /// <summary>How long a stopping node may spend finishing the commands that it has already read.</summary>
-    private static readonly TimeSpan FinishPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>The maximum number of concurrent peer connections that have not yet authenticated.</summary>
     private const int UnauthenticatedPeersMax = 256;
 
     /// <summary>How long a connection to the HTTP port may be idle.</summary>
-    private static readonly TimeSpan HttpPatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan HttpIdleTimeout = TimeSpan.FromSeconds(30);
 
     internal static async Task<int> Run(SettingValues settings, Func<SettingValues> readAgain, bool stopWithInput)
     {
-        DescriptorBudget shares = DescriptorBudget.OfProcess();
+        DescriptorBudget descriptors = DescriptorBudget.OfProcess();
         using var provider = new LineLoggerProvider(Console.Error, settings.Get(SettingTable.LogLevel), static () => DateTime.UtcNow);
         using ILoggerFactory loggers = LoggerFactory.Create(logging => Configure(logging, provider));
         ILogger log = loggers.CreateLogger("Torc");
-        if (shares.Clients < settings.Get(SettingTable.MaxClients))
-            log.FewerClients(settings.Get(SettingTable.MaxClients), shares.Clients, shares.Limit);
-        settings = settings.Lowered(shares.Clients);
-        var live = new LiveSettings(settings, () => readAgain().Lowered(shares.Clients));
-        live.Changed += (_, now) => provider.Least = now.Get(SettingTable.LogLevel);
-        using var watch = new SettingsReloader(live, log);
+        if (descriptors.Clients < settings.Get(SettingTable.MaxClients))
+            log.FewerClients(settings.Get(SettingTable.MaxClients), descriptors.Clients, descriptors.Limit);
+        settings = settings.WithClientLimit(descriptors.Clients);
+        var live = new LiveSettings(settings, () => readAgain().WithClientLimit(descriptors.Clients));
+        live.Changed += (_, now) => provider.MinLevel = now.Get(SettingTable.LogLevel);
+        using var reloader = new SettingsReloader(live, log);
         using var stop = new StopRequest(stopWithInput);
         TlsPolicy firstTls = TlsPolicy.Load(settings);
-        using NodeStorage home = NodeStorage.Open(settings);
+        using NodeStorage storage = NodeStorage.Open(settings);
         using ListeningPorts ports = ListeningPorts.Take(settings);
         log.Starts(BuildInfo.Version,
-            home.NodeId == Torc.Core.Maps.NodeInfo.NoId ? "a node without a cluster" : $"node {home.NodeId}",
-            Environment.ProcessId, home.Name);
-        home.BeginStart();
-        watch.TellStart(home);
-        if (home.Directory is { } directory && DataDirectory.FindRedisData(directory.Path) is { } redisData)
+            storage.NodeId == Torc.Core.Maps.NodeInfo.NoId ? "a node without a cluster" : $"node {storage.NodeId}",
+            Environment.ProcessId, storage.Name);
+        storage.BeginStart();
+        reloader.LogStartupWarnings(storage);
+        if (storage.Directory is { } directory && DataDirectory.FindRedisData(directory.Path) is { } redisData)
             log.RedisDataIgnored(redisData);
         foreach (BindAddress skipped in ports.Skipped)
             log.BindAddressSkipped(skipped.Host);
         if (ports.ClusterPortProblem.Length > 0)
             log.NoClusterPort(ports.ClusterPortProblem);
-        if (settings.Get(SettingTable.ProcessorPolicy) == ProcessorChoice.Batch && !CpuScheduling.TryWaitForTurns())
+        if (settings.Get(SettingTable.ProcessorPolicy) == ProcessorChoice.Batch && !CpuScheduling.TrySetBatchPolicy())
             log.NoBatchPolicy();
         if (BuildInfo.LacksProfile)
             log.NoPrecompiledCode();
 
-        var fate = new FatalErrorHandler(log);
-        using var tls = new NodeTls(live, firstTls, loggers.CreateLogger("Tls"), fate.Fail);
+        var fatalErrors = new FatalErrorHandler(log);
+        using var tls = new NodeTls(live, firstTls, loggers.CreateLogger("Tls"), fatalErrors.Fail);
         var exposure = new Exposure(() => live.Now);
         var clients = new ClientRegistry();
-        var listener = new RespListener(clients, () => live.Now.Get(SettingTable.MaxClients), exposure, shares, loggers.CreateLogger("Clients"));
-        var http = new HttpConnections(shares.Http, loggers.CreateLogger("Http"));
+        var listener = new RespListener(clients, () => live.Now.Get(SettingTable.MaxClients), exposure, descriptors, loggers.CreateLogger("Clients"));
+        var http = new HttpConnections(descriptors.Http, loggers.CreateLogger("Http"));
         var report = new NodeReport(settings, listener, tls, exposure);
-        using var survey = new ClusterStatusCollector(tls.MakeHttpHandler());
-        using LoopTransport transport = StartEventLoops(settings, fate, log);
-        using var host = new NodeHost(live, ports.ClusterPort, home, clients, transport, fate, loggers)
+        using var statusCollector = new ClusterStatusCollector(tls.MakeHttpHandler());
+        using LoopTransport transport = StartEventLoops(settings, fatalErrors, log);
+        using var host = new NodeHost(live, ports.ClusterPort, storage, clients, transport, fatalErrors, loggers)
         {
-            UnauthenticatedPeersMax = Math.Min(shares.Peers / 2, UnauthenticatedPeersMax),
+            UnauthenticatedPeersMax = Math.Min(descriptors.Peers / 2, UnauthenticatedPeersMax),
             Tls = tls
         };
-        NodeMonitor monitor = StartMonitoring(host, home, loggers);
+        NodeMonitor monitor = StartMonitoring(host, storage, loggers);
         using var users = new UsersHost(host.Parts.Node, live, log);
         using IDisposable? telemetry = NodeTelemetry.Start(
             settings, host.Parts.Node.Metrics, monitor.Work, report.WriteMetrics, loggers.CreateLogger("Telemetry"));
-        using BackupHost? backups = BackupHost.Open(host, home.Directory, loggers.CreateLogger("Backups"));
+        using BackupHost? backups = BackupHost.Open(host, storage.Directory, loggers.CreateLogger("Backups"));
         host.ProcessEnvironment.Backups = backups?.Dispatcher;
-        host.ProcessEnvironment.StopRequested = stop.Ask;
-        EmbeddedSqlite.Offer();
+        host.ProcessEnvironment.StopRequested = stop.Request;
+        EmbeddedSqlite.Register();
         var sql = new SqlRunner(live, clients, host.OpenClient);
         host.ProcessEnvironment.Sql = sql;
         host.ProcessEnvironment.Transfers = new TransferRunner(clients, host.OpenClient, SocketChannel.Connect, log);
         exposure.IsOpen = () => host.Parts.Node.Access.IsOpen;
-        WebApplication web = MakeWeb(ports, provider, listener, host, sql, new ConnectionLimit(shares.Peers, []), transport, http, report, survey);
+        WebApplication web = MakeWeb(ports, provider, listener, host, sql, new ConnectionLimit(descriptors.Peers, []), transport, http, report, statusCollector);
 
         await Serve(web, settings, listener, host, report, monitor, backups, stop, log);
 
@@ -115,27 +115,27 @@ internal static class ServerProcess
         return ExitCode.Done;
     }
 
-    private static LoopTransport StartEventLoops(SettingValues settings, FatalErrorHandler fate, ILogger log)
+    private static LoopTransport StartEventLoops(SettingValues settings, FatalErrorHandler fatalErrors, ILogger log)
     {
         int ringBuffers = settings.Get(SettingTable.IoUring) == SwitchChoice.On ? RingQueue.InputBuffers : 0;
-        var transport = new LoopTransport(settings.EventLoops, static () => HostClock.Now, ringBuffers, fate.Fail);
+        var transport = new LoopTransport(settings.EventLoops, static () => HostClock.Now, ringBuffers, fatalErrors.Fail);
         if (ringBuffers > 0 && !transport.UsesRing)
             log.NoRing();
         return transport;
     }
 
     /// <summary>Sets up the health monitor, the autoscaler's measurements and the check for self-healing.</summary>
-    private static NodeMonitor StartMonitoring(NodeHost host, NodeStorage home, ILoggerFactory loggers)
+    private static NodeMonitor StartMonitoring(NodeHost host, NodeStorage storage, ILoggerFactory loggers)
     {
-        var monitor = new NodeMonitor(host.Parts.Node, home.DataPath);
+        var monitor = new NodeMonitor(host.Parts.Node, storage.DataPath);
         ILogger log = loggers.CreateLogger<NodeHost>();
         var scaling = new ScalingHost(host.Parts.Node, host.Settings, log, host.Stopping);
         host.Parts.Node.Control.Healing.Check = MachineCheck.Of(host.Settings.Now, log, host.Stopping);
         host.Ticked += monitor.Tick;
         host.Housekeeping += () =>
         {
-            monitor.Look();
-            scaling.Look(host.Totals(), monitor.DiskRoom() is (long free, > 0) ? free : null);
+            monitor.Sample();
+            scaling.Sample(host.Totals(), monitor.DiskSpace() is (long free, > 0) ? free : null);
         };
         return monitor;
     }
@@ -143,15 +143,15 @@ internal static class ServerProcess
     private static void WarnOfSecret(SettingValues settings, ILogger log)
     {
         int length = settings.ClusterSecrets.Select(static secret => secret.Length).DefaultIfEmpty().Min();
-        if (length is > 0 and < ClusterSecret.LengthAdvised)
-            log.ShortClusterSecret(ClusterSecret.LengthAdvised);
+        if (length is > 0 and < ClusterSecret.RecommendedLength)
+            log.ShortClusterSecret(ClusterSecret.RecommendedLength);
     }
 
     private static async Task Serve(
         WebApplication web, SettingValues settings, RespListener listener, NodeHost host, NodeReport report,
         NodeMonitor monitor, BackupHost? backups, StopRequest stop, ILogger log)
     {
-        await using WebApplication untilTheEnd = web;
+        await using WebApplication ownedWeb = web;
         await web.StartAsync();
         log.Listens(settings.Get(SettingTable.Bind), settings.Get(SettingTable.Port), settings.Get(SettingTable.PeerPort),
             settings.Get(SettingTable.HttpPort), host.ClusterPort == 0 ? "none" : $"{host.ClusterPort}");
@@ -184,9 +184,9 @@ internal static class ServerProcess
 
         log.Stopping(await stop.Requested);
         listener.Stop();
-        Task<bool> letGo = host.Drain(FinishPatience);
-        await host.Clients.FinishAll(FinishPatience);
-        if (!await letGo)
+        Task<bool> drained = host.Drain(DrainTimeout);
+        await host.Clients.FinishAll(DrainTimeout);
+        if (!await drained)
             log.LetGoTimedOut();
         if (backups is not null)
             await backups.Stop();
@@ -197,8 +197,8 @@ internal static class ServerProcess
     /// <summary>Lets the HTTP requests in progress finish before the node is disposed.</summary>
     private static async Task StopListening(WebApplication web)
     {
-        using var patience = new CancellationTokenSource(FinishPatience);
-        await web.StopAsync(patience.Token);
+        using var timeout = new CancellationTokenSource(DrainTimeout);
+        await web.StopAsync(timeout.Token);
     }
 
     private static void Configure(ILoggingBuilder logging, LineLoggerProvider provider)
@@ -212,7 +212,7 @@ internal static class ServerProcess
     private static WebApplication MakeWeb(
         ListeningPorts ports, LineLoggerProvider provider, RespListener listener, NodeHost host, SqlRunner sql,
         ConnectionLimit peers, LoopTransport transport, HttpConnections http, NodeReport report,
-        ClusterStatusCollector survey)
+        ClusterStatusCollector statusCollector)
     {
         // Use an empty builder, so that ASP.NET Core's environment variables and files cannot configure the node.
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "torc" });
@@ -224,8 +224,8 @@ internal static class ServerProcess
             kestrel.AddServerHeader = false;
             // The URL of a prefix watch can hold a revision, which has up to ten bytes for each partition.
             kestrel.Limits.MaxRequestLineSize = kestrel.Limits.MaxRequestHeadersTotalSize;
-            kestrel.Limits.KeepAliveTimeout = HttpPatience;
-            kestrel.Limits.RequestHeadersTimeout = HttpPatience;
+            kestrel.Limits.KeepAliveTimeout = HttpIdleTimeout;
+            kestrel.Limits.RequestHeadersTimeout = HttpIdleTimeout;
             foreach (HttpEndPoint endpoint in ports.ForHttp())
             {
                 kestrel.Listen(endpoint, options => options
@@ -234,19 +234,19 @@ internal static class ServerProcess
             }
             ListenForClients(kestrel, ports, listener, host, sql, provider);
             foreach (LoopEndPoint endpoint in ports.ForLoops(SettingTable.PeerPort, peers))
-                kestrel.Listen(endpoint, options => options.Run(host.Tls.Peers.Before(host.OnPeerConnected)));
+                kestrel.Listen(endpoint, options => options.Run(host.Tls.Peers.Wrap(host.OnPeerConnected)));
         });
         builder.Services.AddSingleton<IConnectionListenerFactory>(transport);
         builder.Services.AddSingleton<IConnectionListenerFactory>(http);
         WebApplication web = builder.Build();
         web.UseRouting();
-        web.Use(HttpEndpoints.Guide);
+        web.Use(HttpEndpoints.CheckRoute);
         var gate = new HttpAuthorization(host.Parts.Node.Access, host.Settings, host.PauseBarrier);
         web.Use(gate.WaitAfterPause);
         web.Use(gate.Guard);
-        HttpEndpoints.Map(web, report, survey, context => UntaggedKeysView.For(context, host));
-        new CommandEndpoints(host, report, survey).Map(web);
-        new WatchEndpoint(host, http.PlacesMax / 2).Map(web);
+        HttpEndpoints.Map(web, report, statusCollector, context => UntaggedKeysView.For(context, host));
+        new CommandEndpoints(host, report, statusCollector).Map(web);
+        new WatchEndpoint(host, http.ConnectionsMax / 2).Map(web);
         return web;
     }
 
@@ -255,20 +255,20 @@ internal static class ServerProcess
         LineLoggerProvider loggers)
     {
         TlsListener tls = host.Tls.Clients;
-        Listen(SettingTable.Port, tls.Before(connection => listener.OnConnected(connection, isOfCluster: false)));
-        Listen(SettingTable.ClusterPort, tls.Before(connection => listener.OnConnected(connection, isOfCluster: true)));
-        Listen(UnixSocketSettings.File, connection => listener.OnConnected(connection, isOfCluster: false));
+        Listen(SettingTable.Port, tls.Wrap(connection => listener.OnConnected(connection, isClusterClient: false)));
+        Listen(SettingTable.ClusterPort, tls.Wrap(connection => listener.OnConnected(connection, isClusterClient: true)));
+        Listen(UnixSocketSettings.File, connection => listener.OnConnected(connection, isClusterClient: false));
         if (ports.Has(SentinelSettings.Port))
         {
             var sentinel = new SentinelPort(
                 host.Parts.Node, host.Settings.Now, host.Clients, listener, loggers.CreateLogger("Sentinel"));
             host.Ticked += sentinel.Tick;
-            Listen(SentinelSettings.Port, tls.Before(sentinel.Serve));
+            Listen(SentinelSettings.Port, tls.Wrap(sentinel.Serve));
         }
         if (ports.Has(MemcachedSettings.Port))
         {
             TlsListener memcached = host.Tls.AddListener(MemcachedPort.Tls);
-            Listen(MemcachedSettings.Port, memcached.Before(connection => MemcachedPort.Serve(connection, listener)));
+            Listen(MemcachedSettings.Port, memcached.Wrap(connection => MemcachedPort.Serve(connection, listener)));
         }
         if (ports.Has(SqlSettings.Port))
             Listen(SqlSettings.Port, new PostgresPort(sql, listener, host.Tls, host.PauseBarrier).Serve);

@@ -25,7 +25,7 @@ internal sealed class StopRequest : IDisposable
     /// <summary>Completes with a short description of the reason for stopping.</summary>
     internal Task<string> Requested => _requested.Task;
 
-    internal void Ask(string why) => _requested.TrySetResult(why);
+    internal void Request(string reason) => _requested.TrySetResult(reason);
 
     public void Dispose()
     {

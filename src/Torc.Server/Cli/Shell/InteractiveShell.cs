@@ -24,26 +24,26 @@ internal sealed class InteractiveShell
     ];
 
     private readonly ServerLink _link;
-    private readonly SessionState _memory;
+    private readonly SessionState _session;
     private readonly CommandRunner _runner;
     private readonly LineHistory _history;
     private readonly LineEditor _editor;
     private readonly TextWriter _output;
-    private Task<ServerInfo> _facts = Task.FromResult(ServerInfo.None);
-    private HostAndPort _known;
+    private Task<ServerInfo> _serverInfo = Task.FromResult(ServerInfo.None);
+    private HostAndPort _lastAddress;
     private volatile bool _isInterrupted;
 
-    internal InteractiveShell(ServerLink link, SessionState memory, CommandRunner runner, ITerminal terminal, LineHistory history, TextWriter output)
+    internal InteractiveShell(ServerLink link, SessionState session, CommandRunner runner, ITerminal terminal, LineHistory history, TextWriter output)
     {
         _link = link;
-        _memory = memory;
+        _session = session;
         _runner = runner;
         _history = history;
         _output = output;
         _editor = new LineEditor(terminal, history, Complete, Hint);
     }
 
-    private CommandDocs Docs => _facts.IsCompletedSuccessfully ? _facts.Result.Docs : CommandDocs.Empty;
+    private CommandDocs Docs => _serverInfo.IsCompletedSuccessfully ? _serverInfo.Result.Docs : CommandDocs.Empty;
 
     internal int Run()
     {
@@ -54,7 +54,7 @@ internal sealed class InteractiveShell
             Console.TreatControlCAsInput = true;
             (LineEnd end, string text) = _editor.Read(Prompt());
             Console.TreatControlCAsInput = false;
-            if (end == LineEnd.Left)
+            if (end == LineEnd.EndOfInput)
                 return ExitCode.Done;
             if (end == LineEnd.Entered && !Enter(text))
                 return ExitCode.Done;
@@ -88,19 +88,19 @@ internal sealed class InteractiveShell
                 _output.Write("\x1b[H\x1b[2J");
                 return true;
             default:
-                Carry(command);
+                Execute(command);
                 return true;
         }
     }
 
-    private void Carry(CommandBuffer command)
+    private void Execute(CommandBuffer command)
     {
         _isInterrupted = false;
-        TakeFacts();
+        UpdateFailoverNodes();
         try
         {
             _runner.Run(command);
-            Follow();
+            TrackServerChange();
         }
         catch (LostReplyException) when (_isInterrupted)
         {
@@ -110,7 +110,7 @@ internal sealed class InteractiveShell
         }
         catch (LostReplyException error)
         {
-            _output.WriteLine($"The connection to {_link.At} was lost before the reply arrived ({error.Message}). "
+            _output.WriteLine($"The connection to {_link.Address} was lost before the reply arrived ({error.Message}). "
                 + "The command may have been executed.");
             TryConnect();
         }
@@ -122,11 +122,11 @@ internal sealed class InteractiveShell
 
     private void TryConnect()
     {
-        TakeFacts();
+        UpdateFailoverNodes();
         try
         {
             _link.Connect();
-            Follow();
+            TrackServerChange();
         }
         catch (NoConnectionException error)
         {
@@ -134,25 +134,25 @@ internal sealed class InteractiveShell
         }
     }
 
-    private void TakeFacts()
+    private void UpdateFailoverNodes()
     {
-        if (_facts.IsCompletedSuccessfully && _facts.Result.Others.Count > 0)
-            _link.Others = _facts.Result.Others;
+        if (_serverInfo.IsCompletedSuccessfully && _serverInfo.Result.Others.Count > 0)
+            _link.Others = _serverInfo.Result.Others;
     }
 
     /// <summary>
     /// If the connection has moved to another server, reports the move and fetches that server's commands and peers in
     /// the background.
     /// </summary>
-    private void Follow()
+    private void TrackServerChange()
     {
-        if (_known == _link.At)
+        if (_lastAddress == _link.Address)
             return;
-        if (_known != default)
-            _output.WriteLine($"Connected to {_link.At}.");
-        _known = _link.At;
-        (HostAndPort at, SessionState memory) = (_link.At, new SessionState(_memory));
-        _facts = Task.Run(() => ServerInfo.Learn(at, memory));
+        if (_lastAddress != default)
+            _output.WriteLine($"Connected to {_link.Address}.");
+        _lastAddress = _link.Address;
+        (HostAndPort at, SessionState session) = (_link.Address, new SessionState(_session));
+        _serverInfo = Task.Run(() => ServerInfo.Fetch(at, session));
     }
 
     /// <summary>Handles Ctrl-C while a command runs. During line editing, Ctrl-C arrives as a key instead.</summary>
@@ -167,18 +167,18 @@ internal sealed class InteractiveShell
     {
         if (!_link.IsConnected)
             return "not connected> ";
-        string database = _memory.Database == "0" ? "" : $"[{_memory.Database}]";
-        return $"{_link.At}{database}{(_memory.IsInTransaction ? "(TX)" : "")}> ";
+        string database = _session.Database == "0" ? "" : $"[{_session.Database}]";
+        return $"{_link.Address}{database}{(_session.IsInTransaction ? "(TX)" : "")}> ";
     }
 
     private IReadOnlyList<string> Complete(string typed)
     {
-        string lead = typed.StartsWith("help ", StringComparison.OrdinalIgnoreCase) ? typed[..5] : "";
-        string name = string.Join(' ', typed[lead.Length..].TrimStart().Split(' ').Where(static (word, place) => place == 0 || word.Length > 0));
+        string prefix = typed.StartsWith("help ", StringComparison.OrdinalIgnoreCase) ? typed[..5] : "";
+        string name = string.Join(' ', typed[prefix.Length..].TrimStart().Split(' ').Where(static (word, index) => index == 0 || word.Length > 0));
         if (typed.EndsWith(' ') && name.Length > 0)
             name += " ";
         bool isLower = name.Any(char.IsAsciiLetterLower) || name.Length == 0;
-        return [.. Docs.Completions(name).Select(found => lead + (isLower ? found.ToLowerInvariant() : found))];
+        return [.. Docs.Completions(name).Select(found => prefix + (isLower ? found.ToLowerInvariant() : found))];
     }
 
     /// <summary>
@@ -194,7 +194,7 @@ internal sealed class InteractiveShell
                 _output.WriteLine(line);
             return;
         }
-        CommandDocs docs = _facts.GetAwaiter().GetResult().Docs;
+        CommandDocs docs = _serverInfo.GetAwaiter().GetResult().Docs;
         CommandDoc? command = docs.FindIn(words);
         if (command is null)
         {

@@ -27,14 +27,14 @@ internal static class PipedCommands
             number++;
             command.Clear();
             ReadOnlySpan<byte> text = line.Written;
-            bool isSound = command.TryAddLine(number == 1 && text.StartsWith(ByteOrderMark) ? text[ByteOrderMark.Length..] : text);
-            if (isSound && command.Count == 0)
+            bool isValid = command.TryAddLine(number == 1 && text.StartsWith(ByteOrderMark) ? text[ByteOrderMark.Length..] : text);
+            if (isValid && command.Count == 0)
                 continue;
-            if (isSound && command.Count == 1 && Encoding.UTF8.GetString(command[0]).ToLowerInvariant() is "exit" or "quit")
+            if (isValid && command.Count == 1 && Encoding.UTF8.GetString(command[0]).ToLowerInvariant() is "exit" or "quit")
                 return code;
             try
             {
-                code = Math.Max(code, isSound ? runner.Run(command) : Refuse(output));
+                code = Math.Max(code, isValid ? runner.Run(command) : Refuse(output));
             }
             catch (IOException error)
             {

@@ -6,13 +6,13 @@ namespace Torc.Server.Cli.Shell;
 /// <summary>Detects commands that may contain credentials, so that they are not saved in the history.</summary>
 internal static class Secrets
 {
-    private static readonly string[] Marks = ["auth", "pass", "secret"];
+    private static readonly string[] Keywords = ["auth", "pass", "secret"];
 
     /// <summary>
     /// A conservative check for a line that cannot be split into arguments, because its quotes are unbalanced.
     /// </summary>
     internal static bool MayBeIn(string line) =>
-        Marks.Any(mark => line.Contains(mark, StringComparison.OrdinalIgnoreCase))
+        Keywords.Any(keyword => line.Contains(keyword, StringComparison.OrdinalIgnoreCase))
         || line.Contains("acl", StringComparison.OrdinalIgnoreCase);
 
     internal static bool IsIn(CommandBuffer command)
@@ -23,7 +23,7 @@ internal static class Secrets
             ["auth", ..] => true,
             ["hello" or "migrate", ..] => words.Any(static word => word.StartsWith("auth", StringComparison.Ordinal)),
             ["acl", "setuser", ..] => true,
-            ["config", "set", ..] => words.Any(static word => Marks.Any(mark => word.Contains(mark, StringComparison.Ordinal))),
+            ["config", "set", ..] => words.Any(static word => Keywords.Any(keyword => word.Contains(keyword, StringComparison.Ordinal))),
             _ => false,
         };
     }

@@ -14,14 +14,14 @@ internal sealed record ServerInfo(CommandDocs Docs, IReadOnlyList<HostAndPort> O
 {
     internal static ServerInfo None { get; } = new(CommandDocs.Empty, []);
 
-    internal static ServerInfo Learn(HostAndPort at, SessionState memory)
+    internal static ServerInfo Fetch(HostAndPort address, SessionState session)
     {
         try
         {
-            using var link = new ServerLink(at, memory, static _ => { });
-            RespValue docs = Ask(link, "COMMAND", "DOCS");
-            return new ServerInfo(docs.IsError ? CommandDocs.ReadNames(Ask(link, "COMMAND")) : CommandDocs.Read(docs),
-                [.. NodesOf(link).Where(node => node != at).Distinct()]);
+            using var link = new ServerLink(address, session, static _ => { });
+            RespValue docs = Call(link, "COMMAND", "DOCS");
+            return new ServerInfo(docs.IsError ? CommandDocs.ReadNames(Call(link, "COMMAND")) : CommandDocs.Read(docs),
+                [.. NodesOf(link).Where(node => node != address).Distinct()]);
         }
         catch (IOException)
         {
@@ -35,16 +35,16 @@ internal sealed record ServerInfo(CommandDocs Docs, IReadOnlyList<HostAndPort> O
     /// </summary>
     private static IEnumerable<HostAndPort> NodesOf(ServerLink link)
     {
-        HostAndPort[] nodes = [.. NodePorts.MembersIn(Ask(link, "TORC.CLUSTER", "STATUS"))];
+        HostAndPort[] nodes = [.. NodePorts.MembersIn(Call(link, "TORC.CLUSTER", "STATUS"))];
         if (nodes.Length > 0)
             return nodes;
-        RespValue slots = Ask(link, "CLUSTER", "SLOTS");
+        RespValue slots = Call(link, "CLUSTER", "SLOTS");
         return slots.IsError ? [] : slots.Items.SelectMany(static range => range.Items.Skip(2))
             .Where(static node => node.Items.Count > 1 && node.Items[0].Text.Length > 0)
             .Select(static node => new HostAndPort(node.Items[0].Text, (int)node.Items[1].Integer));
     }
 
-    private static RespValue Ask(ServerLink link, params string[] words)
+    private static RespValue Call(ServerLink link, params string[] words)
     {
         using var command = new CommandBuffer();
         foreach (string word in words)

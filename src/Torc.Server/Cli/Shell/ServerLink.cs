@@ -18,16 +18,16 @@ internal sealed class LostReplyException(string message) : IOException(message);
 /// MOVED and ASK redirects. A command that may have been executed is never resent.
 /// </summary>
 /// <param name="first">The server that the user specified.</param>
-/// <param name="memory">The session state to replay on each new connection.</param>
-/// <param name="complain">Receives the error message if the server rejects a replayed command.</param>
-internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<string> complain) : IDisposable
+/// <param name="session">The session state to replay on each new connection.</param>
+/// <param name="onSetupError">Receives the error message if the server rejects a replayed command.</param>
+internal sealed class ServerLink(HostAndPort first, SessionState session, Action<string> onSetupError) : IDisposable
 {
     private const int RedirectsMax = 5;
     private static readonly RespReplyLimits Limits = new() { BulkBytesMax = int.MaxValue / 2, ReplyBytesMax = long.MaxValue / 2, ValuesMax = int.MaxValue / 4 };
     private volatile RespSocket? _socket;
 
     /// <summary>The address of the current or most recent connection.</summary>
-    internal HostAndPort At { get; private set; } = first;
+    internal HostAndPort Address { get; private set; } = first;
 
     internal bool IsConnected => _socket is { HasEnded: false };
 
@@ -41,7 +41,7 @@ internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<
             return;
         Close();
         NoConnectionException? problem = null;
-        foreach (HostAndPort address in Others.Prepend(At).Distinct())
+        foreach (HostAndPort address in Others.Prepend(Address).Distinct())
         {
             try
             {
@@ -61,7 +61,7 @@ internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<
     /// </summary>
     internal RespValue Call(CommandBuffer command, Action<RespValue> onPush)
     {
-        if (memory.IsInTransaction && !IsConnected)
+        if (session.IsInTransaction && !IsConnected)
         {
             Close();
             throw new LostReplyException("the open transaction was discarded with the connection, and was not resent");
@@ -73,7 +73,7 @@ internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<
         for (int redirects = 0; redirects < RedirectsMax && TryRedirect(reply); redirects++)
             reply = Exchange(bytes, onPush);
         if (!reply.IsError)
-            memory.OnDone(command);
+            session.OnDone(command);
         return reply;
     }
 
@@ -85,7 +85,7 @@ internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<
     {
         _socket?.Dispose();
         _socket = null;
-        memory.OnNewConnection();
+        session.OnNewConnection();
     }
 
     public void Dispose() => Close();
@@ -120,24 +120,24 @@ internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<
         try
         {
             _socket = OpenExactly(address);
-            At = address;
+            Address = address;
         }
         catch (IOException error) when (error is OtherProtocolException or TlsRejectedException)
         {
-            if (NodePorts.ForClients(address, memory.Access) is not { } clients)
+            if (NodePorts.ForClients(address, session.Access) is not { } clients)
                 throw;
             _socket = NodePorts.Follow(address, clients, "Redis", () => OpenExactly(clients));
-            At = clients;
+            Address = clients;
         }
     }
 
     private RespSocket OpenExactly(HostAndPort address)
     {
-        NodeAccess access = memory.Access;
+        NodeAccess access = session.Access;
         RespSocket socket = RespSocket.Connect(address.Host, address.Port, access.ClientsTls, Limits, access.TimeoutMs);
         try
         {
-            Greet(socket);
+            Handshake(socket);
         }
         catch (IOException error)
         {
@@ -154,33 +154,33 @@ internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<
     /// <summary>
     /// Replays the session's setup commands. If there are none, sends PING to check that the server speaks RESP.
     /// </summary>
-    private void Greet(RespSocket socket)
+    private void Handshake(RespSocket socket)
     {
-        bool isTold = false;
-        foreach ((byte[] told, bool isNeeded) in memory.Told)
+        bool sentAny = false;
+        foreach ((byte[] command, bool isRequired) in session.SetupCommands)
         {
-            socket.Send(told);
-            if (ReadGreeting(socket) is { IsError: true } refusal)
+            socket.Send(command);
+            if (ReadHandshakeReply(socket) is { IsError: true } refusal)
             {
-                if (isNeeded && !refusal.Text.StartsWith("NOAUTH", StringComparison.Ordinal))
+                if (isRequired && !refusal.Text.StartsWith("NOAUTH", StringComparison.Ordinal))
                     throw new NoConnectionException(refusal.Text);
-                complain(refusal.Text);
+                onSetupError(refusal.Text);
             }
-            isTold = true;
+            sentAny = true;
         }
-        if (isTold)
+        if (sentAny)
             return;
         socket.Send("*1\r\n$4\r\nPING\r\n"u8);
-        ReadGreeting(socket);
+        ReadHandshakeReply(socket);
     }
 
     /// <summary>
     /// Reads a handshake reply. A server whose TLS policy rejects the connection sends the reason as its first reply.
     /// </summary>
-    private static RespValue ReadGreeting(RespSocket socket)
+    private static RespValue ReadHandshakeReply(RespSocket socket)
     {
         RespValue reply = socket.Read();
-        return reply.IsError && reply.Text.StartsWith(TlsRejectedException.Word, StringComparison.Ordinal)
+        return reply.IsError && reply.Text.StartsWith(TlsRejectedException.ErrorPrefix, StringComparison.Ordinal)
             ? throw new TlsRejectedException(reply.Text.TrimEnd('.'))
             : reply;
     }
@@ -197,7 +197,7 @@ internal sealed class ServerLink(HostAndPort first, SessionState memory, Action<
         if (colon < 0 || !int.TryParse(target.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int port))
             return false;
         // An empty host means the current host.
-        var address = new HostAndPort(colon == 0 ? At.Host : target[..colon], port);
+        var address = new HostAndPort(colon == 0 ? Address.Host : target[..colon], port);
         Close();
         try
         {

@@ -12,16 +12,16 @@ namespace Torc.Server.Cli.Shell;
 /// </summary>
 internal sealed class SessionState
 {
-    private readonly List<(string Name, byte[] Command)> _told = [];
+    private readonly List<(string Name, byte[] Command)> _setup = [];
 
     internal SessionState(ShellOptions options)
     {
         if (options.Password is { } password)
-            Keep("auth", options.User is { } user ? ["AUTH", user, password] : ["AUTH", password]);
+            Record("auth", options.User is { } user ? ["AUTH", user, password] : ["AUTH", password]);
         if (options.IsResp3)
-            Keep("hello", ["HELLO", "3"]);
+            Record("hello", ["HELLO", "3"]);
         if (options.Database > 0)
-            Keep("select", ["SELECT", $"{options.Database}"]);
+            Record("select", ["SELECT", $"{options.Database}"]);
         Database = $"{options.Database}";
         Access = options.Tls.Open() with
         {
@@ -34,7 +34,7 @@ internal sealed class SessionState
     /// <summary>Copies the state for use by a second connection.</summary>
     internal SessionState(SessionState other)
     {
-        _told.AddRange(other._told);
+        _setup.AddRange(other._setup);
         Database = other.Database;
         Access = other.Access;
     }
@@ -50,7 +50,7 @@ internal sealed class SessionState
     /// The encoded commands that restore this state on a new connection, in order. If a command marked <c>IsNeeded</c>
     /// fails, the connection must not be used.
     /// </summary>
-    internal IEnumerable<(byte[] Command, bool IsNeeded)> Told => _told.Select(static told => (told.Command, told.Name == "select"));
+    internal IEnumerable<(byte[] Command, bool IsNeeded)> SetupCommands => _setup.Select(static entry => (entry.Command, entry.Name == "select"));
 
     /// <summary>A transaction ends with its connection.</summary>
     internal void OnNewConnection() => IsInTransaction = false;
@@ -62,18 +62,18 @@ internal sealed class SessionState
         switch (name)
         {
             case "auth" or "hello":
-                Keep(name, command);
+                Record(name, command);
                 break;
             case "select" when command.Count == 2:
-                Keep(name, command);
+                Record(name, command);
                 Database = Encoding.ASCII.GetString(command[1]);
                 break;
             case "torc.consistency" when command.Count > 1:
                 // Each command may set a different level, so keep all distinct commands, in order.
-                Keep(Encoding.Latin1.GetString(Sent(command)), command);
+                Record(Encoding.Latin1.GetString(Encode(command)), command);
                 break;
             case "reset":
-                _told.Clear();
+                _setup.Clear();
                 Database = "0";
                 IsInTransaction = false;
                 break;
@@ -86,29 +86,29 @@ internal sealed class SessionState
         }
     }
 
-    private void Keep(string name, CommandBuffer command) => Keep(name, Sent(command));
+    private void Record(string name, CommandBuffer command) => Record(name, Encode(command));
 
-    private static byte[] Sent(CommandBuffer command)
+    private static byte[] Encode(CommandBuffer command)
     {
         using var bytes = new ByteWriter();
         bytes.Command(command);
         return bytes.Written.ToArray();
     }
 
-    private void Keep(string name, string[] words)
+    private void Record(string name, string[] words)
     {
         using var bytes = new ByteWriter();
         bytes.Command(words);
-        Keep(name, bytes.Written.ToArray());
+        Record(name, bytes.Written.ToArray());
     }
 
     /// <summary>
     /// Records a setup command, replacing any with the same name. AUTH goes first, because the others may require
     /// authentication.
     /// </summary>
-    private void Keep(string name, byte[] command)
+    private void Record(string name, byte[] command)
     {
-        _told.RemoveAll(told => told.Name == name);
-        _told.Insert(name == "auth" ? 0 : _told.Count, (name, command));
+        _setup.RemoveAll(entry => entry.Name == name);
+        _setup.Insert(name == "auth" ? 0 : _setup.Count, (name, command));
     }
 }

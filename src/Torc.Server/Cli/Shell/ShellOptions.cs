@@ -9,9 +9,9 @@ namespace Torc.Server.Cli.Shell;
 /// <summary>An option of <c>torc cli</c>. The names match those of redis-cli, so that existing scripts work.</summary>
 /// <param name="Names">The long name, followed by its aliases.</param>
 /// <param name="Value">The placeholder for the option's value, or null for a flag.</param>
-/// <param name="Meaning">The help text.</param>
+/// <param name="Description">The help text.</param>
 /// <param name="Apply">Returns the options with this option's value applied.</param>
-internal sealed record ShellOption(string[] Names, string? Value, string Meaning, Func<ShellOptions, string, ShellOptions> Apply);
+internal sealed record ShellOption(string[] Names, string? Value, string Description, Func<ShellOptions, string, ShellOptions> Apply);
 
 /// <summary>
 /// The parsed options of <c>torc cli</c>. Parsing stops at the first argument that is not an option. All later
@@ -75,13 +75,13 @@ internal sealed record ShellOptions
     [
         new(["--node"], "HOST:PORT",
             "The server. For a Torc node, its Redis port or its HTTP port. Default 127.0.0.1:6379.",
-            static (options, value) => options.At(ConnectionOptions.ParseNode(value))),
+            static (options, value) => options.WithAddress(ConnectionOptions.ParseNode(value))),
         new(["--host", "-h"], "HOST", "Only the host of the server. Also -h.", static (options, value) =>
-            options.At(value)),
+            options.WithAddress(value)),
         new(["--port", "-p"], "PORT", "Only the port of the server. Default TORC_PORT, or else 6379.",
             static (options, value) => options with { Port = Number("--port", value, 1, 65535) }),
         new(["--uri", "-u"], "URL", $"The server, login and database as {UrlForm}.", static (options, value) =>
-            options.AtUrl(value)),
+            options.WithUrl(value)),
         new(["--timeout", "-t"], "SECONDS",
             "How long to wait while connecting; 0 means no limit. Default "
                 + $"{ConnectionOptions.DefaultTimeoutMs / 1000}.", static (options, value) =>
@@ -119,7 +119,7 @@ internal sealed record ShellOptions
         new(["--cluster", "-c", "-e", "--no-auth-warning"], null,
             "Accepted for compatibility with redis-cli. Redirections are always followed, and an error reply always "
                 + "sets the exit code.", static (options, _) => options),
-        .. ClientTlsOptions.Options.Select(static tls => new ShellOption([tls.Name], tls.Value, tls.Meaning,
+        .. ClientTlsOptions.Options.Select(static tls => new ShellOption([tls.Name], tls.Value, tls.Description,
             (options, value) => options with { Tls = tls.Apply(options.Tls, value) })),
     ];
 
@@ -154,7 +154,7 @@ internal sealed record ShellOptions
             options = option.Apply(options, value);
         }
         options.CheckCombination(hasCommand: at < words.Count);
-        return options with { OptionWords = at, Tls = options.Tls.Within(variable) };
+        return options with { OptionWords = at, Tls = options.Tls.WithEnvironment(variable) };
     }
 
     /// <summary>
@@ -184,7 +184,7 @@ internal sealed record ShellOptions
     }
 
     /// <summary>The errors do not repeat the URL, because it may contain a password.</summary>
-    private ShellOptions AtUrl(string text)
+    private ShellOptions WithUrl(string text)
     {
         if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? url) || url.Scheme is not ("redis" or "rediss")
             || url.Host.Length == 0 || url.Port == 0 || url.Query.Length + url.Fragment.Length > 0)
@@ -193,32 +193,32 @@ internal sealed record ShellOptions
         }
         string[] login = [.. url.UserInfo.Split(':', 2).Select(Uri.UnescapeDataString)];
         string database = url.AbsolutePath.TrimStart('/');
-        return At(url.Host) with
+        return WithAddress(url.Host) with
         {
             Port = url.Port < 0 ? new ShellOptions().Port : url.Port,
             User = login is [{ Length: > 0 } user, _] ? user : User,
             Password = login[^1].Length > 0 ? login[^1] : Password,
             Database = database.Length > 0 ? Number("the database", database, 0, DatabaseMax) : Database,
-            Tls = url.Scheme == "rediss" ? Tls with { IsAsked = true } : Tls,
+            Tls = url.Scheme == "rediss" ? Tls with { IsEnabled = true } : Tls,
         };
     }
 
-    private ShellOptions At(HostAndPort address) => this with { Host = address.Host, Port = address.Port };
+    private ShellOptions WithAddress(HostAndPort address) => this with { Host = address.Host, Port = address.Port };
 
-    private ShellOptions At(string value)
+    private ShellOptions WithAddress(string value)
     {
         if (HostAndPort.TryParse(value, out HostAndPort both))
-            return At(both);
+            return WithAddress(both);
         string host = value.StartsWith('[') && value.EndsWith(']') ? value[1..^1] : value;
         return Uri.CheckHostName(host) == UriHostNameType.Unknown
             ? throw new SettingException($"--host '{value}' is not a host name or an IP address, such as 127.0.0.1.")
             : this with { Host = host };
     }
 
-    private static int Number(string option, string text, int least, int most) =>
-        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number >= least && number <= most
+    private static int Number(string option, string text, int min, int max) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number >= min && number <= max
             ? number
-            : throw new SettingException($"{option} '{text}' is not a number from {least} to {most}.");
+            : throw new SettingException($"{option} '{text}' is not a number from {min} to {max}.");
 
     private static string Unknown(string name, string command, IReadOnlyList<ShellOption> offered)
     {

@@ -12,13 +12,13 @@ internal static class Interruption
     internal static async Task<int> Watch(Func<CancellationToken, Task<int>> run)
     {
         using var stop = new CancellationTokenSource();
-        using PosixSignalRegistration interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => EndOnce(signal, stop));
-        using PosixSignalRegistration terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => EndOnce(signal, stop));
+        using PosixSignalRegistration interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => CancelOrExit(signal, stop));
+        using PosixSignalRegistration terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => CancelOrExit(signal, stop));
         return await run(stop.Token);
     }
 
     /// <summary>Requests cancellation on the first signal, and lets a second signal terminate the process.</summary>
-    internal static void EndOnce(PosixSignalContext signal, CancellationTokenSource stop)
+    internal static void CancelOrExit(PosixSignalContext signal, CancellationTokenSource stop)
     {
         signal.Cancel = !stop.IsCancellationRequested;
         stop.Cancel();

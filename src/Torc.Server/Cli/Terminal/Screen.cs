@@ -24,7 +24,7 @@ internal static class Screen
     /// <summary>
     /// Prints a table at full width, even on a narrower terminal, because a truncated address is useless.
     /// </summary>
-    internal static void WriteWhole(Table table)
+    internal static void WriteFullWidth(Table table)
     {
         int width = Console.Profile.Width;
         Console.Profile.Width = Math.Max(width, WidthWithoutTerminal);
@@ -38,7 +38,7 @@ internal static class Screen
     /// Returns the suffix that breaks the replication factor down by data center, such as <c> (dc1:3,dc2:2)</c>, or an
     /// empty string if it is a single number.
     /// </summary>
-    internal static string CopiesInEach(string copies) => copies.Contains(':', StringComparison.Ordinal) ? $" ({copies})" : "";
+    internal static string ReplicationSuffix(string replication) => replication.Contains(':', StringComparison.Ordinal) ? $" ({replication})" : "";
 
     internal static string State(string state) => state switch
     {

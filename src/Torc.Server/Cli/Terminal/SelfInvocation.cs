@@ -27,7 +27,7 @@ internal static class SelfInvocation
     }
 
     /// <summary>The shell command that runs <c>torc</c> from the user's current directory.</summary>
-    internal static string Typed { get; } = Find(AppContext.BaseDirectory,
+    internal static string ShellCommand { get; } = Find(AppContext.BaseDirectory,
         Environment.GetEnvironmentVariable("PWD") ?? Environment.CurrentDirectory, ReadStart());
 
     /// <param name="programDirectory">Where the program's files are.</param>
@@ -42,8 +42,8 @@ internal static class SelfInvocation
         if (parts is [.. string[] root, "src", "Torc.Server", "bin", "Release", _]
             && Path.Combine(string.Join('/', root), Launcher) is { } launcher && File.Exists(launcher))
         {
-            string near = Path.GetRelativePath(shellDirectory, launcher);
-            return Quoted(near.StartsWith("../..", StringComparison.Ordinal) ? launcher : near.Contains('/', StringComparison.Ordinal) ? near : "./" + near);
+            string relative = Path.GetRelativePath(shellDirectory, launcher);
+            return Quoted(relative.StartsWith("../..", StringComparison.Ordinal) ? launcher : relative.Contains('/', StringComparison.Ordinal) ? relative : "./" + relative);
         }
         return start.Count == 0 ? "torc" : string.Join(' ', start.Select(Quoted));
     }

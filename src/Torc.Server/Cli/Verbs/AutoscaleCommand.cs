@@ -23,7 +23,7 @@ internal static class AutoscaleCommand
     ];
 
     /// <summary>Maps each action to the names of its numeric arguments.</summary>
-    private static readonly Dictionary<string, string[]> Words = new(StringComparer.OrdinalIgnoreCase)
+    private static readonly Dictionary<string, string[]> Actions = new(StringComparer.OrdinalIgnoreCase)
     {
         ["status"] = [],
         ["on"] = [],
@@ -44,16 +44,16 @@ internal static class AutoscaleCommand
             Arity = ArgumentArity.ZeroOrMore,
             HelpName = "[action [number...]]",
         };
-        Option<string> at = AccessOptions.Node(ConnectionOptions.LocalRedisAddress);
+        Option<string> address = AccessOptions.Node(ConnectionOptions.LocalRedisAddress);
         var command = new Command("autoscale",
-            "Configure autoscaling, and show the reasons for its decisions.") { words, at };
+            "Configure autoscaling, and show the reasons for its decisions.") { words, address };
         var access = new AccessOptions(command);
-        command.SetAction((parsed, _) => ClusterChangeCommands.Complaining(_ =>
+        command.SetAction((parsed, _) => ClusterChangeCommands.RunReportingErrors(_ =>
         {
-            string[] asked = parsed.GetValue(words) is { Length: > 0 } given ? given : ["status"];
-            Check(asked);
-            using NodeConnection node = NodeConnection.Open(parsed.GetValue(at)!, access.Read(parsed));
-            RespValue reply = node.Call(["TORC.AUTOSCALE", .. asked]);
+            string[] arguments = parsed.GetValue(words) is { Length: > 0 } given ? given : ["status"];
+            Check(arguments);
+            using NodeConnection node = NodeConnection.Open(parsed.GetValue(address)!, access.Read(parsed));
+            RespValue reply = node.Call(["TORC.AUTOSCALE", .. arguments]);
             if (reply.Kind == RespKind.SimpleString)
                 ShowPolicy(node.Call("TORC.AUTOSCALE", "STATUS"));
             else
@@ -63,18 +63,18 @@ internal static class AutoscaleCommand
         return command;
     }
 
-    private static void Check(string[] asked)
+    private static void Check(string[] arguments)
     {
-        if (!Words.TryGetValue(asked[0], out string[]? numbers))
+        if (!Actions.TryGetValue(arguments[0], out string[]? numbers))
         {
-            string advice = NearestName.Of(asked[0], Words.Keys) is { } meant
+            string advice = NearestName.Of(arguments[0], Actions.Keys) is { } meant
                 ? $"Did you mean {meant}?"
-                : $"Use one of {string.Join(", ", Words.Keys)}.";
-            throw new SettingException($"unknown action {asked[0]}. {advice} See 'torc autoscale --help'.");
+                : $"Use one of {string.Join(", ", Actions.Keys)}.";
+            throw new SettingException($"unknown action {arguments[0]}. {advice} See 'torc autoscale --help'.");
         }
-        if (asked.Length - 1 != numbers.Length)
+        if (arguments.Length - 1 != numbers.Length)
             throw new SettingException(
-                $"wrong number of arguments. Use 'torc autoscale {string.Join(' ', numbers.Prepend(asked[0]))}'. "
+                $"wrong number of arguments. Use 'torc autoscale {string.Join(' ', numbers.Prepend(arguments[0]))}'. "
                     + "See 'torc autoscale --help'.");
     }
 
@@ -106,7 +106,7 @@ internal static class AutoscaleCommand
             string addedBy = node["added"]!.Integer == 1 ? "autoscaler" : "operator";
             table.AddRow([$"{node["id"]!.Integer}", $"{node["weight"]!.Integer}", .. load, addedBy]);
         }
-        Screen.WriteWhole(table);
+        Screen.WriteFullWidth(table);
         foreach (RespValue note in status["notes"]!.Items)
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"{DateTimeOffset.FromUnixTimeMilliseconds(note.Items[0].Integer):yyyy-MM-dd'T'HH:mm:ss'Z'}  "

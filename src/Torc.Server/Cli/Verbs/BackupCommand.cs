@@ -74,8 +74,8 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
 
     private static Command Make(string name, string description, Argument<string?>? word, Func<BackupCommand, ParseResult, string?, Task<int>> run)
     {
-        Option<string> at = AccessOptions.Node(ConnectionOptions.LocalRedisAddress);
-        var command = new Command(name, description) { at };
+        Option<string> address = AccessOptions.Node(ConnectionOptions.LocalRedisAddress);
+        var command = new Command(name, description) { address };
         if (word is not null)
             command.Add(word);
         var access = new AccessOptions(command);
@@ -84,14 +84,14 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
             try
             {
                 NodeAccess login = access.Read(parsed);
-                using var backup = new BackupCommand(() => NodeConnection.Open(parsed.GetValue(at)!, login), cancelled);
+                using var backup = new BackupCommand(() => NodeConnection.Open(parsed.GetValue(address)!, login), cancelled);
                 return await run(backup, parsed, word is null ? null : parsed.GetValue(word));
             }
             catch (Exception error) when (error is RefusedException or IOException or OperationCanceledException)
             {
                 Console.Error.WriteLine("torc: " + error switch
                 {
-                    RefusedException refused => refused.Words,
+                    RefusedException refused => refused.Reason,
                     IOException => error.Message,
                     _ => "interrupted; the operation continues on the cluster, see 'torc backup list'",
                 });
@@ -107,20 +107,20 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
         Console.Out.WriteLine(waits ? $"Backup {id} has started." : id);
         if (!waits)
             return ExitCode.Done;
-        RespValue backup = await Await(id, static backup => backup["state"]!.Text != BackupReplies.UnderWayWord);
+        RespValue backup = await Await(id, static backup => backup["state"]!.Text != BackupReplies.InProgressState);
         Table table = Screen.Table("node", "address", "size", "sent", "result");
         foreach (RespValue part in backup["nodes"]!.Items)
         {
-            string said = (part["problem"]!.Text, part["damage"]!.Text) switch
+            string result = (part["problem"]!.Text, part["damage"]!.Text) switch
             {
                 ("", "") => "verified",
                 ("", string damage) => damage,
                 (string problem, _) => $"missing: {problem}"
             };
-            AddRow(table, $"{part["id"]!.Integer}", part["address"]!.Text, Size(part, "bytes"), Size(part, "sent_bytes"), said);
+            AddRow(table, $"{part["id"]!.Integer}", part["address"]!.Text, Size(part, "bytes"), Size(part, "sent_bytes"), result);
         }
-        Screen.WriteWhole(table);
-        bool isComplete = backup["state"]!.Text == BackupReplies.CompleteWord;
+        Screen.WriteFullWidth(table);
+        bool isComplete = backup["state"]!.Text == BackupReplies.CompleteState;
         Console.Out.WriteLine(isComplete
             ? "The backup is complete: it contains every write that was acknowledged before it started."
             : $"The backup is INCOMPLETE: {backup["uncovered_partitions"]!.Integer} partitions may lack acknowledged "
@@ -143,7 +143,7 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
         if (backups.Count == 0)
             Console.Out.WriteLine("There are no backups. Take one with 'torc backup take'.");
         else
-            Screen.WriteWhole(table);
+            Screen.WriteFullWidth(table);
         return Task.FromResult(ExitCode.Done);
     }
 
@@ -152,7 +152,7 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
         RespValue status = Call("STATUS");
         Line("destination", status["place"]!.Text);
         Line("schedule", status["next_ms"]!.Integer is > 0 and long nextMs
-            ? $"{status["schedule"]!.Text}, next at {TimeFormat.Moment(nextMs)}"
+            ? $"{status["schedule"]!.Text}, next at {TimeFormat.Timestamp(nextMs)}"
             : status["schedule"]!.Text);
         Line("keep", status["keep"]!.Text);
         Line("archive", status["archive"]!.Text);
@@ -161,7 +161,7 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
         Line("PROBLEM", status["problem"]!.Text);
         foreach (RespValue period in Call("MOMENTS").Items)
             Line($"archive of node {period["node"]!.Text.Split('-').ElementAtOrDefault(1)}",
-                $"{TimeFormat.Moment(period["from_ms"]!.Integer)} to {TimeFormat.Moment(period["to_ms"]!.Integer)}");
+                $"{TimeFormat.Timestamp(period["from_ms"]!.Integer)} to {TimeFormat.Timestamp(period["to_ms"]!.Integer)}");
         return Task.FromResult(status["problem"]!.Text.Length == 0 ? ExitCode.Done : ExitCode.Failed);
     }
 
@@ -195,18 +195,18 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
     /// <summary>
     /// Polls a backup until the condition is met. On a terminal, shows the nodes' progress on one line.
     /// </summary>
-    private async Task<RespValue> Await(string id, Func<RespValue, bool> isOver)
+    private async Task<RespValue> Await(string id, Func<RespValue, bool> isDone)
     {
         for (int pauseMs = PollMsMin; ; pauseMs = Math.Min(PollMsMax, pauseMs + PollMsMin))
         {
             RespValue backup = await Poll(id);
-            bool tells = !isOver(backup) && backup["ended_ms"]!.Integer == 0;
+            bool inProgress = !isDone(backup) && backup["ended_ms"]!.Integer == 0;
             if (!Console.IsOutputRedirected)
-                Console.Out.Write($"\r\e[K{(tells
+                Console.Out.Write($"\r\e[K{(inProgress
                     ? $"{ByteSize.Format(backup["nodes"]!.Items.Sum(static part => part["done_bytes"]!.Integer))} "
                         + $"of {Size(backup, "bytes")}"
                     : "")}");
-            if (isOver(backup))
+            if (isDone(backup))
                 return backup;
             await Task.Delay(pauseMs, cancelled);
         }
@@ -223,7 +223,7 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
             catch (Exception error) when (error is RefusedException or IOException)
             {
                 string why = $"the progress of backup {id} is unknown: "
-                    + (error is RefusedException refused ? refused.Words : error.Message).TrimEnd('.');
+                    + (error is RefusedException refused ? refused.Reason : error.Message).TrimEnd('.');
                 if (failures == FailedPollsMax)
                     throw new IOException($"{why}. The operation may continue; see 'torc backup list'", error);
                 if (failures == 1)
@@ -238,7 +238,7 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
     private RespValue Call(params ReadOnlySpan<string> words)
     {
         _node ??= connect();
-        _node.WaitAtLeast(BackupDispatcher.PatienceMs + ReplyMarginMs);
+        _node.WaitAtLeast(BackupDispatcher.TimeoutMs + ReplyMarginMs);
         return _node.Call(["TORC.BACKUP", .. words]);
     }
 

@@ -83,11 +83,11 @@ internal sealed class BenchCommand
     {
         Workload workload = ReadWorkload(parsed);
         string? distribution = parsed.GetValue(_distribution);
-        BenchProtocol protocol = Named<BenchProtocol>("protocol", parsed.GetValue(_protocol)!);
+        BenchProtocol protocol = ParseEnum<BenchProtocol>("protocol", parsed.GetValue(_protocol)!);
         return new BenchOptions
         {
             Workload = workload,
-            Distribution = distribution is null ? workload.Distribution : Named<KeyDistribution>("distribution", distribution),
+            Distribution = distribution is null ? workload.Distribution : ParseEnum<KeyDistribution>("distribution", distribution),
             Targets = ReadTargets(parsed, protocol, access),
             Protocol = protocol,
             Connections = parsed.GetValue(_connections),
@@ -107,7 +107,7 @@ internal sealed class BenchCommand
             TimeoutMs = access.TimeoutMs,
             Seed = parsed.GetValue(_seed),
             Load = parsed.GetValue(_load),
-        }.Check();
+        }.Validate();
     }
 
     private Workload ReadWorkload(ParseResult parsed)
@@ -154,7 +154,7 @@ internal sealed class BenchCommand
                 $"--targets '{item}' is not host:port. Use addresses such as {TargetDefault}."))];
     }
 
-    private static T Named<T>(string option, string text)
+    private static T ParseEnum<T>(string option, string text)
         where T : struct, Enum =>
         Enum.TryParse(text, ignoreCase: true, out T value) && Enum.IsDefined(value) && !char.IsDigit(text[0])
             ? value
@@ -165,8 +165,8 @@ internal sealed class BenchCommand
     private static int Run(Func<BenchOptions> readOptions, bool json)
     {
         using var stop = new CancellationTokenSource();
-        using PosixSignalRegistration interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => Interruption.EndOnce(signal, stop));
-        using PosixSignalRegistration terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => Interruption.EndOnce(signal, stop));
+        using PosixSignalRegistration interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal => Interruption.CancelOrExit(signal, stop));
+        using PosixSignalRegistration terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => Interruption.CancelOrExit(signal, stop));
         try
         {
             BenchOptions options = readOptions();
@@ -196,10 +196,10 @@ internal sealed class BenchCommand
         return BenchProgress.Show(title, progress => run.Run(progress, cancelled));
     }
 
-    private static Option<T> Make<T>(string name, string value, T standard, string description) => new(name)
+    private static Option<T> Make<T>(string name, string value, T defaultValue, string description) => new(name)
     {
-        Description = standard is "" ? description : FormattableString.Invariant($"{description} Default {standard}."),
+        Description = defaultValue is "" ? description : FormattableString.Invariant($"{description} Default {defaultValue}."),
         HelpName = value,
-        DefaultValueFactory = _ => standard,
+        DefaultValueFactory = _ => defaultValue,
     };
 }

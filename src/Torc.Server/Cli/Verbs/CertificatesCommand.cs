@@ -77,27 +77,27 @@ internal sealed class CertificatesCommand
         if (string.IsNullOrWhiteSpace(parsed.GetValue(_directory)))
             throw new SettingException("--directory is empty. Specify a path, or omit the option.");
         var directory = new CertificateDirectory(Path.GetFullPath(parsed.GetValue(_directory)!));
-        PairPaths[] paths = [.. nodes.Select(hosts => directory.OfNode(hosts[0])), .. clients.Select(directory.OfClient)];
-        if (paths.CountBy(static pair => pair.Certificate).FirstOrDefault(static counted => counted.Value > 1).Key is { } twice)
-            throw new SettingException($"two certificates would be written to {twice}. Name each node and client once.");
-        if (!parsed.GetValue(_renew) && Array.Find(paths, static pair => pair.Exist) is { } there)
+        PairPaths[] paths = [.. nodes.Select(hosts => directory.NodePaths(hosts[0])), .. clients.Select(directory.ClientPaths)];
+        if (paths.CountBy(static pair => pair.Certificate).FirstOrDefault(static counted => counted.Value > 1).Key is { } duplicate)
+            throw new SettingException($"two certificates would be written to {duplicate}. Name each node and client once.");
+        if (!parsed.GetValue(_renew) && Array.Find(paths, static pair => pair.Exist) is { } existing)
             throw new SettingException(
-                $"{there.Certificate} or its key already exists, so nothing was changed. Use --renew to replace them.");
+                $"{existing.Certificate} or its key already exists, so nothing was changed. Use --renew to replace them.");
 
         TextWriter output = parsed.InvocationConfiguration.Output;
         DateTimeOffset now = DateTimeOffset.UtcNow;
-        bool isNew = !directory.OfAuthority.Exist;
+        bool isNew = !directory.AuthorityPaths.Exist;
         CertificateAuthority authority = directory.OpenAuthority(now);
-        output.WriteLine($"{(isNew ? "A new authority" : "The authority")} {CertificateInfo.Name(authority.Certificate)}: {directory.OfAuthority.Certificate}");
+        output.WriteLine($"{(isNew ? "A new authority" : "The authority")} {CertificateInfo.Name(authority.Certificate)}: {directory.AuthorityPaths.Certificate}");
         for (int i = 0; i < paths.Length; i++)
         {
             CertificatePair pair = i < nodes.Length
                 ? authority.ForNode(nodes[i], now, TimeSpan.FromDays(days))
                 : authority.ForClient(clients[i - nodes.Length], now, TimeSpan.FromDays(days));
             directory.Write(paths[i], pair);
-            using var made = X509Certificate2.CreateFromPem(pair.Certificate);
-            output.WriteLine($"{(i < nodes.Length ? "Node" : "Client")} {CertificateInfo.Name(made)}, "
-                + $"until {CertificateInfo.Day(CertificateInfo.End(made))}: {paths[i].Certificate} and .key");
+            using var issued = X509Certificate2.CreateFromPem(pair.Certificate);
+            output.WriteLine($"{(i < nodes.Length ? "Node" : "Client")} {CertificateInfo.Name(issued)}, "
+                + $"until {CertificateInfo.FormatTime(CertificateInfo.Expiry(issued))}: {paths[i].Certificate} and .key");
         }
         Advise(output, directory, nodes.Length > 0 ? paths[0] : null, clients.Length > 0 ? paths[^1] : null);
         return ExitCode.Done;
@@ -107,7 +107,7 @@ internal sealed class CertificatesCommand
     {
         output.WriteLine();
         output.WriteLine(
-            $"Anyone who has {directory.OfAuthority.Key} can issue more certificates: keep it off the nodes.");
+            $"Anyone who has {directory.AuthorityPaths.Key} can issue more certificates: keep it off the nodes.");
         if (node is not null)
         {
             output.WriteLine("Give each node its own two files and ca.crt, with settings such as these (on a running "
@@ -117,17 +117,17 @@ internal sealed class CertificatesCommand
             {
                 (TlsSettings.CertificateFile, node.Certificate),
                 (TlsSettings.KeyFile, node.Key),
-                (TlsSettings.AuthorityFile, directory.OfAuthority.Certificate)
+                (TlsSettings.AuthorityFile, directory.AuthorityPaths.Certificate)
             })
                 output.WriteLine($"  {setting.Name} = {ValueText.Write(path)}");
         }
         output.WriteLine("Clients need ca.crt:");
-        output.WriteLine($"  {SelfInvocation.Typed} cli {new ClientTlsOptions
+        output.WriteLine($"  {SelfInvocation.ShellCommand} cli {new ClientTlsOptions
         {
-            Authorities = directory.OfAuthority.Certificate,
+            CaFile = directory.AuthorityPaths.Certificate,
             Certificate = client?.Certificate ?? "",
             Key = client?.Key ?? ""
-        }.Typed} ping");
+        }.CommandLine} ping");
     }
 
     private static string[] HostsOf(string node)

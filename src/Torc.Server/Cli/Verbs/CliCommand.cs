@@ -34,10 +34,10 @@ internal static class CliCommand
             // The parser reserves -h for help.
             string[] aliases = [.. option.Names[1..].Where(static alias => alias != "-h")];
             command.Add(option.Value is null
-                ? new Option<bool>(option.Names[0], aliases) { Description = option.Meaning }
+                ? new Option<bool>(option.Names[0], aliases) { Description = option.Description }
                 : new Option<string>(option.Names[0], aliases)
                 {
-                    Description = option.Meaning,
+                    Description = option.Description,
                     HelpName = option.Value,
                 });
         }
@@ -50,9 +50,9 @@ internal static class CliCommand
         ShellOptions options = ShellOptions.Read(words, Environment.GetEnvironmentVariable);
         if (options.AsksForHelp)
             return TorcCommands.Make().Parse([Name, "--help"]).Invoke();
-        var memory = new SessionState(options);
-        using var link = new ServerLink(new HostAndPort(options.Host, options.Port), memory, static problem => Console.Error.WriteLine($"torc: {problem}"));
-        ReplyStyle style = options.Style != ReplyStyle.ByOutput ? options.Style : Console.IsOutputRedirected ? ReplyStyle.Raw : ReplyStyle.Readable;
+        var session = new SessionState(options);
+        using var link = new ServerLink(new HostAndPort(options.Host, options.Port), session, static problem => Console.Error.WriteLine($"torc: {problem}"));
+        ReplyStyle style = options.Style != ReplyStyle.Auto ? options.Style : Console.IsOutputRedirected ? ReplyStyle.Raw : ReplyStyle.Readable;
         using Stream output = Console.OpenStandardOutput();
         var runner = new CommandRunner(link, style, output);
         try
@@ -64,16 +64,16 @@ internal static class CliCommand
             if (Console.IsInputRedirected || Console.IsOutputRedirected)
                 return PipedCommands.Run(runner, Console.OpenStandardInput(), output);
             var history = new LineHistory(LineHistory.DefaultPath(Environment.GetEnvironmentVariable));
-            return new InteractiveShell(link, memory, runner, new ConsoleTerminal(), history, Console.Out).Run();
+            return new InteractiveShell(link, session, runner, new ConsoleTerminal(), history, Console.Out).Run();
         }
         catch (Exception error) when (error is NoConnectionException or LostReplyException)
         {
-            return Unreached(error);
+            return ReportConnectionError(error);
         }
     }
 
     /// <summary>Reports a failed or lost connection, and returns the exit code.</summary>
-    internal static int Unreached(Exception error)
+    internal static int ReportConnectionError(Exception error)
     {
         string advice = error is NoConnectionException { InnerException: ConnectFailedException }
             ? " Is it running? Use --node to connect to another server."
@@ -104,13 +104,13 @@ internal static class CliCommand
 /// </summary>
 internal static class CommandLineBytes
 {
-    private const char Lost = '\uFFFD';
+    private const char ReplacementChar = '\uFFFD';
     private const string OwnCommandLine = "/proc/self/cmdline";
 
     /// <param name="words">The last arguments of this process.</param>
     internal static IEnumerable<byte[]> Of(IReadOnlyList<string> words)
     {
-        if (words.Any(static word => word.Contains(Lost, StringComparison.Ordinal)) && File.Exists(OwnCommandLine))
+        if (words.Any(static word => word.Contains(ReplacementChar, StringComparison.Ordinal)) && File.Exists(OwnCommandLine))
         {
             byte[] all = File.ReadAllBytes(OwnCommandLine);
             var given = new List<byte[]>();

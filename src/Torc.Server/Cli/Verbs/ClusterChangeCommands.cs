@@ -37,16 +37,16 @@ internal static class ClusterChangeCommands
     ];
 
     /// <param name="usage">How the usage line shows the words, if they are not a plain list.</param>
-    private static Argument<string[]> Words(string name, string description, int least, string? usage = null) =>
+    private static Argument<string[]> Words(string name, string description, int minCount, string? usage = null) =>
         new(name)
         {
             Description = description,
             HelpName = usage,
-            Arity = new ArgumentArity(least, 1024),
+            Arity = new ArgumentArity(minCount, 1024),
         };
 
     private static Command Change(string name, string description, Argument<string[]>? words) =>
-        Change(name, description, words, static (change, _, asked, isPlan) => Apply(change, asked, isPlan));
+        Change(name, description, words, static (change, _, request, isPlan) => Apply(change, request, isPlan));
 
     /// <param name="run">Receives the words that follow TORC.CLUSTER, and whether only the plan is wanted.</param>
     /// <param name="readWords">
@@ -56,28 +56,28 @@ internal static class ClusterChangeCommands
         string name, string description, Argument<string[]>? words,
         Func<ClusterChange, ParseResult, string[], bool, Task> run, Func<ParseResult, string[]>? readWords = null)
     {
-        Option<string> at = AccessOptions.Node(ConnectionOptions.LocalRedisAddress);
+        Option<string> address = AccessOptions.Node(ConnectionOptions.LocalRedisAddress);
         var planOnly = new Option<bool>("--plan") { Description = "Only show the plan and its warnings." };
-        var command = new Command(name, description) { planOnly, at };
+        var command = new Command(name, description) { planOnly, address };
         if (words is not null)
             command.Arguments.Add(words);
         var access = new AccessOptions(command);
-        command.SetAction((parsed, _) => Complaining(async cancelled =>
+        command.SetAction((parsed, _) => RunReportingErrors(async cancelled =>
         {
             string[] given = words is null ? [] : readWords?.Invoke(parsed) ?? parsed.GetValue(words)!;
-            string[] asked = [name.ToUpperInvariant(), .. given];
-            using NodeConnection node = NodeConnection.Open(parsed.GetValue(at)!, access.Read(parsed));
-            await run(new ClusterChange(node, cancelled), parsed, asked, parsed.GetValue(planOnly));
+            string[] request = [name.ToUpperInvariant(), .. given];
+            using NodeConnection node = NodeConnection.Open(parsed.GetValue(address)!, access.Read(parsed));
+            await run(new ClusterChange(node, cancelled), parsed, request, parsed.GetValue(planOnly));
         }));
         return command;
     }
 
-    private static async Task Apply(ClusterChange change, string[] asked, bool isPlan)
+    private static async Task Apply(ClusterChange change, string[] request, bool isPlan)
     {
         if (isPlan)
-            change.ShowPlan(asked);
+            change.ShowPlan(request);
         else
-            await change.Run(asked);
+            await change.Run(request);
     }
 
     private static Command Keyspace()
@@ -111,24 +111,24 @@ internal static class ClusterChangeCommands
             (string number, string[] given) => [number, .. given],
         };
 
-        async Task Run(ClusterChange change, ParseResult parsed, string[] asked, bool isPlan)
+        async Task Run(ClusterChange change, ParseResult parsed, string[] request, bool isPlan)
         {
-            if (asked.Length == 2 || parsed.GetValue(policy) is not null)
-                change.RunPolicy(asked[1..], parsed.GetValue(policy), isPlan);
+            if (request.Length == 2 || parsed.GetValue(policy) is not null)
+                change.RunPolicy(request[1..], parsed.GetValue(policy), isPlan);
             else
-                await Apply(change, asked, isPlan);
+                await Apply(change, request, isPlan);
         }
     }
 
     private static Command Cancel()
     {
-        Option<string> at = AccessOptions.Node(ConnectionOptions.LocalRedisAddress);
+        Option<string> address = AccessOptions.Node(ConnectionOptions.LocalRedisAddress);
         var command = new Command("cancel",
-            "Stop the current cluster change. Partitions that have already moved are not moved back.") { at };
+            "Stop the current cluster change. Partitions that have already moved are not moved back.") { address };
         var access = new AccessOptions(command);
-        command.SetAction((parsed, _) => Complaining(async cancelled =>
+        command.SetAction((parsed, _) => RunReportingErrors(async cancelled =>
         {
-            using NodeConnection node = NodeConnection.Open(parsed.GetValue(at)!, access.Read(parsed));
+            using NodeConnection node = NodeConnection.Open(parsed.GetValue(address)!, access.Read(parsed));
             await new ClusterChange(node, cancelled).Cancel();
         }));
         return command;
@@ -136,12 +136,12 @@ internal static class ClusterChangeCommands
 
     private static Command Progress()
     {
-        Option<string> at = AccessOptions.Node(ConnectionOptions.LocalRedisAddress);
-        var command = new Command("progress", "Watch the current cluster change until it finishes.") { at };
+        Option<string> address = AccessOptions.Node(ConnectionOptions.LocalRedisAddress);
+        var command = new Command("progress", "Watch the current cluster change until it finishes.") { address };
         var access = new AccessOptions(command);
-        command.SetAction((parsed, _) => Complaining(async cancelled =>
+        command.SetAction((parsed, _) => RunReportingErrors(async cancelled =>
         {
-            using NodeConnection node = NodeConnection.Open(parsed.GetValue(at)!, access.Read(parsed));
+            using NodeConnection node = NodeConnection.Open(parsed.GetValue(address)!, access.Read(parsed));
             await new ClusterChange(node, cancelled).Watch();
         }));
         return command;
@@ -149,13 +149,13 @@ internal static class ClusterChangeCommands
 
     private static Command RecoverVoters()
     {
-        Option<string> at = AccessOptions.Node(ConnectionOptions.LocalRedisAddress);
+        Option<string> address = AccessOptions.Node(ConnectionOptions.LocalRedisAddress);
         Argument<string[]> lost = Words("node", "ID of a permanently lost voter. List all of them.", 1);
         var yes = new Option<bool>("--yes") { Description = "Confirm that these voters are permanently lost." };
         var command = new Command("recover-voters",
-            "Disaster recovery: continue after a majority of the voters is permanently lost.") { lost, yes, at };
+            "Disaster recovery: continue after a majority of the voters is permanently lost.") { lost, yes, address };
         var access = new AccessOptions(command);
-        command.SetAction((parsed, _) => Complaining(async cancelled =>
+        command.SetAction((parsed, _) => RunReportingErrors(async cancelled =>
         {
             if (!parsed.GetValue(yes))
                 throw new RefusedException(
@@ -165,13 +165,13 @@ internal static class ClusterChangeCommands
                     + "are lost when they reconnect. "
                     + "If the voters are permanently lost, run this command on ONE node only, with --yes, then remove "
                     + "them with 'torc remove'.");
-            using NodeConnection node = NodeConnection.Open(parsed.GetValue(at)!, access.Read(parsed));
+            using NodeConnection node = NodeConnection.Open(parsed.GetValue(address)!, access.Read(parsed));
             await new ClusterChange(node, cancelled).RecoverVoters(parsed.GetValue(lost)!);
         }));
         return command;
     }
 
-    internal static Task<int> Complaining(Func<CancellationToken, Task> run) => Interruption.Watch(async cancelled =>
+    internal static Task<int> RunReportingErrors(Func<CancellationToken, Task> run) => Interruption.Watch(async cancelled =>
     {
         try
         {
@@ -184,7 +184,7 @@ internal static class ClusterChangeCommands
         }
         catch (RefusedException error)
         {
-            Console.Error.WriteLine($"torc: {error.Words}");
+            Console.Error.WriteLine($"torc: {error.Reason}");
             return ExitCode.Failed;
         }
         catch (IOException error)

@@ -53,14 +53,14 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
     /// <param name="names">The names of the subcommand's arguments. A trailing ? marks an optional argument.</param>
     private static Command Make(string name, string description, string[] names, Func<ConfigurationCommand, string?[], int> run, bool changes = false)
     {
-        Option<string> at = AccessOptions.Node(ConnectionOptions.LocalHttpAddress);
+        Option<string> address = AccessOptions.Node(ConnectionOptions.LocalHttpAddress);
         var db = new Option<int>("--db") { Description = "The database. Default 0.", HelpName = "N" };
         var note = new Option<string>("--note")
         {
             Description = "The reason for the change, which is saved in the history.",
             HelpName = "TEXT",
         };
-        var command = new Command(name, description) { at, db };
+        var command = new Command(name, description) { address, db };
         Argument<string?>[] words = [.. names.Select(static word => new Argument<string?>(word.TrimEnd('?'))
         {
             Arity = word[^1] == '?' ? ArgumentArity.ZeroOrOne : ArgumentArity.ExactlyOne
@@ -74,7 +74,7 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
             try
             {
                 NodeAccess access = options.Read(parsed);
-                using var node = NodeConnection.Open(parsed.GetValue(at)!, access);
+                using var node = NodeConnection.Open(parsed.GetValue(address)!, access);
                 node.WaitAtLeast(ReplyLimitMs);
                 if (parsed.GetValue(db) != 0)
                     node.Call("SELECT", $"{parsed.GetValue(db)}");
@@ -88,7 +88,7 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
                 bool isOfOtherType = error.Message.StartsWith("WRONGTYPE", StringComparison.Ordinal);
                 Console.Error.WriteLine("torc: " + (isOfOtherType
                     ? "that key does not hold a string: see 'torc config list', and change it with 'torc cli'"
-                    : (error as RefusedException)?.Words ?? error.Message));
+                    : (error as RefusedException)?.Reason ?? error.Message));
                 return ExitCode.Failed;
             }
         });
@@ -119,7 +119,7 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
     }
 
     /// <summary>Quotes text that contains control characters, so that it prints safely on one line.</summary>
-    private static string Shown(string text) => text.Any(char.IsControl) ? Quoted(text) : text;
+    private static string Printable(string text) => text.Any(char.IsControl) ? Quoted(text) : text;
 
     private static int Print(IEnumerable<string> lines)
     {
@@ -132,7 +132,7 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
         ? Print([value.Text])
         : throw new RefusedException($"there is no key {key}; 'torc config list PREFIX' shows the keys of a prefix");
 
-    private int List(string prefix) => Print(ValuesOf(prefix).Select(pair => $"{Shown(prefix + pair.Key)} = {pair.Value}"));
+    private int List(string prefix) => Print(ValuesOf(prefix).Select(pair => $"{Printable(prefix + pair.Key)} = {pair.Value}"));
 
     private int Set(string key, string? value) => Change(key, _ => (value, note));
 
@@ -145,7 +145,7 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
     });
 
     private int Change(string key, Func<List<KeyVersion>, (string?, string)> choose) =>
-        Print([new KeyHistory(node, key).Change(choose, author) is { } number
+        Print([new KeyHistory(node, key).Update(choose, author) is { } number
             ? $"{key} is at version {number}."
             : $"{key} is unchanged."]);
 
@@ -154,12 +154,12 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
         Table table = Screen.Table("version", "time (UTC)", "by", "value", "note");
         foreach (KeyVersion version in new KeyHistory(node, key).Read())
         {
-            string value = version.Value is null ? "(deleted)" : Shown(
+            string value = version.Value is null ? "(deleted)" : Printable(
                 version.Value.Length > ShownCharactersMax ? version.Value[..ShownCharactersMax] + "…" : version.Value);
             string time = version.Time == default ? "" : version.Time.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
-            table.AddRow($"{version.Number}", time, Markup.Escape(Shown(version.Author)), Markup.Escape(value), Markup.Escape(Shown(version.Note)));
+            table.AddRow($"{version.Number}", time, Markup.Escape(Printable(version.Author)), Markup.Escape(value), Markup.Escape(Printable(version.Note)));
         }
-        Screen.WriteWhole(table.Rows.Count > 0 ? table : throw new RefusedException($"{key} has no value and no history"));
+        Screen.WriteFullWidth(table.Rows.Count > 0 ? table : throw new RefusedException($"{key} has no value and no history"));
         return ExitCode.Done;
     }
 
@@ -175,8 +175,8 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
             .Where(name => left.GetValueOrDefault(name) != right.GetValueOrDefault(name))
             .SelectMany(name => new[]
             {
-                left.TryGetValue(name, out string? old) ? $"- {Shown(one + name)} = {old}" : null,
-                right.TryGetValue(name, out string? now) ? $"+ {Shown(other + name)} = {now}" : null
+                left.TryGetValue(name, out string? old) ? $"- {Printable(one + name)} = {old}" : null,
+                right.TryGetValue(name, out string? now) ? $"+ {Printable(other + name)} = {now}" : null
             }.OfType<string>()));
     }
 
@@ -200,7 +200,7 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
                     values[name] = value.IsNull ? $"({type})"
                         : value.Kind == RespKind.Array
                         ? $"({type}) {string.Join(' ', value.Items.Select(static item => Quoted(item.Text)))}"
-                        : Shown(value.Text);
+                        : Printable(value.Text);
             }
             revision = answer.Items[5].Integer == 1 ? answer.Items[1].Text : null;
         }

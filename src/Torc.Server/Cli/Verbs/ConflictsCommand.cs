@@ -48,7 +48,7 @@ internal static class ConflictsCommand
         }
         catch (Exception error) when (error is IOException or RefusedException)
         {
-            Console.Error.WriteLine($"torc: {(error as RefusedException)?.Words ?? error.Message}");
+            Console.Error.WriteLine($"torc: {(error as RefusedException)?.Reason ?? error.Message}");
             return ExitCode.Failed;
         }
     }
@@ -66,7 +66,7 @@ internal static class ConflictsCommand
         if (table.Rows.Count == 0)
             Screen.Console.WriteLine("No node has recorded a conflict since it started.");
         else
-            Screen.WriteWhole(table);
+            Screen.WriteFullWidth(table);
         if (answer["more"]!.Integer == 1)
             Screen.Console.WriteLine("There are more keys. Use --count to list them.");
         if (answer["overflowed"]!.Integer == 1)

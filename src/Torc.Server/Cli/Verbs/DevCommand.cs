@@ -29,7 +29,7 @@ internal static class DevCommand
                 + "has; with --join, 1.",
             HelpName = "NUMBER",
         };
-        var dataCentres = new Option<int>("--dcs")
+        var dataCenters = new Option<int>("--dcs")
         {
             Description = "How many data centers. Nodes are assigned to them in turn, and each data center gets three "
                 + "replicas of each key unless you use --replicas. Default 1.",
@@ -53,45 +53,45 @@ internal static class DevCommand
         var command = new Command("dev",
             "Run a development cluster on this machine, one process per node. Node i adds i to each port.")
         {
-            nodes, dataCentres, join, tls, auto,
+            nodes, dataCenters, join, tls, auto,
         };
         var options = new SettingOptions(command, SettingTable.FirstNodes, SettingTable.Seeds, SettingTable.Advertise, ScalingSettings.Socket);
         command.SetAction(async (parsed, cancelled) =>
         {
             SettingValues settings = options.ReadAndWarn(parsed);
             LegacyDataPath.Check(settings);
-            var wish = new DevOptions(parsed.GetValue(nodes), parsed.GetValue(dataCentres), settings, options.Given(parsed), options.ConfigFile(parsed));
-            wish = DevTls.AddTo(wish, parsed.GetValue(tls), parsed.GetValue(join));
-            if (parsed.GetValue(auto) && (parsed.GetValue(join) || wish.DataCentres > 1))
+            var devOptions = new DevOptions(parsed.GetValue(nodes), parsed.GetValue(dataCenters), settings, options.Given(parsed), options.ConfigFile(parsed));
+            devOptions = DevTls.AddTo(devOptions, parsed.GetValue(tls), parsed.GetValue(join));
+            if (parsed.GetValue(auto) && (parsed.GetValue(join) || devOptions.DataCenters > 1))
                 throw new SettingException(
                     "--auto cannot be combined with --join or --dcs, because it starts a new cluster in "
                         + "one data center.");
-            using DevProvisioner? supply = parsed.GetValue(auto) ? new DevProvisioner(wish) : null;
-            return parsed.GetValue(join) ? await Join(wish, cancelled) : await Start(supply?.Wish ?? wish, supply);
+            using DevProvisioner? provisioner = parsed.GetValue(auto) ? new DevProvisioner(devOptions) : null;
+            return parsed.GetValue(join) ? await Join(devOptions, cancelled) : await Start(provisioner?.Options ?? devOptions, provisioner);
         });
         return command;
     }
 
-    private static async Task<int> Start(DevOptions wish, DevProvisioner? supply)
+    private static async Task<int> Start(DevOptions devOptions, DevProvisioner? provisioner)
     {
-        IReadOnlyList<DevNodePlan> plans = DevStart.Plan(wish, out IReadOnlyList<string> notes);
-        if (wish.Settings.IsDefault(SettingTable.ClusterName))
-            plans = DevClusterName.AddTo(plans, wish.Root);
+        IReadOnlyList<DevNodePlan> plans = DevStart.Plan(devOptions, out IReadOnlyList<string> notes);
+        if (devOptions.Settings.IsDefault(SettingTable.ClusterName))
+            plans = DevClusterName.AddTo(plans, devOptions.Root);
         foreach (string note in notes)
             Screen.Console.WriteLine(note);
-        using var cluster = new DevCluster(Screen.Console, plans, wish.Access) { Supply = supply };
+        using var cluster = new DevCluster(Screen.Console, plans, devOptions.Access) { Provisioner = provisioner };
         return await cluster.Run();
     }
 
-    private static async Task<int> Join(DevOptions wish, CancellationToken cancelled)
+    private static async Task<int> Join(DevOptions devOptions, CancellationToken cancelled)
     {
-        if (wish.Nodes is < 1 or > DevOptions.NodesMax)
-            throw new SettingException($"--nodes must be from 1 to {DevOptions.NodesMax}, not {wish.Nodes}.");
+        if (devOptions.Nodes is < 1 or > DevOptions.NodesMax)
+            throw new SettingException($"--nodes must be from 1 to {DevOptions.NodesMax}, not {devOptions.Nodes}.");
         try
         {
-            if (await DevJoin.Find(wish, cancelled) is not { } join)
+            if (await DevJoin.Find(devOptions, cancelled) is not { } join)
                 return ExitCode.Failed;
-            using var cluster = new DevCluster(Screen.Console, join.Plans, wish.Access, join.LetIn);
+            using var cluster = new DevCluster(Screen.Console, join.Plans, devOptions.Access, join.Join);
             return await cluster.Run();
         }
         catch (Exception error) when (error is RefusedException or IOException)

@@ -37,7 +37,7 @@ internal static class FailoverCommands
     }
 
     private static Command WithAction(
-        Command command, Func<ParseResult, string> readName, Func<DataCentreChange, ParseResult, Task> run)
+        Command command, Func<ParseResult, string> readName, Func<DataCenterChange, ParseResult, Task> run)
     {
         var yes = new Option<bool>("--yes") { Description = "Do not ask for confirmation." };
         var planOnly = new Option<bool>("--plan") { Description = "Only show the plan and its warnings." };
@@ -46,10 +46,10 @@ internal static class FailoverCommands
         command.Add(planOnly);
         command.Add(at);
         var access = new AccessOptions(command);
-        command.SetAction((parsed, _) => ClusterChangeCommands.Complaining(async cancelled =>
+        command.SetAction((parsed, _) => ClusterChangeCommands.RunReportingErrors(async cancelled =>
         {
             using NodeConnection node = NodeConnection.Open(parsed.GetValue(at)!, access.Read(parsed));
-            var change = new DataCentreChange(node, readName(parsed), cancelled)
+            var change = new DataCenterChange(node, readName(parsed), cancelled)
             {
                 IsConfirmed = parsed.GetValue(yes),
                 IsPlanOnly = parsed.GetValue(planOnly),

@@ -185,7 +185,7 @@ internal static class FeedCommand
             }
             catch (Exception error) when (error is IOException or RefusedException or UnauthorizedAccessException)
             {
-                Console.Error.WriteLine($"torc: {(error as RefusedException)?.Words ?? error.Message}");
+                Console.Error.WriteLine($"torc: {(error as RefusedException)?.Reason ?? error.Message}");
                 return ExitCode.Failed;
             }
         });

@@ -119,7 +119,7 @@ internal sealed class HelpWriter : SynchronousCommandLineAction
         }
         if (name == "bench")
             WriteRows(output, "Workloads", Workload.All.Select(static workload =>
-                (workload.Name, $"{workload.Meaning}; {workload.Distribution.ToString().ToLowerInvariant()}")), 12);
+                (workload.Name, $"{workload.Description}; {workload.Distribution.ToString().ToLowerInvariant()}")), 12);
         Option[] options = [.. command.Options.Where(static option => !option.Hidden)];
         WriteRows(output, "Options", options.Where(static option => option is not SettingOption).Select(Describe), OptionColumn);
         WriteSettings(output, name, options);
@@ -150,8 +150,8 @@ internal sealed class HelpWriter : SynchronousCommandLineAction
 
     private static (string Left, string Right) Describe(Setting setting)
     {
-        string standard = setting.Default.Length == 0 ? "" : $" Default {setting.Default}.";
-        return ($"{setting.Option} VALUE", $"{setting.Meaning}{standard} ({setting.Range})");
+        string defaultText = setting.Default.Length == 0 ? "" : $" Default {setting.Default}.";
+        return ($"{setting.Option} VALUE", $"{setting.Meaning}{defaultText} ({setting.Range})");
     }
 
     private static string Usage(Command command, string name)

@@ -57,7 +57,7 @@ internal static class HotKeysCommand
         }
         catch (Exception error) when (error is IOException or RefusedException)
         {
-            Console.Error.WriteLine($"torc: {(error as RefusedException)?.Words ?? error.Message}");
+            Console.Error.WriteLine($"torc: {(error as RefusedException)?.Reason ?? error.Message}");
             return ExitCode.Failed;
         }
     }
@@ -79,7 +79,7 @@ internal static class HotKeysCommand
         if (table.Rows.Count == 0)
             Screen.Console.WriteLine("No key was used in the last few seconds.");
         else
-            Screen.WriteWhole(table);
+            Screen.WriteFullWidth(table);
         IReadOnlyList<RespValue> missing = answer["missing-nodes"]!.Items;
         if (missing.Count == 0)
             return ExitCode.Done;

@@ -66,7 +66,7 @@ internal sealed class ImportCommand
     private readonly Option<string> _key = VerbOptions.Text("--source-key", "FILE",
         "The private key of that certificate, if it is in a separate file.");
 
-    private Func<string> _aftermath = static () => "Nothing was changed.";
+    private Func<string> _failureAdvice = static () => "Nothing was changed.";
 
     internal static Command Make() => new ImportCommand().Describe();
 
@@ -94,7 +94,7 @@ internal sealed class ImportCommand
         };
         var access = new AccessOptions(command);
         command.SetAction((parsed, _) =>
-            MigrationFailure.Guard(cancelled => Run(parsed, access.Read(parsed), cancelled), () => _aftermath()));
+            MigrationFailure.Guard(cancelled => Run(parsed, access.Read(parsed), cancelled), () => _failureAdvice()));
         return command;
     }
 
@@ -114,7 +114,7 @@ internal sealed class ImportCommand
         if (parsed.GetValue(_follow))
         {
             using var import = new LiveImport((RedisSource)source, target, options);
-            _aftermath = () => import.Aftermath;
+            _failureAdvice = () => import.FailureAdvice;
             return import.Run(parsed.GetValue(_verify), cancelled);
         }
         if (parsed.GetValue(_verify))
@@ -124,7 +124,7 @@ internal sealed class ImportCommand
             return comparison.Run(source, cancelled);
         }
         using var once = new OneTimeImport(source, target, options, cancelled);
-        _aftermath = () => once.Aftermath;
+        _failureAdvice = () => once.FailureAdvice;
         once.Run();
         return true;
     }
@@ -134,7 +134,7 @@ internal sealed class ImportCommand
         using var cluster = new FailoverChannel(target);
         OpenImport open = OpenImport.Read(cluster)
             ?? throw new MigrationException("this cluster has no unfinished import");
-        _aftermath = static () => LiveImport.FinishAdvice;
+        _failureAdvice = static () => LiveImport.FinishAdvice;
         new ClusterSweeps(cluster).FinishReplay(open.Source);
         Console.WriteLine("Expiry times are restored.");
         return true;
@@ -162,12 +162,12 @@ internal sealed class ImportCommand
         }
         var tls = new ClientTlsOptions
         {
-            Authorities = parsed.GetValue(_authorities) ?? "",
+            CaFile = parsed.GetValue(_authorities) ?? "",
             Certificate = parsed.GetValue(_certificate) ?? "",
             Key = parsed.GetValue(_key) ?? "",
         };
         return new RedisSource(
-            url, tls with { IsAsked = tls != new ClientTlsOptions() }, timeoutMs, WorkDirectoryOf(parsed));
+            url, tls with { IsEnabled = tls != new ClientTlsOptions() }, timeoutMs, WorkDirectoryOf(parsed));
     }
 
     private string WorkDirectoryOf(ParseResult parsed) => parsed.GetValue(_work) switch

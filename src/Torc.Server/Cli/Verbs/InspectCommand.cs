@@ -83,7 +83,7 @@ internal static class InspectCommand
             ? $"{inspection.Problems.Count} problems:"
             : $"{inspection.Problems.Count} problems (the end of a segment that is not sealed may be an unfinished write, which recovery cuts off):");
         foreach (Damage problem in inspection.Problems)
-            to.WriteLine($"  at offset {problem.Offset}: {problem.What}");
+            to.WriteLine($"  at offset {problem.Offset}: {problem.Description}");
     }
 
     /// <summary>Lists the first records, one line each.</summary>
@@ -102,10 +102,10 @@ internal static class InspectCommand
                 to.WriteLine($"{"offset",12} {"bytes",9} {"kind",-10} {"keyspace",8} {"partition",9} {"row",9} key");
             string flags = record.Flags == RecordFlags.None ? "" : $" [{record.Flags}]";
             to.WriteLine($"{record.Offset,12} {record.Bytes,9} {record.Kind,-10} {record.Keyspace,8} "
-                + $"{record.Partition,9} {record.RowLength,9} {Shown(record.Key)}{flags}");
+                + $"{record.Partition,9} {record.RowLength,9} {FormatKey(record.Key)}{flags}");
         }
 
-        private static string Shown(ReadOnlySpan<byte> key)
+        private static string FormatKey(ReadOnlySpan<byte> key)
         {
             var text = new StringBuilder();
             foreach (byte value in key[..Math.Min(key.Length, KeyBytesMax)])

@@ -51,7 +51,7 @@ internal static class RepairCommand
         if (await NodeClient.Get(node, access, "/v1/status", StatusJson.Default.ClusterStatus, cancelled) is not { } answer)
             return ExitCode.Failed;
         ClusterStatus cluster = answer.Value;
-        if (cluster.Nodes.Any(asked => asked.Id == cluster.AnsweredBy && asked.State is "removed" or "lost"))
+        if (cluster.Nodes.Any(member => member.Id == cluster.AnsweredBy && member.State is "removed" or "lost"))
         {
             Console.Error.WriteLine(
                 $"torc: node {cluster.AnsweredBy} was removed from the cluster: use --node with a current member.");
@@ -60,7 +60,7 @@ internal static class RepairCommand
         var nodes = new List<RepairedNode>();
         try
         {
-            bool isWhole = Start(cluster, access, [.. partitions.Select(static partition => $"{partition}")], nodes);
+            bool isComplete = Start(cluster, access, [.. partitions.Select(static partition => $"{partition}")], nodes);
             if (nodes.Count == 0)
                 return ExitCode.Failed;
             await Follow(nodes, cancelled);
@@ -70,13 +70,13 @@ internal static class RepairCommand
                     "torc: the repair continues in the background; run this command again to see its progress.");
                 return ExitCode.Failed;
             }
-            isWhole &= Report(nodes);
-            isWhole &= await CompareRoots(cluster, nodes, partitions, cancelled);
-            return isWhole ? ExitCode.Done : ExitCode.Failed;
+            isComplete &= Report(nodes);
+            isComplete &= await CompareRoots(cluster, nodes, partitions, cancelled);
+            return isComplete ? ExitCode.Done : ExitCode.Failed;
         }
         catch (RefusedException error)
         {
-            Console.Error.WriteLine($"torc: {error.Words}");
+            Console.Error.WriteLine($"torc: {error.Reason}");
             return ExitCode.Failed;
         }
         finally
@@ -88,7 +88,7 @@ internal static class RepairCommand
     /// <summary>Starts the repair on every node. Returns false if a node could not be reached.</summary>
     private static bool Start(ClusterStatus cluster, NodeAccess access, string[] partitions, List<RepairedNode> nodes)
     {
-        bool isWhole = true;
+        bool isComplete = true;
         foreach (NodeStatus status in cluster.Nodes)
         {
             try
@@ -101,10 +101,10 @@ internal static class RepairCommand
             catch (IOException error)
             {
                 Console.Error.WriteLine($"torc: node {status.Id} is not included: {error.Message}");
-                isWhole = false;
+                isComplete = false;
             }
         }
-        return isWhole;
+        return isComplete;
     }
 
     private static async Task Follow(List<RepairedNode> nodes, CancellationToken cancelled)
@@ -130,14 +130,14 @@ internal static class RepairCommand
         {
             RepairedNode repaired = nodes[i];
             tasks[i].MaxValue = Math.Max(1, repaired.Pairs);
-            tasks[i].Value = repaired.IsUnderWay ? repaired.PairsDone : tasks[i].MaxValue;
-            tasks[i].Description = Markup.Escape($"node {repaired.Id}: {Screen.Count(repaired.Since("rows_fetched"))} rows fetched");
+            tasks[i].Value = repaired.IsRunning ? repaired.PairsDone : tasks[i].MaxValue;
+            tasks[i].Description = Markup.Escape($"node {repaired.Id}: {Screen.Count(repaired.Delta("rows_fetched"))} rows fetched");
         }
     }
 
     private static async Task Poll(List<RepairedNode> nodes, Action show, CancellationToken cancelled)
     {
-        while (nodes.Exists(static repaired => repaired.IsUnderWay) && !cancelled.IsCancellationRequested)
+        while (nodes.Exists(static repaired => repaired.IsRunning) && !cancelled.IsCancellationRequested)
         {
             await Task.Delay(PollMs, CancellationToken.None);
             nodes.ForEach(static repaired => repaired.Refresh());
@@ -154,24 +154,24 @@ internal static class RepairCommand
         {
             table.AddRow(
                 Screen.Count(repaired.Id), Screen.Count(repaired.PairsDone - repaired.PairsSkipped), Screen.Count(repaired.PairsSkipped),
-                Screen.Count(repaired.Since("rows_compared")), Screen.Count(repaired.Since("rows_fetched")), ByteSize.Format(repaired.Since("bytes_compared")),
-                Markup.Escape(repaired.Lost ?? ""));
+                Screen.Count(repaired.Delta("rows_compared")), Screen.Count(repaired.Delta("rows_fetched")), ByteSize.Format(repaired.Delta("bytes_compared")),
+                Markup.Escape(repaired.Failure ?? ""));
         }
         Screen.Console.Write(table);
-        bool isWhole = nodes.TrueForAll(static repaired => repaired.Lost is null && repaired.PairsSkipped == 0);
-        if (!isWhole)
+        bool isComplete = nodes.TrueForAll(static repaired => repaired.Failure is null && repaired.PairsSkipped == 0);
+        if (!isComplete)
             Console.Error.WriteLine("torc: not everything was compared: a node is down, or a replica is still catching "
                 + "up. Run this again when torc status shows all nodes up.");
-        return isWhole;
+        return isComplete;
     }
 
     /// <summary>
     /// Returns the actual number of replicas per partition, which is below the replication factor if there are too few
     /// nodes.
     /// </summary>
-    private static int CopiesOf(ClusterStatus cluster) =>
-        ReplicationFactor.TryParse(cluster.Copies, out ReplicationFactor? wanted, out _) && wanted.IsByDataCentre
-        ? wanted.ByDataCentre.Sum(centre => Math.Min(centre.Copies, cluster.Nodes.Count(node => node.DataCentre == centre.DataCentre)))
+    private static int ReplicaCountOf(ClusterStatus cluster) =>
+        ReplicationFactor.TryParse(cluster.Copies, out ReplicationFactor? wanted, out _) && wanted.IsByDataCenter
+        ? wanted.ByDataCenter.Sum(center => Math.Min(center.Replicas, cluster.Nodes.Count(node => node.DataCentre == center.DataCenter)))
         : Math.Min(cluster.ReplicationFactor, cluster.Nodes.Count);
 
     /// <summary>
@@ -181,9 +181,9 @@ internal static class RepairCommand
     private static async Task<bool> CompareRoots(ClusterStatus cluster, List<RepairedNode> nodes, int[] partitions, CancellationToken cancelled)
     {
         int[] wanted = partitions.Length > 0 ? [.. partitions.Distinct().Order()] : [.. Enumerable.Range(0, cluster.Partitions)];
-        int copies = CopiesOf(cluster);
-        int[] apart = wanted;
-        for (int poll = 0; poll < RootPollsMax && apart.Length > 0 && !cancelled.IsCancellationRequested; poll++)
+        int replicas = ReplicaCountOf(cluster);
+        int[] mismatched = wanted;
+        for (int poll = 0; poll < RootPollsMax && mismatched.Length > 0 && !cancelled.IsCancellationRequested; poll++)
         {
             if (poll > 0)
                 await Task.Delay(PollMs, CancellationToken.None);
@@ -195,15 +195,15 @@ internal static class RepairCommand
                     + "storage = memory), so there are no roots to compare.");
                 return true;
             }
-            apart = [.. wanted.Where(partition => roots[partition].Count() < copies || roots[partition].Distinct().Count() > 1)];
+            mismatched = [.. wanted.Where(partition => roots[partition].Count() < replicas || roots[partition].Distinct().Count() > 1)];
         }
         Screen.Console.WriteLine(
-            $"{wanted.Length - apart.Length} of {wanted.Length} partitions: all {copies} replicas are identical.");
-        if (apart.Length == 0)
+            $"{wanted.Length - mismatched.Length} of {wanted.Length} partitions: all {replicas} replicas are identical.");
+        if (mismatched.Length == 0)
             return true;
-        string few = string.Join(' ', apart.Take(16)) + (apart.Length > 16 ? " …" : "");
+        string sample = string.Join(' ', mismatched.Take(16)) + (mismatched.Length > 16 ? " …" : "");
         Screen.Console.WriteLine(
-            $"Not confirmed: {few}. Concurrent writes make replicas differ briefly; "
+            $"Not confirmed: {sample}. Concurrent writes make replicas differ briefly; "
                 + "run this again for those partitions.");
         return false;
     }

@@ -14,9 +14,9 @@ internal sealed class RepairedNode(int id, NodeConnection connection) : IDisposa
     internal int Id => id;
 
     /// <summary>The error with which the connection failed, or null while the node is reachable.</summary>
-    internal string? Lost { get; private set; }
+    internal string? Failure { get; private set; }
 
-    internal bool IsUnderWay => Lost is null && _now["requested"] != 0;
+    internal bool IsRunning => Failure is null && _now["requested"] != 0;
 
     /// <summary>The number of comparisons in the repair: one for each pair of a partition and a peer replica.</summary>
     internal long Pairs => _now["requested_pairs"];
@@ -26,14 +26,14 @@ internal sealed class RepairedNode(int id, NodeConnection connection) : IDisposa
     internal long PairsSkipped => _now["requested_pairs_skipped"];
 
     /// <summary>Returns how much a counter has increased since the repair started.</summary>
-    internal long Since(string figure) => _now[figure] - _before[figure];
+    internal long Delta(string counter) => _now[counter] - _before[counter];
 
     /// <summary>
     /// Starts a repair. Returns false if another repair is already running, whose progress is then tracked instead.
     /// </summary>
     internal bool Start(IEnumerable<string> partitions)
     {
-        _before = _now = Figures();
+        _before = _now = ReadCounters();
         try
         {
             connection.Call(["TORC.REPAIR", "START", .. partitions]);
@@ -49,15 +49,15 @@ internal sealed class RepairedNode(int id, NodeConnection connection) : IDisposa
 
     internal void Refresh()
     {
-        if (Lost is not null)
+        if (Failure is not null)
             return;
         try
         {
-            _now = Figures();
+            _now = ReadCounters();
         }
         catch (IOException error)
         {
-            Lost = error.Message;
+            Failure = error.Message;
         }
     }
 
@@ -68,26 +68,26 @@ internal sealed class RepairedNode(int id, NodeConnection connection) : IDisposa
     {
         try
         {
-            return Lost is null
+            return Failure is null
                 ? [.. connection.Call("TORC.REPAIR", "ROOTS").Items
                     .Select(static pair => (pair.Items[0].Integer, NodeConnection.TextOf(pair.Items[1])))]
                 : [];
         }
         catch (IOException error)
         {
-            Lost = error.Message;
+            Failure = error.Message;
             return [];
         }
     }
 
     public void Dispose() => connection.Dispose();
 
-    private Dictionary<string, long> Figures()
+    private Dictionary<string, long> ReadCounters()
     {
         IReadOnlyList<RespValue> items = connection.Call("TORC.REPAIR", "STATUS").Items;
-        var figures = new Dictionary<string, long>(StringComparer.Ordinal);
+        var counters = new Dictionary<string, long>(StringComparer.Ordinal);
         for (int i = 0; i + 1 < items.Count; i += 2)
-            figures[NodeConnection.TextOf(items[i])] = items[i + 1].Integer;
-        return figures;
+            counters[NodeConnection.TextOf(items[i])] = items[i + 1].Integer;
+        return counters;
     }
 }

@@ -22,7 +22,7 @@ internal sealed class RestoreCommand
         "torc restore s3://bucket/torc --db 0 --into 9",
     ];
 
-    private readonly Argument<string?> _place = new("destination")
+    private readonly Argument<string?> _destination = new("destination")
     {
         Description =
             $"The backup destination: a directory or an S3 address. Default: {BackupSettings.Destination.Name}.",
@@ -31,7 +31,7 @@ internal sealed class RestoreCommand
     private readonly Option<string> _node = AccessOptions.Node(ConnectionOptions.LocalHttpAddress);
     private readonly Option<string> _backup = VerbOptions.Text("--backup", "ID",
         "The backup, as 'torc backup list' shows it. Default: the newest complete backup.");
-    private readonly Option<string> _moment = VerbOptions.Text("--moment", "TIME",
+    private readonly Option<string> _pointInTime = VerbOptions.Text("--moment", "TIME",
         "Restore this point in time from the continuous archive: "
             + $"2026-12-26T06:00:00.250Z, Unix milliseconds, or {BackupChoice.Latest}.");
     private readonly Option<string> _cluster = VerbOptions.Text("--cluster", "ID",
@@ -48,7 +48,7 @@ internal sealed class RestoreCommand
         "Where to keep a temporary copy of the backup. Default: TMPDIR, or /var/tmp.");
     private readonly Option<string> _retries = VerbOptions.Text("--retries", "NUMBER",
         "How often to repeat a request to S3 after a transient failure, with growing pauses. "
-            + $"Default: {RetryPolicy.OfRestore.RetriesMax}, which takes about a minute.");
+            + $"Default: {RetryPolicy.ForRestore.RetriesMax}, which takes about a minute.");
     private readonly Option<bool> _replace = VerbOptions.Switch("--replace",
         "First delete the data in the cluster, or with --db in the target database.");
     private readonly Option<bool> _users = VerbOptions.Switch("--users",
@@ -68,7 +68,7 @@ internal sealed class RestoreCommand
         var command = new Command("restore",
             "Restore a backup, or a point in time from the archive, into a running cluster, and verify the result.")
         {
-            _place, _node, _backup, _moment, _cluster, _keyspace, _into, _replace, _users, _acceptLoss, _plan, _check, _verify, _work,
+            _destination, _node, _backup, _pointInTime, _cluster, _keyspace, _into, _replace, _users, _acceptLoss, _plan, _check, _verify, _work,
             _retries,
         };
         var access = new AccessOptions(command);
@@ -80,27 +80,27 @@ internal sealed class RestoreCommand
 
     private async Task<int> Run(ParseResult parsed, AccessOptions access, SettingOptions options, CancellationToken cancelled)
     {
-        RestoreOptions wish = WishOf(parsed);
-        var choice = BackupChoice.Of(parsed.GetValue(_cluster), parsed.GetValue(_backup), parsed.GetValue(_moment));
+        RestoreOptions request = ReadOptions(parsed);
+        var choice = BackupChoice.Of(parsed.GetValue(_cluster), parsed.GetValue(_backup), parsed.GetValue(_pointInTime));
         SettingValues settings = options.Read(parsed);
         KeyRing keys = KeySource.Read(settings);
         WorkDirectory? work = null;
         try
         {
             using var status = new StatusLine();
-            using IBackupDestination place =
-                BackupDestination.Open(settings, RetriesOf(parsed, status), parsed.GetValue(_place));
-            using RestoreTarget? target = wish.Mode == RestoreMode.Verify ? null : new RestoreTarget(parsed.GetValue(_node)!, access.Read(parsed));
-            ChosenBackup chosen = await choice.Find(place, cancelled);
+            using IBackupDestination destination =
+                BackupDestination.Open(settings, RetriesOf(parsed, status), parsed.GetValue(_destination));
+            using RestoreTarget? target = request.Mode == RestoreMode.Verify ? null : new RestoreTarget(parsed.GetValue(_node)!, access.Read(parsed));
+            ChosenBackup chosen = await choice.Find(destination, cancelled);
 
             // Verification checks the files at the destination, so it must not reuse the download of an earlier
             // restore.
             string purpose = target is null ? $"verify {chosen.Name}" : "restore";
-            work = WorkDirectory.Open(parsed.GetValue(_work), $"{place.Address} {chosen.Folder.Cluster} {purpose}");
+            work = WorkDirectory.Open(parsed.GetValue(_work), $"{destination.Address} {chosen.Folder.Cluster} {purpose}");
             using BackupContent content = await BackupContent.Open(chosen.Folder, chosen.Point, keys, work);
-            var plan = new RestorePlan(wish, chosen, content);
+            var plan = new RestorePlan(request, chosen, content);
             bool isDone = target is null ? plan.Verify(cancelled) : await new RestoreRun(plan, target, cancelled).Run();
-            if (wish.Mode is RestoreMode.Plan or RestoreMode.Check && work.HasEarlierCopy)
+            if (request.Mode is RestoreMode.Plan or RestoreMode.Check && work.HasEarlierCopy)
                 work.TryKeep();
             return isDone ? ExitCode.Done : ExitCode.Failed;
         }
@@ -123,7 +123,7 @@ internal sealed class RestoreCommand
     /// </summary>
     private RetryPolicy RetriesOf(ParseResult parsed, StatusLine status)
     {
-        int retries = RetryPolicy.OfRestore.RetriesMax;
+        int retries = RetryPolicy.ForRestore.RetriesMax;
         if (parsed.GetValue(_retries) is { } text && !(int.TryParse(text, out retries) && retries >= 0))
             throw new SettingException($"--retries '{text}' is not a count. Use 0 or a positive number.");
         return new RetryPolicy(retries)
@@ -139,7 +139,7 @@ internal sealed class RestoreCommand
         };
     }
 
-    private RestoreOptions WishOf(ParseResult parsed)
+    private RestoreOptions ReadOptions(ParseResult parsed)
     {
         (Option<bool> Option, RestoreMode Mode)[] modes = [(_plan, RestoreMode.Plan), (_check, RestoreMode.Check), (_verify, RestoreMode.Verify)];
         modes = Array.FindAll(modes, mode => parsed.GetValue(mode.Option));

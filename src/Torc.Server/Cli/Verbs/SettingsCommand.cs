@@ -11,7 +11,7 @@ namespace Torc.Server.Cli.Verbs;
 /// </summary>
 internal static class SettingsCommand
 {
-    private const int PlaceColumn = 44;
+    private const int SourceColumn = 44;
 
     internal static Command Make()
     {
@@ -61,6 +61,6 @@ internal static class SettingsCommand
             ? $"# {setting.Name} is set"
             // An empty secret is quoted, because the comment after it would otherwise be read as its value.
             : $"{setting.Name} = {(value.Length == 0 && !setting.IsSecret ? "" : ValueText.Write(value))}";
-        return $"{line.PadRight(PlaceColumn)} # {values.PlaceOf(setting)}";
+        return $"{line.PadRight(SourceColumn)} # {values.SourceOf(setting)}";
     }
 }

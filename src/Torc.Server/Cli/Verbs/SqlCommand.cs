@@ -72,7 +72,7 @@ internal static class SqlCommand
         }
         catch (Exception error) when (error is NoConnectionException or LostReplyException)
         {
-            return CliCommand.Unreached(error);
+            return CliCommand.ReportConnectionError(error);
         }
         catch (DecoderFallbackException)
         {

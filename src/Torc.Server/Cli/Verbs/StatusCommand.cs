@@ -45,7 +45,7 @@ internal static class StatusCommand
             ? "The cluster is not formed yet: some of its first nodes have not been reached."
             : $"Cluster {cluster.ClusterId}, epoch {cluster.Epoch}: {cluster.Nodes.Count} nodes, "
                 + $"{cluster.Partitions} partitions, {cluster.ReplicationFactor} replicas of each key"
-                + $"{Screen.CopiesInEach(cluster.Copies)}; seen by node {cluster.AnsweredBy}";
+                + $"{Screen.ReplicationSuffix(cluster.Copies)}; seen by node {cluster.AnsweredBy}";
         Screen.Console.WriteLine(title);
         Table table = Screen.Table("node", "state", "clients", "cluster clients", "peers", "HTTP", "process", "epoch", "keys", "bytes", "dc/rack");
         foreach (NodeStatus node in cluster.Nodes)
@@ -53,10 +53,10 @@ internal static class StatusCommand
             string[] addresses = [node.RespAddress, node.ClusterAddress, node.PeerAddress, node.HttpAddress];
             table.AddRow([
                 Screen.Count(node.Id), Screen.State(StateOf(node, cluster)), .. addresses.Select(Markup.Escape),
-                .. FiguresOf(node), Markup.Escape($"{node.DataCentre}/{node.Rack}"),
+                .. StatsOf(node), Markup.Escape($"{node.DataCentre}/{node.Rack}"),
             ]);
         }
-        Screen.WriteWhole(table);
+        Screen.WriteFullWidth(table);
         foreach (NodeStatus node in cluster.Nodes.Where(static node => node.Problem.Length > 0))
             Screen.Console.WriteLine($"Node {Screen.Count(node.Id)} ({node.RespAddress}): {node.Problem}");
         foreach (NodeStatus node in cluster.Nodes)
@@ -82,7 +82,7 @@ internal static class StatusCommand
             : node.State;
 
     /// <summary>Formats a node's statistics. They are blank instead of zero if the node did not answer.</summary>
-    private static string[] FiguresOf(NodeStatus node)
+    private static string[] StatsOf(NodeStatus node)
     {
         string epoch = node.Epoch == 0 ? "" : $"{node.Epoch}";
         return node.ProcessId == 0
@@ -116,11 +116,11 @@ internal static class StatusCommand
         {
             string[] cells = node.Tls is { } tls
                 ? [tls.Clients, tls.Peers, tls.Http, Screen.Count(tls.PlainClients), Screen.Count(tls.PlainLinks),
-                    CertificateInfo.Day(tls.Expires), tls.Authority]
+                    CertificateInfo.FormatTime(tls.Expires), tls.Authority]
                 : ["off", "off", "off"];
             table.AddRow([Screen.Count(node.Id), .. cells.Select(Markup.Escape)]);
         }
-        Screen.WriteWhole(table);
+        Screen.WriteFullWidth(table);
     }
 
     /// <summary>

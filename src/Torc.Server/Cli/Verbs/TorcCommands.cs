@@ -22,39 +22,39 @@ public static class TorcCommands
             {
                 [CliCommand.Name, ..] => CliCommand.Run([.. arguments.Skip(1)]),
                 [SqlCommand.Name, ..] => SqlCommand.Run([.. arguments.Skip(1)]),
-                _ => await RunInTree(arguments),
+                _ => await ParseAndRun(arguments),
             };
         }
         catch (SettingException error)
         {
-            return Complain(error.Message, error.IsTransient ? ExitCode.Failed : ExitCode.Usage);
+            return ReportError(error.Message, error.IsTransient ? ExitCode.Failed : ExitCode.Usage);
         }
         catch (DataDirectoryException error)
         {
-            return Complain(error.Message, ExitCode.Data);
+            return ReportError(error.Message, ExitCode.Data);
         }
         catch (DiskFailedException error)
         {
-            return Complain(error.Message, ExitCode.DiskFailed);
+            return ReportError(error.Message, ExitCode.DiskFailed);
         }
         catch (UnwrittenReplyException error)
         {
-            return Complain($"{error.Message}. The commands that were sent have been executed.", ExitCode.Failed);
+            return ReportError($"{error.Message}. The commands that were sent have been executed.", ExitCode.Failed);
         }
         catch (IOException error)
         {
-            return Complain($"input or output failed: {error.Message}", ExitCode.Failed);
+            return ReportError($"input or output failed: {error.Message}", ExitCode.Failed);
         }
     }
 
-    private static async Task<int> RunInTree(IReadOnlyList<string> arguments)
+    private static async Task<int> ParseAndRun(IReadOnlyList<string> arguments)
     {
         ParseResult parsed = Make().Parse(
             arguments.Count == 0 ? ["--help"] : arguments,
             // Response files are disabled for torc config, because a value may begin with @.
             arguments is ["config", ..] ? new ParserConfiguration { ResponseFileTokenReplacer = null } : null);
         if (UsageErrors.Find(parsed) is { } mistake)
-            return Complain($"{mistake} {Where(parsed)}", ExitCode.Usage);
+            return ReportError($"{mistake} {HelpHint(parsed)}", ExitCode.Usage);
         return await parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null });
     }
 
@@ -98,13 +98,13 @@ public static class TorcCommands
         }
     }
 
-    private static int Complain(string message, int code)
+    private static int ReportError(string message, int code)
     {
         Console.Error.WriteLine($"torc: {message}");
         return code;
     }
 
-    private static string Where(ParseResult parsed)
+    private static string HelpHint(ParseResult parsed)
     {
         Command command = parsed.CommandResult.Command;
         return command is RootCommand ? "See 'torc --help'." : $"See 'torc {HelpWriter.FullName(command)} --help'.";

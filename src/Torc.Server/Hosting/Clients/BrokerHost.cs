@@ -9,7 +9,7 @@ using Torc.Server.Platform.Sockets;
 
 namespace Torc.Server.Hosting.Clients;
 
-internal enum BrokerWorkKind { Requests, Left, KeyEvents, Frame, LinkUp, LinkDown, Tick }
+internal enum BrokerWorkKind { Requests, SubscriberClosed, KeyEvents, Frame, LinkUp, LinkDown, Tick }
 
 /// <summary>One input of the broker.</summary>
 internal readonly record struct BrokerWork(BrokerWorkKind Kind, ushort Node = 0, object? Subject = null);
@@ -20,10 +20,10 @@ internal readonly record struct BrokerWork(BrokerWorkKind Kind, ushort Node = 0,
 /// messages.
 /// </summary>
 /// <param name="parts">The node's shared components.</param>
-/// <param name="home">
+/// <param name="defaultLoop">
 /// The event loop that runs work submitted by threads other than event loops. If null, the thread pool runs that work.
 /// </param>
-internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecutor<BrokerWork>, IRoundWork
+internal sealed class BrokerHost(HostParts parts, EventLoop? defaultLoop) : SerialExecutor<BrokerWork>, IRoundWork
 {
     private const int InputsPerTurnMax = 256;
     private const int BytesPerTurnMax = 1 << 20;
@@ -37,11 +37,11 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
 
     private readonly Broker _broker = parts.Node.Broker;
     private readonly LoopDeliveries _deliveries = new(parts);
-    private readonly List<ushort> _missing = []; // Peers for which messages were dropped.
+    private readonly List<ushort> _peersWithGaps = []; // Peers for which messages were dropped.
     private RequestBatch? _batch;
     private ReceivedFrame? _frame;
     private int _frameMessagesDone;
-    private int _tickWaits;
+    private int _isTickQueued;
     private long _dropped;
 
     /// <summary>
@@ -54,7 +54,7 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
     /// </summary>
     internal void AddRequests(RequestBatch batch) => AddAndPump(new BrokerWork(BrokerWorkKind.Requests, Subject: batch), batch.Requests.Count);
 
-    internal void OnLeft(Subscriber subscriber) => AddAndPump(new BrokerWork(BrokerWorkKind.Left, Subject: subscriber));
+    internal void OnSubscriberClosed(Subscriber subscriber) => AddAndPump(new BrokerWork(BrokerWorkKind.SubscriberClosed, Subject: subscriber));
 
     /// <summary>Queues encoded keyspace notifications. The caller must not modify the array afterward.</summary>
     internal void OnKeyEvents(byte[] records) => AddAndPump(new BrokerWork(BrokerWorkKind.KeyEvents, Subject: records));
@@ -67,7 +67,7 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
 
     internal void Tick()
     {
-        if (Interlocked.Exchange(ref _tickWaits, 1) == 0)
+        if (Interlocked.Exchange(ref _isTickQueued, 1) == 0)
             AddAndPump(new BrokerWork(BrokerWorkKind.Tick));
     }
 
@@ -75,8 +75,8 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
 
     protected override void HandOver()
     {
-        if (home is not null)
-            home.Post(Drain);
+        if (defaultLoop is not null)
+            defaultLoop.Post(Drain);
         else
             base.HandOver();
     }
@@ -117,8 +117,8 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
         Add(work);
         if (EventLoop.Current is { } loop)
             loop.RunTurnInRound(this, commands);
-        else if (home is not null)
-            home.Post(this);
+        else if (defaultLoop is not null)
+            defaultLoop.Post(this);
         else
             ThreadPool.UnsafeQueueUserWorkItem(static host => host.Pump(), this, preferLocal: false);
     }
@@ -131,7 +131,7 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
             case BrokerWorkKind.Requests:
                 _batch = (RequestBatch)work.Subject!;
                 return false;
-            case BrokerWorkKind.Left:
+            case BrokerWorkKind.SubscriberClosed:
                 _broker.Leave((Subscriber)work.Subject!);
                 break;
             case BrokerWorkKind.KeyEvents:
@@ -147,8 +147,8 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
                 _broker.OnLinkDown(work.Node);
                 break;
             default:
-                Volatile.Write(ref _tickWaits, 0);
-                TellMissing();
+                Volatile.Write(ref _isTickQueued, 0);
+                NotifyGaps();
                 _broker.Tick();
                 break;
         }
@@ -195,21 +195,21 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
     private void Drop(ushort node)
     {
         Interlocked.Increment(ref _dropped);
-        if (!_missing.Contains(node))
-            _missing.Add(node);
+        if (!_peersWithGaps.Contains(node))
+            _peersWithGaps.Add(node);
     }
 
     /// <summary>
     /// Notifies the peers that have caught up that they missed messages. A peer whose link broke infers the gap from
     /// the disconnect.
     /// </summary>
-    private void TellMissing()
+    private void NotifyGaps()
     {
-        foreach (ushort node in _missing.ToArray())
+        foreach (ushort node in _peersWithGaps.ToArray())
         {
             if (parts.Links.Of(node) is { WaitingBytes: > PeerWaitingBytesMax })
                 continue;
-            _missing.Remove(node);
+            _peersWithGaps.Remove(node);
             _broker.OnMissed(node);
         }
     }
@@ -219,7 +219,7 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
     private void Perform(Outbox outbox)
     {
         if (outbox.Events.Count > 0)
-            parts.Events.Take(outbox.Events);
+            parts.Events.Record(outbox.Events);
         parts.Links.SendOnOpenLinks(outbox);
         foreach (ushort node in outbox.GatedNodes)
         {

@@ -29,7 +29,7 @@ internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSe
     /// Memory that only the client can release (unread output and a partly sent command) is charged up to the budget
     /// divided by this number, so that one slow client cannot exhaust the budget.
     /// </summary>
-    private const int ClientPacedOneIn = 4;
+    private const int ClientPacedDivisor = 4;
 
     private readonly ClientBudget.Charge _charge = new(refresh);
     private readonly Queue<(long LastCommand, long Bytes)> _unanswered = new();
@@ -55,7 +55,7 @@ internal sealed class ClientAccount(ClientBudget budget, Session session, PipeSe
     private long ExpectedBytes => session.IsBlocked ? 0 : session.ReadsInFlight * ReplyBytesExpected;
 
     private long HeldBytes => (Copies * (_unansweredBytes + ExpectedBytes))
-        + session.BufferedReplyBytes + Math.Min(ClientPacedBytes, budget.BytesMax / ClientPacedOneIn);
+        + session.BufferedReplyBytes + Math.Min(ClientPacedBytes, budget.BytesMax / ClientPacedDivisor);
 
     private long NextBytes => Math.Max(Copies * ReplyBytesExpected, PartialCommandBytes);
 

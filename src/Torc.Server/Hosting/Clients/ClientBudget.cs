@@ -21,8 +21,8 @@ internal sealed class ClientBudget(MemoryBrake brake)
     internal const long IntervalMicros = 100_000;
     internal const long StandstillMicrosMax = 500_000;
 
-    private const int RecentOneIn = 16;
-    private const int TotalOneIn = 8;
+    private const int RecentDivisor = 16;
+    private const int TotalDivisor = 8;
 
     private readonly Lock _gate = new();
     private readonly HashSet<Charge> _charges = [];
@@ -38,7 +38,7 @@ internal sealed class ClientBudget(MemoryBrake brake)
     internal int LargeValueBytes { get; set; }
 
     /// <summary>The memory for all connections together.</summary>
-    internal long BytesMax => Volatile.Read(ref _limitBytes) / TotalOneIn;
+    internal long BytesMax => Volatile.Read(ref _limitBytes) / TotalDivisor;
 
     /// <summary>The memory for <see cref="OutputShares"/>. It leaves room to admit other connections.</summary>
     internal long SharedOutputBytes => BytesMax / 2;
@@ -115,7 +115,7 @@ internal sealed class ClientBudget(MemoryBrake brake)
 
     private bool HasRoom(long bytes) =>
         _nowMicros - _lastAdmissionMicros >= StandstillMicrosMax
-        || (_recentBytes < _limitBytes / RecentOneIn && _totalBytes < BytesMax && !brake.IsOn(bytes));
+        || (_recentBytes < _limitBytes / RecentDivisor && _totalBytes < BytesMax && !brake.IsOn(bytes));
 
     private void AdmitWaiting()
     {

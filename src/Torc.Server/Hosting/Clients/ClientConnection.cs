@@ -26,7 +26,7 @@ internal sealed class ClientConnection : IRequestSource
     /// The hard limit on replies that are buffered behind an earlier, unfinished command, and sent together when it
     /// finishes. Backpressure stops input well below this limit.
     /// </summary>
-    private const long KeptBytesMax = 1L << 30;
+    private const long BufferedReplyBytesMax = 1L << 30;
 
     /// <summary>
     /// The hard limit on unsent replies for a client that is still reading. Backpressure stops input well below this
@@ -38,16 +38,16 @@ internal sealed class ClientConnection : IRequestSource
     private const long OverLimitSecondsMax = 10;
 
     /// <summary>How long to keep discarding the rest of an oversized command before closing the connection.</summary>
-    private const long RefusedSecondsMax = 60;
+    private const long DiscardSecondsMax = 60;
 
     /// <summary>The longest pause in the input that is tolerated while an oversized command is discarded.</summary>
-    private const long RefusedPauseSecondsMax = 5;
+    private const long DiscardPauseSecondsMax = 5;
 
     /// <summary>A client that reads nothing for this long may be writing a whole pipeline first.</summary>
     private const long WritesFirstMicros = 500 * Instant.MicrosPerMs;
 
     /// <summary>Pub/sub messages are passed to the sender in batches of about this size.</summary>
-    private const int SentTogetherBytes = 32 * 1024;
+    private const int SendBatchBytes = 32 * 1024;
 
     /// <summary>Shorter pauses of a throttled connection would cost more in wake-ups than they save.</summary>
     private const long ThrottlePauseMsMin = 10;
@@ -63,10 +63,10 @@ internal sealed class ClientConnection : IRequestSource
     private readonly PipeSender _sender;
     private readonly ClientAccount _account;
     private OutputLimits _limits;
-    private SubscriberOutputLimit _patience;
+    private SubscriberOutputLimit _subscriberLimit;
     private InputPacer _pacer;
     private readonly Lock _gate = new();
-    private TaskCompletionSource? _whenRested;
+    private TaskCompletionSource? _whenDrained;
     private long _activeMicros = HostClock.MonotonicMicros;
     private long _sampledOutputBytes;
     private long _inputBytes;
@@ -75,7 +75,7 @@ internal sealed class ClientConnection : IRequestSource
     private long _reads;
     private long _writes;
     private bool _waitsForAll;
-    private long _refusingSinceMicros;
+    private long _discardingSinceMicros;
     private readonly CancellationTokenSource _ending = new();
     private volatile bool _closed;
     private volatile bool _isFinishing;
@@ -162,9 +162,9 @@ internal sealed class ClientConnection : IRequestSource
     internal OutputShares.Unread SampleOutput()
     {
         long bytes = WaitingBytes;
-        bool isStill = bytes > 0 && bytes == _sampledOutputBytes && !_sender.IsBehind;
+        bool isUnchanged = bytes > 0 && bytes == _sampledOutputBytes && !_sender.IsBehind;
         _sampledOutputBytes = bytes;
-        return new OutputShares.Unread(bytes, isStill);
+        return new OutputShares.Unread(bytes, isUnchanged);
     }
 
     /// <summary>Sets how much output may gather before commands have to wait (<see cref="OutputShares"/>).</summary>
@@ -211,7 +211,7 @@ internal sealed class ClientConnection : IRequestSource
                     End("it disconnected while this node was paused, so its waiting commands were dropped");
                     return;
                 }
-                if (Take(ref bytes, out bool full, out close) is { } admission)
+                if (ConsumeInput(ref bytes, out bool full, out close) is { } admission)
                 {
                     input.AdvanceTo(bytes.Start);
                     await admission;
@@ -223,16 +223,16 @@ internal sealed class ClientConnection : IRequestSource
                 // Wait for a full session only if input is left over. A command that must run alone usually ends its
                 // pipeline, so the next read can start at once.
                 if (full && !bytes.IsEmpty)
-                    await WhenRested(all: false);
+                    await WhenDrained(all: false);
             }
             // Finish the replies even after the end of the input, because the client may have only half-closed the
             // connection.
-            await WhenRested(all: true);
+            await WhenDrained(all: true);
             await _sender.WhenEmpty().WaitAsync(_ending.Token);
             if (close)
-                await LingeringClose.Say(_connection.Transport);
+                await LingeringClose.Close(_connection.Transport);
         }
-        catch (Exception error) when (LingeringClose.IsGone(error))
+        catch (Exception error) when (LingeringClose.IsDisconnect(error))
         {
             // The connection was closed or aborted, so there is nothing more to send.
         }
@@ -253,7 +253,7 @@ internal sealed class ClientConnection : IRequestSource
             return false;
         if (_gate.IsHeldByCurrentThread || !_gate.TryEnter())
         {
-            ActSoon(session => session.Unblock(withError, HostClock.Now));
+            PostToSession(session => session.Unblock(withError, HostClock.Now));
             return true;
         }
         try
@@ -265,7 +265,7 @@ internal sealed class ClientConnection : IRequestSource
         {
             _gate.Exit();
         }
-        ActSoon(static _ => { });
+        PostToSession(static _ => { });
         return true;
     }
 
@@ -274,21 +274,21 @@ internal sealed class ClientConnection : IRequestSource
     {
         if (!_session.IsWaiting)
             return;
-        ActSoon(static session =>
+        PostToSession(static session =>
         {
             ReadOnlySequence<byte> nothing = ReadOnlySequence<byte>.Empty;
             session.Receive(ref nothing, HostClock.Now);
         });
     }
 
-    private void ActSoon(Action<Session> act) =>
-        ThreadPool.UnsafeQueueUserWorkItem(static asked => asked.Client.Act(asked.Act), (Client: this, Act: act), preferLocal: false);
+    private void PostToSession(Action<Session> act) =>
+        ThreadPool.UnsafeQueueUserWorkItem(static state => state.Client.WithSession(state.Act), (Client: this, Act: act), preferLocal: false);
 
     /// <summary>
     /// Runs an action on the session under its lock, and sends the resulting requests and output. The caller must not
     /// hold any connection's lock.
     /// </summary>
-    internal void Act(Action<Session> act)
+    internal void WithSession(Action<Session> act)
     {
         int dispatched;
         TaskCompletionSource? reader;
@@ -299,9 +299,9 @@ internal sealed class ClientConnection : IRequestSource
             act(_session);
             dispatched = _dispatch.Queue();
             SendOutput();
-            reader = TakeReaderIfRested();
+            reader = TakeReaderIfDrained();
         }
-        GoOn(dispatched, reader);
+        PumpAndResume(dispatched, reader);
     }
 
     /// <summary>Delivers replies from a shard's output. All of them must belong to this connection.</summary>
@@ -313,8 +313,8 @@ internal sealed class ClientConnection : IRequestSource
         {
             if (IsClosed)
                 return;
-            Take(outbox.ReplyBytes.Written, replies, now);
-            if (_session.BufferedReplyBytes > KeptBytesMax)
+            DeliverToSession(outbox.ReplyBytes.Written, replies, now);
+            if (_session.BufferedReplyBytes > BufferedReplyBytesMax)
             {
                 End("too many bytes of replies are queued behind an unfinished command");
                 return;
@@ -322,17 +322,17 @@ internal sealed class ClientConnection : IRequestSource
             dispatched = _dispatch.Queue();
             SendOutput();
             _account.Update();
-            reader = TakeReaderIfRested();
+            reader = TakeReaderIfDrained();
         }
-        GoOn(dispatched, reader);
+        PumpAndResume(dispatched, reader);
     }
 
-    private void GoOn(int dispatched, TaskCompletionSource? reader)
+    private void PumpAndResume(int dispatched, TaskCompletionSource? reader)
     {
         if (dispatched > 0)
             _dispatch.Pump(dispatched);
         if (reader is not null)
-            LetGoOn(reader);
+            ResumeReader(reader);
     }
 
     /// <summary>Delivers replies and messages from the pub/sub broker.</summary>
@@ -348,10 +348,10 @@ internal sealed class ClientConnection : IRequestSource
             foreach (ref readonly Delivery delivery in deliveries)
             {
                 if (delivery.Answered is { } request)
-                    Take(bytes, [SessionReply.Of(request, delivery.Head)], now);
+                    DeliverToSession(bytes, [SessionReply.Of(request, delivery.Head)], now);
                 else
                     _session.Broker.Push(delivery, bytes);
-                if (_session.Output.Length < SentTogetherBytes)
+                if (_session.Output.Length < SendBatchBytes)
                     continue;
                 SendOutput();
                 if (EndIfSlow())
@@ -359,13 +359,13 @@ internal sealed class ClientConnection : IRequestSource
             }
             dispatched = _dispatch.Queue();
             SendOutput();
-            reader = TakeReaderIfRested();
+            reader = TakeReaderIfDrained();
         }
         EndIfSlow();
         if (dispatched > 0)
             _dispatch.Pump(dispatched);
         if (reader is not null)
-            LetGoOn(reader);
+            ResumeReader(reader);
     }
 
     /// <summary>
@@ -381,7 +381,7 @@ internal sealed class ClientConnection : IRequestSource
             End("it half-closed the connection while a long query was running");
         if (IsSubscriber)
         {
-            if (_patience.HasEnded(_limits, WaitingBytes, nowMicros))
+            if (_subscriberLimit.ShouldDisconnect(_limits, WaitingBytes, nowMicros))
                 End(SubscriberIsSlow);
             return;
         }
@@ -393,10 +393,10 @@ internal sealed class ClientConnection : IRequestSource
             End("it stopped reading, and its pending replies exceeded client-output-buffer-limit");
         else if (stalled > WritesFirstMicros)
             WritesFirst = true;
-        long refusingSince = Interlocked.Read(ref _refusingSinceMicros);
-        if (refusingSince > 0 && (nowMicros - refusingSince > RefusedSecondsMax * MicrosPerSecond
-            || nowMicros - Interlocked.Read(ref _activeMicros) > RefusedPauseSecondsMax * MicrosPerSecond))
-            GiveUpRefused();
+        long discardingSince = Interlocked.Read(ref _discardingSinceMicros);
+        if (discardingSince > 0 && (nowMicros - discardingSince > DiscardSecondsMax * MicrosPerSecond
+            || nowMicros - Interlocked.Read(ref _activeMicros) > DiscardPauseSecondsMax * MicrosPerSecond))
+            AbandonOversizedCommand();
     }
 
     /// <summary>Aborts the connection immediately. Only the first reason is recorded.</summary>
@@ -422,14 +422,14 @@ internal sealed class ClientConnection : IRequestSource
     /// <summary>Disconnects a subscriber whose pending output exceeds its limit, and returns whether it did.</summary>
     private bool EndIfSlow()
     {
-        bool isSlow = IsSubscriber && SubscriberOutputLimit.IsOver(_limits, WaitingBytes);
+        bool isSlow = IsSubscriber && SubscriberOutputLimit.ExceedsHardLimit(_limits, WaitingBytes);
         if (isSlow)
             End(SubscriberIsSlow);
         return isSlow;
     }
 
     /// <summary>Passes replies to the session. The caller must hold the lock.</summary>
-    private void Take(ReadOnlySpan<byte> bytes, ReadOnlySpan<SessionReply> replies, Instant now)
+    private void DeliverToSession(ReadOnlySpan<byte> bytes, ReadOnlySpan<SessionReply> replies, Instant now)
     {
         bool wasClosing = _session.CloseAfterOutput;
         while (!replies.IsEmpty)
@@ -450,7 +450,7 @@ internal sealed class ClientConnection : IRequestSource
     /// Passes input to the session and returns null. If the connection has to wait, consumes nothing and returns a task
     /// that completes when it may continue.
     /// </summary>
-    private Task? Take(ref ReadOnlySequence<byte> bytes, out bool full, out bool close)
+    private Task? ConsumeInput(ref ReadOnlySequence<byte> bytes, out bool full, out bool close)
     {
         full = false;
         close = false;
@@ -488,8 +488,8 @@ internal sealed class ClientConnection : IRequestSource
             while (!bytes.IsEmpty && TakesCommands && _session.CommandsAccepted < acceptedMax);
             _pacer.OnTaken(
                 backlog, length - bytes.Length, _session.CommandsAccepted - accepted, _session.IsShareUsedUp);
-            if (_session.IsSkippingOversizedCommand != (_refusingSinceMicros > 0))
-                Interlocked.Exchange(ref _refusingSinceMicros, _session.IsSkippingOversizedCommand ? now.MonotonicMicros : 0);
+            if (_session.IsSkippingOversizedCommand != (_discardingSinceMicros > 0))
+                Interlocked.Exchange(ref _discardingSinceMicros, _session.IsSkippingOversizedCommand ? now.MonotonicMicros : 0);
             _account.OnInput(length - bytes.Length);
             full = !TakesCommands || _sender.IsBehind || _session.CommandsAccepted >= acceptedMax;
             close = _session.CloseAfterOutput;
@@ -606,7 +606,7 @@ internal sealed class ClientConnection : IRequestSource
             output.Clear();
     }
 
-    private void GiveUpRefused()
+    private void AbandonOversizedCommand()
     {
         lock (_gate)
         {
@@ -622,30 +622,30 @@ internal sealed class ClientConnection : IRequestSource
     /// Completes when the session has room for many more commands and the client is reading its replies or, if
     /// <paramref name="all"/> is set, when every command is answered.
     /// </summary>
-    private Task WhenRested(bool all)
+    private Task WhenDrained(bool all)
     {
         lock (_gate)
         {
             _waitsForAll = all;
-            if (IsRested)
+            if (IsDrained)
                 return Task.CompletedTask;
-            _whenRested = new TaskCompletionSource();
-            return _whenRested.Task.WaitAsync(_ending.Token);
+            _whenDrained = new TaskCompletionSource();
+            return _whenDrained.Task.WaitAsync(_ending.Token);
         }
     }
 
-    private bool IsRested => _waitsForAll
+    private bool IsDrained => _waitsForAll
         // As in Redis, a blocking command is abandoned when the client closes its side.
         ? (_session.Outstanding == 0 && !_session.IsStalled) || _session.IsOnlyWaiting
         : ((_memcached?.TakesManyCommands ?? _session.TakesManyCommands) || _session.CloseAfterOutput) && !_sender.IsBehind;
 
     /// <summary>Returns the waiting reader if it can now resume, or null. The caller must hold the lock.</summary>
-    private TaskCompletionSource? TakeReaderIfRested()
+    private TaskCompletionSource? TakeReaderIfDrained()
     {
-        if (_whenRested is null || !IsRested)
+        if (_whenDrained is null || !IsDrained)
             return null;
-        TaskCompletionSource reader = _whenRested;
-        _whenRested = null;
+        TaskCompletionSource reader = _whenDrained;
+        _whenDrained = null;
         return reader;
     }
 
@@ -656,16 +656,16 @@ internal sealed class ClientConnection : IRequestSource
     private void OnCaughtUp()
     {
         if (EventLoop.Current is { } loop)
-            loop.Post(GoOnIfRested);
+            loop.Post(ResumeReaderIfDrained);
         else
-            ThreadPool.UnsafeQueueUserWorkItem(static client => client.GoOnIfRested(), this, preferLocal: false);
+            ThreadPool.UnsafeQueueUserWorkItem(static client => client.ResumeReaderIfDrained(), this, preferLocal: false);
     }
 
-    private void GoOnIfRested()
+    private void ResumeReaderIfDrained()
     {
         TaskCompletionSource? reader;
         lock (_gate)
-            reader = TakeReaderIfRested();
+            reader = TakeReaderIfDrained();
         reader?.TrySetResult();
     }
 
@@ -673,7 +673,7 @@ internal sealed class ClientConnection : IRequestSource
     /// Resumes the reader: inline on an event loop, and otherwise on the thread pool, so that the calling thread is not
     /// delayed. The caller must not hold the lock.
     /// </summary>
-    private static void LetGoOn(TaskCompletionSource reader)
+    private static void ResumeReader(TaskCompletionSource reader)
     {
         if (EventLoop.Current is not null)
             reader.TrySetResult();

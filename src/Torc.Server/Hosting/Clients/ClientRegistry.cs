@@ -20,15 +20,15 @@ internal sealed class ClientRegistry : IReplySink
     private long _rejected;
     private ClientTraffic _past = ClientTraffic.None; // The totals of closed connections.
     private ClientTraffic _atReset = ClientTraffic.None;
-    private readonly Lock _leaving = new();
+    private readonly Lock _trafficLock = new();
 
     /// <summary>Raised with a client's ID after its connection has closed.</summary>
-    internal event Action<long>? Left;
+    internal event Action<long>? Disconnected;
 
     /// <summary>
     /// Returns whether a SQL statement is running for a client, which exempts the client from the idle timeout.
     /// </summary>
-    internal Func<long, bool> IsAtWork { get; set; } = static _ => false;
+    internal Func<long, bool> IsBusy { get; set; } = static _ => false;
 
     internal int Count => _clients.Count;
 
@@ -48,7 +48,7 @@ internal sealed class ClientRegistry : IReplySink
     {
         get
         {
-            lock (_leaving)
+            lock (_trafficLock)
             {
                 ClientTraffic sum = _past with { Received = Received, Rejected = Rejected };
                 foreach ((_, ClientConnection client) in _clients)
@@ -72,12 +72,12 @@ internal sealed class ClientRegistry : IReplySink
 
     internal void Remove(ClientConnection client)
     {
-        lock (_leaving)
+        lock (_trafficLock)
         {
             if (_clients.TryRemove(client.Id, out _))
                 _past += ClientTraffic.Of(client);
         }
-        Left?.Invoke(client.Id);
+        Disconnected?.Invoke(client.Id);
     }
 
     /// <summary>Resets the traffic statistics in INFO. The counters in /metrics are not affected.</summary>
@@ -115,7 +115,7 @@ internal sealed class ClientRegistry : IReplySink
         while (!rest.IsEmpty)
         {
             Session session = rest[0].Request.Session!;
-            int count = SessionReply.OfOneSession(rest);
+            int count = SessionReply.CountSameSession(rest);
             if (_clients.TryGetValue(session.Id, out ClientConnection? client))
                 client.Deliver(outbox, rest[..count], now);
             rest = rest[count..];
@@ -129,7 +129,7 @@ internal sealed class ClientRegistry : IReplySink
     internal void EndOverdue(long nowMicros, long idleSecondsMax, long stallSecondsMax)
     {
         foreach ((_, ClientConnection client) in _clients)
-            client.EndIfOverdue(nowMicros, idleSecondsMax > 0 && client.Loop is null && IsAtWork(client.Id) ? 0 : idleSecondsMax, stallSecondsMax);
+            client.EndIfOverdue(nowMicros, idleSecondsMax > 0 && client.Loop is null && IsBusy(client.Id) ? 0 : idleSecondsMax, stallSecondsMax);
     }
 
     /// <summary>
@@ -162,12 +162,12 @@ internal sealed class ClientRegistry : IReplySink
     /// Stops reading from all clients, waits up to the timeout for their outstanding replies, and then aborts the
     /// remaining connections.
     /// </summary>
-    internal async Task FinishAll(TimeSpan patience)
+    internal async Task FinishAll(TimeSpan timeout)
     {
         const int pollMs = 10;
         foreach ((_, ClientConnection client) in _clients)
             client.Finish();
-        using var deadline = new CancellationTokenSource(patience);
+        using var deadline = new CancellationTokenSource(timeout);
         while (!_clients.IsEmpty && !deadline.IsCancellationRequested)
             await Task.Delay(pollMs);
         EndAll("the node is shutting down");

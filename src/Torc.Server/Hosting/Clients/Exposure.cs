@@ -32,15 +32,15 @@ internal sealed class Exposure(Func<SettingValues> settings)
         SettingValues now = settings();
         if (now.BindAddresses.FirstOrDefault(static address => !address.IsLoopback)?.Host is not { } bind)
             yield break;
-        bool areCertified = TlsSettings.ModeOf(now, TlsSettings.Clients) == TlsMode.Required
+        bool requiresCertificates = TlsSettings.ModeOf(now, TlsSettings.Clients) == TlsMode.Required
             && now.Get(TlsSettings.ClientCertificates) == CertificateRequirement.Yes;
-        if (IsOpen() && !areCertified)
+        if (IsOpen() && !requiresCertificates)
         {
-            string so = now.Get(TlsSettings.ProtectedMode) == SwitchChoice.On
+            string consequence = now.Get(TlsSettings.ProtectedMode) == SwitchChoice.On
                 ? "protected mode refuses clients on other machines"
                 : "anyone who can reach that port can read and change all data";
             yield return $"clients are accepted at {new HostAndPort(bind, now.Get(SettingTable.Port))} without a "
-                + $"password or certificate: {so}. Add the setting 'requirepass = PASSWORD'";
+                + $"password or certificate: {consequence}. Add the setting 'requirepass = PASSWORD'";
         }
         if (now.ClusterSecrets.Count == 0 && TlsSettings.ModeOf(now, TlsSettings.Peers) != TlsMode.Required)
         {

@@ -27,14 +27,14 @@ internal sealed class InnerConnection
     private readonly RespReplyReader _reader;
 
     internal InnerConnection(
-        ClientOpener open, ClientRegistry clients, string address, string localAddress, CertificateIdentity? visitor,
+        ClientOpener open, ClientRegistry clients, string address, string localAddress, CertificateIdentity? identity,
         RespReplyLimits? limits = null)
     {
         _reader = new RespReplyReader(limits ?? Limits);
         _commands = new Pipe(new PipeOptions(readerScheduler: _scheduler, pauseWriterThreshold: 0, useSynchronizationContext: false));
-        var context = new PipeContext { Transport = new Ends(_commands.Reader, _replies.Writer) };
-        context.Features.Set(visitor);
-        Client = open(context, clients.NextId(), address, localAddress, isOfCluster: false);
+        var context = new PipeContext { Transport = new InnerDuplexPipe(_commands.Reader, _replies.Writer) };
+        context.Features.Set(identity);
+        Client = open(context, clients.NextId(), address, localAddress, isClusterClient: false);
         Client.Session.LibraryName = "sql";
         clients.Add(Client);
         Ended = Serve(clients);
@@ -60,9 +60,9 @@ internal sealed class InnerConnection
                 // Cancel from the calling thread, so that the cancellation cannot hit a later command. Among the
                 // commands that SQL sends, only a scan can be interrupted.
                 if (isCancelled())
-                    Client.Act(static session => session.Unblock(withError: true, HostClock.Now));
+                    Client.WithSession(static session => session.Unblock(withError: true, HostClock.Now));
             }
-            taken += Take(read.Result, replies.AsSpan(taken));
+            taken += ParseReplies(read.Result, replies.AsSpan(taken));
         }
         return replies;
     }
@@ -76,7 +76,7 @@ internal sealed class InnerConnection
         {
             ReadResult read = await _replies.Reader.ReadAsync();
             await Task.Yield(); // Leave the event loop, which delivers the reply under the client's lock.
-            taken = Take(read, replies);
+            taken = ParseReplies(read, replies);
         }
         return replies[0];
     }
@@ -84,13 +84,13 @@ internal sealed class InnerConnection
     private void Send(ReadOnlySpan<byte> commands)
     {
         if (Client.IsClosed)
-            throw Over();
+            throw ClosedError();
         _commands.Writer.Write(commands);
         _scheduler.Flush(_commands.Writer);
     }
 
     /// <summary>Parses the replies that have arrived, and returns their number.</summary>
-    private int Take(ReadResult read, Span<RespValue> replies)
+    private int ParseReplies(ReadResult read, Span<RespValue> replies)
     {
         ReadOnlySequence<byte> bytes = read.Buffer;
         ReplyOutcome outcome = ReplyOutcome.Reply;
@@ -102,10 +102,10 @@ internal sealed class InnerConnection
         HasRefusedReply |= isRefused;
         if (isRefused)
             Client.End("a reply is too large for SQL");
-        return taken < replies.Length && (read.IsCanceled || isRefused) ? throw Over() : taken;
+        return taken < replies.Length && (read.IsCanceled || isRefused) ? throw ClosedError() : taken;
     }
 
-    private SqlException Over() => new(SqlState.ConnectionFailure,
+    private SqlException ClosedError() => new(SqlState.ConnectionFailure,
         "the internal connection from SQL to the store was closed: "
         + $"{(Client.EndReason.Length > 0 ? Client.EndReason : "no reason was recorded")}");
 
@@ -122,7 +122,7 @@ internal sealed class InnerConnection
         }
     }
 
-    private sealed record Ends(PipeReader Input, PipeWriter Output) : IDuplexPipe;
+    private sealed record InnerDuplexPipe(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 
     private sealed class PipeContext : DefaultConnectionContext
     {

@@ -14,14 +14,14 @@ namespace Torc.Server.Hosting.Clients;
 /// </summary>
 /// <param name="connection">The client's connection.</param>
 /// <param name="isReady">Returns whether the node is ready to serve clients.</param>
-/// <param name="isOfCluster">
+/// <param name="isClusterClient">
 /// True for a Redis Cluster client. It gets CLUSTERDOWN instead, which makes it try another node and come back later.
 /// Its CLUSTER commands still get LOADING.
 /// </param>
-/// <param name="isOfMemcached">True for a memcached client.</param>
-internal sealed class LoadingClient(IDuplexPipe connection, Func<bool> isReady, bool isOfCluster = false, bool isOfMemcached = false)
+/// <param name="isMemcached">True for a memcached client.</param>
+internal sealed class LoadingClient(IDuplexPipe connection, Func<bool> isReady, bool isClusterClient = false, bool isMemcached = false)
 {
-    private readonly LoadingReplies _replies = new(isOfCluster);
+    private readonly LoadingReplies _replies = new(isClusterClient);
     private readonly RespCommandReader _reader = new();
     private bool _isBroken;
 
@@ -33,7 +33,7 @@ internal sealed class LoadingClient(IDuplexPipe connection, Func<bool> isReady, 
     {
         using var command = new CommandBuffer();
         using var replies = new ByteWriter();
-        using MemcachedReader? memcached = isOfMemcached ? new MemcachedReader() : null;
+        using MemcachedReader? memcached = isMemcached ? new MemcachedReader() : null;
         try
         {
             while (!_isBroken)
@@ -53,9 +53,9 @@ internal sealed class LoadingClient(IDuplexPipe connection, Func<bool> isReady, 
                 if (read.IsCompleted)
                     return false;
             }
-            await LingeringClose.Say(connection);
+            await LingeringClose.Close(connection);
         }
-        catch (Exception gone) when (gone is IOException or OperationCanceledException or InvalidOperationException or ConnectionAbortedException)
+        catch (Exception error) when (error is IOException or OperationCanceledException or InvalidOperationException or ConnectionAbortedException)
         {
             // The client disconnected.
         }

@@ -7,8 +7,8 @@ namespace Torc.Server.Hosting.Clients;
 /// Answers the Redis commands of a <see cref="LoadingClient"/>. Some commands change the meaning of later ones, which a
 /// client may send without having read the error. Those later commands must not run when the node becomes ready.
 /// </summary>
-/// <param name="isOfCluster">A cluster client gets CLUSTERDOWN, which makes it try another node.</param>
-internal sealed class LoadingReplies(bool isOfCluster)
+/// <param name="isClusterClient">A cluster client gets CLUSTERDOWN, which makes it try another node.</param>
+internal sealed class LoadingReplies(bool isClusterClient)
 {
     private bool _lacksWatch, _lacksDatabase, _lacksLevels;
 
@@ -46,7 +46,7 @@ internal sealed class LoadingReplies(bool isOfCluster)
             IsInTransaction = _lacksWatch = _lacksDatabase = _lacksLevels = false;
         else if (!IsInTransaction)
             NoteState(command);
-        return isOfCluster && !Is(command, "CLUSTER"u8) ? Down : Loading;
+        return isClusterClient && !Is(command, "CLUSTER"u8) ? Down : Loading;
     }
 
     private void NoteState(CommandBuffer command)

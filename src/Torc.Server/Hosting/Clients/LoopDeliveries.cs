@@ -13,14 +13,14 @@ namespace Torc.Server.Hosting.Clients;
 /// </summary>
 internal sealed class LoopDeliveries(HostParts parts)
 {
-    private const int KeptMax = 64;
-    private const int KeptPlacesMax = 64 * 1024;
+    private const int PooledMax = 64;
+    private const int PooledEntriesMax = 64 * 1024;
     private readonly Dictionary<EventLoop, LoopQueue> _queues = [];
-    private readonly List<Part> _parts = []; // The current turn's batches, one per loop.
-    private readonly ObjectPool<Part> _free = new(KeptMax);
+    private readonly List<LoopDeliveryBatch> _batches = []; // The current turn's batches, one per loop.
+    private readonly ObjectPool<LoopDeliveryBatch> _free = new(PooledMax);
     private long _turn;
 
-    private IFatalErrorHandler Fate => parts.FatalErrors;
+    private IFatalErrorHandler FatalErrors => parts.FatalErrors;
 
     /// <summary>
     /// Distributes a turn's output, and takes ownership of the outbox that contains it. Only one thread may call this
@@ -28,33 +28,33 @@ internal sealed class LoopDeliveries(HostParts parts)
     /// </summary>
     internal void Send(Outbox outbox)
     {
-        int place = 0;
+        int index = 0;
         _turn++;
         foreach (ref readonly Delivery delivery in CollectionsMarshal.AsSpan(outbox.Deliveries))
         {
             var client = (ClientConnection)delivery.Session.Broker.Client!;
-            PartFor(client.Loop ?? EventLoop.Current).Add(client, place++, _turn);
+            BatchFor(client.Loop ?? EventLoop.Current).Add(client, index++, _turn);
         }
-        var shared = new SharedOutbox(outbox, parts.Outboxes, _parts.Count + 1);
-        foreach (Part part in _parts)
-            part.Send(shared);
-        _parts.Clear();
+        var shared = new SharedOutbox(outbox, parts.Outboxes, _batches.Count + 1);
+        foreach (LoopDeliveryBatch batch in _batches)
+            batch.Send(shared);
+        _batches.Clear();
         shared.Release();
     }
 
-    private Part PartFor(EventLoop? loop)
+    private LoopDeliveryBatch BatchFor(EventLoop? loop)
     {
-        foreach (Part part in _parts)
+        foreach (LoopDeliveryBatch batch in _batches)
         {
-            if (part.Loop == loop)
-                return part;
+            if (batch.Loop == loop)
+                return batch;
         }
         LoopQueue? queue = null;
         if (loop is not null && !_queues.TryGetValue(loop, out queue))
             _queues[loop] = queue = new LoopQueue();
-        Part added = _free.Rent();
+        LoopDeliveryBatch added = _free.Rent();
         added.Begin(loop, queue, this);
-        _parts.Add(added);
+        _batches.Add(added);
         return added;
     }
 
@@ -78,13 +78,13 @@ internal sealed class LoopDeliveries(HostParts parts)
     }
 
     /// <summary>The deliveries of one turn for the clients of one loop. Instances are pooled.</summary>
-    private sealed class Part : IRoundWork
+    private sealed class LoopDeliveryBatch : IRoundWork
     {
         // A linked list per client: the delivery's index in the outbox, and the index of the client's next entry, or 0
         // at the end.
-        private readonly List<(int Delivery, int Next)> _places = [];
+        private readonly List<(int Delivery, int Next)> _entries = [];
         private readonly List<(ClientConnection Client, int First)> _clients = [];
-        private readonly List<Delivery> _together = [];
+        private readonly List<Delivery> _clientDeliveries = [];
         private LoopDeliveries? _owner;
         private LoopQueue? _queue;
         private SharedOutbox? _outbox;
@@ -100,13 +100,13 @@ internal sealed class LoopDeliveries(HostParts parts)
 
         internal void Add(ClientConnection client, int delivery, long turn)
         {
-            int place = _places.Count;
-            _places.Add((delivery, 0));
+            int index = _entries.Count;
+            _entries.Add((delivery, 0));
             if (client.Delivered.Turn == turn)
-                CollectionsMarshal.AsSpan(_places)[client.Delivered.Last].Next = place;
+                CollectionsMarshal.AsSpan(_entries)[client.Delivered.Last].Next = index;
             else
-                _clients.Add((client, place));
-            client.Delivered = (turn, place);
+                _clients.Add((client, index));
+            client.Delivered = (turn, index);
         }
 
         internal void Send(SharedOutbox outbox)
@@ -124,14 +124,14 @@ internal sealed class LoopDeliveries(HostParts parts)
         public void RunInRound()
         {
             LoopQueue queue = _queue!;
-            IFatalErrorHandler fate = _owner!.Fate;
+            IFatalErrorHandler fatalErrors = _owner!.FatalErrors;
             try
             {
                 Deliver();
             }
             catch (Exception error)
             {
-                fate.Fail(error);
+                fatalErrors.Fail(error);
             }
             Interlocked.Decrement(ref queue.Waiting);
         }
@@ -142,15 +142,15 @@ internal sealed class LoopDeliveries(HostParts parts)
             Instant now = HostClock.Now;
             foreach ((ClientConnection client, int first) in _clients)
             {
-                _together.Clear();
-                int place = first;
+                _clientDeliveries.Clear();
+                int index = first;
                 do
                 {
-                    (int delivery, place) = _places[place];
-                    _together.Add(outbox.Deliveries[delivery]);
+                    (int delivery, index) = _entries[index];
+                    _clientDeliveries.Add(outbox.Deliveries[delivery]);
                 }
-                while (place > 0);
-                client.Deliver(outbox, CollectionsMarshal.AsSpan(_together), now);
+                while (index > 0);
+                client.Deliver(outbox, CollectionsMarshal.AsSpan(_clientDeliveries), now);
             }
             _outbox.Release();
             Return();
@@ -163,10 +163,10 @@ internal sealed class LoopDeliveries(HostParts parts)
             _queue = null;
             _outbox = null;
             Loop = null;
-            bool isLarge = _places.Capacity > KeptPlacesMax;
-            _places.Clear();
+            bool isLarge = _entries.Capacity > PooledEntriesMax;
+            _entries.Clear();
             _clients.Clear();
-            _together.Clear();
+            _clientDeliveries.Clear();
             if (!isLarge)
                 owner._free.Return(this);
         }

@@ -26,7 +26,7 @@ internal sealed class MemcachedPort
     internal static Task Serve(ConnectionContext connection, RespListener listener)
     {
         connection.Features.Set(Feature);
-        return listener.OnConnected(connection, isOfCluster: false);
+        return listener.OnConnected(connection, isClusterClient: false);
     }
 
     internal static bool Has(ConnectionContext connection) => connection.Features.Get<MemcachedPort>() is not null;
@@ -34,7 +34,7 @@ internal sealed class MemcachedPort
     /// <summary>
     /// Converts an encoded RESP error, including its leading dash and CRLF, to the connection's protocol.
     /// </summary>
-    internal static byte[] InItsWords(ConnectionContext connection, byte[] error) => Has(connection) ? Reworded(error) : error;
+    internal static byte[] TranslateError(ConnectionContext connection, byte[] error) => Has(connection) ? ToServerError(error) : error;
 
     /// <summary>
     /// Answers each request that expects a reply with the given RESP error, converted for memcached. Returns false if
@@ -50,10 +50,10 @@ internal sealed class MemcachedPort
             if (request.Binary is { } call)
                 call.Fail(replies, BinaryStatus.TemporaryFailure, error.AsSpan(1..^2));
             else if (request.IsMeta || !(request.IsQuiet || request.Verb == MemcachedVerb.Get))
-                replies.Write(Reworded(error));
+                replies.Write(ToServerError(error));
         }
         return true;
     }
 
-    private static byte[] Reworded(ReadOnlySpan<byte> error) => [.. Encoding.ASCII.GetBytes(ServerError), .. error[1..]];
+    private static byte[] ToServerError(ReadOnlySpan<byte> error) => [.. Encoding.ASCII.GetBytes(ServerError), .. error[1..]];
 }

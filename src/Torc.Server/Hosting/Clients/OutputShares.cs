@@ -12,14 +12,14 @@ namespace Torc.Server.Hosting.Clients;
 internal static class OutputShares
 {
     /// <summary>The combined output of stalled exempt clients may reach this multiple of the shared memory.</summary>
-    private const int StillFactor = 4;
+    private const int StalledFactor = 4;
 
     /// <param name="Bytes">The output that a client has not read.</param>
-    /// <param name="IsStill">
+    /// <param name="IsStalled">
     /// Whether the client has unread output, and since the last sample has neither read it nor sent more commands,
     /// although it was allowed to.
     /// </param>
-    internal readonly record struct Unread(long Bytes, bool IsStill = false);
+    internal readonly record struct Unread(long Bytes, bool IsStalled = false);
 
     /// <summary>Returns how much output each client may have before the node stops reading its commands.</summary>
     /// <param name="clients">The current unread output of each client.</param>
@@ -32,7 +32,7 @@ internal static class OutputShares
         {
             exempt.Add(index);
             exemptBytes += client.Bytes;
-            if (!client.IsStill || exemptBytes / StillFactor > sharedBytes)
+            if (!client.IsStalled || exemptBytes / StalledFactor > sharedBytes)
                 break;
         }
         long freeBytes = sharedBytes - (clients.Sum(static client => client.Bytes) - exemptBytes);

@@ -50,7 +50,7 @@ internal sealed class RequestDispatch(ClientConnection client, Session session, 
 
     private RequestBatch? TakeBatch(int shard)
     {
-        RequestBatch batch = RequestBatch.Rent(client, isNeeded: session.IsStalled);
+        RequestBatch batch = RequestBatch.Rent(client, mustRun: session.IsStalled);
         session.TakeDispatched(shard, batch.Requests);
         if (batch.Requests.Count > 0)
             return batch;
@@ -62,9 +62,9 @@ internal sealed class RequestDispatch(ClientConnection client, Session session, 
     {
         if (session.Broker is not { HasDispatched: true } calls)
             return;
-        RequestBatch batch = RequestBatch.Rent(client, isNeeded: false);
-        if (calls.Take(batch.Requests) is { } left)
-            broker.OnLeft(left);
+        RequestBatch batch = RequestBatch.Rent(client, mustRun: false);
+        if (calls.Take(batch.Requests) is { } closed)
+            broker.OnSubscriberClosed(closed);
         if (calls.KeyEvents is { Length: > 0 } events)
         {
             broker.OnKeyEvents(events.Written.ToArray());

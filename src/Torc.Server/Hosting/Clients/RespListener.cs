@@ -11,13 +11,13 @@ using Torc.Server.Platform.Tls;
 namespace Torc.Server.Hosting.Clients;
 
 /// <summary>Creates the session and connection object for a new client of a running node.</summary>
-internal delegate ClientConnection ClientOpener(ConnectionContext connection, long id, string address, string localAddress, bool isOfCluster);
+internal delegate ClientConnection ClientOpener(ConnectionContext connection, long id, string address, string localAddress, bool isClusterClient);
 
 /// <summary>
 /// Handles new connections on all client ports. It sends an error to clients that exceed the connection limit or that
 /// protected mode rejects, answers with LOADING until the node is ready, and serves all others.
 /// </summary>
-internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax, Exposure exposure, DescriptorBudget shares, ILogger log)
+internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax, Exposure exposure, DescriptorBudget descriptors, ILogger log)
 {
     private static readonly byte[] TooMany = "-ERR max number of clients reached\r\n"u8.ToArray();
     private static readonly byte[] Stopping =
@@ -29,7 +29,7 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
     private volatile bool _isStopping;
 
     /// <summary>The connection limit that the client ports share.</summary>
-    internal ConnectionLimit Limit { get; } = new(shares.Clients + DescriptorBudget.Farewells, TooMany);
+    internal ConnectionLimit Limit { get; } = new(descriptors.Clients + DescriptorBudget.RejectionSlots, TooMany);
 
     internal bool IsStarted => _open is not null;
 
@@ -55,30 +55,30 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
         : null;
 
     /// <param name="connection">The new connection.</param>
-    /// <param name="isOfCluster">Whether it arrived on the port for Redis Cluster clients.</param>
-    internal async Task OnConnected(ConnectionContext connection, bool isOfCluster)
+    /// <param name="isClusterClient">Whether it arrived on the port for Redis Cluster clients.</param>
+    internal async Task OnConnected(ConnectionContext connection, bool isClusterClient)
     {
         long id = clients.NextId();
-        if (_open is null && !await ServeEarly(connection, id, isOfCluster))
+        if (_open is null && !await ServeEarly(connection, id, isClusterClient))
             return;
         await _barrier!.WhenOpen(); // The current users decide whether a new connection has to log in.
         if (_isStopping)
         {
-            await LingeringClose.Say(connection.Transport, MemcachedPort.InItsWords(connection, Stopping));
+            await LingeringClose.Close(connection.Transport, MemcachedPort.TranslateError(connection, Stopping));
             return;
         }
         if (Denies(connection))
         {
-            await LingeringClose.Say(connection.Transport, MemcachedPort.InItsWords(connection, Denied));
+            await LingeringClose.Close(connection.Transport, MemcachedPort.TranslateError(connection, Denied));
             return;
         }
         if (HasNoRoom())
         {
-            await LingeringClose.Say(connection.Transport, MemcachedPort.Has(connection) ? MemcachedPort.TooMany : TooMany);
+            await LingeringClose.Close(connection.Transport, MemcachedPort.Has(connection) ? MemcachedPort.TooMany : TooMany);
             return;
         }
         (string remote, string local) = AddressesOf(connection);
-        ClientConnection client = _open!(connection, id, remote, local, isOfCluster);
+        ClientConnection client = _open!(connection, id, remote, local, isClusterClient);
         clients.Add(client);
         try
         {
@@ -92,29 +92,29 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
     }
 
     /// <summary>Returns whether protected mode rejects a new client, and counts the rejection.</summary>
-    internal bool Denies(ConnectionContext connection) => Counted(exposure.Denies(connection));
+    internal bool Denies(ConnectionContext connection) => CountIfRejected(exposure.Denies(connection));
 
     /// <summary>Returns whether a new client would exceed the connection limit, and counts the rejection.</summary>
-    internal bool HasNoRoom() => Counted(clients.Count >= ClientsMax);
+    internal bool HasNoRoom() => CountIfRejected(clients.Count >= ClientsMax);
 
-    private bool Counted(bool isRejected)
+    private bool CountIfRejected(bool isRejected)
     {
         if (isRejected)
             clients.CountRejected();
         return isRejected;
     }
 
-    private int ClientsMax => Math.Min(clientsMax(), shares.ClientsBeside(LibcFile.OpenCount));
+    private int ClientsMax => Math.Min(clientsMax(), descriptors.ClientsMaxWith(LibcFile.OpenCount));
 
     /// <summary>
     /// Serves a client during loading. Returns true once the node is ready, or false if the connection has ended.
     /// </summary>
-    private async Task<bool> ServeEarly(ConnectionContext connection, long id, bool isOfCluster)
+    private async Task<bool> ServeEarly(ConnectionContext connection, long id, bool isClusterClient)
     {
         _early[id] = connection;
         try
         {
-            return await new LoadingClient(connection.Transport, () => _open is not null, isOfCluster, MemcachedPort.Has(connection)).Run();
+            return await new LoadingClient(connection.Transport, () => _open is not null, isClusterClient, MemcachedPort.Has(connection)).Run();
         }
         finally
         {

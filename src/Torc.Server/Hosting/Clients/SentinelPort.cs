@@ -28,12 +28,12 @@ internal sealed partial class SentinelPort(
     {
         if (!_service.HasMaster)
         {
-            if (_refusals.IsNews(nameof(NoMaster), HostClock.MonotonicMicros))
+            if (_refusals.ShouldLog(nameof(NoMaster), HostClock.MonotonicMicros))
                 NoMaster(log);
             return Task.CompletedTask;
         }
         connection.Features.Set(_service);
-        return listener.OnConnected(connection, isOfCluster: false);
+        return listener.OnConnected(connection, isClusterClient: false);
     }
 
     internal void Tick()
@@ -43,7 +43,7 @@ internal sealed partial class SentinelPort(
         foreach (ClientConnection connection in clients.All)
         {
             if (SentinelClient.Of(connection.Session) is { } client)
-                connection.Act(_ => client.Publish(events));
+                connection.WithSession(_ => client.Publish(events));
         }
     }
 

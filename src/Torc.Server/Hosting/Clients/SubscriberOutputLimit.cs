@@ -12,16 +12,16 @@ internal struct SubscriberOutputLimit
     private const long MicrosPerSecond = 1_000 * Instant.MicrosPerMs;
     private long _overSoftSinceMicros;
 
-    internal static bool IsOver(OutputLimits limits, long waitingBytes) => limits.SubscriberBytes > 0 && waitingBytes > limits.SubscriberBytes;
+    internal static bool ExceedsHardLimit(OutputLimits limits, long waitingBytes) => limits.SubscriberBytes > 0 && waitingBytes > limits.SubscriberBytes;
 
     /// <summary>Returns whether the subscriber must be disconnected. Call it about once a second.</summary>
-    internal bool HasEnded(OutputLimits limits, long waitingBytes, long nowMicros)
+    internal bool ShouldDisconnect(OutputLimits limits, long waitingBytes, long nowMicros)
     {
         if (limits.SubscriberSoftBytes == 0 || waitingBytes <= limits.SubscriberSoftBytes)
             _overSoftSinceMicros = 0;
         else if (_overSoftSinceMicros == 0)
             _overSoftSinceMicros = nowMicros;
-        return IsOver(limits, waitingBytes)
+        return ExceedsHardLimit(limits, waitingBytes)
             || (_overSoftSinceMicros > 0
                 && nowMicros - _overSoftSinceMicros >= limits.SubscriberSoftSeconds * MicrosPerSecond);
     }

@@ -27,12 +27,12 @@ internal sealed class CatchUpLog(ILogger log)
         bool isFirstCheck = _nextCheckMicros is null;
         _nextCheckMicros = nowMicros + CheckIntervalMicros;
         // The partitions of a new cluster lack nothing, but the shards may not have marked them as in sync yet.
-        bool isNewCluster = node.Control.WasBornWithMap && map.Epoch == Planner.FirstEpoch;
+        bool isNewCluster = node.Control.IsFoundingRun && map.Epoch == Planner.FirstEpoch;
         if (isFirstCheck && (isNewCluster || map.ReplicasPerPartition == 1))
             return;
         int behind = 0;
         for (int partition = 0; partition < map.PartitionCount; partition++)
-            behind += map.IsReplica(partition, view.Self) && !node.IsCompleteHere(partition) ? 1 : 0;
+            behind += map.IsReplica(partition, view.Self) && !node.IsInSyncHere(partition) ? 1 : 0;
         if (behind > 0 && _startedMicros is null)
         {
             _startedMicros = nowMicros;

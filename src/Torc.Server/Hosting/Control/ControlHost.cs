@@ -15,7 +15,7 @@ namespace Torc.Server.Hosting.Control;
 
 internal enum ControlWorkKind
 {
-    LinkNeeded, LinkUp, LinkDown, Frame, MapPersisted, VoteSaved, Request, LogWentBack, Replaced, Stop, Tick,
+    LinkNeeded, LinkUp, LinkDown, Frame, MapPersisted, VoteSaved, Request, LogRolledBack, Replaced, Stop, Tick,
 }
 
 /// <summary>One input of the control plane.</summary>
@@ -36,7 +36,7 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
     private ClusterView _published = parts.Node.Control.View;
     private ShardHost[] _shards = [];
     private PeerDialers? _dialers;
-    private int _tickWaits;
+    private int _isTickQueued;
     private int _persisting;
     private long _requests;
 
@@ -83,10 +83,10 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
     /// <summary>
     /// Submits an operator's request to the control plane. Returns the number under which its outcome will be reported.
     /// </summary>
-    internal long Ask(OperatorRequest wish)
+    internal long Submit(OperatorRequest request)
     {
         long number = Interlocked.Increment(ref _requests);
-        Add(new ControlWork(ControlWorkKind.Request, Subject: new ClusterRequest(number, wish)));
+        Add(new ControlWork(ControlWorkKind.Request, Subject: new ClusterRequest(number, request)));
         Pump();
         return number;
     }
@@ -95,9 +95,9 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
     /// Reports that this node's log was rolled back: a peer has seen a later log position than the one recovered at
     /// startup.
     /// </summary>
-    internal void OnLogWentBack(string detail)
+    internal void OnLogRolledBack(string detail)
     {
-        Add(new ControlWork(ControlWorkKind.LogWentBack, Subject: detail));
+        Add(new ControlWork(ControlWorkKind.LogRolledBack, Subject: detail));
         Pump();
     }
 
@@ -117,7 +117,7 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
 
     internal void Tick()
     {
-        if (Interlocked.Exchange(ref _tickWaits, 1) == 0)
+        if (Interlocked.Exchange(ref _isTickQueued, 1) == 0)
             Add(new ControlWork(ControlWorkKind.Tick));
         Pump();
     }
@@ -142,7 +142,7 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
         Outbox outbox = parts.Outboxes.Rent();
         step(_control, HostClock.Now, outbox);
         _peerDowns.OnEvents(outbox.Events, _published);
-        parts.Events.Take(outbox.Events);
+        parts.Events.Record(outbox.Events);
         foreach ((LinkQueue queue, LinkQueueAction action) in outbox.LinkQueueActions)
             parts.Links.Apply(queue, action);
         parts.Links.SendOnOpenLinks(outbox);
@@ -151,7 +151,7 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
         ClusterMap? map = outbox.MapToPersist;
         Vote? vote = outbox.VoteToPersist;
         parts.Outboxes.Return(outbox);
-        _dialers?.Follow(_control.Targets);
+        _dialers?.SetTargets(_control.Targets);
         if (_control.View != _published)
             Publish(_control.View);
         if (vote is not null)
@@ -186,7 +186,7 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
             case ControlWorkKind.Request:
                 control.Ask((ClusterRequest)work.Subject!, now, outbox);
                 break;
-            case ControlWorkKind.LogWentBack:
+            case ControlWorkKind.LogRolledBack:
                 control.OnLogRolledBack((string)work.Subject!, now, outbox);
                 break;
             case ControlWorkKind.Replaced:
@@ -196,7 +196,7 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
                 control.BeginStopping(now, outbox);
                 break;
             default:
-                Volatile.Write(ref _tickWaits, 0);
+                Volatile.Write(ref _isTickQueued, 0);
                 control.Tick(now, outbox);
                 _catchUps.Tick(parts.Node, _hadMap, now.MonotonicMicros);
                 break;

@@ -41,14 +41,14 @@ internal sealed class PeerDownLog(ILogger log)
     /// <param name="before">The view before the turn.</param>
     internal void OnEvents(List<NodeEvent> events, ClusterView before)
     {
-        foreach (NodeEvent happened in events)
+        foreach (NodeEvent nodeEvent in events)
         {
-            if (happened.Kind != NodeEventKind.PeerDown)
+            if (nodeEvent.Kind != NodeEventKind.PeerDown)
                 continue;
             if (_lastTurnMicros < _afterPauseEndsMicros)
-                log.PeerLostInPause(happened.Node);
+                log.PeerLostInPause(nodeEvent.Node);
             else
-                log.PeerDown(happened.Node, ReasonFor(happened.Node, before), happened.Detail ?? "");
+                log.PeerDown(nodeEvent.Node, ReasonFor(nodeEvent.Node, before), nodeEvent.Detail ?? "");
         }
     }
 

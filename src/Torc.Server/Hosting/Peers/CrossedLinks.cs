@@ -51,9 +51,9 @@ internal sealed class CrossedLinks(Func<ushort, bool> isLinked)
     }
 
     /// <summary>Records that a handshake has finished, whether or not it produced a link.</summary>
-    internal void End(ushort peer, bool dialled)
+    internal void End(ushort peer, bool dialed)
     {
         lock (_gate)
-            (dialled ? _greeted : _answered).Remove(peer);
+            (dialed ? _greeted : _answered).Remove(peer);
     }
 }

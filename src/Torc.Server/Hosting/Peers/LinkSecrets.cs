@@ -21,11 +21,11 @@ internal sealed class LinkSecrets(Func<IReadOnlyList<string>> texts)
     /// Returns the secret to authenticate with, followed by the others that are accepted. Empty if the cluster has no
     /// secret.
     /// </summary>
-    /// <param name="dialled">The address that this node dialed, or an empty string for an incoming connection.</param>
-    internal IReadOnlyList<ClusterSecret> For(string dialled)
+    /// <param name="address">The address that this node dialed, or an empty string for an incoming connection.</param>
+    internal IReadOnlyList<ClusterSecret> For(string address)
     {
         IReadOnlyList<string> known = texts();
-        int first = dialled.Length == 0 || known.Count == 0 ? 0 : _refusals.GetValueOrDefault(dialled) % known.Count;
+        int first = address.Length == 0 || known.Count == 0 ? 0 : _refusals.GetValueOrDefault(address) % known.Count;
         return [.. known.Skip(first).Concat(known.Take(first)).Select(static text => new ClusterSecret(text))];
     }
 
@@ -33,11 +33,11 @@ internal sealed class LinkSecrets(Func<IReadOnlyList<string>> texts)
     /// Records that the peer at an address rejected the secret, so that the next connection tries the next secret.
     /// </summary>
     /// <returns>False if all secrets have been tried.</returns>
-    internal bool TryNext(string dialled)
+    internal bool TryNext(string address)
     {
         if (_refusals.Count >= AddressesMax)
             _refusals.Clear();
-        int refusals = _refusals.AddOrUpdate(dialled, 1, static (_, before) => before + 1);
+        int refusals = _refusals.AddOrUpdate(address, 1, static (_, before) => before + 1);
         return texts().Count is > 1 and int count && refusals % count != 0;
     }
 }

@@ -26,19 +26,19 @@ internal sealed class PeerDialer(
         {
             long began = HostClock.MonotonicMicros;
             // Do not dial if the peer has already connected to this node.
-            string reason = peer is { } node && links.Of(node) is not null ? lastReason : await Once(cancelled);
+            string reason = peer is { } node && links.Of(node) is not null ? lastReason : await DialAndServe(cancelled);
             if (cancelled.IsCancellationRequested)
                 return;
             if (reason != lastReason)
                 log.PeerLinkFailed(peer ?? -1, address.ToString(), reason);
             lastReason = reason;
-            bool lasted = HostClock.MonotonicMicros - began > PauseMsMax * Base.Instant.MicrosPerMs;
-            pauseMs = lasted ? FirstPauseMs : Math.Min(pauseMs * 2, PauseMsMax);
+            bool wasStable = HostClock.MonotonicMicros - began > PauseMsMax * Base.Instant.MicrosPerMs;
+            pauseMs = wasStable ? FirstPauseMs : Math.Min(pauseMs * 2, PauseMsMax);
             await Task.Delay(pauseMs / 2 + Random.Shared.Next(pauseMs / 2 + 1), cancelled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private async Task<string> Once(CancellationToken cancelled)
+    private async Task<string> DialAndServe(CancellationToken cancelled)
     {
         try
         {

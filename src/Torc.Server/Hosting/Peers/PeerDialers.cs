@@ -18,21 +18,21 @@ internal sealed class PeerDialers(
     private readonly Dictionary<LinkTarget, CancellationTokenSource> _dialers = [];
     private readonly List<Task> _running = [];
     private readonly Lock _gate = new();
-    private ImmutableArray<LinkTarget> _present = [];
+    private ImmutableArray<LinkTarget> _targets = [];
 
     /// <summary>
     /// Starts and stops dialers to match the targets. Thread-safe, and cheap if the targets have not changed.
     /// </summary>
-    internal void Follow(ImmutableArray<LinkTarget> targets)
+    internal void SetTargets(ImmutableArray<LinkTarget> targets)
     {
         lock (_gate)
         {
-            if (targets == _present || stopping.IsCancellationRequested)
+            if (targets == _targets || stopping.IsCancellationRequested)
                 return;
-            _present = targets;
-            foreach (LinkTarget gone in _dialers.Keys.Except(targets).ToArray())
+            _targets = targets;
+            foreach (LinkTarget removed in _dialers.Keys.Except(targets).ToArray())
             {
-                _dialers.Remove(gone, out CancellationTokenSource? end);
+                _dialers.Remove(removed, out CancellationTokenSource? end);
                 end!.Cancel();
                 end.Dispose();
             }

@@ -12,7 +12,7 @@ internal sealed class PeerRefusedException(string message) : Exception(message);
 /// <summary>Runs a <see cref="LinkHandshake"/> over a network connection, with a timeout.</summary>
 internal static class PeerHandshake
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(3);
 
     /// <param name="pipe">The new connection.</param>
     /// <param name="handshake">This node's handshake state machine.</param>
@@ -25,21 +25,21 @@ internal static class PeerHandshake
         IDuplexPipe pipe, LinkHandshake handshake, Func<PeerGreeting, bool, bool>? mayAnswer,
         CancellationToken cancelled)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
-        patience.CancelAfter(Patience);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        timeout.CancelAfter(HandshakeTimeout);
         using var bytes = new ByteWriter();
         handshake.Start(bytes);
         var outcome = LinkHandshakeOutcome.NeedMore;
         while (true)
         {
             if (bytes.Length > 0)
-                await pipe.Output.WriteAsync(bytes.WrittenMemory, patience.Token);
+                await pipe.Output.WriteAsync(bytes.WrittenMemory, timeout.Token);
             bytes.Clear();
             if (outcome == LinkHandshakeOutcome.Done)
                 return handshake.Peer!;
             if (outcome == LinkHandshakeOutcome.Refused)
                 throw new PeerRefusedException(handshake.Problem);
-            ReadResult read = await pipe.Input.ReadAsync(patience.Token);
+            ReadResult read = await pipe.Input.ReadAsync(timeout.Token);
             outcome = Step(handshake, read.Buffer, bytes, out SequencePosition taken);
             pipe.Input.AdvanceTo(taken);
             if (outcome != LinkHandshakeOutcome.Refused && handshake.Peer is { } peer && mayAnswer?.Invoke(peer, outcome == LinkHandshakeOutcome.Done) == false)

@@ -23,7 +23,7 @@ internal sealed class PeerLink : IDisposable
     internal const long UnfinishedBytesMax = 64L << 20;
 
     /// <summary>Under a low memory limit, the two limits above are the memory limit divided by these numbers.</summary>
-    private const int WaitingOneIn = 5, UnfinishedOneIn = 64;
+    private const int WaitingDivisor = 5, UnfinishedDivisor = 64;
 
     /// <summary>
     /// The smallest send queue limit, which leaves room for a maximum-size frame behind other frames.
@@ -50,12 +50,12 @@ internal sealed class PeerLink : IDisposable
 
     internal PeerLink(PeerGreeting greeting, IDuplexPipe pipe, bool isGuest = false, long memoryBytes = long.MaxValue)
     {
-        _unfinishedBytesMax = Math.Min(memoryBytes / UnfinishedOneIn, UnfinishedBytesMax);
+        _unfinishedBytesMax = Math.Min(memoryBytes / UnfinishedDivisor, UnfinishedBytesMax);
         Greeting = greeting;
         Node = greeting.Node;
         IsGuest = isGuest;
         _pipe = pipe;
-        long waitingBytesMax = Math.Clamp(memoryBytes / WaitingOneIn, WaitingBytesMin, WaitingBytesMax);
+        long waitingBytesMax = Math.Clamp(memoryBytes / WaitingDivisor, WaitingBytesMin, WaitingBytesMax);
         _sender = new PipeSender(pipe.Output, waitingBytesMax, End);
     }
 
@@ -140,13 +140,13 @@ internal sealed class PeerLink : IDisposable
                     return _endReason;
                 Interlocked.Exchange(ref _heardMicros, HostClock.MonotonicMicros);
                 Interlocked.Add(ref _inputBytes, read.Buffer.Length);
-                string? problem = Take(read.Buffer, onFrame);
+                string? problem = ParseFrames(read.Buffer, onFrame);
                 _pipe.Input.AdvanceTo(read.Buffer.End);
                 if (problem is not null)
                     return problem;
                 if (read.IsCompleted)
                     return "the peer closed the connection";
-                await WhenFewUnfinished();
+                await WhenBacklogDrains();
             }
         }
         catch (OperationCanceledException)
@@ -178,7 +178,7 @@ internal sealed class PeerLink : IDisposable
         _ending.Dispose();
     }
 
-    private string? Take(ReadOnlySequence<byte> bytes, Action<PeerLink, ByteWriter> onFrame)
+    private string? ParseFrames(ReadOnlySequence<byte> bytes, Action<PeerLink, ByteWriter> onFrame)
     {
         foreach (ReadOnlyMemory<byte> piece in bytes)
         {
@@ -208,7 +208,7 @@ internal sealed class PeerLink : IDisposable
         return null;
     }
 
-    private Task WhenFewUnfinished()
+    private Task WhenBacklogDrains()
     {
         lock (_gate)
         {

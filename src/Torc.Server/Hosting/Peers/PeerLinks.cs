@@ -35,8 +35,8 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
     internal PeerLink? Of(ushort node)
     {
         PeerLink?[] links = Volatile.Read(ref _links);
-        int place = GuestLinks.PlaceOf(node);
-        return place < links.Length ? Volatile.Read(ref links[place]) : null;
+        int index = GuestLinks.IndexOf(node);
+        return index < links.Length ? Volatile.Read(ref links[index]) : null;
     }
 
     /// <summary>The bytes received from and sent to all peers since startup.</summary>
@@ -135,29 +135,29 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
         {
             if (link.IsGuest && !TryFindGuestNumber(link))
                 return "too many connections from nodes that are not members";
-            int place = GuestLinks.PlaceOf(link.Node);
-            if (place >= _links.Length)
+            int index = GuestLinks.IndexOf(link.Node);
+            if (index >= _links.Length)
             {
-                PeerLink?[] longer = new PeerLink?[place + 1];
+                PeerLink?[] longer = new PeerLink?[index + 1];
                 _links.CopyTo(longer, 0);
                 Volatile.Write(ref _links, longer);
             }
-            if (_links[place] is { } older)
+            if (_links[index] is { } older)
             {
                 older.End("the peer opened another connection");
                 OnEnded(link.Node, older.EndReason);
             }
-            Volatile.Write(ref _links[place], link);
+            Volatile.Write(ref _links[index], link);
             onUp(link.Node);
         }
         string reason = await link.Receive(onFrame);
         lock (_gate)
         {
             _past = (_past.Input + link.Traffic.Input, _past.Output + link.Traffic.Output);
-            int place = GuestLinks.PlaceOf(link.Node);
-            if (_links[place] == link)
+            int index = GuestLinks.IndexOf(link.Node);
+            if (_links[index] == link)
             {
-                Volatile.Write(ref _links[place], null);
+                Volatile.Write(ref _links[index], null);
                 OnEnded(link.Node, reason);
             }
         }

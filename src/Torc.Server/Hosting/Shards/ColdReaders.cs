@@ -13,21 +13,21 @@ internal sealed class ColdReaders : IDisposable
     private const int Threads = 4;
 
     /// <summary>After a read of this size, the thread waits while the process is above its memory limit.</summary>
-    private const int BrakedFromBytes = 256 << 10;
-    private const int BrakedMsMax = 100;
+    private const int ThrottleFromBytes = 256 << 10;
+    private const int ThrottleMsMax = 100;
 
     private readonly MemoryBrake _brake;
     // Also serves as its own lock. Waiting threads sleep at once, whereas .NET's blocking queues spin first.
     private readonly Queue<(ShardHost Host, ColdRead Read)> _reads = new();
     private readonly Thread[] _threads;
-    private readonly IFatalErrorHandler _fate;
+    private readonly IFatalErrorHandler _fatalErrors;
     private readonly PromotionPacer _pacer = new();
     private bool _isClosed;
 
-    internal ColdReaders(IFatalErrorHandler fate, MemoryBrake brake)
+    internal ColdReaders(IFatalErrorHandler fatalErrors, MemoryBrake brake)
     {
         _brake = brake;
-        _fate = fate;
+        _fatalErrors = fatalErrors;
         _threads = new Thread[Threads];
         for (int i = 0; i < Threads; i++)
         {
@@ -53,7 +53,7 @@ internal sealed class ColdReaders : IDisposable
     {
         // A nonblocking read that misses the cache still starts disk I/O, and can block if the disk's queue is full.
         // Skip the attempt when reads are backed up.
-        if (Waiting < Threads && read.TryRunAtOnce())
+        if (Waiting < Threads && read.TryRunInline())
         {
             host.OnColdRead(read);
             return;
@@ -91,19 +91,19 @@ internal sealed class ColdReaders : IDisposable
                 if (read.BuildsValue)
                     _pacer.OnAllocated(allocatedBytes);
                 host.OnColdRead(read);
-                if (allocatedBytes >= BrakedFromBytes)
+                if (allocatedBytes >= ThrottleFromBytes)
                     WaitForMemory(allocatedBytes);
             }
         }
         catch (Exception error)
         {
-            _fate.Fail(error);
+            _fatalErrors.Fail(error);
         }
     }
 
     private void WaitForMemory(long bytes)
     {
-        for (int waitedMs = 0; waitedMs < BrakedMsMax && _brake.IsOn(bytes); waitedMs++)
+        for (int waitedMs = 0; waitedMs < ThrottleMsMax && _brake.IsOn(bytes); waitedMs++)
             Thread.Sleep(1);
     }
 

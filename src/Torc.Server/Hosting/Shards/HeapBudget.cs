@@ -10,13 +10,13 @@ namespace Torc.Server.Hosting.Shards;
 internal sealed class HeapBudget(long limitBytes)
 {
     /// <summary>Room for the collector's own tables, for young objects, and for growth between measurements.</summary>
-    private const int ReserveOneIn = 10;
+    private const int ReserveDivisor = 10;
     private const long ReserveBytesMin = 64L << 20;
 
     /// <summary>
     /// Growth by the limit divided by this number triggers a collection, which refreshes the estimate.
     /// </summary>
-    private const int UnmeasuredOneIn = 32;
+    private const int UnmeasuredDivisor = 32;
 
     /// <summary>
     /// The interval of forced collections near the limit. Freed memory shows only after a collection, and a full node
@@ -25,7 +25,7 @@ internal sealed class HeapBudget(long limitBytes)
     private const long CollectionIntervalMicros = 30_000_000;
 
     private readonly long _usableBytes =
-        limitBytes - Math.Max(limitBytes / ReserveOneIn, Math.Min(ReserveBytesMin, limitBytes / 4));
+        limitBytes - Math.Max(limitBytes / ReserveDivisor, Math.Min(ReserveBytesMin, limitBytes / 4));
 
     private long _otherBytes = long.MaxValue;
     private long _largeBytes;
@@ -51,13 +51,13 @@ internal sealed class HeapBudget(long limitBytes)
     /// <param name="nowMicros">The monotonic time.</param>
     internal bool Measure(long heapBytes, long largeBytes, long lastCollection, long nowMicros)
     {
-        long beside = Math.Max(0, heapBytes - largeBytes);
+        long otherBytes = Math.Max(0, heapBytes - largeBytes);
         _largeBytes = largeBytes;
-        _otherBytes = lastCollection == _lastCollection ? Math.Min(_otherBytes, beside) : beside;
+        _otherBytes = lastCollection == _lastCollection ? Math.Min(_otherBytes, otherBytes) : otherBytes;
         if (lastCollection != _lastCollection)
             _lastCollectionMicros = nowMicros;
         _lastCollection = lastCollection;
-        return (heapBytes > _usableBytes / 4 * 3 && beside - _otherBytes > limitBytes / UnmeasuredOneIn)
+        return (heapBytes > _usableBytes / 4 * 3 && otherBytes - _otherBytes > limitBytes / UnmeasuredDivisor)
             || (IsTight && nowMicros - _lastCollectionMicros > CollectionIntervalMicros);
     }
 }

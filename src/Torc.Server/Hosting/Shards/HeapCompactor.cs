@@ -13,7 +13,7 @@ internal sealed class HeapCompactor
     private const long SmallObjectBytesMax = 64L << 20;
 
     /// <summary>The node runs for this multiple of a pause before the next one.</summary>
-    private const int RestFactor = 8;
+    private const int CooldownFactor = 8;
 
     private const int OldGeneration = 2;
 
@@ -34,6 +34,6 @@ internal sealed class HeapCompactor
         long beganMicros = HostClock.MonotonicMicros;
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         long endedMicros = HostClock.MonotonicMicros;
-        return endedMicros + (RestFactor * (endedMicros - beganMicros));
+        return endedMicros + (CooldownFactor * (endedMicros - beganMicros));
     }
 }

@@ -33,7 +33,7 @@ internal sealed class HeapGovernor(IReadOnlyList<Shard> shards, ILogger log)
         if (_budget.Measure(heapBytes, _largeBytes.Sum(), lastCollection, now) && _collecting.IsCompleted)
             _collecting = Task.Run(static () => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false));
 
-        long largeShare = MemoryShares.Level(_budget.LargeBytesMax, _largeBytes);
+        long largeShare = MemoryShares.FairShare(_budget.LargeBytesMax, _largeBytes);
         for (int index = 0; index < shards.Count; index++)
         {
             shards[index].Eviction.LargeBytesMax = largeShare;

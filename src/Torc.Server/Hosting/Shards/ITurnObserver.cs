@@ -14,5 +14,5 @@ internal interface ITurnObserver
     /// <param name="before">Where the log ended before the turn.</param>
     /// <param name="after">Where the log ends now.</param>
     /// <param name="now">The cluster map that the turn reported, if any.</param>
-    void Note(long timeMs, long before, long after, ClusterMap? now);
+    void OnTurn(long timeMs, long before, long after, ClusterMap? now);
 }

@@ -15,7 +15,7 @@ internal sealed class MemoryBrake(Func<long> readResidentBytes)
     /// The brake tolerates an excess of the limit divided by this number, because a full node is often slightly above
     /// its limit.
     /// </summary>
-    private const int ToleranceOneIn = 50;
+    private const int ToleranceDivisor = 50;
 
     private const long MeasuredEveryBytes = 512 << 10;
 
@@ -27,7 +27,7 @@ internal sealed class MemoryBrake(Func<long> readResidentBytes)
     /// <summary>Call it on every tick, from one thread.</summary>
     internal void Tick(long limitBytes, long residentBytes, long nowMicros)
     {
-        long thresholdBytes = limitBytes + (limitBytes / ToleranceOneIn);
+        long thresholdBytes = limitBytes + (limitBytes / ToleranceDivisor);
         if (residentBytes <= thresholdBytes)
             _lastWithinMicros = nowMicros;
         if (nowMicros - _lastWithinMicros > HeldMicrosMax)

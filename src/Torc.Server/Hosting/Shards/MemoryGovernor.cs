@@ -22,14 +22,14 @@ internal sealed class MemoryGovernor(
     /// A collection is triggered when the heap has grown by the limit divided by this number, subject to the minimum
     /// growth and interval below.
     /// </summary>
-    private const int GarbageOneIn = 32;
+    private const int GarbageDivisor = 32;
     private const long GarbageBytesMin = 4L << 20;
-    private const long CollectedApartMicros = 100_000;
+    private const long CollectionIntervalMicros = 100_000;
 
-    private const long WarnedApartMicros = 600_000_000;
+    private const long WarningIntervalMicros = 600_000_000;
 
     /// <summary>The log suggests <c>maxmemory-scope</c> if the overhead exceeds this fraction of the limit.</summary>
-    private const int OverheadOneIn = 3;
+    private const int OverheadDivisor = 3;
 
     /// <summary>Below this limit, the arrays that the shared pool keeps would take too much of it.</summary>
     private const long FrugalBelowBytes = 2L << 30;
@@ -37,17 +37,17 @@ internal sealed class MemoryGovernor(
     private const long CompactedAfterBytes = 32L << 20;
 
     /// <summary>While a command waits for room, the stores get this long to shrink before a compaction.</summary>
-    private const int LooksBeforeCompaction = 6;
-    private const int FreeHeapOneIn = 8;
+    private const int TicksBeforeCompaction = 6;
+    private const int FreeHeapDivisor = 8;
 
     private readonly MemoryShares _shares = new();
     private readonly HeapCompactor _compactor = new();
     private readonly long[] _usedBytes = new long[shards.Count];
     private long _leastHeapBytes = long.MaxValue;
-    private long _collectsFromMicros, _warnsFromMicros;
+    private long _nextCollectionMicros, _nextWarningMicros;
     private long _warnedLimitBytes;
     private long _allocatedBytes;
-    private int _looksWithoutRoom;
+    private int _ticksWithoutRoom;
     private bool _isMemoryShort; // Never cleared, because the shortage would return without the limit.
 
     /// <summary>Whether a memory limit is being enforced on the stores. May be read from any thread.</summary>
@@ -57,7 +57,7 @@ internal sealed class MemoryGovernor(
     /// Measures memory and updates the limits. Call it at every tick interval, from one thread that does not wait for
     /// the shards.
     /// </summary>
-    internal void Look()
+    internal void Tick()
     {
         var limits = new MemoryLimits(settings.Now, ProcessLimits.MemoryBytes);
         long resident = ResidentMemory.ReadBytes();
@@ -85,8 +85,8 @@ internal sealed class MemoryGovernor(
         long reusable = wanted == 0 ? 0 : ReusableBytes();
         transactions.BytesMax = IsEnforcing ? limits.TransactionBytes : long.MaxValue;
         transactions.RoomBytes = limits.TransactionCeilingBytes - resident + reusable;
-        _looksWithoutRoom = wanted > 0 && wanted > transactions.RoomBytes ? _looksWithoutRoom + 1 : 0;
-        if (_looksWithoutRoom >= LooksBeforeCompaction && HasMuchFreeHeap(limits.ProcessBytes))
+        _ticksWithoutRoom = wanted > 0 && wanted > transactions.RoomBytes ? _ticksWithoutRoom + 1 : 0;
+        if (_ticksWithoutRoom >= TicksBeforeCompaction && HasMuchFreeHeap(limits.ProcessBytes))
             _compactor.Request(now);
         return limits.CanShrinkStores ? Math.Max(0, wanted - reusable) : 0;
     }
@@ -105,7 +105,7 @@ internal sealed class MemoryGovernor(
     /// <summary>Whether a compaction would free much. Collections that have just been evicted count as free.</summary>
     private bool HasMuchFreeHeap(long limitBytes) =>
         GC.GetGCMemoryInfo().TotalCommittedBytes - shards.Sum(static shard => shard.Eviction.LargeBytes)
-            > limitBytes / FreeHeapOneIn;
+            > limitBytes / FreeHeapDivisor;
 
     private (long Share, long StoresBytes) ShareOf(MemoryLimits limits, long resident, long now)
     {
@@ -127,8 +127,8 @@ internal sealed class MemoryGovernor(
         if (IsNear(resident, limits.ProcessBytes) || (dataBytes > 0 && IsNear(_usedBytes.Sum(), dataBytes)))
             CollectGarbage(dataBytes > 0 ? dataBytes : limitBytes, largeBytes, now);
         if (countsDataOnly)
-            return (Math.Max(1, MemoryShares.Level(storesBytesMax, _usedBytes)), storesBytesMax);
-        long share = _shares.Look(limitBytes, storesBytesMax, resident, _usedBytes, largeBytes);
+            return (Math.Max(1, MemoryShares.FairShare(storesBytesMax, _usedBytes)), storesBytesMax);
+        long share = _shares.Update(limitBytes, storesBytesMax, resident, _usedBytes, largeBytes);
         if (_shares.IsTooLow && resident > limitBytes && HasAllocatedMuch())
             _compactor.Request(now);
         if (givenBytes > 0 && dataBytes == 0)
@@ -150,17 +150,17 @@ internal sealed class MemoryGovernor(
     }
 
     private static bool IsNear(long bytes, long limitBytes) =>
-        bytes > limitBytes - (limitBytes / MemoryShares.KeptOneIn);
+        bytes > limitBytes - (limitBytes / MemoryShares.MinShareDivisor);
 
     private void WarnOfOverhead(long limitBytes, long now)
     {
-        if (_shares.IsTooLow && now >= _warnsFromMicros)
+        if (_shares.IsTooLow && now >= _nextWarningMicros)
         {
-            _warnsFromMicros = now + WarnedApartMicros;
+            _nextWarningMicros = now + WarningIntervalMicros;
             _warnedLimitBytes = limitBytes;
-            log.LimitTooLow(limitBytes >> 20, _shares.OtherBytes >> 20, (limitBytes / MemoryShares.KeptOneIn) >> 20);
+            log.LimitTooLow(limitBytes >> 20, _shares.OtherBytes >> 20, (limitBytes / MemoryShares.MinShareDivisor) >> 20);
         }
-        else if (_shares.OtherBytes > limitBytes / OverheadOneIn && _warnedLimitBytes != limitBytes)
+        else if (_shares.OtherBytes > limitBytes / OverheadDivisor && _warnedLimitBytes != limitBytes)
         {
             _warnedLimitBytes = limitBytes;
             log.LargeOverhead(limitBytes >> 20, _shares.OtherBytes >> 20);
@@ -169,11 +169,11 @@ internal sealed class MemoryGovernor(
 
     private void CollectGarbage(long limitBytes, long largeBytes, long now)
     {
-        long beside = GC.GetTotalMemory(forceFullCollection: false) - largeBytes;
-        _leastHeapBytes = Math.Min(_leastHeapBytes, beside);
-        if (beside - _leastHeapBytes < Math.Max(GarbageBytesMin, limitBytes / GarbageOneIn) || now < _collectsFromMicros)
+        long otherBytes = GC.GetTotalMemory(forceFullCollection: false) - largeBytes;
+        _leastHeapBytes = Math.Min(_leastHeapBytes, otherBytes);
+        if (otherBytes - _leastHeapBytes < Math.Max(GarbageBytesMin, limitBytes / GarbageDivisor) || now < _nextCollectionMicros)
             return;
-        (_leastHeapBytes, _collectsFromMicros) = (long.MaxValue, now + CollectedApartMicros);
+        (_leastHeapBytes, _nextCollectionMicros) = (long.MaxValue, now + CollectionIntervalMicros);
         ThreadPool.UnsafeQueueUserWorkItem(static _ => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false), null);
     }
 }

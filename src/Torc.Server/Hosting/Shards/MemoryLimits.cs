@@ -12,11 +12,11 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     /// Recovery may use the limit divided by this number. The rest is for the runtime and the in-memory key
     /// directories.
     /// </summary>
-    private const int RecoveryOneIn = 4;
+    private const int RecoveryDivisor = 4;
 
-    private const int EditedOneIn = 32;
+    private const int EditedDivisor = 32;
 
-    private const int ReplyOneIn = 8;
+    private const int ReplyDivisor = 8;
     private const long ReplyBytesMin = 32 << 20;
     private const long TransactionBytesMin = 240 << 20;
     private const int TransactionPercent = 60;
@@ -52,10 +52,10 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     /// The memory budget of all shards for rows whose updates are logged as differences (edits). Actual use can reach
     /// twice this amount.
     /// </summary>
-    internal long EditedBytes => ProcessBytes / EditedOneIn;
+    internal long EditedBytes => ProcessBytes / EditedDivisor;
 
     /// <summary>The limit on a reply that is assembled from several keys, which is in memory several times.</summary>
-    internal long ReplyBytes => Math.Max(ProcessBytes / ReplyOneIn, ReplyBytesMin);
+    internal long ReplyBytes => Math.Max(ProcessBytes / ReplyDivisor, ReplyBytesMin);
 
     /// <summary>The memory for all copies of the values that transactions load.</summary>
     internal long TransactionBytes => Math.Max(ProcessBytes / 100 * TransactionPercent, TransactionBytesMin);
@@ -81,7 +81,7 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     /// </summary>
     internal (int Shards, long BytesEach) Recovery(int shards, long segmentBytes)
     {
-        long bytes = ProcessBytes / RecoveryOneIn;
+        long bytes = ProcessBytes / RecoveryDivisor;
         int atOnce = (int)Math.Clamp(bytes / segmentBytes, 1, shards);
         return (atOnce, bytes / atOnce);
     }

@@ -8,39 +8,39 @@ namespace Torc.Server.Hosting.Shards;
 internal sealed class MemoryShares
 {
     /// <summary>The stores always get at least the limit divided by this number, regardless of the overhead.</summary>
-    internal const int KeptOneIn = 8;
+    internal const int MinShareDivisor = 8;
 
     /// <summary>
     /// The target is below the limit by the limit divided by this number, because writes can run ahead of eviction.
     /// </summary>
-    private const int MarginOneIn = 100;
+    private const int MarginDivisor = 100;
 
     /// <summary>
     /// Overhead counts only after it has lasted for this many samples, because memory that a store has freed may still
     /// be resident.
     /// </summary>
-    private const int LooksToCount = 3;
+    private const int WindowSamples = 3;
 
     /// <summary>
     /// When the overhead falls, each sample lowers the estimate by the difference divided by this number, so that
     /// fluctuations do not repeatedly fill and empty the stores.
     /// </summary>
-    private const int EasedOneIn = 128;
+    private const int DecayDivisor = 128;
 
     /// <summary>
     /// When the overhead rises, each sample raises the estimate by at least the difference divided by this number. The
     /// rise is this slow if large rows dominate and the process is within its limit, because evicted large rows look
     /// like overhead until several garbage collections later.
     /// </summary>
-    private const int LargeOneIn = 64;
+    private const int RiseDivisor = 64;
 
     /// <summary>
     /// A shard that uses less than the others keeps headroom of an equal share divided by this number.
     /// </summary>
-    private const int RoomOneIn = 32;
+    private const int HeadroomDivisor = 32;
 
-    private readonly long[] _lately = new long[LooksToCount];
-    private int _looks;
+    private readonly long[] _recentOverhead = new long[WindowSamples];
+    private int _samples;
 
     /// <summary>The estimated overhead: resident memory that belongs to no store.</summary>
     internal long OtherBytes { get; private set; }
@@ -60,35 +60,35 @@ internal sealed class MemoryShares
     /// <param name="residentBytes">The current resident memory of the process.</param>
     /// <param name="usedBytes">The memory that each store uses. This method sorts the span.</param>
     /// <param name="largeBytes">The part of the stores' memory that large rows use.</param>
-    internal long Look(long limitBytes, long storesBytesMax, long residentBytes, Span<long> usedBytes, long largeBytes = 0)
+    internal long Update(long limitBytes, long storesBytesMax, long residentBytes, Span<long> usedBytes, long largeBytes = 0)
     {
         long other = residentBytes;
         foreach (long used in usedBytes)
             other -= used;
-        double prompt = residentBytes > limitBytes + (limitBytes / MarginOneIn) ? 1 : 1 - (largeBytes / (double)Math.Max(1, residentBytes - other));
-        if (_looks == 0)
-            Array.Fill(_lately, OtherBytes = other);
-        _looks = (_looks % LooksToCount) + 1;
-        _lately[_looks - 1] = other;
-        other = _lately.Min();
-        OtherBytes += (long)((other - OtherBytes) * (other < OtherBytes ? 1.0 / EasedOneIn : Math.Max(Math.Pow(prompt, 4), 1.0 / LargeOneIn)));
-        long left = limitBytes - (limitBytes / MarginOneIn) - OtherBytes;
-        IsTooLow = left < limitBytes / KeptOneIn;
-        StoresBytes = Math.Min(Math.Max(left, limitBytes / KeptOneIn), storesBytesMax);
-        return Math.Max(1, Level(StoresBytes, usedBytes));
+        double responsiveness = residentBytes > limitBytes + (limitBytes / MarginDivisor) ? 1 : 1 - (largeBytes / (double)Math.Max(1, residentBytes - other));
+        if (_samples == 0)
+            Array.Fill(_recentOverhead, OtherBytes = other);
+        _samples = (_samples % WindowSamples) + 1;
+        _recentOverhead[_samples - 1] = other;
+        other = _recentOverhead.Min();
+        OtherBytes += (long)((other - OtherBytes) * (other < OtherBytes ? 1.0 / DecayDivisor : Math.Max(Math.Pow(responsiveness, 4), 1.0 / RiseDivisor)));
+        long left = limitBytes - (limitBytes / MarginDivisor) - OtherBytes;
+        IsTooLow = left < limitBytes / MinShareDivisor;
+        StoresBytes = Math.Min(Math.Max(left, limitBytes / MinShareDivisor), storesBytesMax);
+        return Math.Max(1, FairShare(StoresBytes, usedBytes));
     }
 
-    /// <summary>Divides a total among the stores as <see cref="Look"/> does, and sorts the span.</summary>
-    internal static long Level(long bytes, Span<long> usedBytes)
+    /// <summary>Divides a total among the stores as <see cref="Update"/> does, and sorts the span.</summary>
+    internal static long FairShare(long bytes, Span<long> usedBytes)
     {
         usedBytes.Sort();
-        long room = bytes / usedBytes.Length / RoomOneIn;
+        long headroom = bytes / usedBytes.Length / HeadroomDivisor;
         int sharing = usedBytes.Length;
         foreach (long used in usedBytes[..^1])
         {
-            if (used + room >= bytes / sharing)
+            if (used + headroom >= bytes / sharing)
                 break;
-            bytes -= used + room;
+            bytes -= used + headroom;
             sharing--;
         }
         return bytes / sharing;

@@ -53,7 +53,7 @@ internal sealed class ShardCommitter
     private const long SharedSyncMicrosMax = 1_000;
 
     /// <summary>The values of the signal: which thread has been woken for this shard.</summary>
-    private const int NotSignalled = 0, OwnThread = 1, FirstThread = 2;
+    private const int NotSignaled = 0, OwnThread = 1, FirstThread = 2;
 
     /// <summary>Weight of the newest sync in the running mean of their durations: one eighth.</summary>
     private const int MeanShift = 3;
@@ -67,7 +67,7 @@ internal sealed class ShardCommitter
     private readonly WakeUp _work = new();
     private readonly Thread[] _threads;
     private ShardCommitter[] _team;
-    private int _signalled;
+    private int _signaled;
     private long _lastSyncMicros;
     private long _flushedTo;
     private FlushGroup? _turnWrite;
@@ -84,7 +84,7 @@ internal sealed class ShardCommitter
         _writes = storage.Mode == StorageMode.Log;
         _syncsFirst = storage.Durability == Durability.Always;
         _gate = new DurabilityGate(DurabilityGate.ModeFor(storage), repliesMayOvertake: true, host.SendInOrder);
-        NoteOpen();
+        AdvanceGate();
         _team = [this];
         _threads = _syncsFirst ? [MakeThread(RunCommits, "commit")] : [MakeThread(RunWrites, "write"), MakeThread(RunSyncs, "sync")];
     }
@@ -99,7 +99,7 @@ internal sealed class ShardCommitter
     /// <summary>
     /// Whether the log is flushed up to the barrier as the durability setting requires: either synced or just written.
     /// </summary>
-    internal bool IsOpen(long barrier) => _gate.IsOpen(barrier);
+    internal bool IsFlushedTo(long barrier) => _gate.IsOpen(barrier);
 
     internal GateDecision Decide(Outbox outbox) => _gate.Decide(outbox);
 
@@ -111,7 +111,7 @@ internal sealed class ShardCommitter
         long barrier = outbox.Barrier;
         HoldForWrite(outbox);
         // Another thread may have flushed up to the barrier, and checked the queue, before this outbox was added.
-        if (!_syncsFirst && IsOpen(barrier))
+        if (!_syncsFirst && IsFlushedTo(barrier))
             ReleaseHeld();
         else
             Signal();
@@ -121,7 +121,7 @@ internal sealed class ShardCommitter
     /// Whether the barrier is waiting only for a log write, and not for a sync. The thread that ran the turn then
     /// performs the write.
     /// </summary>
-    internal bool WaitsForWriteOnly(long barrier) => !_syncsFirst && !IsOpen(barrier);
+    internal bool WaitsForWriteOnly(long barrier) => !_syncsFirst && !IsFlushedTo(barrier);
 
     /// <summary>
     /// Holds an outbox without waking a background thread. The caller must arrange a call to <see cref="WriteTurns"/>,
@@ -262,7 +262,7 @@ internal sealed class ShardCommitter
         ShardCommitter first = _team[0];
         bool shares = _syncsFirst && !first._stopping
             && Math.Max(_meanSyncMicros, first._meanSyncMicros) < SharedSyncMicrosMax;
-        if (Interlocked.CompareExchange(ref _signalled, shares ? FirstThread : OwnThread, NotSignalled) == NotSignalled)
+        if (Interlocked.CompareExchange(ref _signaled, shares ? FirstThread : OwnThread, NotSignaled) == NotSignaled)
             (shares ? first : this)._work.Set();
     }
 
@@ -277,14 +277,14 @@ internal sealed class ShardCommitter
             while (!_stopping)
             {
                 _work.Wait(IdleWaitMs);
-                if (_signalled == OwnThread || _team.Length == 1)
+                if (_signaled == OwnThread || _team.Length == 1)
                     Gather();
-                if (_signalled == OwnThread || HostClock.MonotonicMicros - _lastSyncMicros >= IdleWaitMs * 1_000)
+                if (_signaled == OwnThread || HostClock.MonotonicMicros - _lastSyncMicros >= IdleWaitMs * 1_000)
                     Commit();
                 ReadOnlySpan<ShardCommitter> served = _team[0] == this ? _team : [this];
                 foreach (ShardCommitter member in served)
                 {
-                    if (member._signalled == FirstThread && _team[0] == this)
+                    if (member._signaled == FirstThread && _team[0] == this)
                         member.Commit();
                 }
                 foreach (ShardCommitter member in served)
@@ -304,7 +304,7 @@ internal sealed class ShardCommitter
     {
         lock (_syncing)
         {
-            Interlocked.Exchange(ref _signalled, NotSignalled);
+            Interlocked.Exchange(ref _signaled, NotSignaled);
             if (!_stopping)
                 Flush();
             _lastSyncMicros = HostClock.MonotonicMicros;
@@ -320,7 +320,7 @@ internal sealed class ShardCommitter
                 _work.Wait(IdleWaitMs);
                 if (_stopping)
                     return;
-                Interlocked.Exchange(ref _signalled, NotSignalled);
+                Interlocked.Exchange(ref _signaled, NotSignaled);
                 bool more = Flush();
                 if (more)
                     Signal();
@@ -372,9 +372,9 @@ internal sealed class ShardCommitter
         lock (_host.Gate)
         {
             ShardStore store = _host.Store;
-            group = store.WritesAlone ? store.BeginWrite() : store.BeginFlush(HostClock.Now);
+            group = store.SyncsSeparately ? store.BeginWrite() : store.BeginFlush(HostClock.Now);
             _ownWrite = group;
-            NoteOpen();
+            AdvanceGate();
         }
         if (group is null)
             return false;
@@ -419,13 +419,13 @@ internal sealed class ShardCommitter
     /// <summary>
     /// Performs a group's I/O, and returns its duration in microseconds. Must be called without the shard's lock.
     /// </summary>
-    private long Run(FlushGroup group, LatencyEvent what)
+    private long Run(FlushGroup group, LatencyEvent latencyEvent)
     {
         long began = HostClock.MonotonicMicros;
         group.Run(_host.Disk);
         long micros = HostClock.MonotonicMicros - began;
         Flushes.Add(micros);
-        _parts.Node.Metrics.Latency.Observe(what, micros, HostClock.Now.WallMs);
+        _parts.Node.Metrics.Latency.Observe(latencyEvent, micros, HostClock.Now.WallMs);
         return micros;
     }
 
@@ -440,13 +440,13 @@ internal sealed class ShardCommitter
     {
         Interlocked.Exchange(ref _flushedTo, group.EndOffset);
         _host.Store.EndFlush(group);
-        NoteOpen();
+        AdvanceGate();
     }
 
     /// <summary>
     /// Publishes the log's written and durable offsets to the durability gate. The caller must hold the shard's lock.
     /// </summary>
-    private void NoteOpen() => _gate.Advance(_host.Store.WrittenOffset, _host.Store.DurableOffset);
+    private void AdvanceGate() => _gate.Advance(_host.Store.WrittenOffset, _host.Store.DurableOffset);
 
     /// <summary>Releases the held outboxes whose barriers have been reached, oldest first.</summary>
     internal void ReleaseHeld()

@@ -46,7 +46,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     private readonly ShardMaintenance _maintenance;
     private readonly ColdReaders _coldReaders;
     private readonly EventLoop? _home;
-    private readonly Rest _rest;
+    private readonly DrainContinuation _continuation;
     private readonly HostWork _logWrite; // Writes the records that a round's turns appended.
     private readonly HostWork _heldRelease; // Releases the outboxes that waited for a flush.
     private readonly HostWork _evictionTurn; // Continues eviction in the loop's next round.
@@ -55,7 +55,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     private int _prefetched; // requests that have been prefetched and have not run yet
     private ReceivedFrame? _frame;
     private int _frameMessagesDone;
-    private int _tickWaits, _evictionWaits;
+    private int _isTickQueued, _isEvictionQueued;
     private long _scannedBefore; // The store's scan count at the start of this turn.
     private bool _isClosed;
     private bool _isFlushDue; // as of the end of the last turn
@@ -67,7 +67,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     internal ShardHost(Shard shard, IDisk disk, StorageOptions storage, HostParts parts, ColdReaders coldReaders, EventLoop? home)
     {
         _home = home;
-        _rest = new Rest(this);
+        _continuation = new DrainContinuation(this);
         _shard = shard;
         _parts = parts;
         _coldReaders = coldReaders;
@@ -75,7 +75,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         Committer = new ShardCommitter(this, storage, parts);
         _logWrite = new HostWork(Committer.WriteTurns, parts.FatalErrors);
         _heldRelease = new HostWork(Committer.ReleaseHeld, parts.FatalErrors);
-        _evictionTurn = new HostWork(GoOnEvicting, parts.FatalErrors);
+        _evictionTurn = new HostWork(ContinueEvicting, parts.FatalErrors);
         _maintenance = new ShardMaintenance(this, parts.FatalErrors);
     }
 
@@ -108,10 +108,10 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     /// <summary>Records the duration of a sync that replies waited for. Requires <see cref="Gate"/>.</summary>
     internal void ObserveSync(long micros) => _shard.Syncs.Add(micros);
 
-    internal int OperationsUnderWay => _shard.OperationsInProgress;
+    internal int OperationsInProgress => _shard.OperationsInProgress;
 
     /// <summary>The number of unanswered requests that other nodes have forwarded to this shard.</summary>
-    internal int ForwardedUnderWay => _shard.ForwardedInProgress;
+    internal int ForwardedInProgress => _shard.ForwardedInProgress;
 
     /// <summary>The bytes of hints stored for each node. Requires <see cref="Gate"/>.</summary>
     internal IReadOnlyDictionary<ushort, long> HintBytes => _shard.HintBytes;
@@ -125,7 +125,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     /// <summary>Statistics of paged collections. Requires <see cref="Gate"/>.</summary>
     internal PagingFigures Paging => PagingFigures.Of(_shard);
 
-    internal IReadOnlyList<bool> CompletePartitions => _shard.InSyncPartitions;
+    internal IReadOnlyList<bool> InSyncPartitions => _shard.InSyncPartitions;
 
     /// <summary>Takes over a batch and those that follow it. The caller must pump the shard afterwards.</summary>
     internal void AddRequests(RequestBatch batch) => Add(ShardWork.Of(batch));
@@ -160,7 +160,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     /// <summary>Queues a tick unless one is waiting already.</summary>
     internal void Tick()
     {
-        if (Interlocked.Exchange(ref _tickWaits, 1) == 0)
+        if (Interlocked.Exchange(ref _isTickQueued, 1) == 0)
             AddAndPump(ShardWork.Tick);
     }
 
@@ -192,12 +192,12 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     /// <summary>
     /// Completes when the current end of the log is flushed as the durability setting requires, or at the deadline.
     /// </summary>
-    internal async Task WhenOpen(int pollMs, long deadlineMicros)
+    internal async Task WhenFlushed(int pollMs, long deadlineMicros)
     {
         long appended;
         lock (Gate)
             appended = Store.AppendedOffset;
-        while (!Committer.IsOpen(appended) && HostClock.MonotonicMicros < deadlineMicros)
+        while (!Committer.IsFlushedTo(appended) && HostClock.MonotonicMicros < deadlineMicros)
             await Task.Delay(pollMs);
     }
 
@@ -292,13 +292,13 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
                 _isFlushDue = _shard.AwaitsSync;
                 appended = Store.AppendedOffset;
                 if (Observers.Count > 0)
-                    NoteTurn(before, appended, outbox);
+                    NotifyObservers(before, appended, outbox);
                 (isBehind, wantsPages) = (Store.Cache.IsBehind, Store.Cache.WantsPages);
             }
             Perform(outbox, appended);
             if (wantsPages || _maintenance.IsDue(appended))
                 _maintenance.Wake();
-            if (isBehind && _home is not null && Interlocked.Exchange(ref _evictionWaits, 1) == 0)
+            if (isBehind && _home is not null && Interlocked.Exchange(ref _isEvictionQueued, 1) == 0)
                 _home.Post(_evictionTurn);
         }
         catch (Exception error)
@@ -314,7 +314,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     protected override void HandOver()
     {
         if (_home is not null)
-            _home.Post(_rest);
+            _home.Post(_continuation);
         else
             base.HandOver();
     }
@@ -323,16 +323,16 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     /// Notifies the observers of a turn. The causal time is read after the turn, because the turn may have read a row
     /// that another shard just wrote.
     /// </summary>
-    private void NoteTurn(long before, long after, Outbox outbox)
+    private void NotifyObservers(long before, long after, Outbox outbox)
     {
         long timeMs = _parts.Clock.Read();
         foreach (ITurnObserver observer in Observers)
-            observer.Note(timeMs, before, after, outbox.Map);
+            observer.OnTurn(timeMs, before, after, outbox.Map);
     }
 
-    private void GoOnEvicting()
+    private void ContinueEvicting()
     {
-        Volatile.Write(ref _evictionWaits, 0);
+        Volatile.Write(ref _isEvictionQueued, 0);
         OnStorageProgress();
     }
 
@@ -450,7 +450,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
                 _shard.OnViewChanged((ClusterView)work.Subject!);
                 return true;
             case ShardWorkKind.Tick:
-                Volatile.Write(ref _tickWaits, 0);
+                Volatile.Write(ref _isTickQueued, 0);
                 _shard.TickOthers();
                 SweepExpired();
                 return true;
@@ -472,7 +472,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     private void Perform(Outbox outbox, long appended)
     {
         if (outbox.Events.Count > 0)
-            _parts.Events.Take(outbox.Events);
+            _parts.Events.Record(outbox.Events);
         _parts.Links.SendImmediate(outbox);
         if (outbox.WakeMicros is { } micros)
             _parts.Alarms.Set(OnStorageProgress, micros);
@@ -535,7 +535,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     }
 
     /// <summary>Event loop work other than a turn. An exception from it terminates the node.</summary>
-    private sealed class HostWork(Action work, IFatalErrorHandler fate) : IRoundWork
+    private sealed class HostWork(Action work, IFatalErrorHandler fatalErrors) : IRoundWork
     {
         public void RunInRound()
         {
@@ -545,13 +545,13 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
             }
             catch (Exception error)
             {
-                fate.Fail(error);
+                fatalErrors.Fail(error);
             }
         }
     }
 
     /// <summary>Runs the work that remains after a thread has used up its limit of consecutive turns.</summary>
-    private sealed class Rest(ShardHost host) : IRoundWork
+    private sealed class DrainContinuation(ShardHost host) : IRoundWork
     {
         public void RunInRound() => host.Drain();
     }

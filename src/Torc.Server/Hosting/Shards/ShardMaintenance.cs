@@ -14,24 +14,24 @@ internal sealed class ShardMaintenance
     private const int BusyWaitMs = 10, IdleWaitMs = 50, BusyBytesMin = 64 << 10;
 
     private readonly ShardHost _host;
-    private readonly IFatalErrorHandler _fate;
+    private readonly IFatalErrorHandler _fatalErrors;
     private readonly Thread _thread;
     // Spinning would be wasted, because waits are long.
     private readonly ManualResetEventSlim _wake = new(false, spinCount: 0);
-    private volatile bool _stops, _isResting;
+    private volatile bool _isStopping, _isIdle;
     private long _seenOffset;
 
-    internal ShardMaintenance(ShardHost host, IFatalErrorHandler fate)
+    internal ShardMaintenance(ShardHost host, IFatalErrorHandler fatalErrors)
     {
         _host = host;
-        _fate = fate;
+        _fatalErrors = fatalErrors;
         _thread = new Thread(Run) { IsBackground = true, Name = $"maintain {host.Index}" };
     }
 
     internal void Start() => _thread.Start();
 
     /// <summary>Whether the thread is in its idle wait and should be woken, because the log has grown.</summary>
-    internal bool IsDue(long appended) => _isResting && appended - Volatile.Read(ref _seenOffset) >= BusyBytesMin;
+    internal bool IsDue(long appended) => _isIdle && appended - Volatile.Read(ref _seenOffset) >= BusyBytesMin;
 
     /// <summary>Wakes the thread for work that should not wait for its next poll.</summary>
     internal void Wake()
@@ -43,7 +43,7 @@ internal sealed class ShardMaintenance
     /// <summary>Stops the thread after its current step. Safe to call twice, and before <see cref="Start"/>.</summary>
     internal void Stop()
     {
-        _stops = true;
+        _isStopping = true;
         _wake.Set();
         if (_thread.IsAlive)
             _thread.Join();
@@ -63,7 +63,7 @@ internal sealed class ShardMaintenance
             isQuiet = _host.Store.AppendedOffset - _seenOffset < BusyBytesMin && !_host.HasStalled;
             Volatile.Write(ref _seenOffset, _host.Store.AppendedOffset);
         }
-        _isResting = task is null && isQuiet;
+        _isIdle = task is null && isQuiet;
         if (task is null)
             return false;
         task.Run(_host.Disk);
@@ -85,16 +85,16 @@ internal sealed class ShardMaintenance
     {
         try
         {
-            while (!_stops)
+            while (!_isStopping)
             {
                 if (!Step())
-                    _wake.Wait(_isResting ? IdleWaitMs : BusyWaitMs);
+                    _wake.Wait(_isIdle ? IdleWaitMs : BusyWaitMs);
                 _wake.Reset();
             }
         }
         catch (Exception error)
         {
-            _fate.Fail(error);
+            _fatalErrors.Fail(error);
         }
     }
 }

@@ -14,12 +14,12 @@ internal sealed record StorageTotals
     internal long LiveKeys { get; init; }
 
     /// <summary>Keys with a time to live.</summary>
-    internal long KeysWithDeadline { get; init; }
+    internal long KeysWithExpiry { get; init; }
 
     /// <summary>The bytes of hints (writes stored for replicas that are down), by target node ID.</summary>
     internal IReadOnlyDictionary<ushort, long> HintBytes { get; init; } = new SortedDictionary<ushort, long>();
 
-    /// <summary>How far replicas in other data centres are behind, by their node id.</summary>
+    /// <summary>How far replicas in other data centers are behind, by their node id.</summary>
     internal IReadOnlyDictionary<ushort, long> RemoteLagMicros { get; init; } = new SortedDictionary<ushort, long>();
 
     /// <summary>The number of tombstones that have not been collected yet.</summary>
@@ -31,7 +31,7 @@ internal sealed record StorageTotals
     /// The lowest GC watermark, the time up to which tombstones have been collected, in Unix milliseconds. Only
     /// partitions with tombstones count, and it is null if there are none.
     /// </summary>
-    internal long? GarbageFloorMs { get; init; }
+    internal long? GcWatermarkMs { get; init; }
 
     internal PagingFigures Paging { get; init; } = PagingFigures.None;
 
@@ -40,9 +40,9 @@ internal sealed record StorageTotals
     internal bool IsMemoryFull => Shards.Any(static shard => shard.IsMemoryFull);
 
     /// <summary>Returns each remote data center's replication lag for the writes that this node coordinated.</summary>
-    internal IReadOnlyList<DataCentreLag> LagsIn(ClusterView view) => DataCentreLag.Of(view, RemoteLagMicros, HintBytes);
+    internal IReadOnlyList<DataCenterLag> LagsIn(ClusterView view) => DataCenterLag.Of(view, RemoteLagMicros, HintBytes);
 
-    internal long Sum(Func<StoreStatistics, long> figure) => Shards.Sum(figure);
+    internal long Sum(Func<StoreStatistics, long> selector) => Shards.Sum(selector);
 
     /// <summary>Collects the statistics, locking one shard at a time.</summary>
     internal static StorageTotals Gather(IReadOnlyList<ShardHost> shards, int partitions)
@@ -50,8 +50,8 @@ internal sealed record StorageTotals
         var statistics = new List<StoreStatistics>();
         var hintBytes = new SortedDictionary<ushort, long>();
         var remoteLags = new SortedDictionary<ushort, long>();
-        long live = 0, withDeadline = 0, tombstones = 0, collected = 0;
-        long? floorMs = null;
+        long live = 0, withExpiry = 0, tombstones = 0, collected = 0;
+        long? watermarkMs = null;
         PagingFigures paging = PagingFigures.None;
         foreach (ShardHost shard in shards)
         {
@@ -70,12 +70,12 @@ internal sealed record StorageTotals
                     {
                         PartitionCounts counts = shard.Store.Counts(keyspace, (ushort)partition);
                         live += counts.Live;
-                        withDeadline += counts.WithDeadline;
+                        withExpiry += counts.WithExpiry;
                         tombstonesHere += counts.Records - counts.Live;
                     }
                     tombstones += tombstonesHere;
                     if (tombstonesHere > 0)
-                        floorMs = Math.Min(floorMs ?? long.MaxValue, shard.Tombstones.WatermarkMs(partition));
+                        watermarkMs = Math.Min(watermarkMs ?? long.MaxValue, shard.Tombstones.WatermarkMs(partition));
                 }
             }
         }
@@ -83,12 +83,12 @@ internal sealed record StorageTotals
         {
             Shards = statistics,
             LiveKeys = live,
-            KeysWithDeadline = withDeadline,
+            KeysWithExpiry = withExpiry,
             HintBytes = hintBytes,
             RemoteLagMicros = remoteLags,
             Tombstones = tombstones,
             TombstonesCollected = collected,
-            GarbageFloorMs = floorMs,
+            GcWatermarkMs = watermarkMs,
             Paging = paging,
         };
     }

@@ -22,80 +22,80 @@ internal sealed class EventSink(ILogger log)
     /// Counts and logs a batch of events. <see cref="NodeEventKind.PeerDown"/> is only counted here, because
     /// <c>PeerDownLog</c> logs it with its reason.
     /// </summary>
-    internal void Take(List<NodeEvent> events)
+    internal void Record(List<NodeEvent> events)
     {
-        int incomplete = 0;
-        foreach (NodeEvent happened in events)
+        int catchingUp = 0;
+        foreach (NodeEvent nodeEvent in events)
         {
-            Interlocked.Increment(ref _counts[(int)happened.Kind]);
-            if (happened.Kind == NodeEventKind.PartitionIncomplete)
-                incomplete++;
+            Interlocked.Increment(ref _counts[(int)nodeEvent.Kind]);
+            if (nodeEvent.Kind == NodeEventKind.PartitionIncomplete)
+                catchingUp++;
             else
-                Log(happened);
+                Log(nodeEvent);
         }
-        if (incomplete > 0)
+        if (catchingUp > 0)
             _log.PartitionsIncomplete(string.Join(", ", events
-                .Where(static happened => happened.Kind == NodeEventKind.PartitionIncomplete)
-                .Select(static happened => happened.Partition)));
+                .Where(static nodeEvent => nodeEvent.Kind == NodeEventKind.PartitionIncomplete)
+                .Select(static nodeEvent => nodeEvent.Partition)));
     }
 
-    private void Log(in NodeEvent happened)
+    private void Log(in NodeEvent nodeEvent)
     {
-        switch (happened.Kind)
+        switch (nodeEvent.Kind)
         {
             case NodeEventKind.Formed:
-                _log.Formed(happened.Detail ?? "");
+                _log.Formed(nodeEvent.Detail ?? "");
                 break;
             case NodeEventKind.MapAdvanced:
-                _log.MapAdvanced(happened.Detail ?? "");
+                _log.MapAdvanced(nodeEvent.Detail ?? "");
                 break;
             case NodeEventKind.VotersRecovered:
-                _log.VotersRecovered(happened.Detail ?? "");
+                _log.VotersRecovered(nodeEvent.Detail ?? "");
                 break;
             case NodeEventKind.FailedOver:
-                _log.FailedOver(happened.Detail ?? "");
+                _log.FailedOver(nodeEvent.Detail ?? "");
                 break;
             case NodeEventKind.SplitBrain:
-                _log.SplitBrain(happened.Detail ?? "");
+                _log.SplitBrain(nodeEvent.Detail ?? "");
                 break;
             case NodeEventKind.Removed:
-                _log.Removed(happened.Node, happened.Detail ?? "");
+                _log.Removed(nodeEvent.Node, nodeEvent.Detail ?? "");
                 break;
             case NodeEventKind.Replaced:
-                _log.Replaced(happened.Node, happened.Detail ?? "");
+                _log.Replaced(nodeEvent.Node, nodeEvent.Detail ?? "");
                 break;
             case NodeEventKind.LogWentBack:
-                _log.LogWentBack(happened.Detail ?? "");
+                _log.LogWentBack(nodeEvent.Detail ?? "");
                 break;
             case NodeEventKind.DiskSlow:
-                _log.DiskSlow(happened.Count);
+                _log.DiskSlow(nodeEvent.Count);
                 break;
             case NodeEventKind.DiskFast:
-                _log.DiskFast(happened.Count);
+                _log.DiskFast(nodeEvent.Count);
                 break;
             case NodeEventKind.PeerUp:
-                _log.PeerUp(happened.Node);
+                _log.PeerUp(nodeEvent.Node);
                 break;
             case NodeEventKind.PeerRefused:
-                _log.PeerMessageRefused(happened.Node, happened.Detail ?? "");
+                _log.PeerMessageRefused(nodeEvent.Node, nodeEvent.Detail ?? "");
                 break;
             case NodeEventKind.DamagedRead:
-                _log.DamagedRead(happened.Detail ?? "", happened.Partition);
+                _log.DamagedRead(nodeEvent.Detail ?? "", nodeEvent.Partition);
                 break;
             case NodeEventKind.HintsDelivered:
-                _log.HintsDelivered(happened.Node);
+                _log.HintsDelivered(nodeEvent.Node);
                 break;
             case NodeEventKind.HintsDiscarded:
-                _log.HintsDiscarded(happened.Count, happened.Partition);
+                _log.HintsDiscarded(nodeEvent.Count, nodeEvent.Partition);
                 break;
             case NodeEventKind.HintBudgetSpent:
-                _log.HintBudgetSpent(happened.Node, happened.Detail ?? "");
+                _log.HintBudgetSpent(nodeEvent.Node, nodeEvent.Detail ?? "");
                 break;
             case NodeEventKind.FeedDelayed:
-                _log.FeedDelayed(happened.Detail ?? "");
+                _log.FeedDelayed(nodeEvent.Detail ?? "");
                 break;
             case NodeEventKind.PlacementWarning:
-                _log.PlacementWarning(happened.Detail ?? "");
+                _log.PlacementWarning(nodeEvent.Detail ?? "");
                 break;
             default:
                 break;

@@ -9,9 +9,9 @@ namespace Torc.Server.Hosting.Turns;
 /// </summary>
 internal sealed class OutboxPool
 {
-    private const int KeptMax = 256;
-    private const int KeptReplyBytesMax = 256 * 1024;
-    private readonly ObjectPool<Outbox> _pool = new(KeptMax);
+    private const int PooledMax = 256;
+    private const int PooledReplyBytesMax = 256 * 1024;
+    private readonly ObjectPool<Outbox> _pool = new(PooledMax);
 
     /// <summary>
     /// The outbox that this thread used last. It is preferred because it is probably still in the CPU cache.
@@ -27,7 +27,7 @@ internal sealed class OutboxPool
 
     internal void Return(Outbox outbox)
     {
-        if (outbox.ReplyBytes.Length > KeptReplyBytesMax)
+        if (outbox.ReplyBytes.Length > PooledReplyBytesMax)
         {
             outbox.ReplyBytes.Dispose();
             return;

@@ -20,18 +20,18 @@ internal sealed class RequestBatch
     /// Whether the requests must run even if the client has disconnected. A transaction needs this to remain atomic and
     /// to release its keys.
     /// </summary>
-    internal bool IsNeeded { get; private set; }
+    internal bool MustRun { get; private set; }
 
     /// <summary>
     /// Whether all requests have run, or the rest can be dropped because the client has disconnected.
     /// </summary>
-    internal bool IsFinished => Next >= Requests.Count || (Owner!.IsClosed && !IsNeeded);
+    internal bool IsFinished => Next >= Requests.Count || (Owner!.IsClosed && !MustRun);
 
-    internal static RequestBatch Rent(IRequestSource owner, bool isNeeded)
+    internal static RequestBatch Rent(IRequestSource owner, bool mustRun)
     {
         RequestBatch batch = FreeList<RequestBatch>.Rent();
         batch.Owner = owner;
-        batch.IsNeeded = isNeeded;
+        batch.MustRun = mustRun;
         return batch;
     }
 

@@ -15,15 +15,15 @@ internal static class ClusterMembershipCheck
     /// <summary>Returns why the node must not start and what to do about it, or null if it may start.</summary>
     /// <param name="path">The path of the data directory.</param>
     /// <param name="found">The identity stored in the directory.</param>
-    /// <param name="told">
+    /// <param name="configured">
     /// The configured first nodes, as comma-separated peer addresses. This is only the node's own address if none are
     /// configured, and empty if the node is to join an existing cluster.
     /// </param>
-    internal static string? FindProblem(string path, Identity found, string told)
+    internal static string? FindProblem(string path, Identity found, string configured)
     {
-        if (found.FirstNodes == told)
+        if (found.FirstNodes == configured)
             return null;
-        int count = Count(told);
+        int count = Count(configured);
         if (found.Map.IsEmpty)
             return count != 1 || Count(found.FirstNodes) == 1 ? null : NotFormed(path, found.FirstNodes);
         if (!ClusterMap.TryDecode(found.Map.Span, out ClusterMap? map))
@@ -40,8 +40,8 @@ internal static class ClusterMembershipCheck
     /// The error for a node that restarts without its peers' addresses. It would form a cluster alone, while the others
     /// wait for it or already list it in their map.
     /// </summary>
-    private static string NotFormed(string path, string had) => had.Length > 0
-        ? $"{path} belongs to a node that is forming a cluster with the first nodes {had}, but --first-nodes is not "
+    private static string NotFormed(string path, string storedFirstNodes) => storedFirstNodes.Length > 0
+        ? $"{path} belongs to a node that is forming a cluster with the first nodes {storedFirstNodes}, but --first-nodes is not "
             + $"set. {Unchanged} Start with --first-nodes, or use another --data directory."
         : $"{path} belongs to a node that is waiting to join a cluster, but --seeds is not set. {Unchanged} Start with "
             + "--seeds, or use another --data directory.";

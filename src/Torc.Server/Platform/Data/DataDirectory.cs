@@ -60,7 +60,7 @@ public sealed class DataDirectory : IDisposable
     /// Locks the directory and reads its identity. Throws <see cref="DataDirectoryException"/> when another process
     /// has it, when it belongs to another cluster (<see cref="ClusterMembershipCheck"/>) or format, or when it holds files that are not Torc's.
     /// </summary>
-    public static DataDirectory Open(string path, DataDirectoryOptions wish, SeededRandom random)
+    public static DataDirectory Open(string path, DataDirectoryOptions options, SeededRandom random)
     {
         string full = System.IO.Path.GetFullPath(path);
         RefuseForeignFiles(full);
@@ -72,12 +72,12 @@ public sealed class DataDirectory : IDisposable
                 ?? throw new DataDirectoryException(
                     $"{full} is in use by {(holder == 0 ? "another process" : $"process {holder}")}. Stop that node, or start this one with another --data.");
             Identity? identity = IdentityFile.Read(disk, full);
-            if (identity is not null && ClusterMembershipCheck.FindProblem(full, identity, wish.FirstNodes) is { } problem)
+            if (identity is not null && ClusterMembershipCheck.FindProblem(full, identity, options.FirstNodes) is { } problem)
                 throw new DataDirectoryException(problem);
             if (identity is { Map.IsEmpty: true })
                 // The list may still change, because the cluster has not formed yet.
-                identity = identity with { FirstNodes = wish.FirstNodes };
-            return new DataDirectory(full, directoryLock, disk, identity ?? Fresh(wish, random), identity is null);
+                identity = identity with { FirstNodes = options.FirstNodes };
+            return new DataDirectory(full, directoryLock, disk, identity ?? CreateIdentity(options, random), identity is null);
         }
         catch
         {
@@ -145,7 +145,7 @@ public sealed class DataDirectory : IDisposable
     }
 
     /// <summary>Whether the space that lets maps and votes be saved on a full disk is fully reserved.</summary>
-    public bool HasReserve => _reserve.IsWhole;
+    public bool HasReserve => _reserve.IsFullyReserved;
 
     /// <summary>Reserves space for maps and votes, as far as free space allows.</summary>
     public void TakeReserve() => _reserve.TryFill();
@@ -160,7 +160,7 @@ public sealed class DataDirectory : IDisposable
         if (Retiring is { } retiring)
             disk.Retiring = (name, usedBytes) => retiring(shard, name, usedBytes);
         _shardDisks.Add(disk);
-        return Encryption.Around(disk, ShardPath(shard));
+        return Encryption.Wrap(disk, ShardPath(shard));
     }
 
     public void Dispose()
@@ -175,7 +175,7 @@ public sealed class DataDirectory : IDisposable
 
     internal string ShardPath(int shard) => System.IO.Path.Combine(Path, ShardSwitch.FolderOf(shard));
 
-    internal static Identity Fresh(DataDirectoryOptions wish, SeededRandom random)
+    internal static Identity CreateIdentity(DataDirectoryOptions options, SeededRandom random)
     {
         uint birth = (uint)random.Next();
         return new Identity
@@ -183,9 +183,9 @@ public sealed class DataDirectory : IDisposable
             Birth = birth,
             IncarnationSeed = birth,
             StartCounter = 0,
-            ShardCount = wish.ShardCount,
-            SegmentBytes = wish.SegmentBytes,
-            FirstNodes = wish.FirstNodes,
+            ShardCount = options.ShardCount,
+            SegmentBytes = options.SegmentBytes,
+            FirstNodes = options.FirstNodes,
             Map = ReadOnlyMemory<byte>.Empty,
         };
     }

@@ -140,9 +140,9 @@ public sealed record Identity
         };
         int checkedBytes = bytes.Length - reader.Remaining;
         uint checksum = reader.ReadUInt32();
-        bool sound = reader.Complete && checksum == Crc32C.Compute(bytes[..checkedBytes]) && decoded.ShardCount > 0;
-        problem = sound ? "" : "its checksum does not match: the file is damaged";
-        identity = sound ? decoded : null;
-        return sound;
+        bool isValid = reader.Complete && checksum == Crc32C.Compute(bytes[..checkedBytes]) && decoded.ShardCount > 0;
+        problem = isValid ? "" : "its checksum does not match: the file is damaged";
+        identity = isValid ? decoded : null;
+        return isValid;
     }
 }

@@ -10,7 +10,7 @@ public static class IdentityFile
     public const string FileName = "IDENTITY";
     public const string TemporaryName = "IDENTITY.new";
 
-    private const string WhatToDo =
+    private const string Advice =
         "Nothing was changed. Use another --data directory, or the Torc version that created this one. If the disk "
         + "damaged the file, start with an empty --data directory, and the node will fetch its data from the other "
         + "replicas.";
@@ -21,10 +21,10 @@ public static class IdentityFile
     /// </summary>
     public static Identity? Read(IDisk disk, string directory)
     {
-        if (DirectoryFile.Read(disk, directory, FileName, Identity.BytesMax, WhatToDo) is not { } bytes)
+        if (DirectoryFile.Read(disk, directory, FileName, Identity.BytesMax, Advice) is not { } bytes)
             return null;
         if (!Identity.TryDecode(bytes, out Identity? identity, out string problem))
-            throw new DataDirectoryException($"{Path.Combine(directory, FileName)}: {problem}. {WhatToDo}");
+            throw new DataDirectoryException($"{Path.Combine(directory, FileName)}: {problem}. {Advice}");
         return identity;
     }
 

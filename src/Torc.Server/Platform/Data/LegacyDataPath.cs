@@ -10,20 +10,20 @@ namespace Torc.Server.Platform.Data;
 /// </summary>
 internal static class LegacyDataPath
 {
-    private const string NodesOfDev = "node-*";
+    private const string DevNodePattern = "node-*";
 
     /// <summary>Throws if the legacy path contains node data and the configured path does not.</summary>
     internal static void Check(SettingValues settings)
     {
         WrittenValue data = settings.Written(SettingTable.Data);
-        if (data.Earlier is not { Length: > 0 } earlier || settings.Get(SettingTable.Storage) != StorageChoice.Log)
+        if (data.LegacyText is not { Length: > 0 } earlier || settings.Get(SettingTable.Storage) != StorageChoice.Log)
             return;
-        string meant = Path.GetFullPath((string)data.Value), made = Path.GetFullPath(earlier);
-        if (meant != made && HoldsNode(made) && !HoldsNode(meant))
+        string configured = Path.GetFullPath((string)data.Value), legacy = Path.GetFullPath(earlier);
+        if (configured != legacy && HoldsNode(legacy) && !HoldsNode(configured))
             throw new DataDirectoryException(
-                $"data ({data.Place}) is {meant}, which contains no node data. Torc's first version used the whole "
-                    + $"line as the path and created {made}, which does. "
-                + $"Nothing was changed. Move it: mv -T -- {Quoted(made)} {Quoted(meant)}");
+                $"data ({data.Source}) is {configured}, which contains no node data. Torc's first version used the whole "
+                    + $"line as the path and created {legacy}, which does. "
+                + $"Nothing was changed. Move it: mv -T -- {Quoted(legacy)} {Quoted(configured)}");
     }
 
     /// <summary>Whether a directory contains the data of a node or of a development cluster.</summary>
@@ -32,7 +32,7 @@ internal static class LegacyDataPath
         try
         {
             return Directory.Exists(path)
-                && Directory.EnumerateDirectories(path, NodesOfDev).Prepend(path)
+                && Directory.EnumerateDirectories(path, DevNodePattern).Prepend(path)
                     .Any(static directory => File.Exists(Path.Combine(directory, IdentityFile.FileName)));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)

@@ -12,14 +12,14 @@ internal static class OneTimeNotices
     /// Records a notice, and returns true if it is new. If the file cannot be written, the notice counts as new every
     /// time.
     /// </summary>
-    internal static bool IsNews(string directory, string what)
+    internal static bool TryAdd(string directory, string notice)
     {
         string file = Path.Combine(directory, FileName);
         try
         {
-            if (File.Exists(file) && File.ReadLines(file).Contains(what))
+            if (File.Exists(file) && File.ReadLines(file).Contains(notice))
                 return false;
-            File.AppendAllLines(file, [what]);
+            File.AppendAllLines(file, [notice]);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

@@ -35,7 +35,7 @@ internal sealed class SpaceReserve : IDisposable
     }
 
     /// <summary>Whether the reserve has its full size.</summary>
-    public bool IsWhole => _file is { Length: >= Bytes };
+    public bool IsFullyReserved => _file is { Length: >= Bytes };
 
     /// <summary>
     /// Replaces a file like <see cref="ReplacedFile.Write"/>, but uses reserved space if the disk is full.
@@ -45,7 +45,7 @@ internal sealed class SpaceReserve : IDisposable
         lock (_gate)
         {
             DiskOutcome outcome = ReplacedFile.Write(_disk, name, bytes);
-            while (outcome == DiskOutcome.Full && TryGiveUp(bytes.Length))
+            while (outcome == DiskOutcome.Full && TryShrink(bytes.Length))
                 outcome = ReplacedFile.Write(_disk, name, bytes);
             Fill();
             return outcome;
@@ -79,7 +79,7 @@ internal sealed class SpaceReserve : IDisposable
         }
     }
 
-    private bool TryGiveUp(int bytes)
+    private bool TryShrink(int bytes)
     {
         if (_file is not { Length: > 0 })
             return false;

@@ -17,7 +17,7 @@ public static class VoteFile
 
     private const int BytesMax = ConsensusMessage.ValueBytesMax + 1024;
 
-    private const string WhatToDo =
+    private const string Advice =
         "Nothing was changed. Start the node with an empty data directory: it rejoins under the same address and "
             + "fetches its data from the other replicas.";
 
@@ -30,18 +30,18 @@ public static class VoteFile
     /// </summary>
     public static AcceptorState? Read(IDisk disk, string directory, bool mayBeMissing)
     {
-        if (DirectoryFile.Read(disk, directory, FileName, BytesMax, WhatToDo) is not { } bytes)
+        if (DirectoryFile.Read(disk, directory, FileName, BytesMax, Advice) is not { } bytes)
         {
             return mayBeMissing
                 ? null
                 : throw new DataDirectoryException(
                     $"{Path.Combine(directory, FileName)} is missing. It records the promises that this node made as a "
-                        + $"voter, so restore it if you can. Otherwise: {WhatToDo}");
+                        + $"voter, so restore it if you can. Otherwise: {Advice}");
         }
         int checkedBytes = bytes.Length - sizeof(uint);
         if (checkedBytes < 0 || new ByteReader(bytes.AsSpan(checkedBytes)).ReadUInt32() != Crc32C.Compute(bytes.AsSpan(0, checkedBytes))
             || !AcceptorState.TryDecode(bytes.AsSpan(0, checkedBytes), out AcceptorState? vote))
-            throw new DataDirectoryException($"{Path.Combine(directory, FileName)}: its checksum does not match: the file is damaged. {WhatToDo}");
+            throw new DataDirectoryException($"{Path.Combine(directory, FileName)}: its checksum does not match: the file is damaged. {Advice}");
         return vote;
     }
 

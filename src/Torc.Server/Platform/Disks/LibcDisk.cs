@@ -79,7 +79,7 @@ public sealed class LibcDisk : IDisk, IDisposable
         DiskOutcome outcome;
         try
         {
-            outcome = made.TakeSpace(length, writesZeros);
+            outcome = made.Preallocate(length, writesZeros);
         }
         catch (DiskFailedException)
         {
@@ -98,13 +98,13 @@ public sealed class LibcDisk : IDisk, IDisposable
 
     public void Rename(string from, string to)
     {
-        if (Retry(() => Libc.RenameAt(_directory, Plain(from), _directory, Plain(to))) != 0)
+        if (Retry(() => Libc.RenameAt(_directory, CheckedName(from), _directory, CheckedName(to))) != 0)
             throw Failure($"rename to {to}", from);
     }
 
     public void Delete(string name)
     {
-        if (Retry(() => Libc.DeleteAt(_directory, Plain(name), 0)) != 0)
+        if (Retry(() => Libc.DeleteAt(_directory, CheckedName(name), 0)) != 0)
             throw Failure("delete", name);
     }
 
@@ -145,7 +145,7 @@ public sealed class LibcDisk : IDisk, IDisposable
     private int OpenAt(string name, int flags, uint mode)
     {
         const int pauseMs = 20, triesMax = 250;
-        string plain = Plain(name);
+        string plain = CheckedName(name);
         for (int tries = 1; ; tries++)
         {
             int file = Retry(() => Libc.OpenAt(_directory, plain, flags, mode));
@@ -155,7 +155,7 @@ public sealed class LibcDisk : IDisk, IDisposable
         }
     }
 
-    private static string Plain(string name)
+    private static string CheckedName(string name)
     {
         if (name.Length == 0 || name is "." or ".." || name.Contains('/', StringComparison.Ordinal) || name.Contains('\0', StringComparison.Ordinal))
             throw new ArgumentException($"'{name}' is not a plain file name");

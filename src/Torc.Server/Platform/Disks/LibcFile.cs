@@ -67,7 +67,7 @@ internal sealed class LibcFile(string path, int descriptor) : IDiskFile
         return DiskOutcome.Done;
     }
 
-    public unsafe bool TryReadAtOnce(long offset, Span<byte> into)
+    public unsafe bool TryReadCached(long offset, Span<byte> into)
     {
         fixed (byte* bytes = into)
         {
@@ -124,7 +124,7 @@ internal sealed class LibcFile(string path, int descriptor) : IDiskFile
     /// faster than syncing new blocks. If <paramref name="writesZeros"/> is false, zeros are written only if fallocate
     /// is unsupported.
     /// </summary>
-    internal DiskOutcome TakeSpace(long length, bool writesZeros)
+    internal DiskOutcome Preallocate(long length, bool writesZeros)
     {
         if (length == 0)
             return DiskOutcome.Done;

@@ -106,7 +106,7 @@ internal sealed class EncryptedDisk : IDisk
         if (LogFiles.IsSpare(from))
         {
             Renew(from);
-            Move(from, StoredName.Draw(to, _keys.Current), isUnwritten: true);
+            Move(from, StoredName.Generate(to, _keys.Current), isUnwritten: true);
         }
         else if (LogFiles.IsSpare(to))
         {
@@ -140,7 +140,7 @@ internal sealed class EncryptedDisk : IDisk
     private DiskOutcome Make(string name, long length, bool writesZeros, out IDiskFile? file)
     {
         bool holdsRecords = LogFiles.HoldsRecords(name);
-        StoredName stored = StoredName.Draw(name, holdsRecords ? _keys.Current : null);
+        StoredName stored = StoredName.Generate(name, holdsRecords ? _keys.Current : null);
         lock (_gate)
         {
             if (_entries.ContainsKey(name))
@@ -175,7 +175,7 @@ internal sealed class EncryptedDisk : IDisk
             Erase(file);
             file.Sync();
         }
-        Move(spare, StoredName.Draw(spare, _keys.Current), isUnwritten: false);
+        Move(spare, StoredName.Generate(spare, _keys.Current), isUnwritten: false);
         _disk.SyncDirectory();
     }
 

@@ -51,9 +51,9 @@ internal sealed class EncryptedFile(IDiskFile file, KeyStream? stream, bool isWr
         return outcome;
     }
 
-    public bool TryReadAtOnce(long offset, Span<byte> into)
+    public bool TryReadCached(long offset, Span<byte> into)
     {
-        if (!file.TryReadAtOnce(offset, into))
+        if (!file.TryReadCached(offset, into))
             return false;
         Decrypt(offset, into);
         return true;

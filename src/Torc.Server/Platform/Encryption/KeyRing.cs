@@ -12,7 +12,7 @@ namespace Torc.Server.Platform.Encryption;
 internal sealed class KeyRing
 {
     internal const string NoKey = "none";
-    private const string HowToMake =
+    private const string KeyAdvice =
         "A key is 32 random bytes in hexadecimal or Base64. Generate one with 'openssl rand -hex 32'.";
 
     private readonly List<EncryptionKey> _keys;
@@ -52,10 +52,10 @@ internal sealed class KeyRing
                 writesClear = true;
             else
                 keys.Add(new EncryptionKey(Decode(line)
-                    ?? throw new SettingException($"line {index + 1} of {source} is not a key. {HowToMake}")));
+                    ?? throw new SettingException($"line {index + 1} of {source} is not a key. {KeyAdvice}")));
         }
         if (keys.Count == 0 && !writesClear)
-            throw new SettingException($"{source} contains no key. {HowToMake}");
+            throw new SettingException($"{source} contains no key. {KeyAdvice}");
         return new KeyRing(writesClear ? null : keys[0], keys, source);
     }
 

@@ -12,12 +12,12 @@ namespace Torc.Server.Platform.Encryption;
 internal static partial class KeySource
 {
     private const int TextLengthMax = 64 << 10;
-    private const int ComplaintLengthMax = 200;
+    private const int ErrorLineLengthMax = 200;
 
     /// <summary>The shell's exit statuses for a command that it could not start.</summary>
     private const int NotExecutable = 126, NotFound = 127;
 
-    private static readonly TimeSpan CommandPatience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Reads the configured keys. Throws <see cref="SettingException"/> on failure.</summary>
     internal static KeyRing Read(SettingValues settings)
@@ -25,11 +25,11 @@ internal static partial class KeySource
         string file = settings.Get(EncryptionSettings.KeyFile), command = settings.Get(EncryptionSettings.KeyCommand);
         if (file.Length > 0 && command.Length > 0)
             throw new SettingException(
-                $"{Named(settings, EncryptionSettings.KeyFile)} and {Named(settings, EncryptionSettings.KeyCommand)} "
+                $"{Describe(settings, EncryptionSettings.KeyFile)} and {Describe(settings, EncryptionSettings.KeyCommand)} "
                 + "are both set. Set only one of them.");
         if (file.Length > 0)
-            return FromFile(file, Named(settings, EncryptionSettings.KeyFile));
-        return command.Length > 0 ? FromCommand(command, Named(settings, EncryptionSettings.KeyCommand), CommandPatience) : KeyRing.Empty;
+            return FromFile(file, Describe(settings, EncryptionSettings.KeyFile));
+        return command.Length > 0 ? FromCommand(command, Describe(settings, EncryptionSettings.KeyCommand), CommandTimeout) : KeyRing.Empty;
     }
 
     internal static KeyRing FromFile(string path, string setting)
@@ -43,7 +43,7 @@ internal static partial class KeySource
         catch (Exception error) when (error is FileNotFoundException or DirectoryNotFoundException)
         {
             throw new SettingException(
-                $"{setting}: the file {Hidden(path)} does not exist. Specify the path of the key file. For a new node, "
+                $"{setting}: the file {Redact(path)} does not exist. Specify the path of the key file. For a new node, "
                 + "create one with 'openssl rand -hex 32 > FILE'.");
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
@@ -55,31 +55,31 @@ internal static partial class KeySource
         return Parse(text, path);
     }
 
-    internal static KeyRing FromCommand(string command, string setting, TimeSpan patience)
+    internal static KeyRing FromCommand(string command, string setting, TimeSpan timeout)
     {
         using Process process = Start(command, setting);
         process.StandardInput.Close();
         Task<string> output = Task.Factory.StartNew(() => ReadBounded(process.StandardOutput),
             CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        Task<string> complaint = Task.Factory.StartNew(() => LastLine(process.StandardError),
+        Task<string> errorLine = Task.Factory.StartNew(() => LastLine(process.StandardError),
             CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        bool isRead = output.Wait(patience);
-        if (!isRead || output.Result.Length > TextLengthMax || !process.WaitForExit(patience))
+        bool isRead = output.Wait(timeout);
+        if (!isRead || output.Result.Length > TextLengthMax || !process.WaitForExit(timeout))
         {
             process.Kill(entireProcessTree: true);
             if (!isRead || output.Result.Length <= TextLengthMax)
             {
-                string message = $"{setting} did not finish within {patience.TotalSeconds} seconds. Use a command that "
+                string message = $"{setting} did not finish within {timeout.TotalSeconds} seconds. Use a command that "
                     + "prints the keys without asking for input.";
                 throw new SettingException(message) { IsTransient = true };
             }
         }
         else if (process.ExitCode != 0)
         {
-            string said = complaint.Wait(patience) && complaint.Result.Length > 0
-                ? $" and printed '{complaint.Result}'"
+            string detail = errorLine.Wait(timeout) && errorLine.Result.Length > 0
+                ? $" and printed '{errorLine.Result}'"
                 : "";
-            string message = $"{setting} exited with status {process.ExitCode}{said}. Use a command that prints the "
+            string message = $"{setting} exited with status {process.ExitCode}{detail}. Use a command that prints the "
                 + "keys when the node's user runs it.";
             throw new SettingException(message) { IsTransient = process.ExitCode is not (NotExecutable or NotFound) };
         }
@@ -122,13 +122,13 @@ internal static partial class KeySource
         string last = "";
         while (ReadBounded(from) is { Length: > 0 } text)
             last = text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).LastOrDefault(last);
-        last = Hidden(last);
-        return last[..Math.Min(last.Length, ComplaintLengthMax)];
+        last = Redact(last);
+        return last[..Math.Min(last.Length, ErrorLineLengthMax)];
     }
 
-    private static string Hidden(string text) => LikeKey().Replace(text, "...");
+    private static string Redact(string text) => LikeKey().Replace(text, "...");
 
-    private static string Named(SettingValues settings, Setting setting) => $"{setting.Name} ({settings.PlaceOf(setting)})";
+    private static string Describe(SettingValues settings, Setting setting) => $"{setting.Name} ({settings.SourceOf(setting)})";
 
     [GeneratedRegex("[0-9a-fA-F]{64,}|[0-9a-zA-Z+/]{43}=")]
     private static partial Regex LikeKey();

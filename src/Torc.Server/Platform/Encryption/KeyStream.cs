@@ -39,9 +39,9 @@ internal sealed class KeyStream : IDisposable
         {
             (long block, long skipped) = Math.DivRem(offset + done, BlockBytes);
             int count = Math.Min(from.Length - done, PieceBytes - (int)skipped);
-            int made = ((int)skipped + count + BlockBytes - 1) & -BlockBytes;
-            WriteCounters(piece.AsSpan(0, made), block);
-            cipher.TransformBlock(piece, 0, made, piece, 0);
+            int streamBytes = ((int)skipped + count + BlockBytes - 1) & -BlockBytes;
+            WriteCounters(piece.AsSpan(0, streamBytes), block);
+            cipher.TransformBlock(piece, 0, streamBytes, piece, 0);
             Xor(from.Slice(done, count), piece.AsSpan((int)skipped, count), to.Slice(done, count));
             done += count;
         }

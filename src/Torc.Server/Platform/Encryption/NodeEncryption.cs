@@ -53,7 +53,7 @@ internal sealed class NodeEncryption(KeyRing keys)
     }
 
     /// <summary>Wraps a shard's disk if encryption is in use. Only one thread may call this at a time.</summary>
-    internal IDisk Around(IDisk shard, string path)
+    internal IDisk Wrap(IDisk shard, string path)
     {
         if (!IsInUse)
             return shard;
@@ -72,7 +72,7 @@ internal sealed class NodeEncryption(KeyRing keys)
     /// Logs the encryption status on the first call, and again when no outdated files remain. Call it periodically,
     /// from one thread.
     /// </summary>
-    internal void Tell(ILogger log)
+    internal void LogStatus(ILogger log)
     {
         if (!IsInUse || _wasFinished == true)
             return;

@@ -28,7 +28,7 @@ internal readonly record struct StoredName(string Name, string KeyId, string Sal
     internal string OnDisk => IsEncrypted ? $"{Path.GetFileNameWithoutExtension(Name)}.{KeyId}.{Salt}{Path.GetExtension(Name)}" : Name;
 
     /// <summary>Creates a name with a new random salt, or an unencrypted name if the key is null.</summary>
-    internal static StoredName Draw(string name, EncryptionKey? key) =>
+    internal static StoredName Generate(string name, EncryptionKey? key) =>
         key is null ? new StoredName(name, "", "") : new StoredName(name, key.Id, RandomNumberGenerator.GetHexString(2 * SaltBytes, lowercase: true));
 
     internal static StoredName Parse(string onDisk) =>

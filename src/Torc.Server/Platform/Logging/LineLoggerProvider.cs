@@ -7,12 +7,12 @@ namespace Torc.Server.Platform.Logging;
 /// Writes each log message as one line to standard error: time (UTC), level, category and text. The format is
 /// human-readable, and a log collector can split it at spaces. Line breaks inside a message become spaces.
 /// </summary>
-public sealed class LineLoggerProvider(TextWriter to, LineLevel least, Func<DateTime> utcNow) : ILoggerProvider
+public sealed class LineLoggerProvider(TextWriter to, LineLevel minLevel, Func<DateTime> utcNow) : ILoggerProvider
 {
     private readonly Lock _gate = new();
 
     /// <summary>The minimum severity that is written. It may change at any time.</summary>
-    public LineLevel Least { get; set; } = least;
+    public LineLevel MinLevel { get; set; } = minLevel;
 
     public ILogger CreateLogger(string categoryName) => new LineLogger(this, ShortName(categoryName));
 
@@ -26,7 +26,7 @@ public sealed class LineLoggerProvider(TextWriter to, LineLevel least, Func<Date
     {
         var line = new StringBuilder(text.Length + 64);
         line.Append(utcNow().ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture));
-        line.Append(' ').Append(Word(level)).Append(' ').Append(category).Append(": ").Append(text);
+        line.Append(' ').Append(LevelName(level)).Append(' ').Append(category).Append(": ").Append(text);
         if (error is not null)
             line.Append(" | ").Append(error);
         line.Replace("\r", "").Replace('\n', ' ');
@@ -43,7 +43,7 @@ public sealed class LineLoggerProvider(TextWriter to, LineLevel least, Func<Date
         }
     }
 
-    private static string Word(LogLevel level) => level switch
+    private static string LevelName(LogLevel level) => level switch
     {
         LogLevel.Trace or LogLevel.Debug => "debug",
         LogLevel.Information => "info",
@@ -65,7 +65,7 @@ public sealed class LineLoggerProvider(TextWriter to, LineLevel least, Func<Date
             where TState : notnull
             => null;
 
-        public bool IsEnabled(LogLevel logLevel) => logLevel != LogLevel.None && Importance(logLevel) >= owner.Least;
+        public bool IsEnabled(LogLevel logLevel) => logLevel != LogLevel.None && Importance(logLevel) >= owner.MinLevel;
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {

@@ -14,19 +14,19 @@ internal sealed class RefusalLog
     private const int ReasonsMax = 64;
 
     private const long QuietMicros = 60_000 * Instant.MicrosPerMs;
-    private readonly Dictionary<string, long> _told = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, long> _lastLogged = new(StringComparer.Ordinal);
     private readonly Lock _gate = new();
 
     /// <summary>Returns whether a refusal should be logged now and, if so, records the time.</summary>
-    internal bool IsNews(string reason, long nowMicros)
+    internal bool ShouldLog(string reason, long nowMicros)
     {
         lock (_gate)
         {
-            if (_told.TryGetValue(reason, out long told) && nowMicros - told < QuietMicros)
+            if (_lastLogged.TryGetValue(reason, out long loggedMicros) && nowMicros - loggedMicros < QuietMicros)
                 return false;
-            if (_told.Count >= ReasonsMax)
-                _told.Clear();
-            _told[reason] = nowMicros;
+            if (_lastLogged.Count >= ReasonsMax)
+                _lastLogged.Clear();
+            _lastLogged[reason] = nowMicros;
         }
         return true;
     }

@@ -21,7 +21,7 @@ public sealed class PrometheusWriter
     private (string Name, MetricType Type, string Help) _family = ("", default, "");
 
     /// <summary>If set, samples are passed to this callback instead of being written as text.</summary>
-    internal Action<MetricSample>? Taker { get; init; }
+    internal Action<MetricSample>? OnSample { get; init; }
 
     public override string ToString() => _text.ToString();
 
@@ -65,7 +65,7 @@ public sealed class PrometheusWriter
     /// Writes a histogram whose bucket i counts durations below 2^i microseconds. Only every second bucket boundary is
     /// written, which gives enough resolution.
     /// </summary>
-    internal PrometheusWriter Powers(int buckets, Func<int, long> countOf, long sumMicros, params ReadOnlySpan<(string Label, string Value)> labels)
+    internal PrometheusWriter Log2Histogram(int buckets, Func<int, long> countOf, long sumMicros, params ReadOnlySpan<(string Label, string Value)> labels)
     {
         const int firstShown = 5;
         long cumulative = 0;
@@ -97,9 +97,9 @@ public sealed class PrometheusWriter
 
     private PrometheusWriter Line(string suffix, double value, ReadOnlySpan<(string Label, string Value)> labels, string? upperBound)
     {
-        if (Taker is not null)
+        if (OnSample is not null)
         {
-            Taker(new MetricSample(_family.Name + suffix, _family.Type, _family.Help, value,
+            OnSample(new MetricSample(_family.Name + suffix, _family.Type, _family.Help, value,
                 upperBound is null ? [.. labels] : [.. labels, ("le", upperBound)]));
             return this;
         }

@@ -14,7 +14,7 @@ internal sealed class RateMeter(int counters)
     /// <summary>A counter's increase per second.</summary>
     internal double this[int counter] => Volatile.Read(ref _rates)[counter];
 
-    internal void Look(long nowMicros, params ReadOnlySpan<long> values)
+    internal void Sample(long nowMicros, params ReadOnlySpan<long> values)
     {
         double seconds = (nowMicros - _lastMicros) / MicrosPerSecond;
         if (_lastMicros > 0 && seconds > 0)

@@ -10,8 +10,8 @@ namespace Torc.Server.Platform.Runtime;
 /// </summary>
 internal static partial class CpuScheduling
 {
-    private const int Other = 0;
-    private const int Batch = 3;
+    private const int SchedOther = 0;
+    private const int SchedBatch = 3;
     private const int ResetOnFork = 0x4000_0000;
 
     // Use raw system call numbers, because musl's sched_getscheduler and sched_setscheduler are only stubs.
@@ -24,13 +24,13 @@ internal static partial class CpuScheduling
     /// as set by <c>chrt</c> or systemd's <c>CPUSchedulingPolicy</c>, is left in place. Returns false if the system
     /// refuses the change.
     /// </summary>
-    internal static bool TryWaitForTurns()
+    internal static bool TrySetBatchPolicy()
     {
         int policy = (int)Call(GetScheduler, 0);
-        if ((policy & ~ResetOnFork) != Other)
+        if ((policy & ~ResetOnFork) != SchedOther)
             return policy > 0;
         int priority = 0;
-        return Call(SetScheduler, 0, policy | Batch, in priority) == 0;
+        return Call(SetScheduler, 0, policy | SchedBatch, in priority) == 0;
     }
 
     [LibraryImport("libc", EntryPoint = "syscall")]

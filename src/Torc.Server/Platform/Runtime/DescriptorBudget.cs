@@ -24,13 +24,13 @@ internal sealed record DescriptorBudget(long Limit, int Files, int Peers, int Ht
     /// Descriptors for clients over the connection limit, which get an error and a graceful close. Any further clients
     /// get the error and are closed immediately.
     /// </summary>
-    internal const int Farewells = 16;
+    internal const int RejectionSlots = 16;
 
     /// <summary>
     /// Descriptors for the process itself: two for each assembly, including those loaded lazily, plus the event loops,
     /// listening sockets and log output.
     /// </summary>
-    private const int OwnMax = 240;
+    private const int RuntimeMax = 240;
 
     private const int PeersMax = 2_048;
     private const int HttpMax = 256;
@@ -46,7 +46,7 @@ internal sealed record DescriptorBudget(long Limit, int Files, int Peers, int Ht
             throw new SettingException(
                 $"the open file limit is {limit}, but a node needs at least {LimitMin}, plus one for each client. "
                 + "Raise it with ulimit -n 65536, or with LimitNOFILE=65536 in a systemd unit.");
-        long rest = limit - OwnMax - Farewells;
+        long rest = limit - RuntimeMax - RejectionSlots;
         int files = (int)Math.Min(rest / 8, FilesMax);
         int peers = (int)Math.Min(rest / 16, PeersMax);
         int http = (int)Math.Min(rest / 32, HttpMax);
@@ -58,9 +58,9 @@ internal sealed record DescriptorBudget(long Limit, int Files, int Peers, int Ht
     /// Returns the client limit, given the number of open log files. Half of the log's share is always kept free for
     /// files that it opens later.
     /// </summary>
-    internal int ClientsBeside(int openFiles)
+    internal int ClientsMaxWith(int openFiles)
     {
-        long others = OwnMax + Farewells + 2 * Peers + 2 * Http;
+        long others = RuntimeMax + RejectionSlots + 2 * Peers + 2 * Http;
         return (int)Math.Clamp(Limit - others - Math.Max(Files, openFiles + Files / 2), 1, Clients);
     }
 }

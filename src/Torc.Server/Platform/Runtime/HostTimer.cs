@@ -10,9 +10,9 @@ internal sealed class HostTimer : IDisposable
     private readonly ManualResetEventSlim _stop = new(false, spinCount: 0);
     private readonly Thread _thread;
 
-    internal HostTimer(string name, int intervalMs, Action fast, Action? slow, IFatalErrorHandler fate)
+    internal HostTimer(string name, int intervalMs, Action fast, Action? slow, IFatalErrorHandler fatalErrors)
     {
-        _thread = new Thread(() => Run(intervalMs, fast, slow, fate)) { IsBackground = true, Name = name };
+        _thread = new Thread(() => Run(intervalMs, fast, slow, fatalErrors)) { IsBackground = true, Name = name };
         _thread.Start();
     }
 
@@ -23,7 +23,7 @@ internal sealed class HostTimer : IDisposable
         _stop.Dispose();
     }
 
-    private void Run(int intervalMs, Action fast, Action? slow, IFatalErrorHandler fate)
+    private void Run(int intervalMs, Action fast, Action? slow, IFatalErrorHandler fatalErrors)
     {
         try
         {
@@ -39,7 +39,7 @@ internal sealed class HostTimer : IDisposable
         }
         catch (Exception error)
         {
-            fate.Fail(error);
+            fatalErrors.Fail(error);
         }
     }
 }

@@ -46,15 +46,15 @@ internal sealed class IdleMemoryTrimmer
     /// A counter of waits for pipeline capacity. It rises under overload, when a node allocates little but still needs
     /// its pools.
     /// </param>
-    internal void Look(long allocatedBytes, long pipelineWaits)
+    internal void Tick(long allocatedBytes, long pipelineWaits)
     {
         bool isOverloaded = pipelineWaits != _pipelineWaits;
         _pipelineWaits = pipelineWaits;
-        long now = allocatedBytes - _allocated;
+        long newBytes = allocatedBytes - _allocated;
         _allocated = allocatedBytes;
-        _sinceCollected += now;
+        _sinceCollected += newBytes;
         bool isDue = _collections < QuietSeconds.Length;
-        if (isDue ? now > QuietBytes : _sinceCollected > BurstBytes)
+        if (isDue ? newBytes > QuietBytes : _sinceCollected > BurstBytes)
         {
             _collections = _quietSeconds = 0;
             return;

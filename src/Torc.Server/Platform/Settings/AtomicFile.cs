@@ -12,12 +12,12 @@ internal static class AtomicFile
     /// <exception cref="SettingException">The file cannot be written.</exception>
     internal static void Replace(string path, ReadOnlySpan<byte> bytes)
     {
-        bool isThere = File.Exists(path);
-        string target = (isThere ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName : null) ?? Path.GetFullPath(path);
+        bool exists = File.Exists(path);
+        string target = (exists ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName : null) ?? Path.GetFullPath(path);
         try
         {
             UnixFileMode mode = DurableFile.OwnerOnly;
-            if (isThere && !OperatingSystem.IsWindows())
+            if (exists && !OperatingSystem.IsWindows())
                 mode = File.GetUnixFileMode(target);
             DurableFile.Replace(target, bytes, mode);
         }

@@ -15,18 +15,18 @@ public static class BackupSettings
     internal const string S3Scheme = "s3://";
     private const string Group = "Backup";
 
-    public static readonly Setting<string> Destination = Words(Group, "backup-place", "",
+    public static readonly Setting<string> Destination = TextSetting(Group, "backup-place", "",
         "a directory, or s3://BUCKET/PREFIX",
         "Backup destination: a shared directory or an S3 address. Use the same value on all nodes. Empty disables "
         + "backups.", IsDestination)
         with
     { IsPath = true };
 
-    public static readonly Setting<string> Endpoint = Words(Group, "backup-s3-endpoint", "",
+    public static readonly Setting<string> Endpoint = TextSetting(Group, "backup-s3-endpoint", "",
         "http://HOST:PORT or https://HOST", "URL of the S3 server. Empty uses the AWS endpoint of the region.",
         IsEndpoint);
 
-    public static readonly Setting<string> Region = Words(Group, "backup-s3-region", "us-east-1",
+    public static readonly Setting<string> Region = TextSetting(Group, "backup-s3-region", "us-east-1",
         "letters, digits and hyphens", "Region of the S3 bucket.", static text =>
         text.Length > 0 && text.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter == '-'));
 
@@ -36,7 +36,7 @@ public static class BackupSettings
         + "path if backup-s3-endpoint is set.", ("auto", AddressingChoice.Auto), ("path", AddressingChoice.Path),
         ("virtual-hosted", AddressingChoice.VirtualHosted));
 
-    public static readonly Setting<string> CaFile = Words(Group, "backup-s3-ca-file", "", "a file",
+    public static readonly Setting<string> CaFile = TextSetting(Group, "backup-s3-ca-file", "", "a file",
         "PEM file with the CA certificates to trust for the S3 server. Empty uses the system's.",
         static text => !text.Any(char.IsControl))
         with
@@ -77,7 +77,7 @@ public static class BackupSettings
     public static IReadOnlyList<Setting> All { get; } = [.. OfDestination, BytesPerSecondMax, ArchiveIntervalMs, HeldBytesMax];
 
     private static Setting<string> Secret(string name, string meaning) =>
-        Words(Group, name, "", "text", meaning, static text => !text.Any(char.IsControl)) with
+        TextSetting(Group, name, "", "text", meaning, static text => !text.Any(char.IsControl)) with
         {
             IsSecret = true,
             Printer = static value => value.Length == 0 ? "" : "(set)"

@@ -21,6 +21,6 @@ public static class CommandLogSettings
 
     internal static IEnumerable<Setting> All => [RequestBytes, RequestLogLength, ReplyBytes, ReplyLogLength];
 
-    private static Setting<int> Live(string name, int standard, int least, int most, string unit, string meaning) =>
-        Number(Group, name, standard, least, most, unit, meaning) with { IsLive = true };
+    private static Setting<int> Live(string name, int defaultValue, int min, int max, string unit, string meaning) =>
+        Number(Group, name, defaultValue, min, max, unit, meaning) with { IsLive = true };
 }

@@ -17,14 +17,14 @@ public static class HealingSettings
         with
     { IsLive = true };
 
-    public static readonly Setting<string> Command = Words(Group, "self-heal-command", "", "a command for /bin/sh",
+    public static readonly Setting<string> Command = TextSetting(Group, "self-heal-command", "", "a command for /bin/sh",
         "Command that checks the machine of a node that is down. It is called with the node's host and peer port, "
         + "and must print 'gone' only if that machine will never run again.",
         static text => !text.Contains('\0', StringComparison.Ordinal))
         with
     { IsSecret = true, Printer = static value => value.Length == 0 ? "" : "(set)" };
 
-    public static readonly Setting<string> StatefulSet = Words(Group, "self-heal-stateful-set", "", "a name",
+    public static readonly Setting<string> StatefulSet = TextSetting(Group, "self-heal-stateful-set", "", "a name",
         "Kubernetes StatefulSet that this node's pod belongs to. If no machine can mount a pod's volume any more, "
         + "self-healing deletes the volume claim and the pod, which then starts empty on another machine.",
         ScalingSettings.IsKubernetesName);

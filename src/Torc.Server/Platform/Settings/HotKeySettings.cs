@@ -9,12 +9,12 @@ namespace Torc.Server.Platform.Settings;
 /// </summary>
 public static class HotKeySettings
 {
-    public static readonly Setting<SwitchChoice> Taming = Choice(
+    public static readonly Setting<SwitchChoice> Coalescing = Choice(
         "Hot keys", "hot-key-taming", SwitchChoice.On,
             "Whether concurrent requests for a hot key are coalesced into one round trip to the replicas. With off, "
             + "hot keys are only detected and reported.",
         ("on", SwitchChoice.On), ("off", SwitchChoice.Off)) with
     { IsLive = true };
 
-    internal static HotKeyOptions Options(SettingValues settings) => new() { Coalesces = settings.Get(Taming) == SwitchChoice.On };
+    internal static HotKeyOptions Options(SettingValues settings) => new() { Coalesces = settings.Get(Coalescing) == SwitchChoice.On };
 }

@@ -11,9 +11,9 @@ namespace Torc.Server.Platform.Settings;
 /// </param>
 internal sealed class LiveSettings(SettingValues start, Func<SettingValues> readAgain)
 {
-    internal const string CommandPlace = "CONFIG SET";
+    internal const string ConfigSetSource = "CONFIG SET";
     private readonly Lock _gate = new();
-    private SettingValues _read = start;
+    private SettingValues _loaded = start;
     private volatile SettingValues _now = start;
 
     internal SettingValues Now => _now;
@@ -31,20 +31,20 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
     /// Implements CONFIG SET, applying all changes or none. Returns null on success, or an error message that follows
     /// Redis's wording where possible.
     /// </summary>
-    internal string? Configure(IEnumerable<KeyValuePair<string, string>> wishes)
+    internal string? Configure(IEnumerable<KeyValuePair<string, string>> requested)
     {
         var changes = new Dictionary<string, WrittenValue>(StringComparer.Ordinal);
         string last = "";
         lock (_gate)
         {
-            foreach ((string given, string text) in wishes)
+            foreach ((string given, string text) in requested)
             {
                 if (SettingTable.Find(given) is not { } setting)
                     return $"Unknown option or number of arguments for CONFIG SET - '{given}'";
                 last = given;
                 if (setting.Parse(text) is not { } value)
                     return Failed(given, setting.Refusal);
-                if (!changes.TryAdd(setting.Name, new WrittenValue(value, CommandPlace)))
+                if (!changes.TryAdd(setting.Name, new WrittenValue(value, ConfigSetSource)))
                     return Failed(given, "duplicate parameter");
                 if (!setting.IsLive && !setting.IsSame(value, _now.Written(setting).Value))
                     return Failed(given, $"can't set immutable config: {setting.HowToChange}");
@@ -61,7 +61,7 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
     /// <returns>
     /// Warnings to log: the changes that cannot take effect at run time, or the reason why the reload failed.
     /// </returns>
-    internal IReadOnlyList<string> ReadAgain()
+    internal IReadOnlyList<string> Reload()
     {
         lock (_gate)
         {
@@ -74,24 +74,24 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
             {
                 return [$"nothing was changed: {error.Message}"];
             }
-            if (_read.UsesFile && !read.UsesFile)
+            if (_loaded.UsesFile && !read.UsesFile)
                 return [$"nothing was changed: {read.ConfigFile} no longer contains any settings. Restart the node if "
                     + "that is intended"];
             var changes = new Dictionary<string, WrittenValue>(StringComparer.Ordinal);
-            var told = new List<string>(read.Warnings);
+            var warnings = new List<string>(read.Warnings);
             foreach (Setting setting in SettingTable.All)
             {
                 WrittenValue written = read.Written(setting);
-                if (setting.IsLive && !IsSame(setting, written, _read.Written(setting)))
+                if (setting.IsLive && !IsSame(setting, written, _loaded.Written(setting)))
                     changes[setting.Name] = written;
                 if (!setting.IsLive && !IsSame(setting, written, _now.Written(setting)))
-                    told.Add($"{setting.Name} ({written.Place}) is now {setting.Show(written.Value)}, but the node "
+                    warnings.Add($"{setting.Name} ({written.Source}) is now {setting.Show(written.Value)}, but the node "
                         + $"keeps using {setting.Show(_now.Written(setting).Value)}: {setting.HowToChange}");
             }
             if (!TryApply(changes, out string problem))
                 return [$"nothing was changed: {problem}"];
-            _read = read;
-            return told;
+            _loaded = read;
+            return warnings;
         }
     }
 
@@ -114,7 +114,7 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
                 return $"Rewriting config file: the file contains an error that would keep the node from starting: "
                     + $"{error.Message}";
             }
-            Setting[] changed = [.. SettingTable.All.Where(setting => _now.Written(setting).Place == CommandPlace)];
+            Setting[] changed = [.. SettingTable.All.Where(setting => _now.Written(setting).Source == ConfigSetSource)];
             try
             {
                 SettingsFile.Save(_now.ConfigFile, changed.ToDictionary(static setting => setting.Name, setting => setting.Write(_now.Written(setting).Value)));
@@ -123,11 +123,11 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
             {
                 return $"Rewriting config file: {error.Message}";
             }
-            string[] overruled = [.. changed.Where(setting => _read.IsAboveFile(setting)).Select(setting =>
-                $"{setting.Name} is also set by {_read.PlaceOf(setting)}")];
-            return overruled.Length == 0
+            string[] overridden = [.. changed.Where(setting => _loaded.OverridesFile(setting)).Select(setting =>
+                $"{setting.Name} is also set by {_loaded.SourceOf(setting)}")];
+            return overridden.Length == 0
                 ? null
-                : $"the file was rewritten, but {string.Join(", ", overruled)}, which overrides the file at the next "
+                : $"the file was rewritten, but {string.Join(", ", overridden)}, which overrides the file at the next "
                     + "start. Change it there too";
         }
     }
@@ -154,7 +154,7 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
         }
     }
 
-    private static bool IsSame(Setting setting, WrittenValue one, WrittenValue other) => setting.IsSame(one.Value, other.Value) && one.Earlier == other.Earlier;
+    private static bool IsSame(Setting setting, WrittenValue one, WrittenValue other) => setting.IsSame(one.Value, other.Value) && one.LegacyText == other.LegacyText;
 
     internal static string Failed(string name, string why) => $"CONFIG SET failed (possibly related to argument '{name}') - {why}";
 }

@@ -14,9 +14,9 @@ namespace Torc.Server.Platform.Settings;
 public sealed record OutputLimits
 {
     public const string Range = "1mb to 64gb, or: normal HARD SOFT SECONDS pubsub HARD SOFT SECONDS";
-    private const int WordsOfClass = 4;
-    private const long LeastReplyBytes = 1L << 20;
-    private const long MostReplyBytes = 64L << 30;
+    private const int WordsPerClass = 4;
+    private const long ReplyBytesMin = 1L << 20;
+    private const long ReplyBytesMax = 64L << 30;
 
     /// <summary>The limit on pending replies for one normal client.</summary>
     public long ReplyBytes { get; internal init; } = 256L << 20;
@@ -33,20 +33,20 @@ public sealed record OutputLimits
         limits = null;
         string[] words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         if (words.Length == 1 && SizeParser.TryParse(text, out long all)
-            && all is >= LeastReplyBytes and <= MostReplyBytes)
+            && all is >= ReplyBytesMin and <= ReplyBytesMax)
             limits = new OutputLimits { ReplyBytes = all };
-        if (words.Length == 0 || words.Length % WordsOfClass != 0)
+        if (words.Length == 0 || words.Length % WordsPerClass != 0)
             return limits is not null;
         var read = new OutputLimits();
-        foreach (string[] limit in words.Chunk(WordsOfClass))
+        foreach (string[] limit in words.Chunk(WordsPerClass))
         {
             if (!SizeParser.TryParse(limit[1], out long hard) || !SizeParser.TryParse(limit[2], out long soft)
                 || !int.TryParse(limit[3], NumberStyles.None, CultureInfo.InvariantCulture, out int seconds))
                 return false;
             switch (limit[0].ToLowerInvariant())
             {
-                case "normal" when hard is >= LeastReplyBytes and <= MostReplyBytes or 0:
-                    read = read with { ReplyBytes = hard == 0 ? MostReplyBytes : hard };
+                case "normal" when hard is >= ReplyBytesMin and <= ReplyBytesMax or 0:
+                    read = read with { ReplyBytes = hard == 0 ? ReplyBytesMax : hard };
                     break;
                 case "pubsub":
                     read = read with { SubscriberBytes = hard, SubscriberSoftBytes = soft, SubscriberSoftSeconds = seconds };

@@ -114,7 +114,7 @@ internal static class RedisDirectives
 
     /// <summary>Converts older spellings, such as slaveof and bio_cpulist, to the current ones.</summary>
     internal static string Normalize(string name) =>
-        SettingTable.Normal(name).Replace("slave", "replica", StringComparison.Ordinal);
+        SettingTable.Normalize(name).Replace("slave", "replica", StringComparison.Ordinal);
 
     internal static RedisDirective? Find(string name)
     {

@@ -43,7 +43,7 @@ internal static class RedisSettings
     };
 
     /// <summary>Returns the names and values of these parameters for CONFIG GET.</summary>
-    internal static IEnumerable<KeyValuePair<string, string>> Shown(SettingValues settings) =>
+    internal static IEnumerable<KeyValuePair<string, string>> ConfigValues(SettingValues settings) =>
         Table.Select(static row => KeyValuePair.Create(row.Name, row.Value))
             .Concat(Aliases.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Show(settings.Get(pair.Value)))))
             .Append(KeyValuePair.Create(LogLevel, Array.FindLast(
@@ -61,11 +61,11 @@ internal static class RedisSettings
     /// Translates a CONFIG SET name and value to the equivalent Torc setting. Pairs without an equivalent are returned
     /// unchanged.
     /// </summary>
-    internal static KeyValuePair<string, string> Translate(KeyValuePair<string, string> wish) =>
-        wish.Key.Equals(LogLevel, StringComparison.OrdinalIgnoreCase)
+    internal static KeyValuePair<string, string> Translate(KeyValuePair<string, string> pair) =>
+        pair.Key.Equals(LogLevel, StringComparison.OrdinalIgnoreCase)
             ? KeyValuePair.Create(
                 SettingTable.LogLevel.Name,
-                Array.Find(LogLevels, level => level.OfRedis.Equals(wish.Value, StringComparison.OrdinalIgnoreCase)).Own
-                    ?? wish.Value)
-            : KeyValuePair.Create(Aliases.GetValueOrDefault(wish.Key)?.Name ?? wish.Key, wish.Value);
+                Array.Find(LogLevels, level => level.OfRedis.Equals(pair.Value, StringComparison.OrdinalIgnoreCase)).Own
+                    ?? pair.Value)
+            : KeyValuePair.Create(Aliases.GetValueOrDefault(pair.Key)?.Name ?? pair.Key, pair.Value);
 }

@@ -10,26 +10,26 @@ public static class ScalingSettings
 {
     private const string Group = "Scaling";
 
-    public static readonly Setting<string> Command = Words(Group, "autoscale-command", "", "a command for /bin/sh",
+    public static readonly Setting<string> Command = TextSetting(Group, "autoscale-command", "", "a command for /bin/sh",
         "Command that starts and stops nodes for 'torc autoscale'. It is called with 'add ORDER COUNT SEEDS' and must "
-        + "then print the peer addresses of the new nodes, or with 'remove ADDRESS...'.", IsPlain)
+        + "then print the peer addresses of the new nodes, or with 'remove ADDRESS...'.", HasNoNul)
         with
     { IsSecret = true, Printer = static value => value.Length == 0 ? "" : "(set)" };
 
-    public static readonly Setting<string> StatefulSet = Words(Group, "autoscale-stateful-set", "", "a name",
+    public static readonly Setting<string> StatefulSet = TextSetting(Group, "autoscale-stateful-set", "", "a name",
         "Kubernetes StatefulSet that this node's pod belongs to. 'torc autoscale' changes its replica count.",
         IsKubernetesName);
 
-    public static readonly Setting<string> Kubeconfig = Words(Group, "autoscale-kubeconfig", "", "a file",
+    public static readonly Setting<string> Kubeconfig = TextSetting(Group, "autoscale-kubeconfig", "", "a file",
         "Kubeconfig file with the API server address, credentials and namespace, for autoscaling and self-healing. "
         + "Empty uses the pod's service account.",
-        IsPlain)
+        HasNoNul)
         with
     { IsPath = true };
 
-    public static readonly Setting<string> Socket = Words(Group, "autoscale-socket", "", "a Unix socket",
+    public static readonly Setting<string> Socket = TextSetting(Group, "autoscale-socket", "", "a Unix socket",
         "Socket on which 'torc dev --auto' accepts requests to start and stop nodes. That command sets it "
-        + "automatically.", IsPlain)
+        + "automatically.", HasNoNul)
         with
     { IsPath = true };
 
@@ -45,5 +45,5 @@ public static class ScalingSettings
     internal static bool IsKubernetesName(string text) =>
         text.All(static letter => char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter) || letter is '-' or '.');
 
-    private static bool IsPlain(string text) => !text.Contains('\0', StringComparison.Ordinal);
+    private static bool HasNoNul(string text) => !text.Contains('\0', StringComparison.Ordinal);
 }

@@ -9,7 +9,7 @@ public static class SearchSettings
 {
     private const string Group = "Indexes";
 
-    private static readonly IndexOptions Standard = new();
+    private static readonly IndexOptions Defaults = new();
 
     public static readonly Setting<long> IndexMemoryMax = Size(Group, "index-memory-max", "0", "0", "64tb",
         "Memory limit for all indexes on this node, which counts toward maxmemory. At the limit, the node unloads its "
@@ -20,12 +20,12 @@ public static class SearchSettings
     { IsLive = true };
 
     public static readonly Setting<int> IndexRowsPerSecondMax = Number(Group, "index-rows-per-second-max",
-        Standard.BuildRowsPerSecondMax, 100, 100_000_000, "",
+        Defaults.BuildRowsPerSecondMax, 100, 100_000_000, "",
         "Maximum rows per second that this node scans to build indexes after FT.CREATE, FT.ALTER or a restart.")
         with
     { IsLive = true };
 
-    public static readonly Setting<int> Timeout = Number(Group, "search-timeout", Standard.TimeoutMs, 0,
+    public static readonly Setting<int> Timeout = Number(Group, "search-timeout", Defaults.TimeoutMs, 0,
         IndexOptions.TimeoutMsMax, " ms",
         "Time after which a query without its own TIMEOUT fails, including any wait for an index to be built. 0 means "
         + "one hour.")
@@ -33,36 +33,36 @@ public static class SearchSettings
     { IsLive = true };
 
     public static readonly Setting<int> DocumentsMax = Number(Group, "search-documents-max",
-        (int)Math.Min(Standard.Limits.DocumentsReadMax, int.MaxValue), 1, int.MaxValue, "",
+        (int)Math.Min(Defaults.Limits.DocumentsReadMax, int.MaxValue), 1, int.MaxValue, "",
         "Maximum number of documents that a query can read in one shard.")
         with
     { IsLive = true };
 
     public static readonly Setting<long> MemoryMax = Size(Group, "search-memory-max",
-        $"{Standard.Limits.MemoryBytesMax >> 20}mb", "64kb", "64gb",
+        $"{Defaults.Limits.MemoryBytesMax >> 20}mb", "64kb", "64gb",
         "Memory that a query can use in each shard and on the node that received it. The same limit applies to all "
         + "cursors of a node together.")
         with
     { IsLive = true };
 
-    public static readonly Setting<int> ResultsMax = Number(Group, "search-results-max", Standard.Limits.ResultsMax, 1,
+    public static readonly Setting<int> ResultsMax = Number(Group, "search-results-max", Defaults.Limits.ResultsMax, 1,
         IndexOptions.ResultsLimitMax, "",
         "Maximum number of results that a query can return, including those that LIMIT skips.")
         with
     { IsLive = true };
 
-    public static readonly Setting<int> GroupsMax = Number(Group, "search-groups-max", Standard.Limits.GroupsMax, 1,
+    public static readonly Setting<int> GroupsMax = Number(Group, "search-groups-max", Defaults.Limits.GroupsMax, 1,
         100_000_000, "", "Maximum number of groups that a GROUPBY can create.")
         with
     { IsLive = true };
 
-    public static readonly Setting<int> CursorsMax = Number(Group, "search-cursors-max", Standard.CursorsMax, 0,
+    public static readonly Setting<int> CursorsMax = Number(Group, "search-cursors-max", Defaults.CursorsMax, 0,
         100_000, "", "Maximum number of open FT.AGGREGATE cursors on this node.")
         with
     { IsLive = true };
 
     public static readonly Setting<int> CursorIdleMax = Number(Group, "search-cursor-max-idle",
-        Standard.CursorIdleMsMax, 1, int.MaxValue, " ms", "Idle time after which a cursor is freed.")
+        Defaults.CursorIdleMsMax, 1, int.MaxValue, " ms", "Idle time after which a cursor is freed.")
         with
     { IsLive = true };
 

@@ -13,7 +13,7 @@ public static class SentinelSettings
     public static readonly Setting<int> AdvertisedPort = Number(Group, "advertise-sentinel-port", 0, 0, 65535,
         "; 0: same as sentinel-port", "Port at which clients reach the Sentinel port, if ports are mapped.");
 
-    public static readonly Setting<string> MasterName = Words(Group, "sentinel-master-name", "mymaster",
+    public static readonly Setting<string> MasterName = TextSetting(Group, "sentinel-master-name", "mymaster",
         "names of up to 64 letters, digits, '-', '_', '.', separated by spaces",
         "Master name that your Sentinel clients ask for. If you list several, they all refer to this cluster. Use the "
         + "same value on all nodes.",

@@ -41,7 +41,7 @@ public abstract record Setting(string Name, string Default, string Meaning, stri
     /// <summary>
     /// Whether Torc's first version had this setting, and treated quotes and trailing comments as part of its value.
     /// </summary>
-    public bool WasReadWhole { get; init; }
+    public bool HadLegacyParsing { get; init; }
 
     /// <summary>
     /// Whether the setting can change while the node runs. Other settings take effect at the next start.

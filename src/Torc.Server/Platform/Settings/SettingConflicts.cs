@@ -77,9 +77,9 @@ internal static class SettingConflicts
 
     private static IEnumerable<SettingConflict> InLimits(SettingValues values)
     {
-        if (values.Get(MaxClients) > values.ClientsPossible)
+        if (values.Get(MaxClients) > values.SystemClientLimit)
             yield return new(MaxClients,
-                $"the open file limit allows only {values.ClientsPossible} clients. To allow more, start the node with "
+                $"the open file limit allows only {values.SystemClientLimit} clients. To allow more, start the node with "
                 + "a higher limit (ulimit -n)");
         if (!long.IsPow2(values.Get(SegmentBytes)))
             yield return new(SegmentBytes, "it must be a power of two. Use 64mb, for example");

@@ -2,12 +2,12 @@ namespace Torc.Server.Platform.Settings;
 
 /// <summary>A parsed value and where the user wrote it, for messages.</summary>
 /// <param name="Value">The result of <see cref="Setting.Parse"/>.</param>
-/// <param name="Place">The option, environment variable or file line that set the value.</param>
-/// <param name="Earlier">
+/// <param name="Source">The option, environment variable or file line that set the value.</param>
+/// <param name="LegacyText">
 /// The value as Torc's first version would have read it, including quotes and comments. Null if that makes no
 /// difference.
 /// </param>
-public readonly record struct WrittenValue(object Value, string Place, string? Earlier = null);
+public readonly record struct WrittenValue(object Value, string Source, string? LegacyText = null);
 
 /// <summary>Accumulates settings from all sources. A later source overrides an earlier one.</summary>
 internal sealed class SettingDraft
@@ -27,16 +27,16 @@ internal sealed class SettingDraft
     /// <summary>The settings whose values were rejected.</summary>
     internal HashSet<Setting> Invalid { get; } = [];
 
-    internal void Add(string name, ValueText text, string place)
+    internal void Add(string name, ValueText text, string source)
     {
         if (SettingTable.Find(name) is not { } setting)
         {
-            Mistakes.Add($"unknown setting {name} ({place}). {AdviceFor(name)}");
+            Mistakes.Add($"unknown setting {name} ({source}). {AdviceFor(name)}");
             return;
         }
         try
         {
-            Parse(setting, name, text, place);
+            Parse(setting, name, text, source);
         }
         catch (SettingException mistake)
         {
@@ -45,37 +45,37 @@ internal sealed class SettingDraft
         }
     }
 
-    private void Parse(Setting setting, string name, ValueText text, string place)
+    private void Parse(Setting setting, string name, ValueText text, string source)
     {
-        string meant = setting.IsSecret ? MeantSecret(setting, text, place) : MeantText(setting, text, place);
-        object value = setting.Parse(meant) ?? throw new SettingException(
-            $"{name} ({place}) is '{(setting.IsSecret ? "..." : WithoutLogin(meant))}'. Expected {setting.Range}.");
-        Written[setting.Name] = new WrittenValue(value, place, setting.WasReadWhole && meant != text.AsWritten ? text.AsWritten : null);
+        string resolved = setting.IsSecret ? ResolveSecret(setting, text, source) : ResolveText(setting, text, source);
+        object value = setting.Parse(resolved) ?? throw new SettingException(
+            $"{name} ({source}) is '{(setting.IsSecret ? "..." : WithoutLogin(resolved))}'. Expected {setting.Range}.");
+        Written[setting.Name] = new WrittenValue(value, source, setting.HadLegacyParsing && resolved != text.AsWritten ? text.AsWritten : null);
     }
 
-    private static string MeantText(Setting setting, ValueText text, string place)
+    private static string ResolveText(Setting setting, ValueText text, string source)
     {
         if (text.Problem.Length > 0)
-            throw new SettingException($"{setting.Name} ({place}): {text.Problem}.");
-        string meant = text.IsQuoted ? text.Value : text.Value.Trim();
-        return setting.IsPath && (meant == "~" || meant.StartsWith("~/", StringComparison.Ordinal)) ? Home(setting, place) + meant[1..] : meant;
+            throw new SettingException($"{setting.Name} ({source}): {text.Problem}.");
+        string resolved = text.IsQuoted ? text.Value : text.Value.Trim();
+        return setting.IsPath && (resolved == "~" || resolved.StartsWith("~/", StringComparison.Ordinal)) ? Home(setting, source) + resolved[1..] : resolved;
     }
 
     /// <summary>
     /// Extracts a secret's value leniently. Torc's first version took secrets verbatim, so malformed quoting is only a
     /// warning, and stripping a comment or line ending never leaves the secret empty.
     /// </summary>
-    private string MeantSecret(Setting setting, ValueText text, string place)
+    private string ResolveSecret(Setting setting, ValueText text, string source)
     {
         if (text.Problem.Length > 0)
             Warnings.Add(
-                $"{setting.Name} ({place}): {text.Problem}. For now, every character is treated as part of the value");
+                $"{setting.Name} ({source}): {text.Problem}. For now, every character is treated as part of the value");
         string value = text.IsQuoted ? text.Value : text.Value.TrimEnd('\r', '\n');
         if (value.Length > 0 || text.IsQuoted || text.AsWritten.Length == 0)
             return value;
         if (text.Comment.Length > 0)
             Warnings.Add(
-                $"{setting.Name} ({place}) begins with #, which is treated as part of the value. Write \"#...\" if "
+                $"{setting.Name} ({source}) begins with #, which is treated as part of the value. Write \"#...\" if "
                 + $"that is intended, or put \"\" before the comment to leave {setting.Name} empty");
         return text.AsWritten;
     }
@@ -86,10 +86,10 @@ internal sealed class SettingDraft
         ? $"{scheme}://...{rest[end..]}"
         : text;
 
-    private static string Home(Setting setting, string place) => Environment.GetEnvironmentVariable("HOME") is { Length: > 0 } home
+    private static string Home(Setting setting, string source) => Environment.GetEnvironmentVariable("HOME") is { Length: > 0 } home
         ? home.TrimEnd('/')
         : throw new SettingException(
-            $"{setting.Name} ({place}) begins with ~, but HOME is not set. Write the full path.");
+            $"{setting.Name} ({source}) begins with ~, but HOME is not set. Write the full path.");
 
     private string AdviceFor(string unknownName)
     {
@@ -103,8 +103,8 @@ internal sealed class SettingDraft
             _hasSuggestedConversion = true;
             return $"It is a Redis setting. {directive.Advice}{hint}";
         }
-        return SettingSuggestion.Of(unknownName) is { } meant
-            ? $"Did you mean {meant.Name}?"
+        return SettingSuggestion.Of(unknownName) is { } suggestion
+            ? $"Did you mean {suggestion.Name}?"
             : "See 'torc serve --help' for all settings.";
     }
 }

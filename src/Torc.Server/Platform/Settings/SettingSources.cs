@@ -42,14 +42,14 @@ public static class SettingSources
         foreach (SettingLine line in SettingsFile.Read(path, SettingsFile.Load(path), draft.Mistakes))
         {
             string name = SettingTable.Find(line.Name)?.Name ?? line.Name;
-            string place = $"{path}, line {line.Number}";
+            string source = $"{path}, line {line.Number}";
             if (!seen.TryAdd(name, line.Number) && SettingTable.Find(name) is not null)
                 draft.Mistakes.Add(
-                    $"{place}: {name} is already set on line {seen[name]}. Remove one of the two lines.");
+                    $"{source}: {name} is already set on line {seen[name]}. Remove one of the two lines.");
             if (line.Text.Value.Contains('\uFFFD', StringComparison.Ordinal))
-                draft.Mistakes.Add($"{place}: the value of {name} is not UTF-8. Save the file as UTF-8.");
+                draft.Mistakes.Add($"{source}: the value of {name} is not UTF-8. Save the file as UTF-8.");
             else
-                draft.Add(line.Name, line.Text, place);
+                draft.Add(line.Name, line.Text, source);
         }
         if (seen.Count == 0)
             draft.Warnings.Add($"{path} contains no settings, so it has no effect");
@@ -61,16 +61,16 @@ public static class SettingSources
         {
             if (!variable.StartsWith(Setting.EnvironmentPrefix, StringComparison.Ordinal) || variable == ConfigFileVariable || IsServiceLink(variable, text))
                 continue;
-            string name = SettingTable.Normal(variable[Setting.EnvironmentPrefix.Length..]);
+            string name = SettingTable.Normalize(variable[Setting.EnvironmentPrefix.Length..]);
             if (SettingTable.Find(name) is { } setting)
-                draft.Add(name, InEnvironment(setting, text), $"environment variable {variable}");
+                draft.Add(name, ParseVariable(setting, text), $"environment variable {variable}");
             else if (SettingSuggestion.Mistyped(name) is not null)
                 // Reports the unknown name as an error.
                 draft.Add(name, ValueText.Plain(text), $"environment variable {variable}");
-            else if (!ToolVariables.Contains(variable) && SettingSuggestion.Of(name) is { } meant)
+            else if (!ToolVariables.Contains(variable) && SettingSuggestion.Of(name) is { } suggestion)
                 draft.Warnings.Add(
                     $"the environment variable {variable} is not a setting and is ignored. Did you mean "
-                    + $"{meant.EnvironmentName}?");
+                    + $"{suggestion.EnvironmentName}?");
             // A variable that resembles no setting is assumed to belong to other software.
         }
     }
@@ -80,7 +80,7 @@ public static class SettingSources
     /// through, unlike a shell. A secret may legitimately contain a <c>#</c> after a space, so only quotes around its
     /// entire value are stripped.
     /// </summary>
-    private static ValueText InEnvironment(Setting setting, string text)
+    private static ValueText ParseVariable(Setting setting, string text)
     {
         ValueText read = ValueText.Read(text.Trim());
         bool isEnclosed = read is { IsQuoted: true, Comment: "" };

@@ -31,10 +31,10 @@ internal static class SettingSuggestion
         ["peers"] = SettingTable.FirstNodes,
         ["cluster-nodes"] = SettingTable.FirstNodes,
         ["join"] = SettingTable.Seeds,
-        ["datacenter"] = SettingTable.DataCentre,
-        ["datacentre"] = SettingTable.DataCentre,
-        ["data-center"] = SettingTable.DataCentre,
-        ["data-centre"] = SettingTable.DataCentre,
+        ["datacenter"] = SettingTable.DataCenter,
+        ["datacentre"] = SettingTable.DataCenter,
+        ["data-center"] = SettingTable.DataCenter,
+        ["data-centre"] = SettingTable.DataCenter,
         ["zone"] = SettingTable.Rack,
         ["copies"] = SettingTable.ReplicationFactor,
         ["max-memory"] = CacheSettings.MaxMemory,
@@ -57,10 +57,10 @@ internal static class SettingSuggestion
     /// <summary>The setting that was probably meant, or null.</summary>
     internal static Setting? Of(string name)
     {
-        string plain = SettingTable.Normal(name);
+        string plain = SettingTable.Normalize(name);
         if (plain.StartsWith(Prefix, StringComparison.Ordinal))
             plain = plain[Prefix.Length..];
-        return SettingTable.Find(plain) ?? OtherNames.GetValueOrDefault(plain) ?? Mistyped(plain) ?? Within(plain);
+        return SettingTable.Find(plain) ?? OtherNames.GetValueOrDefault(plain) ?? Mistyped(plain) ?? ContainedIn(plain);
     }
 
     /// <summary>Returns the setting whose name has the smallest edit distance, or null if none is close.</summary>
@@ -71,7 +71,7 @@ internal static class SettingSuggestion
     /// Returns the setting with the longest name whose words all occur in the given name, such as <c>data</c> for
     /// <c>data-dir</c>.
     /// </summary>
-    private static Setting? Within(string name)
+    private static Setting? ContainedIn(string name)
     {
         string[] words = name.Split('-');
         return SettingTable.All

@@ -39,11 +39,11 @@ public static class SettingTable
         "the cluster has stored its own value since it was created; change it with 'torc keyspace', or for one "
         + "connection with TORC.CONSISTENCY";
 
-    private const string ClusterMade = "it was fixed when the cluster was created";
-    private const string DirectoryMade =
+    private const string FixedWithCluster = "it was fixed when the cluster was created";
+    private const string FixedWithDirectory =
         "it was fixed when the data directory was created; to change it, replace the node with one that has an empty "
         + "data directory";
-    private const string Moved =
+    private const string FixedOnJoin =
         "it was fixed when the node joined; to move the node, run 'torc leave', empty its data directory, and join "
         + "again";
 
@@ -62,7 +62,7 @@ public static class SettingTable
         ("on", SwitchChoice.On), ("off", SwitchChoice.Off))
         with
     { IsLive = true };
-    public static readonly Setting<string> Bind = Words(Network, "bind", "127.0.0.1",
+    public static readonly Setting<string> Bind = TextSetting(Network, "bind", "127.0.0.1",
         $"1 to {BindAddress.CountMax} IP addresses, separated by spaces",
         "Addresses on which all ports listen. 0.0.0.0 or * means all IPv4 interfaces, and ::* all IPv6 interfaces. An "
         + "address with a leading minus, such as -::1, is skipped if this machine does not have it.",
@@ -73,7 +73,7 @@ public static class SettingTable
     public static readonly Setting<SwitchChoice> IoUring = Choice(Network, "io-uring", SwitchChoice.On,
         "Whether to use io_uring for sockets, which needs less CPU time. With off, or where the system does not allow "
         + "io_uring, the node uses epoll.", ("on", SwitchChoice.On), ("off", SwitchChoice.Off));
-    public static readonly Setting<string> Advertise = Words(Network, "advertise", "",
+    public static readonly Setting<string> Advertise = TextSetting(Network, "advertise", "",
         "a host name or an IP address, optionally with the client port, as in db1:16379 or [::1]:16379",
         "Host at which clients and other nodes reach this node, plus the client port if ports are mapped. Defaults to "
         + "the first required --bind address, preferably not a loopback address.", static text =>
@@ -92,27 +92,27 @@ public static class SettingTable
     public static readonly Setting<AddressList> Seeds = Addresses(Cluster, "seeds",
         "Peer addresses of some members of a running cluster that this node should join. The node waits until torc "
         + "join admits it, and no longer needs the seeds after that.");
-    public static readonly Setting<string> ClusterName = Words(Cluster, "cluster-name", "",
+    public static readonly Setting<string> ClusterName = TextSetting(Cluster, "cluster-name", "",
         "up to 64 letters, digits, '-', '_', '.'",
         "Name that distinguishes clusters created with the same addresses. Use the same value on all first nodes. A "
         + "node without data is readmitted as a first node that lost its data only if the cluster names match.",
         static text => text.Length == 0 || IsLabel(text));
-    public static readonly Setting<string> ClusterSecret = Words(Cluster, "cluster-secret", "", "text",
+    public static readonly Setting<string> ClusterSecret = TextSetting(Cluster, "cluster-secret", "", "text",
         "Shared secret with which the nodes authenticate each other. Use the same long, random value on all nodes, and "
         + "put it in a file or an environment variable, not on the command line. If it is empty, no secret is required "
         + "of peers.", static text => text.Length <= 512)
         with
-    { WasReadWhole = true, IsLive = true, IsSecret = true, Printer = ShownSecret };
-    public static readonly Setting<string> PreviousClusterSecret = Words(Cluster, "cluster-secret-previous", "", "text",
+    { HadLegacyParsing = true, IsLive = true, IsSecret = true, Printer = MaskSecret };
+    public static readonly Setting<string> PreviousClusterSecret = TextSetting(Cluster, "cluster-secret-previous", "", "text",
         "Second secret that is also accepted while you rotate cluster-secret one node at a time.", static text =>
         text.Length <= 512)
         with
-    { IsLive = true, IsSecret = true, Printer = ShownSecret };
-    public static readonly Setting<string> DataCentre = Words(Cluster, "dc", "dc1",
+    { IsLive = true, IsSecret = true, Printer = MaskSecret };
+    public static readonly Setting<string> DataCenter = TextSetting(Cluster, "dc", "dc1",
         "1 to 64 letters, digits, '-', '_', '.'", "Data center of this node.", IsLabel)
         with
-    { HowToChange = Moved };
-    public static readonly Setting<string> Rack = Words(Cluster, "rack", "rack1",
+    { HowToChange = FixedOnJoin };
+    public static readonly Setting<string> Rack = TextSetting(Cluster, "rack", "rack1",
         "1 to 64 letters, digits, '-', '_', '.'",
         "Rack of this node, which is its failure domain within the data center.", IsLabel)
         with
@@ -127,8 +127,8 @@ public static class SettingTable
         "Number of partitions. It is fixed when the cluster is created. Set it on all first nodes or on none; nodes "
         + "that join later do not need it. A cluster that is created below cluster level 9 gets 256 by default.")
         with
-    { HowToChange = ClusterMade };
-    public static readonly Setting<ReplicationFactor> ReplicationFactor = Copies(Cluster, "replication-factor", "3",
+    { HowToChange = FixedWithCluster };
+    public static readonly Setting<ReplicationFactor> ReplicationFactor = Replication(Cluster, "replication-factor", "3",
         "Number of replicas of each key, in total or per data center. Use the same value on all first nodes, and torc "
         + "copies to change it in a running cluster. Alias: --replicas.")
         with
@@ -181,7 +181,7 @@ public static class SettingTable
         + "ALL. With off, only replicas count. It is fixed when the cluster is created, and must be the same on all "
         + "first nodes.", ("on", SwitchChoice.On), ("off", SwitchChoice.Off))
         with
-    { HowToChange = ClusterMade };
+    { HowToChange = FixedWithCluster };
     public static readonly Setting<long> HintBytesMax = Size(Requests, "hint-bytes-max", "1gb", "0", "1tb",
         "Maximum size of the hints that this node stores for one replica that is down. Further hints are refused.")
         with
@@ -208,10 +208,10 @@ public static class SettingTable
         with
     { IsLive = true };
 
-    public static readonly Setting<string> Data = Words(StorageGroup, "data", "./torc-data", "a directory",
+    public static readonly Setting<string> Data = TextSetting(StorageGroup, "data", "./torc-data", "a directory",
         "Data directory. Each node needs its own.", static text => text.Length > 0)
         with
-    { WasReadWhole = true, IsPath = true };
+    { HadLegacyParsing = true, IsPath = true };
     public static readonly Setting<DurabilityChoice> Durability = Choice(StorageGroup, "durability",
         DurabilityChoice.Always,
         "When a write is synced to disk: before the reply (always), within a second (everysec), or when the operating "
@@ -228,7 +228,7 @@ public static class SettingTable
         "Size of a log file. A value that is not split into chunks can be at most half this size. It is fixed when the "
         + "data directory is created.")
         with
-    { HowToChange = DirectoryMade };
+    { HowToChange = FixedWithDirectory };
     public static readonly Setting<long> ResidentBytesMax = Size(StorageGroup, "resident-bytes-max", "0", "0", "64tb",
         "Memory for records across all shards; less recently used records are read from disk. With storage = memory, "
         + "this is the total capacity, and writes that do not fit are refused with OOM unless maxmemory-policy allows "
@@ -239,16 +239,16 @@ public static class SettingTable
     public static readonly Setting<long> UnflushedBytesMax = Size(StorageGroup, "unflushed-bytes-max", "64mb", "1mb",
         "16gb", "Maximum log bytes per shard that can be waiting for the disk. Further writes wait.");
 
-    public static readonly Setting<string> RequirePass = Words(ClientsGroup, "requirepass", "", "text",
+    public static readonly Setting<string> RequirePass = TextSetting(ClientsGroup, "requirepass", "", "text",
         "Password of the default user on this node, unless ACL rules set that user's passwords. Empty means no "
         + "password.", static text => text.Length <= 512)
         with
-    { WasReadWhole = true, IsLive = true, IsSecret = true, Printer = ShownSecret };
-    public static readonly Setting<string> PreviousRequirePass = Words(ClientsGroup, "requirepass-previous", "", "text",
+    { HadLegacyParsing = true, IsLive = true, IsSecret = true, Printer = MaskSecret };
+    public static readonly Setting<string> PreviousRequirePass = TextSetting(ClientsGroup, "requirepass-previous", "", "text",
         "Second password that is also accepted while clients switch to a new requirepass.", static text =>
         text.Length <= 512)
         with
-    { IsLive = true, IsSecret = true, Printer = ShownSecret };
+    { IsLive = true, IsSecret = true, Printer = MaskSecret };
     public static readonly Setting<int> MaxClients = Number(ClientsGroup, "maxclients", 10_000, 1, 1_000_000, "",
         "Maximum number of client connections; further ones are refused with an error. It is lowered at startup if the "
         + "open file limit is too small.")
@@ -325,7 +325,7 @@ public static class SettingTable
         with
     { IsLive = true };
 
-    public static readonly Setting<KeyEventKinds> KeyEvents = Letters(Operation, "notify-keyspace-events",
+    public static readonly Setting<KeyEventKinds> KeyEvents = EventFlags(Operation, "notify-keyspace-events",
         "Keyspace notifications to publish, in Redis's letters. K and E select the channels __keyspace@0__ and "
         + "__keyevent@0__. The events are g generic, $ strings, l lists, s sets, h hashes, z sorted sets, x expired "
         + "keys, A all of these, n new keys, m key misses, o overwritten keys and c changed types. Setting it on one "
@@ -361,7 +361,7 @@ public static class SettingTable
         InfoClusterEnabled, UnixSocketSettings.File, UnixSocketSettings.Permissions,
         EventLoops, IoUring, Advertise, AdvertisePeerPort, AdvertiseHttpPort, AdvertiseClusterPort,
         .. SentinelSettings.All,
-        FirstNodes, Seeds, ClusterName, ClusterSecret, PreviousClusterSecret, DataCentre, Rack, Weight, Partitions,
+        FirstNodes, Seeds, ClusterName, ClusterSecret, PreviousClusterSecret, DataCenter, Rack, Weight, Partitions,
         ReplicationFactor, LevelMax, HeartbeatIntervalMs, PeerDownMs, ClockSkewMaxMs,
         ReadConsistency, WriteConsistency, DefaultPipelineOrder, ReadTimeoutMs, WriteTimeoutMs,
         SpeculativeRetryMs, SloppyQuorum, HintBytesMax, HintLifetimeMinutes, RepairBytesPerSecondMax,
@@ -373,7 +373,7 @@ public static class SettingTable
         PipelinedCommandsMax,
         .. UserSettings.All,
         .. ValkeySettings.All,
-        HotKeySettings.Taming,
+        HotKeySettings.Coalescing,
         DashboardSettings.Commands,
         DashboardSettings.Data,
         DashboardSettings.Watch,
@@ -404,20 +404,20 @@ public static class SettingTable
     /// Finds a setting by its name or alias, ignoring case and accepting underscores for hyphens. Returns null if there
     /// is none.
     /// </summary>
-    public static Setting? Find(string name) => ByName.GetValueOrDefault(Normal(name)) ?? ByAlias.GetValueOrDefault(Normal(name));
+    public static Setting? Find(string name) => ByName.GetValueOrDefault(Normalize(name)) ?? ByAlias.GetValueOrDefault(Normalize(name));
 
     /// <summary>Converts a setting name to its canonical form: lowercase, with hyphens.</summary>
-    internal static string Normal(string name) => name.Replace('_', '-').ToLowerInvariant();
+    internal static string Normalize(string name) => name.Replace('_', '-').ToLowerInvariant();
 
-    private static Setting<ConsistencyChoice> Level(string name, string meaning) =>
-        Choice(Requests, name, ConsistencyChoice.Quorum, meaning, ("one", ConsistencyChoice.One),
+    private static Setting<ConsistencyChoice> Level(string name, string description) =>
+        Choice(Requests, name, ConsistencyChoice.Quorum, description, ("one", ConsistencyChoice.One),
             ("two", ConsistencyChoice.Two), ("quorum", ConsistencyChoice.Quorum), ("all", ConsistencyChoice.All),
             ("local_one", ConsistencyChoice.LocalOne), ("local_quorum", ConsistencyChoice.LocalQuorum), ("each_quorum", ConsistencyChoice.EachQuorum)) with
         {
             HowToChange = ChangedByKeyspace,
         };
 
-    private static string ShownSecret(string value) => value.Length == 0 ? "" : "(set)";
+    private static string MaskSecret(string value) => value.Length == 0 ? "" : "(set)";
 
     internal static bool IsLabel(string text) =>
         text.Length is >= 1 and <= 64 && text.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.');

@@ -6,7 +6,7 @@ namespace Torc.Server.Platform.Settings;
 /// <summary>An immutable snapshot of all settings, validated individually and against each other.</summary>
 public sealed class SettingValues
 {
-    private const string DefaultPlace = "default";
+    private const string DefaultSource = "default";
     private readonly Dictionary<string, WrittenValue> _values;
 
     private SettingValues(Dictionary<string, WrittenValue> values, string configFile, IReadOnlyList<string> warnings)
@@ -17,7 +17,7 @@ public sealed class SettingValues
     }
 
     /// <summary>The number of concurrent clients that the operating system's limits allow.</summary>
-    internal int ClientsPossible { get; private init; } = int.MaxValue;
+    internal int SystemClientLimit { get; private init; } = int.MaxValue;
 
     /// <summary>The configuration file that was read, or empty.</summary>
     public string ConfigFile { get; }
@@ -78,7 +78,7 @@ public sealed class SettingValues
     /// <summary>
     /// This node's index in <see cref="FirstNodes"/>, which becomes its node ID, or -1 if it is not listed.
     /// </summary>
-    public int PlaceAmongFirstNodes => FirstNodes.IndexOf(PeerAddress);
+    public int FirstNodeIndex => FirstNodes.IndexOf(PeerAddress);
 
     internal int EventLoops => ThreadCounts.EventLoops(Get(SettingTable.EventLoops), Environment.ProcessorCount);
 
@@ -101,12 +101,12 @@ public sealed class SettingValues
     /// <summary>
     /// Whether the value comes from a source that overrides the configuration file, such as the command line.
     /// </summary>
-    internal bool IsAboveFile(Setting setting) => !IsDefault(setting) && !IsFromFile(setting);
+    internal bool OverridesFile(Setting setting) => !IsDefault(setting) && !IsFromFile(setting);
 
     /// <summary>Whether any setting takes its value from the configuration file.</summary>
     internal bool UsesFile => SettingTable.All.Any(IsFromFile);
 
-    private bool IsFromFile(Setting setting) => ConfigFile.Length > 0 && PlaceOf(setting).StartsWith(ConfigFile + ",", StringComparison.Ordinal);
+    private bool IsFromFile(Setting setting) => ConfigFile.Length > 0 && SourceOf(setting).StartsWith(ConfigFile + ",", StringComparison.Ordinal);
 
     /// <summary>The accepted client passwords in UTF-8. Empty if no password is required.</summary>
     public IReadOnlyList<byte[]> Passwords => field ??= [.. Secrets(SettingTable.RequirePass, SettingTable.PreviousRequirePass).Select(Encoding.UTF8.GetBytes)];
@@ -122,7 +122,7 @@ public sealed class SettingValues
     /// </summary>
     private string[] Secrets(Setting<string> setting, Setting<string> previous)
     {
-        string?[] all = [Get(setting), Get(previous), Get(setting).Length == 0 ? null : Written(setting).Earlier];
+        string?[] all = [Get(setting), Get(previous), Get(setting).Length == 0 ? null : Written(setting).LegacyText];
         return [.. all.OfType<string>().Where(static secret => secret.Length > 0).Distinct()];
     }
 
@@ -132,7 +132,7 @@ public sealed class SettingValues
         var values = new Dictionary<string, WrittenValue>(_values, StringComparer.Ordinal);
         foreach ((string name, WrittenValue value) in changes)
             values[name] = value;
-        var result = new SettingValues(values, ConfigFile, Warnings) { ClientsPossible = ClientsPossible };
+        var result = new SettingValues(values, ConfigFile, Warnings) { SystemClientLimit = SystemClientLimit };
         SettingException.ThrowIfAny([.. SettingConflicts.Find(result).Select(result.Describe)]);
         return result;
     }
@@ -141,9 +141,9 @@ public sealed class SettingValues
     /// Returns a copy in which <c>maxclients</c> is capped at the operating system's limit, and cannot be raised above
     /// it later.
     /// </summary>
-    internal SettingValues Lowered(int clientsPossible)
+    internal SettingValues WithClientLimit(int clientLimit)
     {
-        var lowered = new WrittenValue(Math.Min(Get(SettingTable.MaxClients), clientsPossible), PlaceOf(SettingTable.MaxClients));
+        var lowered = new WrittenValue(Math.Min(Get(SettingTable.MaxClients), clientLimit), SourceOf(SettingTable.MaxClients));
         return new SettingValues(
             new Dictionary<string, WrittenValue>(_values, StringComparer.Ordinal)
             {
@@ -151,22 +151,22 @@ public sealed class SettingValues
             },
             ConfigFile, Warnings)
         {
-            ClientsPossible = clientsPossible
+            SystemClientLimit = clientLimit
         };
     }
 
     /// <summary>True when the user did not choose a value.</summary>
-    public bool IsDefault(Setting setting) => PlaceOf(setting) == DefaultPlace;
+    public bool IsDefault(Setting setting) => SourceOf(setting) == DefaultSource;
 
     /// <summary>Where a setting's value comes from, for messages: an option, a variable, a line, or "default".</summary>
-    public string PlaceOf(Setting setting) => _values[setting.Name].Place;
+    public string SourceOf(Setting setting) => _values[setting.Name].Source;
 
     /// <exception cref="SettingException">Lists every mistake in the draft, and every conflict.</exception>
     internal static SettingValues From(SettingDraft draft, string configFile)
     {
         var values = new Dictionary<string, WrittenValue>(draft.Written, StringComparer.Ordinal);
         foreach (Setting setting in SettingTable.All)
-            values.TryAdd(setting.Name, new WrittenValue(setting.Parse(setting.Default)!, DefaultPlace));
+            values.TryAdd(setting.Name, new WrittenValue(setting.Parse(setting.Default)!, DefaultSource));
         var result = new SettingValues(values, configFile, draft.Warnings);
 
         // An invalid value was replaced by its default, and a conflict with that default is not the user's mistake.
@@ -180,16 +180,16 @@ public sealed class SettingValues
     /// Checks that a node that creates a cluster is listed in --first-nodes, because its index becomes its ID. An
     /// existing member already has an ID, so it may use any address.
     /// </summary>
-    internal void CheckPlaceAmongFirstNodes()
+    internal void CheckListedInFirstNodes()
     {
-        if (!Get(SettingTable.FirstNodes).IsEmpty && PlaceAmongFirstNodes < 0)
+        if (!Get(SettingTable.FirstNodes).IsEmpty && FirstNodeIndex < 0)
             throw new SettingException(Describe(new SettingConflict(SettingTable.FirstNodes,
                 $"this node's peer address {PeerAddress} is not in {FirstNodes}. Add it, or set --advertise and "
                 + "--peer-port to match this node's entry")));
     }
 
-    private int AdvertisedPort(Setting<int> setting, int listening) => Get(setting) is > 0 and int told ? told : listening;
+    private int AdvertisedPort(Setting<int> setting, int listening) => Get(setting) is > 0 and int advertised ? advertised : listening;
 
     private string Describe(SettingConflict conflict) =>
-        $"{conflict.Setting.Name} ({PlaceOf(conflict.Setting)}): {conflict.Problem}.";
+        $"{conflict.Setting.Name} ({SourceOf(conflict.Setting)}): {conflict.Problem}.";
 }

@@ -9,7 +9,7 @@ public static class TelemetrySettings
 {
     private const string Group = "OpenTelemetry";
 
-    public static readonly Setting<string> Endpoint = Words(Group, "otlp-endpoint", "",
+    public static readonly Setting<string> Endpoint = TextSetting(Group, "otlp-endpoint", "",
         "an address such as http://collector:4318, without a password",
         "OpenTelemetry collector that receives metrics and traces. Empty uses OTEL_EXPORTER_OTLP_ENDPOINT; if that is "
         + "not set either, nothing is exported.", static text => text.Length == 0 || AddressOf(text) is not null);
@@ -17,7 +17,7 @@ public static class TelemetrySettings
         "OTLP transport. auto uses OTEL_EXPORTER_OTLP_PROTOCOL if it is set, and otherwise grpc for port 4317 and "
         + "http/protobuf for any other port.", ("auto", OtlpProtocol.Auto), ("http/protobuf", OtlpProtocol.Http),
         ("grpc", OtlpProtocol.Grpc));
-    public static readonly Setting<string> Headers = Words(Group, "otlp-headers", "", "name=value,name=value,...",
+    public static readonly Setting<string> Headers = TextSetting(Group, "otlp-headers", "", "name=value,name=value,...",
         "Headers sent with each request to the collector, such as an API key. Empty uses OTEL_EXPORTER_OTLP_HEADERS.",
         AreHeaders)
         with

@@ -36,11 +36,11 @@ public static class TlsSettings
         PemFile("tls-key-file", "Private key of the node's certificate, RSA or ECDSA, without a passphrase.");
     public static readonly Setting<string> AuthorityFile = PemFile("tls-ca-cert-file",
         "Trusted CA certificates for nodes and clients. Include both the old and the new CA while you rotate it.");
-    public static readonly Setting<CertificateRequirement> ClientCertificates = Demand("tls-auth-clients",
+    public static readonly Setting<CertificateRequirement> ClientCertificates = Requirement("tls-auth-clients",
         "Whether TLS clients must present a certificate from a trusted CA. With optional, a certificate is verified "
         + "only if the client presents one.");
     public static readonly Setting<CertificateRequirement> HttpCertificates =
-        Demand("tls-auth-http", "Like tls-auth-clients, but for the HTTP port.");
+        Requirement("tls-auth-http", "Like tls-auth-clients, but for the HTTP port.");
     public static readonly Setting<SwitchChoice> UserOfCertificate = Choice(Group, "tls-auth-clients-user",
         SwitchChoice.Off,
         "With CN, a client is logged in as the user named by its certificate's common name, if that user exists.",
@@ -54,28 +54,28 @@ public static class TlsSettings
     { IsLive = true };
 
     /// <summary>The settings from which the TLS policy is built.</summary>
-    internal static IReadOnlyList<Setting> OfPolicy { get; } =
+    internal static IReadOnlyList<Setting> PolicySettings { get; } =
     [
         Mode, Clients, Peers, Http, CertificateFile, KeyFile, AuthorityFile, ClientCertificates, HttpCertificates,
         UserOfCertificate
     ];
 
-    public static IReadOnlyList<Setting> All { get; } = [.. OfPolicy, ProtectedMode];
+    public static IReadOnlyList<Setting> All { get; } = [.. PolicySettings, ProtectedMode];
 
     /// <summary>Returns the effective mode of a port, which is never <see cref="TlsMode.Same"/>.</summary>
-    internal static TlsMode ModeOf(SettingValues settings, Setting<TlsMode> port) => settings.Get(Deciding(settings, port));
+    internal static TlsMode ModeOf(SettingValues settings, Setting<TlsMode> port) => settings.Get(EffectiveSetting(settings, port));
 
     /// <summary>Returns the setting that decides a port's mode: the port's own, or <c>tls-mode</c>.</summary>
-    internal static Setting<TlsMode> Deciding(SettingValues settings, Setting<TlsMode> port) => settings.Get(port) == TlsMode.Same ? Mode : port;
+    internal static Setting<TlsMode> EffectiveSetting(SettingValues settings, Setting<TlsMode> port) => settings.Get(port) == TlsMode.Same ? Mode : port;
 
-    private static Setting<TlsMode> ModeOfPort(string name, string meaning) =>
-        Choice(Group, name, TlsMode.Same, meaning, [("same", TlsMode.Same), .. Modes]) with { IsLive = true };
+    private static Setting<TlsMode> ModeOfPort(string name, string description) =>
+        Choice(Group, name, TlsMode.Same, description, [("same", TlsMode.Same), .. Modes]) with { IsLive = true };
 
-    private static Setting<string> PemFile(string name, string meaning) =>
-        Words(Group, name, "", "a PEM file", meaning, static _ => true) with { IsLive = true, IsPath = true };
+    private static Setting<string> PemFile(string name, string description) =>
+        TextSetting(Group, name, "", "a PEM file", description, static _ => true) with { IsLive = true, IsPath = true };
 
-    private static Setting<CertificateRequirement> Demand(string name, string meaning) =>
-        Choice(Group, name, CertificateRequirement.No, meaning, ("no", CertificateRequirement.No),
+    private static Setting<CertificateRequirement> Requirement(string name, string description) =>
+        Choice(Group, name, CertificateRequirement.No, description, ("no", CertificateRequirement.No),
             ("optional", CertificateRequirement.Optional), ("yes", CertificateRequirement.Yes)) with
         {
             IsLive = true

@@ -10,7 +10,7 @@ public static class UnixSocketSettings
 
     private const int PermissionsMax = 0b111_111_111;
 
-    public static readonly Setting<string> File = SettingTypes.Words("Network", "unixsocket", "",
+    public static readonly Setting<string> File = SettingTypes.TextSetting("Network", "unixsocket", "",
         $"a path of up to {PathBytesMax} bytes",
         "Unix socket on which the node accepts Redis clients, in addition to its ports. It never uses TLS.",
         static text => Encoding.UTF8.GetByteCount(text) <= PathBytesMax && !text.Any(char.IsControl))

@@ -14,7 +14,7 @@ public static class UserSettings
 {
     private const string Group = "Users";
 
-    public static readonly Setting<string> File = Words(Group, "aclfile", "", "a file",
+    public static readonly Setting<string> File = TextSetting(Group, "aclfile", "", "a file",
         "File with users in Redis's ACL format. Use the same content on all nodes. It applies until the cluster stores "
         + "its own users. ACL LOAD copies the file into the cluster, and ACL SAVE writes the cluster's users to the "
         + "file.", static _ => true)
@@ -39,7 +39,7 @@ public static class UserSettings
         ("auto", HttpAuthChoice.Auto), ("yes", HttpAuthChoice.Yes), ("no", HttpAuthChoice.No))
         with
     { IsLive = true };
-    public static readonly Setting<string> AuditLog = Words(Group, "audit-log", "", "a file",
+    public static readonly Setting<string> AuditLog = TextSetting(Group, "audit-log", "", "a file",
         "File that receives a JSON line for each administrative command and each denial. You can rotate it at any "
         + "time. Empty disables the audit log.", static _ => true)
         with

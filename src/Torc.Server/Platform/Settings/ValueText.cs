@@ -38,7 +38,7 @@ internal readonly record struct ValueText(string Value, string AsWritten)
         if (text.Length > 0 && text[0] is '"' or '\'')
             return ReadQuoted(text);
         if (text.Length > 0 && TypographicQuotes.Contains(text[0], StringComparison.Ordinal))
-            return Unclear(text, $"{text[0]} is not a valid quote character");
+            return Invalid(text, $"{text[0]} is not a valid quote character");
         for (int at = 0; at < text.Length; at++)
         {
             if (text[at] == '#' && (at == 0 ? isAfterSpace : char.IsWhiteSpace(text[at - 1])))
@@ -84,7 +84,7 @@ internal readonly record struct ValueText(string Value, string AsWritten)
                 continue;
             }
             if (text[at] == '\\' && quote == '"')
-                return Unclear(text,
+                return Invalid(text,
                     $"{text.AsSpan(at, Math.Min(2, text.Length - at))} is not a valid escape in double quotes (write "
                     + "\\\\ for a backslash)");
             int end = text.AsSpan(at + 1).IndexOfAny('\\', quote) is >= 0 and int next ? at + 1 + next : text.Length;
@@ -92,14 +92,14 @@ internal readonly record struct ValueText(string Value, string AsWritten)
             at = end;
         }
         if (at == text.Length)
-            return Unclear(text, $"the quote {quote} is not closed");
+            return Invalid(text, $"the quote {quote} is not closed");
         string rest = text[(at + 1)..];
         string comment = rest.TrimStart();
         if (comment.Length > 0 && (comment[0] != '#' || comment.Length == rest.Length))
-            return Unclear(text, $"there is text after the closing {quote}");
-        return TryText([.. bytes], out string? value)
+            return Invalid(text, $"there is text after the closing {quote}");
+        return TryDecode([.. bytes], out string? value)
             ? new ValueText(value, text) { IsQuoted = true, Comment = comment }
-            : Unclear(text, "its escapes do not form valid UTF-8");
+            : Invalid(text, "its escapes do not form valid UTF-8");
     }
 
     private static bool TryEscape(string text, int at, char quote, out byte value, out int length)
@@ -125,7 +125,7 @@ internal readonly record struct ValueText(string Value, string AsWritten)
             && byte.TryParse(text.AsSpan(at + 2, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out value);
     }
 
-    private static bool TryText(byte[] bytes, [NotNullWhen(true)] out string? text)
+    private static bool TryDecode(byte[] bytes, [NotNullWhen(true)] out string? text)
     {
         try
         {
@@ -139,6 +139,6 @@ internal readonly record struct ValueText(string Value, string AsWritten)
         }
     }
 
-    private static ValueText Unclear(string text, string why) =>
+    private static ValueText Invalid(string text, string why) =>
         new(text, text) { Problem = $"{why}. Enclose the whole value in '...' or \"...\"" };
 }

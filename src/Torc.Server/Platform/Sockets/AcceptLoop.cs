@@ -9,14 +9,14 @@ namespace Torc.Server.Platform.Sockets;
 /// file descriptor, no memory, a client that has already disconnected) are transient.
 /// </summary>
 /// <param name="listening">The listening socket.</param>
-/// <param name="door">Limits the number of open connections.</param>
+/// <param name="limit">Limits the number of open connections.</param>
 /// <param name="adopt">
 /// Wraps a socket in a connection, which must call the given action when the socket is closed.
 /// </param>
-internal sealed class AcceptLoop(Socket listening, ConnectionLimit door, Func<Socket, Action, ConnectionContext> adopt) : IConnectionListener
+internal sealed class AcceptLoop(Socket listening, ConnectionLimit limit, Func<Socket, Action, ConnectionContext> adopt) : IConnectionListener
 {
     private const int PauseMs = 10;
-    private readonly Action _leave = door.Leave;
+    private readonly Action _leave = limit.Leave;
     private volatile bool _isClosed;
 
     public EndPoint EndPoint { get; } = listening.LocalEndPoint!;
@@ -28,11 +28,11 @@ internal sealed class AcceptLoop(Socket listening, ConnectionLimit door, Func<So
         {
             try
             {
-                Socket visitor = await listening.AcceptAsync(cancellationToken);
-                door.Note("");
-                if (!door.TryEnter())
-                    door.TurnAway(visitor);
-                else if (TryAdopt(visitor) is { } connection)
+                Socket socket = await listening.AcceptAsync(cancellationToken);
+                limit.SetProblem("");
+                if (!limit.TryEnter())
+                    limit.Reject(socket);
+                else if (TryAdopt(socket) is { } connection)
                     return connection;
             }
             catch (Exception) when (_isClosed || cancellationToken.IsCancellationRequested)
@@ -45,7 +45,7 @@ internal sealed class AcceptLoop(Socket listening, ConnectionLimit door, Func<So
             }
             catch (Exception error)
             {
-                door.Note(error.Message);
+                limit.SetProblem(error.Message);
                 await Task.Delay(PauseMs, CancellationToken.None);
             }
         }
@@ -63,16 +63,16 @@ internal sealed class AcceptLoop(Socket listening, ConnectionLimit door, Func<So
     /// <summary>
     /// Wraps an accepted socket in a connection. Returns null if the client has already disconnected.
     /// </summary>
-    private ConnectionContext? TryAdopt(Socket visitor)
+    private ConnectionContext? TryAdopt(Socket socket)
     {
         try
         {
-            return adopt(visitor, _leave);
+            return adopt(socket, _leave);
         }
         catch (Exception error)
         {
-            visitor.Dispose();
-            door.Leave();
+            socket.Dispose();
+            limit.Leave();
             if (error is SocketException) // a disconnected socket throws when its addresses are read
                 return null;
             throw;

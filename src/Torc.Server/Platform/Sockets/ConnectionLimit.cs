@@ -6,18 +6,18 @@ namespace Torc.Server.Platform.Sockets;
 /// Limits the open connections of one kind (clients, peers or HTTP) across all ports that accept them. Each connection
 /// needs a file descriptor, so separate limits keep one kind from starving the others. Thread-safe.
 /// </summary>
-/// <param name="placesMax">The maximum number of open connections.</param>
-/// <param name="goodbye">The bytes sent to a connection over the limit before it is closed. May be empty.</param>
-internal sealed class ConnectionLimit(int placesMax, byte[] goodbye)
+/// <param name="connectionsMax">The maximum number of open connections.</param>
+/// <param name="rejection">The bytes sent to a connection over the limit before it is closed. May be empty.</param>
+internal sealed class ConnectionLimit(int connectionsMax, byte[] rejection)
 {
     private const int UnreadBytesMax = 4_096;
     private int _open;
     private string _problem = "";
 
     /// <summary>A limit that admits every connection.</summary>
-    internal static ConnectionLimit Wide { get; } = new(int.MaxValue, []);
+    internal static ConnectionLimit Unlimited { get; } = new(int.MaxValue, []);
 
-    internal int PlacesMax => placesMax;
+    internal int ConnectionsMax => connectionsMax;
 
     internal int Open => Volatile.Read(ref _open);
 
@@ -27,7 +27,7 @@ internal sealed class ConnectionLimit(int placesMax, byte[] goodbye)
     /// <summary>Counts a new connection. Returns false if the limit has been reached.</summary>
     internal bool TryEnter()
     {
-        if (Interlocked.Increment(ref _open) <= placesMax)
+        if (Interlocked.Increment(ref _open) <= connectionsMax)
             return true;
         Leave();
         return false;
@@ -37,28 +37,28 @@ internal sealed class ConnectionLimit(int placesMax, byte[] goodbye)
     internal void Leave() => Interlocked.Decrement(ref _open);
 
     /// <summary>Records the error of the latest accept call, or an empty string if it succeeded.</summary>
-    internal void Note(string problem)
+    internal void SetProblem(string problem)
     {
         if (_problem != problem)
             Volatile.Write(ref _problem, problem);
     }
 
     /// <summary>Sends the rejection message and closes the socket, without blocking.</summary>
-    internal void TurnAway(Socket visitor)
+    internal void Reject(Socket socket)
     {
         try
         {
             // Closing with unread input would send a TCP reset, and the client could lose the message.
-            if (visitor.Available > 0)
-                visitor.Receive(new byte[Math.Min(visitor.Available, UnreadBytesMax)]);
-            if (goodbye.Length > 0)
-                visitor.Send(goodbye);
-            visitor.Shutdown(SocketShutdown.Send);
+            if (socket.Available > 0)
+                socket.Receive(new byte[Math.Min(socket.Available, UnreadBytesMax)]);
+            if (rejection.Length > 0)
+                socket.Send(rejection);
+            socket.Shutdown(SocketShutdown.Send);
         }
         catch (SocketException)
         {
             // The client has already disconnected.
         }
-        visitor.Dispose();
+        socket.Dispose();
     }
 }

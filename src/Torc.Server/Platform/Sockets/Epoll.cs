@@ -28,21 +28,21 @@ internal static unsafe partial class Epoll
 
     private static readonly int DataOffset = EventBytes - sizeof(ulong);
 
-    internal static void WriteEvent(byte* place, uint events, ulong data)
+    internal static void WriteEvent(byte* entry, uint events, ulong data)
     {
-        *(uint*)place = events;
-        *(ulong*)(place + DataOffset) = data;
+        *(uint*)entry = events;
+        *(ulong*)(entry + DataOffset) = data;
     }
 
-    internal static uint EventsOf(byte* place) => *(uint*)place;
+    internal static uint EventsOf(byte* entry) => *(uint*)entry;
 
-    internal static ulong DataOf(byte* place) => *(ulong*)(place + DataOffset);
+    internal static ulong DataOf(byte* entry) => *(ulong*)(entry + DataOffset);
 
     [LibraryImport("libc", EntryPoint = "epoll_create1", SetLastError = true)]
     internal static partial int Create(int flags);
 
     [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
-    internal static partial int Control(int epoll, int operation, int file, byte* happening);
+    internal static partial int Control(int epoll, int operation, int file, byte* epollEvent);
 
     [LibraryImport("libc", EntryPoint = "epoll_wait", SetLastError = true)]
     internal static partial int Wait(int epoll, byte* events, int eventsMax, int timeoutMs);

@@ -35,19 +35,19 @@ internal sealed unsafe class EpollQueue : ISocketQueue
             _loop.BeginRound();
             for (int i = 0; i < ready; i++)
             {
-                byte* happening = events + (i * Epoll.EventBytes);
-                ulong data = Epoll.DataOf(happening);
+                byte* entry = events + (i * Epoll.EventBytes);
+                ulong data = Epoll.DataOf(entry);
                 if (data == WakeUpData)
                     _loop.OnWakeUp();
                 else if (_sockets[(int)(uint)data] is { } socket && socket.Registration == data) // skips stale events
-                    OnEvents(socket, Epoll.EventsOf(happening));
-                _loop.CutRound();
+                    OnEvents(socket, Epoll.EventsOf(entry));
+                _loop.RunIfBatchFull();
             }
         }
     }
 
     /// <summary>Registers interest in input. The registration persists across consecutive reads.</summary>
-    public void Receive(LoopSocket socket) => Want(socket, Epoll.Readable);
+    public void Receive(LoopSocket socket) => AddInterest(socket, Epoll.Readable);
 
     /// <summary>Always returns false, because deferring a send saves no system call with epoll.</summary>
     public bool TrySend(LoopSocket socket, ReadOnlySpan<byte> bytes) => false;
@@ -56,9 +56,9 @@ internal sealed unsafe class EpollQueue : ISocketQueue
     {
     }
 
-    public void AwaitWritable(LoopSocket socket) => Want(socket, Epoll.Writable);
+    public void AwaitWritable(LoopSocket socket) => AddInterest(socket, Epoll.Writable);
 
-    public void Forget(LoopSocket socket)
+    public void Deregister(LoopSocket socket)
     {
         if (socket.Registration == 0)
             return;
@@ -78,7 +78,7 @@ internal sealed unsafe class EpollQueue : ISocketQueue
             if (socket.IsReceiving)
                 _input.TryRead(socket);
             else if ((events & ended) != 0)
-                Forget(socket); // epoll always reports hangups, so deregister until the next read or write.
+                Deregister(socket); // epoll always reports hangups, so deregister until the next read or write.
             else
                 SetInterest(socket, socket.Interest & ~Epoll.Readable);
         }
@@ -89,7 +89,7 @@ internal sealed unsafe class EpollQueue : ISocketQueue
             SetInterest(socket, socket.Interest & ~Epoll.Writable);
     }
 
-    private void Want(LoopSocket socket, uint direction)
+    private void AddInterest(LoopSocket socket, uint direction)
     {
         if ((socket.Interest & direction) != 0)
             return;
@@ -113,9 +113,9 @@ internal sealed unsafe class EpollQueue : ISocketQueue
 
     private void Control(int operation, int file, uint events, ulong data)
     {
-        byte* place = stackalloc byte[16];
-        Epoll.WriteEvent(place, events, data);
-        _ = Checked(Epoll.Control(_epoll, operation, file, place), "epoll_ctl");
+        byte* entry = stackalloc byte[16];
+        Epoll.WriteEvent(entry, events, data);
+        _ = Checked(Epoll.Control(_epoll, operation, file, entry), "epoll_ctl");
     }
 
     private static int Checked(int result, string call) =>

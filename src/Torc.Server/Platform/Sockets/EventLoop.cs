@@ -178,7 +178,7 @@ internal sealed class EventLoop : IDisposable
     /// Called after each socket event to run the accumulated work early if there is enough of it. Returns true if it
     /// also flushed the connections.
     /// </summary>
-    internal bool CutRound()
+    internal bool RunIfBatchFull()
     {
         if (_commands < CommandsPerRoundMax)
         {
@@ -252,7 +252,7 @@ internal sealed class EventLoop : IDisposable
         foreach (IRoundWork work in _taken)
         {
             work.RunInRound();
-            if (CutRound())
+            if (RunIfBatchFull())
                 Queue.Submit();
         }
         _taken.Clear();

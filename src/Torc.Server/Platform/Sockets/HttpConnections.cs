@@ -16,7 +16,7 @@ internal sealed class HttpEndPoint(IPEndPoint at, Socket listening) : IPEndPoint
 /// oldest, so that a health probe is always served. Requests take milliseconds, so the oldest connection is either idle
 /// or a watch stream whose client will reconnect.
 /// </summary>
-internal sealed class HttpConnections(int placesMax, ILogger log) : IConnectionListenerFactory, IConnectionListenerFactorySelector
+internal sealed class HttpConnections(int connectionsMax, ILogger log) : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     private static readonly byte[] Busy = "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"u8.ToArray();
     private readonly SocketConnectionContextFactory _sockets = new(new SocketConnectionFactoryOptions(), log);
@@ -25,15 +25,15 @@ internal sealed class HttpConnections(int placesMax, ILogger log) : IConnectionL
     /// <summary>
     /// The hard limit. It is twice the nominal limit, because evicted connections take time to close.
     /// </summary>
-    internal ConnectionLimit Door { get; } = new(2 * placesMax, Busy);
+    internal ConnectionLimit Limit { get; } = new(2 * connectionsMax, Busy);
 
-    internal int PlacesMax => placesMax;
+    internal int ConnectionsMax => connectionsMax;
 
     public bool CanBind(EndPoint endpoint) => endpoint is HttpEndPoint;
 
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
         ValueTask.FromResult<IConnectionListener>(new AcceptLoop(
-            ((HttpEndPoint)endpoint).Listening, Door,
+            ((HttpEndPoint)endpoint).Listening, Limit,
             (socket, closed) => new Connection(_sockets.Create(socket), closed)));
 
     /// <summary>
@@ -41,12 +41,12 @@ internal sealed class HttpConnections(int placesMax, ILogger log) : IConnectionL
     /// </summary>
     internal async Task Serve(ConnectionContext connection, ConnectionDelegate next)
     {
-        LinkedListNode<ConnectionContext> place;
+        LinkedListNode<ConnectionContext> entry;
         ConnectionContext? oldest = null;
         lock (_open)
         {
-            place = _open.AddLast(connection);
-            if (_open.Count > placesMax)
+            entry = _open.AddLast(connection);
+            if (_open.Count > connectionsMax)
             {
                 oldest = _open.First!.Value;
                 _open.RemoveFirst();
@@ -61,8 +61,8 @@ internal sealed class HttpConnections(int placesMax, ILogger log) : IConnectionL
         {
             lock (_open)
             {
-                if (place.List is not null)
-                    _open.Remove(place);
+                if (entry.List is not null)
+                    _open.Remove(entry);
             }
         }
     }

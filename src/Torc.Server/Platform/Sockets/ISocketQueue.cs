@@ -25,5 +25,5 @@ internal interface ISocketQueue : IDisposable
     void AwaitWritable(LoopSocket socket);
 
     /// <summary>Deregisters a socket that is about to be closed.</summary>
-    void Forget(LoopSocket socket);
+    void Deregister(LoopSocket socket);
 }

@@ -10,44 +10,44 @@ namespace Torc.Server.Platform.Sockets;
 internal static class LingeringClose
 {
     private const long UnreadBytesMax = 256L << 20;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Whether an exception from a read or a write means that the connection has closed.</summary>
-    internal static bool IsGone(Exception error) => error is IOException or OperationCanceledException or InvalidOperationException;
+    internal static bool IsDisconnect(Exception error) => error is IOException or OperationCanceledException or InvalidOperationException;
 
     /// <summary>
     /// Sends a final message to a rejected connection that has had no other output, and then closes it.
     /// </summary>
-    internal static async Task Say(IDuplexPipe connection, byte[] lastWords)
+    internal static async Task Close(IDuplexPipe connection, byte[] message)
     {
         try
         {
-            await connection.Output.WriteAsync(lastWords);
-            await Say(connection);
+            await connection.Output.WriteAsync(message);
+            await Close(connection);
         }
-        catch (Exception gone) when (gone is IOException or OperationCanceledException)
+        catch (Exception error) when (error is IOException or OperationCanceledException)
         {
             // The client has already disconnected.
         }
     }
 
     /// <summary>Shuts down the output and drains the input. All output must have been flushed.</summary>
-    internal static async Task Say(IDuplexPipe connection)
+    internal static async Task Close(IDuplexPipe connection)
     {
         await connection.Output.CompleteAsync();
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(DrainTimeout);
         try
         {
             for (long unread = 0; unread < UnreadBytesMax;)
             {
-                ReadResult read = await connection.Input.ReadAsync(patience.Token);
+                ReadResult read = await connection.Input.ReadAsync(timeout.Token);
                 unread += read.Buffer.Length;
                 connection.Input.AdvanceTo(read.Buffer.End);
                 if (read.IsCompleted)
                     return;
             }
         }
-        catch (Exception over) when (IsGone(over))
+        catch (Exception error) when (IsDisconnect(error))
         {
             // The client disconnected, or the timeout expired.
         }

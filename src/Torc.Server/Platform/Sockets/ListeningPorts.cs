@@ -87,7 +87,7 @@ internal sealed class ListeningPorts : IDisposable
             || (advertisesBind && address.Host == _settings.AdvertisedHost));
         if (needed is not null)
         {
-            string message = $"bind ({_settings.PlaceOf(SettingTable.Bind)}): this machine has no address "
+            string message = $"bind ({_settings.SourceOf(SettingTable.Bind)}): this machine has no address "
                 + $"{needed.Host}. Use one of its addresses, or 0.0.0.0.";
             throw new SettingException(message) { IsTransient = true }; // Its interface may not be up yet.
         }
@@ -129,7 +129,7 @@ internal sealed class ListeningPorts : IDisposable
                 sockets.ForEach(static socket => socket.Dispose());
                 string endpoint = _addresses.Count == 1 ? $"{port}" : $"{new HostAndPort(address.Host, port)}";
                 string problem = Explain(setting, endpoint, error.SocketErrorCode);
-                throw new SettingException($"{setting.Name} ({_settings.PlaceOf(setting)}): {problem}")
+                throw new SettingException($"{setting.Name} ({_settings.SourceOf(setting)}): {problem}")
                 {
                     IsTransient = error.SocketErrorCode != SocketError.AccessDenied,
                 };

@@ -25,7 +25,7 @@ internal sealed class LoopReader(LoopSocket socket) : PipeReader, IValueTaskSour
     private bool _isWaiting;
     private bool _isCancelled;
     private bool _isEnded;
-    private ArraySegment<byte> _early;
+    private ArraySegment<byte> _stashed;
     private Exception? _error;
 
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
@@ -36,7 +36,7 @@ internal sealed class LoopReader(LoopSocket socket) : PipeReader, IValueTaskSour
         {
             if (_error is not null)
                 return ValueTask.FromException<ReadResult>(_error);
-            TakeEarly();
+            TakeStashed();
             if (IsReady)
                 return ValueTask.FromResult(TakeResult());
             _source.Reset();
@@ -51,7 +51,7 @@ internal sealed class LoopReader(LoopSocket socket) : PipeReader, IValueTaskSour
     {
         lock (_gate)
         {
-            TakeEarly();
+            TakeStashed();
             bool ready = _error is null && IsReady;
             result = ready ? TakeResult() : default;
             return ready;
@@ -96,10 +96,10 @@ internal sealed class LoopReader(LoopSocket socket) : PipeReader, IValueTaskSour
     }
 
     /// <summary>Makes all further reads fail with this exception, even if more data arrives. Thread-safe.</summary>
-    internal void FailNext(Exception why)
+    internal void FailNext(Exception error)
     {
         lock (_gate)
-            _error ??= why;
+            _error ??= error;
     }
 
     /// <summary>Delivers received data, and completes the pending read. Loop thread only.</summary>
@@ -122,7 +122,7 @@ internal sealed class LoopReader(LoopSocket socket) : PipeReader, IValueTaskSour
             if (!_isWaiting)
             {
                 // The read was canceled, and its caller may still be using the buffer, so keep this data aside.
-                _early = new ArraySegment<byte>(bytes, start, received);
+                _stashed = new ArraySegment<byte>(bytes, start, received);
                 return received > 0;
             }
             Add(bytes, start, received);
@@ -132,27 +132,27 @@ internal sealed class LoopReader(LoopSocket socket) : PipeReader, IValueTaskSour
         _source.SetResult(result);
         lock (_gate)
         {
-            bool isStillRead = _isShared && _bytes == bytes; // The consumer has not called AdvanceTo yet.
-            if (isStillRead)
+            bool isInUse = _isShared && _bytes == bytes; // The consumer has not called AdvanceTo yet.
+            if (isInUse)
                 _isShared = false;
-            return isStillRead;
+            return isInUse;
         }
     }
 
     /// <summary>
     /// Fails the pending read and all later reads, because the connection has ended. Loop thread only.
     /// </summary>
-    internal void Fail(Exception why)
+    internal void Fail(Exception error)
     {
         bool wasWaiting;
         lock (_gate)
         {
-            why = _error ??= why;
+            error = _error ??= error;
             wasWaiting = _isWaiting;
             _isWaiting = false;
         }
         if (wasWaiting)
-            _source.SetException(why);
+            _source.SetException(error);
     }
 
     ReadResult IValueTaskSource<ReadResult>.GetResult(short token) => _source.GetResult(token);
@@ -175,13 +175,13 @@ internal sealed class LoopReader(LoopSocket socket) : PipeReader, IValueTaskSour
         return result;
     }
 
-    private void TakeEarly()
+    private void TakeStashed()
     {
-        if (_early.Count == 0)
+        if (_stashed.Count == 0)
             return;
-        Add(_early.Array!, _early.Offset, _early.Count);
+        Add(_stashed.Array!, _stashed.Offset, _stashed.Count);
         _isShared = false;
-        _early = default;
+        _stashed = default;
     }
 
     /// <summary>Appends received data. The consumer must not be using the buffer.</summary>

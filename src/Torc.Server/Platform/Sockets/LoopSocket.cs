@@ -82,11 +82,11 @@ internal sealed class LoopSocket : IConnectionSocketFeature
     internal void Post(Action work) => _loop.Post(work);
 
     /// <summary>Shuts down both directions immediately, and discards unsent output. Thread-safe.</summary>
-    internal void Abort(Exception why)
+    internal void Abort(Exception error)
     {
-        Reader.FailNext(why);
+        Reader.FailNext(error);
         Shutdown();
-        _loop.Post(() => Reader.Fail(why));
+        _loop.Post(() => Reader.Fail(error));
         Writer.End();
     }
 
@@ -140,7 +140,7 @@ internal sealed class LoopSocket : IConnectionSocketFeature
         IsClosed = true;
         Writer.End();
         Reader.Fail(new IOException("the connection is closed"));
-        _loop.Queue.Forget(this);
+        _loop.Queue.Deregister(this);
         _socket.Dispose();
         _closed();
     }

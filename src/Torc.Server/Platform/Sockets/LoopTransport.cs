@@ -11,12 +11,12 @@ namespace Torc.Server.Platform.Sockets;
 /// <param name="address">The local address.</param>
 /// <param name="port">The port, or 0 for any free port.</param>
 /// <param name="listening">A socket that is already listening on this endpoint, or null.</param>
-/// <param name="door">The connection limit, or null for no limit.</param>
-internal sealed class LoopEndPoint(IPAddress address, int port, Socket? listening = null, ConnectionLimit? door = null) : IPEndPoint(address, port)
+/// <param name="limit">The connection limit, or null for no limit.</param>
+internal sealed class LoopEndPoint(IPAddress address, int port, Socket? listening = null, ConnectionLimit? limit = null) : IPEndPoint(address, port)
 {
     internal Socket? Listening => listening;
 
-    internal ConnectionLimit Door => door ?? ConnectionLimit.Wide;
+    internal ConnectionLimit Limit => limit ?? ConnectionLimit.Unlimited;
 }
 
 /// <summary>
@@ -50,9 +50,9 @@ internal sealed class LoopTransport : IConnectionListenerFactory, IConnectionLis
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
         const int backlog = 4_096;
-        ConnectionLimit door = ((LoopEndPoint)endpoint).Door;
+        ConnectionLimit limit = ((LoopEndPoint)endpoint).Limit;
         if (endpoint is LoopEndPoint { Listening: { } listening })
-            return ValueTask.FromResult<IConnectionListener>(new AcceptLoop(listening, door, Adopt));
+            return ValueTask.FromResult<IConnectionListener>(new AcceptLoop(listening, limit, Adopt));
         var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
@@ -66,7 +66,7 @@ internal sealed class LoopTransport : IConnectionListenerFactory, IConnectionLis
                 throw new AddressInUseException(error.Message, error);
             throw;
         }
-        return ValueTask.FromResult<IConnectionListener>(new AcceptLoop(socket, door, Adopt));
+        return ValueTask.FromResult<IConnectionListener>(new AcceptLoop(socket, limit, Adopt));
     }
 
     /// <summary>Takes over a connected socket.</summary>

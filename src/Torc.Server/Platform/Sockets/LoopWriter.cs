@@ -13,9 +13,9 @@ namespace Torc.Server.Platform.Sockets;
 /// </summary>
 internal sealed class LoopWriter(LoopSocket socket) : PipeWriter, IValueTaskSource<FlushResult>
 {
-    private const int FirstBytes = 4_096;
+    private const int InitialBytes = 4_096;
     private static readonly FlushResult Sent = new(isCanceled: false, isCompleted: false);
-    private static readonly FlushResult Over = new(isCanceled: false, isCompleted: true);
+    private static readonly FlushResult Closed = new(isCanceled: false, isCompleted: true);
     private readonly Lock _gate = new();
     private ManualResetValueTaskSourceCore<FlushResult> _source;
     private byte[]? _bytes;
@@ -40,25 +40,25 @@ internal sealed class LoopWriter(LoopSocket socket) : PipeWriter, IValueTaskSour
 
     public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
     {
-        bool isTaken;
+        bool isQueued;
         lock (_gate)
         {
             if (_isEnded)
             {
                 Release();
-                return ValueTask.FromResult(Over);
+                return ValueTask.FromResult(Closed);
             }
             if (_length == _sent)
                 return ValueTask.FromResult(Sent);
-            isTaken = socket.TrySend(_bytes.AsSpan(_sent, _length - _sent));
-            if (isTaken)
+            isQueued = socket.TrySend(_bytes.AsSpan(_sent, _length - _sent));
+            if (isQueued)
                 Release();
             else if (SendAll() || _isEnded)
-                return ValueTask.FromResult(_isEnded ? Over : Sent);
+                return ValueTask.FromResult(_isEnded ? Closed : Sent);
             _source.Reset();
             _isFlushing = true;
         }
-        if (!isTaken)
+        if (!isQueued)
             socket.AwaitWritable();
         return new ValueTask<FlushResult>(this, _source.Version);
     }
@@ -80,35 +80,35 @@ internal sealed class LoopWriter(LoopSocket socket) : PipeWriter, IValueTaskSour
     /// <summary>Continues the pending flush when the socket becomes writable. Loop thread only.</summary>
     internal void OnWritable()
     {
-        bool goesOn;
+        bool hasMore;
         lock (_gate)
         {
             if (!_isFlushing)
                 return;
-            _isFlushing = goesOn = !SendAll() && !_isEnded;
+            _isFlushing = hasMore = !SendAll() && !_isEnded;
         }
-        if (goesOn)
+        if (hasMore)
             socket.AwaitWritable();
         else
-            _source.SetResult(_isEnded ? Over : Sent);
+            _source.SetResult(_isEnded ? Closed : Sent);
     }
 
     /// <summary>
     /// Completes a send that <see cref="LoopSocket.TrySend"/> queued. If the send failed, the socket is shut down, so
     /// that the reader notices. Loop thread only.
     /// </summary>
-    internal void OnSent(bool isWhole)
+    internal void OnSent(bool succeeded)
     {
-        if (!isWhole)
+        if (!succeeded)
             socket.Shutdown();
         lock (_gate)
         {
-            _isEnded |= !isWhole;
+            _isEnded |= !succeeded;
             if (!_isFlushing)
                 return;
             _isFlushing = false;
         }
-        _source.SetResult(_isEnded ? Over : Sent);
+        _source.SetResult(_isEnded ? Closed : Sent);
     }
 
     /// <summary>Stops all sending, and completes the pending flush. Thread-safe.</summary>
@@ -124,7 +124,7 @@ internal sealed class LoopWriter(LoopSocket socket) : PipeWriter, IValueTaskSour
                 Release(); // Without a pending flush, another thread may still be writing to the buffer.
         }
         if (wasFlushing)
-            _source.SetResult(Over);
+            _source.SetResult(Closed);
     }
 
     FlushResult IValueTaskSource<FlushResult>.GetResult(short token) => _source.GetResult(token);
@@ -139,7 +139,7 @@ internal sealed class LoopWriter(LoopSocket socket) : PipeWriter, IValueTaskSour
         int needed = Math.Max(sizeHint, 1);
         if (_bytes is null)
         {
-            _bytes = ArrayPool<byte>.Shared.Rent(Math.Max(needed, FirstBytes));
+            _bytes = ArrayPool<byte>.Shared.Rent(Math.Max(needed, InitialBytes));
             _sent = _length = 0;
         }
         else if (_bytes.Length - _length < needed)

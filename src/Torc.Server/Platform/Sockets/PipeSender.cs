@@ -38,7 +38,7 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
     private readonly ByteBlocks _waiting = new();
     private TaskCompletionSource? _whenEmpty;
     private ConfiguredValueTaskAwaitable<FlushResult>.ConfiguredValueTaskAwaiter _flush;
-    private Action? _goOn;
+    private Action? _resumeFlush;
     private long _bytesInPipe;
     private long _flushingSinceMicros;
     private bool _flushing;
@@ -78,7 +78,7 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
         set
         {
             if (Interlocked.Exchange(ref _behindBytes, value) != value)
-                LookIfCaughtUp(value);
+                CheckCaughtUp(value);
         }
     }
 
@@ -105,14 +105,14 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
                 if (_waiting.Length + _bytesInPipe + bytes.Length > WaitingBytesMax)
                     EndLocked("it stopped reading, and too many bytes are waiting to be sent to it");
                 else
-                    Gather(bytes);
+                    Enqueue(bytes);
                 return;
             }
-            int atOnce = (int)Math.Min(bytes.Length, FlushAtBytes - _bytesInPipe);
-            System.Buffers.BuffersExtensions.Write(pipe, bytes[..atOnce]);
-            _bytesInPipe += atOnce;
-            if (atOnce < bytes.Length)
-                Gather(bytes[atOnce..]);
+            int directBytes = (int)Math.Min(bytes.Length, FlushAtBytes - _bytesInPipe);
+            System.Buffers.BuffersExtensions.Write(pipe, bytes[..directBytes]);
+            _bytesInPipe += directBytes;
+            if (directBytes < bytes.Length)
+                Enqueue(bytes[directBytes..]);
             if (_flushesInRound && _bytesInPipe < FlushAtBytes)
                 return;
             if (!_flushesInRound && EventLoop.Current is { } loop)
@@ -156,10 +156,10 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
     {
         lock (_gate)
             EndLocked(null);
-        LookIfCaughtUp(_behindBytes / 2);
+        CheckCaughtUp(_behindBytes / 2);
     }
 
-    private void Gather(ReadOnlySpan<byte> bytes)
+    private void Enqueue(ReadOnlySpan<byte> bytes)
     {
         _waiting.Write(bytes);
         if (_waiting.Length > _behindBytes)
@@ -196,7 +196,7 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
             {
                 // An await would allocate an object for each flush.
                 _flush = flush.ConfigureAwait(false).GetAwaiter();
-                _flush.UnsafeOnCompleted(_goOn ??= GoOn);
+                _flush.UnsafeOnCompleted(_resumeFlush ??= ResumeFlush);
                 return;
             }
             if (!OnFlushed(flush.Result))
@@ -211,7 +211,7 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
     }
 
     /// <summary>Continues after an asynchronous flush has completed or failed.</summary>
-    private void GoOn()
+    private void ResumeFlush()
     {
         try
         {
@@ -227,24 +227,24 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
     /// <summary>Returns true if it moved more buffered bytes to the pipe, which then needs another flush.</summary>
     private bool OnFlushed(FlushResult result)
     {
-        bool goesOn;
+        bool hasMore;
         lock (_gate)
-            goesOn = TakeNextPart(result);
+            hasMore = TakeNextPart(result);
         if (_isBehind)
-            LookIfCaughtUp(_behindBytes / 2);
-        return goesOn;
+            CheckCaughtUp(_behindBytes / 2);
+        return hasMore;
     }
 
-    /// <param name="most">
+    /// <param name="thresholdBytes">
     /// The number of buffered bytes at which the connection counts as caught up. After <see cref="BehindBytes"/>
     /// changes, this is the full new limit instead of half, because the other side may not read until more of its input
     /// has been processed.
     /// </param>
-    private void LookIfCaughtUp(long most)
+    private void CheckCaughtUp(long thresholdBytes)
     {
         lock (_gate)
         {
-            if (!_isBehind || _waiting.Length > most)
+            if (!_isBehind || _waiting.Length > thresholdBytes)
                 return;
             _isBehind = false;
         }

@@ -24,7 +24,7 @@ internal sealed unsafe partial class Ring : IDisposable
     private const int EnterCall = 426;
     private const int RegisterCall = 427;
 
-    private const uint GivenCompletionsMax = 1 << 3;
+    private const uint SetupCqSize = 1 << 3;
     private const uint SingleIssuer = 1 << 12;
     private const uint DeferTaskWork = 1 << 13;
     private const uint SubmissionsMax = 1_024;
@@ -39,8 +39,8 @@ internal sealed unsafe partial class Ring : IDisposable
     private const int RegisterBufferRing = 22;
     private const int RegisterSyncCancel = 24;
     private const uint GetEvents = 1;
-    private const uint NoDiskWait = 1 << 7;
-    private const uint KnowsNoDiskWait = 1 << 17;
+    private const uint EnterNoIoWait = 1 << 7;
+    private const uint FeatureNoIoWait = 1 << 17;
 
     private const byte PollAdd = 6;
     private const byte SendOperation = 26;
@@ -81,7 +81,7 @@ internal sealed unsafe partial class Ring : IDisposable
         uint submissions = *(uint*)parameters;
         uint completions = *(uint*)(parameters + sizeof(uint));
         // Linux 6.15 and later can exclude this wait from iowait, which monitoring would mistake for disk load.
-        _waitFlags = (*(uint*)(parameters + 20) & KnowsNoDiskWait) != 0 ? GetEvents | NoDiskWait : GetEvents;
+        _waitFlags = (*(uint*)(parameters + 20) & FeatureNoIoWait) != 0 ? GetEvents | EnterNoIoWait : GetEvents;
         _ring = ring;
         _bufferCount = bufferCount;
         _queuesBytes = (nint)Math.Max(submission[6] + (submissions * sizeof(uint)), completion[5] + (completions * CompletionBytes));
@@ -109,7 +109,7 @@ internal sealed unsafe partial class Ring : IDisposable
         byte* parameters = stackalloc byte[ParametersBytes];
         new Span<byte>(parameters, ParametersBytes).Clear();
         *(uint*)(parameters + 4) = CompletionsMax;
-        *(uint*)(parameters + 8) = GivenCompletionsMax | SingleIssuer | DeferTaskWork;
+        *(uint*)(parameters + 8) = SetupCqSize | SingleIssuer | DeferTaskWork;
         int file = (int)Call(SetupCall, (nint)SubmissionsMax, (nint)parameters, 0, 0, 0, 0);
         if (file < 0)
             return null;
@@ -219,9 +219,9 @@ internal sealed unsafe partial class Ring : IDisposable
 
     private static byte* Map(nint bytes, int flags, int file, long offset)
     {
-        nint place = MapMemory(0, bytes, ReadWrite, flags, file, offset);
-        Check.That(place != -1);
-        return (byte*)place;
+        nint address = MapMemory(0, bytes, ReadWrite, flags, file, offset);
+        Check.That(address != -1);
+        return (byte*)address;
     }
 
     [LibraryImport("libc", EntryPoint = "syscall", SetLastError = true)]

@@ -65,8 +65,8 @@ internal sealed unsafe class RingQueue : ISocketQueue
         _loop.BeginRound();
         for (int i = 0; i < CompletionsPerRoundMax && _ring.TryComplete(out Completion completion); i++)
         {
-            Take(completion);
-            if (_loop.CutRound())
+            Dispatch(completion);
+            if (_loop.RunIfBatchFull())
                 _ring.Submit();
         }
     }
@@ -98,11 +98,11 @@ internal sealed unsafe class RingQueue : ISocketQueue
     /// Submits the socket's queued operations before its descriptor can be reused. Operations in flight need no
     /// cancellation, because the socket has been shut down in both directions.
     /// </summary>
-    public void Forget(LoopSocket socket) => _ring.Submit();
+    public void Deregister(LoopSocket socket) => _ring.Submit();
 
     public void Dispose() => _ring.Dispose();
 
-    private void Take(in Completion completion)
+    private void Dispatch(in Completion completion)
     {
         int index = (int)(uint)completion.Data;
         switch ((Kind)(completion.Data >> 32))
@@ -115,7 +115,7 @@ internal sealed unsafe class RingQueue : ISocketQueue
                 ReadDirectly(_waiting.Remove(index));
                 break;
             case Kind.Input:
-                TakeInput(_waiting.Remove(index), completion);
+                DeliverInput(_waiting.Remove(index), completion);
                 break;
             case Kind.Output:
                 _freeOutputs.Push(index);
@@ -127,7 +127,7 @@ internal sealed unsafe class RingQueue : ISocketQueue
         }
     }
 
-    private void TakeInput(LoopSocket socket, in Completion completion)
+    private void DeliverInput(LoopSocket socket, in Completion completion)
     {
         if (completion.Buffer == Completion.NoBuffer)
             socket.OnReceived([], 0, completion.Result);
@@ -182,7 +182,7 @@ internal sealed unsafe class RingQueue : ISocketQueue
         {
             LoopSocket socket = Socket!;
             Socket = null;
-            socket.Writer.OnSent(isWhole: sent == Length);
+            socket.Writer.OnSent(succeeded: sent == Length);
         }
     }
 }

@@ -28,7 +28,7 @@ internal static class UnixListener
         catch (Exception error) when (error is SocketException or IOException or UnauthorizedAccessException)
         {
             socket.Dispose();
-            string message = $"unixsocket ({settings.PlaceOf(UnixSocketSettings.File)}): cannot listen on {path}: "
+            string message = $"unixsocket ({settings.SourceOf(UnixSocketSettings.File)}): cannot listen on {path}: "
                 + $"{error.Message.TrimEnd('.')}. Correct that, or choose another path.";
             throw new SettingException(message)
             {

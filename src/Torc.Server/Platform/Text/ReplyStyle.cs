@@ -4,7 +4,7 @@ namespace Torc.Server.Platform.Text;
 internal enum ReplyStyle
 {
     /// <summary>Uses the readable style if the output is a terminal, and the raw style otherwise.</summary>
-    ByOutput,
+    Auto,
     Readable,
     Raw,
     Json,

@@ -16,31 +16,31 @@ internal sealed record CertificatePair(string Certificate, string Key)
 /// handshakes fast. A node certificate allows both server and client authentication, and a client certificate only the
 /// latter, which is how a node distinguishes peers from clients.
 /// </summary>
-/// <param name="own">The CA certificate, with its private key.</param>
-internal sealed class CertificateAuthority(X509Certificate2 own)
+/// <param name="authority">The CA certificate, with its private key.</param>
+internal sealed class CertificateAuthority(X509Certificate2 authority)
 {
     internal const int Years = 10;
     private const int SerialBytes = 16;
 
     /// <summary>Certificates are backdated by this much to allow for clock skew.</summary>
-    private static readonly TimeSpan Earlier = TimeSpan.FromHours(1);
+    private static readonly TimeSpan Backdating = TimeSpan.FromHours(1);
 
     /// <summary>Added to every node certificate, so that local clients can connect through loopback.</summary>
     private static readonly string[] Loopback = ["localhost", "127.0.0.1", "::1"];
 
-    internal X509Certificate2 Certificate => own;
+    internal X509Certificate2 Certificate => authority;
 
-    internal CertificatePair Pair => new(own.ExportCertificatePem() + "\n",
-        ((AsymmetricAlgorithm?)own.GetECDsaPrivateKey() ?? own.GetRSAPrivateKey()!).ExportPkcs8PrivateKeyPem() + "\n");
+    internal CertificatePair Pair => new(authority.ExportCertificatePem() + "\n",
+        ((AsymmetricAlgorithm?)authority.GetECDsaPrivateKey() ?? authority.GetRSAPrivateKey()!).ExportPkcs8PrivateKeyPem() + "\n");
 
     /// <summary>Creates a CA. Its name has a random suffix, so that error messages can distinguish CAs.</summary>
-    internal static CertificateAuthority Make(DateTimeOffset now)
+    internal static CertificateAuthority Create(DateTimeOffset now)
     {
         using ECDsa key = NewKey();
         CertificateRequest request = Request($"Torc authority {RandomNumberGenerator.GetHexString(8, lowercase: true)}", key);
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority(pathLengthConstraint: 0));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
-        return new CertificateAuthority(request.CreateSelfSigned(now - Earlier, now.AddYears(Years)));
+        return new CertificateAuthority(request.CreateSelfSigned(now - Backdating, now.AddYears(Years)));
     }
 
     /// <param name="hosts">Names and addresses by which clients reach the node; the first is its common name.</param>
@@ -56,10 +56,10 @@ internal sealed class CertificateAuthority(X509Certificate2 own)
             else
                 names.AddDnsName(host);
         }
-        return Issue(hosts[0], now, lifetime, names.Build(), CertificateInfo.ForServers, CertificateInfo.ForClients);
+        return Issue(hosts[0], now, lifetime, names.Build(), CertificateInfo.ServerAuth, CertificateInfo.ClientAuth);
     }
 
-    internal CertificatePair ForClient(string name, DateTimeOffset now, TimeSpan lifetime) => Issue(name, now, lifetime, null, CertificateInfo.ForClients);
+    internal CertificatePair ForClient(string name, DateTimeOffset now, TimeSpan lifetime) => Issue(name, now, lifetime, null, CertificateInfo.ClientAuth);
 
     private static ECDsa NewKey() => ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
@@ -83,16 +83,16 @@ internal sealed class CertificateAuthority(X509Certificate2 own)
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForEndEntity(critical: true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(usages, critical: false));
-        bool hasKeyId = own.Extensions.OfType<X509SubjectKeyIdentifierExtension>().Any();
+        bool hasKeyId = authority.Extensions.OfType<X509SubjectKeyIdentifierExtension>().Any();
         request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
-            own, includeKeyIdentifier: hasKeyId, includeIssuerAndSerial: !hasKeyId));
+            authority, includeKeyIdentifier: hasKeyId, includeIssuerAndSerial: !hasKeyId));
         if (hosts is not null)
             request.CertificateExtensions.Add(hosts);
-        X509SignatureGenerator signer = own.GetECDsaPrivateKey() is { } curve
+        X509SignatureGenerator signer = authority.GetECDsaPrivateKey() is { } curve
             ? X509SignatureGenerator.CreateForECDsa(curve)
-            : X509SignatureGenerator.CreateForRSA(own.GetRSAPrivateKey()!, RSASignaturePadding.Pkcs1);
-        DateTimeOffset end = now + lifetime < own.NotAfter ? now + lifetime : own.NotAfter;
-        using X509Certificate2 issued = request.Create(own.SubjectName, signer, now - Earlier, end, RandomNumberGenerator.GetBytes(SerialBytes));
+            : X509SignatureGenerator.CreateForRSA(authority.GetRSAPrivateKey()!, RSASignaturePadding.Pkcs1);
+        DateTimeOffset end = now + lifetime < authority.NotAfter ? now + lifetime : authority.NotAfter;
+        using X509Certificate2 issued = request.Create(authority.SubjectName, signer, now - Backdating, end, RandomNumberGenerator.GetBytes(SerialBytes));
         return new CertificatePair(issued.ExportCertificatePem() + "\n", key.ExportPkcs8PrivateKeyPem() + "\n");
     }
 }

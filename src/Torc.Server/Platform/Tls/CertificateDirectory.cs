@@ -17,34 +17,34 @@ internal sealed record PairPaths(string Certificate, string Key)
 /// </summary>
 internal sealed class CertificateDirectory(string path)
 {
-    internal PairPaths OfAuthority => Paths("ca");
+    internal PairPaths AuthorityPaths => Paths("ca");
 
-    internal PairPaths OfNode(string host) => Paths("node-" + host.Replace("*", "any", StringComparison.Ordinal).Replace(':', '-'));
+    internal PairPaths NodePaths(string host) => Paths("node-" + host.Replace("*", "any", StringComparison.Ordinal).Replace(':', '-'));
 
-    internal PairPaths OfClient(string name) => Paths("client-" + name);
+    internal PairPaths ClientPaths(string name) => Paths("client-" + name);
 
     /// <summary>Loads the directory's CA, or creates and saves a new CA if there is none.</summary>
     /// <exception cref="SettingException">The existing CA cannot sign certificates.</exception>
     internal CertificateAuthority OpenAuthority(DateTimeOffset now)
     {
         const string name = "the CA";
-        if (!OfAuthority.Exist)
+        if (!AuthorityPaths.Exist)
         {
-            CertificateAuthority made = CertificateAuthority.Make(now);
-            Write(OfAuthority, made.Pair);
-            return made;
+            CertificateAuthority created = CertificateAuthority.Create(now);
+            Write(AuthorityPaths, created.Pair);
+            return created;
         }
-        PemFile file = PemFile.Read(name, OfAuthority.Certificate);
-        if (!File.Exists(OfAuthority.Key))
-            throw file.Wrong(
-                $"cannot sign without its key, {OfAuthority.Key}. Restore the key, or create a new CA in another "
+        PemFile file = PemFile.Read(name, AuthorityPaths.Certificate);
+        if (!File.Exists(AuthorityPaths.Key))
+            throw file.Error(
+                $"cannot sign without its key, {AuthorityPaths.Key}. Restore the key, or create a new CA in another "
                 + "directory");
-        X509Certificate2 own = file.CertificateWith(PemFile.Read(name, OfAuthority.Key));
-        if (!own.Extensions.OfType<X509BasicConstraintsExtension>().Any(static constraints => constraints.CertificateAuthority))
-            throw file.Wrong("is not a CA certificate. Create a new CA in another directory");
-        return CertificateInfo.OutOfTime(own, now.UtcDateTime) is { } late
-            ? throw file.Wrong($"cannot sign: {late}. Create a new CA in another directory")
-            : new CertificateAuthority(own);
+        X509Certificate2 certificate = file.CertificateWith(PemFile.Read(name, AuthorityPaths.Key));
+        if (!certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(static constraints => constraints.CertificateAuthority))
+            throw file.Error("is not a CA certificate. Create a new CA in another directory");
+        return CertificateInfo.ValidityProblem(certificate, now.UtcDateTime) is { } problem
+            ? throw file.Error($"cannot sign: {problem}. Create a new CA in another directory")
+            : new CertificateAuthority(certificate);
     }
 
     /// <summary>Writes each file atomically. The key file is never readable by anyone but its owner.</summary>

@@ -8,7 +8,7 @@ namespace Torc.Server.Platform.Tls;
 internal static class CertificateInfo
 {
     /// <summary>The OIDs of the extended key usages serverAuth and clientAuth (RFC 5280).</summary>
-    internal const string ForServers = "1.3.6.1.5.5.7.3.1", ForClients = "1.3.6.1.5.5.7.3.2";
+    internal const string ServerAuth = "1.3.6.1.5.5.7.3.1", ClientAuth = "1.3.6.1.5.5.7.3.2";
 
     private const string CommonNameId = "2.5.4.3";
     private const int ShownNameLengthMax = 64;
@@ -36,18 +36,18 @@ internal static class CertificateInfo
     /// Whether the certificate explicitly lists an extended key usage. A certificate that lists none is valid for any
     /// purpose, but is not accepted as a node certificate.
     /// </summary>
-    internal static bool Names(X509Certificate2 certificate, string use) => certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
+    internal static bool HasUsage(X509Certificate2 certificate, string use) => certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
         .Any(usages => usages.EnhancedKeyUsages.Cast<Oid>().Any(usage => usage.Value == use));
 
-    internal static DateTime End(X509Certificate2 certificate) => certificate.NotAfter.ToUniversalTime();
+    internal static DateTime Expiry(X509Certificate2 certificate) => certificate.NotAfter.ToUniversalTime();
 
-    internal static string Day(DateTime utc) => utc.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
+    internal static string FormatTime(DateTime utc) => utc.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
 
     /// <summary>Returns a message if the certificate has expired or is not valid yet, and otherwise null.</summary>
-    internal static string? OutOfTime(X509Certificate2 certificate, DateTime utcNow) =>
-        utcNow > End(certificate) ? $"{Name(certificate)} expired on {Day(End(certificate))}"
+    internal static string? ValidityProblem(X509Certificate2 certificate, DateTime utcNow) =>
+        utcNow > Expiry(certificate) ? $"{Name(certificate)} expired on {FormatTime(Expiry(certificate))}"
         : utcNow < certificate.NotBefore.ToUniversalTime()
-            ? $"{Name(certificate)} is not valid until {Day(certificate.NotBefore.ToUniversalTime())} (check the "
+            ? $"{Name(certificate)} is not valid until {FormatTime(certificate.NotBefore.ToUniversalTime())} (check the "
             + "clocks)"
         : null;
 
@@ -55,10 +55,10 @@ internal static class CertificateInfo
     /// Whether the certificate is in its last 30 days, or in the last third of its lifetime if that is shorter. The
     /// second rule avoids constant warnings for short-lived certificates.
     /// </summary>
-    internal static bool EndsSoon(X509Certificate2 certificate, DateTime utcNow)
+    internal static bool ExpiresSoon(X509Certificate2 certificate, DateTime utcNow)
     {
         TimeSpan third = (certificate.NotAfter - certificate.NotBefore) / 3;
-        return End(certificate) - utcNow < (third < WarningMax ? third : WarningMax);
+        return Expiry(certificate) - utcNow < (third < WarningMax ? third : WarningMax);
     }
 
     /// <summary>Returns a chain validation policy that downloads nothing and does not check revocation.</summary>
@@ -87,8 +87,8 @@ internal static class CertificateInfo
         if ((faults & (X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0)
             return $"{Name(certificate)} was issued by {Name(certificate, ofIssuer: true)}, which is not among "
                 + $"{trusted}";
-        if (chain!.ChainElements.Select(static link => OutOfTime(link.Certificate, DateTime.UtcNow)).OfType<string>().FirstOrDefault() is { } late)
-            return late;
+        if (chain!.ChainElements.Select(static link => ValidityProblem(link.Certificate, DateTime.UtcNow)).OfType<string>().FirstOrDefault() is { } problem)
+            return problem;
         return faults.HasFlag(X509ChainStatusFlags.NotValidForUsage)
             ? $"{Name(certificate)} is not valid for this purpose (check its extended key usage)"
             : $"{Name(certificate)} is invalid: {faults}";

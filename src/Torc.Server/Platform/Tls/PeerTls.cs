@@ -12,7 +12,7 @@ namespace Torc.Server.Platform.Tls;
 /// TLS for the peer links that this node opens. In <c>optional</c> mode, it tries TLS first and falls back to
 /// plaintext, so the node can reach any peer, including those that run a release without TLS.
 /// </summary>
-internal sealed class PeerTls(Func<TlsPolicy> policyNow, OpenConnections open, ILogger log)
+internal sealed class PeerTls(Func<TlsPolicy> currentPolicy, OpenConnections open, ILogger log)
 {
     private const int VerdictBytesMax = 1_024;
     private readonly RefusalLog _failures = new();
@@ -26,18 +26,18 @@ internal sealed class PeerTls(Func<TlsPolicy> policyNow, OpenConnections open, I
         HostAndPort address, Func<Task<ConnectionContext>> connect, Func<ConnectionContext, Task<string>> serve,
         CancellationToken stopping)
     {
-        TlsPolicy policy = policyNow();
+        TlsPolicy policy = currentPolicy();
         TlsMode mode = policy.ModeOf(TlsSettings.Peers);
         string? problem = null;
         if (mode != TlsMode.Off)
         {
             await using ConnectionContext connection = await connect();
             using var pipe = new TlsPipe(connection.Transport);
-            using var patience = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-            patience.CancelAfter(TlsPipe.HandshakePatience);
-            using (patience.Token.Register(connection.Abort))
-                problem = await Greet(pipe, policy, address);
-            if (patience.IsCancellationRequested)
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+            timeout.CancelAfter(TlsPipe.HandshakeTimeout);
+            using (timeout.Token.Register(connection.Abort))
+                problem = await Handshake(pipe, policy, address);
+            if (timeout.IsCancellationRequested)
                 return "the TLS handshake timed out"; // no fallback, since the peer may well support TLS
             if (problem is null)
             {
@@ -47,12 +47,12 @@ internal sealed class PeerTls(Func<TlsPolicy> policyNow, OpenConnections open, I
         }
         if (mode == TlsMode.Required)
         {
-            Tell(address, problem!, log.NoTlsLink);
+            LogFailure(address, problem!, log.NoTlsLink);
             return problem!;
         }
         await using ConnectionContext plain = await connect();
         if (problem is not null)
-            Tell(address, problem, log.LinkIsPlain);
+            LogFailure(address, problem, log.LinkIsPlain);
         return await Serve(plain, isTls: false, serve);
     }
 
@@ -60,11 +60,11 @@ internal sealed class PeerTls(Func<TlsPolicy> policyNow, OpenConnections open, I
     /// Runs the handshake, and reads the line in which the peer accepts or rejects this node. Returns null if both
     /// sides accept, and otherwise the reason.
     /// </summary>
-    private static async Task<string?> Greet(TlsPipe pipe, TlsPolicy policy, HostAndPort address)
+    private static async Task<string?> Handshake(TlsPipe pipe, TlsPolicy policy, HostAndPort address)
     {
         try
         {
-            await policy.Dialling!.GreetAsync(pipe.Channel.Ssl, address.Host, CancellationToken.None);
+            await policy.Outbound!.HandshakeAsync(pipe.Channel.Ssl, address.Host, CancellationToken.None);
             return await ReadVerdict(pipe.Input);
         }
         catch (Exception error) when (error is IOException or OperationCanceledException or InvalidOperationException)
@@ -82,15 +82,15 @@ internal sealed class PeerTls(Func<TlsPolicy> policyNow, OpenConnections open, I
             {
                 string line = Encoding.UTF8.GetString(read.Buffer.Slice(0, end));
                 input.AdvanceTo(read.Buffer.GetPosition(1, end));
-                return line is [TlsPort.Taken]
+                return line is [TlsPort.Accepted]
                     ? null
                     : line is [TlsPort.Refused, .. { } reason]
                         ? $"it refused this node: {reason}"
                         : "the port is not a peer port";
             }
-            bool isOver = read.IsCompleted || read.Buffer.Length > VerdictBytesMax;
+            bool hasFailed = read.IsCompleted || read.Buffer.Length > VerdictBytesMax;
             input.AdvanceTo(read.Buffer.Start, read.Buffer.End);
-            if (isOver)
+            if (hasFailed)
                 return "it closed the connection after the handshake";
         }
     }
@@ -102,9 +102,9 @@ internal sealed class PeerTls(Func<TlsPolicy> policyNow, OpenConnections open, I
         return await serving;
     }
 
-    private void Tell(HostAndPort address, string problem, Action<string, string> tell)
+    private void LogFailure(HostAndPort address, string problem, Action<string, string> write)
     {
-        if (_failures.IsNews($"{address} {problem}", HostClock.MonotonicMicros))
-            tell(address.ToString(), problem);
+        if (_failures.ShouldLog($"{address} {problem}", HostClock.MonotonicMicros))
+            write(address.ToString(), problem);
     }
 }

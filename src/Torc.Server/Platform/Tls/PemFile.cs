@@ -28,21 +28,21 @@ internal sealed record PemFile(string Name, string Path, string Text)
             long length = (found.LinkTarget is null ? found : (FileInfo)found.ResolveLinkTarget(returnFinalTarget: true)!).Length;
             return length is > 0 and <= BytesMax
                 ? file with { Text = File.ReadAllText(path, Encoding.UTF8) }
-                : throw file.Wrong(length == 0 ? "is empty" : "is too long for a PEM file");
+                : throw file.Error(length == 0 ? "is empty" : "is too long for a PEM file");
         }
         catch (Exception error) when (error is FileNotFoundException or DirectoryNotFoundException)
         {
-            throw file.Wrong(Directory.Exists(path)
+            throw file.Error(Directory.Exists(path)
                 ? "is a directory. Specify a file in it"
                 : "does not exist. Create it with 'torc certificates'");
         }
         catch (UnauthorizedAccessException)
         {
-            throw file.Wrong($"is not readable by the user {ProcessUser.Name}");
+            throw file.Error($"is not readable by the user {ProcessUser.Name}");
         }
         catch (Exception error) when (error is IOException or ArgumentException)
         {
-            throw file.Wrong($"cannot be read: {error.Message.TrimEnd('.')}");
+            throw file.Error($"cannot be read: {error.Message.TrimEnd('.')}");
         }
     }
 
@@ -56,11 +56,11 @@ internal sealed record PemFile(string Name, string Path, string Text)
         }
         catch (CryptographicException)
         {
-            throw Wrong("contains a damaged certificate");
+            throw Error("contains a damaged certificate");
         }
         return certificates.Count > 0
             ? certificates
-            : throw Wrong("contains no certificate. Specify a PEM file with a BEGIN CERTIFICATE line");
+            : throw Error("contains no certificate. Specify a PEM file with a BEGIN CERTIFICATE line");
     }
 
     /// <summary>Returns the first certificate, combined with the private key from another file.</summary>
@@ -68,24 +68,24 @@ internal sealed record PemFile(string Name, string Path, string Text)
     {
         using X509Certificate2 first = Certificates()[0];
         if (!HasUsableKey(first))
-            throw Wrong($"contains a certificate whose key is neither ECDSA nor RSA with at least {RsaBitsMin} bits");
+            throw Error($"contains a certificate whose key is neither ECDSA nor RSA with at least {RsaBitsMin} bits");
         if (key.Text.Contains("BEGIN ENCRYPTED", StringComparison.Ordinal) || key.Text.Contains("4,ENCRYPTED", StringComparison.Ordinal))
-            throw key.Wrong(
+            throw key.Error(
                 "contains a key with a passphrase. Remove the passphrase: openssl pkey -in FILE -out OTHER");
         if (!key.Text.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
-            throw key.Wrong("contains no private key. Specify a PEM file with a BEGIN PRIVATE KEY line");
+            throw key.Error("contains no private key. Specify a PEM file with a BEGIN PRIVATE KEY line");
         try
         {
             return X509Certificate2.CreateFromPem(Text, key.Text);
         }
         catch (Exception error) when (error is CryptographicException or ArgumentException)
         {
-            throw key.Wrong(
+            throw key.Error(
                 $"does not match the certificate in {Path}. Use the key that was created with that certificate");
         }
     }
 
-    internal SettingException Wrong(string what) => new($"{Name}: {Path} {what}.");
+    internal SettingException Error(string problem) => new($"{Name}: {Path} {problem}.");
 
     /// <summary>Omits the contents, which may be a private key.</summary>
     public override string ToString() => $"{Name}: {Path}";

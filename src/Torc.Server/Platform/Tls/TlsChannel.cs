@@ -17,12 +17,12 @@ namespace Torc.Server.Platform.Tls;
 /// </remarks>
 internal sealed class TlsChannel : IDisposable
 {
-    private const int RoomBytesMin = 512;
+    private const int BufferBytesMin = 512;
     private readonly Lock _gate = new();
     private readonly Wire _wire;
-    private ValueTask<int> _waiting;
+    private ValueTask<int> _pendingRead;
     private bool _isWaiting;
-    private bool _isOver;
+    private bool _isClosed;
     private bool _isDisposed;
 
     /// <param name="from">The stream from which the handshake reads.</param>
@@ -46,15 +46,15 @@ internal sealed class TlsChannel : IDisposable
     {
         lock (_gate)
         {
-            if (_isOver || _isDisposed)
+            if (_isClosed || _isDisposed)
                 return false;
-            _isOver = true; // stays set if the code below throws
+            _isClosed = true; // stays set if the code below throws
             _wire.Feed(input);
             try
             {
                 while (HasRecord())
                 {
-                    int count = ResultOf(Ssl.ReadAsync(plain.GetMemory(Math.Max(input.Length, RoomBytesMin))));
+                    int count = ResultOf(Ssl.ReadAsync(plain.GetMemory(Math.Max(input.Length, BufferBytesMin))));
                     if (count == 0)
                         return false;
                     plain.Advance(count);
@@ -62,9 +62,9 @@ internal sealed class TlsChannel : IDisposable
             }
             finally
             {
-                _wire.Forget();
+                _wire.ReleaseInput();
             }
-            _isOver = false;
+            _isClosed = false;
             return true;
         }
     }
@@ -114,11 +114,11 @@ internal sealed class TlsChannel : IDisposable
     {
 #pragma warning disable CA2012 // The ValueTask is stored for polling, and its result is read only once.
         if (!_isWaiting)
-            _waiting = Ssl.ReadAsync(Memory<byte>.Empty);
+            _pendingRead = Ssl.ReadAsync(Memory<byte>.Empty);
 #pragma warning restore CA2012
-        _isWaiting = !_waiting.IsCompleted;
+        _isWaiting = !_pendingRead.IsCompleted;
         if (!_isWaiting)
-            ResultOf(_waiting);
+            ResultOf(_pendingRead);
         return !_isWaiting;
     }
 
@@ -134,7 +134,7 @@ internal sealed class TlsChannel : IDisposable
     {
         private ManualResetValueTaskSourceCore<int> _source;
         private ReadOnlyMemory<byte> _input;
-        private Memory<byte> _wanted;
+        private Memory<byte> _readBuffer;
         private IBufferWriter<byte>? _output;
         private bool _isHandshake = true;
         private bool _isReading;
@@ -157,13 +157,13 @@ internal sealed class TlsChannel : IDisposable
             if (!_isReading || input.IsEmpty)
                 return;
             _isReading = false;
-            Memory<byte> wanted = _wanted;
-            _wanted = default;
-            _source.SetResult(Take(wanted));
+            Memory<byte> buffer = _readBuffer;
+            _readBuffer = default;
+            _source.SetResult(Take(buffer));
         }
 
         /// <summary>Drops the reference to the input, so that the caller can reuse its buffer.</summary>
-        internal void Forget() => _input = default;
+        internal void ReleaseInput() => _input = default;
 
         internal void SendTo(IBufferWriter<byte>? output)
         {
@@ -178,7 +178,7 @@ internal sealed class TlsChannel : IDisposable
             if (!_input.IsEmpty)
                 return ValueTask.FromResult(Take(buffer));
             _source.Reset();
-            _wanted = buffer;
+            _readBuffer = buffer;
             _isReading = true;
             return new ValueTask<int>(this, _source.Version);
         }

@@ -11,7 +11,7 @@ namespace Torc.Server.Platform.Tls;
 internal sealed class TlsRejectedException(string message, Exception? inner = null) : IOException(message, inner)
 {
     /// <summary>The prefix of the error that a node sends before it closes a rejected connection.</summary>
-    internal const string Word = "DENIED ";
+    internal const string ErrorPrefix = "DENIED ";
 }
 
 /// <summary>
@@ -19,9 +19,9 @@ internal sealed class TlsRejectedException(string message, Exception? inner = nu
 /// nodes.
 /// </summary>
 /// <param name="Authorities">The trusted CAs, or null for the system's trust store.</param>
-/// <param name="Trusted">How error messages refer to the trusted CAs.</param>
-/// <param name="Own">The client certificate to present if the server requests one, or null.</param>
-internal sealed record TlsClient(X509Certificate2Collection? Authorities, string Trusted, SslStreamCertificateContext? Own)
+/// <param name="AuthoritiesName">How error messages refer to the trusted CAs.</param>
+/// <param name="ClientCertificate">The client certificate to present if the server requests one, or null.</param>
+internal sealed record TlsClient(X509Certificate2Collection? Authorities, string AuthoritiesName, SslStreamCertificateContext? ClientCertificate)
 {
     internal const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
 
@@ -32,14 +32,14 @@ internal sealed record TlsClient(X509Certificate2Collection? Authorities, string
     /// Accepts any server certificate from a trusted CA, regardless of its host names. Nodes change addresses, and
     /// reach each other under different names than clients use.
     /// </summary>
-    internal bool TakesAnyName { get; init; }
+    internal bool SkipsNameCheck { get; init; }
 
     /// <summary>Accepts any certificate without verification.</summary>
-    internal bool TakesAnything { get; init; }
+    internal bool SkipsVerification { get; init; }
 
     /// <summary>Runs the handshake synchronously.</summary>
     /// <exception cref="TlsRejectedException">The handshake failed.</exception>
-    internal void Greet(SslStream ssl, string host)
+    internal void Handshake(SslStream ssl, string host)
     {
         string? problem = null;
         try
@@ -53,7 +53,7 @@ internal sealed record TlsClient(X509Certificate2Collection? Authorities, string
     }
 
     /// <summary>Runs the handshake asynchronously.</summary>
-    internal async Task GreetAsync(SslStream ssl, string host, CancellationToken cancelled)
+    internal async Task HandshakeAsync(SslStream ssl, string host, CancellationToken cancelled)
     {
         string? problem = null;
         try
@@ -70,19 +70,19 @@ internal sealed record TlsClient(X509Certificate2Collection? Authorities, string
     /// Creates an HTTP handler that sets up TLS in its connect callback, so URLs start with <c>http://</c> even with
     /// TLS. A handshake failure appears as the inner exception of the request's exception.
     /// </summary>
-    /// <param name="now">
+    /// <param name="getOptions">
     /// Called for each connection. Returns the TLS options, or null for plaintext, and whether to fall back to
     /// plaintext if TLS fails.
     /// </param>
-    internal static SocketsHttpHandler Handler(Func<(TlsClient? Tls, bool MayBePlain)> now) => new()
+    internal static SocketsHttpHandler Handler(Func<(TlsClient? Tls, bool MayBePlain)> getOptions) => new()
     {
         UseProxy = false,
         AllowAutoRedirect = false,
         PooledConnectionLifetime = TimeSpan.FromSeconds(30), // so that new settings and certificates take effect
-        ConnectTimeout = TlsPipe.HandshakePatience,
+        ConnectTimeout = TlsPipe.HandshakeTimeout,
         ConnectCallback = async (context, cancelled) =>
         {
-            (TlsClient? tls, bool mayBePlain) = now();
+            (TlsClient? tls, bool mayBePlain) = getOptions();
             try
             {
                 return await Connect(context.DnsEndPoint.Host.Trim('[', ']'), context.DnsEndPoint.Port, tls, cancelled);
@@ -102,7 +102,7 @@ internal sealed record TlsClient(X509Certificate2Collection? Authorities, string
         var ssl = new SslStream(plain);
         try
         {
-            await tls.GreetAsync(ssl, host, cancelled);
+            await tls.HandshakeAsync(ssl, host, cancelled);
             return ssl;
         }
         catch
@@ -116,7 +116,7 @@ internal sealed record TlsClient(X509Certificate2Collection? Authorities, string
         new(problem ?? $"it did not answer with TLS; is TLS enabled on that port? "
             + $"({error.GetBaseException().Message.TrimEnd('.')})", error);
 
-    private SslClientAuthenticationOptions Options(string host, Action<string?> judged)
+    private SslClientAuthenticationOptions Options(string host, Action<string?> onValidated)
     {
         string name = ServerName.Length > 0 ? ServerName : host;
         return new SslClientAuthenticationOptions
@@ -125,28 +125,28 @@ internal sealed record TlsClient(X509Certificate2Collection? Authorities, string
             EnabledSslProtocols = Protocols,
             AllowRenegotiation = false,
             AllowTlsResume = false,
-            ClientCertificateContext = Own,
+            ClientCertificateContext = ClientCertificate,
             CertificateChainPolicy = CertificateInfo.Policy(Authorities),
             RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
             {
-                string? problem = Judge(certificate as X509Certificate2, chain, errors, name);
-                judged(problem);
+                string? problem = Validate(certificate as X509Certificate2, chain, errors, name);
+                onValidated(problem);
                 return problem is null;
             },
         };
     }
 
-    private string? Judge(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string name)
+    private string? Validate(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string name)
     {
         const int hostsShownMax = 8;
-        if (TakesAnything)
+        if (SkipsVerification)
             return null;
         if (certificate is null)
             return "it presented no certificate";
         if ((errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) != 0)
-            return $"its certificate {CertificateInfo.WhyRefused(certificate, chain, Trusted)}";
-        if (TakesAnyName)
-            return CertificateInfo.Names(certificate, CertificateInfo.ForServers)
+            return $"its certificate {CertificateInfo.WhyRefused(certificate, chain, AuthoritiesName)}";
+        if (SkipsNameCheck)
+            return CertificateInfo.HasUsage(certificate, CertificateInfo.ServerAuth)
                 ? null
                 : $"its certificate {CertificateInfo.Name(certificate)} is not a node certificate";
         return errors == SslPolicyErrors.None

@@ -18,7 +18,7 @@ namespace Torc.Server.Platform.Tls;
 /// A rejected client receives the reason in the port's own protocol, so that its user sees a clear error. For that
 /// reason, a bad certificate is rejected after the handshake instead of during it.
 /// </summary>
-internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogger log)
+internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> currentPolicy, ILogger log)
 {
     /// <summary>The first byte of TLS, and of no other protocol that a node speaks.</summary>
     private const byte HandshakeRecord = 0x16;
@@ -34,7 +34,7 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
     internal long Refused => Interlocked.Read(ref _refused);
 
     /// <summary>Wraps a connection handler in this middleware.</summary>
-    internal Func<ConnectionContext, Task> Before(ConnectionDelegate serve) => connection => Serve(connection, serve);
+    internal Func<ConnectionContext, Task> Wrap(ConnectionDelegate serve) => connection => Serve(connection, serve);
 
     /// <summary>
     /// Serves a new connection, unless the policy rejects it. If the client uses TLS,
@@ -42,7 +42,7 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
     /// </summary>
     internal async Task Serve(ConnectionContext connection, ConnectionDelegate serve)
     {
-        TlsPolicy policy = policyNow();
+        TlsPolicy policy = currentPolicy();
         TlsMode mode = policy.ModeOf(port.Mode);
         int first = mode == TlsMode.Off ? 0 : await FirstByte(connection.Transport.Input);
         if (first < 0)
@@ -53,7 +53,7 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
             await Refuse(connection,
                 "this port requires TLS; "
                 + $"{(port.IsForNodes ? $"is {port.Mode.Name} off on that node?" : "use --tls with torc commands")}",
-                isTold: !port.IsForNodes);
+                sendsReason: !port.IsForNodes);
         else
             await Open.Count(connection, isTls: false, () => serve(connection));
     }
@@ -64,8 +64,8 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
     /// </summary>
     private static async Task<int> FirstByte(PipeReader input)
     {
-        using var patience = new CancellationTokenSource(TlsPipe.HandshakePatience);
-        using CancellationTokenRegistration late = patience.Token.Register(input.CancelPendingRead);
+        using var timeout = new CancellationTokenSource(TlsPipe.HandshakeTimeout);
+        using CancellationTokenRegistration onTimeout = timeout.Token.Register(input.CancelPendingRead);
         try
         {
             ReadResult read = await input.ReadAsync();
@@ -74,7 +74,7 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
             input.AdvanceTo(bytes.Start);
             return first;
         }
-        catch (Exception gone) when (gone is IOException or OperationCanceledException)
+        catch (Exception error) when (error is IOException or OperationCanceledException)
         {
             return -1;
         }
@@ -84,52 +84,52 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
     {
         if (EventLoop.Current is not null)
             await Task.Yield();
-        IDuplexPipe beneath = connection.Transport;
-        using var pipe = new TlsPipe(beneath);
-        if (await Greet(connection, pipe, policy) is not { } verdict)
+        IDuplexPipe inner = connection.Transport;
+        using var pipe = new TlsPipe(inner);
+        if (await Handshake(connection, pipe, policy) is not { } verdict)
             return;
         connection.Transport = pipe;
         try
         {
             if (verdict.Problem is { } problem)
             {
-                await Refuse(connection, problem, isTold: true);
+                await Refuse(connection, problem, sendsReason: true);
                 return;
             }
-            connection.Features.Set(verdict.Visitor);
+            connection.Features.Set(verdict.Identity);
             if (port.IsForNodes)
-                await pipe.Output.WriteAsync(Encoding.ASCII.GetBytes($"{TlsPort.Taken}\n"));
+                await pipe.Output.WriteAsync(Encoding.ASCII.GetBytes($"{TlsPort.Accepted}\n"));
             await Open.Count(connection, isTls: true, () => serve(connection));
         }
         finally
         {
-            connection.Transport = beneath;
+            connection.Transport = inner;
         }
     }
 
     /// <summary>Runs the handshake and validates the client certificate. Returns null if the handshake fails.</summary>
-    private async Task<Verdict?> Greet(ConnectionContext connection, TlsPipe pipe, TlsPolicy policy)
+    private async Task<Verdict?> Handshake(ConnectionContext connection, TlsPipe pipe, TlsPolicy policy)
     {
-        CertificateRequirement demand = port.Demand is { } setting ? policy.Settings.Get(setting) : CertificateRequirement.Yes;
-        Verdict verdict = Judge(null, null, SslPolicyErrors.RemoteCertificateNotAvailable, demand, policy);
+        CertificateRequirement requirement = port.ClientAuth is { } setting ? policy.Settings.Get(setting) : CertificateRequirement.Yes;
+        Verdict verdict = Validate(null, null, SslPolicyErrors.RemoteCertificateNotAvailable, requirement, policy);
         var options = new SslServerAuthenticationOptions
         {
-            ServerCertificateContext = policy.Own,
+            ServerCertificateContext = policy.NodeCertificate,
             EnabledSslProtocols = TlsClient.Protocols,
             AllowRenegotiation = false,
-            AllowTlsResume = demand == CertificateRequirement.No, // a resumed session presents no certificate chain
-            ClientCertificateRequired = demand != CertificateRequirement.No,
+            AllowTlsResume = requirement == CertificateRequirement.No, // a resumed session presents no certificate chain
+            ClientCertificateRequired = requirement != CertificateRequirement.No,
             CertificateChainPolicy = CertificateInfo.Policy(policy.Authorities ?? []),
 #pragma warning disable CA5359 // The validation result is saved, and enforced before any data is read.
             RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
             {
-                verdict = Judge(certificate as X509Certificate2, chain, errors, demand, policy);
+                verdict = Validate(certificate as X509Certificate2, chain, errors, requirement, policy);
                 return true;
             },
 #pragma warning restore CA5359
         };
-        using var patience = new CancellationTokenSource(TlsPipe.HandshakePatience);
-        using CancellationTokenRegistration late = patience.Token.Register(connection.Abort);
+        using var timeout = new CancellationTokenSource(TlsPipe.HandshakeTimeout);
+        using CancellationTokenRegistration onTimeout = timeout.Token.Register(connection.Abort);
         try
         {
             await pipe.Channel.Ssl.AuthenticateAsServerAsync(options);
@@ -137,25 +137,25 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
         }
         catch (Exception error)
         {
-            Note(connection, patience.IsCancellationRequested ? "its TLS handshake timed out"
+            RecordRefusal(connection, timeout.IsCancellationRequested ? "its TLS handshake timed out"
                 : $"its TLS handshake failed; does it trust this node's CA? "
                     + $"({error.GetBaseException().Message.TrimEnd('.')})");
             return null;
         }
     }
 
-    private Verdict Judge(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, CertificateRequirement demand, TlsPolicy policy)
+    private Verdict Validate(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, CertificateRequirement requirement, TlsPolicy policy)
     {
         if (certificate is null)
         {
             const string missing = "this port requires a client certificate, but none was presented; "
                 + "use --cert and --key with torc commands";
-            return new Verdict(demand == CertificateRequirement.Yes ? missing : null, null);
+            return new Verdict(requirement == CertificateRequirement.Yes ? missing : null, null);
         }
         if (errors != SslPolicyErrors.None)
-            return new Verdict($"the certificate {CertificateInfo.WhyRefused(certificate, chain, TlsPolicy.Trusted)}", null);
+            return new Verdict($"the certificate {CertificateInfo.WhyRefused(certificate, chain, TlsPolicy.AuthoritiesName)}", null);
         // Client certificates come from the same CA, so only the key usage identifies a node.
-        bool isNode = CertificateInfo.Names(certificate, CertificateInfo.ForServers);
+        bool isNode = CertificateInfo.HasUsage(certificate, CertificateInfo.ServerAuth);
         if (port.IsForNodes && !isNode)
             return new Verdict(
                 $"the certificate {CertificateInfo.Name(certificate)} is not a node certificate: its extended key "
@@ -171,20 +171,20 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
 
     /// <param name="connection">The connection to close.</param>
     /// <param name="reason">The reason, on one line.</param>
-    /// <param name="isTold">
+    /// <param name="sendsReason">
     /// Whether to send the reason. False if the other side would misread it as protocol data.
     /// </param>
-    private async Task Refuse(ConnectionContext connection, string reason, bool isTold)
+    private async Task Refuse(ConnectionContext connection, string reason, bool sendsReason)
     {
-        Note(connection, reason);
-        await LingeringClose.Say(connection.Transport, isTold ? port.LastWords(reason) : []);
+        RecordRefusal(connection, reason);
+        await LingeringClose.Close(connection.Transport, sendsReason ? port.EncodeRefusal(reason) : []);
     }
 
-    private void Note(ConnectionContext connection, string reason)
+    private void RecordRefusal(ConnectionContext connection, string reason)
     {
         Interlocked.Increment(ref _refused);
         string address = (connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "";
-        if (_refusals.IsNews(reason, HostClock.MonotonicMicros))
+        if (_refusals.ShouldLog(reason, HostClock.MonotonicMicros))
             log.TlsRefused(address, port.Name, reason);
     }
 
@@ -192,5 +192,5 @@ internal sealed class TlsListener(TlsPort port, Func<TlsPolicy> policyNow, ILogg
     /// The result of validating a client certificate: the reason for rejecting it, or the client's identity. Both are
     /// null if no certificate was presented and none is required.
     /// </summary>
-    private sealed record Verdict(string? Problem, CertificateIdentity? Visitor);
+    private sealed record Verdict(string? Problem, CertificateIdentity? Identity);
 }

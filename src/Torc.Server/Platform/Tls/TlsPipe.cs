@@ -13,13 +13,13 @@ namespace Torc.Server.Platform.Tls;
 internal sealed class TlsPipe : IDuplexPipe, IDisposable
 {
     /// <summary>The time limit from the first byte to the end of the handshake.</summary>
-    internal static readonly TimeSpan HandshakePatience = TimeSpan.FromSeconds(10);
+    internal static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
-    internal TlsPipe(IDuplexPipe beneath)
+    internal TlsPipe(IDuplexPipe inner)
     {
-        Channel = new TlsChannel(beneath.Input.AsStream(leaveOpen: true), beneath.Output.AsStream(leaveOpen: true));
-        Input = new Reader(Channel, beneath.Input);
-        Output = new Writer(Channel, beneath.Output);
+        Channel = new TlsChannel(inner.Input.AsStream(leaveOpen: true), inner.Output.AsStream(leaveOpen: true));
+        Input = new Reader(Channel, inner.Input);
+        Output = new Writer(Channel, inner.Output);
     }
 
     /// <summary>The TLS session, whose handshake must complete before the pipe is used.</summary>
@@ -31,7 +31,7 @@ internal sealed class TlsPipe : IDuplexPipe, IDisposable
 
     public void Dispose() => Channel.Dispose();
 
-    private sealed class Reader(TlsChannel channel, PipeReader beneath) : PipeReader
+    private sealed class Reader(TlsChannel channel, PipeReader inner) : PipeReader
     {
         private readonly ByteWriter _plain = new();
         private int _start;
@@ -44,16 +44,16 @@ internal sealed class TlsPipe : IDuplexPipe, IDisposable
         public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
         {
             Begin();
-            return IsReady ? ValueTask.FromResult(Result(isCancelled: false)) : ReadBeneath(cancellationToken);
+            return IsReady ? ValueTask.FromResult(Result(isCancelled: false)) : ReadInner(cancellationToken);
         }
 
         public override bool TryRead(out ReadResult result)
         {
             Begin();
             bool isCancelled = false;
-            if (!IsReady && beneath.TryRead(out ReadResult read))
+            if (!IsReady && inner.TryRead(out ReadResult read))
             {
-                Take(read);
+                Consume(read);
                 isCancelled = read.IsCanceled;
             }
             result = Result(isCancelled);
@@ -73,17 +73,17 @@ internal sealed class TlsPipe : IDuplexPipe, IDisposable
                 Release();
         }
 
-        public override void CancelPendingRead() => beneath.CancelPendingRead();
+        public override void CancelPendingRead() => inner.CancelPendingRead();
 
-        public override void Complete(Exception? exception = null) => beneath.Complete(exception);
+        public override void Complete(Exception? exception = null) => inner.Complete(exception);
 
         [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-        private async ValueTask<ReadResult> ReadBeneath(CancellationToken cancelled)
+        private async ValueTask<ReadResult> ReadInner(CancellationToken cancelled)
         {
             while (true)
             {
-                ReadResult read = await beneath.ReadAsync(cancelled);
-                Take(read);
+                ReadResult read = await inner.ReadAsync(cancelled);
+                Consume(read);
                 if (IsReady || read.IsCanceled)
                     return Result(read.IsCanceled);
             }
@@ -100,7 +100,7 @@ internal sealed class TlsPipe : IDuplexPipe, IDisposable
             Decrypt(default);
         }
 
-        private void Take(in ReadResult read)
+        private void Consume(in ReadResult read)
         {
             _plain.DropFirst(_start);
             _start = 0;
@@ -111,7 +111,7 @@ internal sealed class TlsPipe : IDuplexPipe, IDisposable
             }
             finally
             {
-                beneath.AdvanceTo(read.Buffer.End);
+                inner.AdvanceTo(read.Buffer.End);
             }
             _isEnded |= read.IsCompleted;
         }
@@ -136,10 +136,10 @@ internal sealed class TlsPipe : IDuplexPipe, IDisposable
     }
 
     /// <summary>Encrypts all data between two flushes together, in as few TLS records as possible.</summary>
-    private sealed class Writer(TlsChannel channel, PipeWriter beneath) : PipeWriter
+    private sealed class Writer(TlsChannel channel, PipeWriter inner) : PipeWriter
     {
-        private const int RoomBytesMin = 4_096;
-        private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(2);
+        private const int BufferBytesMin = 4_096;
+        private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
         private readonly ByteWriter _plain = new();
         private bool _isCompleted;
 
@@ -147,22 +147,22 @@ internal sealed class TlsPipe : IDuplexPipe, IDisposable
 
         public override long UnflushedBytes => _plain.Length;
 
-        public override Memory<byte> GetMemory(int sizeHint = 0) => _plain.GetMemory(Room(sizeHint));
+        public override Memory<byte> GetMemory(int sizeHint = 0) => _plain.GetMemory(BufferSize(sizeHint));
 
-        public override Span<byte> GetSpan(int sizeHint = 0) => _plain.GetSpan(Room(sizeHint));
+        public override Span<byte> GetSpan(int sizeHint = 0) => _plain.GetSpan(BufferSize(sizeHint));
 
         public override void Advance(int bytes) => _plain.Advance(bytes);
 
         public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
         {
-            bool isOpen = _plain.Length == 0 || channel.TryEncrypt(_plain.WrittenMemory, beneath);
+            bool isOpen = _plain.Length == 0 || channel.TryEncrypt(_plain.WrittenMemory, inner);
             _plain.Dispose(); // Releases the buffer, which is allocated again on demand.
-            return isOpen ? beneath.FlushAsync(cancellationToken) : ValueTask.FromResult(new FlushResult(isCanceled: false, isCompleted: true));
+            return isOpen ? inner.FlushAsync(cancellationToken) : ValueTask.FromResult(new FlushResult(isCanceled: false, isCompleted: true));
         }
 
-        public override void CancelPendingFlush() => beneath.CancelPendingFlush();
+        public override void CancelPendingFlush() => inner.CancelPendingFlush();
 
-        public override void Complete(Exception? exception = null) => beneath.Complete(exception);
+        public override void Complete(Exception? exception = null) => inner.Complete(exception);
 
         /// <summary>
         /// Sends close_notify before it completes the pipe, because TLS libraries treat a close without it as an error.
@@ -173,14 +173,14 @@ internal sealed class TlsPipe : IDuplexPipe, IDisposable
             if (_isCompleted)
                 return;
             _isCompleted = true;
-            if (exception is null && channel.TryEnd(beneath))
+            if (exception is null && channel.TryEnd(inner))
             {
-                Task flush = beneath.FlushAsync().AsTask();
-                await flush.WaitAsync(EndPatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                Task flush = inner.FlushAsync().AsTask();
+                await flush.WaitAsync(CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
-            await beneath.CompleteAsync(exception);
+            await inner.CompleteAsync(exception);
         }
 
-        private int Room(int sizeHint) => _plain.Length == 0 ? Math.Max(sizeHint, RoomBytesMin) : Math.Max(sizeHint, 1);
+        private int BufferSize(int sizeHint) => _plain.Length == 0 ? Math.Max(sizeHint, BufferBytesMin) : Math.Max(sizeHint, 1);
     }
 }

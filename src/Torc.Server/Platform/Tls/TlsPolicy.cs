@@ -24,28 +24,28 @@ internal sealed class TlsPolicy
     internal SettingValues Settings { get; }
 
     /// <summary>The node's certificate and key, or null if no port uses TLS.</summary>
-    internal SslStreamCertificateContext? Own { get; private init; }
+    internal SslStreamCertificateContext? NodeCertificate { get; private init; }
 
     /// <summary>The trusted CAs. Null if no port uses TLS, or if <c>tls-ca-cert-file</c> is not set.</summary>
     internal X509Certificate2Collection? Authorities { get; private init; }
 
     /// <summary>The client options for connections to other nodes, or null if no port uses TLS.</summary>
-    internal TlsClient? Dialling { get; private init; }
+    internal TlsClient? Outbound { get; private init; }
 
     /// <summary>How error messages refer to the trusted CAs.</summary>
-    internal static string Trusted => $"the CAs in {TlsSettings.AuthorityFile.Name}";
+    internal static string AuthoritiesName => $"the CAs in {TlsSettings.AuthorityFile.Name}";
 
     internal TlsMode ModeOf(Setting<TlsMode> port) => TlsSettings.ModeOf(Settings, port);
 
     /// <summary>Whether any port uses TLS.</summary>
-    internal static bool IsWanted(SettingValues settings) => Ports.Any(port => TlsSettings.ModeOf(settings, port) != TlsMode.Off);
+    internal static bool IsEnabled(SettingValues settings) => Ports.Any(port => TlsSettings.ModeOf(settings, port) != TlsMode.Off);
 
     /// <exception cref="SettingException">A setting or a file is invalid.</exception>
     internal static TlsPolicy Load(SettingValues settings) => Make(settings, ReadFiles(settings));
 
     /// <summary>Rereads the files, and returns a new policy if they have changed, or else this one.</summary>
     /// <exception cref="SettingException">A file is invalid.</exception>
-    internal TlsPolicy Again()
+    internal TlsPolicy Reload()
     {
         Files? files = ReadFiles(Settings);
         return files == _files ? this : Make(Settings, files);
@@ -54,31 +54,31 @@ internal sealed class TlsPolicy
     /// <summary>The certificates in use, for INFO. A node presents the same certificate as server and client.</summary>
     internal CertificatesDescription Describe()
     {
-        X509Certificate2? client = ModeOf(TlsSettings.Peers) == TlsMode.Off ? null : Own?.TargetCertificate;
-        return new(Of(Own?.TargetCertificate), Of(client), Of(Authorities?.MinBy(CertificateInfo.End)));
+        X509Certificate2? client = ModeOf(TlsSettings.Peers) == TlsMode.Off ? null : NodeCertificate?.TargetCertificate;
+        return new(Of(NodeCertificate?.TargetCertificate), Of(client), Of(Authorities?.MinBy(CertificateInfo.Expiry)));
 
         static CertificateDescription? Of(X509Certificate2? certificate) => certificate is null
             ? null
-            : new(certificate.SerialNumber, new DateTimeOffset(CertificateInfo.End(certificate)).ToUnixTimeSeconds());
+            : new(certificate.SerialNumber, new DateTimeOffset(CertificateInfo.Expiry(certificate)).ToUnixTimeSeconds());
     }
 
     /// <summary>Returns a warning for each certificate that has expired or will expire soon.</summary>
-    internal IEnumerable<string> Endings(DateTime utcNow)
+    internal IEnumerable<string> ExpiryWarnings(DateTime utcNow)
     {
-        if (Own is null)
+        if (NodeCertificate is null)
             yield break;
-        foreach (X509Certificate2 certificate in Own.IntermediateCertificates.Prepend(Own.TargetCertificate).Where(Ends))
-            yield return $"the certificate {Ending(certificate)}. Put a new one in {_files!.Certificate.Path} ('torc "
+        foreach (X509Certificate2 certificate in NodeCertificate.IntermediateCertificates.Prepend(NodeCertificate.TargetCertificate).Where(ExpiresSoon))
+            yield return $"the certificate {DescribeExpiry(certificate)}. Put a new one in {_files!.Certificate.Path} ('torc "
                 + "certificates --renew' creates one); the node reloads it automatically";
-        foreach (X509Certificate2 authority in (Authorities ?? []).Where(Ends))
-            yield return $"the CA {Ending(authority)}. Switch to certificates from another CA, and remove this one "
+        foreach (X509Certificate2 authority in (Authorities ?? []).Where(ExpiresSoon))
+            yield return $"the CA {DescribeExpiry(authority)}. Switch to certificates from another CA, and remove this one "
                 + $"from {_files!.Authorities!.Path}";
 
-        bool Ends(X509Certificate2 certificate) => CertificateInfo.EndsSoon(certificate, utcNow);
+        bool ExpiresSoon(X509Certificate2 certificate) => CertificateInfo.ExpiresSoon(certificate, utcNow);
 
-        string Ending(X509Certificate2 certificate) =>
-            CertificateInfo.OutOfTime(certificate, utcNow) ?? $"{CertificateInfo.Name(certificate)} expires on "
-                + $"{CertificateInfo.Day(CertificateInfo.End(certificate))}";
+        string DescribeExpiry(X509Certificate2 certificate) =>
+            CertificateInfo.ValidityProblem(certificate, utcNow) ?? $"{CertificateInfo.Name(certificate)} expires on "
+                + $"{CertificateInfo.FormatTime(CertificateInfo.Expiry(certificate))}";
     }
 
     private static Files? ReadFiles(SettingValues settings)
@@ -88,23 +88,23 @@ internal sealed class TlsPolicy
         if (settings.Get(TlsSettings.UserOfCertificate) == SwitchChoice.On
             && settings.Get(TlsSettings.ClientCertificates) == CertificateRequirement.No
             && settings.Get(TlsSettings.HttpCertificates) == CertificateRequirement.No)
-            throw Lacks(TlsSettings.UserOfCertificate,
+            throw SettingError(TlsSettings.UserOfCertificate,
                 $"clients are not asked for a certificate. Set {TlsSettings.ClientCertificates.Name} to yes or "
                 + "optional");
-        Setting? verifying = TlsSettings.ModeOf(settings, TlsSettings.Peers) != TlsMode.Off ? TlsSettings.Deciding(settings, TlsSettings.Peers)
+        Setting? caNeededBy = TlsSettings.ModeOf(settings, TlsSettings.Peers) != TlsMode.Off ? TlsSettings.EffectiveSetting(settings, TlsSettings.Peers)
             : settings.Get(TlsSettings.ClientCertificates) != CertificateRequirement.No ? TlsSettings.ClientCertificates
             : settings.Get(TlsSettings.HttpCertificates) != CertificateRequirement.No ? TlsSettings.HttpCertificates
             : null;
-        Setting asking = TlsSettings.Deciding(settings, first);
-        return new Files(Read(TlsSettings.CertificateFile, asking)!, Read(TlsSettings.KeyFile, asking)!, Read(TlsSettings.AuthorityFile, verifying));
+        Setting enabledBy = TlsSettings.EffectiveSetting(settings, first);
+        return new Files(Read(TlsSettings.CertificateFile, enabledBy)!, Read(TlsSettings.KeyFile, enabledBy)!, Read(TlsSettings.AuthorityFile, caNeededBy));
 
         PemFile? Read(Setting<string> file, Setting? neededBy) => settings.Get(file) is { Length: > 0 } path ? PemFile.Read(file.Name, path)
             : neededBy is null ? null
-            : throw Lacks(neededBy,
+            : throw SettingError(neededBy,
                 $"it requires {file.Name}, which is not set. 'torc certificates' creates the files and prints the "
                 + "settings for them");
 
-        SettingException Lacks(Setting setting, string why) => new($"{setting.Name} ({settings.PlaceOf(setting)}): {why}.");
+        SettingException SettingError(Setting setting, string why) => new($"{setting.Name} ({settings.SourceOf(setting)}): {why}.");
     }
 
     private static TlsPolicy Make(SettingValues settings, Files? files)
@@ -113,50 +113,50 @@ internal sealed class TlsPolicy
             return new TlsPolicy(settings, null);
         try
         {
-            return MakeOf(settings, files);
+            return FromFiles(settings, files);
         }
         catch (Exception error) when (error is CryptographicException or NotSupportedException)
         {
-            throw files.Certificate.Wrong($"cannot be used: {error.Message.TrimEnd('.')}");
+            throw files.Certificate.Error($"cannot be used: {error.Message.TrimEnd('.')}");
         }
     }
 
-    private static TlsPolicy MakeOf(SettingValues settings, Files files)
+    private static TlsPolicy FromFiles(SettingValues settings, Files files)
     {
         X509Certificate2 own = files.Certificate.CertificateWith(files.Key);
-        X509Certificate2Collection between = [.. files.Certificate.Certificates().Skip(1)];
+        X509Certificate2Collection intermediates = [.. files.Certificate.Certificates().Skip(1)];
         X509Certificate2Collection? authorities = files.Authorities?.Certificates();
-        if (CertificateInfo.OutOfTime(own, DateTime.UtcNow) is { } late)
-            throw files.Certificate.Wrong(
-                $"cannot be used: the certificate {late}. Create a new one with 'torc certificates --renew'");
-        if (own.Extensions.OfType<X509EnhancedKeyUsageExtension>().Any() && !CertificateInfo.Names(own, CertificateInfo.ForServers))
-            throw files.Certificate.Wrong(
+        if (CertificateInfo.ValidityProblem(own, DateTime.UtcNow) is { } problem)
+            throw files.Certificate.Error(
+                $"cannot be used: the certificate {problem}. Create a new one with 'torc certificates --renew'");
+        if (own.Extensions.OfType<X509EnhancedKeyUsageExtension>().Any() && !CertificateInfo.HasUsage(own, CertificateInfo.ServerAuth))
+            throw files.Certificate.Error(
                 $"contains the client certificate {CertificateInfo.Name(own)}. Use a node certificate");
         if (TlsSettings.ModeOf(settings, TlsSettings.Peers) != TlsMode.Off)
-            CheckForPeers(files.Certificate, own, between, authorities!);
-        var context = SslStreamCertificateContext.Create(own, between, offline: true);
+            CheckForPeers(files.Certificate, own, intermediates, authorities!);
+        var context = SslStreamCertificateContext.Create(own, intermediates, offline: true);
         return new TlsPolicy(settings, files)
         {
-            Own = context,
+            NodeCertificate = context,
             Authorities = authorities,
-            Dialling = new TlsClient(authorities, authorities is null ? "the system's CAs" : Trusted, context)
+            Outbound = new TlsClient(authorities, authorities is null ? "the system's CAs" : AuthoritiesName, context)
             {
-                TakesAnyName = authorities is not null,
+                SkipsNameCheck = authorities is not null,
             },
         };
     }
 
     /// <summary>Validates the node's certificate as its peers will, assuming that they trust the same CAs.</summary>
-    private static void CheckForPeers(PemFile file, X509Certificate2 own, X509Certificate2Collection between, X509Certificate2Collection authorities)
+    private static void CheckForPeers(PemFile file, X509Certificate2 own, X509Certificate2Collection intermediates, X509Certificate2Collection authorities)
     {
-        if (!CertificateInfo.Names(own, CertificateInfo.ForServers) || !CertificateInfo.Names(own, CertificateInfo.ForClients))
-            throw file.Wrong(
+        if (!CertificateInfo.HasUsage(own, CertificateInfo.ServerAuth) || !CertificateInfo.HasUsage(own, CertificateInfo.ClientAuth))
+            throw file.Error(
                 "cannot be used between nodes, which both accept and open connections: its extended key usage must "
                 + "include serverAuth and clientAuth");
         using var chain = new X509Chain { ChainPolicy = CertificateInfo.Policy(authorities) };
-        chain.ChainPolicy.ExtraStore.AddRange(between);
+        chain.ChainPolicy.ExtraStore.AddRange(intermediates);
         if (!chain.Build(own))
-            throw file.Wrong($"would be refused by other nodes: the certificate {CertificateInfo.WhyRefused(own, chain, Trusted)}");
+            throw file.Error($"would be refused by other nodes: the certificate {CertificateInfo.WhyRefused(own, chain, AuthoritiesName)}");
     }
 
     private sealed record Files(PemFile Certificate, PemFile Key, PemFile? Authorities);

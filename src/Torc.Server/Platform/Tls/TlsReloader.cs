@@ -9,83 +9,83 @@ namespace Torc.Server.Platform.Tls;
 /// </summary>
 internal sealed class TlsReloader
 {
-    private static readonly TimeSpan ReminderPause = TimeSpan.FromDays(1);
+    private static readonly TimeSpan ReminderInterval = TimeSpan.FromDays(1);
     private readonly Lock _gate = new();
     private readonly ILogger _log;
-    private volatile TlsPolicy _now;
-    private TlsPolicy? _checked;
-    private string _suspicion = "";
+    private volatile TlsPolicy _current;
+    private TlsPolicy? _validated;
+    private string _lastError = "";
     private volatile string _problem = "";
-    private string _told = "";
-    private DateTime _toldAt;
+    private string _logged = "";
+    private DateTime _loggedAt;
 
     /// <param name="live">The node's settings. A change that would make the TLS policy invalid is rejected.</param>
-    /// <param name="first">The initial policy, built from the current settings.</param>
+    /// <param name="initial">The initial policy, built from the current settings.</param>
     /// <param name="log">The node's log.</param>
-    internal TlsReloader(LiveSettings live, TlsPolicy first, ILogger log)
+    internal TlsReloader(LiveSettings live, TlsPolicy initial, ILogger log)
     {
         _log = log;
-        _now = first;
-        Take(first);
-        live.Checking += (before, next) => _checked = TlsSettings.OfPolicy.All(
+        _current = initial;
+        Apply(initial);
+        live.Checking += (before, next) => _validated = TlsSettings.PolicySettings.All(
             setting => setting.IsSame(before.Written(setting).Value, next.Written(setting).Value))
             ? null
             : TlsPolicy.Load(next);
         live.Changed += (_, _) =>
         {
-            if (_checked is { } policy)
-                Take(policy);
+            if (_validated is { } policy)
+                Apply(policy);
         };
     }
 
-    internal TlsPolicy Now => _now;
+    internal TlsPolicy Current => _current;
 
     /// <summary>Whether the files on disk are invalid, so that previously loaded ones remain in use.</summary>
     internal bool HasBadFiles => _problem.Length > 0;
 
     /// <summary>Returns one line for each problem that needs an operator's attention.</summary>
-    internal IEnumerable<string> Warnings(DateTime utcNow) => _problem is { Length: > 0 } problem ? Now.Endings(utcNow).Prepend(problem) : Now.Endings(utcNow);
+    internal IEnumerable<string> Warnings(DateTime utcNow) => _problem is { Length: > 0 } problem ? Current.ExpiryWarnings(utcNow).Prepend(problem) : Current.ExpiryWarnings(utcNow);
 
     /// <summary>
     /// Rereads the files, logs new warnings, and repeats unchanged warnings once a day. It is called about once a
     /// second, by one thread at a time, and may block on the disk.
     /// </summary>
-    internal void Look(DateTime utcNow)
+    internal void Poll(DateTime utcNow)
     {
-        TlsPolicy before = _now;
+        TlsPolicy before = _current;
         try
         {
-            TlsPolicy read = before.Again();
+            TlsPolicy read = before.Reload();
             lock (_gate)
             {
-                if (read != before && _now == before)
-                    Take(read);
+                if (read != before && _current == before)
+                    Apply(read);
             }
-            _problem = _suspicion = "";
+            _problem = _lastError = "";
         }
         catch (SettingException error)
         {
             // A certificate and its key are not replaced atomically, so report only an error that repeats.
-            if (error.Message == _suspicion)
+            if (error.Message == _lastError)
                 _problem = $"the previously loaded certificates remain in use. {error.Message.TrimEnd('.')}";
-            _suspicion = error.Message;
+            _lastError = error.Message;
         }
         string[] warnings = [.. Warnings(utcNow)];
         string all = string.Join('\n', warnings);
-        if (all == _told && utcNow - _toldAt < ReminderPause)
+        if (all == _logged && utcNow - _loggedAt < ReminderInterval)
             return;
-        (_told, _toldAt) = (all, utcNow);
+        (_logged, _loggedAt) = (all, utcNow);
         foreach (string warning in warnings)
             _log.Unsafe(warning);
     }
 
-    private void Take(TlsPolicy policy)
+    private void Apply(TlsPolicy policy)
     {
         lock (_gate)
-            _now = policy;
-        if (policy.Own?.TargetCertificate is not { } own)
+            _current = policy;
+        if (policy.NodeCertificate?.TargetCertificate is not { } own)
             return;
-        string name = CertificateInfo.Name(own), end = CertificateInfo.Day(CertificateInfo.End(own));
+        string name = CertificateInfo.Name(own), end = CertificateInfo.FormatTime(CertificateInfo.Expiry(own));
         string[] modes = [.. new[] { TlsSettings.Clients, TlsSettings.Peers, TlsSettings.Http }.Select(port => port.Show(policy.ModeOf(port)))];
         _log.TlsCounts(modes[0], modes[1], modes[2], name, end);
     }

@@ -15,7 +15,7 @@ namespace Torc.Server.Services.Backups;
 /// </summary>
 internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupDispatcher
 {
-    internal const int PatienceMs = 25_000;
+    internal const int TimeoutMs = 25_000;
 
     /// <summary>
     /// Limits concurrent calls, because each can block a thread while the destination is unresponsive.
@@ -35,7 +35,7 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupD
             {
                 BackupReplies.Write(reply, call.Words[0] == "status"
                     ? Status()
-                    : await Task.Run(() => Counted(call.Words)).WaitAsync(TimeSpan.FromMilliseconds(PatienceMs)),
+                    : await Task.Run(() => Execute(call.Words)).WaitAsync(TimeSpan.FromMilliseconds(TimeoutMs)),
                     call.Protocol);
             }
             catch (Exception error)
@@ -46,26 +46,26 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupD
                     : $"ERR {error.Message.ReplaceLineEndings(" ")}");
             }
             byte[] bytes = reply.Written.ToArray();
-            client.Act(_ => call.Answer(bytes, HostClock.Now));
+            client.WithSession(_ => call.Answer(bytes, HostClock.Now));
         });
     }
 
-    private Dictionary<string, object> Status() => BackupReplies.Status(host.Destination.Address, host.State, host.Catalog?.Now, _verifier.UnderWay);
+    private Dictionary<string, object> Status() => BackupReplies.Status(host.Destination.Address, host.State, host.Catalog?.Current, _verifier.RunningId);
 
-    private async Task<object> Counted(string[] words)
+    private async Task<object> Execute(string[] words)
     {
         try
         {
             if (Interlocked.Increment(ref _calls) > CallsMax)
                 throw new BackupException(
                     $"{CallsMax} commands are already waiting for {host.Destination.Address}; try again later");
-            BackupCatalogReader catalogue = host.Catalog
+            BackupCatalogReader reader = host.Catalog
                 ?? throw new BackupException("this node is not currently a member of a cluster");
             return await (words switch
             {
-                ["list", .. string[] id] => List(catalogue, id.FirstOrDefault()),
-                ["moments"] => ListMoments(catalogue.Folder),
-                _ => Alone(() => Change(catalogue, words)),
+                ["list", .. string[] id] => List(reader, id.FirstOrDefault()),
+                ["moments"] => ListPeriods(reader.Folder),
+                _ => Serialized(() => Change(reader, words)),
             });
         }
         finally
@@ -77,7 +77,7 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupD
     /// <summary>
     /// Runs changes one at a time, so that two policy updates on this node cannot overwrite each other.
     /// </summary>
-    private async Task<object> Alone(Func<Task<object>> change)
+    private async Task<object> Serialized(Func<Task<object>> change)
     {
         const int pauseMs = 10;
         while (Interlocked.Exchange(ref _changes, 1) == 1)
@@ -92,9 +92,9 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupD
         }
     }
 
-    private async Task<object> Change(BackupCatalogReader catalogue, string[] words)
+    private async Task<object> Change(BackupCatalogReader reader, string[] words)
     {
-        BackupCatalog known = await catalogue.Read();
+        BackupCatalog catalog = await reader.Read();
         switch (words)
         {
             case ["take"] when !host.View.ClockIsTrusted:
@@ -102,26 +102,26 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupD
                     "this node's clock differs too much from the other nodes', so the backup would get a wrong date; "
                     + "use another node");
             case ["take"]:
-                return known.Orders is [BackupRequest order, ..]
-                    ? throw new BackupException($"backup {order.Id} is in progress; try again when it has finished")
-                    : (await catalogue.Order(known, HostClock.Now.WallMs, isScheduled: false)).Id;
+                return catalog.Requests is [BackupRequest request, ..]
+                    ? throw new BackupException($"backup {request.Id} is in progress; try again when it has finished")
+                    : (await reader.RequestBackup(catalog, HostClock.Now.WallMs, isScheduled: false)).Id;
             case ["verify", string id]:
-                _verifier.Begin(catalogue, Ended(known, id), host.Throttle);
+                _verifier.Begin(reader, FindFinished(catalog, id), host.Throttle);
                 break;
             case ["remove", string id]:
                 // Use the listing, so that a backup with an unreadable manifest can be removed too.
-                bool isThere = (await catalogue.Folder.Ids(BackupFolder.Backups)).Contains(id);
-                await catalogue.Remove([isThere ? id : Ended(known, id).Id], HostClock.Now.WallMs);
+                bool exists = (await reader.Folder.Ids(BackupFolder.Backups)).Contains(id);
+                await reader.Remove([exists ? id : FindFinished(catalog, id).Id], HostClock.Now.WallMs);
                 break;
             default:
-                await catalogue.Folder.Write(BackupFolder.PolicyFile, Changed(known.Policy, words[0], words[1]));
-                await catalogue.Ring();
+                await reader.Folder.Write(BackupFolder.PolicyFile, UpdatePolicy(catalog.Policy, words[0], words[1]));
+                await reader.NotifyChanged();
                 break;
         }
         return BackupReplies.Ok;
     }
 
-    private static BackupPolicy Changed(BackupPolicy policy, string subcommand, string word) => (subcommand, word.ToLowerInvariant()) switch
+    private static BackupPolicy UpdatePolicy(BackupPolicy policy, string subcommand, string word) => (subcommand, word.ToLowerInvariant()) switch
     {
         ("archive", "on") => policy with { Archives = true },
         ("archive", "off") => policy with { Archives = false },
@@ -136,33 +136,33 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupD
             ? ms
             : throw new BackupException($"expected {TimeFormat.DurationForm}, or {none}");
 
-    private static Manifest Ended(BackupCatalog known, string id) => known.Backups.FirstOrDefault(backup => backup.Id == id)
-        ?? throw (known.Orders.Any(order => order.Id == id)
+    private static Manifest FindFinished(BackupCatalog catalog, string id) => catalog.Backups.FirstOrDefault(backup => backup.Id == id)
+        ?? throw (catalog.Requests.Any(request => request.Id == id)
             ? new BackupException($"backup {id} is in progress; try again when it has finished")
             : NoSuchBackup());
 
     private static BackupException NoSuchBackup() =>
         new("there is no backup with this ID; torc backup list shows the IDs");
 
-    private async Task<object> List(BackupCatalogReader catalogue, string? id)
+    private async Task<object> List(BackupCatalogReader reader, string? id)
     {
-        string verifying = _verifier.UnderWay;
-        BackupCatalog known = await catalogue.Read();
-        List<object> backups = [.. known.Backups.Where(backup => (id ?? backup.Id) == backup.Id)
-            .Select(backup => BackupReplies.Ended(backup, known, verifying))];
-        foreach (BackupRequest order in known.Orders.Where(order => (id ?? order.Id) == order.Id))
+        string verifying = _verifier.RunningId;
+        BackupCatalog catalog = await reader.Read();
+        List<object> backups = [.. catalog.Backups.Where(backup => (id ?? backup.Id) == backup.Id)
+            .Select(backup => BackupReplies.Finished(backup, catalog, verifying))];
+        foreach (BackupRequest request in catalog.Requests.Where(request => (id ?? request.Id) == request.Id))
         {
             var nodes = new List<NodeOutcome>();
             foreach (Torc.Core.Maps.NodeInfo member in host.View.Map!.Nodes)
-                nodes.Add(await catalogue.Folder.Find<NodeOutcome>(
-                    BackupFolder.FileOf(BackupFolder.OutcomesOf(BackupFolder.NameOf(member)), order.Id))
+                nodes.Add(await reader.Folder.Find<NodeOutcome>(
+                    BackupFolder.FileOf(BackupFolder.OutcomesOf(BackupFolder.NameOf(member)), request.Id))
                     ?? NodeOutcome.Of(member, "") with { IsUnderWay = true });
-            backups.Add(BackupReplies.UnderWay(order, nodes));
+            backups.Add(BackupReplies.InProgress(request, nodes));
         }
         return id is not null && backups.Count == 0 ? throw NoSuchBackup() : backups;
     }
 
-    private static async Task<object> ListMoments(BackupFolder folder) =>
+    private static async Task<object> ListPeriods(BackupFolder folder) =>
         (await new RecoveryWindows(folder).Periods())
             .SelectMany(static node => node.Value.Select(period => (object)BackupReplies.Period(node.Key, period)))
             .ToList();

@@ -20,7 +20,7 @@ namespace Torc.Server.Services.Backups;
 internal sealed class BackupHost : IDisposable
 {
     private const string FolderName = "backup";
-    private const int PollMsMax = 1_000, LooksPerPoll = 4, StallMs = 60_000;
+    private const int PollMsMax = 1_000, StepsPerPoll = 4, StallMs = 60_000;
 
     /// <summary>A backup is overdue after two schedule intervals plus this grace period.</summary>
     private const long OverdueMs = 600_000;
@@ -31,30 +31,30 @@ internal sealed class BackupHost : IDisposable
     /// </summary>
     private const double BusyCommands = 500, BusyBytes = 256 << 10;
 
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
 
     private readonly NodeHost _host;
     private readonly DataDirectory _directory;
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly RetainedSegments _held;
-    private readonly BackupProblems _troubles;
-    private readonly ArchiveGapDetector _absentees = new();
+    private readonly RetainedSegments _retained;
+    private readonly BackupProblems _problems;
+    private readonly ArchiveGapDetector _gapDetector = new();
     private readonly long _startedMs = HostClock.Now.WallMs;
-    private volatile BackupCatalogReader? _catalogue;
-    private volatile BackupWorker? _work;
+    private volatile BackupCatalogReader? _reader;
+    private volatile BackupWorker? _worker;
     private Task _running = Task.CompletedTask;
 
     private BackupHost(NodeHost host, DataDirectory directory, ILogger log)
     {
         (_host, _directory, _log) = (host, directory, log);
-        Destination = BackupDestination.Open(host.Settings.Now, RetryPolicy.OfNode);
-        _troubles = new BackupProblems(log, _stopping.Token);
+        Destination = BackupDestination.Open(host.Settings.Now, RetryPolicy.ForNode);
+        _problems = new BackupProblems(log, _stopping.Token);
         // The number of shards may still change before the logs are opened.
         string[] shardPaths = [.. Enumerable.Range(0, SettingTable.ShardsMax).Select(directory.ShardPath)];
-        _held = new RetainedSegments(shardPaths, FolderIn(directory), directory.Identity.SegmentBytes,
-            taken => Math.Min(host.Settings.Now.Get(BackupSettings.HeldBytesMax), (directory.FreeBytes + taken) / 2));
-        directory.Retiring = _held.Retire;
+        _retained = new RetainedSegments(shardPaths, FolderIn(directory), directory.Identity.SegmentBytes,
+            usedBytes => Math.Min(host.Settings.Now.Get(BackupSettings.HeldBytesMax), (directory.FreeBytes + usedBytes) / 2));
+        directory.Retiring = _retained.Retire;
         Throttle = new BackupThrottle(() => host.Settings.Now.Get(BackupSettings.BytesPerSecondMax), IsBusy);
         Dispatcher = new BackupDispatcher(this, directory.Encryption.Keys);
     }
@@ -66,7 +66,7 @@ internal sealed class BackupHost : IDisposable
     internal BackupDispatcher Dispatcher { get; }
 
     /// <summary>The catalog reader, or null while the node is not a cluster member.</summary>
-    internal BackupCatalogReader? Catalog => Self is null ? null : _catalogue;
+    internal BackupCatalogReader? Catalog => Self is null ? null : _reader;
 
     internal ClusterView View => _host.View;
 
@@ -75,25 +75,25 @@ internal sealed class BackupHost : IDisposable
     {
         get
         {
-            BackupCatalog known = _catalogue?.Now ?? BackupCatalog.Empty;
-            long goodMs = known.LastGood?.AskedMs ?? 0;
-            bool isOverdue = known.Policy.EveryMs > 0 && HostClock.Now.WallMs - (goodMs > 0 ? goodMs : _startedMs) > (2 * known.Policy.EveryMs) + OverdueMs;
-            string problem = _troubles.Gravest ?? Stall ?? (known.Problem.Length > 0 ? known.Problem
-                : known.Backups is [.., Manifest last] && !known.IsGood(last) ? Verdict(last)
-                : known.DoubtedMs > goodMs
+            BackupCatalog catalog = _reader?.Current ?? BackupCatalog.Empty;
+            long goodMs = catalog.LastGood?.AskedMs ?? 0;
+            bool isOverdue = catalog.Policy.EveryMs > 0 && HostClock.Now.WallMs - (goodMs > 0 ? goodMs : _startedMs) > (2 * catalog.Policy.EveryMs) + OverdueMs;
+            string problem = _problems.MostSevere ?? Stall ?? (catalog.Problem.Length > 0 ? catalog.Problem
+                : catalog.Backups is [.., Manifest last] && !catalog.IsGood(last) ? DescribeFailure(last)
+                : catalog.DamageFoundMs > goodMs
                     ? "a backup is damaged, and the latest backup may share its files; take a new one"
-                : known.FirstAhead(HostClock.Now.WallMs) is { } ahead
+                : catalog.FirstInFuture(HostClock.Now.WallMs) is { } ahead
                     ? $"backup {ahead.Id} is dated in the future, so no backup is scheduled until then; correct the "
                     + "clocks and remove it"
-                : isOverdue && known.Orders.Count == 0 ? "the scheduled backup is overdue" : _absentees.Problem);
+                : isOverdue && catalog.Requests.Count == 0 ? "the scheduled backup is overdue" : _gapDetector.Problem);
             return new BackupState(
-                known.Policy, known.Orders is [BackupRequest order, ..] ? order.Id : "", goodMs,
-                _work?.Snapshots.Archive is { BaseMs: > 0 } archive ? archive.SentMs : 0, isOverdue, problem)
+                catalog.Policy, catalog.Requests is [BackupRequest request, ..] ? request.Id : "", goodMs,
+                _worker?.Snapshots.Archive is { BaseMs: > 0 } archive ? archive.SentMs : 0, isOverdue, problem)
             {
-                HeldBytes = _held.Bytes,
-                SentBytes = _work?.Snapshots.Sender.SentBytes ?? 0,
-                Gaps = _troubles.Gaps,
-                Failures = _troubles.Failures,
+                HeldBytes = _retained.Bytes,
+                SentBytes = _worker?.Snapshots.Uploader.SentBytes ?? 0,
+                Gaps = _problems.Gaps,
+                Failures = _problems.Failures,
             };
         }
     }
@@ -102,10 +102,10 @@ internal sealed class BackupHost : IDisposable
     /// Describes a stalled archive, or is null. A hanging or slow destination causes no error, so it has to be detected
     /// separately.
     /// </summary>
-    private string? Stall => _work?.Snapshots.Archive is not { BaseMs: > 0 } archive ? null
-        : _held.IsLost ? BackupProblems.OfGap(archive.SentMs)
-        : archive.QuietMs > StallMs + _host.Settings.Now.Get(BackupSettings.ArchiveIntervalMs)
-            ? $"the archive is behind: it ends at {TimeFormat.Moment(archive.SentMs)}"
+    private string? Stall => _worker?.Snapshots.Archive is not { BaseMs: > 0 } archive ? null
+        : _retained.IsLost ? BackupProblems.DescribeGap(archive.SentMs)
+        : archive.MsSinceUpload > StallMs + _host.Settings.Now.Get(BackupSettings.ArchiveIntervalMs)
+            ? $"the archive is behind: it ends at {TimeFormat.Timestamp(archive.SentMs)}"
         : null;
 
     /// <summary>
@@ -119,7 +119,7 @@ internal sealed class BackupHost : IDisposable
     /// may have been ahead of the wall clock before a restart. It recovers with the first message from a peer, or when
     /// its maximum lead has elapsed.
     /// </summary>
-    private bool HasCausalTime => _host.Serving.TotalMilliseconds > _host.Parts.Clock.LeadMsMax
+    private bool HasCausalTime => _host.Uptime.TotalMilliseconds > _host.Parts.Clock.LeadMsMax
         || View.Peers.Length == 1 || View.Peers.Any(peer => peer.IsUp && peer.Node.Id != View.Self);
 
     private int PollMs => Math.Min(PollMsMax, _host.Settings.Now.Get(BackupSettings.ArchiveIntervalMs));
@@ -144,15 +144,15 @@ internal sealed class BackupHost : IDisposable
     internal async Task Stop()
     {
         await _stopping.CancelAsync();
-        await Task.WhenAny(_running, Task.Delay(StopPatience));
+        await Task.WhenAny(_running, Task.Delay(StopTimeout));
     }
 
     public void Dispose()
     {
         if (!_running.IsCompleted)
             return;
-        _work?.Dispose();
-        _catalogue?.Dispose();
+        _worker?.Dispose();
+        _reader?.Dispose();
         Destination.Dispose();
         _stopping.Dispose();
     }
@@ -160,14 +160,14 @@ internal sealed class BackupHost : IDisposable
     private static string FolderIn(DataDirectory directory) => Path.Combine(directory.Path, FolderName);
 
     /// <summary>Describes a damaged or incomplete backup.</summary>
-    private static string Verdict(Manifest backup) => backup.IsComplete
+    private static string DescribeFailure(Manifest backup) => backup.IsComplete
         ? $"backup {backup.Id} is damaged"
-        : $"backup {backup.Id} is incomplete: {backup.Uncovered.Count} partitions may lack writes ({backup.Why})";
+        : $"backup {backup.Id} is incomplete: {backup.Uncovered.Count} partitions may lack writes ({backup.IncompleteReason})";
 
     private bool IsBusy()
     {
         TrafficRates rates = _host.ProcessEnvironment.Traffic.Rates;
-        return (rates.Commands > BusyCommands || rates.InputBytes + rates.PeerInputBytes > BusyBytes) && !_held.IsPressing;
+        return (rates.Commands > BusyCommands || rates.InputBytes + rates.PeerInputBytes > BusyBytes) && !_retained.IsUnderPressure;
     }
 
     private async Task Run()
@@ -175,48 +175,48 @@ internal sealed class BackupHost : IDisposable
         NodeInfo? self;
         while ((self = Self) is null)
         {
-            if (!await Pause(PollMs / LooksPerPoll))
+            if (!await Pause(PollMs / StepsPerPoll))
                 return;
         }
         var folder = new BackupFolder(Destination, BackupFolder.NameOf(View.Map!.ClusterId), _stopping.Token);
-        var logs = new NodeLogs(_host, _held, (int)_directory.Identity.SegmentBytes);
+        var logs = new NodeLogs(_host, _retained, (int)_directory.Identity.SegmentBytes);
         var ledger = new UploadLedger(Path.Combine(FolderIn(_directory), "ledger.json"));
         ledger.ForgetShardsFrom(_directory.Identity.ShardCount);
         var snapshots = new Snapshots(self, logs, ledger, Throttle, _directory.Encryption.Keys, () => _host.Settings.Now.Get(BackupSettings.ArchiveIntervalMs));
-        BackupWorker work = _work = new BackupWorker(self, folder, snapshots, logs, ledger, _troubles);
-        BackupCatalogReader catalogue = _catalogue = new BackupCatalogReader(folder);
-        await Task.WhenAll(Task.Run(() => Follow(catalogue, work)), Task.Run(() => Work(catalogue, work)), Task.Run(WatchDisk));
+        BackupWorker worker = _worker = new BackupWorker(self, folder, snapshots, logs, ledger, _problems);
+        BackupCatalogReader reader = _reader = new BackupCatalogReader(folder);
+        await Task.WhenAll(Task.Run(() => RunScheduler(reader, worker)), Task.Run(() => RunWorker(reader, worker)), Task.Run(WatchDisk));
     }
 
-    private async Task Follow(BackupCatalogReader catalogue, BackupWorker work)
+    private async Task RunScheduler(BackupCatalogReader reader, BackupWorker worker)
     {
-        var steward = new BackupScheduler(catalogue, Tell);
+        var scheduler = new BackupScheduler(reader, LogFinished);
         do
         {
-            await _troubles.Watch(BackupActivity.Place, async () =>
+            await _problems.RunStep(BackupActivity.Destination, async () =>
             {
-                BackupCatalog known = await catalogue.Poll();
+                BackupCatalog catalog = await reader.Poll();
                 if (Self is null)
                     return;
-                await work.TellProgress(known);
-                await steward.Step(known, View, PollMs, HostClock.Now.WallMs);
-                await _absentees.Step(catalogue.Folder, known.Policy, View);
+                await worker.ReportProgress(catalog);
+                await scheduler.Step(catalog, View, PollMs, HostClock.Now.WallMs);
+                await _gapDetector.Step(reader.Folder, catalog.Policy, View);
             });
-            if (Self is not null && catalogue.Now is { } last)
-                await _troubles.Watch(BackupActivity.Expiry, () => steward.RemoveExpired(last, View, HostClock.Now.WallMs));
+            if (Self is not null && reader.Current is { } last)
+                await _problems.RunStep(BackupActivity.Expiry, () => scheduler.RemoveExpired(last, View, HostClock.Now.WallMs));
         }
         while (await Pause(PollMs));
     }
 
-    private async Task Work(BackupCatalogReader catalogue, BackupWorker work)
+    private async Task RunWorker(BackupCatalogReader reader, BackupWorker worker)
     {
-        while (await Pause(PollMs / LooksPerPoll) && View.Membership < MembershipState.Removed)
+        while (await Pause(PollMs / StepsPerPoll) && View.Membership < MembershipState.Removed)
         {
-            if (catalogue.Now is { } known && HasCausalTime)
-                await work.Step(known, View);
+            if (reader.Current is { } catalog && HasCausalTime)
+                await worker.Step(catalog, View);
         }
-        using var patience = new CancellationTokenSource(StopPatience);
-        await work.Finish(patience.Token);
+        using var timeout = new CancellationTokenSource(StopTimeout);
+        await worker.Finish(timeout.Token);
     }
 
     /// <summary>
@@ -226,7 +226,7 @@ internal sealed class BackupHost : IDisposable
     private async Task WatchDisk()
     {
         while (await Pause(PollMsMax))
-            _held.Look();
+            _retained.EnforceLimit();
     }
 
     /// <summary>Sleeps, and returns false if the node is stopping.</summary>
@@ -236,11 +236,11 @@ internal sealed class BackupHost : IDisposable
         return !_stopping.IsCancellationRequested;
     }
 
-    private void Tell(Manifest backup)
+    private void LogFinished(Manifest backup)
     {
         if (!backup.IsComplete)
         {
-            _log.BackupTrouble(Verdict(backup));
+            _log.BackupTrouble(DescribeFailure(backup));
             return;
         }
         (long bytes, int nodes) = (backup.Nodes.Sum(static node => node.Bytes), backup.Nodes.Count(static node => node.Problem.Length == 0));

@@ -13,20 +13,20 @@ internal static class BackupReplies
     internal const string MissedCutWarning = "may have only a part of some transactions, because nodes were "
         + "restarting, were late or had wrong clocks; take another backup";
 
-    internal const string UnderWayWord = "under way", CompleteWord = "complete";
+    internal const string InProgressState = "under way", CompleteState = "complete";
 
     internal static object Ok { get; } = new();
 
-    internal static Dictionary<string, object> Status(string place, BackupState state, BackupCatalog? known, string verifying) => new()
+    internal static Dictionary<string, object> Status(string destination, BackupState state, BackupCatalog? catalog, string verifying) => new()
     {
-        ["place"] = place,
-        ["schedule"] = known is null ? "unknown" : state.IsScheduled ? TimeFormat.Duration(state.Policy.EveryMs) : "off",
-        ["keep"] = known is null ? "unknown" : state.Policy.KeepMs > 0 ? TimeFormat.Duration(state.Policy.KeepMs) : "forever",
-        ["archive"] = known is null ? "unknown" : state.Archives ? "on" : "off",
-        ["last_complete"] = known?.LastGood?.Id ?? "",
+        ["place"] = destination,
+        ["schedule"] = catalog is null ? "unknown" : state.IsScheduled ? TimeFormat.Duration(state.Policy.EveryMs) : "off",
+        ["keep"] = catalog is null ? "unknown" : state.Policy.KeepMs > 0 ? TimeFormat.Duration(state.Policy.KeepMs) : "forever",
+        ["archive"] = catalog is null ? "unknown" : state.Archives ? "on" : "off",
+        ["last_complete"] = catalog?.LastGood?.Id ?? "",
         ["last_complete_ms"] = state.LastCompleteMs,
-        ["next_ms"] = known?.NextMs ?? 0,
-        ["under_way"] = state.UnderWay,
+        ["next_ms"] = catalog?.NextMs ?? 0,
+        ["under_way"] = state.RunningId,
         ["verifying"] = verifying,
         ["archived_until_ms"] = state.ArchivedUntilMs,
         ["archive_gaps"] = state.Gaps,
@@ -34,23 +34,23 @@ internal static class BackupReplies
         ["problem"] = state.Problem,
     };
 
-    internal static object Ended(Manifest backup, BackupCatalog known, string verifying)
+    internal static object Finished(Manifest backup, BackupCatalog catalog, string verifying)
     {
-        Verification? found = known.Verifications.GetValueOrDefault(backup.Id);
-        string state = !backup.IsComplete ? "incomplete" : known.IsGood(backup) ? CompleteWord : "damaged";
+        Verification? verification = catalog.Verifications.GetValueOrDefault(backup.Id);
+        string state = !backup.IsComplete ? "incomplete" : catalog.IsGood(backup) ? CompleteState : "damaged";
         return new Dictionary<string, object>(Backup(new BackupRequest(backup.Id, backup.AskedMs, backup.IsScheduled), state, backup.Nodes))
         {
             ["ended_ms"] = backup.EndedMs,
             ["uncovered_partitions"] = (long)backup.Uncovered.Count,
             ["missed_cut"] = backup.MissedCut ? 1L : 0L,
             ["verifying"] = backup.Id == verifying ? 1L : 0L,
-            ["verified_ms"] = found?.BegunMs ?? 0,
-            ["verified_bytes"] = found?.Bytes ?? 0,
-            ["found"] = (found?.Problems ?? []).Cast<object>().ToList(),
+            ["verified_ms"] = verification?.BegunMs ?? 0,
+            ["verified_bytes"] = verification?.Bytes ?? 0,
+            ["found"] = (verification?.Problems ?? []).Cast<object>().ToList(),
         };
     }
 
-    internal static object UnderWay(BackupRequest order, IReadOnlyList<NodeOutcome> nodes) => Backup(order, UnderWayWord, nodes);
+    internal static object InProgress(BackupRequest request, IReadOnlyList<NodeOutcome> nodes) => Backup(request, InProgressState, nodes);
 
     internal static Dictionary<string, object> Period(string node, Period period) =>
         new() { ["node"] = node, ["from_ms"] = period.FromMs + 1, ["to_ms"] = period.ToMs };
@@ -84,12 +84,12 @@ internal static class BackupReplies
         }
     }
 
-    private static Dictionary<string, object> Backup(BackupRequest order, string state, IReadOnlyList<NodeOutcome> nodes) => new()
+    private static Dictionary<string, object> Backup(BackupRequest request, string state, IReadOnlyList<NodeOutcome> nodes) => new()
     {
-        ["id"] = order.Id,
+        ["id"] = request.Id,
         ["state"] = state,
-        ["scheduled"] = order.IsScheduled ? 1L : 0L,
-        ["asked_ms"] = order.AskedMs,
+        ["scheduled"] = request.IsScheduled ? 1L : 0L,
+        ["asked_ms"] = request.AskedMs,
         ["ended_ms"] = 0L,
         ["bytes"] = nodes.Sum(static node => node.Bytes),
         ["sent_bytes"] = nodes.Sum(static node => node.SentBytes),

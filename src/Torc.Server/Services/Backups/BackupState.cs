@@ -7,11 +7,11 @@ namespace Torc.Server.Services.Backups;
 /// The backup status as this node knows it, without contacting the destination. Times are in Unix milliseconds, where 0
 /// means none.
 /// </summary>
-/// <param name="UnderWay">The ID of the backup in progress, or empty.</param>
+/// <param name="RunningId">The ID of the backup in progress, or empty.</param>
 /// <param name="LastCompleteMs">When the last complete backup was requested.</param>
 /// <param name="ArchivedUntilMs">The time up to which this node's log is archived.</param>
 /// <param name="Problem">A description of the most severe problem, or empty.</param>
-internal sealed record BackupState(BackupPolicy Policy, string UnderWay, long LastCompleteMs, long ArchivedUntilMs, bool IsOverdue, string Problem)
+internal sealed record BackupState(BackupPolicy Policy, string RunningId, long LastCompleteMs, long ArchivedUntilMs, bool IsOverdue, string Problem)
 {
     internal bool IsScheduled => Policy.EveryMs > 0;
 

@@ -13,46 +13,46 @@ namespace Torc.Server.Services.Backups;
 internal sealed class BackupVerifier(KeyRing keys)
 {
     private const int ProblemsMax = 100;
-    private volatile string _underWay = "";
+    private volatile string _runningId = "";
 
     /// <summary>The ID of the backup that is being verified, or empty.</summary>
-    internal string UnderWay => _underWay;
+    internal string RunningId => _runningId;
 
     /// <summary>Starts a verification in the background. Calls must not overlap.</summary>
-    internal void Begin(BackupCatalogReader catalogue, Manifest backup, BackupThrottle pace)
+    internal void Begin(BackupCatalogReader reader, Manifest backup, BackupThrottle throttle)
     {
-        if (_underWay.Length > 0)
+        if (_runningId.Length > 0)
             throw new BackupException(
-                $"this node is already verifying backup {_underWay}; try again when it has finished");
-        _underWay = backup.Id;
+                $"this node is already verifying backup {_runningId}; try again when it has finished");
+        _runningId = backup.Id;
         _ = Task.Run(async () =>
         {
             try
             {
-                Verification found = await Run(catalogue.Folder, backup, pace);
+                Verification result = await Run(reader.Folder, backup, throttle);
 
                 // If the backup was removed during the run, its missing files are not damage.
-                if ((await catalogue.Read()).Backups.Any(kept => kept.Id == backup.Id))
-                    await catalogue.Folder.Write(BackupFolder.FileOf(BackupFolder.Verifications, backup.Id), found);
-                await catalogue.Ring();
+                if ((await reader.Read()).Backups.Any(kept => kept.Id == backup.Id))
+                    await reader.Folder.Write(BackupFolder.FileOf(BackupFolder.Verifications, backup.Id), result);
+                await reader.NotifyChanged();
             }
             finally
             {
-                _underWay = "";
+                _runningId = "";
             }
         });
     }
 
-    internal async Task<Verification> Run(BackupFolder folder, Manifest backup, BackupThrottle pace)
+    internal async Task<Verification> Run(BackupFolder folder, Manifest backup, BackupThrottle throttle)
     {
         (long begunMs, long bytes, List<string> problems) = (HostClock.Now.WallMs, 0, []);
-        using var check = new SegmentCheck(folder, keys, pace);
+        using var check = new SegmentCheck(folder, keys, throttle);
         await Try(problems, () => folder.Read<Manifest>(BackupFolder.FileOf(BackupFolder.Backups, backup.Id)));
         foreach (NodeOutcome node in backup.Nodes.Where(static node => node.Problem.Length == 0))
         {
-            if (await Try(problems, () => folder.Read<NodeSnapshot>(BackupFolder.FileOf(BackupFolder.PartsOf(node.Folder), backup.Id))) is not { } part)
+            if (await Try(problems, () => folder.Read<NodeSnapshot>(BackupFolder.FileOf(BackupFolder.SnapshotsOf(node.Folder), backup.Id))) is not { } snapshot)
                 continue;
-            foreach (StoredSegment segment in part.Segments)
+            foreach (StoredSegment segment in snapshot.Segments)
             {
                 // Skip damage that the node reported itself: the manifest already records it, and does not count the
                 // affected replicas.

@@ -15,7 +15,7 @@ namespace Torc.Server.Services.Backups;
 /// </summary>
 internal sealed class BackupWorker(
     NodeInfo self, BackupFolder folder, Snapshots snapshots, NodeLogs logs, UploadLedger ledger,
-    BackupProblems troubles) : IDisposable
+    BackupProblems problems) : IDisposable
 {
     /// <summary>
     /// The limits on attempts to upload the node's snapshot. Each attempt resumes the previous upload.
@@ -27,40 +27,40 @@ internal sealed class BackupWorker(
     /// The minimum age at which a former member's data files are deleted. This node's cluster map may be stale, and
     /// then a member that rejoined with an empty disk looks like a former member.
     /// </summary>
-    private const long ForeignPieceLifeMs = 86_400_000;
+    private const long FormerMemberGraceMs = 86_400_000;
 
-    private readonly SemaphoreSlim _telling = new(1);
+    private readonly SemaphoreSlim _reportLock = new(1);
     private readonly HashSet<string> _ended = [];
-    private volatile BackupCut? _taking;
+    private volatile BackupCut? _currentCut;
     private (string Id, int Count) _tries = ("", 0);
-    private (string Backups, long KeepMs, long AtMs) _swept = ("", 0, 0);
+    private (string Backups, long KeepMs, long AtMs) _lastSweep = ("", 0, 0);
 
     internal Snapshots Snapshots => snapshots;
 
-    internal async Task Step(BackupCatalog known, ClusterView view)
+    internal async Task Step(BackupCatalog catalog, ClusterView view)
     {
-        _ended.IntersectWith(known.Orders.Select(static order => order.Id));
-        bool archives = known.Policy.Archives;
-        if (known.Orders.FirstOrDefault(order => !_ended.Contains(order.Id)) is { } order)
-            await troubles.Watch(BackupActivity.Backup, () => TakePart(order, known, archives && view.ClockIsTrusted));
-        else if (known.Orders.Count == 0)
-            troubles.Clear(BackupActivity.Backup);
-        await troubles.Watch(BackupActivity.Archive, () => KeepArchive(known.Policy, view));
-        if (view.ClockIsTrusted && IsSweepDue(known))
-            await troubles.Watch(BackupActivity.Removal, () => Sweep(known, view));
+        _ended.IntersectWith(catalog.Requests.Select(static request => request.Id));
+        bool archives = catalog.Policy.Archives;
+        if (catalog.Requests.FirstOrDefault(request => !_ended.Contains(request.Id)) is { } request)
+            await problems.RunStep(BackupActivity.Backup, () => UploadSnapshot(request, catalog, archives && view.ClockIsTrusted));
+        else if (catalog.Requests.Count == 0)
+            problems.Clear(BackupActivity.Backup);
+        await problems.RunStep(BackupActivity.Archive, () => MaintainArchive(catalog.Policy, view));
+        if (view.ClockIsTrusted && IsSweepDue(catalog))
+            await problems.RunStep(BackupActivity.Removal, () => Sweep(catalog, view));
     }
 
     /// <summary>
     /// Reports this node's progress on each unfinished backup, so that the evaluating nodes keep waiting for it. The
     /// polling task calls it, concurrently with <see cref="Step"/>.
     /// </summary>
-    internal async Task TellProgress(BackupCatalog known)
+    internal async Task ReportProgress(BackupCatalog catalog)
     {
-        foreach (BackupRequest order in known.Orders)
+        foreach (BackupRequest request in catalog.Requests)
         {
-            BackupCut? cut = _taking is { } taking && taking.BackupId == order.Id ? taking : null;
+            BackupCut? cut = _currentCut is { } current && current.BackupId == request.Id ? current : null;
             SnapshotProgress progress = cut is not null ? snapshots.Progress : new SnapshotProgress(0, 0, 0, "");
-            await Tell(order, Outcome(progress) with
+            await ReportOutcome(request, Outcome(progress) with
             {
                 IsUnderWay = true,
                 DoneBytes = progress.DoneBytes,
@@ -76,12 +76,12 @@ internal sealed class BackupWorker(
         if (snapshots.Archive is not { } archive)
             return;
         if (archive.BaseMs > 0)
-            await troubles.Watch(BackupActivity.Archive, () => archive.CatchUp(folder with { Cancelled = cancelled }));
+            await problems.RunStep(BackupActivity.Archive, () => archive.CatchUp(folder with { Cancelled = cancelled }));
         snapshots.EndArchive();
-        snapshots.Sender.Rest();
+        snapshots.Uploader.EndUpload();
     }
 
-    public void Dispose() => _telling.Dispose();
+    public void Dispose() => _reportLock.Dispose();
 
     private static long IntervalMs(BackupPolicy policy) =>
         policy.KeepMs == 0 ? BaseIntervalMsMax : Math.Clamp(policy.KeepMs / 4, IntervalMsMin, BaseIntervalMsMax);
@@ -96,13 +96,13 @@ internal sealed class BackupWorker(
         Damage = progress.Damage
     };
 
-    private string OutcomeFile(BackupRequest order) => BackupFolder.FileOf(BackupFolder.OutcomesOf(snapshots.Node), order.Id);
+    private string OutcomeFile(BackupRequest request) => BackupFolder.FileOf(BackupFolder.OutcomesOf(snapshots.Node), request.Id);
 
-    private async Task<bool> HasEnded(BackupRequest order)
+    private async Task<bool> HasEnded(BackupRequest request)
     {
         try
         {
-            return await folder.Find<NodeOutcome>(OutcomeFile(order)) is { IsUnderWay: false };
+            return await folder.Find<NodeOutcome>(OutcomeFile(request)) is { IsUnderWay: false };
         }
         catch (CorruptFileException)
         {
@@ -111,67 +111,67 @@ internal sealed class BackupWorker(
     }
 
     /// <summary>Writes the node's outcome file. A final outcome is never overwritten, even after a restart.</summary>
-    private async Task Tell(BackupRequest order, NodeOutcome outcome)
+    private async Task ReportOutcome(BackupRequest request, NodeOutcome outcome)
     {
-        await _telling.WaitAsync(folder.Cancelled);
+        await _reportLock.WaitAsync(folder.Cancelled);
         try
         {
-            if (!await HasEnded(order))
-                await folder.Write(OutcomeFile(order), outcome);
+            if (!await HasEnded(request))
+                await folder.Write(OutcomeFile(request), outcome);
         }
         finally
         {
-            _telling.Release();
+            _reportLock.Release();
         }
     }
 
-    private async Task TakePart(BackupRequest order, BackupCatalog known, bool archives)
+    private async Task UploadSnapshot(BackupRequest request, BackupCatalog catalog, bool archives)
     {
-        if (!await HasEnded(order))
+        if (!await HasEnded(request))
         {
-            NoteGap();
-            _tries = (order.Id, _tries.Id == order.Id ? _tries.Count + 1 : 1);
-            if (_taking?.BackupId != order.Id)
-                _taking = new BackupCut(order.Id, logs);
+            CheckForGap();
+            _tries = (request.Id, _tries.Id == request.Id ? _tries.Count + 1 : 1);
+            if (_currentCut?.BackupId != request.Id)
+                _currentCut = new BackupCut(request.Id, logs);
             try
             {
-                NodeSnapshot part = await snapshots.Take(folder, archives, known.DoubtedMs, _taking);
-                await folder.Write(BackupFolder.FileOf(BackupFolder.PartsOf(snapshots.Node), order.Id), part);
+                NodeSnapshot snapshot = await snapshots.Take(folder, archives, catalog.DamageFoundMs, _currentCut);
+                await folder.Write(BackupFolder.FileOf(BackupFolder.SnapshotsOf(snapshots.Node), request.Id), snapshot);
             }
             catch (Exception error)
                 when (_tries.Count >= TriesMaxAfter(error) && !folder.Cancelled.IsCancellationRequested)
             {
-                await Tell(order, NodeOutcome.Of(self, error.Message));
+                await ReportOutcome(request, NodeOutcome.Of(self, error.Message));
                 throw;
             }
-            await Tell(order, Outcome(snapshots.Progress));
+            await ReportOutcome(request, Outcome(snapshots.Progress));
         }
-        _ended.Add(order.Id);
+        _ended.Add(request.Id);
     }
 
-    private async Task KeepArchive(BackupPolicy policy, ClusterView view)
+    private async Task MaintainArchive(BackupPolicy policy, ClusterView view)
     {
-        NoteGap();
+        CheckForGap();
         if (!policy.Archives)
         {
             await Finish(folder.Cancelled);
-            troubles.Clear(BackupActivity.Gap);
+            problems.Clear(BackupActivity.Gap);
             return;
         }
         if (!view.ClockIsTrusted)
             throw new BackupException("this node's clock differs too much from the other nodes'");
         if (HostClock.Now.WallMs - (snapshots.Archive?.BaseMs ?? 0) > IntervalMs(policy))
-            await snapshots.Take(folder, archives: true, doubtedMs: null);
-        troubles.Clear(BackupActivity.Gap);
+            await snapshots.Take(folder, archives: true, verifyCutoffMs: null);
+        problems.Clear(BackupActivity.Gap);
         await snapshots.KeepArchiving(folder);
     }
 
-    private void NoteGap()
+    private void CheckForGap()
     {
-        if (snapshots.Archive is not { } archive || !(logs.Held.IsLost || archive.IsOverrun))
+        if (snapshots.Archive is not { } archive || !(logs.Retained.IsLost || archive.IsOverrun))
             return;
         if (archive.BaseMs > 0)
-            troubles.Gap(archive.SentMs);
+            problems.RecordGap(archive.SentMs);
         snapshots.EndArchive();
     }
 
@@ -179,34 +179,34 @@ internal sealed class BackupWorker(
     /// A sweep is due when the set of backups or the retention changes, and periodically as the retention window
     /// advances.
     /// </summary>
-    private bool IsSweepDue(BackupCatalog known) =>
-        _swept.Backups != IdsOf(known) || _swept.KeepMs != known.Policy.KeepMs || HostClock.Now.WallMs - _swept.AtMs > IntervalMs(known.Policy);
+    private bool IsSweepDue(BackupCatalog catalog) =>
+        _lastSweep.Backups != IdsOf(catalog) || _lastSweep.KeepMs != catalog.Policy.KeepMs || HostClock.Now.WallMs - _lastSweep.AtMs > IntervalMs(catalog.Policy);
 
-    private static string IdsOf(BackupCatalog known) => $"{known.Backups.Count} {(known.Backups is [.., Manifest last] ? last.Id : "")}";
+    private static string IdsOf(BackupCatalog catalog) => $"{catalog.Backups.Count} {(catalog.Backups is [.., Manifest last] ? last.Id : "")}";
 
     /// <summary>
     /// Deletes the files that are no longer needed. After a failure, the sweep is retried within a minute.
     /// </summary>
-    private async Task Sweep(BackupCatalog known, ClusterView view)
+    private async Task Sweep(BackupCatalog catalog, ClusterView view)
     {
-        long nowMs = HostClock.Now.WallMs, oldestMs = known.Policy.KeepMs == 0 ? 0 : nowMs - known.Policy.KeepMs;
-        _swept = (IdsOf(known), known.Policy.KeepMs, Math.Min(nowMs, nowMs + SweepRetryMs - IntervalMs(known.Policy)));
+        long nowMs = HostClock.Now.WallMs, oldestMs = catalog.Policy.KeepMs == 0 ? 0 : nowMs - catalog.Policy.KeepMs;
+        _lastSweep = (IdsOf(catalog), catalog.Policy.KeepMs, Math.Min(nowMs, nowMs + SweepRetryMs - IntervalMs(catalog.Policy)));
         for (int shard = 0; snapshots.Archive is null && shard < logs.Count; shard++)
-            ledger.Compare(await logs.Look(shard, underLock: null, folder.Cancelled));
-        Task Between() => troubles.Watch(BackupActivity.Archive, () => snapshots.KeepArchiving(folder));
+            ledger.Prune(await logs.Capture(shard, underLock: null, folder.Cancelled));
+        Task YieldToArchive() => problems.RunStep(BackupActivity.Archive, () => snapshots.KeepArchiving(folder));
 
         // Files that the archive uploads during the sweep have a time after SentMs in their names, so they are kept.
-        await new RetentionSweep(folder, snapshots.Node, Between).Run(
+        await new RetentionSweep(folder, snapshots.Node, YieldToArchive).Run(
             oldestMs, snapshots.Archive is not null, ledger.Pieces,
             snapshots.Archive is null ? long.MaxValue : snapshots.Archive.SentMs);
         if (BackupScheduler.RankIn(view) == 0)
         {
             foreach (string node in (await folder.NodeFolders()).Where(node => IsOfFormerMember(node, view.Map!)))
-                await new RetentionSweep(folder, node, Between).Run(oldestMs, isArchiving: false, [], nowMs - ForeignPieceLifeMs);
-            if (folder.Place is DirectoryDestination directory)
+                await new RetentionSweep(folder, node, YieldToArchive).Run(oldestMs, isArchiving: false, [], nowMs - FormerMemberGraceMs);
+            if (folder.Destination is DirectoryDestination directory)
                 await directory.RemoveUnfinished(folder.Cluster);
         }
-        _swept.AtMs = nowMs;
+        _lastSweep.AtMs = nowMs;
     }
 
     private static bool IsOfFormerMember(string node, ClusterMap map) =>

@@ -61,7 +61,7 @@ internal static partial class CommandRules
             return new CommandReview(null, false, mayHaveSecret);
         }
         bool hasSecret = spec.IsSecret is { } isSecret
-            && Enumerable.Range(1, words.Length - 1).Any(place => isSecret(arguments, place));
+            && Enumerable.Range(1, words.Length - 1).Any(index => isSecret(arguments, index));
         return new CommandReview(RefusalOf(spec, words), IsDestructive(commands, spec, words), hasSecret);
     }
 
@@ -104,17 +104,17 @@ internal static partial class CommandRules
     /// <summary>The position of an option's value, or -1. The words after STREAMS are keys, not options.</summary>
     private static int After(string option, byte[][] words, int from)
     {
-        for (int place = from; place < words.Length && !Ascii.EqualsIgnoreCase(words[place], "STREAMS"); place++)
+        for (int index = from; index < words.Length && !Ascii.EqualsIgnoreCase(words[index], "STREAMS"); index++)
         {
-            if (Ascii.EqualsIgnoreCase(words[place], option))
-                return place + 1;
+            if (Ascii.EqualsIgnoreCase(words[index], option))
+                return index + 1;
         }
         return -1;
     }
 
-    private static double? Number(byte[][] words, int place) =>
-        place > 0 && place < words.Length
-        && double.TryParse(words[place], NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
+    private static double? Number(byte[][] words, int index) =>
+        index > 0 && index < words.Length
+        && double.TryParse(words[index], NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
             ? number
             : null;
 

@@ -27,7 +27,7 @@ internal static class DashboardPage
         .Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal)).ToFrozenDictionary(static name => name[Prefix.Length..], Read));
 
     /// <summary>Whether the request explicitly accepts HTML, as browsers do and curl does not.</summary>
-    internal static bool IsWantedBy(HttpRequest request) => request.Headers.Accept.ToString().Contains("text/html", StringComparison.OrdinalIgnoreCase);
+    internal static bool AcceptsHtml(HttpRequest request) => request.Headers.Accept.ToString().Contains("text/html", StringComparison.OrdinalIgnoreCase);
 
     internal static IResult Serve(string name, HttpResponse response)
     {

@@ -47,10 +47,10 @@ internal abstract partial class MachineCheck(ILogger log, CancellationToken stop
         string evidence = finding.Evidence.ReplaceLineEndings(" ");
         evidence = evidence[..Math.Min(evidence.Length, EvidenceLengthMax)];
         string entry = $"{inquiry.Node.Id} {evidence}";
-        bool isNews = Interlocked.Exchange(ref _logged, entry) != entry;
+        bool hasChanged = Interlocked.Exchange(ref _logged, entry) != entry;
         if (finding.IsGone)
             LogGone(log, inquiry.Node.Id, evidence);
-        else if (isNews)
+        else if (hasChanged)
             LogNotConfirmed(log, inquiry.Node.Id, evidence);
         inquiry.Answer(finding.IsGone);
         return finding;

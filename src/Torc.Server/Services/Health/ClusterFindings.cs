@@ -14,22 +14,22 @@ internal static class ClusterFindings
     /// <summary>The fraction of failed requests at which failures are reported.</summary>
     private const double FailureShareMin = 0.01;
 
-    internal static IEnumerable<Finding> Of(ClusterStatus cluster) => cluster.Outlook is { } outlook
+    internal static IEnumerable<Finding> Of(ClusterStatus cluster) => cluster.Outlook is { } summary
         ? new[]
         {
-            Down(cluster, outlook),
-            Short(cluster, outlook),
-            Voters(outlook),
-            outlook.PartitionsShort == 0 ? Failures(cluster) : null,
+            Down(cluster, summary),
+            UnavailablePartitions(cluster, summary),
+            Voters(summary),
+            summary.PartitionsShort == 0 ? Failures(cluster) : null,
             Backups(cluster),
-            Change(cluster, outlook),
-            Candidates(outlook),
+            Change(cluster, summary),
+            Candidates(summary),
             Versions(cluster)
         }.OfType<Finding>()
-            .Concat(DataCentreFindings.Of(outlook))
-            .Concat(OutOfReach(cluster, outlook)).Concat(Lags(cluster)).Concat(Import(cluster))
+            .Concat(DataCenterFindings.Of(summary))
+            .Concat(PartlyReachable(cluster, summary)).Concat(Lags(cluster)).Concat(Import(cluster))
             .Concat(cluster.UntaggedKeys.Select(Untagged).DistinctBy(static finding => finding.Title))
-        : [NoMember(cluster.Nodes.FirstOrDefault(node => node.Id == cluster.AnsweredBy))];
+        : [NotAMember(cluster.Nodes.FirstOrDefault(node => node.Id == cluster.AnsweredBy))];
 
     private static IEnumerable<Finding> Import(ClusterStatus cluster)
     {
@@ -55,7 +55,7 @@ internal static class ClusterFindings
             + "For the settings of job queues, see docs/guides/transactions.md#hash-tags.");
     }
 
-    private static Finding NoMember(NodeStatus? self)
+    private static Finding NotAMember(NodeStatus? self)
     {
         (string title, string advice) = self?.State switch
         {
@@ -80,34 +80,34 @@ internal static class ClusterFindings
     /// Returns the members that have no peer link and do not answer over HTTP, except those that are being removed or
     /// replaced.
     /// </summary>
-    internal static int[] DownOf(ClusterStatus cluster, ClusterSummary outlook) =>
-        [.. outlook.Members.Where(member => member is { IsUp: false, Role: not "gone" }
+    internal static int[] DownMembers(ClusterStatus cluster, ClusterSummary summary) =>
+        [.. summary.Members.Where(member => member is { IsUp: false, Role: not "gone" }
             && !cluster.Nodes.Any(node => node.Id == member.Id && node.State != "down"))
             .Select(static member => member.Id)];
 
-    private static bool HasMajority(ClusterSummary outlook) =>
-        2 * outlook.Members.Count(static member => member is { IsVoter: true, IsUp: true })
-        > outlook.Members.Count(static member => member.IsVoter);
+    private static bool HasMajority(ClusterSummary summary) =>
+        2 * summary.Members.Count(static member => member is { IsVoter: true, IsUp: true })
+        > summary.Members.Count(static member => member.IsVoter);
 
-    private static Finding? Down(ClusterStatus cluster, ClusterSummary outlook)
+    private static Finding? Down(ClusterStatus cluster, ClusterSummary summary)
     {
-        if (DownOf(cluster, outlook) is not { Length: > 0 } down)
+        if (DownMembers(cluster, summary) is not { Length: > 0 } down)
             return null;
-        bool isOne = down.Length == 1, isShort = outlook.PartitionsShort > 0;
-        string detail = WaitingCost.Describe(cluster, outlook);
+        bool isOne = down.Length == 1, hasUnavailable = summary.PartitionsShort > 0;
+        string detail = WaitingCost.Describe(cluster, summary);
         string advice = isOne
             ? "Restart it with the same command and data directory, and it will catch up."
             : "Restart them with the same commands and data directories, and they will catch up.";
-        var finding = new Finding(isShort ? Severity.Critical : Severity.Warning, "node-down",
+        var finding = new Finding(hasUnavailable ? Severity.Critical : Severity.Warning, "node-down",
             $"{HealthText.Nodes(down)} {(isOne ? "is" : "are")} down", detail, advice)
         {
             Nodes = down
         };
 
         // Never suggest removing a node that may hold the only copy of a write.
-        if (isShort || outlook.IsChanging || !HasMajority(outlook) || outlook.FailoverCandidates.Count > 0)
+        if (hasUnavailable || summary.IsChanging || !HasMajority(summary) || summary.FailoverCandidates.Count > 0)
             return finding;
-        if (isOne && outlook.Candidates is [string candidate])
+        if (isOne && summary.Candidates is [string candidate])
             return finding with
             {
                 Advice = $"{advice} If it is permanently lost, replace it with the new node.",
@@ -121,32 +121,32 @@ internal static class ClusterFindings
         };
     }
 
-    private static Finding? Short(ClusterStatus cluster, ClusterSummary outlook) =>
-        outlook.PartitionsShort == 0 || DownOf(cluster, outlook).Length > 0 ? null : new Finding(
+    private static Finding? UnavailablePartitions(ClusterStatus cluster, ClusterSummary summary) =>
+        summary.PartitionsShort == 0 || DownMembers(cluster, summary).Length > 0 ? null : new Finding(
         Severity.Critical, "copies-short",
-            $"{outlook.PartitionsShort} of {cluster.Partitions} partitions have too few replicas in sync",
+            $"{summary.PartitionsShort} of {cluster.Partitions} partitions have too few replicas in sync",
         "Requests for their keys fail with UNAVAILABLE at the default consistency levels.",
             "Do not stop any node. This resolves when all nodes are connected and have caught up.");
 
-    private static Finding? Voters(ClusterSummary outlook) => HasMajority(outlook) ? null : new Finding(
+    private static Finding? Voters(ClusterSummary summary) => HasMajority(summary) ? null : new Finding(
         Severity.Warning, "voters", "Most voters are down", "Members, users and indexes cannot be changed.",
-        outlook.FailoverCandidates.Count > 0 ? "Restart them. A failover also replaces them."
+        summary.FailoverCandidates.Count > 0 ? "Restart them. A failover also replaces them."
             : "Restart them. Only if they are permanently lost, see 'torc recover-voters --help'.")
     {
-        Nodes = [.. outlook.Members.Where(static member => member is { IsVoter: true, IsUp: false }).Select(static member => member.Id)],
+        Nodes = [.. summary.Members.Where(static member => member is { IsVoter: true, IsUp: false }).Select(static member => member.Id)],
     };
 
     /// <summary>Reports members that are reachable over the peer link or over HTTP, but not both.</summary>
-    private static IEnumerable<Finding> OutOfReach(ClusterStatus cluster, ClusterSummary outlook)
+    private static IEnumerable<Finding> PartlyReachable(ClusterStatus cluster, ClusterSummary summary)
     {
-        NodeStatus[] mute = Where(static (member, node) => member.IsUp && node.State == "down");
+        NodeStatus[] withoutHttp = Where(static (member, node) => member.IsUp && node.State == "down");
         NodeStatus[] unlinked = Where(static (member, node) => member is { IsUp: false, Role: not "gone" } && node.State is "up" or "incomplete");
-        if (mute is [NodeStatus first, ..])
+        if (withoutHttp is [NodeStatus first, ..])
         {
-            string what = mute.Length == 1
+            string what = withoutHttp.Length == 1
                 ? "is serving clients but not reporting its status"
                 : "are serving clients but not reporting their status";
-            yield return About(mute, "no-http", what, HealthText.Sentence(first.Problem),
+            yield return About(withoutHttp, "no-http", what, HealthText.Sentence(first.Problem),
                 $"If this persists, check that node {cluster.AnsweredBy} can reach HTTP ports such as "
                     + $"{first.HttpAddress}.");
         }
@@ -158,7 +158,7 @@ internal static class ClusterFindings
         }
 
         NodeStatus[] Where(Func<MemberStatus, NodeStatus, bool> test) =>
-            [.. cluster.Nodes.Where(node => outlook.Members.Any(member => member.Id == node.Id && test(member, node)))];
+            [.. cluster.Nodes.Where(node => summary.Members.Any(member => member.Id == node.Id && test(member, node)))];
 
         static Finding About(NodeStatus[] nodes, string kind, string what, string detail, string advice) =>
             new(Severity.Warning, kind,
@@ -194,9 +194,9 @@ internal static class ClusterFindings
             "Run 'torc backup status'. After you fix the cause, take a backup with 'torc backup take'.")
         : null;
 
-    private static Finding? Change(ClusterStatus cluster, ClusterSummary outlook)
+    private static Finding? Change(ClusterStatus cluster, ClusterSummary summary)
     {
-        if (!outlook.IsChanging)
+        if (!summary.IsChanging)
             return null;
         Work? work = cluster.Nodes.FirstOrDefault(node => node.Id == cluster.AnsweredBy)
             ?.Vitals?.Work.FirstOrDefault(static work => work is { Kind: Work.Change, EndedMs: 0 });
@@ -204,34 +204,34 @@ internal static class ClusterFindings
 
         // A topology change also waits briefly between cluster maps, so warn only if a member is down or disk space is
         // short. Canceling frees no space, so it is suggested only in the first case.
-        bool waitsForNode = outlook.Waits.Count > 0
-            && outlook.Members.Any(static member => member is { IsUp: false, Role: not "gone" });
-        string waits = string.Join(' ', outlook.Waits);
-        return waitsForNode || outlook.WaitsForSpace
+        bool waitsForNode = summary.Waits.Count > 0
+            && summary.Members.Any(static member => member is { IsUp: false, Role: not "gone" });
+        string waits = string.Join(' ', summary.Waits);
+        return waitsForNode || summary.WaitsForSpace
             ? new Finding(Severity.Warning, "change-waits", $"{what} may have to wait", progress, waits)
             {
-                Change = waitsForNode && !outlook.IsFailingOver ? ["cancel"] : [],
+                Change = waitsForNode && !summary.IsFailingOver ? ["cancel"] : [],
             }
             : new Finding(Severity.Notice, "change", $"{what} is in progress",
-                string.Join(' ', [progress, .. outlook.Waits]).Trim(), "No action is needed.");
+                string.Join(' ', [progress, .. summary.Waits]).Trim(), "No action is needed.");
     }
 
-    private static Finding? Candidates(ClusterSummary outlook)
+    private static Finding? Candidates(ClusterSummary summary)
     {
-        if (outlook.Candidates.Count == 0 || outlook.IsChanging)
+        if (summary.Candidates.Count == 0 || summary.IsChanging)
             return null;
-        bool isOne = outlook.Candidates.Count == 1, areAllUp = outlook.Members.All(static member => member.IsUp);
-        bool mayBeReturning = outlook.LostDataCentres.Count > 0;
+        bool isOne = summary.Candidates.Count == 1, areAllUp = summary.Members.All(static member => member.IsUp);
+        bool mayBeReturning = summary.LostDataCentres.Count > 0;
         return new Finding(
             Severity.Notice, "candidates", isOne
                 ? "A new node is waiting to join"
-                : $"{outlook.Candidates.Count} new nodes are waiting to join",
-            $"{(isOne ? "It is" : "They are")} at {string.Join(", ", outlook.Candidates)}.",
+                : $"{summary.Candidates.Count} new nodes are waiting to join",
+            $"{(isOne ? "It is" : "They are")} at {string.Join(", ", summary.Candidates)}.",
                 $"Admit {(isOne ? "it" : "them")} "
                 + $"{(areAllUp ? $"if you started {(isOne ? "it" : "them")}" : "once all members are up")}."
                 + (mayBeReturning ? " For a lost data center, use 'torc failback' instead of 'torc join'." : ""))
         {
-            Change = areAllUp && !mayBeReturning ? ["join", .. outlook.Candidates] : [],
+            Change = areAllUp && !mayBeReturning ? ["join", .. summary.Candidates] : [],
         };
     }
 

@@ -1,13 +1,13 @@
 namespace Torc.Server.Services.Health;
 
 /// <summary>Findings about entire data centers: outages, failovers and split clusters.</summary>
-internal static class DataCentreFindings
+internal static class DataCenterFindings
 {
-    internal static IEnumerable<Finding> Of(ClusterSummary outlook)
+    internal static IEnumerable<Finding> Of(ClusterSummary summary)
     {
-        if (outlook.SplitFrom is { Length: > 0 } other)
+        if (summary.SplitFrom is { Length: > 0 } other)
             return [Split(other)];
-        return outlook.FailoverCandidates.Select(Unreachable).Concat(outlook.LostDataCentres.Select(Lost));
+        return summary.FailoverCandidates.Select(Unreachable).Concat(summary.LostDataCentres.Select(Lost));
     }
 
     private static Finding Unreachable(string name) => new(

@@ -16,7 +16,7 @@ internal sealed class LoadHistory(Action<LoadCounts> read)
 
     private readonly LoadCounts[] _counts = [.. Enumerable.Range(0, RecentSteps + 1).Select(static _ => new LoadCounts())];
     private readonly Queue<LoadPoint> _points = new();
-    private long _looks;
+    private long _samples;
     private long _step;
     private volatile LoadPoint? _recent;
 
@@ -24,20 +24,20 @@ internal sealed class LoadHistory(Action<LoadCounts> read)
     internal LoadPoint? Recent => _recent;
 
     /// <summary>Takes a sample if a new step has begun. Call it more often than once per step.</summary>
-    internal void Look(Instant now)
+    internal void Sample(Instant now)
     {
         if (now.WallMs / StepMs == _step)
             return;
         _step = now.WallMs / StepMs;
-        LoadCounts counts = CountsOf(_looks);
+        LoadCounts counts = CountsOf(_samples);
         read(counts);
         counts.MonotonicMicros = now.MonotonicMicros;
-        if (_looks > 0)
+        if (_samples > 0)
         {
-            _recent = counts.Since(CountsOf(Math.Max(_looks - RecentSteps, 0)), _step * StepMs);
-            Keep(counts.Since(CountsOf(_looks - 1), _step * StepMs));
+            _recent = counts.Since(CountsOf(Math.Max(_samples - RecentSteps, 0)), _step * StepMs);
+            Append(counts.Since(CountsOf(_samples - 1), _step * StepMs));
         }
-        _looks++;
+        _samples++;
     }
 
     /// <summary>Returns the points of the given number of recent seconds, oldest first.</summary>
@@ -47,9 +47,9 @@ internal sealed class LoadHistory(Action<LoadCounts> read)
             return [.. _points.TakeLast((int)(seconds * 1_000L / StepMs))];
     }
 
-    private LoadCounts CountsOf(long look) => _counts[look % _counts.Length];
+    private LoadCounts CountsOf(long sample) => _counts[sample % _counts.Length];
 
-    private void Keep(LoadPoint point)
+    private void Append(LoadPoint point)
     {
         lock (_points)
         {

@@ -31,15 +31,15 @@ internal static class NodeFindings
     {
         // If the answering node is not a member, that is reported elsewhere, and its view of the others is unreliable.
         NodeStatus[] nodes = cluster.Outlook is null ? [] : [.. cluster.Nodes.Where(static node => node.State != "down")];
-        NodeStatus[] told = [];
+        NodeStatus[] explained = [];
         foreach (Rule rule in Rules(cluster))
         {
             if (Array.FindAll(nodes, rule.Applies) is not { Length: > 0 } found)
                 continue;
-            told = rule.ExplainsProblem ? [.. told, .. found] : told;
+            explained = rule.ExplainsProblem ? [.. explained, .. found] : explained;
             int[] ids = [.. found.Select(static node => node.Id)];
             yield return new Finding(rule.Severity, rule.Kind,
-                $"{HealthText.Nodes(ids)} {(ids.Length == 1 ? rule.OfOne : rule.OfSeveral)}",
+                $"{HealthText.Nodes(ids)} {(ids.Length == 1 ? rule.Singular : rule.Plural)}",
                 rule.Detail(found), rule.Advice)
             {
                 Nodes = ids
@@ -47,7 +47,7 @@ internal static class NodeFindings
         }
 
         // Every node reports a lost quorum as its problem, but a single cluster finding already covers that.
-        foreach (NodeStatus node in nodes.Except(told).Where(node => node.Problem.Length > 0 && cluster.Outlook!.PartitionsShort == 0))
+        foreach (NodeStatus node in nodes.Except(explained).Where(node => node.Problem.Length > 0 && cluster.Outlook!.PartitionsShort == 0))
             yield return new Finding(Severity.Warning, "not-ready", $"Node {node.Id} is not ready",
                 HealthText.Sentence(node.Problem), "If this persists, check its log.")
             { Nodes = [node.Id] };
@@ -108,7 +108,7 @@ internal static class NodeFindings
     /// fills the space.
     /// </summary>
     private static string WithDownNodes(ClusterStatus cluster, string advice) =>
-        cluster.Outlook is { } outlook && ClusterFindings.DownOf(cluster, outlook) is { Length: > 0 } down
+        cluster.Outlook is { } summary && ClusterFindings.DownMembers(cluster, summary) is { Length: > 0 } down
             ? $"Start or remove {HealthText.Nodes(down, "node")} first, so that tombstones can be collected. {advice}"
             : advice;
 
@@ -123,14 +123,14 @@ internal static class NodeFindings
         group (node.Id, What: end < 0 ? warning : warning[..end]) by end < 0
             ? "Check the node's log"
             : warning[(end + 2)..] into same
-        let ids = same.Select(static told => told.Id).Distinct().ToArray()
+        let ids = same.Select(static entry => entry.Id).Distinct().ToArray()
         select new Finding(Severity.Warning, Finding.Security,
             $"{HealthText.Nodes(ids)} {(ids.Length == 1 ? "has" : "have")} a security warning",
             HealthText.Sentence(same.First().What), HealthText.Sentence(same.Key))
         { Nodes = ids };
 
     private sealed record Rule(
-        Severity Severity, string Kind, string OfOne, string OfSeveral, Predicate<NodeStatus> Applies,
+        Severity Severity, string Kind, string Singular, string Plural, Predicate<NodeStatus> Applies,
         Func<NodeStatus[], string> Detail, string Advice)
     {
         /// <summary>

@@ -38,28 +38,28 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
     {
         ClusterView view = node.View;
         if (view.Map is { } map && map != _map)
-            Work.SeeMap(_map = map, Now.WallMs);
+            Work.ObserveMap(_map = map, Now.WallMs);
         bool isRequested = false;
         for (int shard = 0; shard < node.Shards.Count; shard++)
             isRequested |= node.Shards[shard].Repairs.IsRequested;
         if (isRequested != _wasRequested || (!isRequested && RepairsEnded() != _repairsEnded))
-            SeeRepairs();
+            ObserveRepairs();
     }
 
     /// <summary>
     /// Samples the load and the repair progress. Called once a second, on the same thread as <see cref="Tick"/>.
     /// </summary>
-    internal void Look()
+    internal void Sample()
     {
-        _load.Look(Now);
-        SeeRepairs();
+        _load.Sample(Now);
+        ObserveRepairs();
     }
 
     /// <summary>
     /// Returns the free and total disk space, or zeros if they are unknown. It may block, so do not call it on an event
     /// loop.
     /// </summary>
-    internal (long Free, long Size) DiskRoom()
+    internal (long Free, long Size) DiskSpace()
     {
         if (directory is null)
             return default;
@@ -77,7 +77,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
     /// <param name="seconds">The length of the load history to include.</param>
     internal NodeVitals Vitals(StorageTotals totals, BackupState? backup, int seconds)
     {
-        (long free, long size) = DiskRoom();
+        (long free, long size) = DiskSpace();
         HealingStatus healing = node.Control.Healing.Status;
         return new NodeVitals
         {
@@ -85,7 +85,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
             History = _load.Last(seconds),
             Processors = Environment.ProcessorCount,
             MemoryBytes = Environment.WorkingSet,
-            MemoryBytesMax = node.Options.ProcessBytesMax is > 0 and long most ? most : ProcessLimits.MemoryBytes,
+            MemoryBytesMax = node.Options.ProcessBytesMax is > 0 and long limit ? limit : ProcessLimits.MemoryBytes,
             DiskFreeBytes = free,
             DiskSizeBytes = size,
             IsDiskFull = totals.IsDiskFull,
@@ -97,9 +97,9 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
             Paging = totals.Paging,
             PeerDownSeconds = healing.DownSeconds,
             HealingPlan = healing.Plan,
-            IndexPartsGivenUp = node.Indexes.Figures.GivenUp,
+            IndexPartsGivenUp = node.Indexes.Stats.Unloaded,
             Backup = backup is null ? null : new BackupVitals(
-                backup.Policy.EveryMs, backup.UnderWay.Length > 0, backup.LastCompleteMs, backup.ArchivedUntilMs,
+                backup.Policy.EveryMs, backup.RunningId.Length > 0, backup.LastCompleteMs, backup.ArchivedUntilMs,
                 backup.Problem),
             Work = Work.All,
         };
@@ -113,11 +113,11 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
         return ended;
     }
 
-    private void SeeRepairs()
+    private void ObserveRepairs()
     {
-        var sight = RepairObservation.Of(RepairFigures.Of(node));
+        var observation = RepairObservation.Of(RepairFigures.Of(node));
         long ended = RepairsEnded();
-        Work.SeeRepairs(sight, ended != _repairsEnded, Now.WallMs);
-        (_repairsEnded, _wasRequested) = (ended, sight.IsRequested);
+        Work.ObserveRepairs(observation, ended != _repairsEnded, Now.WallMs);
+        (_repairsEnded, _wasRequested) = (ended, observation.IsRequested);
     }
 }

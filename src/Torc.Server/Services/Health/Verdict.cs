@@ -63,19 +63,19 @@ public sealed record Verdict(Severity Severity, string Headline, string Summary,
             Severity.Warning => "Needs attention",
             _ => "All is well",
         };
-        return new Verdict(worst, headline, Summarise(cluster, worst), findings);
+        return new Verdict(worst, headline, Summarize(cluster, worst), findings);
     }
 
-    private static string Summarise(ClusterStatus cluster, Severity worst)
+    private static string Summarize(ClusterStatus cluster, Severity worst)
     {
-        if (cluster.Outlook is not { } outlook)
+        if (cluster.Outlook is not { } summary)
             return "This node is not serving any keys.";
-        int all = outlook.Members.Count, up = outlook.Members.Count(static member => member.IsUp);
+        int all = summary.Members.Count, up = summary.Members.Count(static member => member.IsUp);
         string nodes = all == 1
             ? "The only node is up."
             : up == all ? $"All {all} nodes are up." : $"{up} of {all} nodes {(up == 1 ? "is" : "are")} up.";
-        return outlook.PartitionsShort > 0
-            ? $"{nodes} {HealthText.Percent(outlook.PartitionsShort, cluster.Partitions)} of the keys have too few "
+        return summary.PartitionsShort > 0
+            ? $"{nodes} {HealthText.Percent(summary.PartitionsShort, cluster.Partitions)} of the keys have too few "
             + "replicas."
             : worst == Severity.Critical ? nodes
             : $"{nodes} Every key can be read and written.";

@@ -6,15 +6,15 @@ namespace Torc.Server.Services.Health;
 /// <summary>Describes what it costs to wait for nodes that are down, and what self-healing will do about them.</summary>
 internal static class WaitingCost
 {
-    internal static string Describe(ClusterStatus cluster, ClusterSummary outlook)
+    internal static string Describe(ClusterStatus cluster, ClusterSummary summary)
     {
         NodeVitals[] vitals = [.. cluster.Nodes.Select(static node => node.Vitals).OfType<NodeVitals>()];
         string? plan = vitals.Select(static node => node.HealingPlan).FirstOrDefault(static plan => plan.Length > 0);
         string?[] sentences =
         [
-            $"{outlook.PartitionsDegraded} of {cluster.Partitions} partitions are missing a replica"
+            $"{summary.PartitionsDegraded} of {cluster.Partitions} partitions are missing a replica"
                 + (plan is null ? ", which is not replaced automatically." : "."),
-            Risk(cluster, outlook),
+            Risk(cluster, summary),
             "Tombstones are not collected, so deleted and expired keys keep using memory or disk space.",
             Backlog(vitals),
             plan,
@@ -22,15 +22,15 @@ internal static class WaitingCost
         return string.Join(' ', sentences.OfType<string>());
     }
 
-    private static string Risk(ClusterStatus cluster, ClusterSummary outlook)
+    private static string Risk(ClusterStatus cluster, ClusterSummary summary)
     {
         string ShareOf(int partitions) => HealthText.Percent(partitions, cluster.Partitions);
-        return outlook switch
+        return summary switch
         {
             { PartitionsShort: > 0 } =>
-                $"Requests for {ShareOf(outlook.PartitionsShort)} of the keys fail with UNAVAILABLE.",
+                $"Requests for {ShareOf(summary.PartitionsShort)} of the keys fail with UNAVAILABLE.",
             { PartitionsAtRisk: > 0 } => "If another replica fails, requests for up to "
-                + $"{ShareOf(outlook.PartitionsAtRisk)} of the keys fail with UNAVAILABLE.",
+                + $"{ShareOf(summary.PartitionsAtRisk)} of the keys fail with UNAVAILABLE.",
             _ => "The default consistency levels tolerate the failure of another node.",
         };
     }

@@ -22,56 +22,56 @@ internal sealed class WorkLog
     /// <summary>The running operations, followed by the most recently finished ones, newest first.</summary>
     internal IReadOnlyList<Work> All => _all;
 
-    internal void SeeMap(ClusterMap map, long wallMs)
+    internal void ObserveMap(ClusterMap map, long wallMs)
     {
-        int left = Enumerable.Range(0, map.PartitionCount).Count(partition => map.MoveOf(partition) is not null);
+        int remaining = Enumerable.Range(0, map.PartitionCount).Count(partition => map.MoveOf(partition) is not null);
         if (map.IsChanging)
             _change ??= new Work(Work.Change, Describe(map), wallMs);
-        Follow(ref _change, _change is null ? null : WithLeft(_change, left), map.IsChanging, wallMs);
+        Update(ref _change, _change is null ? null : WithRemaining(_change, remaining), map.IsChanging, wallMs);
     }
 
     /// <param name="hasRequestEnded">
     /// Whether a manually requested repair has finished since the last call, possibly without ever being observed.
     /// </param>
-    internal void SeeRepairs(RepairObservation sight, bool hasRequestEnded, long wallMs)
+    internal void ObserveRepairs(RepairObservation observed, bool hasRequestEnded, long wallMs)
     {
-        if (_repair is null && (sight.IsRequested || hasRequestEnded))
+        if (_repair is null && (observed.IsRequested || hasRequestEnded))
             (_repair, _rowsBeforeRepair) = (new Work(Work.Repair, "Repair", wallMs), _rowsSeen);
-        Follow(ref _repair, _repair is null ? null : _repair with
+        Update(ref _repair, _repair is null ? null : _repair with
         {
-            Total = sight.Pairs,
-            Done = sight.Done,
-            Skipped = sight.Skipped,
-            Rows = sight.Rows - _rowsBeforeRepair
-        }, sight.IsRequested, wallMs);
+            Total = observed.Pairs,
+            Done = observed.Done,
+            Skipped = observed.Skipped,
+            Rows = observed.Rows - _rowsBeforeRepair
+        }, observed.IsRequested, wallMs);
 
-        if (_catchUp is null && sight.Incomplete > 0)
+        if (_catchUp is null && observed.CatchingUp > 0)
             (_catchUp, _rowsBeforeCatchUp) = (new Work(Work.CatchUp, "Catching up", wallMs), _rowsSeen);
-        Follow(ref _catchUp, _catchUp is null
+        Update(ref _catchUp, _catchUp is null
             ? null
-            : WithLeft(_catchUp, sight.Incomplete) with { Rows = sight.Rows - _rowsBeforeCatchUp },
-            sight.Incomplete > 0, wallMs);
-        _rowsSeen = sight.Rows;
+            : WithRemaining(_catchUp, observed.CatchingUp) with { Rows = observed.Rows - _rowsBeforeCatchUp },
+            observed.CatchingUp > 0, wallMs);
+        _rowsSeen = observed.Rows;
     }
 
-    private static Work WithLeft(Work work, int left) => work with { Total = Math.Max(work.Total, left), Done = Math.Max(work.Total - left, 0) };
+    private static Work WithRemaining(Work work, int remaining) => work with { Total = Math.Max(work.Total, remaining), Done = Math.Max(work.Total - remaining, 0) };
 
     private static string Describe(ClusterMap map)
     {
-        string[] parts = [.. map.Nodes.Where(static node => node.State != NodeState.Normal).GroupBy(static node => node.State).Select(static same =>
-            $"{same.Key switch { NodeState.Joining => "Join", NodeState.Leaving => "Leave", _ => "Removal" }} of "
-            + $"{HealthText.Nodes(same.Select(static node => (int)node.Id), "node")}")];
+        string[] parts = [.. map.Nodes.Where(static node => node.State != NodeState.Normal).GroupBy(static node => node.State).Select(static nodes =>
+            $"{nodes.Key switch { NodeState.Joining => "Join", NodeState.Leaving => "Leave", _ => "Removal" }} of "
+            + $"{HealthText.Nodes(nodes.Select(static node => (int)node.Id), "node")}")];
         return parts.Length > 0 ? string.Join("; ", parts) : "Rebalancing";
     }
 
-    private void Follow(ref Work? kept, Work? now, bool goesOn, long wallMs)
+    private void Update(ref Work? tracked, Work? latest, bool isRunning, long wallMs)
     {
-        if (now is null)
+        if (latest is null)
             return;
-        kept = goesOn ? now : null;
-        if (!goesOn)
+        tracked = isRunning ? latest : null;
+        if (!isRunning)
         {
-            _ended.Insert(0, now with { EndedMs = wallMs });
+            _ended.Insert(0, latest with { EndedMs = wallMs });
             if (_ended.Count > EndedMax)
                 _ended.RemoveAt(EndedMax);
             Ended?.Invoke(_ended[0]);
@@ -84,7 +84,7 @@ internal sealed class WorkLog
 /// The part of <see cref="RepairFigures"/> that <see cref="WorkLog"/> needs: the progress of the last requested repair,
 /// the rows fetched since startup, and the number of replicas that are catching up.
 /// </summary>
-internal readonly record struct RepairObservation(bool IsRequested, long Pairs, long Done, long Skipped, long Rows, int Incomplete)
+internal readonly record struct RepairObservation(bool IsRequested, long Pairs, long Done, long Skipped, long Rows, int CatchingUp)
 {
     internal static RepairObservation Of(RepairFigures figures) =>
         new(figures.IsRequested, figures.RequestedPairs, figures.RequestedPairsDone, figures.RequestedPairsSkipped, figures.RowsFetched, figures.Incomplete);

@@ -15,7 +15,7 @@ public sealed class ClusterStatusCollector : IDisposable
 {
     private const int AnswerTimeoutMs = 1_500;
     private const int CommandTimeoutMs = 8_000;
-    private const string NotHeardOf = "not seen yet";
+    private const string NotSeenYet = "not seen yet";
     private readonly HttpClient _client;
 
     public ClusterStatusCollector()
@@ -35,7 +35,7 @@ public sealed class ClusterStatusCollector : IDisposable
     public async Task<ClusterStatus> Complete(ClusterStatus cluster, NodeStatus self, string? authorization, CancellationToken cancelled, int seconds = 0)
     {
         NodeStatus[] nodes = await Task.WhenAll(cluster.Nodes.Select(node =>
-            node.Id == self.Id ? Task.FromResult(self) : Ask(node, authorization, seconds, cancelled)));
+            node.Id == self.Id ? Task.FromResult(self) : FetchStatus(node, authorization, seconds, cancelled)));
         cluster = cluster with { Nodes = nodes };
         return cluster with { Verdict = Verdict.Of(cluster) };
     }
@@ -46,7 +46,7 @@ public sealed class ClusterStatusCollector : IDisposable
         CancellationToken cancelled)
     {
         if (node.HttpAddress.Length == 0)
-            return (default, NotHeardOf);
+            return (default, NotSeenYet);
         try
         {
             using HttpResponseMessage response = await Send(HttpMethod.Post, node, path, body, authorization, cancelled);
@@ -57,16 +57,16 @@ public sealed class ClusterStatusCollector : IDisposable
         }
         catch (Exception error) when (error is HttpRequestException or JsonException or OperationCanceledException)
         {
-            return (default, Why(error));
+            return (default, DescribeError(error));
         }
     }
 
     public void Dispose() => _client.Dispose();
 
-    private async Task<NodeStatus> Ask(NodeStatus node, string? authorization, int seconds, CancellationToken cancelled)
+    private async Task<NodeStatus> FetchStatus(NodeStatus node, string? authorization, int seconds, CancellationToken cancelled)
     {
         if (node.HttpAddress.Length == 0)
-            return node with { Problem = NotHeardOf };
+            return node with { Problem = NotSeenYet };
         try
         {
             using HttpResponseMessage response = await Send(
@@ -77,7 +77,7 @@ public sealed class ClusterStatusCollector : IDisposable
         }
         catch (Exception error) when (error is HttpRequestException or JsonException or OperationCanceledException)
         {
-            return node with { State = "down", Problem = Why(error) };
+            return node with { State = "down", Problem = DescribeError(error) };
         }
     }
 
@@ -88,12 +88,12 @@ public sealed class ClusterStatusCollector : IDisposable
         using var request = new HttpRequestMessage(method, $"http://{node.HttpAddress}{path}") { Content = body };
         if (AuthenticationHeaderValue.TryParse(authorization, out AuthenticationHeaderValue? login))
             request.Headers.Authorization = login;
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
-        patience.CancelAfter(body is null ? AnswerTimeoutMs : CommandTimeoutMs);
-        return await _client.SendAsync(request, patience.Token);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        timeout.CancelAfter(body is null ? AnswerTimeoutMs : CommandTimeoutMs);
+        return await _client.SendAsync(request, timeout.Token);
     }
 
-    private static string Why(Exception error) => error switch
+    private static string DescribeError(Exception error) => error switch
     {
         HttpRequestException { InnerException: TlsRejectedException cause } =>
             $"cannot use TLS with its HTTP port: {cause.Message}",

@@ -13,7 +13,7 @@ namespace Torc.Server.Services.Http;
 /// admitted, and ACLs and auditing then apply as for any client. Each request carries its own credentials, so there is
 /// no session cookie that a cross-site request could exploit.
 /// </summary>
-internal sealed class CommandEndpoints(NodeHost host, INodeReport report, ClusterStatusCollector survey)
+internal sealed class CommandEndpoints(NodeHost host, INodeReport report, ClusterStatusCollector collector)
 {
     internal const string LoginPath = "/dashboard/login";
     internal const string RunPath = "/dashboard/run";
@@ -25,7 +25,7 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
     private const int SessionsMax = 4;
     private const int DataSessionsMax = 8;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The commands of <see cref="RunPath"/>, and whether other nodes may be asked to run them.</summary>
     private static readonly Dictionary<string, bool> Commands = new(StringComparer.OrdinalIgnoreCase)
@@ -47,10 +47,10 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
         ["client|kill"] = true,
     };
 
-    private readonly SemaphoreSlim _places = new(SessionsMax);
+    private readonly SemaphoreSlim _sessionSlots = new(SessionsMax);
 
     /// <summary>A separate limit, so that slow console commands cannot keep an operator from logging in.</summary>
-    private readonly SemaphoreSlim _dataPlaces = new(DataSessionsMax);
+    private readonly SemaphoreSlim _dataSessionSlots = new(DataSessionsMax);
 
     private AccessControl Access => host.Parts.Node.Access;
 
@@ -58,7 +58,7 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
 
     internal void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapPost(LoginPath, context => Serve(context, Introduce));
+        routes.MapPost(LoginPath, context => Serve(context, DescribeUser));
         routes.MapPost(RunPath, context => Serve(context, Run));
         routes.MapPost(DataPath, context => Serve(context, RunOnData, usesData: true));
     }
@@ -68,65 +68,65 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
     {
         context.Response.Headers.CacheControl = "no-store";
         context.Response.Headers.XContentTypeOptions = "nosniff";
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        patience.CancelAfter(usesData ? DataExchange.Timeout : Patience);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        timeout.CancelAfter(usesData ? DataExchange.Timeout : RequestTimeout);
         var caller = HttpIdentity.Of(context, host);
         IResult result;
         try
         {
             string? refusal = usesData
-                ? caller.Visit.DataRefusal(host.Settings.Now, Access.IsOpen)
-                : caller.Visit.Refusal(host.Settings.Now, Access.IsOpen);
+                ? caller.Guard.DataRefusal(host.Settings.Now, Access.IsOpen)
+                : caller.Guard.Refusal(host.Settings.Now, Access.IsOpen);
             result = refusal is not null ? Refused(StatusCodes.Status403Forbidden, refusal)
                 : host is not { IsServing: true, IsStopping: false }
                     ? Refused(StatusCodes.Status503ServiceUnavailable, "The node is starting or shutting down.")
-                : await answer(caller, patience.Token);
+                : await answer(caller, timeout.Token);
         }
         catch (Exception error) when (error is OperationCanceledException or SqlException)
         {
-            string cause = patience.IsCancellationRequested ? "The request timed out" : "The connection was closed";
+            string cause = timeout.IsCancellationRequested ? "The request timed out" : "The connection was closed";
             result = Refused(StatusCodes.Status503ServiceUnavailable, $"{cause}. The command may have been executed.");
         }
         await result.ExecuteAsync(context);
     }
 
-    private async Task<IResult> Introduce(HttpIdentity caller, CancellationToken cancelled) =>
-        await As(caller, session => Task.FromResult(new DashboardUser(
+    private async Task<IResult> DescribeUser(HttpIdentity caller, CancellationToken cancelled) =>
+        await WithSession(caller, session => Task.FromResult(new DashboardUser(
             session.Login.UserText, caller.IsGuest && caller.Certificate?.User is null,
-            [.. Commands.Keys.Where(session.Login.May)])), cancelled) is { } visitor
-            ? TypedResults.Json(visitor, DashboardJson.Default.DashboardUser)
-            : Unknown(caller);
+            [.. Commands.Keys.Where(session.Login.May)])), cancelled) is { } user
+            ? TypedResults.Json(user, DashboardJson.Default.DashboardUser)
+            : Unauthorized(caller);
 
     private async Task<IResult> Run(HttpIdentity caller, CancellationToken cancelled)
     {
-        CommandRequest? wish = await Read(caller, DashboardJson.Default.CommandRequest, BodyBytesMax, cancelled);
-        if (wish?.Command is not { Count: > 0 } given || given.Contains(null))
+        CommandRequest? request = await Read(caller, DashboardJson.Default.CommandRequest, BodyBytesMax, cancelled);
+        if (request?.Command is not { Count: > 0 } given || given.Contains(null))
             return Refused(StatusCodes.Status400BadRequest, """Send at most 64 KiB of JSON, such as {"command":["SLOWLOG","GET"]}.""");
         string[] words = [.. given.OfType<string>()];
-        if (!(Commands.TryGetValue(words[0], out bool isForAll)
-                || Commands.TryGetValue(string.Join('|', words.Take(2)), out isForAll))
-            || ((wish.OnAllNodes || wish.OnNode is not null) && !isForAll))
+        if (!(Commands.TryGetValue(words[0], out bool isForwardable)
+                || Commands.TryGetValue(string.Join('|', words.Take(2)), out isForwardable))
+            || ((request.OnAllNodes || request.OnNode is not null) && !isForwardable))
             return Refused(StatusCodes.Status400BadRequest, "The dashboard cannot run that command. Use torc cli.");
         ClusterStatus cluster = report.Cluster();
-        if (wish.OnNode is { } target && target != cluster.AnsweredBy)
-            return await RunElsewhere(cluster.Nodes.FirstOrDefault(node => node.Id == target), wish, caller, cancelled);
-        if (await As(caller, session => session.Run(cluster.AnsweredBy, words), cancelled) is not { } own)
-            return Unknown(caller);
+        if (request.OnNode is { } target && target != cluster.AnsweredBy)
+            return await RunElsewhere(cluster.Nodes.FirstOrDefault(node => node.Id == target), request, caller, cancelled);
+        if (await WithSession(caller, session => session.Run(cluster.AnsweredBy, words), cancelled) is not { } localReply)
+            return Unauthorized(caller);
         IEnumerable<NodeStatus> others =
-            wish.OnAllNodes && own.Error?.StartsWith("NOPERM", StringComparison.Ordinal) != true
-            ? cluster.Nodes.Where(node => node.Id != own.Node) : [];
-        NodeReply[] answers = await Task.WhenAll(others.Select(node => PassOn(node, wish, caller, cancelled)));
-        return TypedResults.Json([.. answers.Append(own).OrderBy(static answer => answer.Node)], DashboardJson.Default.NodeReplyArray);
+            request.OnAllNodes && localReply.Error?.StartsWith("NOPERM", StringComparison.Ordinal) != true
+            ? cluster.Nodes.Where(node => node.Id != localReply.Node) : [];
+        NodeReply[] answers = await Task.WhenAll(others.Select(node => Forward(node, request, caller, cancelled)));
+        return TypedResults.Json([.. answers.Append(localReply).OrderBy(static answer => answer.Node)], DashboardJson.Default.NodeReplyArray);
     }
 
     private async Task<IResult> RunElsewhere(
-        NodeStatus? node, CommandRequest wish, HttpIdentity caller, CancellationToken cancelled)
+        NodeStatus? node, CommandRequest request, HttpIdentity caller, CancellationToken cancelled)
     {
-        if (await As(caller, static session => Task.FromResult(session.Login), cancelled) is null)
-            return Unknown(caller);
+        if (await WithSession(caller, static session => Task.FromResult(session.Login), cancelled) is null)
+            return Unauthorized(caller);
         return node is null
-            ? Refused(StatusCodes.Status400BadRequest, $"The cluster has no node {wish.OnNode}.")
-            : TypedResults.Json([await PassOn(node, wish, caller, cancelled)], DashboardJson.Default.NodeReplyArray);
+            ? Refused(StatusCodes.Status400BadRequest, $"The cluster has no node {request.OnNode}.")
+            : TypedResults.Json([await Forward(node, request, caller, cancelled)], DashboardJson.Default.NodeReplyArray);
     }
 
     /// <summary>
@@ -135,12 +135,12 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
     /// </summary>
     private async Task<IResult> RunOnData(HttpIdentity caller, CancellationToken cancelled)
     {
-        await _dataPlaces.WaitAsync(cancelled);
+        await _dataSessionSlots.WaitAsync(cancelled);
         try
         {
             using HttpSession session = caller.Open(host, "dashboard", cancelled, DataExchange.ReplyLimits);
             if (!await session.TryLogIn(caller.Login))
-                return Unknown(caller);
+                return Unauthorized(caller);
             DataRequest? request = await Read(caller, DashboardJson.Default.DataRequest, DataBodyBytesMax, cancelled);
             if (request is not { IsValid: true })
             {
@@ -153,7 +153,7 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
         }
         finally
         {
-            _dataPlaces.Release();
+            _dataSessionSlots.Release();
         }
     }
 
@@ -161,18 +161,18 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
     /// Forwards a command to another node, which authenticates the user again with the same password. A client
     /// certificate cannot be forwarded.
     /// </summary>
-    private async Task<NodeReply> PassOn(NodeStatus node, CommandRequest wish, HttpIdentity caller, CancellationToken cancelled)
+    private async Task<NodeReply> Forward(NodeStatus node, CommandRequest request, HttpIdentity caller, CancellationToken cancelled)
     {
         if (caller is { Login.Password: null, Certificate.User: not null })
             return new NodeReply(node.Id, null,
                 "A certificate login is valid on one node only. Log in with a password, or open that node's dashboard.");
         using var body = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(
-            new CommandRequest(wish.Command, OnAllNodes: false), DashboardJson.Default.CommandRequest));
-        body.Headers.Add(HttpCommandGuard.Mark, "1");
+            new CommandRequest(request.Command, OnAllNodes: false), DashboardJson.Default.CommandRequest));
+        body.Headers.Add(HttpCommandGuard.CsrfHeader, "1");
         // Another node on this machine is reached over loopback, and must not mistake a remote user for a local one.
-        if (!caller.Visit.IsLocal)
+        if (!caller.Guard.IsLocal)
             body.Headers.Add("X-Forwarded-For", $"{caller.Context.Connection.RemoteIpAddress}");
-        (NodeReply[]? answers, string problem) = await survey.Post(
+        (NodeReply[]? answers, string problem) = await collector.Post(
             node, RunPath, body, caller.Context.Request.Headers.Authorization,
             DashboardJson.Default.NodeReplyArray, cancelled);
         return answers is [{ } answer] && answer.Node == node.Id
@@ -183,10 +183,10 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
     /// <summary>
     /// Runs a function in a session that is logged in as the caller. Returns null if the login fails.
     /// </summary>
-    private async Task<T?> As<T>(HttpIdentity caller, Func<HttpSession, Task<T>> use, CancellationToken cancelled)
+    private async Task<T?> WithSession<T>(HttpIdentity caller, Func<HttpSession, Task<T>> use, CancellationToken cancelled)
         where T : class
     {
-        await _places.WaitAsync(cancelled);
+        await _sessionSlots.WaitAsync(cancelled);
         try
         {
             using HttpSession session = caller.Open(host, "dashboard", cancelled);
@@ -194,7 +194,7 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
         }
         finally
         {
-            _places.Release();
+            _sessionSlots.Release();
         }
     }
 
@@ -215,7 +215,7 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
         }
     }
 
-    private static IResult Unknown(HttpIdentity caller) => Refused(StatusCodes.Status401Unauthorized,
+    private static IResult Unauthorized(HttpIdentity caller) => Refused(StatusCodes.Status401Unauthorized,
         caller.Login.Password is null
         ? "Log in first."
         : "The user name or password is wrong, or the user is disabled.");

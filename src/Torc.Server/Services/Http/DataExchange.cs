@@ -50,7 +50,7 @@ internal sealed class DataExchange(HttpSession session, CommandTable commands, D
         json.WriteStartObject();
         json.WriteBoolean("hasSecret", reviews.Any(static review => review.HasSecret));
         json.WriteStartArray("replies");
-        Failure? failure = Objection(reviews) ?? await Execute(json);
+        Failure? failure = CheckReviews(reviews) ?? await Execute(json);
         json.WriteEndArray();
         if (failure is not null)
         {
@@ -64,7 +64,7 @@ internal sealed class DataExchange(HttpSession session, CommandTable commands, D
         return answer.WrittenSpan.ToArray();
     }
 
-    private Failure? Objection(CommandReview[] reviews)
+    private Failure? CheckReviews(CommandReview[] reviews)
     {
         if (reviews.Select(static review => review.Refusal).OfType<string>().FirstOrDefault() is { } refusal)
             return new Failure("unsupported", refusal);
@@ -128,7 +128,7 @@ internal sealed class DataExchange(HttpSession session, CommandTable commands, D
                 return Failed(reply);
             ReadOnlyMemory<byte>[] found = [.. ReplyJson.Leaves(reply)];
             if (found.Length != condition.Expected.Length
-                || found.Where((leaf, place) => !leaf.Span.SequenceEqual(condition.Expected[place])).Any())
+                || found.Where((leaf, index) => !leaf.Span.SequenceEqual(condition.Expected[index])).Any())
                 return Changed;
         }
         return null;

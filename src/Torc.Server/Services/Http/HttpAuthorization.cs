@@ -51,7 +51,7 @@ internal sealed class HttpAuthorization(AccessControl access, LiveSettings live,
         // A node that collects status for a certificate-authenticated user has no password to forward.
         if (context.Request.Path == "/v1/node" && context.Features.Get<CertificateIdentity>() is { IsNode: true })
             return next(context);
-        switch (access.Authorize(CallerOf(context), route.Command, heedsPassword: choice == HttpAuthChoice.Yes, HostClock.Now))
+        switch (access.Authorize(CallerOf(context), route.Command, honorsRequirePass: choice == HttpAuthChoice.Yes, HostClock.Now))
         {
             case HttpVerdict.Allowed:
                 return next(context);
@@ -60,7 +60,7 @@ internal sealed class HttpAuthorization(AccessControl access, LiveSettings live,
                     $"this path requires permission to run '{route.Command}', which this user does not have\n");
             default:
                 // The dashboard has its own login form, so do not trigger the browser's password dialog.
-                if (!context.Request.Headers.ContainsKey(HttpCommandGuard.Mark))
+                if (!context.Request.Headers.ContainsKey(HttpCommandGuard.CsrfHeader))
                     context.Response.Headers.WWWAuthenticate = Challenge;
                 return HttpEndpoints.Refuse(context, StatusCodes.Status401Unauthorized,
                     $"log in with the name and password of a user who may run '{route.Command}'\n");

@@ -15,9 +15,9 @@ internal sealed record HttpCommandGuard
     /// The custom header that prevents cross-site request forgery. A form cannot set it, and a cross-origin script
     /// needs a preflight request, which is refused.
     /// </summary>
-    internal const string Mark = "Torc-Dashboard";
+    internal const string CsrfHeader = "Torc-Dashboard";
 
-    internal required bool HasMark { get; init; }
+    internal required bool HasCsrfHeader { get; init; }
 
     /// <summary>The headers <c>Origin</c> and <c>Sec-Fetch-Site</c>, or empty.</summary>
     internal string Origin { get; init; } = "";
@@ -40,7 +40,7 @@ internal sealed record HttpCommandGuard
     /// <summary>Whether the user can log in without a password, or with any password.</summary>
     internal required bool IsGuest { get; init; }
 
-    private bool IsFromOtherSite => !HasMark || (FetchSite.Length > 0
+    private bool IsFromOtherSite => !HasCsrfHeader || (FetchSite.Length > 0
         ? FetchSite != "same-origin"
         : Origin.Length > 0 && !(Uri.TryCreate(Origin, UriKind.Absolute, out Uri? origin)
             && origin.Authority.Equals(Host.Value, StringComparison.OrdinalIgnoreCase)));

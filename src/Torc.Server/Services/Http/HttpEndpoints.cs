@@ -31,39 +31,39 @@ public static class HttpEndpoints
     private static string Listing { get; } = string.Concat(Routes.Select(static route => $"  {route.Path,-12}{route.Meaning}\n"));
 
     public static void Map(
-        IEndpointRouteBuilder routes, INodeReport node, ClusterStatusCollector survey,
+        IEndpointRouteBuilder routes, INodeReport node, ClusterStatusCollector collector,
         Func<HttpContext, IReadOnlyList<UntaggedKeysStatus>> untaggedKeysFor)
     {
         // Liveness only means that the process responds, so that a node is not restarted while it waits for peers.
-        Answer("/healthz", static () => TypedResults.Text("ok\n"));
-        Answer("/readyz", () => Verdict(node.NotReadyBecause, node.Limitation is { } limitation ? $"ready, but {limitation}\n" : "ready\n"));
-        Answer("/startz", () => Verdict(node.NotStartedBecause, "started\n"));
-        Answer("/metrics", () => Metrics(node)).WithMetadata(new RequiresCommand("info"));
-        Answer("/v1/node", (HttpRequest request) =>
-            TypedResults.Json(node.Self(Seconds(request)), StatusJson.Default.NodeStatus))
+        MapRoute("/healthz", static () => TypedResults.Text("ok\n"));
+        MapRoute("/readyz", () => ProbeResult(node.NotReadyBecause, node.Limitation is { } limitation ? $"ready, but {limitation}\n" : "ready\n"));
+        MapRoute("/startz", () => ProbeResult(node.NotStartedBecause, "started\n"));
+        MapRoute("/metrics", () => Metrics(node)).WithMetadata(new RequiresCommand("info"));
+        MapRoute("/v1/node", (HttpRequest request) =>
+            TypedResults.Json(node.Self(HistorySeconds(request)), StatusJson.Default.NodeStatus))
             .WithMetadata(new RequiresCommand("info"));
-        Answer("/v1/status", async (HttpRequest request, CancellationToken cancelled) =>
+        MapRoute("/v1/status", async (HttpRequest request, CancellationToken cancelled) =>
         {
-            int seconds = Seconds(request);
+            int seconds = HistorySeconds(request);
             ClusterStatus known = node.Cluster() with { UntaggedKeys = untaggedKeysFor(request.HttpContext) };
             ClusterStatus status =
-                await survey.Complete(known, node.Self(seconds), request.Headers.Authorization, cancelled, seconds);
+                await collector.Complete(known, node.Self(seconds), request.Headers.Authorization, cancelled, seconds);
             return TypedResults.Json(status, StatusJson.Default.ClusterStatus);
         }).WithMetadata(new RequiresCommand("info"));
-        Answer("/v1/ring", Results<JsonHttpResult<RingStatus>, ContentHttpResult> () => node.Ring() is { } ring
+        MapRoute("/v1/ring", Results<JsonHttpResult<RingStatus>, ContentHttpResult> () => node.Ring() is { } ring
             ? TypedResults.Json(ring, StatusJson.Default.RingStatus)
             : Unavailable("the cluster has not formed yet")).WithMetadata(new RequiresCommand("cluster|slots"));
-        Answer("/", Front);
-        Answer("/dashboard/{file:file}", static (string file, HttpResponse response) => DashboardPage.Serve(file, response));
+        MapRoute("/", ServeRoot);
+        MapRoute("/dashboard/{file:file}", static (string file, HttpResponse response) => DashboardPage.Serve(file, response));
 
-        RouteHandlerBuilder Answer(string path, Delegate handler) => routes.MapMethods(path, Methods, handler);
+        RouteHandlerBuilder MapRoute(string path, Delegate handler) => routes.MapMethods(path, Methods, handler);
     }
 
     /// <summary>
     /// Middleware that returns a helpful error for an unknown path or an unsupported method. It must run between
     /// routing and the endpoints.
     /// </summary>
-    public static async Task Guide(HttpContext context, RequestDelegate next)
+    public static async Task CheckRoute(HttpContext context, RequestDelegate next)
     {
         if (context.GetEndpoint() is null)
         {
@@ -96,18 +96,18 @@ public static class HttpEndpoints
         return context.Response.WriteAsync(text, context.RequestAborted);
     }
 
-    private static IResult Front(HttpContext context)
+    private static IResult ServeRoot(HttpContext context)
     {
         context.Response.Headers.Vary = "Accept";
-        return DashboardPage.IsWantedBy(context.Request)
+        return DashboardPage.AcceptsHtml(context.Request)
             ? DashboardPage.Serve(DashboardPage.Index, context.Response)
             : TypedResults.Text("Torc answers GET and HEAD at\n" + Listing);
     }
 
     /// <summary>Returns the requested length of the load history, or 0.</summary>
-    private static int Seconds(HttpRequest request) => int.TryParse(request.Query["seconds"], out int seconds) ? Math.Max(seconds, 0) : 0;
+    private static int HistorySeconds(HttpRequest request) => int.TryParse(request.Query["seconds"], out int seconds) ? Math.Max(seconds, 0) : 0;
 
-    private static ContentHttpResult Verdict(string? problem, string good) => problem is null ? TypedResults.Text(good) : Unavailable(problem);
+    private static ContentHttpResult ProbeResult(string? problem, string okText) => problem is null ? TypedResults.Text(okText) : Unavailable(problem);
 
     private static ContentHttpResult Metrics(INodeReport node)
     {

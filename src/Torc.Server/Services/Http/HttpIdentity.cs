@@ -11,14 +11,14 @@ namespace Torc.Server.Services.Http;
 /// <param name="IsGuest">Whether the user can log in without a password.</param>
 internal sealed record HttpIdentity(HttpContext Context, HttpCaller Login, CertificateIdentity? Certificate, bool IsGuest)
 {
-    internal HttpCommandGuard Visit
+    internal HttpCommandGuard Guard
     {
         get
         {
             IHeaderDictionary headers = Context.Request.Headers;
             return new HttpCommandGuard
             {
-                HasMark = headers.ContainsKey(HttpCommandGuard.Mark),
+                HasCsrfHeader = headers.ContainsKey(HttpCommandGuard.CsrfHeader),
                 Origin = headers.Origin.ToString(),
                 FetchSite = headers["Sec-Fetch-Site"].ToString(),
                 Host = Context.Request.Host,
@@ -44,13 +44,13 @@ internal sealed record HttpIdentity(HttpContext Context, HttpCaller Login, Certi
     }
 
     /// <param name="host">The node on which to open the session.</param>
-    /// <param name="door">The library name that CLIENT LIST shows for the session.</param>
-    /// <param name="ended">Closes the session, which aborts any pending call.</param>
+    /// <param name="libraryName">The library name that CLIENT LIST shows for the session.</param>
+    /// <param name="cancelled">Closes the session, which aborts any pending call.</param>
     /// <param name="limits">The limits of each reply; null for the largest that a command can have.</param>
-    internal HttpSession Open(NodeHost host, string door, CancellationToken ended, RespReplyLimits? limits = null)
+    internal HttpSession Open(NodeHost host, string libraryName, CancellationToken cancelled, RespReplyLimits? limits = null)
     {
-        string own = $"{new IPEndPoint(Context.Connection.LocalIpAddress ?? IPAddress.None, Context.Connection.LocalPort)}";
-        var connection = new InnerConnection(host.OpenClient, host.Clients, Login.Address, own, Certificate, limits);
-        return new HttpSession(connection, door, ended);
+        string localAddress = $"{new IPEndPoint(Context.Connection.LocalIpAddress ?? IPAddress.None, Context.Connection.LocalPort)}";
+        var connection = new InnerConnection(host.OpenClient, host.Clients, Login.Address, localAddress, Certificate, limits);
+        return new HttpSession(connection, libraryName, cancelled);
     }
 }

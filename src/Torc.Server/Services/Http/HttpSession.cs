@@ -15,16 +15,16 @@ namespace Torc.Server.Services.Http;
 internal sealed class HttpSession : IDisposable
 {
     private readonly InnerConnection _connection;
-    private readonly CancellationTokenRegistration _ending;
+    private readonly CancellationTokenRegistration _cancellation;
 
-    /// <param name="ended">
+    /// <param name="cancelled">
     /// Closes the connection, so that a pending <see cref="InnerConnection.CallAsync"/> throws.
     /// </param>
-    internal HttpSession(InnerConnection connection, string door, CancellationToken ended)
+    internal HttpSession(InnerConnection connection, string libraryName, CancellationToken cancelled)
     {
         _connection = connection;
-        connection.Client.Session.LibraryName = door;
-        _ending = ended.Register(() => connection.Client.End("the HTTP request was canceled"));
+        connection.Client.Session.LibraryName = libraryName;
+        _cancellation = cancelled.Register(() => connection.Client.End("the HTTP request was canceled"));
     }
 
     internal Login Login => _connection.Client.Session.Login;
@@ -77,7 +77,7 @@ internal sealed class HttpSession : IDisposable
 
     public void Dispose()
     {
-        _ending.Dispose();
+        _cancellation.Dispose();
         _connection.Client.End("it disconnected");
     }
 }

@@ -22,7 +22,7 @@ internal static class UntaggedKeysView
             return [];
         AccessControl access = host.Parts.Node.Access;
         var caller = HttpIdentity.Of(context, host);
-        KeyReader reader = caller.Visit.MaySeeKeyNames(host.Settings.Now, access.IsOpen)
+        KeyReader reader = caller.Guard.MaySeeKeyNames(host.Settings.Now, access.IsOpen)
             ? access.ReaderFor(caller.Login, HostClock.Now)
             : KeyReader.Nobody;
         return [.. found.Select(keys => Describe(keys, reader))];

@@ -23,7 +23,7 @@ internal sealed class WatchEndpoint(NodeHost host, int listenersMax)
     /// After this long without a change, a comment is sent to keep proxies from closing the connection and to detect
     /// dead clients.
     /// </summary>
-    private const string QuietMs = "15000";
+    private const string KeepAliveMs = "15000";
 
     private int _listeners;
 
@@ -47,7 +47,7 @@ internal sealed class WatchEndpoint(NodeHost host, int listenersMax)
             (int Code, string Why)? refusal = Interlocked.Increment(ref _listeners) > listenersMax
                 ? (StatusCodes.Status503ServiceUnavailable,
                 $"This node already has the maximum of {listenersMax} watchers over HTTP. Use TORC.WATCH instead.")
-                : caller.Visit.WatchRefusal(host.Settings.Now, host.Parts.Node.Access.IsOpen) is { } why ? (StatusCodes.Status403Forbidden, why)
+                : caller.Guard.WatchRefusal(host.Settings.Now, host.Parts.Node.Access.IsOpen) is { } why ? (StatusCodes.Status403Forbidden, why)
                 : context.Request.Query["prefix"].Count != 1
                     ? (StatusCodes.Status400BadRequest, $"Specify exactly one prefix, as in {Path}?prefix=config:")
                 : host is not { IsServing: true, IsStopping: false }
@@ -74,19 +74,19 @@ internal sealed class WatchEndpoint(NodeHost host, int listenersMax)
     /// </summary>
     private async Task<(int, string)?> Listen(HttpIdentity caller)
     {
-        (HttpRequest request, HttpResponse response, CancellationToken left) = (caller.Context.Request, caller.Context.Response, caller.Context.RequestAborted);
-        using HttpSession session = caller.Open(host, "watch", left);
+        (HttpRequest request, HttpResponse response, CancellationToken aborted) = (caller.Context.Request, caller.Context.Response, caller.Context.RequestAborted);
+        using HttpSession session = caller.Open(host, "watch", aborted);
         if (!await session.TryLogIn(caller.Login))
         {
             response.Headers.WWWAuthenticate = HttpAuthorization.Challenge;
             return (StatusCodes.Status401Unauthorized,
                 "Log in with the name and password of a user who may run torc.watch on this prefix.");
         }
-        if (request.Query["db"] is [{ } db, ..] && await session.Call(["SELECT", db]) is { IsError: true } unknown)
-            return (CodeOf(unknown), unknown.Text);
+        if (request.Query["db"] is [{ } db, ..] && await session.Call(["SELECT", db]) is { IsError: true } error)
+            return (CodeOf(error), error.Text);
         for (string revision = request.Headers["Last-Event-ID"].FirstOrDefault() ?? request.Query["from"].FirstOrDefault() ?? "0"; ;)
         {
-            RespValue answer = await session.Call(["TORC.WATCH", request.Query["prefix"]!, "FROM", revision, "WAIT", response.HasStarted ? QuietMs : "0"]);
+            RespValue answer = await session.Call(["TORC.WATCH", request.Query["prefix"]!, "FROM", revision, "WAIT", response.HasStarted ? KeepAliveMs : "0"]);
             if (answer.IsError)
                 return (CodeOf(answer), answer.Text);
             if (!response.HasStarted)
@@ -94,7 +94,7 @@ internal sealed class WatchEndpoint(NodeHost host, int listenersMax)
             if (HttpMethods.IsHead(request.Method))
                 return null;
             revision = answer["revision"]!.Text;
-            await response.Body.WriteAsync(EventOf(answer, isFirst: !response.HasStarted), left);
+            await response.Body.WriteAsync(EventOf(answer, isFirst: !response.HasStarted), aborted);
         }
     }
 

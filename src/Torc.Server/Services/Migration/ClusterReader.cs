@@ -10,7 +10,7 @@ namespace Torc.Server.Services.Migration;
 
 /// <summary>Reads a cluster's keys in their stored form. Each value is a consistent snapshot of its key.</summary>
 /// <param name="cluster">The connection that reads the keys.</param>
-/// <param name="limits">The default is <see cref="ReadLimits.OfCommandLine"/>.</param>
+/// <param name="limits">The default is <see cref="ReadLimits.ForCommandLine"/>.</param>
 internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits = null)
 {
     internal const int BatchKeys = 512;
@@ -20,7 +20,7 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
 
     private const int AttemptsMax = 5;
 
-    private readonly ReadLimits _limits = limits ?? ReadLimits.OfCommandLine;
+    private readonly ReadLimits _limits = limits ?? ReadLimits.ForCommandLine;
 
     /// <summary>Consumes a long value piece by piece, as <see cref="IExportWriter.TryWriteInPieces"/> does.</summary>
     internal delegate bool PieceConsumer(int database, SavedValue start, IEnumerable<ReadOnlyMemory<byte>> rest);
@@ -63,7 +63,7 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
 
     /// <summary>The code of each function library, by its name.</summary>
     internal Dictionary<string, byte[]> Functions() => cluster.Require(0, "FUNCTION", "LIST", "WITHCODE").Items
-        .ToDictionary(static one => one["library_name"]!.Text, static one => one["library_code"]!.Bytes.ToArray());
+        .ToDictionary(static library => library["library_name"]!.Text, static library => library["library_code"]!.Bytes.ToArray());
 
     private bool IsFeedStream(byte[] key, Dictionary<string, int> streamCounts)
     {

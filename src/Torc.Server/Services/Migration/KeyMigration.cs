@@ -48,7 +48,7 @@ internal sealed class KeyMigration(
         _refusal = null;
         List<(byte[] Key, SavedValue? Value)> waiting = [];
         long bytes = 0;
-        IEnumerable<SavedValue?> values = new ClusterReader(cluster, ReadLimits.OfNode).Read(database, options.Keys);
+        IEnumerable<SavedValue?> values = new ClusterReader(cluster, ReadLimits.ForNode).Read(database, options.Keys);
         foreach ((byte[] key, SavedValue? value) in options.Keys.Zip(values))
         {
             if (value is not null || _sent.Contains(key))
@@ -85,7 +85,7 @@ internal sealed class KeyMigration(
 
     private object[] RestoreCommandOf(SavedValue value)
     {
-        long ttlMs = value.Head.DeadlineMs == 0 ? 0 : Math.Max(1, value.Head.DeadlineMs - HostClock.Now.WallMs);
+        long ttlMs = value.Head.ExpiryMs == 0 ? 0 : Math.Max(1, value.Head.ExpiryMs - HostClock.Now.WallMs);
         object[] command = ["RESTORE", value.Key, ttlMs, RdbValues.Dump(Exporter.RequireSingleValue(value, database))];
         return options.Replaces || _sent.Contains(value.Key) ? [.. command, "REPLACE"] : command;
     }

@@ -21,7 +21,7 @@ internal static class LocalImportNote
         if (host.View.Map is not { } map)
             return false;
         ushort partition = (ushort)map.PartitionOf(Slots.Of(ImportNote.Key));
-        if (!map.IsReplica(partition, host.View.Self) || !host.Parts.Node.IsCompleteHere(partition))
+        if (!map.IsReplica(partition, host.View.Self) || !host.Parts.Node.IsInSyncHere(partition))
             return false;
         ShardHost shard = host.Shards[host.Parts.Node.ShardOf(partition)];
         var key = new RecordKey(KeyspaceSettings.SystemId, partition, ImportNote.Key);

@@ -6,8 +6,8 @@ namespace Torc.Server.Services.Migration;
 /// <param name="PieceBytes">The length of the pieces of a longer value.</param>
 internal sealed record ReadLimits(int JoinedBytesMax, int AtOnceBytesMax = 64 << 20, int PieceBytes = 4 << 20)
 {
-    internal static ReadLimits OfCommandLine { get; } = new(JoinedBytesMax: 1 << 30);
+    internal static ReadLimits ForCommandLine { get; } = new(JoinedBytesMax: 1 << 30);
 
     /// <summary>The lower limits for SYNC and MIGRATE, which use the node's memory.</summary>
-    internal static ReadLimits OfNode { get; } = new(JoinedBytesMax: 128 << 20);
+    internal static ReadLimits ForNode { get; } = new(JoinedBytesMax: 128 << 20);
 }

@@ -50,7 +50,7 @@ internal sealed partial class TransferRunner(
         using var reply = new ByteWriter();
         try
         {
-            var inner = new InnerConnection(open, clients, caller.Client.Address, localAddress: "", visitor: null);
+            var inner = new InnerConnection(open, clients, caller.Client.Address, localAddress: "", identity: null);
             using var cluster = new InnerChannel(inner, caller);
             cluster.LogIn();
             OpenImport.RequireNone(cluster);
@@ -66,7 +66,7 @@ internal sealed partial class TransferRunner(
                 : $"ERR {error.Message}");
         }
         Interlocked.Decrement(ref _running);
-        caller.Client.Act(_ => answer(reply.Written.ToArray(), HostClock.Now));
+        caller.Client.WithSession(_ => answer(reply.Written.ToArray(), HostClock.Now));
     }
 
     private string Migrate(ICommandChannel cluster, MigrateOptions options, int database)
@@ -87,7 +87,7 @@ internal sealed partial class TransferRunner(
         using var writer = new RdbWriter(Send, isForValkey: false);
         try
         {
-            new Exporter(cluster, static _ => { }, ReadLimits.OfNode).Run(writer, ClusterReader.Databases);
+            new Exporter(cluster, static _ => { }, ReadLimits.ForNode).Run(writer, ClusterReader.Databases);
             reply.Write(mark);
         }
         catch (Exception error) when (hasBegun)
@@ -100,14 +100,14 @@ internal sealed partial class TransferRunner(
         void Send(ReadOnlyMemory<byte> bytes)
         {
             if (!hasBegun)
-                client.Act(session => session.Output.Write([.. "$EOF:"u8, .. mark, .. "\r\n"u8]));
+                client.WithSession(session => session.Output.Write([.. "$EOF:"u8, .. mark, .. "\r\n"u8]));
             hasBegun = true;
             for (int start = 0; start < bytes.Length; start += UnsentBytesMax)
             {
                 while (client is { IsClosed: false, WaitingBytes: > UnsentBytesMax })
                     Thread.Sleep(InnerConnection.PollMs);
                 ReadOnlyMemory<byte> piece = bytes.Slice(start, Math.Min(UnsentBytesMax, bytes.Length - start));
-                client.Act(session => session.Output.Write(piece.Span));
+                client.WithSession(session => session.Output.Write(piece.Span));
             }
         }
     }
@@ -128,7 +128,7 @@ internal sealed partial class TransferRunner(
         internal void LogIn()
         {
             bool isLoggedIn = false;
-            inner.Client.Act(session =>
+            inner.Client.WithSession(session =>
             {
                 isLoggedIn = session.Login.TryServeCommandOf(caller.User);
                 session.LibraryName = "transfer";

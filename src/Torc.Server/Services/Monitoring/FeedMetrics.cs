@@ -26,20 +26,20 @@ internal static class FeedMetrics
         ByGroup("torc_feed_pending_entries", "Entries that a consumer group has read but not acknowledged.",
             static group => group.Pending);
 
-        void ByFeed(string name, string help, Func<FeedReport, double> figure)
+        void ByFeed(string name, string help, Func<FeedReport, double> measure)
         {
             to.Family(name, MetricType.Gauge, help);
             foreach (FeedReport feed in feeds)
-                to.Sample(figure(feed), ("feed", feed.Name));
+                to.Sample(measure(feed), ("feed", feed.Name));
         }
 
-        void ByGroup(string name, string help, Func<FeedGroupReport, double> figure)
+        void ByGroup(string name, string help, Func<FeedGroupReport, double> measure)
         {
             to.Family(name, MetricType.Gauge, help);
             foreach (FeedReport feed in feeds)
             {
-                foreach (FeedGroupReport group in feed.Groups.OrderByDescending(static one => one.Lag).Take(GroupsMax))
-                    to.Sample(figure(group), ("feed", feed.Name), ("group", group.Name));
+                foreach (FeedGroupReport group in feed.Groups.OrderByDescending(static candidate => candidate.Lag).Take(GroupsMax))
+                    to.Sample(measure(group), ("feed", feed.Name), ("group", group.Name));
             }
         }
     }

@@ -20,15 +20,15 @@ internal static class HotKeyMetrics
             "Bytes per second of the requests and replies for the keys with the most traffic, by rank.", 1);
         Ranked(HotKeyOrder.Processor, "torc_hot_key_processor_ratio",
             "Fraction of one CPU that shards spend on the most expensive keys, by rank.", 1e-6);
-        CoalescingCounts taming = hot.Coalescing;
-        to.Single("torc_hot_keys_tamed", MetricType.Gauge, "Hot keys whose requests are being coalesced.", taming.Keys);
+        CoalescingCounts coalescing = hot.Coalescing;
+        to.Single("torc_hot_keys_tamed", MetricType.Gauge, "Hot keys whose requests are being coalesced.", coalescing.Keys);
         to.Family("torc_hot_requests_spared_total", MetricType.Counter,
             "Requests for hot keys that were coalesced with another request.")
-            .Sample(taming.Reads, ("kind", "read")).Sample(taming.Writes, ("kind", "write")).Sample(taming.Increments, ("kind", "increment"));
+            .Sample(coalescing.Reads, ("kind", "read")).Sample(coalescing.Writes, ("kind", "write")).Sample(coalescing.Increments, ("kind", "increment"));
 
         void Ranked(HotKeyOrder order, string name, string help, double unit)
         {
-            IReadOnlyList<HotKey> keys = hot.Now(Ranks, order);
+            IReadOnlyList<HotKey> keys = hot.Top(Ranks, order);
             to.Family(name, MetricType.Gauge, help);
             for (int rank = 1; rank <= Ranks; rank++)
             {

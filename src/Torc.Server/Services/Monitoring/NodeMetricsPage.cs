@@ -20,7 +20,7 @@ namespace Torc.Server.Services.Monitoring;
 /// <summary>Writes the Prometheus metrics of a running node.</summary>
 internal static class NodeMetricsPage
 {
-    internal static void Write(PrometheusWriter to, NodeHost host, NodeMonitor watch, BackupState? backups)
+    internal static void Write(PrometheusWriter to, NodeHost host, NodeMonitor monitor, BackupState? backups)
     {
         WriteCommands(to, host.Parts.Node.Metrics);
         WriteMetrics.Write(to, host.Parts.Node);
@@ -39,8 +39,8 @@ internal static class NodeMetricsPage
         to.Family("torc_events_total", MetricType.Counter,
             "Events in the node, by kind, such as repairs, timeouts, expirations and speculative reads.");
         foreach ((NodeEventKind kind, long count) in host.Parts.Events.Counts)
-            to.Sample(count, ("event", Snake(kind.ToString())));
-        WriteProcess(to, host, watch);
+            to.Sample(count, ("event", SnakeCase(kind.ToString())));
+        WriteProcess(to, host, monitor);
     }
 
     private static void WriteCommands(PrometheusWriter to, NodeMetrics metrics)
@@ -59,24 +59,24 @@ internal static class NodeMetricsPage
         }
         to.Family("torc_command_seconds", MetricType.Histogram, "Time from a command's arrival to its reply.");
         foreach (CommandCounter command in used.Where(static command => command.Calls > 0))
-            to.Powers(NodeMetrics.LatencyBuckets, command.InBucket, command.Micros, ("command", command.Name));
+            to.Log2Histogram(NodeMetrics.LatencyBuckets, command.InBucket, command.Micros, ("command", command.Name));
         Dictionary<string, long> errors = metrics.Errors.ByCode.ToDictionary();
         to.Family("torc_failures_total", MetricType.Counter,
             "Errors caused by the cluster and not by the client, by error code.");
-        foreach (string word in LoadCounts.Faults)
-            to.Sample(errors.GetValueOrDefault(word), ("error", word));
+        foreach (string code in LoadCounts.Faults)
+            to.Sample(errors.GetValueOrDefault(code), ("error", code));
     }
 
     private static void WriteIndexes(PrometheusWriter to, NodeIndexes indexes)
     {
-        IndexFigures figures = indexes.Figures;
+        SearchIndexStats figures = indexes.Stats;
         to.Single("torc_indexes", MetricType.Gauge, "Search indexes in the cluster.", indexes.Count);
         to.Single("torc_index_bytes", MetricType.Gauge, "Memory used by this node's indexes.", figures.Bytes);
         to.Single("torc_index_documents", MetricType.Gauge, "Documents in this node's indexes.", figures.Documents);
         to.Single("torc_index_partitions_unbuilt", MetricType.Gauge,
             "Partitions that this node still has to index, counted once per index.", figures.Unbuilt);
         to.Single("torc_index_parts_given_up", MetricType.Gauge,
-            "Indexes that did not fit into index-memory-max, counted once per shard.", figures.GivenUp);
+            "Indexes that did not fit into index-memory-max, counted once per shard.", figures.Unloaded);
         to.Single("torc_cursors", MetricType.Gauge, "Open FT.AGGREGATE cursors on this node.", indexes.Cursors.Count);
     }
 
@@ -90,7 +90,7 @@ internal static class NodeMetricsPage
         to.Single("torc_client_output_bytes_total", MetricType.Counter, "Bytes of replies to clients.", host.Clients.OutputBytes);
         to.Family("torc_topics", MetricType.Gauge, "Channels and patterns that clients of this node are subscribed to, by kind.");
         foreach (TopicKind kind in new[] { TopicKind.Channel, TopicKind.Pattern, TopicKind.ShardChannel })
-            to.Sample(host.Parts.Node.Broker.CountOf(kind), ("kind", Snake(kind.ToString())));
+            to.Sample(host.Parts.Node.Broker.CountOf(kind), ("kind", SnakeCase(kind.ToString())));
         to.Single("torc_publications_dropped_total", MetricType.Counter,
             "Times that published messages were dropped for a peer that could not keep up.", host.Broker.Dropped);
     }
@@ -106,28 +106,28 @@ internal static class NodeMetricsPage
             host.Parts.Node.Shards.Sum(static shard => shard.Keys.Now.LostWrites));
         to.Single("torc_maxmemory_bytes", MetricType.Gauge, "The maxmemory limit; 0 if there is none.",
             host.Parts.Node.Options.MaxMemoryBytes);
-        to.Single("torc_keys_with_deadline", MetricType.Gauge, "Live keys with a TTL.", totals.KeysWithDeadline);
+        to.Single("torc_keys_with_deadline", MetricType.Gauge, "Live keys with a TTL.", totals.KeysWithExpiry);
         to.Family("torc_hint_waiting_bytes", MetricType.Gauge,
             "Bytes of hints that this node stores for each replica that is down.");
         foreach ((ushort target, long bytes) in totals.HintBytes)
             to.Sample(bytes, ("target", $"{target}"));
-        IReadOnlyList<DataCentreLag> lags = totals.LagsIn(host.View);
+        IReadOnlyList<DataCenterLag> lags = totals.LagsIn(host.View);
         to.Family("torc_dc_behind_seconds", MetricType.Gauge,
             "Age of the oldest write coordinated by this node that a replica in another data center has not "
             + "acknowledged.");
-        foreach (DataCentreLag lag in lags)
-            to.Sample(lag.BehindMicros / 1e6, ("dc", lag.DataCentre));
+        foreach (DataCenterLag lag in lags)
+            to.Sample(lag.BehindMicros / 1e6, ("dc", lag.DataCenter));
         to.Family("torc_dc_hint_bytes", MetricType.Gauge,
             "Bytes of hints that this node stores for replicas in another data center.");
-        foreach (DataCentreLag lag in lags)
-            to.Sample(lag.HintBytes, ("dc", lag.DataCentre));
+        foreach (DataCenterLag lag in lags)
+            to.Sample(lag.HintBytes, ("dc", lag.DataCenter));
         to.Single("torc_tombstones", MetricType.Gauge, "Tombstones that have not been collected yet.",
             totals.Tombstones);
         to.Single("torc_tombstones_collected_total", MetricType.Counter,
             "Tombstones collected after every replica had received them.", totals.TombstonesCollected);
         to.Single("torc_garbage_floor_timestamp_seconds", MetricType.Gauge,
             "Tombstone GC watermark: older tombstones have been collected in every partition that has any; 0 if none "
-            + "has been collected or there are none.", (totals.GarbageFloorMs ?? 0) / 1000);
+            + "has been collected or there are none.", (totals.GcWatermarkMs ?? 0) / 1000);
         Gauge("torc_records", "Records in the key directories, tombstones included.", static shard => shard.Records);
         Gauge("torc_live_bytes", "Bytes of live records.", static shard => shard.LiveBytes);
         Gauge("torc_disk_bytes", "Bytes of segment files.", static shard => shard.DiskBytes);
@@ -156,15 +156,15 @@ internal static class NodeMetricsPage
         Counter("torc_stalled_puts_total", "Appends that had to wait for space in the log.", static shard => shard.StalledPutsTotal);
         PagingMetrics.Write(to, totals.Paging);
 
-        void Gauge(string name, string help, Func<StoreStatistics, long> figure) => Family(name, MetricType.Gauge, help, figure);
+        void Gauge(string name, string help, Func<StoreStatistics, long> measure) => Family(name, MetricType.Gauge, help, measure);
 
-        void Counter(string name, string help, Func<StoreStatistics, long> figure) => Family(name, MetricType.Counter, help, figure);
+        void Counter(string name, string help, Func<StoreStatistics, long> measure) => Family(name, MetricType.Counter, help, measure);
 
-        void Family(string name, MetricType type, string help, Func<StoreStatistics, long> figure)
+        void Family(string name, MetricType type, string help, Func<StoreStatistics, long> measure)
         {
             to.Family(name, type, help);
             for (int shard = 0; shard < totals.Shards.Count; shard++)
-                to.Sample(figure(totals.Shards[shard]), ("shard", $"{shard}"));
+                to.Sample(measure(totals.Shards[shard]), ("shard", $"{shard}"));
         }
     }
 
@@ -176,7 +176,7 @@ internal static class NodeMetricsPage
             to.Histogram(shard.Committer.Flushes, ("shard", $"{shard.Index}"));
         to.Family("torc_operations", MetricType.Gauge, "Requests in progress that are waiting for peers or storage.");
         foreach (ShardHost shard in host.Shards)
-            to.Sample(shard.OperationsUnderWay, ("shard", $"{shard.Index}"));
+            to.Sample(shard.OperationsInProgress, ("shard", $"{shard.Index}"));
         to.Single("torc_cold_reads_waiting", MetricType.Gauge, "Disk reads that are waiting for a thread.",
             host.ColdReaders.Waiting);
     }
@@ -189,14 +189,14 @@ internal static class NodeMetricsPage
             to.Single("torc_map_epoch", MetricType.Gauge, "Epoch of the cluster map.", map.Epoch);
             to.Single("torc_partitions_incomplete", MetricType.Gauge,
                 "Partitions on this node that are catching up and may lack acknowledged writes.",
-                Incomplete(host, map));
+                CountCatchingUp(host, map));
         }
-        if (ClusterSummaries.Of(view, host.Parts.Node.IsCompleteHere) is { } outlook)
+        if (ClusterSummaries.Of(view, host.Parts.Node.IsInSyncHere) is { } summary)
         {
             to.Single(
                 "torc_partitions_unavailable", MetricType.Gauge,
                 "Partitions with too few replicas up and in sync for the default consistency levels.",
-                outlook.PartitionsShort);
+                summary.PartitionsShort);
         }
         to.Single("torc_clock_trusted", MetricType.Gauge, "1 when this node's clock agrees with its peers'.", view.ClockIsTrusted ? 1 : 0);
         to.Family("torc_peer_up", MetricType.Gauge, "1 for each peer that this node considers up.");
@@ -238,11 +238,11 @@ internal static class NodeMetricsPage
             repair.Rounds);
     }
 
-    private static void WriteProcess(PrometheusWriter to, NodeHost host, NodeMonitor watch)
+    private static void WriteProcess(PrometheusWriter to, NodeHost host, NodeMonitor monitor)
     {
         to.Single("torc_uptime_seconds", MetricType.Gauge, "Seconds since the node started.",
             host.ProcessEnvironment.UptimeSeconds);
-        if (watch.DiskRoom() is (long free, > 0 and long size))
+        if (monitor.DiskSpace() is (long free, > 0 and long size))
         {
             to.Single("torc_disk_free_bytes", MetricType.Gauge, "Free space on the file system of the data directory.",
                 free);
@@ -258,16 +258,16 @@ internal static class NodeMetricsPage
             "Time that the process was paused for garbage collection.", GC.GetTotalPauseDuration().TotalSeconds);
     }
 
-    private static int Incomplete(NodeHost host, ClusterMap map)
+    private static int CountCatchingUp(NodeHost host, ClusterMap map)
     {
-        int incomplete = 0;
+        int catchingUp = 0;
         for (int partition = 0; partition < map.PartitionCount; partition++)
-            incomplete += map.IsReplica(partition, host.View.Self) && !host.Parts.Node.IsCompleteHere(partition) ? 1 : 0;
-        return incomplete;
+            catchingUp += map.IsReplica(partition, host.View.Self) && !host.Parts.Node.IsInSyncHere(partition) ? 1 : 0;
+        return catchingUp;
     }
 
     /// <summary>Converts a name to snake case, for example ReadRepaired to read_repaired.</summary>
-    private static string Snake(string words) =>
-        string.Concat(words.Select(static (letter, place) =>
-            char.IsUpper(letter) ? (place == 0 ? "" : "_") + char.ToLowerInvariant(letter) : letter.ToString()));
+    private static string SnakeCase(string words) =>
+        string.Concat(words.Select(static (letter, index) =>
+            char.IsUpper(letter) ? (index == 0 ? "" : "_") + char.ToLowerInvariant(letter) : letter.ToString()));
 }

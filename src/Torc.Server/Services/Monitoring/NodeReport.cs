@@ -23,8 +23,8 @@ namespace Torc.Server.Services.Monitoring;
 internal sealed class NodeReport(SettingValues settings, RespListener listener, NodeTls tls, Exposure exposure) : INodeReport
 {
     private volatile NodeHost? _host;
-    private volatile bool _wasWhole; // all replicas have been in sync at some point since startup
-    private NodeMonitor? _watch;
+    private volatile bool _wasInSync; // all replicas have been in sync at some point since startup
+    private NodeMonitor? _monitor;
     private BackupHost? _backups;
 
     private NodeHost? Host => _host;
@@ -32,7 +32,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
     internal Exposure Exposure => exposure;
 
     public string? NotReadyBecause => StartProblem ?? (Host is { View: { Membership: MembershipState.Member } view } host
-        ? PeerReadiness.Unservable(view, host.Parts.Node.IsCompleteHere)
+        ? PeerReadiness.Unservable(view, host.Parts.Node.IsInSyncHere)
         : null);
 
     /// <summary>
@@ -61,8 +61,8 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
                 MembershipState.Lost => "the node was declared lost in a failover",
                 MembershipState.Replaced =>
                     "another process with a copy of this node's data directory has replaced it; stop one of the two",
-                _ => PeerReadiness.ShortageOf(host.View) ?? PeerReadiness.Unlinked(host.View, host.Serving) ?? CatchingUp(host)
-                    ?? PeerReadiness.Unheard(host.View, host.Parts.Node.IsCompleteHere, host.Serving) ?? listener.Problem,
+                _ => PeerReadiness.QuorumShortage(host.View) ?? PeerReadiness.Unlinked(host.View, host.Uptime) ?? CatchingUp(host)
+                    ?? PeerReadiness.AwaitingSyncReports(host.View, host.Parts.Node.IsInSyncHere, host.Uptime) ?? listener.Problem,
             };
         }
     }
@@ -81,8 +81,8 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
                 return reason;
             bool lacksOthers = host.View.Membership switch
             {
-                MembershipState.Forming => host.Serving > PeerReadiness.HearingMax && host.Parts.Node.Control.FormationProblem is not { Length: > 0 },
-                MembershipState.Member => host.Serving > PeerReadiness.LinkingMax && PeerReadiness.ShortageOf(host.View) is not null,
+                MembershipState.Forming => host.Uptime > PeerReadiness.GossipGrace && host.Parts.Node.Control.FormationProblem is not { Length: > 0 },
+                MembershipState.Member => host.Uptime > PeerReadiness.ConnectGrace && PeerReadiness.QuorumShortage(host.View) is not null,
                 _ => false,
             };
             return lacksOthers ? null : reason;
@@ -92,7 +92,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
     public string? Limitation => Host is { IsServing: true } host ? LimitationOf(host) ?? PartlyUnservable(host) : null;
 
     private static string? PartlyUnservable(NodeHost host) => host.View is { Membership: MembershipState.Member } view
-        ? PeerReadiness.PartlyUnservable(view, host.Parts.Node.IsCompleteHere)
+        ? PeerReadiness.PartlyUnservable(view, host.Parts.Node.IsInSyncHere)
         : null;
 
     private static string? LimitationOf(NodeHost host)
@@ -127,30 +127,30 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
     /// </summary>
     private string? CatchingUp(NodeHost host)
     {
-        if (_wasWhole)
+        if (_wasInSync)
             return null;
         ClusterMap map = host.View.Map!;
-        (int held, int incomplete) = CopiesOf(host, map);
-        _wasWhole = incomplete == 0;
-        bool goesOn = Enumerable.Range(0, map.PartitionCount).Any(partition => map.IsReplica(partition, host.View.Self)
-            && !host.Parts.Node.IsCompleteHere(partition) && Array.TrueForAll(map.ReplicasOf(partition).ToArray(),
+        (int held, int catchingUp) = CountReplicas(host, map);
+        _wasInSync = catchingUp == 0;
+        bool canCatchUp = Enumerable.Range(0, map.PartitionCount).Any(partition => map.IsReplica(partition, host.View.Self)
+            && !host.Parts.Node.IsInSyncHere(partition) && Array.TrueForAll(map.ReplicasOf(partition).ToArray(),
                 node => host.View.IsUp(node) || map.NodeOf(node)!.State == NodeState.Gone));
-        return goesOn
-            ? $"{incomplete} of this node's {held} partitions are still catching up with the other replicas"
+        return canCatchUp
+            ? $"{catchingUp} of this node's {held} partitions are still catching up with the other replicas"
             : null;
     }
 
     /// <summary>Called once the node has started. Until then, reports describe a node that is starting.</summary>
-    internal void Attach(NodeHost host, NodeMonitor watch, BackupHost? backups)
+    internal void Attach(NodeHost host, NodeMonitor monitor, BackupHost? backups)
     {
-        _watch = watch;
+        _monitor = monitor;
         _backups = backups;
         _host = host; // last, because other threads read the rest only after they have seen it
     }
 
     public NodeStatus Self(int seconds)
     {
-        NodeStatus listed = Listed(AsMapped(NodeConfiguration.Self(settings, OwnId, 0), Host?.View.Map)) with
+        NodeStatus status = BasicStatus(WithMapPlacement(NodeConfiguration.Self(settings, OwnId, 0), Host?.View.Map)) with
         {
             ProcessId = Environment.ProcessId,
             Version = BuildInfo.Version,
@@ -160,9 +160,9 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
             Warnings = [.. exposure.Warnings(), .. tls.Warnings],
         };
         if (Host is not { IsServing: true } host)
-            return listed with { State = "starting", Problem = NotReadyBecause ?? "" };
+            return status with { State = "starting", Problem = NotReadyBecause ?? "" };
         StorageTotals totals = host.Totals();
-        listed = listed with
+        status = status with
         {
             Epoch = host.View.Map?.Epoch ?? 0,
             Keys = totals.LiveKeys,
@@ -170,22 +170,22 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
             DiskBytes = totals.Sum(static shard => shard.DiskBytes),
             Clients = host.Clients.Count,
             RemoteDataCentres = [.. totals.LagsIn(host.View)
-                .Select(static lag => new LagStatus(lag.DataCentre, lag.BehindMicros / 1e6, lag.HintBytes))],
+                .Select(static lag => new LagStatus(lag.DataCenter, lag.BehindMicros / 1e6, lag.HintBytes))],
             UptimeSeconds = host.ProcessEnvironment.UptimeSeconds,
             Problem = Problem(host, totals),
-            Vitals = _watch!.Vitals(totals, _backups?.State, seconds) with
+            Vitals = _monitor!.Vitals(totals, _backups?.State, seconds) with
             {
                 HasUnfinishedImport = LocalImportNote.IsSet(host),
             },
         };
         return host.View.Membership switch
         {
-            MembershipState.Forming => listed with { State = "forming" },
-            MembershipState.Joining => listed with { State = "joining" },
-            MembershipState.Removed => listed with { State = "removed" },
-            MembershipState.Lost => listed with { State = "lost" },
-            MembershipState.Replaced => listed with { State = "replaced" },
-            _ => WithPartitions(listed, host, host.View.Map!),
+            MembershipState.Forming => status with { State = "forming" },
+            MembershipState.Joining => status with { State = "joining" },
+            MembershipState.Removed => status with { State = "removed" },
+            MembershipState.Lost => status with { State = "lost" },
+            MembershipState.Replaced => status with { State = "replaced" },
+            _ => WithPartitions(status, host, host.View.Map!),
         };
     }
 
@@ -195,17 +195,17 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
         ClusterMap? map = view?.Map ?? Host?.Parts.Node.Control.SeenMap;
         IEnumerable<NodeInfo> nodes = map is null ? FirstNodes()
             : view!.Membership == MembershipState.Joining ? map.Nodes.Append(Host!.Parts.Node.Control.Self)
-            : Newest(view);
+            : CurrentNodes(view);
         return new ClusterStatus
         {
             ClusterId = map is null ? "" : ClusterId(map),
             Epoch = map?.Epoch ?? 0,
-            AnsweredBy = Shown(OwnId),
-            ReplicationFactor = (map?.Copies ?? settings.Get(SettingTable.ReplicationFactor)).Total,
-            Copies = (map?.Copies ?? settings.Get(SettingTable.ReplicationFactor)).ToString(),
+            AnsweredBy = DisplayId(OwnId),
+            ReplicationFactor = (map?.WantedReplicas ?? settings.Get(SettingTable.ReplicationFactor)).Total,
+            Copies = (map?.WantedReplicas ?? settings.Get(SettingTable.ReplicationFactor)).ToString(),
             Partitions = map?.PartitionCount ?? settings.Get(SettingTable.Partitions),
-            Nodes = [.. nodes.Select(Listed)],
-            Outlook = Host is { IsServing: true } host ? Outlook(view ?? host.View, host.Parts.Node) : null,
+            Nodes = [.. nodes.Select(BasicStatus)],
+            Outlook = Host is { IsServing: true } host ? Summarize(view ?? host.View, host.Parts.Node) : null,
         };
     }
 
@@ -214,7 +214,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
         if (Host?.View is not { Map: { } map } view)
             return null;
         var replicas = new Dictionary<int, int>();
-        var firsts = new Dictionary<int, int>();
+        var firstReplicas = new Dictionary<int, int>();
         var partitions = new List<PartitionStatus>(map.PartitionCount);
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {
@@ -226,18 +226,18 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
             });
             foreach (int holder in holders)
                 replicas[holder] = replicas.GetValueOrDefault(holder) + 1;
-            firsts[holders[0]] = firsts.GetValueOrDefault(holders[0]) + 1;
+            firstReplicas[holders[0]] = firstReplicas.GetValueOrDefault(holders[0]) + 1;
         }
         return new RingStatus
         {
             ClusterId = ClusterId(map),
             Epoch = map.Epoch,
             ReplicationFactor = map.ReplicationFactor,
-            Copies = map.Copies.ToString(),
+            Copies = map.WantedReplicas.ToString(),
             Partitions = partitions,
-            Nodes = [.. Newest(view).Select(node => new ShareStatus(
-                node.Id, new HostAndPort(node.Host, node.RespPort).ToString(), node.DataCentre, node.Rack, node.Weight,
-                replicas.GetValueOrDefault(node.Id), firsts.GetValueOrDefault(node.Id)))],
+            Nodes = [.. CurrentNodes(view).Select(node => new ShareStatus(
+                node.Id, new HostAndPort(node.Host, node.RespPort).ToString(), node.DataCenter, node.Rack, node.Weight,
+                replicas.GetValueOrDefault(node.Id), firstReplicas.GetValueOrDefault(node.Id)))],
         };
     }
 
@@ -247,29 +247,29 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
             NotReadyBecause is null ? 1 : 0);
         tls.WriteMetrics(to);
         if (Host is { IsServing: true } host)
-            NodeMetricsPage.Write(to, host, _watch!, _backups?.State);
+            NodeMetricsPage.Write(to, host, _monitor!, _backups?.State);
     }
 
-    private static ClusterSummary? Outlook(ClusterView view, TorcNode node) =>
-        ClusterSummaries.Of(view, node.IsCompleteHere) is { } summary
+    private static ClusterSummary? Summarize(ClusterView view, TorcNode node) =>
+        ClusterSummaries.Of(view, node.IsInSyncHere) is { } summary
             ? summary with { SplitFrom = node.Control.Split.OtherSide ?? "" }
             : null;
 
-    private ushort OwnId => Host?.Parts.Node.Control.Self.Id ?? (settings.PlaceAmongFirstNodes is >= 0 and int place ? (ushort)place : NodeInfo.NoId);
+    private ushort OwnId => Host?.Parts.Node.Control.Self.Id ?? (settings.FirstNodeIndex is >= 0 and int index ? (ushort)index : NodeInfo.NoId);
 
-    private static int Shown(ushort id) => id == NodeInfo.NoId ? -1 : id;
+    private static int DisplayId(ushort id) => id == NodeInfo.NoId ? -1 : id;
 
     private static string ClusterId(ClusterMap map) => map.ClusterId.ToString("x16", CultureInfo.InvariantCulture);
 
     /// <summary>Nodes of the map, each as it last described itself.</summary>
-    private static IEnumerable<NodeInfo> Newest(ClusterView view) =>
-        view.Peers.Select(peer => AsMapped(peer.Node, view.Map));
+    private static IEnumerable<NodeInfo> CurrentNodes(ClusterView view) =>
+        view.Peers.Select(peer => WithMapPlacement(peer.Node, view.Map));
 
     /// <summary>
     /// Takes a member's data center, rack and weight from the cluster map, which overrides the node's current settings.
     /// </summary>
-    private static NodeInfo AsMapped(NodeInfo node, ClusterMap? map) => map?.NodeOf(node.Id) is { } mapped
-        ? node with { DataCentre = mapped.DataCentre, Rack = mapped.Rack, Weight = mapped.Weight }
+    private static NodeInfo WithMapPlacement(NodeInfo node, ClusterMap? map) => map?.NodeOf(node.Id) is { } mapped
+        ? node with { DataCenter = mapped.DataCenter, Rack = mapped.Rack, Weight = mapped.Weight }
         : node;
 
     /// <summary>
@@ -279,15 +279,15 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
         ? NodeConfiguration.Self(settings, OwnId, 0)
         : new NodeInfo((ushort)id, address.ToString(), address.Host, 0, 0, "", "", 0, 0));
 
-    private NodeStatus Listed(NodeInfo node) => new()
+    private NodeStatus BasicStatus(NodeInfo node) => new()
     {
-        Id = Shown(node.Id),
+        Id = DisplayId(node.Id),
         State = "down",
         PeerAddress = node.PeerAddress,
         RespAddress = node.RespPort == 0 ? "" : new HostAndPort(node.Host, node.RespPort).ToString(),
         HttpAddress = node.HttpPort == 0 ? "" : new HostAndPort(node.Host, node.HttpPort).ToString(),
         ClusterAddress = ClusterPortOf(node) is > 0 and int port ? new HostAndPort(node.Host, port).ToString() : "",
-        DataCentre = node.DataCentre,
+        DataCentre = node.DataCenter,
         Rack = node.Rack,
         Weight = node.Weight,
     };
@@ -297,21 +297,21 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
 
     private static NodeStatus WithPartitions(NodeStatus status, NodeHost host, ClusterMap map)
     {
-        (int held, int incomplete) = CopiesOf(host, map);
-        return status with { State = incomplete > 0 ? "incomplete" : "up", Partitions = held, IncompletePartitions = incomplete };
+        (int held, int catchingUp) = CountReplicas(host, map);
+        return status with { State = catchingUp > 0 ? "incomplete" : "up", Partitions = held, IncompletePartitions = catchingUp };
     }
 
-    private static (int Held, int Incomplete) CopiesOf(NodeHost host, ClusterMap map)
+    private static (int Held, int Incomplete) CountReplicas(NodeHost host, ClusterMap map)
     {
-        int held = 0, incomplete = 0;
+        int held = 0, catchingUp = 0;
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {
             if (!map.IsReplica(partition, host.View.Self))
                 continue;
             held++;
-            incomplete += host.Parts.Node.IsCompleteHere(partition) ? 0 : 1;
+            catchingUp += host.Parts.Node.IsInSyncHere(partition) ? 0 : 1;
         }
-        return (held, incomplete);
+        return (held, catchingUp);
     }
 
     private string Problem(NodeHost host, StorageTotals totals)

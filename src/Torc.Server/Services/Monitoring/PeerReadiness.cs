@@ -14,25 +14,25 @@ internal static class PeerReadiness
     /// For this long after startup, the node is not ready until it is connected to every member that may be alive,
     /// because a rolling restart proceeds as soon as the node is ready.
     /// </summary>
-    public static readonly TimeSpan LinkingMax = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan ConnectGrace = TimeSpan.FromSeconds(10);
 
     /// <summary>Within this time, a node hears of every live member, at least through gossip.</summary>
-    public static readonly TimeSpan HearingMax = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan GossipGrace = TimeSpan.FromSeconds(3);
 
     /// <summary>
     /// Checks whether too few nodes are up for any quorum. If the default consistency levels are local, only this
     /// node's data center counts.
     /// </summary>
-    public static string? ShortageOf(ClusterView view)
+    public static string? QuorumShortage(ClusterView view)
     {
         ClusterMap map = view.Map!;
         KeyspaceSettings? defaults = map.KeyspaceOf(0);
         bool isLocal = defaults is not null && Levels.IsLocal(defaults.Read) && Levels.IsLocal(defaults.Write);
-        NodeInfo[] nodes = [.. map.Nodes.Where(node => !isLocal || map.DataCentreOf(node.Id) == map.DataCentreOf(view.Self))];
-        int copies = isLocal && map.Copies.IsByDataCentre ? map.Copies.In(map.NodeOf(view.Self)!.DataCentre) : map.ReplicasPerPartition;
-        if (copies == 0)
+        NodeInfo[] nodes = [.. map.Nodes.Where(node => !isLocal || map.DataCenterOf(node.Id) == map.DataCenterOf(view.Self))];
+        int replicas = isLocal && map.WantedReplicas.IsByDataCenter ? map.WantedReplicas.In(map.NodeOf(view.Self)!.DataCenter) : map.ReplicasPerPartition;
+        if (replicas == 0)
             return "this data center has no replicas, but the default consistency levels are local";
-        int needed = Levels.Required(ConsistencyLevel.Quorum, Math.Min(copies, nodes.Length));
+        int needed = Levels.Required(ConsistencyLevel.Quorum, Math.Min(replicas, nodes.Length));
         int up = nodes.Count(node => view.IsUp(node.Id));
         return up >= needed
             ? null
@@ -46,18 +46,18 @@ internal static class PeerReadiness
     /// share partitions with each of the other three, so a load balancer would turn the loss of two nodes into a total
     /// outage.
     /// </summary>
-    public static string? Unservable(ClusterView view, Func<int, bool> isCompleteHere)
+    public static string? Unservable(ClusterView view, Func<int, bool> isInSyncHere)
     {
         ClusterMap map = view.Map!;
-        int[] partitions = ClusterSummaries.ShortPartitions(view, isCompleteHere);
+        int[] partitions = ClusterSummaries.UnavailablePartitions(view, isInSyncHere);
         bool affectsThisNode = partitions.Length > map.PartitionCount / 2
-            || Array.Exists(partitions, at => map.IsReplica(at, view.Self) && !isCompleteHere(at));
+            || Array.Exists(partitions, at => map.IsReplica(at, view.Self) && !isInSyncHere(at));
         return affectsThisNode ? Describe(partitions, map) : null;
     }
 
     /// <summary>Checks whether the default consistency levels cannot be met for some partition on any node.</summary>
-    public static string? PartlyUnservable(ClusterView view, Func<int, bool> isCompleteHere) =>
-        ClusterSummaries.ShortPartitions(view, isCompleteHere) is { Length: > 0 } partitions
+    public static string? PartlyUnservable(ClusterView view, Func<int, bool> isInSyncHere) =>
+        ClusterSummaries.UnavailablePartitions(view, isInSyncHere) is { Length: > 0 } partitions
             ? Describe(partitions, view.Map!)
             : null;
 
@@ -66,11 +66,11 @@ internal static class PeerReadiness
         + "for the default consistency levels; start the nodes that are down, and let them catch up";
 
     /// <summary>Checks whether a member that may be alive is not connected yet.</summary>
-    public static string? Unlinked(ClusterView view, TimeSpan serving)
+    public static string? Unlinked(ClusterView view, TimeSpan uptime)
     {
-        if (serving > LinkingMax)
+        if (uptime > ConnectGrace)
             return null;
-        PeerState? missing = view.Peers.FirstOrDefault(peer => !view.IsUp(peer.Node.Id) && (peer.IsAlive || serving < HearingMax));
+        PeerState? missing = view.Peers.FirstOrDefault(peer => !view.IsUp(peer.Node.Id) && (peer.IsAlive || uptime < GossipGrace));
         return missing is null ? null : $"node {missing.Node.Id} is not connected yet";
     }
 
@@ -79,23 +79,23 @@ internal static class PeerReadiness
     /// In a newly formed cluster, all nodes report that at first, and this node would refuse requests until their next
     /// report.
     /// </summary>
-    public static string? Unheard(ClusterView view, Func<int, bool> isCompleteHere, TimeSpan serving)
+    public static string? AwaitingSyncReports(ClusterView view, Func<int, bool> isInSyncHere, TimeSpan uptime)
     {
-        if (serving > LinkingMax)
+        if (uptime > ConnectGrace)
             return null;
         ClusterMap map = view.Map!;
         int waiting = 0;
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {
             ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
-            int whole = 0, catchingUp = 0;
+            int inSync = 0, catchingUp = 0;
             foreach (ushort replica in replicas)
             {
-                bool isWhole = replica == view.Self ? isCompleteHere(partition) : view.IsPeerComplete(replica, partition);
+                bool isInSync = replica == view.Self ? isInSyncHere(partition) : view.IsPeerInSync(replica, partition);
                 if (view.IsUp(replica))
-                    _ = isWhole ? whole++ : catchingUp++;
+                    _ = isInSync ? inSync++ : catchingUp++;
             }
-            waiting += catchingUp > 0 && whole < Levels.Required(ConsistencyLevel.Quorum, replicas.Length) ? 1 : 0;
+            waiting += catchingUp > 0 && inSync < Levels.Required(ConsistencyLevel.Quorum, replicas.Length) ? 1 : 0;
         }
         return waiting == 0
             ? null

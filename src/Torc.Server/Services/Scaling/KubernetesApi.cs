@@ -16,16 +16,16 @@ internal sealed class KubernetesApi
     /// <summary>
     /// Checks the credentials without sending a request. It never falls back to a default kubeconfig.
     /// </summary>
-    /// <param name="user">The setting that needs Kubernetes.</param>
+    /// <param name="neededBy">The setting that needs Kubernetes.</param>
     /// <param name="kubeconfig">A file, or empty for the pod's service account.</param>
     /// <exception cref="SettingException">There are no usable credentials.</exception>
-    internal static KubernetesApi Open(Setting user, string kubeconfig)
+    internal static KubernetesApi Open(Setting neededBy, string kubeconfig)
     {
         if (kubeconfig.Length == 0)
         {
             return KubernetesClientConfiguration.IsInCluster()
                 ? new KubernetesApi(KubernetesClientConfiguration.InClusterConfig)
-                : throw new SettingException($"{user.Name} is set, but no service account token was found. Mount one "
+                : throw new SettingException($"{neededBy.Name} is set, but no service account token was found. Mount one "
                     + $"in the pod, or set {ScalingSettings.Kubeconfig.Option}.");
         }
         try
@@ -86,7 +86,7 @@ internal sealed class KubernetesApi
 /// <summary>The client of one <see cref="KubernetesApi.Call"/>.</summary>
 internal sealed record KubernetesSession(Kubernetes Client, string Namespace, CancellationToken Cancelled)
 {
-    private static readonly TimeSpan PollPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The result of a request, or null if its object does not exist.</summary>
     internal static async Task<T?> Find<T>(Task<T> request)
@@ -109,6 +109,6 @@ internal sealed record KubernetesSession(Kubernetes Client, string Namespace, Ca
     internal async Task AwaitDeletion(string claim, string? uid = null)
     {
         while (await FindClaim(claim) is { } found && (uid is null || found.Uid() == uid))
-            await Task.Delay(PollPause, Cancelled);
+            await Task.Delay(PollInterval, Cancelled);
     }
 }

@@ -21,7 +21,7 @@ internal sealed class KubernetesProvisioner(StatefulSetPods pods, KubernetesApi 
     internal static Provisioner Open(string set, string kubeconfig) =>
         new KubernetesProvisioner(new StatefulSetPods(set), KubernetesApi.Open(ScalingSettings.StatefulSet, kubeconfig));
 
-    public override bool CanGiveBack(string address, IReadOnlyList<NodeInfo> staying) =>
+    public override bool CanRelease(string address, IReadOnlyList<NodeInfo> staying) =>
         pods.OrdinalOf(address) is >= 0 and int ordinal
         && staying.All(node => pods.OrdinalOf(node.PeerAddress) < ordinal);
 
@@ -45,7 +45,7 @@ internal sealed class KubernetesProvisioner(StatefulSetPods pods, KubernetesApi 
                 + "its name. Start all pods with --advertise POD.SERVICE.NAMESPACE.svc.");
         return call.Wanted > 0
             ? await Add(session, set, last, call.Wanted)
-            : await Remove(session, set, lastOrdinal, [.. call.GivenBack.Select(pods.OrdinalOf).Order()]);
+            : await Remove(session, set, lastOrdinal, [.. call.Released.Select(pods.OrdinalOf).Order()]);
     }
 
     private async Task<IReadOnlyList<string>> Add(KubernetesSession session, V1StatefulSet set, string last, int count)

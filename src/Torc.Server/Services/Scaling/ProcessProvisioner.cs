@@ -27,7 +27,7 @@ internal sealed class ProcessProvisioner(string socketPath) : Provisioner
             throw new ProvisionerException("the 'torc dev --auto' that started this node is no longer running.");
         }
         await using var stream = new NetworkStream(socket);
-        await stream.WriteAsync(Encoding.UTF8.GetBytes(string.Join(' ', WordsOf(call)) + "\n"), cancelled);
+        await stream.WriteAsync(Encoding.UTF8.GetBytes(string.Join(' ', ArgumentsOf(call)) + "\n"), cancelled);
         using var reader = new StreamReader(stream);
         string answer = await reader.ReadLineAsync(cancelled) ?? "'torc dev --auto' has stopped.";
         return answer.Split(' ') is [Done, .. string[] addresses] ? addresses : throw new ProvisionerException(answer);

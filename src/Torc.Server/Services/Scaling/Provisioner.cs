@@ -14,11 +14,11 @@ internal sealed class ProvisionerException(string message) : Exception(message);
 internal abstract class Provisioner : IProvisioner
 {
     private const int FailureLengthMax = 300;
-    private static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     public abstract string Name { get; }
 
-    internal TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(10);
+    internal TimeSpan CallTimeout { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>Cancels the calls in progress when the node stops.</summary>
     internal CancellationToken Stopping { get; set; }
@@ -34,7 +34,7 @@ internal abstract class Provisioner : IProvisioner
             .Where(setting => settings.Get(setting).Length > 0)];
         if (named.Length > 1)
             throw new SettingException(
-                $"{string.Join(" and ", named.Select(setting => $"{setting.Name} ({settings.PlaceOf(setting)})"))} "
+                $"{string.Join(" and ", named.Select(setting => $"{setting.Name} ({settings.SourceOf(setting)})"))} "
                 + "each select a provisioner. Set only one of them.");
         return named.Length == 0 ? null
             : named[0] == ScalingSettings.Command ? new CommandProvisioner(settings.Get(ScalingSettings.Command))
@@ -42,7 +42,7 @@ internal abstract class Provisioner : IProvisioner
             : KubernetesProvisioner.Open(settings.Get(ScalingSettings.StatefulSet), settings.Get(ScalingSettings.Kubeconfig));
     }
 
-    public virtual bool CanGiveBack(string address, IReadOnlyList<NodeInfo> staying) => true;
+    public virtual bool CanRelease(string address, IReadOnlyList<NodeInfo> staying) => true;
 
     public void Begin(ProvisionerCall call) => _ = Task.Run(() => Complete(call));
 
@@ -50,13 +50,13 @@ internal abstract class Provisioner : IProvisioner
     {
         try
         {
-            using var patience = CancellationTokenSource.CreateLinkedTokenSource(Stopping);
-            patience.CancelAfter(Patience);
-            Task<IReadOnlyList<string>> running = Run(call, patience.Token);
-            while (await Task.WhenAny(running, Task.Delay(LookPause)) != running)
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(Stopping);
+            timeout.CancelAfter(CallTimeout);
+            Task<IReadOnlyList<string>> running = Run(call, timeout.Token);
+            while (await Task.WhenAny(running, Task.Delay(PollInterval)) != running)
             {
                 if (call.IsRevoked)
-                    await patience.CancelAsync();
+                    await timeout.CancelAsync();
             }
             call.Succeed(await running);
         }
@@ -66,8 +66,8 @@ internal abstract class Provisioner : IProvisioner
         }
         catch (Exception error)
         {
-            string said = error.Message.ReplaceLineEndings(" ");
-            call.Fail(said[..Math.Min(said.Length, FailureLengthMax)]);
+            string message = error.Message.ReplaceLineEndings(" ");
+            call.Fail(message[..Math.Min(message.Length, FailureLengthMax)]);
         }
     }
 
@@ -77,6 +77,6 @@ internal abstract class Provisioner : IProvisioner
     protected abstract Task<IReadOnlyList<string>> Run(ProvisionerCall call, CancellationToken cancelled);
 
     /// <summary>Formats a call as arguments for an external program.</summary>
-    protected static string[] WordsOf(ProvisionerCall call) =>
-        call.Wanted > 0 ? ["add", call.Order, $"{call.Wanted}", string.Join(',', call.Members)] : ["remove", .. call.GivenBack];
+    protected static string[] ArgumentsOf(ProvisionerCall call) =>
+        call.Wanted > 0 ? ["add", call.Order, $"{call.Wanted}", string.Join(',', call.Members)] : ["remove", .. call.Released];
 }

@@ -37,7 +37,7 @@ internal sealed partial class ScalingHost
     /// </summary>
     /// <param name="totals">The storage statistics.</param>
     /// <param name="diskFreeBytes">The free space on the logs' file system, or null if it is unknown.</param>
-    internal void Look(StorageTotals totals, long? diskFreeBytes)
+    internal void Sample(StorageTotals totals, long? diskFreeBytes)
     {
         SettingValues settings = _live.Now;
         double processors = settings.Get(ScalingSettings.ProcessorBudget) is > 0 and int percent
@@ -66,7 +66,7 @@ internal sealed partial class ScalingHost
         long live = totals.Sum(static shard => shard.LiveBytes), directories = totals.Sum(static shard => shard.DirectoryBytes);
         bool hasDisk = settings.Get(SettingTable.Storage) == StorageChoice.Log;
         long disk = hasDisk ? totals.Sum(static shard => shard.DiskBytes) : 0, diskMax = disk + diskFreeBytes ?? 0;
-        long room = totals.Sum(static shard => shard.MemoryBytesMax) is > 0 and long limited ? limited : memoryMax;
+        long capacity = totals.Sum(static shard => shard.MemoryBytesMax) is > 0 and long limited ? limited : memoryMax;
         bool evicts = settings.Get(CacheSettings.Policy) != EvictionPolicy.None;
         return new NodeLoad
         {
@@ -74,7 +74,7 @@ internal sealed partial class ScalingHost
             MemoryBytesMax = memoryMax,
             DiskBytes = disk,
             DiskBytesMax = diskMax,
-            MemoryFill = evicts ? 0 : (double)(directories + (hasDisk ? 0 : live)) / room,
+            MemoryFill = evicts ? 0 : (double)(directories + (hasDisk ? 0 : live)) / capacity,
             DiskFill = diskMax == 0 ? 0 : Math.Min(disk, live * 100.0 / settings.Get(SettingTable.CompactionLivePercentMax)) / diskMax,
         };
     }
@@ -90,7 +90,7 @@ internal sealed partial class ScalingHost
         ScalingStatus status = node.Autoscaler.Status;
         to.Family("torc_autoscale_mode", MetricType.Gauge,
             "1 for the autoscaler's current mode: off, suggest, on or paused.").Sample(1,
-            ("mode", status.State.Policy.Word));
+            ("mode", status.State.Policy.StatusText));
         to.Single("torc_autoscale_nodes_max", MetricType.Gauge, "Maximum number of nodes that the autoscaler may use.",
             status.State.Policy.NodesMax);
     }

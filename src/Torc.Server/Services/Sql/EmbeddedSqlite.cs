@@ -16,7 +16,7 @@ internal static partial class EmbeddedSqlite
     private static readonly Lazy<nint> Library = new(Load);
 
     /// <summary>Registers the library resolver. Call it once, before any SQL runs.</summary>
-    internal static void Offer()
+    internal static void Register()
     {
         if (typeof(EmbeddedSqlite).Assembly.GetManifestResourceInfo(Resource) is not null)
             NativeLibrary.SetDllImportResolver(typeof(SqliteMemory).Assembly, static (_, _, _) => Library.Value);

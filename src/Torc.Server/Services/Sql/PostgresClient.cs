@@ -19,13 +19,13 @@ namespace Torc.Server.Services.Sql;
 /// </summary>
 internal sealed class PostgresClient : SqlClient, IPostgresClient
 {
-    private const int AheadBytesMax = 1 << 20;
+    private const int ReadAheadBytesMax = 1 << 20;
 
     private readonly ConnectionContext _connection;
     private readonly InnerConnection _inner;
-    private readonly Pipe _ahead = new(new PipeOptions(
-        readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: AheadBytesMax,
-        resumeWriterThreshold: AheadBytesMax / 2, minimumSegmentSize: 16 << 10, useSynchronizationContext: false));
+    private readonly Pipe _readAhead = new(new PipeOptions(
+        readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: ReadAheadBytesMax,
+        resumeWriterThreshold: ReadAheadBytesMax / 2, minimumSegmentSize: 16 << 10, useSynchronizationContext: false));
 
     private volatile PostgresSession? _session;
     private volatile bool _isEnding;
@@ -34,10 +34,10 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
         : base(runner, inner.Client.Id)
     {
         (_connection, Inner, _inner) = (connection, inner, inner);
-        Key = new CancelRequest((int)(Id & int.MaxValue), BitConverter.ToInt32(RandomNumberGenerator.GetBytes(sizeof(int))));
+        CancelKey = new CancelRequest((int)(Id & int.MaxValue), BitConverter.ToInt32(RandomNumberGenerator.GetBytes(sizeof(int))));
     }
 
-    internal CancelRequest Key { get; }
+    internal CancelRequest CancelKey { get; }
 
     public override bool IsCancelled => base.IsCancelled || _inner.Client.IsClosed;
 
@@ -45,8 +45,8 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
 
     public void Begin(string text)
     {
-        CheckRights();
-        WorkOn(text);
+        CheckPermission();
+        BeginStatement(text);
     }
 
     public void Send(ReadOnlyMemory<byte> bytes)
@@ -63,7 +63,7 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
             if (sent.Result.IsCompleted)
                 Abandon();
         }
-        catch (Exception gone) when (gone is AggregateException or IOException or InvalidOperationException or OperationCanceledException)
+        catch (Exception error) when (error is AggregateException or IOException or InvalidOperationException or OperationCanceledException)
         {
             Abandon();
         }
@@ -90,10 +90,10 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
                     + "the users created with ACL SETUSER. The password of the user default is requirepass."
                 };
         }
-        CheckRights();
+        CheckPermission();
         Runner.LimitMemory();
         _session = new PostgresSession(this, this);
-        _session.Open(startup, Key);
+        _session.Open(startup, CancelKey);
     }
 
     /// <summary>
@@ -102,25 +102,25 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
     internal async Task<bool> Serve(PauseCheck pause)
     {
         Task reading = ReadAhead();
-        _ = _inner.Ended.ContinueWith(_ => _ahead.Reader.CancelPendingRead(), TaskScheduler.Default);
+        _ = _inner.Ended.ContinueWith(_ => _readAhead.Reader.CancelPendingRead(), TaskScheduler.Default);
         try
         {
-            for (bool goesOn = true; goesOn;)
+            for (bool isOpen = true; isOpen;)
             {
-                ReadResult read = await _ahead.Reader.ReadAsync();
+                ReadResult read = await _readAhead.Reader.ReadAsync();
                 if (read.IsCanceled || read.IsCompleted)
                     break;
                 if (pause.IsDue && !await pause.WaitAndAdmit(CancellationToken.None))
                     break;
-                await Runner.Threads.Run(() => goesOn = Receive(read.Buffer));
-                _ahead.Reader.AdvanceTo(read.Buffer.End);
+                await Runner.Threads.Run(() => isOpen = Receive(read.Buffer));
+                _readAhead.Reader.AdvanceTo(read.Buffer.End);
             }
             return _inner.Client.IsClosed;
         }
         finally
         {
             _isEnding = true;
-            await _ahead.Reader.CompleteAsync();
+            await _readAhead.Reader.CompleteAsync();
             _connection.Transport.Input.CancelPendingRead();
             await reading;
         }
@@ -130,7 +130,7 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
 
     private bool Receive(ReadOnlySequence<byte> bytes) => _session!.Receive(bytes.IsSingleSegment ? bytes.FirstSpan : bytes.ToArray());
 
-    private void CheckRights()
+    private void CheckPermission()
     {
         if (!_inner.Client.Session.Login.May("torc.sql"))
             throw new SqlException(SqlState.NoPrivilege,
@@ -150,17 +150,17 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
             {
                 ReadResult read = await input.ReadAsync();
                 foreach (ReadOnlyMemory<byte> piece in read.Buffer)
-                    _ahead.Writer.Write(piece.Span);
+                    _readAhead.Writer.Write(piece.Span);
                 input.AdvanceTo(read.Buffer.End);
-                if ((await _ahead.Writer.FlushAsync()).IsCompleted || read.IsCompleted)
+                if ((await _readAhead.Writer.FlushAsync()).IsCompleted || read.IsCompleted)
                     break;
             }
         }
-        catch (Exception gone) when (LingeringClose.IsGone(gone))
+        catch (Exception error) when (LingeringClose.IsDisconnect(error))
         {
             // Treat a broken connection like a normal close.
         }
         Abandon();
-        await _ahead.Writer.CompleteAsync();
+        await _readAhead.Writer.CompleteAsync();
     }
 }

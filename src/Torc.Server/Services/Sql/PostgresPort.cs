@@ -20,9 +20,9 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
 {
     private const int EncryptionRequestsMax = 2;
 
-    private static readonly TimeSpan LoginPatience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan LoginTimeout = TimeSpan.FromSeconds(20);
 
-    private readonly TlsListener _door = tls.AddListener(TlsPort.Clients with
+    private readonly TlsListener _tlsListener = tls.AddListener(TlsPort.Clients with
     {
         Name = "SQL",
         BinaryRefusal = static reason => ServerMessages.Fatal(new SqlException(SqlState.NotAuthorized,
@@ -35,16 +35,16 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
 
     internal async Task Serve(ConnectionContext connection)
     {
-        using var patience = new CancellationTokenSource(LoginPatience);
-        using CancellationTokenRegistration late = patience.Token.Register(connection.Abort);
-        await Refusing(connection, async () =>
+        using var timeout = new CancellationTokenSource(LoginTimeout);
+        using CancellationTokenRegistration onTimeout = timeout.Token.Register(connection.Abort);
+        await WithErrorReply(connection, async () =>
         {
             if (await Negotiate(connection.Transport))
-                await _door.Serve(connection, taken => Refusing(taken, () => Admit(taken, late)));
+                await _tlsListener.Serve(connection, accepted => WithErrorReply(accepted, () => Admit(accepted, onTimeout)));
         });
     }
 
-    private static async Task Refusing(ConnectionContext connection, Func<Task> serve)
+    private static async Task WithErrorReply(ConnectionContext connection, Func<Task> serve)
     {
         try
         {
@@ -52,9 +52,9 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
         }
         catch (SqlException refusal)
         {
-            await LingeringClose.Say(connection.Transport, ServerMessages.Fatal(refusal));
+            await LingeringClose.Close(connection.Transport, ServerMessages.Fatal(refusal));
         }
-        catch (Exception gone) when (LingeringClose.IsGone(gone))
+        catch (Exception error) when (LingeringClose.IsDisconnect(error))
         {
             // The client has disconnected, so no error can be sent.
         }
@@ -66,18 +66,18 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
     /// </summary>
     private async Task<bool> Negotiate(IDuplexPipe client)
     {
-        for (int asked = 0; asked < EncryptionRequestsMax; asked++)
+        for (int requests = 0; requests < EncryptionRequestsMax; requests++)
         {
-            Opening opening = Opening.Parse(await Read(client.Input, letters: 0, staysUnread: true));
+            StartupPacket opening = StartupPacket.Parse(await Read(client.Input, typeBytes: 0, peek: true));
             if (opening is Startup)
                 break;
-            await Read(client.Input, letters: 0);
+            await Read(client.Input, typeBytes: 0);
             if (opening is CancelRequest key)
             {
                 runner.Cancel(key);
                 return false;
             }
-            bool hasTls = opening is EncryptionRequest { IsTls: true } && tls.Now.ModeOf(TlsSettings.Clients) != TlsMode.Off;
+            bool hasTls = opening is EncryptionRequest { IsTls: true } && tls.Policy.ModeOf(TlsSettings.Clients) != TlsMode.Off;
             await client.Output.WriteAsync(new[] { (byte)(hasTls ? 'S' : 'N') });
             if (hasTls)
                 break;
@@ -85,10 +85,10 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
         return true;
     }
 
-    private async Task Admit(ConnectionContext connection, CancellationTokenRegistration late)
+    private async Task Admit(ConnectionContext connection, CancellationTokenRegistration onTimeout)
     {
         IDuplexPipe client = connection.Transport;
-        Opening opening = Opening.Parse(await Read(client.Input, letters: 0));
+        StartupPacket opening = StartupPacket.Parse(await Read(client.Input, typeBytes: 0));
         if (opening is CancelRequest key)
         {
             runner.Cancel(key);
@@ -97,21 +97,21 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
         Startup startup = opening as Startup
             ?? throw new SqlException(SqlState.ProtocolViolation, "encryption was requested twice");
         await barrier.WhenOpen();
-        CheckRoom(connection);
+        CheckAdmission(connection);
         InnerConnection inner = runner.Connect($"{connection.RemoteEndPoint}", $"{connection.LocalEndPoint}", connection.Features.Get<CertificateIdentity>());
-        var served = new PostgresClient(runner, connection, inner);
+        var sqlClient = new PostgresClient(runner, connection, inner);
         try
         {
             Login login = inner.Client.Session.Login;
-            bool isIn = login.IsAuthenticated && (login.UserText == startup.User || !login.Knows(startup.User));
-            await client.Output.WriteAsync((byte[])[.. startup.Negotiation(), .. isIn ? [] : ServerMessages.AskForPassword]);
-            byte[]? password = isIn ? null : await Read(client.Input, letters: 1) is [(byte)'p', .. var given, 0] ? given
+            bool isLoggedIn = login.IsAuthenticated && (login.UserText == startup.User || !login.UserExists(startup.User));
+            await client.Output.WriteAsync((byte[])[.. startup.Negotiation(), .. isLoggedIn ? [] : ServerMessages.AskForPassword]);
+            byte[]? password = isLoggedIn ? null : await Read(client.Input, typeBytes: 1) is [(byte)'p', .. var given, 0] ? given
                 : throw new SqlException(SqlState.ProtocolViolation, "expected a password");
-            if (!runner.TryAdd(served))
-                throw new SqlException(SqlState.TooManyConnections, $"sorry, too many clients: {runner.TooMany}");
-            await runner.Threads.Run(() => served.LogIn(startup, password));
-            late.Unregister();
-            if (await served.Serve(new PauseCheck(barrier, connection.Features)))
+            if (!runner.TryAdd(sqlClient))
+                throw new SqlException(SqlState.TooManyConnections, $"sorry, too many clients: {runner.LimitMessage}");
+            await runner.Threads.Run(() => sqlClient.LogIn(startup, password));
+            onTimeout.Unregister();
+            if (await sqlClient.Serve(new PauseCheck(barrier, connection.Features)))
                 throw listener.IsStopping
                     ? Stopping()
                     : new SqlException(SqlState.Terminated,
@@ -121,16 +121,16 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
         finally
         {
             inner.Client.End("it disconnected");
-            runner.Remove(served);
-            await served.Close();
+            runner.Remove(sqlClient);
+            await sqlClient.Close();
         }
-        await LingeringClose.Say(client);
+        await LingeringClose.Close(client);
     }
 
     private static SqlException Stopping() => new(SqlState.Unavailable,
         "this node is shutting down; connect to another node, or try again after it has restarted");
 
-    private void CheckRoom(ConnectionContext connection)
+    private void CheckAdmission(ConnectionContext connection)
     {
         if (listener.IsStopping)
             throw Stopping();
@@ -145,25 +145,25 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
     /// <summary>
     /// Reads a small pre-login message. Returns its type byte, if it has one, and its body, without the length field.
     /// </summary>
-    private static async Task<byte[]> Read(PipeReader input, int letters, bool staysUnread = false)
+    private static async Task<byte[]> Read(PipeReader input, int typeBytes, bool peek = false)
     {
-        int head = letters + sizeof(int);
+        int head = typeBytes + sizeof(int);
         while (true)
         {
             ReadResult read = await input.ReadAsync();
             ReadOnlySequence<byte> bytes = read.Buffer;
-            int length = bytes.Length < head ? sizeof(int) : BinaryPrimitives.ReadInt32BigEndian(bytes.Slice(letters, sizeof(int)).ToArray());
-            if (length is < sizeof(int) or > Opening.BytesMax)
+            int length = bytes.Length < head ? sizeof(int) : BinaryPrimitives.ReadInt32BigEndian(bytes.Slice(typeBytes, sizeof(int)).ToArray());
+            if (length is < sizeof(int) or > StartupPacket.BytesMax)
             {
                 input.AdvanceTo(bytes.End);
                 throw new SqlException(SqlState.ProtocolViolation,
                     "invalid message length before login; this port expects the PostgreSQL protocol");
             }
-            if (bytes.Length >= letters + length)
+            if (bytes.Length >= typeBytes + length)
             {
-                byte[] message = bytes.Slice(0, letters + length).ToArray();
-                input.AdvanceTo(bytes.GetPosition(staysUnread ? 0 : message.Length));
-                return [.. message.AsSpan(0, letters), .. message.AsSpan(head)];
+                byte[] message = bytes.Slice(0, typeBytes + length).ToArray();
+                input.AdvanceTo(bytes.GetPosition(peek ? 0 : message.Length));
+                return [.. message.AsSpan(0, typeBytes), .. message.AsSpan(head)];
             }
             input.AdvanceTo(bytes.Start, bytes.End);
             if (read.IsCompleted)

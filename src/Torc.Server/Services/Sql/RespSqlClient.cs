@@ -18,7 +18,7 @@ internal sealed class RespSqlClient(SqlRunner runner, ClientConnection outer) : 
 
     private volatile RespSql? _sql;
     private Identity _identity;
-    private Task _called = Task.CompletedTask;
+    private Task _lastCall = Task.CompletedTask;
 
     protected override long RowsRead => _sql?.RowsRead ?? 0;
 
@@ -26,16 +26,16 @@ internal sealed class RespSqlClient(SqlRunner runner, ClientConnection outer) : 
     internal void Begin(SqlCall call)
     {
         byte[] text = call.Arguments[0], reply = [];
-        var called = new TaskCompletionSource();
-        _called = called.Task;
-        WorkOn(Encoding.UTF8.GetString(text, 0, Math.Min(text.Length, ShownBytesMax)));
+        var finished = new TaskCompletionSource();
+        _lastCall = finished.Task;
+        BeginStatement(Encoding.UTF8.GetString(text, 0, Math.Min(text.Length, ShownBytesMax)));
         Runner.Threads.Run(() => reply = Run(call), error =>
         {
             if (error is not null)
                 reply = Encoding.UTF8.GetBytes($"-ERR {error.Message.ReplaceLineEndings(" ")} (SQLSTATE {SqlState.Internal})\r\n");
-            Rest();
-            called.SetResult();
-            outer.Act(_ => call.Answer(reply, HostClock.Now));
+            MarkIdle();
+            finished.SetResult();
+            outer.WithSession(_ => call.Answer(reply, HostClock.Now));
         });
     }
 
@@ -45,7 +45,7 @@ internal sealed class RespSqlClient(SqlRunner runner, ClientConnection outer) : 
         Abandon();
         try
         {
-            await _called;
+            await _lastCall;
             await Runner.Threads.Run(EndSession);
         }
         finally
@@ -61,10 +61,10 @@ internal sealed class RespSqlClient(SqlRunner runner, ClientConnection outer) : 
         if (_sql is null || _identity != call.Identity || (Inner!.Client.IsClosed && !_sql.IsInTransaction))
         {
             EndSession();
-            Inner = Runner.Connect(outer.Address, outer.Session.LocalAddress, visitor: null);
-            bool isIn = false;
-            Inner.Client.Act(session => (isIn, session.Name) = (session.Login.TryActFor(call.Identity), $"sql-of-{Id}"));
-            if (!isIn)
+            Inner = Runner.Connect(outer.Address, outer.Session.LocalAddress, certificate: null);
+            bool isLoggedIn = false;
+            Inner.Client.WithSession(session => (isLoggedIn, session.Name) = (session.Login.TryActFor(call.Identity), $"sql-of-{Id}"));
+            if (!isLoggedIn)
             {
                 EndSession();
                 return "-NOPERM the user of this connection no longer exists (SQLSTATE 42501)\r\n"u8.ToArray();
@@ -72,7 +72,7 @@ internal sealed class RespSqlClient(SqlRunner runner, ClientConnection outer) : 
             Runner.LimitMemory();
             (_sql, _identity) = (new RespSql(this), call.Identity);
         }
-        Inner.Client.Act(session => (session.ReadLevel, session.WriteLevel) = (call.ReadLevel, call.WriteLevel));
+        Inner.Client.WithSession(session => (session.ReadLevel, session.WriteLevel) = (call.ReadLevel, call.WriteLevel));
         return _sql.Run(call.Arguments, call.Protocol);
     }
 

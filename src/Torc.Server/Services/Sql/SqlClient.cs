@@ -13,10 +13,10 @@ namespace Torc.Server.Services.Sql;
 /// </summary>
 internal abstract class SqlClient(SqlRunner runner, long id) : ISqlHost
 {
-    private const int ShownLettersMax = 1_024;
+    private const int ShownCharsMax = 1_024;
 
-    private volatile Work? _work;
-    private volatile bool _isGone;
+    private volatile ActiveStatement? _active;
+    private volatile bool _isDisconnected;
 
     public SqlLimits Limits => runner.Limits;
 
@@ -28,14 +28,14 @@ internal abstract class SqlClient(SqlRunner runner, long id) : ISqlHost
 
     public long MonotonicMicros => HostClock.MonotonicMicros;
 
-    public virtual bool IsCancelled => _isGone || _work is { IsCancelled: true };
+    public virtual bool IsCancelled => _isDisconnected || _active is { IsCancelled: true };
 
-    internal bool IsAtWork => _work is not null;
+    internal bool IsBusy => _active is not null;
 
     internal InnerConnection? Inner { get; private protected set; }
 
-    internal RunningStatement? Running => _work is { } work
-        ? new RunningStatement(id, (MonotonicMicros - work.SinceMicros) / 1_000, RowsRead, work.Text[..Math.Min(work.Text.Length, ShownLettersMax)])
+    internal RunningStatement? Running => _active is { } active
+        ? new RunningStatement(id, (MonotonicMicros - active.SinceMicros) / 1_000, RowsRead, active.Text[..Math.Min(active.Text.Length, ShownCharsMax)])
         : null;
 
     protected SqlRunner Runner => runner;
@@ -55,31 +55,31 @@ internal abstract class SqlClient(SqlRunner runner, long id) : ISqlHost
     public byte[]? ReadTimeZone(string name) => TimeZoneFiles.Read(name);
 
     /// <summary>Marks the connection as idle, so that cancel requests are ignored until the next statement.</summary>
-    public void Rest() => _work = null;
+    public void MarkIdle() => _active = null;
 
     /// <summary>Cancels the running statement. Returns false if there is none. Thread-safe.</summary>
     internal bool TryCancel()
     {
-        if (_work is not { } work)
+        if (_active is not { } active)
             return false;
-        work.IsCancelled = true;
+        active.IsCancelled = true;
         return true;
     }
 
     /// <summary>
-    /// Records the start of a statement. An earlier cancellation stays in effect until <see cref="Rest"/>.
+    /// Records the start of a statement. An earlier cancellation stays in effect until <see cref="MarkIdle"/>.
     /// </summary>
-    protected void WorkOn(string text)
+    protected void BeginStatement(string text)
     {
-        Work work = _work ?? new Work();
-        (work.Text, work.SinceMicros) = (text, MonotonicMicros);
-        _work = work;
+        ActiveStatement active = _active ?? new ActiveStatement();
+        (active.Text, active.SinceMicros) = (text, MonotonicMicros);
+        _active = active;
     }
 
     /// <summary>Cancels the current and all future statements, because the client has disconnected.</summary>
-    protected void Abandon() => _isGone = true;
+    protected void Abandon() => _isDisconnected = true;
 
-    private sealed class Work
+    private sealed class ActiveStatement
     {
         internal volatile bool IsCancelled;
 

@@ -31,8 +31,8 @@ internal sealed class SqlRunner : ISqlRunner
             if (_isUsed)
                 SqliteMemory.Limit(Limits.MemoryBytesMax);
         };
-        registry.Left += id => _ = (Find(id) as RespSqlClient)?.Close();
-        registry.IsAtWork = id => _isUsed && _clients.Any(client => client.Value.IsAtWork && client.Value.Inner?.Client.Id == id);
+        registry.Disconnected += id => _ = (Find(id) as RespSqlClient)?.Close();
+        registry.IsBusy = id => _isUsed && _clients.Any(client => client.Value.IsBusy && client.Value.Inner?.Client.Id == id);
     }
 
     internal SqlLimits Limits { get; private set; }
@@ -41,13 +41,13 @@ internal sealed class SqlRunner : ISqlRunner
 
     internal SettingValues Settings => _settings.Now;
 
-    internal string TooMany =>
+    internal string LimitMessage =>
         $"{Settings.Get(SqlSettings.ConnectionsMax)} connections are already using SQL (sql-connections-max)";
 
     public string? Begin(SqlCall call)
     {
         if (Find(call.Session.Id) is not RespSqlClient client && !TryAdd(client = new RespSqlClient(this, (ClientConnection)call.Session.Broker.Client!)))
-            return $"BUSY {TooMany}; try again when one has closed";
+            return $"BUSY {LimitMessage}; try again when one has closed";
         client.Begin(call);
         return null;
     }
@@ -63,7 +63,7 @@ internal sealed class SqlRunner : ISqlRunner
     /// <summary>
     /// Cancels the statement of the connection with this cancel key. Only PostgreSQL protocol connections have one.
     /// </summary>
-    internal void Cancel(CancelRequest key) => _clients.Values.OfType<PostgresClient>().FirstOrDefault(client => client.Key == key)?.TryCancel();
+    internal void Cancel(CancelRequest key) => _clients.Values.OfType<PostgresClient>().FirstOrDefault(client => client.CancelKey == key)?.TryCancel();
 
     /// <summary>Registers a client. Returns false if <c>sql-connections-max</c> has been reached.</summary>
     internal bool TryAdd(SqlClient client)
@@ -84,8 +84,8 @@ internal sealed class SqlRunner : ISqlRunner
         SqliteMemory.Limit(Limits.MemoryBytesMax);
     }
 
-    internal InnerConnection Connect(string address, string localAddress, CertificateIdentity? visitor) =>
-        new(_open, _registry, address, localAddress, visitor);
+    internal InnerConnection Connect(string address, string localAddress, CertificateIdentity? certificate) =>
+        new(_open, _registry, address, localAddress, certificate);
 
     private static SqlLimits LimitsOf(SettingValues now) =>
         new() { TimeoutMs = now.Get(SqlSettings.TimeoutMs), RowsReadMax = now.Get(SqlSettings.RowsReadMax), MemoryBytesMax = now.Get(SqlSettings.MemoryMax) };

@@ -8,18 +8,18 @@ namespace Torc.Server.Services.Sql;
 internal sealed class SqlThreads
 {
     private const int StackBytes = 16 << 20;
-    private static readonly TimeSpan IdlePatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
 
     private readonly Lock _gate = new();
     private readonly List<TaskCompletionSource<Job>> _idle = [];
 
     /// <summary>
-    /// Runs the work, and then calls <paramref name="then"/> on the same thread with its exception, if any. The thread
+    /// Runs the work, and then calls <paramref name="onDone"/> on the same thread with its exception, if any. The thread
     /// already counts as idle during that callback.
     /// </summary>
-    internal void Run(Action work, Action<Exception?> then)
+    internal void Run(Action work, Action<Exception?> onDone)
     {
-        var job = new Job(work, then);
+        var job = new Job(work, onDone);
         lock (_gate)
         {
             if (_idle is [.., var last])
@@ -55,12 +55,12 @@ internal sealed class SqlThreads
             var next = new TaskCompletionSource<Job>();
             lock (_gate)
                 _idle.Add(next);
-            job.Then(thrown);
-            next.Task.Wait(IdlePatience);
+            job.OnDone(thrown);
+            next.Task.Wait(IdleTimeout);
             lock (_gate)
                 job = !next.Task.IsCompleted && _idle.Remove(next) ? null : next.Task.Result;
         }
     }
 
-    private sealed record Job(Action Work, Action<Exception?> Then);
+    private sealed record Job(Action Work, Action<Exception?> OnDone);
 }

@@ -7,8 +7,8 @@ namespace Torc.Server.Services.Telemetry;
 /// </summary>
 internal sealed class ExportFailures(ILogger log) : EventListener
 {
-    private const long PauseMs = 60_000;
-    private long _toldMs = -PauseMs;
+    private const long LogIntervalMs = 60_000;
+    private long _loggedMs = -LogIntervalMs;
 
     protected override void OnEventSourceCreated(EventSource eventSource)
     {
@@ -21,8 +21,8 @@ internal sealed class ExportFailures(ILogger log) : EventListener
     /// </summary>
     protected override void OnEventWritten(EventWrittenEventArgs eventData)
     {
-        long told = Volatile.Read(ref _toldMs), now = Environment.TickCount64;
-        if (now - told >= PauseMs && Interlocked.CompareExchange(ref _toldMs, now, told) == told)
+        long logged = Volatile.Read(ref _loggedMs), now = Environment.TickCount64;
+        if (now - logged >= LogIntervalMs && Interlocked.CompareExchange(ref _loggedMs, now, logged) == logged)
             log.NotExported(eventData.EventName ?? "");
     }
 }

@@ -17,7 +17,7 @@ internal sealed class MetricBridge
 {
     private readonly Meter _meter;
     private readonly Action<PrometheusWriter> _write;
-    private readonly HashSet<string> _offered = [];
+    private readonly HashSet<string> _registered = [];
     private ILookup<string, MetricSample> _samples = Enumerable.Empty<MetricSample>().ToLookup(static sample => sample.Name);
 
     internal MetricBridge(Meter meter, Action<PrometheusWriter> write)
@@ -29,14 +29,14 @@ internal sealed class MetricBridge
     private IEnumerable<Measurement<double>> Refresh()
     {
         var samples = new List<MetricSample>();
-        _write(new PrometheusWriter { Taker = samples.Add });
+        _write(new PrometheusWriter { OnSample = samples.Add });
         _samples = samples.ToLookup(static sample => sample.Name);
-        foreach (MetricSample first in samples.Where(sample => _offered.Add(sample.Name)))
-            Offer(first);
+        foreach (MetricSample first in samples.Where(sample => _registered.Add(sample.Name)))
+            Register(first);
         return [];
     }
 
-    private void Offer(MetricSample first)
+    private void Register(MetricSample first)
     {
         _ = first.Type switch
         {

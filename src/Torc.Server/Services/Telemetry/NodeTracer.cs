@@ -24,13 +24,13 @@ internal sealed class NodeTracer(ActivitySource source, double sampledShare) : I
     /// <summary>
     /// The only error codes that are reported by name, because a script can put arbitrary data into an error code.
     /// </summary>
-    private static readonly HashSet<string> ErrorWords =
+    private static readonly HashSet<string> ErrorCodes =
     [
         .. LoadCounts.Faults, "BUSY", "CLUSTERDOWN", "CROSSSLOT", "EXECABORT", "LOADING", "MOVED", "NOPERM", "NOSCRIPT",
         "THROTTLED", "WRONGPASS", "WRONGTYPE",
     ];
 
-    private Allowance _slow, _sampled;
+    private SpanBudget _slow, _sampled;
 
     public void Answered(in AnsweredCommand command, ReadOnlySpan<byte> reply)
     {
@@ -45,8 +45,8 @@ internal sealed class NodeTracer(ActivitySource source, double sampledShare) : I
             .SetTag("torc.client", command.Address).SetTag("torc.slow", command.IsSlow);
         if (reply is [(byte)'-', .. var error])
         {
-            string word = Encoding.ASCII.GetString(error[..Math.Max(error.IndexOfAnyExcept(Capitals), 0)]);
-            span?.SetTag("error.type", ErrorWords.Contains(word) ? word : "ERR").SetStatus(ActivityStatusCode.Error);
+            string code = Encoding.ASCII.GetString(error[..Math.Max(error.IndexOfAnyExcept(Capitals), 0)]);
+            span?.SetTag("error.type", ErrorCodes.Contains(code) ? code : "ERR").SetStatus(ActivityStatusCode.Error);
         }
     }
 
@@ -66,7 +66,7 @@ internal sealed class NodeTracer(ActivitySource source, double sampledShare) : I
         source.StartActivity(name, kind, parentContext: default, startTime: began)?.SetEndTime((ended > began ? ended : began.AddTicks(1)).UtcDateTime);
 
     /// <summary>A per-second span budget. Threads that race at the start of a second may exceed it slightly.</summary>
-    private struct Allowance
+    private struct SpanBudget
     {
         private long _second;
         private int _taken;

@@ -51,7 +51,7 @@ internal sealed class OtlpExport : IDisposable
                 var tracer = new NodeTracer(export._source, plan.SampledShare);
                 export._traces = OpenTelemetry.Sdk.CreateTracerProviderBuilder().SetResourceBuilder(Describe(settings))
                     .AddSource(Name).SetSampler(new AlwaysOnSampler())
-                    .AddOtlpExporter("traces", options => Aim(options, traces)).Build();
+                    .AddOtlpExporter("traces", options => Configure(options, traces)).Build();
                 commands.Trace(tracer);
                 work.Ended += tracer.Ended;
                 log.Exports("traces", traces);
@@ -90,7 +90,7 @@ internal sealed class OtlpExport : IDisposable
         .AddView("*_bucket", new MetricStreamConfiguration { CardinalityLimit = BucketSeriesMax })
         .AddOtlpExporter("metrics", (options, reader) =>
         {
-            Aim(options, target);
+            Configure(options, target);
             if (settings.Get(TelemetrySettings.IntervalMs) is > 0 and int intervalMs)
                 reader.PeriodicExportingMetricReaderOptions.ExportIntervalMilliseconds = intervalMs;
         })
@@ -106,7 +106,7 @@ internal sealed class OtlpExport : IDisposable
         .AddTelemetrySdk()
         .AddEnvironmentVariableDetector();
 
-    private static void Aim(OtlpExporterOptions options, OtlpTarget target)
+    private static void Configure(OtlpExporterOptions options, OtlpTarget target)
     {
         options.Protocol = target.IsGrpc ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf;
         options.Endpoint = target.Address;

@@ -34,26 +34,26 @@ internal sealed record TelemetryPlan(OtlpTarget? Traces, OtlpTarget? Metrics, do
     internal static TelemetryPlan Of(SettingValues settings, Func<string, string?> variable)
     {
         var problems = new List<string>();
-        if (string.Equals(Given("OTEL_SDK_DISABLED"), "true", StringComparison.OrdinalIgnoreCase))
+        if (string.Equals(Env("OTEL_SDK_DISABLED"), "true", StringComparison.OrdinalIgnoreCase))
             return new TelemetryPlan(null, null, 0, []);
-        OtlpTarget? traces = Target("TRACES", settings, Given, problems), metrics = Target("METRICS", settings, Given, problems);
-        return new TelemetryPlan(traces, metrics, traces is null ? 0 : Share(settings, Given, problems), [.. problems.Distinct()]);
+        OtlpTarget? traces = Target("TRACES", settings, Env, problems), metrics = Target("METRICS", settings, Env, problems);
+        return new TelemetryPlan(traces, metrics, traces is null ? 0 : SampleRatio(settings, Env, problems), [.. problems.Distinct()]);
 
-        string? Given(string name) => variable(name)?.Trim() is { Length: > 0 } value ? value : null;
+        string? Env(string name) => variable(name)?.Trim() is { Length: > 0 } value ? value : null;
     }
 
-    private static OtlpTarget? Target(string signal, SettingValues settings, Func<string, string?> given, List<string> problems)
+    private static OtlpTarget? Target(string signal, SettingValues settings, Func<string, string?> env, List<string> problems)
     {
-        string own = settings.Get(TelemetrySettings.Endpoint);
-        if (given($"OTEL_{signal}_EXPORTER")?.Split(',', StringSplitOptions.TrimEntries).Contains("otlp", StringComparer.OrdinalIgnoreCase) == false)
+        string configured = settings.Get(TelemetrySettings.Endpoint);
+        if (env($"OTEL_{signal}_EXPORTER")?.Split(',', StringSplitOptions.TrimEntries).Contains("otlp", StringComparer.OrdinalIgnoreCase) == false)
             return null;
-        if ((own.Length > 0 ? own : given(NameOf("ENDPOINT"))) is not { } endpoint)
+        if ((configured.Length > 0 ? configured : env(NameOf("ENDPOINT"))) is not { } endpoint)
             return null;
         if (TelemetrySettings.AddressOf(endpoint) is not { } address)
             return Refused("ENDPOINT", "an address such as http://collector:4318, without a password");
         bool? isGrpc = settings.Get(TelemetrySettings.Protocol) is not OtlpProtocol.Auto and var chosen
             ? chosen == OtlpProtocol.Grpc
-            : given(NameOf("PROTOCOL"))?.ToLowerInvariant() switch
+            : env(NameOf("PROTOCOL"))?.ToLowerInvariant() switch
             {
                 null => address.Port == GrpcPort,
                 "grpc" => true,
@@ -62,22 +62,22 @@ internal sealed record TelemetryPlan(OtlpTarget? Traces, OtlpTarget? Metrics, do
             };
         if (isGrpc is null)
             return Refused("PROTOCOL", "grpc or http/protobuf");
-        string headers = settings.Get(TelemetrySettings.Headers) is { Length: > 0 } ownHeaders ? ownHeaders : given(NameOf("HEADERS")) ?? "";
+        string headers = settings.Get(TelemetrySettings.Headers) is { Length: > 0 } ownHeaders ? ownHeaders : env(NameOf("HEADERS")) ?? "";
         if (!TelemetrySettings.AreHeaders(headers))
             return Refused("HEADERS", TelemetrySettings.Headers.Range);
 
         // A signal-specific endpoint is used unchanged, but a shared endpoint gets the signal's path appended.
-        if (isGrpc == false && (own.Length > 0 || NameOf("ENDPOINT") == $"{Prefix}ENDPOINT"))
+        if (isGrpc == false && (configured.Length > 0 || NameOf("ENDPOINT") == $"{Prefix}ENDPOINT"))
             address = new UriBuilder(address) { Path = $"{address.AbsolutePath.TrimEnd('/')}/v1/{signal.ToLowerInvariant()}" }.Uri;
         return new OtlpTarget(address, isGrpc.Value, headers,
-            int.TryParse(given(NameOf("TIMEOUT")), NumberStyles.None, CultureInfo.InvariantCulture, out int timeoutMs)
+            int.TryParse(env(NameOf("TIMEOUT")), NumberStyles.None, CultureInfo.InvariantCulture, out int timeoutMs)
             ? timeoutMs : 0);
 
-        string NameOf(string what) => given($"{Prefix}{signal}_{what}") is null ? $"{Prefix}{what}" : $"{Prefix}{signal}_{what}";
+        string NameOf(string suffix) => env($"{Prefix}{signal}_{suffix}") is null ? $"{Prefix}{suffix}" : $"{Prefix}{signal}_{suffix}";
 
-        OtlpTarget? Refused(string what, string sound)
+        OtlpTarget? Refused(string suffix, string expected)
         {
-            problems.Add($"nothing is exported, because {NameOf(what)} must be {sound}");
+            problems.Add($"nothing is exported, because {NameOf(suffix)} must be {expected}");
             return null;
         }
     }
@@ -86,16 +86,16 @@ internal sealed record TelemetryPlan(OtlpTarget? Traces, OtlpTarget? Metrics, do
     /// Returns the sampling ratio. Command spans have no parent, so each parent-based sampler is equivalent to its root
     /// sampler.
     /// </summary>
-    private static double Share(SettingValues settings, Func<string, string?> given, List<string> problems)
+    private static double SampleRatio(SettingValues settings, Func<string, string?> env, List<string> problems)
     {
         if (settings.Get(TelemetrySettings.SampleOneIn) is >= 0 and int oneIn)
             return oneIn == 0 ? 0 : 1.0 / oneIn;
-        double? share = given("OTEL_TRACES_SAMPLER")?.ToLowerInvariant().Replace("parentbased_", "", StringComparison.Ordinal) switch
+        double? share = env("OTEL_TRACES_SAMPLER")?.ToLowerInvariant().Replace("parentbased_", "", StringComparison.Ordinal) switch
         {
             null => ShareByDefault,
             "always_on" => 1,
             "always_off" => 0,
-            "traceidratio" when double.TryParse(given("OTEL_TRACES_SAMPLER_ARG") ?? "1",
+            "traceidratio" when double.TryParse(env("OTEL_TRACES_SAMPLER_ARG") ?? "1",
                 CultureInfo.InvariantCulture, out double ratio) && ratio is >= 0 and <= 1 => ratio,
             _ => null,
         };

@@ -20,7 +20,7 @@ internal sealed class UsersHost : IDisposable
         live.Changed += (_, now) => Configure(access, now);
         string file = settings.Get(UserSettings.File);
         if (file.Length > 0 && access.UseFile(new UserFile(file)) is { } problem)
-            throw new SettingException($"{UserSettings.File.Name} ({settings.PlaceOf(UserSettings.File)}): {problem}");
+            throw new SettingException($"{UserSettings.File.Name} ({settings.SourceOf(UserSettings.File)}): {problem}");
         if (settings.Get(UserSettings.Rescue) == SwitchChoice.On)
         {
             if (settings.Passwords.Count == 0)
@@ -46,7 +46,7 @@ internal sealed class UsersHost : IDisposable
 
     private static void Configure(AccessControl access, SettingValues settings)
     {
-        access.NewHaveAllChannels = settings.Get(UserSettings.NewChannels) == ChannelsChoice.All;
+        access.AllChannelsByDefault = settings.Get(UserSettings.NewChannels) == ChannelsChoice.All;
         access.Denials.LengthMax = settings.Get(UserSettings.DenialsMax);
     }
 }

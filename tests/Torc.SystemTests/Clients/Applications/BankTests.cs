@@ -10,23 +10,23 @@ namespace Torc.SystemTests.Clients.Applications;
 /// </summary>
 public sealed class BankTests
 {
-    private const int Accounts = 8, Start = 100, TransfersEach = 40;
+    private const int Accounts = 8, InitialBalance = 100, TransfersEach = 40;
     private static readonly LuaScript Transfer = LuaScript.Prepare(
         "if tonumber(redis.call('GET', @from) or 0) < tonumber(@amount) then return 0 end " +
         "redis.call('DECRBY', @from, @amount) redis.call('INCRBY', @to, @amount) return 1");
 
-    private delegate Task<bool> Way(IDatabase database, RedisKey from, RedisKey to, int amount);
+    private delegate Task<bool> TransferMethod(IDatabase database, RedisKey from, RedisKey to, int amount);
 
     [SystemFact]
-    public async Task Money_is_neither_made_nor_lost_though_a_node_dies()
+    public async Task The_total_balance_is_preserved_when_a_node_is_killed()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         ConnectionMultiplexer[] connections = [.. Enumerable.Range(0, 3).Select(_ => Connections.Open(cluster))];
         IDatabase database = connections[0].GetDatabase();
-        await database.StringSetAsync([.. Enumerable.Range(0, Accounts).Select(static account => KeyValuePair.Create(Account(account), (RedisValue)Start))]);
-        using var half = new CountdownEvent(3);
+        await database.StringSetAsync([.. Enumerable.Range(0, Accounts).Select(static account => KeyValuePair.Create(Account(account), (RedisValue)InitialBalance))]);
+        using var halfway = new CountdownEvent(3);
         using var killed = new ManualResetEventSlim();
-        Way[] ways = [ByTransaction, ByScript, UnderLock];
+        TransferMethod[] methods = [ByTransaction, ByScript, UnderLock];
 
         async Task<int> Run(int worker)
         {
@@ -36,14 +36,14 @@ public sealed class BankTests
             {
                 if (transfer == TransfersEach / 2)
                 {
-                    half.Signal();
-                    killed.Wait(Wait.Patience);
+                    halfway.Signal();
+                    killed.Wait(Wait.Timeout);
                 }
                 int from = random.Next(Accounts), to = (from + random.Next(1, Accounts)) % Accounts, amount = random.Next(1, 30);
                 // The outcome of an interrupted transfer is unknown, so it is not retried.
                 try
                 {
-                    moved += await ways[worker](connections[worker].GetDatabase(), Account(from), Account(to), amount) ? 1 : 0;
+                    moved += await methods[worker](connections[worker].GetDatabase(), Account(from), Account(to), amount) ? 1 : 0;
                 }
                 catch (Exception error) when (error is RedisException or TimeoutException)
                 {
@@ -54,15 +54,15 @@ public sealed class BankTests
         }
 
         Task<int>[] workers = [.. Enumerable.Range(0, 3).Select(worker => Task.Run(() => Run(worker)))];
-        half.Wait(Wait.Patience).ShouldBeTrue();
+        halfway.Wait(Wait.Timeout).ShouldBeTrue();
         Connections.KillNodeOf(connections[0], cluster);
         killed.Set();
         int[] moves = await Task.WhenAll(workers);
 
         moves.ShouldAllBe(static moved => moved > TransfersEach / 4);
-        RedisValue[] left = await Connections.Insist(() => database.StringGetAsync([.. Enumerable.Range(0, Accounts).Select(Account)]));
-        left.Sum(static money => (int)money).ShouldBe(Accounts * Start);
-        left.ShouldAllBe(static money => (int)money >= 0);
+        RedisValue[] balances = await Connections.Retry(() => database.StringGetAsync([.. Enumerable.Range(0, Accounts).Select(Account)]));
+        balances.Sum(static money => (int)money).ShouldBe(Accounts * InitialBalance);
+        balances.ShouldAllBe(static money => (int)money >= 0);
         Array.ForEach(connections, static connection => connection.Dispose());
     }
 
@@ -72,17 +72,17 @@ public sealed class BankTests
     {
         while (true)
         {
-            RedisValue has = await database.StringGetAsync(from);
-            if ((int)has < amount)
+            RedisValue balance = await database.StringGetAsync(from);
+            if ((int)balance < amount)
                 return false;
             ITransaction transaction = database.CreateTransaction();
-            transaction.AddCondition(Condition.StringEqual(from, has));
-            Task<long> less = transaction.StringDecrementAsync(from, amount);
-            Task<long> more = transaction.StringIncrementAsync(to, amount);
+            transaction.AddCondition(Condition.StringEqual(from, balance));
+            Task<long> debit = transaction.StringDecrementAsync(from, amount);
+            Task<long> credit = transaction.StringIncrementAsync(to, amount);
             if (!await transaction.ExecuteAsync())
                 continue;
-            (await less).ShouldBe((long)has - amount);
-            (await more).ShouldBeGreaterThanOrEqualTo(amount);
+            (await debit).ShouldBe((long)balance - amount);
+            (await credit).ShouldBeGreaterThanOrEqualTo(amount);
             return true;
         }
     }

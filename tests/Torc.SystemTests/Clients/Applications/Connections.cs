@@ -7,11 +7,11 @@ namespace Torc.SystemTests.Clients.Applications;
 /// <summary>Connections of an application that lists all nodes, as it would list the servers of a replicated Redis.</summary>
 internal static class Connections
 {
-    private const int PatienceMs = 5_000;
+    private const int TimeoutMs = 5_000;
 
     internal static ConfigurationOptions Options(TorcCluster cluster)
     {
-        var options = new ConfigurationOptions { AbortOnConnectFail = false, ConnectTimeout = PatienceMs, SyncTimeout = PatienceMs, AsyncTimeout = PatienceMs };
+        var options = new ConfigurationOptions { AbortOnConnectFail = false, ConnectTimeout = TimeoutMs, SyncTimeout = TimeoutMs, AsyncTimeout = TimeoutMs };
         foreach (TorcNode node in cluster.Nodes)
             options.EndPoints.Add(IPAddress.Loopback, node.Port);
         return options;
@@ -27,9 +27,9 @@ internal static class Connections
     }
 
     /// <summary>Retries a call until a node answers. The call must be safe to repeat.</summary>
-    internal static async Task<T> Insist<T>(Func<Task<T>> call)
+    internal static async Task<T> Retry<T>(Func<Task<T>> call)
     {
-        DateTime end = DateTime.UtcNow + Harness.Wait.Patience;
+        DateTime end = DateTime.UtcNow + Harness.Wait.Timeout;
         while (true)
         {
             try

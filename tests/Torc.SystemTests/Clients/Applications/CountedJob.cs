@@ -13,16 +13,16 @@ public static class CountedJob
 
     internal static ConcurrentDictionary<int, int> Runs { get; } = new();
 
-    internal static CountdownEvent AtWork { get; } = new(Workers);
+    internal static CountdownEvent Started { get; } = new(Workers);
 
-    internal static ManualResetEventSlim GoOn { get; } = new();
+    internal static ManualResetEventSlim Resume { get; } = new();
 
     public static void Run(int job)
     {
-        if (!GoOn.IsSet)
+        if (!Resume.IsSet)
         {
-            AtWork.Signal();
-            GoOn.Wait(Wait.Patience);
+            Started.Signal();
+            Resume.Wait(Wait.Timeout);
         }
         Runs.AddOrUpdate(job, 1, static (_, times) => times + 1);
     }

@@ -30,8 +30,8 @@ public sealed class FusionCacheTests
         await Expect(second, "new"); // The backplane has invalidated the local cache.
 
         Connections.KillNodeOf(one, cluster);
-        await Connections.Insist(() => one.GetDatabase().PingAsync());
-        await Connections.Insist(() => other.GetDatabase().PingAsync());
+        await Connections.Retry(() => one.GetDatabase().PingAsync());
+        await Connections.Retry(() => other.GetDatabase().PingAsync());
         await Change(second, "newest");
         await Expect(first, "newest");
         await first.RemoveAsync("key:0");
@@ -49,7 +49,7 @@ public sealed class FusionCacheTests
         for (int key = 0; key < Keys; key++)
         {
             string found = "";
-            DateTime end = DateTime.UtcNow + Wait.Patience;
+            DateTime end = DateTime.UtcNow + Wait.Timeout;
             while (found != $"{value} {key}" && DateTime.UtcNow < end)
             {
                 found = await cache.GetOrDefaultAsync($"key:{key}", "nothing") ?? "null";

@@ -14,7 +14,7 @@ public sealed class HangfireTests
     private const int Jobs = 15, AllJobs = 2 * Jobs + 3;
 
     [SystemFact]
-    public async Task Every_job_runs_once_though_a_node_dies_while_the_workers_are_at_it()
+    public async Task Every_job_runs_once_when_a_node_is_killed_while_workers_are_busy()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         using ConnectionMultiplexer connection = Connections.Open(cluster);
@@ -32,10 +32,10 @@ public sealed class HangfireTests
 
         for (int job = 0; job < Jobs; job++)
             Add(client, job);
-        CountedJob.AtWork.Wait(Wait.Patience).ShouldBeTrue();
+        CountedJob.Started.Wait(Wait.Timeout).ShouldBeTrue();
         Connections.KillNodeOf(connection, cluster);
-        await Connections.Insist(() => connection.GetDatabase().PingAsync());
-        CountedJob.GoOn.Set();
+        await Connections.Retry(() => connection.GetDatabase().PingAsync());
+        CountedJob.Resume.Set();
 
         string last = "";
         for (int job = Jobs; job < 2 * Jobs; job++)

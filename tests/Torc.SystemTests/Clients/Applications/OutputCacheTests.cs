@@ -17,27 +17,27 @@ public sealed class OutputCacheTests
     private const int Pages = 20;
 
     [SystemFact]
-    public async Task Pages_are_made_once_until_their_tag_is_evicted_though_a_node_dies()
+    public async Task Pages_stay_cached_across_a_node_failure_until_their_tag_is_evicted()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         using ConnectionMultiplexer connection = Connections.Open(cluster);
-        var made = new int[Pages];
-        await using WebApplication first = await Start(connection, made), second = await Start(connection, made);
+        var renderCounts = new int[Pages];
+        await using WebApplication first = await Start(connection, renderCounts), second = await Start(connection, renderCounts);
 
         string[] pages = await Read(first);
         (await Read(second)).ShouldBe(pages);
-        made.ShouldAllBe(static times => times == 1);
+        renderCounts.ShouldAllBe(static times => times == 1);
 
         Connections.KillNodeOf(connection, cluster);
-        await Connections.Insist(() => connection.GetDatabase().PingAsync());
+        await Connections.Retry(() => connection.GetDatabase().PingAsync());
         (await Read(second)).ShouldBe(pages);
         (await Read(first)).ShouldBe(pages);
-        made.ShouldAllBe(static times => times == 1);
+        renderCounts.ShouldAllBe(static times => times == 1);
 
         await first.Services.GetRequiredService<IOutputCacheStore>().EvictByTagAsync("even", CancellationToken.None);
         string[] later = await Read(second);
         later.Where(static (_, page) => page % 2 == 1).ShouldBe(pages.Where(static (_, page) => page % 2 == 1));
-        made.ShouldBe(Enumerable.Range(0, Pages).Select(static page => page % 2 == 0 ? 2 : 1));
+        renderCounts.ShouldBe(Enumerable.Range(0, Pages).Select(static page => page % 2 == 0 ? 2 : 1));
         (await Read(first)).ShouldBe(later);
     }
 
@@ -50,7 +50,7 @@ public sealed class OutputCacheTests
         return pages;
     }
 
-    private static async Task<WebApplication> Start(ConnectionMultiplexer connection, int[] made)
+    private static async Task<WebApplication> Start(ConnectionMultiplexer connection, int[] renderCounts)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
@@ -62,7 +62,7 @@ public sealed class OutputCacheTests
         application.UseOutputCache();
         foreach (string tag in new[] { "even", "odd" })
         {
-            application.MapGet($"/{tag}/{{page:int}}", (int page) => $"{page} made {Interlocked.Increment(ref made[page])} times")
+            application.MapGet($"/{tag}/{{page:int}}", (int page) => $"{page} made {Interlocked.Increment(ref renderCounts[page])} times")
                 .CacheOutput(policy => policy.Expire(TimeSpan.FromMinutes(10)).Tag(tag).SetVaryByHost(false)); // each instance has a port of its own
         }
         await application.StartAsync();

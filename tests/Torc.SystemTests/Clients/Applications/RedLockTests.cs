@@ -14,32 +14,32 @@ public sealed class RedLockTests
     private const int Instances = 4, TurnsEach = 25;
 
     [SystemFact]
-    public async Task One_has_the_lock_at_a_time_though_a_node_dies()
+    public async Task The_lock_stays_exclusive_when_a_node_is_killed()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         ConnectionMultiplexer[] connections = [.. Enumerable.Range(0, Instances).Select(_ => Connections.Open(cluster))];
         int inside = 0, turns = 0;
-        using var half = new SemaphoreSlim(0);
+        using var halfway = new SemaphoreSlim(0);
 
         async Task Work(ConnectionMultiplexer connection)
         {
             using RedLockFactory factory = RedLockFactory.Create([new RedLockMultiplexer(connection)]);
             for (int done = 0; done < TurnsEach;)
             {
-                await using IRedLock held = await factory.CreateLockAsync("printer", TimeSpan.FromSeconds(10), Wait.Patience, TimeSpan.FromMilliseconds(5));
+                await using IRedLock held = await factory.CreateLockAsync("printer", TimeSpan.FromSeconds(10), Wait.Timeout, TimeSpan.FromMilliseconds(5));
                 if (!held.IsAcquired)
                     continue;
                 Interlocked.Increment(ref inside).ShouldBe(1);
                 await Task.Yield();
                 if (++turns == Instances * TurnsEach / 2)
-                    half.Release();
+                    halfway.Release();
                 Interlocked.Decrement(ref inside).ShouldBe(0);
                 done++;
             }
         }
 
         Task[] work = [.. connections.Select(connection => Task.Run(() => Work(connection)))];
-        (await half.WaitAsync(Wait.Patience)).ShouldBeTrue();
+        (await halfway.WaitAsync(Wait.Timeout)).ShouldBeTrue();
         Connections.KillNodeOf(connections[0], cluster);
         await Task.WhenAll(work);
 

@@ -24,29 +24,29 @@ public sealed class SignalRTests
         using ConnectionMultiplexer one = Connections.Open(cluster), other = Connections.Open(cluster);
         await using WebApplication first = await Start(one), second = await Start(other);
         await using HubConnection speaker = await Connect(first), listener = await Connect(second);
-        var heard = new ConcurrentQueue<int>();
-        listener.On<int>("number", heard.Enqueue);
+        var received = new ConcurrentQueue<int>();
+        listener.On<int>("number", received.Enqueue);
 
         // The first instance adds a client of the second instance to a group.
         await speaker.InvokeAsync("Invite", listener.ConnectionId);
         await Send(speaker, from: 0);
-        Wait.Until("all messages", () => heard.Count >= Messages);
-        heard.ShouldBe(Enumerable.Range(0, Messages));
+        Wait.Until("all messages", () => received.Count >= Messages);
+        received.ShouldBe(Enumerable.Range(0, Messages));
 
         Connections.KillNodeOf(one, cluster);
         // Messages are lost until both instances have subscribed again, as with Redis.
         Wait.Until("a message after the node died", () =>
         {
-            heard.Clear();
-            return IsSaid(speaker, -1) && heard.Contains(-1);
+            received.Clear();
+            return TrySend(speaker, -1) && received.Contains(-1);
         });
         await Send(speaker, from: Messages);
-        Wait.Until("all messages of the second round", () => heard.Contains(2 * Messages - 1));
-        heard.Where(static number => number >= 0).ShouldBe(Enumerable.Range(Messages, Messages));
+        Wait.Until("all messages of the second round", () => received.Contains(2 * Messages - 1));
+        received.Where(static number => number >= 0).ShouldBe(Enumerable.Range(Messages, Messages));
     }
 
     /// <summary>Sends a message. Returns false if the instance could not publish it.</summary>
-    private static bool IsSaid(HubConnection speaker, int number)
+    private static bool TrySend(HubConnection speaker, int number)
     {
         try
         {

@@ -12,7 +12,7 @@ public sealed class WorkStreamTests
     private static readonly RedisKey Stream = "orders";
 
     [SystemFact]
-    public async Task Every_order_is_worked_on_though_a_node_dies()
+    public async Task Every_order_is_processed_when_a_node_is_killed()
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         using ConnectionMultiplexer shop = Connections.Open(cluster);
@@ -27,12 +27,12 @@ public sealed class WorkStreamTests
             if (order == Orders / 2)
                 Connections.KillNodeOf(shop, cluster);
             // Retrying an interrupted XADD may add the order twice.
-            await Connections.Insist(() => shop.GetDatabase().StreamAddAsync(Stream, "order", order));
+            await Connections.Retry(() => shop.GetDatabase().StreamAddAsync(Stream, "order", order));
         }
 
         Wait.Until("all orders", () => done.Count == Orders, details: () => $"{done.Count} are done");
         Wait.Until("nothing to be pending",
-            () => Connections.Insist(() => shop.GetDatabase().StreamPendingAsync(Stream, "workers"))
+            () => Connections.Retry(() => shop.GetDatabase().StreamPendingAsync(Stream, "workers"))
             .GetAwaiter().GetResult().PendingMessageCount == 0);
         await end.CancelAsync();
         await Task.WhenAll(workers);
@@ -47,15 +47,15 @@ public sealed class WorkStreamTests
     {
         while (!end.IsCancellationRequested)
         {
-            StreamEntry[] entries = await Connections.Insist(
+            StreamEntry[] entries = await Connections.Retry(
                 () => database.StreamReadGroupAsync(Stream, "workers", name, StreamPosition.NewMessages, count: 5));
             if (entries.Length == 0)
-                entries = (await Connections.Insist(() => database.StreamAutoClaimAsync(
+                entries = (await Connections.Retry(() => database.StreamAutoClaimAsync(
                     Stream, "workers", name, minIdleTimeInMs: 1_000, "0-0", count: 5))).ClaimedEntries;
             foreach (StreamEntry entry in entries)
             {
                 done.AddOrUpdate((int)entry["order"], 1, static (_, times) => times + 1);
-                await Connections.Insist(() => database.StreamAcknowledgeAsync(Stream, "workers", entry.Id));
+                await Connections.Retry(() => database.StreamAcknowledgeAsync(Stream, "workers", entry.Id));
             }
             if (entries.Length == 0)
                 await Task.Delay(10, CancellationToken.None);

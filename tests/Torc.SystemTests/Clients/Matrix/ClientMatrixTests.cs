@@ -25,15 +25,15 @@ public sealed class ClientMatrixTests(ITestOutputHelper output)
     private void Run(IMatrixServers servers)
     {
         using var run = new MatrixRun(servers);
-        run.Do("all nodes up");
+        run.RunChecks("all nodes up");
         Task join = Task.Run(servers.Join);
         do
-            run.Do("a node joins");
+            run.RunChecks("a node joins");
         while (!join.IsCompleted);
         join.GetAwaiter().GetResult();
-        run.Do("a node joined");
+        run.RunChecks("a node joined");
         servers.KillOne();
-        run.Do("a node was killed");
+        run.RunChecks("a node was killed");
 
         foreach (string line in run.Slowest.Concat(run.Crashed))
             output.WriteLine(line);

@@ -10,7 +10,7 @@ internal interface IMatrixServers : IDisposable
     void Join();
 
     /// <summary>Returns the number of client commands that the added node has run.</summary>
-    long CommandsOfJoined();
+    long NewNodeCommandCount();
 
     /// <summary>Kills (SIGKILL) a node to which no standalone-mode client is connected.</summary>
     void KillOne();

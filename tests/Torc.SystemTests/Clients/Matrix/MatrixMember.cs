@@ -17,7 +17,7 @@ internal sealed class MatrixMember(ClientLibrary library, string mode, MatrixLis
     internal bool IsPlain => mode == "plain";
 
     /// <summary>Whether the client timed out or exited, so that its remaining checks are skipped.</summary>
-    internal bool IsLost { get; private set; }
+    internal bool HasFailed { get; private set; }
 
     /// <summary>The number of times that the client was restarted after a known crash of its library.</summary>
     internal int Crashes { get; private set; }
@@ -27,22 +27,22 @@ internal sealed class MatrixMember(ClientLibrary library, string mode, MatrixLis
     internal bool IsRight(MatrixAnswer answer) => list.IsRight(library, mode, answer);
 
     /// <summary>
-    /// Runs a check. With <paramref name="again"/>, retries until the answer is correct or the time limit is reached,
+    /// Runs a check. With <paramref name="retry"/>, retries until the answer is correct or the time limit is reached,
     /// and returns the last answer.
     /// </summary>
     /// <remarks>
     /// A check is always retried once after a known crash of the library. Such crashes can happen even while all nodes
     /// are up, because a node with a slow disk hands its slots to another master.
     /// </remarks>
-    internal async Task<MatrixAnswer> AskAsync(string check, bool again)
+    internal async Task<MatrixAnswer> AskAsync(string check, bool retry)
     {
         var elapsed = Stopwatch.StartNew();
         int crashesBefore = Crashes;
         for (int attempt = 1; ; attempt++)
         {
             MatrixAnswer answer = new(check, await AnswerAsync(check, TimeLimit - elapsed.Elapsed), elapsed.Elapsed);
-            bool mayRepeat = again || (attempt == 1 && Crashes > crashesBefore);
-            if (!mayRepeat || IsLost || IsRight(answer) || elapsed.Elapsed + TimeSpan.FromMilliseconds(PauseMs) > TimeLimit)
+            bool mayRepeat = retry || (attempt == 1 && Crashes > crashesBefore);
+            if (!mayRepeat || HasFailed || IsRight(answer) || elapsed.Elapsed + TimeSpan.FromMilliseconds(PauseMs) > TimeLimit)
                 return answer;
             await Task.Delay(PauseMs);
         }
@@ -50,21 +50,21 @@ internal sealed class MatrixMember(ClientLibrary library, string mode, MatrixLis
 
     public void Dispose() => _client.Dispose();
 
-    private async Task<string> AnswerAsync(string check, TimeSpan patience)
+    private async Task<string> AnswerAsync(string check, TimeSpan timeout)
     {
         try
         {
-            return await Task.Run(() => _client.AskAsync(check)).WaitAsync(patience > TimeSpan.Zero ? patience : TimeSpan.Zero);
+            return await Task.Run(() => _client.AskAsync(check)).WaitAsync(timeout > TimeSpan.Zero ? timeout : TimeSpan.Zero);
         }
         catch (TimeoutException)
         {
-            IsLost = true;
+            HasFailed = true;
             return string.Create(CultureInfo.InvariantCulture, $"nothing in {TimeLimit.TotalSeconds} s");
         }
         catch (EndOfStreamException ended)
         {
-            IsLost = library.Crashes is null;
-            if (IsLost)
+            HasFailed = library.Crashes is null;
+            if (HasFailed)
                 return ended.Message;
             Crashes++;
             _client.Dispose();

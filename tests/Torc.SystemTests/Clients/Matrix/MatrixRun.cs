@@ -15,7 +15,7 @@ internal sealed class MatrixRun : IDisposable
     private const int ClientsAtOnce = 5;
 
     // A client that spreads its 600 commands evenly sends more than 100 of them to the fourth node.
-    private const int CommandsLeast = 30;
+    private const int CommandsMin = 30;
     private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan LoadLimit = TimeSpan.FromSeconds(10);
     private readonly IMatrixServers _servers;
@@ -35,7 +35,7 @@ internal sealed class MatrixRun : IDisposable
         {
             foreach (string mode in library.Modes)
                 _members.Add(new MatrixMember(library, mode, _list,
-                    StarterOf(library, mode, string.Create(CultureInfo.InvariantCulture, $"own{_members.Count}"))));
+                    ClientFactory(library, mode, string.Create(CultureInfo.InvariantCulture, $"own{_members.Count}"))));
         }
         string[] answers = Task.WhenAll(_members.Select(static member => member.HelloAsync())).WaitAsync(StartLimit).GetAwaiter().GetResult();
         answers.ShouldAllBe(static answer => answer == "no such check");
@@ -51,18 +51,18 @@ internal sealed class MatrixRun : IDisposable
     internal IEnumerable<string> Crashed => _members.Where(static member => member.Crashes > 0)
         .Select(static member => $"{member.Name}: known crashes: {member.Crashes}");
 
-    internal void Do(string situation)
+    internal void RunChecks(string situation)
     {
         Situation checks = _list.Situations.Single(one => one.Name == situation);
         foreach (string check in checks.Checks)
         {
-            MatrixMember[] asked = [.. _members.Where(member => !member.IsLost && !(check == Load && member.IsPlain))];
+            MatrixMember[] asked = [.. _members.Where(member => !member.HasFailed && !(check == Load && member.IsPlain))];
             // The load check runs one client at a time, because the node does not count commands per client.
             MatrixAnswer[] answers = check == Load
                 ? [.. asked.Select(AskForLoad)]
                 : AskTogether(asked, check, checks.Again);
             for (int index = 0; index < asked.Length; index++)
-                Judge(situation, asked[index], answers[index]);
+                RecordAnswer(situation, asked[index], answers[index]);
         }
     }
 
@@ -72,7 +72,7 @@ internal sealed class MatrixRun : IDisposable
             member.Dispose();
     }
 
-    private Func<IMatrixClient> StarterOf(ClientLibrary library, string mode, string prefix)
+    private Func<IMatrixClient> ClientFactory(ClientLibrary library, string mode, string prefix)
     {
         int[] ports = [.. _servers.PortsFor(mode)];
         return () => library.Command is null
@@ -80,12 +80,12 @@ internal sealed class MatrixRun : IDisposable
             : new ScriptClient(library.Command, [mode, prefix, .. ports.Select(static port => port.ToString(CultureInfo.InvariantCulture))]);
     }
 
-    private static MatrixAnswer[] AskTogether(MatrixMember[] members, string check, bool again)
+    private static MatrixAnswer[] AskTogether(MatrixMember[] members, string check, bool retry)
     {
         var answers = new MatrixAnswer[members.Length];
         Parallel.ForAsync(
             0, members.Length, new ParallelOptions { MaxDegreeOfParallelism = ClientsAtOnce },
-            async (index, _) => answers[index] = await members[index].AskAsync(check, again)).GetAwaiter().GetResult();
+            async (index, _) => answers[index] = await members[index].AskAsync(check, retry)).GetAwaiter().GetResult();
         return answers;
     }
 
@@ -95,20 +95,20 @@ internal sealed class MatrixRun : IDisposable
         var elapsed = Stopwatch.StartNew();
         while (elapsed.Elapsed < LoadLimit)
         {
-            long before = _servers.CommandsOfJoined();
+            long before = _servers.NewNodeCommandCount();
             foreach (string check in (string[])["write", "read"])
             {
-                MatrixAnswer answer = member.AskAsync(check, again: true).GetAwaiter().GetResult();
+                MatrixAnswer answer = member.AskAsync(check, retry: true).GetAwaiter().GetResult();
                 if (!member.IsRight(answer))
                     return answer with { Check = Load, Text = $"{check}: {answer.Text}" };
             }
-            if (_servers.CommandsOfJoined() - before >= CommandsLeast)
+            if (_servers.NewNodeCommandCount() - before >= CommandsMin)
                 return new MatrixAnswer(Load, "yes", elapsed.Elapsed);
         }
         return new MatrixAnswer(Load, "no", elapsed.Elapsed);
     }
 
-    private void Judge(string situation, MatrixMember member, MatrixAnswer answer)
+    private void RecordAnswer(string situation, MatrixMember member, MatrixAnswer answer)
     {
         string line = string.Create(CultureInfo.InvariantCulture,
             $"{situation}: {member.Name}: {answer.Check}: {answer.Text} ({answer.Time.TotalSeconds:0.0} s)");

@@ -16,7 +16,7 @@ internal sealed class RedisMatrixServers : IMatrixServers
 
     public void Join() => _joined = _cluster.Join();
 
-    public long CommandsOfJoined()
+    public long NewNodeCommandCount()
     {
         using RespClient client = _joined!.Connect();
         return CommandCount.Of(client);

@@ -38,7 +38,7 @@ internal sealed class ScriptClient : IMatrixClient
         return await _process.StandardOutput.ReadLineAsync() ?? throw new EndOfStreamException($"the client ended: {await _errors}");
     }
 
-    internal string Ask(string line, TimeSpan patience) => AskAsync(line).WaitAsync(patience).GetAwaiter().GetResult();
+    internal string Ask(string line, TimeSpan timeout) => AskAsync(line).WaitAsync(timeout).GetAwaiter().GetResult();
 
     public void Dispose()
     {

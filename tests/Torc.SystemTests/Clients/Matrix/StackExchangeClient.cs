@@ -9,14 +9,14 @@ internal sealed class StackExchangeClient(string mode, string name, IEnumerable<
 {
     private const int Keys = 300;
     private const int Slots = 100;
-    private const int Spread = 20;
+    private const int MultiGetKeys = 20;
     private const int Counters = 50;
     private const int PageSize = 7;
     private static readonly RedisKey[] AllKeys = [.. Enumerable.Range(0, Keys)
         .Select(static index => (RedisKey)string.Create(CultureInfo.InvariantCulture, $"matrix:{{{index % Slots}}}:{index}"))];
     private ConnectionMultiplexer? _connection;
 
-    private CommandFlags Reading => mode == "replicas" ? CommandFlags.PreferReplica : CommandFlags.None;
+    private CommandFlags ReadFlags => mode == "replicas" ? CommandFlags.PreferReplica : CommandFlags.None;
 
     private IDatabase Database => _connection!.GetDatabase();
 
@@ -40,18 +40,18 @@ internal sealed class StackExchangeClient(string mode, string name, IEnumerable<
     {
         "connect" => await ConnectAsync(),
         "write" => (await Task.WhenAll(AllKeys.Select(key => Database.StringSetAsync(key, ValueOf(key))))).Count(static done => done),
-        "read" => Right(AllKeys, await Task.WhenAll(AllKeys.Select(key => Database.StringGetAsync(key, Reading)))),
+        "read" => CountCorrect(AllKeys, await Task.WhenAll(AllKeys.Select(key => Database.StringGetAsync(key, ReadFlags)))),
         "dbsize" => await SizeAsync(),
         "scan" => await ScanAsync(),
         "keys" => (await Task.WhenAll(Masters.Select(static server => server.ExecuteAsync("KEYS", "matrix:*")))).Sum(static found => found.Length),
-        "mget" => await ReadAtOnceAsync(AllKeys[..Spread]),
+        "mget" => await ReadAtOnceAsync(AllKeys[..MultiGetKeys]),
         "mget-slot" => await ReadAtOnceAsync([AllKeys[0], AllKeys[Slots], AllKeys[2 * Slots]]),
         "pipeline" => await CountAsync($"{name}:pipeline"),
         "pipeline-slot" => await CountAsync($"{name}:{{pipeline}}"),
         "expire" => await ExpireAsync(),
-        "ttl" => Math.Ceiling((await Database.KeyTimeToLiveAsync($"{name}:mortal", Reading))?.TotalSeconds ?? -1),
-        "gone" => await GoneAsync(),
-        "error" => await CountWordAsync(),
+        "ttl" => Math.Ceiling((await Database.KeyTimeToLiveAsync($"{name}:mortal", ReadFlags))?.TotalSeconds ?? -1),
+        "gone" => await CheckExpiredAsync(),
+        "error" => await IncrementNonNumberAsync(),
         "flush" => await FlushAsync(),
         _ => "no such check",
     };
@@ -79,7 +79,7 @@ internal sealed class StackExchangeClient(string mode, string name, IEnumerable<
         return $"{found.Count} {found.Distinct().Count()}";
     }
 
-    private async Task<int> ReadAtOnceAsync(RedisKey[] keys) => Right(keys, await Database.StringGetAsync(keys, Reading));
+    private async Task<int> ReadAtOnceAsync(RedisKey[] keys) => CountCorrect(keys, await Database.StringGetAsync(keys, ReadFlags));
 
     /// <summary>
     /// Increments counters in a pipeline, by awaiting all calls together. Returns the number of correct replies.
@@ -101,13 +101,13 @@ internal sealed class StackExchangeClient(string mode, string name, IEnumerable<
         return await Database.StringSetAsync($"{name}:mortal", "x", TimeSpan.FromSeconds(100)) ? "OK" : "refused";
     }
 
-    private async Task<string> GoneAsync()
+    private async Task<string> CheckExpiredAsync()
     {
         await Task.Delay(200);
-        return (await Database.StringGetAsync($"{name}:brief", Reading)).IsNull ? "gone" : "there";
+        return (await Database.StringGetAsync($"{name}:brief", ReadFlags)).IsNull ? "gone" : "there";
     }
 
-    private async Task<long> CountWordAsync()
+    private async Task<long> IncrementNonNumberAsync()
     {
         await Database.StringSetAsync($"{name}:word", "x");
         return await Database.StringIncrementAsync($"{name}:word");
@@ -121,5 +121,5 @@ internal sealed class StackExchangeClient(string mode, string name, IEnumerable<
 
     private static string ValueOf(RedisKey key) => $"value of {key}";
 
-    private static int Right(RedisKey[] keys, RedisValue[] values) => keys.Where((key, index) => values[index] == ValueOf(key)).Count();
+    private static int CountCorrect(RedisKey[] keys, RedisValue[] values) => keys.Where((key, index) => values[index] == ValueOf(key)).Count();
 }

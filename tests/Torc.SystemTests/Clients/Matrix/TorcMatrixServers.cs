@@ -8,7 +8,7 @@ namespace Torc.SystemTests.Clients.Matrix;
 /// <summary>Three nodes of Torc, which have a port for plain clients and one for cluster clients.</summary>
 internal sealed class TorcMatrixServers : IMatrixServers
 {
-    private static readonly TimeSpan JoinPatience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromMinutes(1);
     private readonly TorcCluster _cluster = TorcCluster.Start(3);
     private TorcNode? _joined;
 
@@ -32,10 +32,10 @@ internal sealed class TorcMatrixServers : IMatrixServers
             () => member.Call("TORC.CLUSTER", "STATUS")["candidates"]!.Items.Count == 1,
             null, () => _joined.Process.Errors);
         using TorcProcess join = TorcProcess.Start("join", $"--at=127.0.0.1:{_cluster[0].Port}");
-        join.WaitForExit(JoinPatience).ShouldBe(ExitCode.Done, join.Output + join.Errors);
+        join.WaitForExit(JoinTimeout).ShouldBe(ExitCode.Done, join.Output + join.Errors);
     }
 
-    public long CommandsOfJoined()
+    public long NewNodeCommandCount()
     {
         using RespClient client = _joined!.Connect();
         return CommandCount.Of(client);

@@ -45,10 +45,10 @@ public sealed class AtomicityTests(ITestOutputHelper output)
         int seed = Environment.TickCount;
         var clock = Stopwatch.StartNew();
         var random = new Random(seed);
-        KillScale scale = KillScale.Chosen;
+        KillScale scale = KillScale.Current;
         Fault[] faults = Enum.GetValues<Fault>();
         using var network = new TestNetwork(Nodes);
-        using TorcCluster cluster = TorcCluster.StartInNetwork(Nodes, dataCentres: 1, Options);
+        using TorcCluster cluster = TorcCluster.StartInNetwork(Nodes, dataCenters: 1, Options);
         List<WorkloadClient> clients = [];
         List<string> failedRounds = [];
         for (int round = 0; round < scale.TransactionRounds; round++)
@@ -94,25 +94,25 @@ public sealed class AtomicityTests(ITestOutputHelper output)
             case Fault.None:
                 break;
             case Fault.CutOneLink:
-                Hold(CutDuringCommits, network.Heal);
+                SustainFault(CutDuringCommits, network.Heal);
                 break;
             case Fault.CutAndKill:
                 CutDuringCommits();
                 Thread.Sleep(DeliveryMs);
-                Hold(() => NodeClient.Kill(victim, workload.Clients), network.Heal);
+                SustainFault(() => NodeClient.Kill(victim, workload.Clients), network.Heal);
                 victim.Restart();
                 break;
             case Fault.Kill:
                 NodeClient.KillAndRestart(victim, workload.Clients);
                 break;
             case Fault.Freeze:
-                Hold(() => victim.Process.Signal(Signals.Pause), () => victim.Process.Signal(Signals.Continue));
+                SustainFault(() => victim.Process.Signal(Signals.Pause), () => victim.Process.Signal(Signals.Continue));
                 break;
             case Fault.Isolate:
-                Hold(() => network.Isolate(victim.Id), network.Heal);
+                SustainFault(() => network.Isolate(victim.Id), network.Heal);
                 break;
             case Fault.CutOneDirection:
-                Hold(() => network.CutOneWay(victim.Id, neighbor), network.Heal);
+                SustainFault(() => network.CutOneWay(victim.Id, neighbor), network.Heal);
                 break;
             case Fault.KillAll:
                 NodeClient.KillAndRestart(cluster, workload.Clients);
@@ -130,7 +130,7 @@ public sealed class AtomicityTests(ITestOutputHelper output)
             network.CutOneWay(neighbor, victim.Id);
         }
 
-        void Hold(Action begin, Action end)
+        void SustainFault(Action begin, Action end)
         {
             begin();
             Thread.Sleep(faultMs);

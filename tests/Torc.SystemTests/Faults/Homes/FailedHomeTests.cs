@@ -11,7 +11,7 @@ namespace Torc.SystemTests.Faults.Homes;
 public sealed class FailedHomeTests(ITestOutputHelper output)
 {
     private const string Tag = "{jobs}";
-    private const int ClientsPerNode = 2, RoundsPerPhase = 40, GroupedMin = 100, FreezeMs = 1_000;
+    private const int ClientsPerNode = 2, RoundsPerPhase = 40, GroupCommitsMin = 100, FreezeMs = 1_000;
 
     [SystemFact]
     public void On_three_nodes_no_job_is_lost_or_doubled_and_no_client_gets_an_error() => Run(nodes: 3, freezes: 2);
@@ -83,12 +83,12 @@ public sealed class FailedHomeTests(ITestOutputHelper output)
     /// </summary>
     private static void WhenHome(TorcNode home, Action fault)
     {
-        long before = GroupedAt(home);
-        Wait.Until("the node is the queue's home", () => GroupedAt(home) > before + GroupedMin);
+        long before = GroupCommitCount(home);
+        Wait.Until("the node is the queue's home", () => GroupCommitCount(home) > before + GroupCommitsMin);
         fault();
     }
 
-    private static long GroupedAt(TorcNode node)
+    private static long GroupCommitCount(TorcNode node)
     {
         using RespClient connection = node.Connect();
         return long.Parse(connection.Text("INFO", "everything")!.Split("torc_route_group:")[1].Split('\r')[0]);

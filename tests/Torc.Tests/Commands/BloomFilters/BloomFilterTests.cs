@@ -29,7 +29,7 @@ public sealed class BloomFilterTests
     }
 
     [Fact]
-    public void A_growing_filter_forgets_nothing_and_keeps_its_error_rate()
+    public void A_growing_filter_has_no_false_negatives_and_keeps_its_error_rate()
     {
         var random = new SeededRandom(1);
         long added = 0;
@@ -48,13 +48,13 @@ public sealed class BloomFilterTests
     }
 
     [Fact]
-    public void An_add_to_a_chunked_filter_sends_little_and_survives_a_restart()
+    public void An_add_to_a_chunked_filter_replicates_few_bytes_and_survives_a_restart()
     {
         _cluster[0].Call("BF.RESERVE", "f", "0.01", "400000").ShouldBe("+OK");
         for (int first = 0; first < 3_000; first += 50)
             _cluster.Ask(0, ["BF.MADD", "f", .. Items(first, 50)]).ShouldStartWith("*50 :1");
         _cluster.Elapse(3_000);
-        _cluster.PartsOf(1).ShouldBeGreaterThan(0);
+        _cluster.ChunksOf(1).ShouldBeGreaterThan(0);
         long before = _cluster.BytesSent;
 
         _cluster.Ask(0, "BF.ADD", "f", "item3000").ShouldBe(":1");

@@ -20,7 +20,7 @@ public sealed class ActiveActiveTests
     private const string Increment = "EVAL return(redis.call('HINCRBY',KEYS[1],'n',1)) 1 k";
 
     private readonly IndexedCluster _cluster = new(
-        6, partitions: 2, shards: 1, dataCentres: 2, options: new NodeOptions { TombstoneAgeMs = 2_000 },
+        6, partitions: 2, shards: 1, dataCenters: 2, options: new NodeOptions { TombstoneAgeMs = 2_000 },
         storage: new() { SegmentBytes = 1 << 20, Mode = StorageMode.Memory, LargeRows = new LargeCollections() });
 
     public ActiveActiveTests() => Ask(East, "TORC.CLUSTER POLICY 0 active-active").ShouldBe("+OK");
@@ -28,7 +28,7 @@ public sealed class ActiveActiveTests
     private LoopCluster Loop => _cluster.Loop;
 
     [Fact]
-    public void Both_sides_of_a_cut_write_every_local_type_and_the_later_write_wins()
+    public void Both_sides_of_a_cut_accept_local_writes_of_every_type_and_the_later_write_wins()
     {
         string[] writes =
         [
@@ -57,7 +57,7 @@ public sealed class ActiveActiveTests
     {
         Cut();
 
-        _cluster[2].CallTogether(
+        _cluster[2].CallPipelined(
             "HSET a f 1", "EXPIRE a 99", "SADD b x", "MSET c 1 d 2", "MGET c d", "HGET a f", "EXISTS a b", "SUNION b e",
             "TS.CREATE t", "TS.CREATE u", "TS.MADD t 1 1 u 2 2", "DEL a b", "UNLINK c")
             .ShouldBe(":1 :1 :1 +OK *2 $1 1 $1 2 $1 1 :2 *1 $1 x +OK +OK *2 :1 :2 :2 :1");
@@ -69,7 +69,7 @@ public sealed class ActiveActiveTests
     public void A_local_write_does_not_overtake_a_global_one_in_its_pipeline()
     {
         Cut();
-        _cluster[East].CallTogether("LPUSH queue job", "HSET k f 1").ShouldBe("");
+        _cluster[East].CallPipelined("LPUSH queue job", "HSET k f 1").ShouldBe("");
         Ask(2, "EXISTS k").ShouldBe(":0");
 
         Heal();
@@ -85,14 +85,14 @@ public sealed class ActiveActiveTests
 
         foreach (string command in new[] { "LPUSH l x", "XADD x * f 1", Increment, "RENAME a b", "BZPOPMIN z 1" })
             Ask(East, command).ShouldMatch("^-UNAVAILABLE .*active-active.*torc failover --lost dc1");
-        _cluster.Await(East, _cluster[East].CallTogether("MULTI", "HSET k f 1", "EXEC")).ShouldContain("active-active");
+        _cluster.Await(East, _cluster[East].CallPipelined("MULTI", "HSET k f 1", "EXEC")).ShouldContain("active-active");
         WriteLocally(East, "HSET k f 1");
     }
 
     [Fact]
     public void The_error_names_a_missing_data_center_even_if_the_others_are_a_majority()
     {
-        var cluster = new IndexedCluster(3, dataCentres: 3);
+        var cluster = new IndexedCluster(3, dataCenters: 3);
         cluster.Ask(0, "TORC.CLUSTER POLICY 0 active-active").ShouldBe("+OK");
         cluster.Loop.Kill(2);
 
@@ -104,7 +104,7 @@ public sealed class ActiveActiveTests
     [Theory]
     [InlineData(Increment)]
     [InlineData("LPUSH k x")]
-    public void A_majority_that_misses_a_local_quorum_commits_nothing(string command)
+    public void A_global_write_fails_without_a_quorum_in_each_data_center(string command)
     {
         KillWest(3, 5);
 
@@ -113,7 +113,7 @@ public sealed class ActiveActiveTests
     }
 
     [Fact]
-    public void Writes_that_have_seen_each_other_are_no_conflict()
+    public void Causally_ordered_writes_are_not_conflicts()
     {
         for (int round = 0; round < 6; round++)
         {
@@ -159,7 +159,7 @@ public sealed class ActiveActiveTests
     {
         WriteLocally(East, $"HSET k padding {new string('x', bytes)}");
         Cut();
-        _cluster[2].CallTogether([.. Enumerable.Repeat("HINCRBY k n 1", 50)]).ShouldEndWith(":49 :50");
+        _cluster[2].CallPipelined([.. Enumerable.Repeat("HINCRBY k n 1", 50)]).ShouldEndWith(":49 :50");
         WriteLocally(West, "HSET k n west");
 
         Heal(waitMs: 0);
@@ -191,7 +191,7 @@ public sealed class ActiveActiveTests
     }
 
     [Fact]
-    public void A_write_outlasts_an_expiry_sweep_that_waits_for_the_other_data_center()
+    public void A_write_succeeds_after_an_expiry_sweep_that_waits_for_the_other_data_center()
     {
         int sweeper = _cluster[0].ReplicasOf("k")[0];
         WriteLocally(sweeper, "SET k old PX 10");
@@ -244,7 +244,7 @@ public sealed class ActiveActiveTests
     }
 
     [Fact]
-    public void The_listing_follows_SWAPDB_and_respects_ACLs()
+    public void The_conflict_list_follows_SWAPDB_and_respects_ACLs()
     {
         Cut();
         WriteLocally(East, "MSET open 1 secret 1");
@@ -270,7 +270,7 @@ public sealed class ActiveActiveTests
     }
 
     [Fact]
-    public void The_log_is_bounded()
+    public void The_conflict_log_is_bounded()
     {
         var log = new ConflictLog(shardCount: ConflictLog.KeysPerNodeMax / 2);
 
@@ -283,7 +283,7 @@ public sealed class ActiveActiveTests
     }
 
     [Fact]
-    public void The_local_default_levels_end_with_the_policy()
+    public void Leaving_the_policy_resets_the_local_default_consistency_levels()
     {
         Ask(East, "TORC.CONSISTENCY GET").ShouldContain("LOCAL_QUORUM");
         Ask(East, "TORC.CLUSTER POLICY 0 lww").ShouldBe("+OK");
@@ -303,7 +303,7 @@ public sealed class ActiveActiveTests
         var cluster = new IndexedCluster(nodes);
         cluster.Ask(0, "TORC.CLUSTER POLICY 0 active-active").ShouldBe("+OK");
 
-        cluster.Await(0, cluster[0].CallTogether("HSET k n 1", Increment, "SET c 1", "INCR c", "RPUSH l x", "DEL k c"))
+        cluster.Await(0, cluster[0].CallPipelined("HSET k n 1", Increment, "SET c 1", "INCR c", "RPUSH l x", "DEL k c"))
             .ShouldBe(":1 :2 +OK :2 :1 :2");
     }
 

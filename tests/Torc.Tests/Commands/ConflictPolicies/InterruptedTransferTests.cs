@@ -16,7 +16,7 @@ public sealed class InterruptedTransferTests
     private static readonly int[] East = [0, 2, 4], West = [1, 3, 5];
 
     private readonly IndexedCluster _cluster = new(
-        6, partitions: 1, shards: 1, dataCentres: 2,
+        6, partitions: 1, shards: 1, dataCenters: 2,
         options: new NodeOptions { ChunkedRowBytesMin = 400, ChunkBytes = 200 },
         storage: new StorageOptions { SegmentBytes = 1 << 18, LargeRows = new LargeCollections(200) });
 
@@ -62,7 +62,7 @@ public sealed class InterruptedTransferTests
     }
 
     private bool IsFetching(int node) =>
-        _cluster[node].Node.Shards[0].Chunks.Owners.Any(static owner => owner.Runs<ChunkFetch>());
+        _cluster[node].Node.Shards[0].Chunks.Owners.Any(static owner => owner.IsRunning<ChunkFetch>());
 
     /// <summary>Cuts each eastern node off from the west as soon as it has received the winner's manifest.</summary>
     private void StartTransfers()

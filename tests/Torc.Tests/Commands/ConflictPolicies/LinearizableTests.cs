@@ -12,7 +12,7 @@ namespace Torc.Tests.Commands.ConflictPolicies;
 /// </summary>
 public sealed class LinearizableTests
 {
-    private const int LapsedMs = 40_000;
+    private const int LongDelayMs = 40_000;
 
     private readonly IndexedCluster _cluster = new(3, options: LoopCluster.TwoRounds);
     private readonly string _key;
@@ -26,7 +26,7 @@ public sealed class LinearizableTests
     private LoopCluster Loop => _cluster.Loop;
 
     [Fact]
-    public void Only_an_empty_keyspace_takes_another_policy()
+    public void Only_an_empty_database_can_change_its_policy()
     {
         Ask(1, "SET k 1").ShouldBe("+OK");
 
@@ -41,7 +41,7 @@ public sealed class LinearizableTests
     }
 
     [Fact]
-    public void A_node_alone_answers_nothing_at_any_level()
+    public void An_isolated_node_refuses_reads_and_writes_at_every_consistency_level()
     {
         Ask(0, "SET k 1").ShouldBe("+OK");
         Ask(0, "TORC.CONSISTENCY READ ONE WRITE LOCAL_ONE").ShouldBe("+OK");
@@ -62,7 +62,7 @@ public sealed class LinearizableTests
     [InlineData(0, true)]
     [InlineData(2, false)]
     [InlineData(2, true)]
-    public void After_the_death_of_a_node_changes_go_on_within_one_timeout(int dead, bool isSilent)
+    public void Updates_resume_within_one_timeout_after_a_node_fails(int dead, bool isSilent)
     {
         Ask(1, "INCR k").ShouldBe(":1");
         long diedMs = Loop.WallMs;
@@ -82,7 +82,7 @@ public sealed class LinearizableTests
     }
 
     [Fact]
-    public void Reads_write_nothing_while_all_copies_are_there_and_once_while_one_is_not()
+    public void Reads_rewrite_a_key_only_if_a_replica_is_down_and_then_only_once()
     {
         Ask(0, "SET k 1").ShouldBe("+OK");
         UInt128 before = VersionAt(2);
@@ -99,7 +99,7 @@ public sealed class LinearizableTests
     }
 
     [Fact]
-    public void What_a_fast_clock_has_seen_expired_stays_away()
+    public void A_key_that_expired_on_a_node_with_a_fast_clock_stays_expired()
     {
         Ask(0, "SET k held PX 200").ShouldBe("+OK");
         _cluster[0].ClockErrorMs = 250;
@@ -115,12 +115,12 @@ public sealed class LinearizableTests
     [InlineData("HDEL k a", 0)]
     [InlineData("EVAL return(redis.call('HGET',KEYS[1],'a')) 1 k", 0)]
     [InlineData("EVAL return(redis.call('HGET',KEYS[1],'a')) 1 k", 2)]
-    public void So_does_a_field(string looking, int fastNode)
+    public void A_hash_field_that_expired_on_a_node_with_a_fast_clock_stays_expired(string command, int fastNode)
     {
         Ask(0, "HSET k a 1 b 2").ShouldBe(":2");
         Ask(0, "HPEXPIRE k 240 FIELDS 1 a").ShouldBe("*1 :1");
         _cluster[fastNode].ClockErrorMs = 250;
-        Ask(fastNode, looking).ShouldBeOneOf("$-1", ":0");
+        Ask(fastNode, command).ShouldBeOneOf("$-1", ":0");
 
         Loop.Kill(0);
 
@@ -128,7 +128,7 @@ public sealed class LinearizableTests
     }
 
     [Fact]
-    public void Expired_keys_that_nobody_reads_go_by_themselves()
+    public void Expired_keys_are_removed_without_being_read()
     {
         Ask(0, "SET k 1 PX 100").ShouldBe("+OK");
 
@@ -145,13 +145,13 @@ public sealed class LinearizableTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public void A_change_that_was_half_done_long_ago_undoes_none_that_was_acknowledged(int keyspace)
+    public void An_old_unfinished_update_does_not_undo_an_acknowledged_one(int keyspace)
     {
         Enumerable.Range(0, 3).ShouldAllBe(node => Ask(node, $"SELECT {keyspace}") == "+OK");
         Ask(0, "INCRBY k 1").ShouldBe(":1");
-        HalfDoOnNode1("INCRBY k 10", keyspace);
+        InterruptUpdateOnNode1("INCRBY k 10", keyspace);
 
-        Loop.Elapse(LapsedMs);
+        Loop.Elapse(LongDelayMs);
         Ask(0, "INCRBY k 100").ShouldBe(":101");
         Loop.RestartLinks(1);
         Loop.Elapse(5_000);
@@ -160,7 +160,7 @@ public sealed class LinearizableTests
     }
 
     [Fact]
-    public void A_watched_key_is_not_changed_by_the_read_that_confirms_it()
+    public void A_read_that_rewrites_a_watched_key_does_not_abort_the_transaction()
     {
         Ask(0, "SET k 1").ShouldBe("+OK");
         Loop.Kill(0);
@@ -168,11 +168,11 @@ public sealed class LinearizableTests
         Ask(1, "WATCH k").ShouldBe("+OK");
         Ask(1, "GET k").ShouldBe("$1 1");
 
-        _cluster.Await(1, _cluster[1].CallTogether("MULTI", $"INCR {_key}", "EXEC")).ShouldBe("+OK +QUEUED *1 :2");
+        _cluster.Await(1, _cluster[1].CallPipelined("MULTI", $"INCR {_key}", "EXEC")).ShouldBe("+OK +QUEUED *1 :2");
     }
 
     [Fact]
-    public void A_script_that_looks_at_a_lease_leaves_it_as_it_is()
+    public void A_script_that_reads_a_key_with_a_TTL_does_not_rewrite_it()
     {
         Ask(0, "SET k held PX 10000").ShouldBe("+OK");
         UInt128 before = VersionAt(0);
@@ -183,13 +183,13 @@ public sealed class LinearizableTests
     }
 
     [Fact]
-    public void A_full_cache_evicts_no_register()
+    public void Keys_in_a_linearizable_database_are_never_evicted()
     {
         var options = new NodeOptions { Eviction = EvictionPolicy.All.Single(static policy => policy.Name == "allkeys-random") };
         var cluster = new IndexedCluster(1, shards: 1, storage: new() { SegmentBytes = 1 << 16, Mode = StorageMode.Memory }, options: options);
         cluster[0].Node.Shards[0].Eviction.BytesMax = 1 << 20;
         cluster.Ask(0, "TORC.CLUSTER POLICY 1 linearizable").ShouldBe("+OK");
-        cluster[0].CallTogether("SELECT 1", "SET lock mine", "SELECT 0").ShouldBe("+OK +OK +OK");
+        cluster[0].CallPipelined("SELECT 1", "SET lock mine", "SELECT 0").ShouldBe("+OK +OK +OK");
 
         for (int key = 0; key < 5_000; key++)
         {
@@ -197,19 +197,19 @@ public sealed class LinearizableTests
             cluster.Loop.Elapse(key % 50 == 0 ? 20 : 0);
         }
 
-        cluster[0].CallTogether("EXISTS cached0", "SELECT 1", "GET lock").ShouldBe(":0 +OK $4 mine");
+        cluster[0].CallPipelined("EXISTS cached0", "SELECT 1", "GET lock").ShouldBe(":0 +OK $4 mine");
     }
 
     /// <summary>
     /// Leaves an update unfinished. Node 1 cannot reach node 0, gets a Paxos promise from node 2, and is cut off when
     /// only its own replica has stored the update.
     /// </summary>
-    private void HalfDoOnNode1(string change, int keyspace)
+    private void InterruptUpdateOnNode1(string command, int keyspace)
     {
         Loop.EndLink(0, 1);
         Loop.Run();
-        _cluster[1].Send(Words(change));
-        Loop.Carry(1, 2).ShouldBeTrue();
+        _cluster[1].Send(Words(command));
+        Loop.Deliver(1, 2).ShouldBeTrue();
         Loop.Cut(1, 2);
         Loop.Run();
         VersionAt(1, keyspace).ShouldBeGreaterThan(VersionAt(2, keyspace));

@@ -9,7 +9,7 @@ namespace Torc.Tests.Commands.ConflictPolicies;
 /// </summary>
 public sealed class PolicyChangeTests
 {
-    private const int Asker = 2;
+    private const int AdminNode = 2;
 
     /// <summary>The siblings policy does not allow TTLs, and the other policies do not allow TORC.PUT.</summary>
     [Theory]
@@ -21,17 +21,17 @@ public sealed class PolicyChangeTests
         for (int ticks = 0; !winners.Contains(false); ticks++)
         {
             var cluster = new IndexedCluster(3);
-            cluster.Ask(Asker, $"TORC.CLUSTER POLICY 0 {from}").ShouldBe("+OK");
+            cluster.Ask(AdminNode, $"TORC.CLUSTER POLICY 0 {from}").ShouldBe("+OK");
             Begin(cluster, to);
             for (int tick = 0; tick < ticks; tick++)
             {
-                cluster.PassOnWishes(Asker);
+                cluster.SubmitClusterRequests(AdminNode);
                 cluster.Loop.Elapse(20);
             }
 
             string written = cluster[1].Call(write.Split(' '));
-            string changed = cluster.Await(Asker);
-            cluster.PassOnWishes(Asker);
+            string changed = cluster.Await(AdminNode);
+            cluster.SubmitClusterRequests(AdminNode);
             written = cluster.Await(1, written);
 
             bool isWritten = written[0] != '-';
@@ -49,7 +49,7 @@ public sealed class PolicyChangeTests
         var cluster = new IndexedCluster(3);
         string key = KeyCoordinatedBy(cluster, 0);
         // A transaction on a single key would take no locks, so this one uses two keys.
-        cluster[1].CallTogether("MULTI", $"SET {key} v EX 100", $"GET {{{key}}}2");
+        cluster[1].CallPipelined("MULTI", $"SET {key} v EX 100", $"GET {{{key}}}2");
         cluster[1].Send("EXEC");
         cluster.Loop.Cut(0, 1);
         cluster.Loop.Cut(2, 1);
@@ -61,11 +61,11 @@ public sealed class PolicyChangeTests
 
         cluster.Loop.Run();
         cluster[1].TakeOutput().ShouldBe("*2 +OK $-1");
-        cluster.Await(Asker).ShouldStartWith("-ERR database 0 holds");
+        cluster.Await(AdminNode).ShouldStartWith("-ERR database 0 holds");
     }
 
     [Fact]
-    public void A_write_that_meets_the_fence_stays_behind_one_that_waits_for_a_transaction()
+    public void A_fenced_write_does_not_overtake_an_earlier_write_that_waits_for_a_transaction()
     {
         var cluster = new IndexedCluster(3);
         string key = KeyCoordinatedBy(cluster, 0);
@@ -74,7 +74,7 @@ public sealed class PolicyChangeTests
         cluster.Loop.Cut(2, 1);
         cluster[1].Call(["MSET", key, "0", .. Enumerable.Range(0, 20).SelectMany(static n => (string[])[$"{n}", "0"])]);
         cluster[0].Call("SET", key, "1").ShouldBeEmpty();
-        cluster.PassOnWishes(Asker);
+        cluster.SubmitClusterRequests(AdminNode);
         for (int ticks = 0; !cluster[0].Node.View.Map!.HasFences; ticks++)
         {
             ticks.ShouldBeLessThan(100);
@@ -84,7 +84,7 @@ public sealed class PolicyChangeTests
         cluster.Loop.Heal(0, 1);
         cluster.Loop.Heal(2, 1);
 
-        cluster.Await(Asker);
+        cluster.Await(AdminNode);
         cluster.Await(0).ShouldBe("+OK +OK");
         cluster.Ask(0, $"GET {key}").ShouldBe("$1 2");
     }
@@ -92,19 +92,19 @@ public sealed class PolicyChangeTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_key_on_any_replica_counts(bool isDeletedElsewhere)
+    public void A_key_on_any_replica_prevents_the_policy_change(bool isDeletedElsewhere)
     {
         var cluster = new IndexedCluster(3, options: new() { RepairIntervalMs = 60_000 });
         string key = KeyCoordinatedBy(cluster, 0);
         if (isDeletedElsewhere)
             cluster.Ask(0, $"SET {key} v").ShouldBe("+OK");
-        int writer = isDeletedElsewhere ? Asker : 0;
+        int writer = isDeletedElsewhere ? AdminNode : 0;
         cluster.Ask(writer, "TORC.CONSISTENCY WRITE ONE").ShouldBe("+OK");
         cluster[writer].Send(isDeletedElsewhere ? ["FLUSHDB"] : ["SET", key, "v"]).ShouldBe("+OK");
         foreach (int other in Enumerable.Range(0, 3).Where(other => other != writer))
             cluster.Loop.Lose(writer, other);
 
-        cluster.Ask(Asker, "TORC.CLUSTER POLICY 0 linearizable").ShouldStartWith("-ERR database 0 holds");
+        cluster.Ask(AdminNode, "TORC.CLUSTER POLICY 0 linearizable").ShouldStartWith("-ERR database 0 holds");
     }
 
     [Fact]
@@ -113,7 +113,7 @@ public sealed class PolicyChangeTests
         var cluster = new IndexedCluster(3);
         cluster.Loop.Kill(0);
 
-        cluster.Ask(Asker, "TORC.CLUSTER POLICY 0 linearizable").ShouldStartWith("-UNAVAILABLE node 0 is down");
+        cluster.Ask(AdminNode, "TORC.CLUSTER POLICY 0 linearizable").ShouldStartWith("-UNAVAILABLE node 0 is down");
 
         cluster.Ask(1, "SET k v").ShouldBe("+OK");
     }
@@ -121,21 +121,21 @@ public sealed class PolicyChangeTests
     [Theory]
     [InlineData(ClusterLevel.Policies)]
     [InlineData(ClusterLevel.Newest)]
-    public void SWAPDB_cannot_bring_keys_in_behind_the_check(byte level)
+    public void SWAPDB_cannot_add_keys_after_the_database_was_found_empty(byte level)
     {
         var cluster = new IndexedCluster(3, levelMax: level);
-        cluster[1].CallTogether("SELECT 1", "SET k v EX 100").ShouldBe("+OK +OK");
+        cluster[1].CallPipelined("SELECT 1", "SET k v EX 100").ShouldBe("+OK +OK");
         cluster[1].Send("SWAPDB", "0", "1").ShouldBeEmpty();
         cluster.Loop.Cut(1, 0);
-        cluster.Loop.Cut(1, Asker);
-        cluster.PassOnWishes(1);
-        cluster[Asker].Call("TORC.CLUSTER", "POLICY", "0", "siblings").ShouldBeEmpty();
+        cluster.Loop.Cut(1, AdminNode);
+        cluster.SubmitClusterRequests(1);
+        cluster[AdminNode].Call("TORC.CLUSTER", "POLICY", "0", "siblings").ShouldBeEmpty();
         cluster.Loop.Heal(1, 0);
-        cluster.Loop.Heal(1, Asker);
+        cluster.Loop.Heal(1, AdminNode);
         cluster.Loop.Elapse(1_000);
         cluster[1].TakeOutput().ShouldBe("+OK");
 
-        cluster.Await(Asker).ShouldStartWith("-");
+        cluster.Await(AdminNode).ShouldStartWith("-");
 
         PolicyOf(cluster).ShouldBe("lww");
     }
@@ -145,10 +145,10 @@ public sealed class PolicyChangeTests
     {
         var cluster = new IndexedCluster(3);
         Begin(cluster, "siblings");
-        cluster.PassOnWishes(Asker);
+        cluster.SubmitClusterRequests(AdminNode);
         cluster.Loop.Elapse(20);
-        cluster.Loop.Paused = Asker;
-        cluster.Loop.Kill(Asker);
+        cluster.Loop.Paused = AdminNode;
+        cluster.Loop.Kill(AdminNode);
         cluster[1].Call("SET", "k", "v");
         cluster.Loop.Elapse(3_000);
         cluster[1].TakeOutput().ShouldStartWith("-BUSY the conflict policy of database 0 is being changed");
@@ -163,7 +163,7 @@ public sealed class PolicyChangeTests
     {
         var cluster = new IndexedCluster(3, levelMax: ClusterLevel.Policies);
 
-        cluster.Ask(Asker, "TORC.CLUSTER POLICY 0 siblings").ShouldBe("+OK");
+        cluster.Ask(AdminNode, "TORC.CLUSTER POLICY 0 siblings").ShouldBe("+OK");
 
         PolicyOf(cluster).ShouldBe("siblings");
     }
@@ -172,7 +172,7 @@ public sealed class PolicyChangeTests
     /// Sends the policy command. On return, it has counted the keys, but its request has not reached the control plane.
     /// </summary>
     private static void Begin(IndexedCluster cluster, string policy) =>
-        cluster[Asker].Call("TORC.CLUSTER", "POLICY", "0", policy).ShouldBeEmpty();
+        cluster[AdminNode].Call("TORC.CLUSTER", "POLICY", "0", policy).ShouldBeEmpty();
 
     private static string PolicyOf(IndexedCluster cluster) => cluster.Ask(0, "TORC.CLUSTER POLICY 0").Split(' ')[1];
 

@@ -26,7 +26,7 @@ public sealed class SiblingTests
     public SiblingTests() => _cluster.Ask(0, "TORC.CLUSTER POLICY 0 siblings").ShouldBe("+OK");
 
     [Fact]
-    public void What_both_sides_of_a_cut_write_is_kept_until_a_writer_has_seen_it()
+    public void Concurrent_values_are_kept_until_a_write_with_their_context_replaces_them()
     {
         _cluster.Ask(0, "TORC.PUT k first").ShouldBe(":1");
         string seen = Get(0).Context;
@@ -49,14 +49,14 @@ public sealed class SiblingTests
     /// may have made before the restart.
     /// </summary>
     [Fact]
-    public void A_read_repairs_a_restarted_copy_at_once()
+    public void A_read_repairs_a_restarted_replica_immediately()
     {
-        _cluster[0].CallTogether(
+        _cluster[0].CallPipelined(
             "SELECT 1", "TORC.CONSISTENCY WRITE ALL", "INCR k", "SELECT 0", "TORC.CONSISTENCY READ ALL WRITE ONE")
             .ShouldBe("+OK +OK :1 +OK +OK");
         _cluster.Loop.Elapse(40);
         _cluster.Loop.Kill(0);
-        _cluster[0].CallTogether("TORC.PUT k a", "TORC.PUT k b").ShouldBe(":1 :2");
+        _cluster[0].CallPipelined("TORC.PUT k a", "TORC.PUT k b").ShouldBe(":1 :2");
         _cluster.Loop.Kill(2);
         _cluster.Loop.StartOn(2, [.. _cluster[2].Disks.Select(static disk => disk.CrashClone(new SeededRandom(1), new CrashOptions()))]);
         _cluster.Loop.RestartLinks(2);
@@ -77,7 +77,7 @@ public sealed class SiblingTests
     {
         _cluster.Ask(0, "TORC.CONSISTENCY READ ALL WRITE ONE").ShouldBe("+OK");
         _cluster.Loop.Kill(0);
-        _cluster[0].CallTogether("TORC.PUT k a", "TORC.PUT k b").ShouldBe(":1 :2");
+        _cluster[0].CallPipelined("TORC.PUT k a", "TORC.PUT k b").ShouldBe(":1 :2");
         var key = new RecordKey(0, (ushort)_cluster[2].PartitionOf("k"), "k"u8);
         Shard shard = _cluster[2].Node.Shards[_cluster[2].ShardOf("k")];
         shard.Promises.Pin(Promises.GateOf(key), new Version((ulong)(_cluster.Loop.WallMs + 1) << Version.CounterBits, 1));
@@ -92,7 +92,7 @@ public sealed class SiblingTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public void Writers_that_take_turns_make_no_more_values_than_they_are(int otherNode)
+    public void Two_alternating_writers_create_at_most_two_siblings(int otherNode)
     {
         string[] contexts = ["", ""];
         for (int turn = 0; turn < 100; turn++)
@@ -107,7 +107,7 @@ public sealed class SiblingTests
     }
 
     [Fact]
-    public void A_key_takes_no_more_than_32_values()
+    public void A_key_has_at_most_32_siblings()
     {
         Enumerable.Range(1, 32).ShouldAllBe(count => Put(count % 3, "v", "") == $":{count}");
 
@@ -117,9 +117,9 @@ public sealed class SiblingTests
     }
 
     [Fact]
-    public void Set_and_del_replace_all_that_came_before_them_and_nothing_after()
+    public void SET_and_DEL_replace_all_earlier_values_but_no_later_ones()
     {
-        _cluster[0].CallTogether("TORC.PUT k a", "TORC.PUT k b", "SET k plain", "TORC.PUT k c").ShouldBe(":1 :2 +OK :2");
+        _cluster[0].CallPipelined("TORC.PUT k a", "TORC.PUT k b", "SET k plain", "TORC.PUT k c").ShouldBe(":1 :2 +OK :2");
         Get(1).Values.ShouldBe("plain c");
         _cluster.Ask(0, "TORC.CONSISTENCY WRITE ONE").ShouldBe("+OK");
         _cluster.Loop.Kill(0);
@@ -150,7 +150,7 @@ public sealed class SiblingTests
     [InlineData("TORC.REQUEST 1 DEL k")]
     public void A_command_that_would_lose_values_is_refused(string command)
     {
-        _cluster[0].CallTogether("TORC.PUT k a", "TORC.PUT k b").ShouldBe(":1 :2");
+        _cluster[0].CallPipelined("TORC.PUT k a", "TORC.PUT k b").ShouldBe(":1 :2");
 
         foreach (string level in command.StartsWith("TORC.REQUEST", StringComparison.Ordinal) ? ["QUORUM"] : (string[])["QUORUM", "LOCAL_QUORUM"])
         {
@@ -162,15 +162,15 @@ public sealed class SiblingTests
         }
 
         Get(2).Values.ShouldBe("a b");
-        _cluster[2].CallTogether("DBSIZE", "SELECT 1", "DBSIZE").ShouldBe(":1 +OK :0");
+        _cluster[2].CallPipelined("DBSIZE", "SELECT 1", "DBSIZE").ShouldBe(":1 +OK :0");
     }
 
     [Theory]
     [InlineData("QUORUM")]
     [InlineData("LOCAL_QUORUM")]
-    public void Nothing_is_copied_over_them_from_another_keyspace(string level)
+    public void COPY_from_another_database_cannot_overwrite_siblings(string level)
     {
-        _cluster[0].CallTogether("TORC.PUT k a", "TORC.PUT k b", "SELECT 1", "SET k x", $"TORC.CONSISTENCY WRITE {level}").ShouldBe(":1 :2 +OK +OK +OK");
+        _cluster[0].CallPipelined("TORC.PUT k a", "TORC.PUT k b", "SELECT 1", "SET k x", $"TORC.CONSISTENCY WRITE {level}").ShouldBe(":1 :2 +OK +OK +OK");
 
         _cluster.Ask(0, "COPY k k DB 0 REPLACE").ShouldStartWith("-ERR this database uses the siblings policy");
 
@@ -178,7 +178,7 @@ public sealed class SiblingTests
     }
 
     [Fact]
-    public void A_string_that_other_keyspaces_keep_in_parts_is_restored_whole()
+    public void A_string_that_other_databases_would_chunk_is_restored_intact()
     {
         var saved = new SavedValue("k"u8.ToArray(), new ValueHead(RowKind.String, 0), [.. Enumerable.Repeat((byte)'v', 400_000)]);
 
@@ -188,7 +188,7 @@ public sealed class SiblingTests
     }
 
     [Fact]
-    public void A_context_counts_for_its_key_alone_and_unchanged()
+    public void A_context_is_valid_only_unmodified_and_for_its_own_key()
     {
         Put(0, "a", "").ShouldBe(":1");
         string context = Get(0).Context;
@@ -198,7 +198,7 @@ public sealed class SiblingTests
             Put(0, "b", wrong).StartsWith(
             "-ERR the context is not valid for this key", StringComparison.Ordinal));
         _cluster.Ask(0, "TORC.PUT k b CONTEXT").ShouldBe("-ERR syntax error");
-        _cluster[0].CallTogether("SELECT 1", "TORC.GET k").ShouldStartWith("+OK -ERR database 1 does not use the siblings policy");
+        _cluster[0].CallPipelined("SELECT 1", "TORC.GET k").ShouldStartWith("+OK -ERR database 1 does not use the siblings policy");
         _cluster.Ask(0, "TORC.CLUSTER POLICY 1 siblings").ShouldBe("+OK");
         Put(0, "b", context).ShouldStartWith("-ERR the context is not valid for this key");
     }

@@ -8,7 +8,7 @@ public sealed class JsonFilterTests
         [{"id":1,"c":["red","tan"],"n":"Ösel😀"},{"id":2,"c":["red"],"n":"a\nb"},{"id":3,"c":[],"n":"oak","p":"^o"}]
         """;
 
-    private readonly LoopNode _node = new LoopCluster(1, copies: 1)[0];
+    private readonly LoopNode _node = new LoopCluster(1, replicas: 1)[0];
 
     [Theory]
     [InlineData("@.c[*]=='red'", "[1,2]")]
@@ -38,13 +38,13 @@ public sealed class JsonFilterTests
     [InlineData("@.id==3,0,?@.id==2", "[3,1,2]")]
     [InlineData("\n@\t.id\r\n>\t2 ", "[3]")]
     [InlineData("(true && @id==1)", "[1]")]
-    public void A_filter_selects(string filter, string ids) => Get(Shirts, $"$[?{filter}].id").ShouldBe(ids);
+    public void A_filter_selects_the_matching_elements(string filter, string ids) => Get(Shirts, $"$[?{filter}].id").ShouldBe(ids);
 
     [Theory]
     [InlineData("$.n[?(@>1)]", "[2]")]
     [InlineData("$.n[?(@.x!=1)]", "[]")]
     [InlineData("$..[?(@>1)]", "[2,3]")]
-    public void Only_a_filter_without_children_tests_a_scalar_itself(string path, string values) =>
+    public void A_filter_applies_to_a_scalar_itself_only_if_it_refers_to_no_child_of_it(string path, string values) =>
         Get("""{"n":2,"a":[3]}""", path).ShouldBe(values);
 
     [Theory]
@@ -105,7 +105,7 @@ public sealed class JsonFilterTests
         Get($"{{\"a\":[{string.Join(',', Enumerable.Range(1, 3_000))}]}}", $"$.a[?({filter})]").ShouldBe("[3000]");
 
     [Fact]
-    public void Comparing_every_pair_of_values_counts_as_work() =>
+    public void Pairwise_comparisons_count_toward_the_work_limit() =>
         Get($"[{string.Join(',', Enumerable.Repeat("null", 5_000))}]", "$[?$[*]<$[*]]")
             .ShouldStartWith("ERR the command is over the limit");
 

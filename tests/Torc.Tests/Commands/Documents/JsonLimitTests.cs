@@ -15,20 +15,20 @@ public sealed class JsonLimitTests
     private readonly LoopCluster _cluster = new(3);
 
     [Fact]
-    public void Changes_through_all_nodes_at_once_each_count_once()
+    public void Concurrent_updates_through_all_nodes_are_each_applied_once()
     {
         _cluster[0].Ask("JSON.SET", "k", "$", "{\"n\":0,\"all\":[]}").Text.ShouldBe("OK");
-        var told = new StringBuilder();
+        var replies = new StringBuilder();
         for (int round = 0; round < 60; round++)
         {
-            told.Append(' ').Append(_cluster[round % 3].Send("JSON.NUMINCRBY", "k", "n", "1"));
-            told.Append(' ').Append(_cluster[round % 3].Send("JSON.ARRAPPEND", "k", "all", $"{round}"));
+            replies.Append(' ').Append(_cluster[round % 3].Send("JSON.NUMINCRBY", "k", "n", "1"));
+            replies.Append(' ').Append(_cluster[round % 3].Send("JSON.ARRAPPEND", "k", "all", $"{round}"));
             _cluster.RunOnce();
         }
         _cluster.Elapse(500);
-        told.AppendJoin(' ', "", _cluster[0].TakeOutput(), _cluster[1].TakeOutput(), _cluster[2].TakeOutput());
+        replies.AppendJoin(' ', "", _cluster[0].TakeOutput(), _cluster[1].TakeOutput(), _cluster[2].TakeOutput());
 
-        Regex.Matches(told.ToString(), @"\$\d (\d+)")
+        Regex.Matches(replies.ToString(), @"\$\d (\d+)")
             .Select(static match => int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture))
             .Order().ShouldBe(Enumerable.Range(1, 60));
         _cluster.Kill(_cluster[0].ReplicasOf("k")[0]);
@@ -38,11 +38,11 @@ public sealed class JsonLimitTests
     }
 
     [Fact]
-    public void A_long_document_is_changed_moved_and_dumped()
+    public void A_large_document_can_be_updated_renamed_and_dumped()
     {
         string numbers = string.Join(',', Enumerable.Range(0, 20_000));
         _cluster[0].Ask("JSON.SET", "k", "$", $"[{numbers}]").Text.ShouldBe("OK");
-        _cluster[1].CallTogether("EXPIRE k 100", "MULTI", "JSON.ARRAPPEND k . 7", "PERSIST k", "RENAME k moved", "EXEC").ShouldEndWith("*3 :20001 :1 +OK");
+        _cluster[1].CallPipelined("EXPIRE k 100", "MULTI", "JSON.ARRAPPEND k . 7", "PERSIST k", "RENAME k moved", "EXEC").ShouldEndWith("*3 :20001 :1 +OK");
         _cluster[2].CopyByDump("moved", "restored");
         _cluster[0].Ask("JSON.GET", "restored").Text.ShouldBe($"[{numbers},7]");
 
@@ -52,7 +52,7 @@ public sealed class JsonLimitTests
     }
 
     [Fact]
-    public void Depth_is_bounded_however_a_value_comes()
+    public void Nesting_depth_is_limited_for_every_way_of_adding_a_value()
     {
         LoopNode node = _cluster[0];
         node.Ask("JSON.SET", "k", "$", Nested(100_000)).Text.ShouldStartWith("ERR recursion limit exceeded");
@@ -75,7 +75,7 @@ public sealed class JsonLimitTests
     [InlineData("$..[?(@=~'((x{100}){100}){100}')]", "", 0, "", "ERR the regular expression is over the limit")]
     [InlineData("$..[?(@=~'(x?){2000}y')]", "", 0, "", "ERR the command is over the limit")]
     [InlineData("$..[?(@=~'(x+)+y')]", "", 0, "", "[]")]
-    public void A_costly_path_ends(string start, string step, int times, string close, string reply)
+    public void The_cost_of_evaluating_a_path_is_bounded(string start, string step, int times, string close, string reply)
     {
         _cluster[0].Ask("JSON.SET", "k", "$", $"{new string('[', 100)}\"{new string('x', 10_000)}\"{new string(']', 100)}").Text.ShouldBe("OK");
         _cluster[0].Ask(
@@ -84,7 +84,7 @@ public sealed class JsonLimitTests
     }
 
     [Fact]
-    public void Any_text_is_a_path_or_is_refused()
+    public void Random_text_either_parses_as_a_path_or_is_rejected_cleanly()
     {
         var random = new SeededRandom(1);
         using var tree = new JsonTree("{\"a\":[1,\"x\",{\"a\":1e300}]}"u8, new JsonLimits());
@@ -109,30 +109,30 @@ public sealed class JsonLimitTests
     }
 
     [Fact]
-    public void Patterns_match_what_those_of_dotnet_match()
+    public void Pattern_matching_agrees_with_dotnet_Regex()
     {
         var random = new SeededRandom(2);
         for (int round = 0; round < 400; round++)
         {
-            string source = random.Pick("", "(?i)", "^") + Draw(2) + random.Pick("", "$");
+            string source = random.Pick("", "(?i)", "^") + RandomPattern(2) + random.Pick("", "$");
             var pattern = new TextPattern(source, PatternUse.Operator, new JsonLimits());
-            var twin = new Regex(source);
+            var reference = new Regex(source);
             foreach (string text in Enumerable.Range(0, 8).Select(_ => string.Concat(
                 Enumerable.Range(0, random.Below(6)).Select(_ => random.Pick("a", "b", "B", "1", " ", "é")))))
-                pattern.IsIn(Encoding.UTF8.GetBytes(text), new JsonLimits()).ShouldBe(twin.IsMatch(text), $"'{source}' in '{text}'");
+                pattern.IsMatch(Encoding.UTF8.GetBytes(text), new JsonLimits()).ShouldBe(reference.IsMatch(text), $"'{source}' in '{text}'");
         }
         foreach (string wrong in new[] { "(", "a)", "[a", "*a", "a{2", "a{3,1}", "[b-a]", "\\", "\\q", "(?=a)" })
             Should.Throw<JsonRefusalException>(() => PatternParser.Parse(wrong, PatternUse.Operator), wrong);
 
-        string Draw(int depth) => string.Concat(Enumerable.Range(0, 1 + random.Below(3)).Select(_ =>
+        string RandomPattern(int depth) => string.Concat(Enumerable.Range(0, 1 + random.Below(3)).Select(_ =>
             (depth > 0 && random.Chance(0.3)
-                ? $"({Draw(depth - 1)}|{Draw(depth - 1)})"
+                ? $"({RandomPattern(depth - 1)}|{RandomPattern(depth - 1)})"
                 : random.Pick("a", "b", ".", "É", "[a-b1]", "[^a]", @"\d", @"\W", @"(\bb)"))
             + random.Pick("", "", "*", "+", "?", "{2}", "{1,2}", "*?")));
     }
 
     [Fact]
-    public void Every_double_reads_back_as_itself_and_stays_one()
+    public void Every_double_round_trips_without_becoming_an_integer()
     {
         var random = new SeededRandom(3);
         using var text = new ByteWriter();
@@ -147,9 +147,9 @@ public sealed class JsonLimitTests
     }
 
     [Fact]
-    public void A_cluster_with_older_nodes_takes_no_document()
+    public void An_older_cluster_level_refuses_JSON_documents_and_suggestions()
     {
-        LoopNode node = new LoopCluster(1, levelMax: ClusterLevel.ExactChanges)[0];
+        LoopNode node = new LoopCluster(1, levelMax: ClusterLevel.AtomicUpdates)[0];
         node.Ask("JSON.SET", "k", "$", "1").Text.ShouldContain("level");
         node.Ask("FT.SUGADD", "k", "a", "1").Text.ShouldContain("level");
     }

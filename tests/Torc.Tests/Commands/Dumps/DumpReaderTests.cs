@@ -9,7 +9,7 @@ public class DumpReaderTests
     [Theory]
     [InlineData(5_000, true)]
     [InlineData(1_000, false)]
-    public void What_is_compressed_is_expanded_only_as_far_as_it_may_be(int expandedBytes, bool isTooLong)
+    public void Compressed_strings_are_expanded_only_up_to_the_limit(int expandedBytes, bool isTooLong)
     {
         byte[] compressed = new byte[60]; // in LZF, each pair of zero bytes expands to one zero byte
         byte[] dump = [0xC3, (byte)compressed.Length, 0x80, 0, 0, 0, 0, .. compressed, 9, 0, .. new byte[8]];

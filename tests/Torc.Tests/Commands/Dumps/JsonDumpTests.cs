@@ -37,7 +37,7 @@ public sealed class JsonDumpTests
     }
 
     [Fact]
-    public void Endless_nesting_is_refused()
+    public void Excessive_nesting_is_refused()
     {
         object[] arrays = [.. Enumerable.Repeat<object[]>([64, 1], 100_000).SelectMany(static items => items), 1];
 

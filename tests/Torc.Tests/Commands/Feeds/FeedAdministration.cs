@@ -11,7 +11,7 @@ namespace Torc.Tests.Commands.Feeds;
 /// </summary>
 internal sealed class FeedAdministration(LoopCluster cluster)
 {
-    private int _handedOver;
+    private int _submittedCount;
 
     public LoopCluster Cluster => cluster;
 
@@ -22,13 +22,13 @@ internal sealed class FeedAdministration(LoopCluster cluster)
 
     public string Run(params string[] commands)
     {
-        cluster[Node].SendTogether(commands);
+        cluster[Node].SendPipelined(commands);
         return AwaitReply();
     }
 
     public string AwaitReply()
     {
-        Until(() => cluster[Node].IsAtRest);
+        Until(() => cluster[Node].IsIdle);
         return cluster[Node].TakeOutput();
     }
 
@@ -38,13 +38,13 @@ internal sealed class FeedAdministration(LoopCluster cluster)
     /// </summary>
     public void Until(Func<bool> condition)
     {
-        List<OperatorRequest> asked = ((TestHost)cluster.Surroundings).ChangesAsked;
+        List<OperatorRequest> requests = ((TestHost)cluster.NodeHost).RequestedChanges;
         for (int hops = 0; !condition(); hops++)
         {
             hops.ShouldBeLessThan(60_000);
-            while (_handedOver < asked.Count)
+            while (_submittedCount < requests.Count)
             {
-                var request = new ClusterRequest(_handedOver + 1, asked[_handedOver++]);
+                var request = new ClusterRequest(_submittedCount + 1, requests[_submittedCount++]);
                 cluster[Node].ControlTurn((control, outbox) => control.Ask(request, cluster.Now, outbox));
             }
             cluster.ElapseOneHop();

@@ -14,7 +14,7 @@ public sealed class FeedCommandTests
 {
     private const string Create = "TORC.FEED CREATE f PREFIX p:";
 
-    private readonly FeedAdministration _admin = new(new LoopCluster(1, copies: 1));
+    private readonly FeedAdministration _admin = new(new LoopCluster(1, replicas: 1));
 
     [Theory]
     [InlineData(1, 1)]
@@ -68,7 +68,7 @@ public sealed class FeedCommandTests
     }
 
     [Fact]
-    public void A_swap_or_policy_change_that_was_checked_before_the_feed_is_not_proposed()
+    public void The_control_plane_refuses_a_swap_or_policy_change_that_raced_with_the_creation_of_a_feed()
     {
         _admin.Run(Create).ShouldBe("+OK");
         LoopNode node = _admin.Cluster[0];
@@ -126,7 +126,7 @@ public sealed class FeedCommandTests
         cluster.Write("other", 20);
         new FeedAdministration(cluster).Run(Create).ShouldBe("+OK");
 
-        cluster.Write("passing", 4 * Caches.Fitting);
+        cluster.Write("passing", 4 * Caches.KeyCapacity);
 
         (cluster[0].Count("p:", 20), cluster[0].Count("__feed__:f:", 1)).ShouldBe((20, 1));
         cluster[0].Count("other", 20).ShouldBeLessThan(10);

@@ -50,14 +50,14 @@ public sealed class FeedLifecycleTests
     [Fact]
     public void A_start_waits_for_a_node_with_the_old_map_and_records_nothing_until_then()
     {
-        _cluster[1].SendTogether($"{Create} SNAPSHOT");
-        _admin.Until(() => _cluster.Surroundings.LastChangeRequested > 0);
+        _cluster[1].SendPipelined($"{Create} SNAPSHOT");
+        _admin.Until(() => _cluster.NodeHost.LastChangeRequested > 0);
         _cluster.Kill(2);
         _admin.AwaitReply().ShouldStartWith("-TIMEOUT feed f is still starting");
         _admin.Run("SET p:early v").ShouldBe("+OK");
-        _cluster[2].CallTogether("TORC.CONSISTENCY WRITE ONE", "SET p:stale v").ShouldBe("+OK +OK");
+        _cluster[2].CallPipelined("TORC.CONSISTENCY WRITE ONE", "SET p:stale v").ShouldBe("+OK +OK");
         _cluster.Elapse(500);
-        _cluster.Events.ShouldContain(static happened => happened.Kind == NodeEventKind.FeedDelayed);
+        _cluster.Events.ShouldContain(static nodeEvent => nodeEvent.Kind == NodeEventKind.FeedDelayed);
 
         _cluster.RestartLinks(2);
         _admin.Run($"{Create} SNAPSHOT").ShouldBe("+OK");
@@ -104,13 +104,13 @@ public sealed class FeedLifecycleTests
     public void Another_node_finishes_the_snapshot_of_a_driver_that_died()
     {
         _admin.Run(SetKeys(200)).ShouldBe("+OK");
-        _cluster[1].SendTogether($"{Create} SNAPSHOT");
+        _cluster[1].SendPipelined($"{Create} SNAPSHOT");
         _admin.Until(() => _admin.Feed is { HasStreams: true });
         _cluster[0].HoldsOwnFrames = true; // slows the driver down, so that it records a checkpoint
         _cluster.Elapse(11_000);
         _admin.Until(() =>
         {
-            _cluster[0].CarryOwnFrame();
+            _cluster[0].DeliverOneOwnFrame();
             return _admin.Feed!.SnapshotPartitions > 0;
         });
         _admin.Feed!.State.ShouldBe(FeedState.Snapshot);
@@ -138,7 +138,7 @@ public sealed class FeedLifecycleTests
         _admin.Run("SET __feed__:f:0 text").ShouldBe("+OK"); // relaying fails because the stream's key holds a string
         _cluster.ChangeFeeds(static map => FeedSteps.Add(map, new(0, "f", 0, 0, []) { State = FeedState.Active }));
         _admin.Run(SetKeys(50)).ShouldBe("+OK");
-        _cluster[1].SendTogether("TORC.FEED DROP f");
+        _cluster[1].SendPipelined("TORC.FEED DROP f");
         _admin.Until(() => _admin.Feed!.State == FeedState.Dropping);
         _admin.OutboxesOn(1).ShouldBe(50);
 
@@ -157,7 +157,7 @@ public sealed class FeedLifecycleTests
         _admin.Run("TORC.FEED DROP f", Create, "SET p:1 v").ShouldBe("+OK +OK +OK");
         byte first = 0;
 
-        _cluster[0].ShardTurn(0, shard => shard.Background.Run(0, "torc.feed.close", arguments, end => first = end[0]));
+        _cluster[0].ShardTurn(0, shard => shard.Background.Run(0, "torc.feed.close", arguments, reply => first = reply[0]));
 
         _admin.Entries().ShouldBe(["p:1 set"]);
         first.ShouldBe((byte)'-');

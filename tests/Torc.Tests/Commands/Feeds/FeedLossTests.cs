@@ -58,11 +58,11 @@ public sealed class FeedLossTests
     [InlineData(3, "broken")]
     public void A_failover_breaks_a_feed_only_if_it_can_lose_writes(int nodes, string state)
     {
-        LoopCluster cluster = new LoopCluster(nodes, dataCentres: 2, copies: nodes).WithFeed();
-        string position = Write(cluster, "k1"), site = cluster[0].Node.View.Map!.Nodes[0].DataCentre;
+        LoopCluster cluster = new LoopCluster(nodes, dataCenters: 2, replicas: nodes).WithFeed();
+        string position = Write(cluster, "k1"), site = cluster[0].Node.View.Map!.Nodes[0].DataCenter;
         Kill(cluster, 0, 2);
         cluster.Await($"TORC.CLUSTER FAILOVER {site} FORCE", node: 1).ShouldNotStartWith("-");
-        Ask(cluster, ((TestHost)cluster.Surroundings).ChangesAsked[^1], node: 1);
+        Ask(cluster, ((TestHost)cluster.NodeHost).RequestedChanges[^1], node: 1);
         cluster.Await("SET k2 v", node: 1).ShouldBe("+OK");
         cluster.Elapse(1_000);
 
@@ -78,7 +78,7 @@ public sealed class FeedLossTests
 
         cluster.Await($"{Read} {time}-7").ShouldStartWith("-FEEDGAP");
         cluster.Await($"XREAD BLOCK 100 STREAMS {StreamKey} {time}-7").ShouldStartWith("-FEEDGAP");
-        cluster[1].CallTogether("TORC.CONSISTENCY READ ONE", $"{Read} {time}-7").ShouldBe("+OK *-1");
+        cluster[1].CallPipelined("TORC.CONSISTENCY READ ONE", $"{Read} {time}-7").ShouldBe("+OK *-1");
         Write(cluster, "k2");
         cluster.Await($"{Read} {time}-7", node: 1).ShouldStartWith("-FEEDGAP");
         foreach (string position in new[] { first, time, "+", "0-0", cluster.InfoField("start-id") })
@@ -104,12 +104,12 @@ public sealed class FeedLossTests
     }
 
     [Fact]
-    public void A_key_that_no_entry_can_hold_breaks_the_feed_instead_of_stalling_its_snapshot()
+    public void A_key_too_long_for_an_entry_breaks_the_feed_instead_of_stalling_its_snapshot()
     {
-        LoopCluster cluster = new(1, copies: 1);
+        LoopCluster cluster = new(1, replicas: 1);
         cluster.Await($"SET {new string('k', 140_000)} v").ShouldBe("+OK");
         cluster.WithFeed("SNAPSHOT");
-        cluster[0].CallTogether($"XREAD BLOCK 0 STREAMS {StreamKey} $").ShouldBe("");
+        cluster[0].CallPipelined($"XREAD BLOCK 0 STREAMS {StreamKey} $").ShouldBe("");
         cluster.Elapse(6_000);
 
         cluster[0].Node.View.Map!.Feeds.Find("f")!.State.ShouldBe(FeedState.Active);
@@ -122,12 +122,12 @@ public sealed class FeedLossTests
     {
         LoopCluster cluster = new LoopCluster(4, partitions: 32).WithFeed("STREAMS 8");
         var admin = new FeedAdministration(cluster);
-        ((TestHost)cluster.Surroundings).ChangesAsked.Clear();
+        ((TestHost)cluster.NodeHost).RequestedChanges.Clear();
         var leave = new ClusterRequest(long.MaxValue, new OperatorRequest.Change(new ChangeRequest.Leave([3])));
         cluster[0].ControlTurn((control, outbox) => control.Ask(leave, cluster.Now, outbox));
         admin.Until(() => Enumerable.Range(0, 32).Any(cluster[0].Node.View.Map!.IsPending));
 
-        cluster[0].SendTogether("MSET k1 v k2 v k3 v k4 v", "TORC.FEED DROP f");
+        cluster[0].SendPipelined("MSET k1 v k2 v k3 v k4 v", "TORC.FEED DROP f");
         admin.Until(() => admin.Feed!.State == FeedState.Dropping);
         cluster[0].Node.View.Map!.IsChanging.ShouldBeTrue();
 

@@ -11,7 +11,7 @@ namespace Torc.Tests.Commands.Indexes;
 public sealed class GatherTests
 {
     /// <summary>Effectively disables anti-entropy, so that only queries repair stale replicas.</summary>
-    private static readonly NodeOptions Unrepaired = new() { RepairIntervalMs = int.MaxValue / 1_000 };
+    private static readonly NodeOptions NoAntiEntropy = new() { RepairIntervalMs = int.MaxValue / 1_000 };
 
     [Fact]
     public void A_query_by_tag_takes_one_round_trip_at_quorum_and_none_at_one()
@@ -34,10 +34,10 @@ public sealed class GatherTests
     [InlineData("FT.SEARCH i @t:{even} LIMIT 0 0", "*1 :18")]
     [InlineData("FT.AGGREGATE i * GROUPBY 0 REDUCE SUM 1 @n AS sum", "*2 :1 *2 $3 sum $3 826")]
     [InlineData("FT.TAGVALS i t", "*3 $4 even $3 new $3 odd")]
-    public void A_replica_that_is_behind_answers_as_a_quorum_does(string query, string answer)
+    public void A_stale_replica_returns_current_results_at_QUORUM(string query, string answer)
     {
         IndexedCluster cluster = Filled(3, partitions: 1, shards: 1);
-        int behind = cluster.LeaveOneBehind("HSET d:2 t new", "DEL d:4", "HSET d:50 t new n 50");
+        int behind = cluster.MakeStaleReplica("HSET d:2 t new", "DEL d:4", "HSET d:50 t new n 50");
         cluster.Ask(behind, "TORC.CONSISTENCY READ ONE").ShouldBe("+OK");
         cluster.Ask(behind, query).ShouldNotBe(answer);
         cluster.Ask(behind, "TORC.CONSISTENCY READ QUORUM").ShouldBe("+OK");
@@ -45,10 +45,10 @@ public sealed class GatherTests
     }
 
     [Fact]
-    public void A_replica_that_missed_a_flush_shows_nothing_of_before()
+    public void A_replica_that_missed_a_flush_returns_no_flushed_documents()
     {
         IndexedCluster cluster = Filled(3);
-        cluster.Count(cluster.LeaveOneBehind("FLUSHDB")).ShouldBe("0");
+        cluster.Count(cluster.MakeStaleReplica("FLUSHDB")).ShouldBe("0");
     }
 
     [Fact]
@@ -62,7 +62,7 @@ public sealed class GatherTests
     }
 
     [Fact]
-    public void The_level_decides_how_many_may_be_down()
+    public void The_consistency_level_decides_how_many_replicas_may_be_down()
     {
         IndexedCluster cluster = Filled(3);
         cluster.Loop.Kill(1);
@@ -77,7 +77,7 @@ public sealed class GatherTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Others_make_up_for_a_node_that_dies_and_nothing_counts_twice(int dying)
+    public void Other_replicas_take_over_from_a_failed_node_without_counting_anything_twice(int dying)
     {
         IndexedCluster cluster = Filled(5, partitions: 32);
         cluster.Loop.Cut(dying, 0);
@@ -89,7 +89,7 @@ public sealed class GatherTests
     }
 
     [Fact]
-    public void The_build_of_another_index_does_not_lower_the_level_at_which_documents_are_counted()
+    public void Building_another_index_does_not_lower_the_consistency_level_of_the_document_count()
     {
         var cluster = new IndexedCluster(3, partitions: 1, shards: 1,
             options: new() { Families = new CommandOptions { Search = new() { BuildRowsPerSecondMax = 100 } } });
@@ -97,29 +97,29 @@ public sealed class GatherTests
         cluster.Fill(1_000);
         cluster.Ask(0, "FT.CREATE other PREFIX 1 d: SCHEMA t TAG").ShouldBe("+OK");
 
-        int behind = cluster.LeaveOneBehind("HSET d:1000 n 1000");
+        int behind = cluster.MakeStaleReplica("HSET d:1000 n 1000");
 
         IndexedCluster.Field(cluster.Ask(behind, "FT.INFO i"), "num_docs").ShouldBe("1001");
         IndexedCluster.Field(cluster.Ask(behind, "FT.INFO other"), "indexing").ShouldBe("1");
     }
 
     [Fact]
-    public void A_local_level_asks_no_other_data_centre()
+    public void A_local_level_asks_no_other_data_center()
     {
-        var cluster = new IndexedCluster(6, dataCentres: 2);
+        var cluster = new IndexedCluster(6, dataCenters: 2);
         cluster.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
         cluster.Fill(40);
         cluster.Ask(0, "TORC.CONSISTENCY READ LOCAL_QUORUM").ShouldBe("+OK");
-        long across = cluster.Loop.BytesAcross;
+        long across = cluster.Loop.CrossSiteBytes;
         cluster.Count(0).ShouldBe("40");
-        cluster.Loop.BytesAcross.ShouldBe(across);
+        cluster.Loop.CrossSiteBytes.ShouldBe(across);
         cluster.Ask(0, "TORC.CONSISTENCY READ EACH_QUORUM").ShouldBe("+OK");
         cluster.Count(0).ShouldBe("40");
-        cluster.Loop.BytesAcross.ShouldBeGreaterThan(across);
+        cluster.Loop.CrossSiteBytes.ShouldBeGreaterThan(across);
     }
 
     [Fact]
-    public void A_node_that_starts_empty_with_other_shards_gets_the_index()
+    public void A_node_that_restarts_empty_with_a_different_shard_count_rebuilds_the_index()
     {
         IndexedCluster cluster = Filled(3);
         cluster.Loop.Kill(1);
@@ -133,31 +133,31 @@ public sealed class GatherTests
     }
 
     [Fact]
-    public void Queries_are_right_while_a_node_joins_and_copies_are_dropped()
+    public void Queries_stay_correct_while_a_node_joins_and_old_replicas_are_dropped()
     {
         IndexedCluster cluster = Filled(3, partitions: 16, options: new NodeOptions { MovesPerNodeMax = 1 });
         int joiner = cluster.Loop.AddJoiner(birth: 4711);
         cluster.Loop.LinkGuest(joiner, 0);
         cluster.Loop.Elapse(2_000);
         cluster.Call(0, "TORC.CLUSTER", "JOIN", cluster.Loop.AddressOf(joiner)).ShouldNotStartWith("-");
-        cluster.PassOnWishes(0);
+        cluster.SubmitClusterRequests(0);
         cluster.Loop.Elapse(1_000);
         cluster.Loop.RestartLinks(joiner);
-        int asked = 0;
-        for (; cluster[0].Node.View.Map!.IsChanging; asked++)
+        int queries = 0;
+        for (; cluster[0].Node.View.Map!.IsChanging; queries++)
         {
-            asked.ShouldBeLessThan(2_000);
-            cluster.Count(asked % 4).ShouldBe("40");
+            queries.ShouldBeLessThan(2_000);
+            cluster.Count(queries % 4).ShouldBe("40");
             cluster.Loop.Elapse(20);
         }
-        asked.ShouldBeGreaterThan(8);
+        queries.ShouldBeGreaterThan(8);
         cluster.Loop.Elapse(1_000);
-        Enumerable.Range(0, 4).Sum(node => cluster[node].Node.Indexes.Figures.Documents).ShouldBe(3 * 40);
-        cluster[joiner].Node.Indexes.Figures.Documents.ShouldBeGreaterThan(0);
+        Enumerable.Range(0, 4).Sum(node => cluster[node].Node.Indexes.Stats.Documents).ShouldBe(3 * 40);
+        cluster[joiner].Node.Indexes.Stats.Documents.ShouldBeGreaterThan(0);
     }
 
     [Fact]
-    public void Another_replica_answers_for_one_that_is_not_built()
+    public void Another_replica_answers_while_the_local_index_is_still_being_built()
     {
         var cluster = new IndexedCluster(3);
         cluster.Fill(2_000);
@@ -165,11 +165,11 @@ public sealed class GatherTests
         cluster.Ask(1, IndexedCluster.Create).ShouldBe("+OK");
         cluster.Loop.Elapse(100);
         cluster[0].Call("FT.SEARCH", "i", "*", "LIMIT", "0", "0").ShouldBe("*1 :2000");
-        cluster[0].Node.Indexes.Figures.Unbuilt.ShouldBeGreaterThan(0);
+        cluster[0].Node.Indexes.Stats.Unbuilt.ShouldBeGreaterThan(0);
     }
 
     [Fact]
-    public void A_long_query_goes_in_steps_and_ends_with_its_client_or_its_time()
+    public void A_long_query_runs_in_steps_and_stops_on_disconnect_or_timeout()
     {
         const string Long = "FT.AGGREGATE i * LOAD 1 @other FILTER !exists(@other) GROUPBY 0 REDUCE COUNT 0 AS count";
         var cluster = new IndexedCluster(1, shards: 1);
@@ -189,7 +189,7 @@ public sealed class GatherTests
 
     private static IndexedCluster Filled(int nodes, int partitions = 8, int shards = 2, NodeOptions? options = null)
     {
-        var cluster = new IndexedCluster(nodes, partitions, shards, options: options ?? Unrepaired);
+        var cluster = new IndexedCluster(nodes, partitions, shards, options: options ?? NoAntiEntropy);
         cluster.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
         cluster.Fill(40);
         return cluster;

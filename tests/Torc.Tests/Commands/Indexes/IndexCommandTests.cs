@@ -48,10 +48,10 @@ public sealed class IndexCommandTests
     [InlineData("FT.CURSOR READ i x", "-Bad cursor ID")]
     [InlineData("FT.CONFIG SET ON_TIMEOUT return", "-ERR ON_TIMEOUT is always fail")]
     [InlineData("FT.CONFIG SET NONE 1", "-ERR Invalid option")]
-    public void What_cannot_be_done_is_refused(string command, string error) => _cluster.Ask(1, command).ShouldStartWith(error);
+    public void Invalid_commands_are_refused(string command, string error) => _cluster.Ask(1, command).ShouldStartWith(error);
 
     [Fact]
-    public void Indexes_are_of_database_0_and_of_level_5()
+    public void Indexes_require_database_0_and_cluster_level_5()
     {
         _cluster.Ask(1, "SELECT 1").ShouldBe("+OK");
         _cluster.Ask(1, "FT.CREATE j SCHEMA t TAG").ShouldBe("-Cannot create index on db != 0");
@@ -59,7 +59,7 @@ public sealed class IndexCommandTests
         _cluster.Count(1).ShouldBe("10");
         _cluster.Ask(0, "SWAPDB 0 1").ShouldBe("+OK");
         _cluster.Keys(2).ShouldBe("d:77");
-        new LoopCluster(1, levelMax: ClusterLevel.ExactChanges)[0].Call(IndexedCluster.Create.Split(' '))
+        new LoopCluster(1, levelMax: ClusterLevel.AtomicUpdates)[0].Call(IndexedCluster.Create.Split(' '))
             .ShouldStartWith("-ERR 'ft.create' requires cluster level 5");
     }
 
@@ -81,7 +81,7 @@ public sealed class IndexCommandTests
     [Theory]
     [InlineData(ClusterLevel.KeyspaceFences, "*1 :1", "*1 :0")]
     [InlineData(ClusterLevel.Newest, "*1 :3", "*1 :1")]
-    public void A_query_is_read_as_older_nodes_read_it_until_level_7(byte level, string negated, string escaped)
+    public void Below_level_7_queries_are_parsed_as_older_nodes_parse_them(byte level, string negated, string escaped)
     {
         var cluster = new IndexedCluster(3, levelMax: level);
         cluster.Ask(0, "FT.CREATE j SCHEMA t TEXT g TAG").ShouldBe("+OK");
@@ -128,7 +128,7 @@ public sealed class IndexCommandTests
     }
 
     [Fact]
-    public void Indexes_are_stored_in_bytes_that_stay()
+    public void The_encoding_of_the_index_catalog_is_frozen()
     {
         IndexDefinition definition = _cluster[0].Node.Shards[0].Indexes.All[0].Part.Definition;
         IndexCatalog catalog = IndexCatalog.Empty.With(new IndexEntry(definition, 5, 6, 7)) with { Aliases = IndexCatalog.Empty.Aliases.Add("a", 5) };
@@ -139,7 +139,7 @@ public sealed class IndexCommandTests
     }
 
     [Fact]
-    public void Aliases_follow_and_go_with_their_index()
+    public void Aliases_can_be_reassigned_and_are_dropped_with_their_index()
     {
         _cluster.Ask(0, "FT.CREATE j PREFIX 1 d:1 SCHEMA t TAG").ShouldBe("+OK");
         _cluster.Ask(1, "FT.ALIASADD a i").ShouldBe("+OK");
@@ -155,12 +155,12 @@ public sealed class IndexCommandTests
     }
 
     [Fact]
-    public void Changes_through_two_nodes_at_once_lose_nothing()
+    public void Concurrent_index_changes_through_two_nodes_are_both_applied()
     {
         _cluster[1].Send("FT.ALTER", "i", "SCHEMA", "ADD", "words", "TEXT");
-        _cluster.PassOnWishes(1);
+        _cluster.SubmitClusterRequests(1);
         _cluster[2].Send("FT.SYNUPDATE", "i", "g", "big", "large");
-        _cluster.PassOnWishes(2);
+        _cluster.SubmitClusterRequests(2);
         (_cluster.Await(1), _cluster.Await(2)).ShouldBe(("+OK", "+OK"));
         _cluster.Ask(0, "HSET d:3 words large").ShouldBe(":1");
         _cluster.Keys(0, "@words:big").ShouldBe("d:3");
@@ -177,7 +177,7 @@ public sealed class IndexCommandTests
     }
 
     [Fact]
-    public void An_index_may_leave_out_what_was_there()
+    public void SKIPINITIALSCAN_skips_existing_documents()
     {
         _cluster.Ask(0, "FT.CREATE j SKIPINITIALSCAN SCHEMA t TAG").ShouldBe("+OK");
         _cluster.Ask(1, "HSET d:20 t new").ShouldBe(":1");
@@ -185,7 +185,7 @@ public sealed class IndexCommandTests
     }
 
     [Fact]
-    public void What_was_left_out_comes_in_when_its_last_writer_changes_it()
+    public void A_skipped_document_is_indexed_when_the_node_that_last_wrote_it_updates_it_again()
     {
         _cluster.Ask(0, "HINCRBY d:1 n 1").ShouldBe(":2");
         _cluster.Ask(0, "FT.CREATE j SKIPINITIALSCAN SCHEMA n NUMERIC").ShouldBe("+OK");
@@ -199,16 +199,16 @@ public sealed class IndexCommandTests
     public void DD_deletes_the_documents_and_nothing_else()
     {
         _cluster.Fill(600);
-        _cluster[0].CallTogether("SET d:string v", "HSET other t odd");
+        _cluster[0].CallPipelined("SET d:string v", "HSET other t odd");
         _cluster.Ask(1, "FT.DROPINDEX i DD").ShouldBe("+OK");
         _cluster.Ask(2, "DBSIZE").ShouldBe(":2");
         _cluster.Ask(2, "FT._LIST").ShouldBe("*0");
         _cluster[2].Node.View.Map!.Indexes.IsEmpty.ShouldBeTrue();
-        _cluster[2].Node.Indexes.Figures.Bytes.ShouldBe(0);
+        _cluster[2].Node.Indexes.Stats.Bytes.ShouldBe(0);
     }
 
     [Fact]
-    public void A_cursor_gives_each_row_once_and_ends()
+    public void A_cursor_returns_each_row_once_and_is_then_deleted()
     {
         string first = _cluster.Ask(1, "FT.AGGREGATE i * SORTBY 1 @n MAX 10 WITHCURSOR COUNT 4"), id = first[(first.LastIndexOf(':') + 1)..];
         first.ShouldContain("$1 n $1 3 :");
@@ -219,14 +219,14 @@ public sealed class IndexCommandTests
     }
 
     [Fact]
-    public void A_read_of_a_cursor_gives_as_many_rows_as_it_asks_for()
+    public void FT_CURSOR_READ_honors_COUNT()
     {
         string first = _cluster.Ask(1, "FT.AGGREGATE i * SORTBY 1 @n MAX 10 WITHCURSOR COUNT 4"), id = first[(first.LastIndexOf(':') + 1)..];
         _cluster.Ask(1, $"FT.CURSOR READ i {id} COUNT 1").ShouldEndWith($"$1 n $1 4 :{id}");
     }
 
     [Fact]
-    public void Cursors_are_few_and_do_not_stay()
+    public void Cursors_are_limited_in_number_and_expire_when_idle()
     {
         const string Open = "FT.AGGREGATE i * LOAD 1 @n WITHCURSOR COUNT 1 MAXIDLE 100";
         _cluster.Configure(1, static options => options with { CursorsMax = 1 });
@@ -239,16 +239,16 @@ public sealed class IndexCommandTests
     }
 
     [Fact]
-    public void A_query_sees_what_its_connection_sent_before_it()
+    public void A_query_sees_earlier_writes_of_its_connection()
     {
-        _cluster.Await(1, _cluster[1].CallTogether("HSET d:20 t new", "FT.SEARCH i @t:{new} NOCONTENT")).ShouldBe(":1 *2 :1 $4 d:20");
-        _cluster.Await(1, _cluster[1].CallTogether("MULTI", "DEL d:20", "FT.SEARCH i @t:{new}", "SET k v", "EXEC"))
+        _cluster.Await(1, _cluster[1].CallPipelined("HSET d:20 t new", "FT.SEARCH i @t:{new} NOCONTENT")).ShouldBe(":1 *2 :1 $4 d:20");
+        _cluster.Await(1, _cluster[1].CallPipelined("MULTI", "DEL d:20", "FT.SEARCH i @t:{new}", "SET k v", "EXEC"))
             .ShouldBe("+OK +QUEUED +QUEUED +QUEUED *3 :1 *1 :0 +OK");
         _cluster.Call(1, "EVAL", "return redis.call('FT.SEARCH', 'i', '*')", "0").ShouldContain("not allowed from script");
     }
 
     [Fact]
-    public void A_limit_ends_a_query_with_its_name()
+    public void A_query_that_exceeds_a_limit_fails_with_the_name_of_the_setting()
     {
         _cluster.Fill(100);
         _cluster.Configure(0, static options => options with { Limits = SearchLimits.Default with { DocumentsReadMax = 5 } });
@@ -265,7 +265,7 @@ public sealed class IndexCommandTests
     [InlineData("~d:", false, false)]
     [InlineData("~*:", false, false)]
     [InlineData("~d[:*", false, false)]
-    public void A_user_has_to_be_allowed_all_keys_of_the_prefixes(string rule, bool reads, bool deletes)
+    public void A_user_needs_access_to_all_keys_under_the_prefixes_of_the_index(string rule, bool reads, bool deletes)
     {
         _cluster[1].Node.Access.UseFile(new MemoryUserFile($"user default on nopass +@all {rule}")).ShouldBeNull();
         foreach (string command in (string[])
@@ -288,7 +288,7 @@ public sealed class IndexCommandTests
     [InlineData("FT.ALIASDEL a")]
     [InlineData("FT.ALIASUPDATE a mine")]
     [InlineData("FT.CREATE d PREFIX 1 d: SCHEMA t NUMERIC")]
-    public void Changing_what_others_see_requires_the_right_to_write_the_prefixes(string command)
+    public void Index_changes_that_affect_other_users_require_write_access_to_the_prefixes(string command)
     {
         _cluster.Ask(0, "FT.ALIASADD a i").ShouldBe("+OK");
         _cluster.Ask(0, "ACL SETUSER reader on nopass %R~d:* +@all").ShouldBe("+OK");

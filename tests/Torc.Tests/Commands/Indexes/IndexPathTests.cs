@@ -38,7 +38,7 @@ public sealed class IndexPathTests
     }
 
     [Fact]
-    public void A_string_with_spaces_and_escapes_is_read_as_a_document_is()
+    public void JSON_in_a_string_key_may_contain_whitespace_and_escapes()
     {
         _cluster.Call(0, "FT.CREATE", "i", "ON", "STRING", "SCHEMA", "$.pets[?(@.kind == 'cat')].name", "AS", "f", "TAG").ShouldBe("+OK");
         _cluster.Call(0, "SET", "d", """ { "pets": [ {"k\u0069nd": "c\u0061t", "name": "tom"}, {"kind": "hen", "name": "ida"} ] } """).ShouldBe("+OK");
@@ -46,7 +46,7 @@ public sealed class IndexPathTests
     }
 
     [Fact]
-    public void A_document_on_which_a_path_takes_too_long_is_left_out()
+    public void A_document_that_exceeds_the_path_work_limit_is_not_indexed()
     {
         _cluster.Ask(0, $"FT.CREATE i ON JSON SCHEMA {Costly} AS f TAG").ShouldBe("+OK");
         _cluster.Ask(0, "JSON.SET flat $ [1]").ShouldBe("+OK");
@@ -69,7 +69,7 @@ public sealed class IndexPathTests
     }
 
     [Fact]
-    public void A_build_lets_others_have_their_turn_when_paths_take_long()
+    public void An_index_build_yields_to_other_requests_when_paths_are_expensive()
     {
         var cluster = new IndexedCluster(1, partitions: 1, shards: 1);
         for (int key = 0; key < 108; key++)

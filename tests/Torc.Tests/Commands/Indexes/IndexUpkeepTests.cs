@@ -10,7 +10,7 @@ using Torc.Tests.Node.Replication.Eviction;
 namespace Torc.Tests.Commands.Indexes;
 
 /// <summary>Tests that search indexes stay in step with their keys, however the keys are modified or removed.</summary>
-public sealed class IndexUpkeepTests
+public sealed class IndexMaintenanceTests
 {
     private static StorageOptions OnDisk(long residentBytes = 1 << 26) => new()
     {
@@ -35,24 +35,24 @@ public sealed class IndexUpkeepTests
     [InlineData("HPEXPIRE d:1 100 FIELDS 1 t", "d:3")]
     [InlineData("HPEXPIRE d:1 100 FIELDS 1 t|HPERSIST d:1 FIELDS 1 t", "d:1 d:3")]
     [InlineData("FLUSHDB|HSET d:7 t odd", "d:7")]
-    public void Each_copy_shows_a_change(string commands, string odd)
+    public void The_index_on_every_replica_reflects_a_write(string commands, string expectedKeys)
     {
         var cluster = new IndexedCluster(3);
         cluster.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
         cluster.Fill(4);
         for (int node = 0; node < 3; node++)
             cluster[node].Node.DeletesExpired = false;
-        cluster.Await(0, cluster[0].CallTogether(commands.Split('|'))).ShouldNotContain("-");
+        cluster.Await(0, cluster[0].CallPipelined(commands.Split('|'))).ShouldNotContain("-");
         cluster.Loop.WallMs += 200;
         for (int node = 0; node < 3; node++)
         {
             cluster.Ask(node, "TORC.CONSISTENCY READ ONE").ShouldBe("+OK");
-            cluster.Keys(node, "@t:{odd}").ShouldBe(odd);
+            cluster.Keys(node, "@t:{odd}").ShouldBe(expectedKeys);
         }
     }
 
     [Fact]
-    public void A_document_whose_deadline_alone_changes_ends_by_it()
+    public void The_index_applies_a_write_that_changes_only_the_expiry_time()
     {
         var cluster = new IndexedCluster(1);
         cluster[0].Node.DeletesExpired = false;
@@ -65,21 +65,21 @@ public sealed class IndexUpkeepTests
     }
 
     [Fact]
-    public void Expired_and_flushed_documents_leave_the_memory()
+    public void Expired_and_flushed_documents_are_removed_from_the_index()
     {
         var cluster = new IndexedCluster(3);
         cluster.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
         cluster.Fill(20);
-        cluster[0].CallTogether("PEXPIRE d:1 50", "HPEXPIRE d:2 50 FIELDS 2 n t");
+        cluster[0].CallPipelined("PEXPIRE d:1 50", "HPEXPIRE d:2 50 FIELDS 2 n t");
         cluster.Loop.Elapse(500);
-        cluster[2].Node.Indexes.Figures.Documents.ShouldBe(18);
+        cluster[2].Node.Indexes.Stats.Documents.ShouldBe(18);
         cluster.Ask(0, "FLUSHALL").ShouldBe("+OK");
         cluster.Loop.Elapse(20);
-        cluster[2].Node.Indexes.Figures.Documents.ShouldBe(0);
+        cluster[2].Node.Indexes.Stats.Documents.ShouldBe(0);
     }
 
     [Fact]
-    public void A_flush_that_comes_late_leaves_what_is_newer()
+    public void A_delayed_flush_keeps_newer_documents()
     {
         var cluster = new IndexedCluster(3, partitions: 1, shards: 1);
         cluster.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
@@ -92,11 +92,11 @@ public sealed class IndexUpkeepTests
         cluster.Ask(2, "TORC.CONSISTENCY READ ONE").ShouldBe("+OK");
         cluster.Loop.Elapse(100);
         cluster.Keys(2).ShouldBe("d:9");
-        cluster[2].Node.Indexes.Figures.Documents.ShouldBe(1);
+        cluster[2].Node.Indexes.Stats.Documents.ShouldBe(1);
     }
 
     [Fact]
-    public void JSON_is_found_in_keys_of_its_own_and_in_strings()
+    public void JSON_is_indexed_in_both_JSON_keys_and_string_keys()
     {
         var cluster = new IndexedCluster(3, storage: OnDisk());
         cluster.Ask(0, """SET s:1 {"user":"ada"} EX 100""").ShouldBe("+OK");
@@ -114,7 +114,7 @@ public sealed class IndexUpkeepTests
     }
 
     [Fact]
-    public void A_hash_in_parts_is_indexed_as_it_changes_and_after_a_start()
+    public void A_chunked_hash_is_indexed_on_update_and_after_a_restart()
     {
         var cluster = new IndexedCluster(1, partitions: 1, shards: 1, OnDisk(), new NodeOptions { ChunkBytes = 4 << 10 });
         cluster.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
@@ -141,7 +141,7 @@ public sealed class IndexUpkeepTests
         cluster.Ask(0, "FT.SEARCH i * TIMEOUT 40").ShouldBe(
             "-TIMEOUT the query did not finish within 40 ms (TIMEOUT, or the setting search-timeout): "
             + "the index is being built; check its progress with FT.INFO");
-        cluster[0].CallTogether("DEL d:0 d:1 d:2 d:3", "HSET d:1000 n 1000");
+        cluster[0].CallPipelined("DEL d:0 d:1 d:2 d:3", "HSET d:1000 n 1000");
         cluster.Await(0);
         cluster.Count(0).ShouldBe("997");
         long coldReads = cluster[0].Node.Shards[0].Store.Statistics.ColdReadsTotal;
@@ -155,31 +155,31 @@ public sealed class IndexUpkeepTests
         var cluster = new IndexedCluster(
             1, shards: 1, storage: new StorageOptions { SegmentBytes = 64 << 10, Mode = StorageMode.Memory },
             options: new NodeOptions { Eviction = Caches.Policy("allkeys-lru") });
-        cluster[0].Limit(Caches.MemoryBytes);
+        cluster[0].SetMemoryLimit(Caches.MemoryBytes);
         cluster.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
-        for (int n = 0; n < 2 * Caches.Fitting; n++)
+        for (int n = 0; n < 2 * Caches.KeyCapacity; n++)
         {
             cluster.Ask(0, $"HSET d:{n} n {n} more {Caches.Value}").ShouldBe(":2");
             cluster.Loop.Elapse(n % Caches.WritesPerTick == 0 ? 20 : 0);
         }
-        cluster[0].LiveRecords().ShouldBeLessThan(2 * Caches.Fitting);
+        cluster[0].LiveRecords().ShouldBeLessThan(2 * Caches.KeyCapacity);
         cluster.Count(0).ShouldBe($"{cluster[0].LiveRecords()}");
     }
 
     [Fact]
-    public void An_index_that_does_not_fit_is_given_up_until_there_is_room()
+    public void An_index_over_the_memory_limit_is_unloaded_until_there_is_room()
     {
         var cluster = new IndexedCluster(3);
         cluster.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
         cluster.Fill(500);
         cluster.Loop.Elapse(20);
-        long bytes = cluster[0].Node.Indexes.Figures.Bytes;
+        long bytes = cluster[0].Node.Indexes.Stats.Bytes;
         for (int node = 0; node < 3; node++)
         {
             cluster.Count(0).ShouldBe("500", "another replica answers");
             cluster.Configure(node, options => options with { IndexBytesMax = bytes / 2 });
             cluster.Loop.Elapse(20);
-            cluster[node].Node.Indexes.Figures.GivenUp.ShouldBe(2);
+            cluster[node].Node.Indexes.Stats.Unloaded.ShouldBe(2);
         }
         cluster.Count(0).ShouldMatch("^-OOM .*index-memory-max");
         cluster.Ask(0, "HSET d:500 n 500").ShouldBe(":1");
@@ -195,7 +195,7 @@ public sealed class IndexUpkeepTests
         cluster.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
         cluster.Fill(500);
         cluster.Loop.Elapse(20);
-        long bytes = cluster[0].Node.Indexes.Figures.Bytes / cluster[0].Node.Shards.Count;
+        long bytes = cluster[0].Node.Indexes.Stats.Bytes / cluster[0].Node.Shards.Count;
 
         SetSpareHeap(bytes / 2);
         long[] needed = [.. NeededBytes()];
@@ -203,10 +203,10 @@ public sealed class IndexUpkeepTests
 
         NeededBytes().ShouldBe(needed);
         SetSpareHeap(bytes * 4);
-        cluster[0].Node.Indexes.Figures.GivenUp.ShouldBe(0);
+        cluster[0].Node.Indexes.Stats.Unloaded.ShouldBe(0);
 
         IEnumerable<long> NeededBytes() => cluster[0].Node.Shards.SelectMany(static shard => shard.Indexes.All)
-            .Select(static index => index.GivenUp.ShouldNotBeNull().RoomBytes);
+            .Select(static index => index.Unloaded.ShouldNotBeNull().RoomBytes);
 
         void SetSpareHeap(long spareBytes)
         {

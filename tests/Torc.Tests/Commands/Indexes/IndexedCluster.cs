@@ -21,14 +21,14 @@ internal sealed class IndexedCluster
 
     private static readonly CommandTable Commands = CommandFamilies.CreateTable();
 
-    private readonly TestHost _process = new();
-    private int _asked;
+    private readonly TestHost _host = new();
+    private int _submittedCount;
 
     public IndexedCluster(
         int nodes, int partitions = 8, int shards = 2, StorageOptions? storage = null, NodeOptions? options = null,
-        int dataCentres = 1, byte levelMax = ClusterLevel.Newest, PipelineOrder order = PipelineOrder.Bulk) =>
+        int dataCenters = 1, byte levelMax = ClusterLevel.Newest, PipelineOrder order = PipelineOrder.Bulk) =>
         Loop = new LoopCluster(
-            nodes, partitions, shards, Commands, _process, dataCentres,
+            nodes, partitions, shards, Commands, _host, dataCenters,
             options: options, levelMax: levelMax, storage: storage, order: order);
 
     public LoopCluster Loop { get; }
@@ -46,20 +46,20 @@ internal sealed class IndexedCluster
     /// </summary>
     public string Await(int node, string reply = "")
     {
-        for (int waited = 0; !this[node].IsAtRest; waited += 20)
+        for (int waited = 0; !this[node].IsIdle; waited += 20)
         {
             waited.ShouldBeLessThan(30_000);
-            PassOnWishes(node);
+            SubmitClusterRequests(node);
             Loop.Elapse(20);
         }
         return reply + this[node].TakeOutput();
     }
 
-    public void PassOnWishes(int node)
+    public void SubmitClusterRequests(int node)
     {
-        while (_asked < _process.ChangesAsked.Count)
+        while (_submittedCount < _host.RequestedChanges.Count)
         {
-            var request = new ClusterRequest(_asked + 1, _process.ChangesAsked[_asked++]);
+            var request = new ClusterRequest(_submittedCount + 1, _host.RequestedChanges[_submittedCount++]);
             this[node].ControlTurn((control, outbox) => control.Ask(request, Loop.Now, outbox));
         }
     }
@@ -67,8 +67,8 @@ internal sealed class IndexedCluster
     /// <summary>Writes documents numbered from 0, each tagged <c>even</c> or <c>odd</c>.</summary>
     public void Fill(int count, int node = 0)
     {
-        foreach (int[] some in Enumerable.Range(0, count).Chunk(500))
-            Await(node, this[node].CallTogether([.. some.Select(static n => $"HSET d:{n} n {n} t {(n % 2 == 0 ? "even" : "odd")}")])).ShouldNotContain("-");
+        foreach (int[] batch in Enumerable.Range(0, count).Chunk(500))
+            Await(node, this[node].CallPipelined([.. batch.Select(static n => $"HSET d:{n} n {n} t {(n % 2 == 0 ? "even" : "odd")}")])).ShouldNotContain("-");
     }
 
     /// <summary>Returns the number of documents that match a query, or the error reply.</summary>
@@ -97,7 +97,7 @@ internal sealed class IndexedCluster
     /// Makes the last replica of partition 0 stale, and returns its node. The commands run on the first replica, their
     /// messages to the last are dropped, and no hints are stored.
     /// </summary>
-    public int LeaveOneBehind(params string[] commands)
+    public int MakeStaleReplica(params string[] commands)
     {
         ReadOnlySpan<ushort> replicas = this[0].Node.View.Map!.ReplicasOf(0);
         (int first, int last) = (replicas[0], replicas[^1]);

@@ -11,18 +11,18 @@ public class ScanCursorTests
     [InlineData(1)]
     [InlineData(256)]
     [InlineData(16_384)]
-    public void Every_place_is_exact_in_a_double_and_comes_back(int partitions)
+    public void Every_cursor_fits_exactly_in_a_double_and_round_trips(int partitions)
     {
         var random = new SeededRandom(Seed);
         for (int i = 0; i < 10_000; i++)
         {
             ulong hash = random.Next();
-            var place = new ScanCursor(i == 0 ? partitions - 1 : random.Below(partitions), ScanCursor.Align(hash, partitions));
-            place.Hash.ShouldBeLessThanOrEqualTo(hash);
-            ulong cursor = place.Encode(partitions);
+            var position = new ScanCursor(i == 0 ? partitions - 1 : random.Below(partitions), ScanCursor.Align(hash, partitions));
+            position.Hash.ShouldBeLessThanOrEqualTo(hash);
+            ulong cursor = position.Encode(partitions);
             cursor.ShouldBeLessThan(1UL << 53);
             ScanCursor.TryDecode(cursor, partitions, out ScanCursor decoded).ShouldBeTrue();
-            decoded.ShouldBe(place);
+            decoded.ShouldBe(position);
         }
         ScanCursor.TryDecode(0, partitions, out ScanCursor start).ShouldBeTrue();
         start.ShouldBe(default);
@@ -32,12 +32,12 @@ public class ScanCursorTests
     /// In Torc's first release, a cursor held 49 bits of the hash, with the partition in the bits above them.
     /// </summary>
     [Fact]
-    public void Cursors_of_the_first_version_are_not_taken_for_other_places()
+    public void Cursors_in_the_old_format_are_rejected()
     {
         var random = new SeededRandom(Seed);
-        int taken = 0;
+        int accepted = 0;
         for (int i = 0; i < 100_000; i++)
-            taken += ScanCursor.TryDecode((ulong)random.Below(256) << 49 | random.Next() >> 15, 256, out _) ? 1 : 0;
-        taken.ShouldBeLessThanOrEqualTo(2, $"seed {Seed}");
+            accepted += ScanCursor.TryDecode((ulong)random.Below(256) << 49 | random.Next() >> 15, 256, out _) ? 1 : 0;
+        accepted.ShouldBeLessThanOrEqualTo(2, $"seed {Seed}");
     }
 }

@@ -8,18 +8,18 @@ namespace Torc.Tests.Commands.Keys;
 /// <summary>Tests SWAPDB on three nodes, each with its own client.</summary>
 public sealed class SwapTests
 {
-    private readonly TestHost _process = new();
+    private readonly TestHost _host = new();
     private readonly LoopCluster _cluster;
     private int _swaps;
 
-    public SwapTests() => _cluster = new LoopCluster(3, surroundings: _process);
+    public SwapTests() => _cluster = new LoopCluster(3, nodeHost: _host);
 
     [Fact]
-    public void All_nodes_see_the_keys_in_their_new_places_once_it_is_answered()
+    public void All_nodes_see_the_swapped_databases_once_SWAPDB_has_replied()
     {
         for (int key = 0; key < 20; key++)
             _cluster[key % 3].Call("SET", $"k{key}", "of 0").ShouldBe("+OK");
-        _cluster[1].CallTogether("SELECT 5", "SET k1 of-5", "SET only 5").ShouldBe("+OK +OK +OK");
+        _cluster[1].CallPipelined("SELECT 5", "SET k1 of-5", "SET only 5").ShouldBe("+OK +OK +OK");
         Swap(0, "0", "5");
         _cluster[0].Call("DBSIZE").ShouldBe(":2");
         _cluster[0].Call("GET", "k1").ShouldBe("$4 of-5");
@@ -29,41 +29,41 @@ public sealed class SwapTests
         _cluster[2].Call("INFO", "keyspace").ShouldContain("db0:keys=2,");
         _cluster[2].Call("INFO", "keyspace").ShouldContain("db5:keys=20,");
         _cluster[2].Call("INFO", "keysizes").ShouldEndWith("db5_distrib_strings_sizes:4=20");
-        _cluster[2].CallTogether("COPY only there DB 5", "MOVE only 5", "FLUSHDB", "DBSIZE").ShouldBe(":1 :1 +OK :0");
-        _cluster[1].CallTogether("DBSIZE", "GET there", "GET only").ShouldBe(":22 $1 5 $1 5");
+        _cluster[2].CallPipelined("COPY only there DB 5", "MOVE only 5", "FLUSHDB", "DBSIZE").ShouldBe(":1 :1 +OK :0");
+        _cluster[1].CallPipelined("DBSIZE", "GET there", "GET only").ShouldBe(":22 $1 5 $1 5");
         Swap(1, "5", "0");
         _cluster[0].Call("DBSIZE").ShouldBe(":22");
     }
 
     [Fact]
-    public void What_comes_behind_it_finds_the_new_places()
+    public void Commands_pipelined_after_SWAPDB_see_the_swapped_databases()
     {
         _cluster[0].Call("SET", "k", "v").ShouldBe("+OK");
-        Swap(0, () => _cluster[0].CallTogether("SWAPDB 0 1", "GET k", "SELECT 1", "GET k")).ShouldBe("+OK $-1 +OK $1 v");
+        Swap(0, () => _cluster[0].CallPipelined("SWAPDB 0 1", "GET k", "SELECT 1", "GET k")).ShouldBe("+OK $-1 +OK $1 v");
     }
 
     [Theory]
     [InlineData("x", "*-1")]
     [InlineData("neither", "*1 +PONG")]
-    public void Watched_keys_count_as_changed_when_they_are_there(string watched, string reply)
+    public void SWAPDB_invalidates_a_watched_key_only_if_it_exists_in_either_database(string watched, string reply)
     {
-        _cluster[1].CallTogether("SELECT 1", "SET x 30").ShouldBe("+OK +OK");
+        _cluster[1].CallPipelined("SELECT 1", "SET x 30").ShouldBe("+OK +OK");
         _cluster[0].Call("WATCH", watched).ShouldBe("+OK");
         Swap(2, "0", "1");
-        _cluster[0].CallTogether("MULTI", "PING", "EXEC").ShouldBe("+OK +QUEUED " + reply);
+        _cluster[0].CallPipelined("MULTI", "PING", "EXEC").ShouldBe("+OK +QUEUED " + reply);
     }
 
     [Fact]
-    public void It_may_be_one_of_a_transaction()
+    public void SWAPDB_works_inside_MULTI()
     {
         _cluster[0].Call("SET", "k", "v").ShouldBe("+OK");
-        Swap(0, () => _cluster[0].CallTogether("MULTI", "GET k", "SWAPDB 0 1", "GET k", "EXEC")).ShouldBe("+OK +QUEUED +QUEUED +QUEUED *3 $1 v +OK $-1");
+        Swap(0, () => _cluster[0].CallPipelined("MULTI", "GET k", "SWAPDB 0 1", "GET k", "EXEC")).ShouldBe("+OK +QUEUED +QUEUED +QUEUED *3 $1 v +OK $-1");
     }
 
     [Fact]
-    public void Blocked_clients_get_what_their_name_means_now()
+    public void Blocked_clients_are_served_from_the_database_that_was_swapped_in()
     {
-        _cluster[0].CallTogether("SELECT 9", "RPUSH k hello", "XADD s 5-1 f v").ShouldBe("+OK :1 $3 5-1");
+        _cluster[0].CallPipelined("SELECT 9", "RPUSH k hello", "XADD s 5-1 f v").ShouldBe("+OK :1 $3 5-1");
         _cluster[1].Call("BRPOP", "other", "k", "0").ShouldBeEmpty();
         _cluster[2].Call("XREAD", "BLOCK", "0", "STREAMS", "s", "$").ShouldBeEmpty();
         Swap(0, "9", "0");
@@ -73,10 +73,10 @@ public sealed class SwapTests
     }
 
     [Fact]
-    public void Events_and_settings_go_by_the_name()
+    public void Notifications_and_settings_stay_with_the_database_number()
     {
         var cluster = new LoopCluster(
-            3, surroundings: _process,
+            3, nodeHost: _host,
             options: new Torc.Node.NodeOptions { KeyEvents = KeyEventKinds.ToKeys | KeyEventKinds.String });
         ClusterMap swapped = Torc.Core.Changes.ChangeSteps.SwapKeyspaces(cluster[0].Node.View.Map!, 0, 3);
         swapped.KeyspaceOf(0).ShouldBe(cluster[0].Node.View.Map!.KeyspaceOf(0));
@@ -92,14 +92,14 @@ public sealed class SwapTests
     [InlineData("SWAPDB 1 b", "-ERR invalid second DB index")]
     [InlineData("SWAPDB 1 16", "-ERR DB index is out of range")]
     [InlineData("SWAPDB 1 1", "+OK")]
-    public void Nothing_is_asked_of_the_voters_in_vain(string command, string reply)
+    public void An_invalid_or_trivial_swap_requests_no_change_of_the_cluster_map(string command, string reply)
     {
-        _cluster[0].CallTogether(command).ShouldBe(reply);
-        _process.ChangesAsked.ShouldBeEmpty();
+        _cluster[0].CallPipelined(command).ShouldBe(reply);
+        _host.RequestedChanges.ShouldBeEmpty();
     }
 
     [Fact]
-    public void Without_a_majority_of_the_voters_nobody_knows()
+    public void SWAPDB_times_out_without_a_majority_of_the_voters()
     {
         _cluster[0].Call("SET", "k", "v").ShouldBe("+OK");
         _cluster.Kill(1);
@@ -118,9 +118,9 @@ public sealed class SwapTests
     private string Swap(LoopCluster cluster, int node, Func<string> send)
     {
         string reply = send();
-        OperatorRequest wish = _process.ChangesAsked[_swaps++];
-        cluster[node].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(_swaps, wish), cluster.Now, outbox));
-        for (int waits = 0; waits < 300 && !cluster[node].IsAtRest; waits++)
+        OperatorRequest request = _host.RequestedChanges[_swaps++];
+        cluster[node].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(_swaps, request), cluster.Now, outbox));
+        for (int waits = 0; waits < 300 && !cluster[node].IsIdle; waits++)
             cluster.Elapse(50);
         return $"{reply} {cluster[node].TakeOutput()}".Trim();
     }

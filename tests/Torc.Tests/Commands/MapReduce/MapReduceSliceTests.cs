@@ -15,7 +15,7 @@ public sealed class MapReduceSliceTests
     private const string Tree = "local function tree() local t = {} for i = 1, 14 do t = {t, t} end return t end ";
 
     [Fact]
-    public void A_table_that_shares_its_parts_is_answered_in_slices()
+    public void A_table_with_shared_subtables_is_serialized_in_several_steps()
     {
         (string reply, int steps) = Reduce(Tree + "return {map = function() emit(1, 1) end, reduce = tree}");
         reply.ShouldBe(":1\r\n" + Enumerable.Range(0, 14).Aggregate("*0\r\n", static (inner, _) => $"*2\r\n{inner}{inner}"));
@@ -23,7 +23,7 @@ public sealed class MapReduceSliceTests
     }
 
     [Fact]
-    public void A_large_table_of_a_partial_is_read_in_slices()
+    public void A_large_table_in_a_partial_result_is_read_in_several_steps()
     {
         (string reply, int steps) = Reduce(Tree + """
             return {

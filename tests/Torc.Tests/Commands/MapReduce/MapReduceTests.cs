@@ -21,9 +21,9 @@ public sealed class MapReduceTests
     private SteppedCluster _cluster = new(new LoopCluster(3, partitions: 32), 3);
 
     [Fact]
-    public void Sums_are_those_of_a_plain_program_through_every_node()
+    public void Every_node_returns_the_correct_sums()
     {
-        string expected = Sell(600);
+        string expected = WriteSales(600);
         Do("HSET other:1 shop s1 price 1000000", "HSET sale:gone shop s1 price 7", "DEL sale:gone", "HSET sale:old shop s1 price 7", "PEXPIRE sale:old 1");
         _cluster.Cluster.WallMs += 2;
         for (int node = 0; node < 3; node++)
@@ -38,19 +38,19 @@ public sealed class MapReduceTests
     [InlineData(3, 3, 12)]
     [InlineData(3, 3, 24)]
     [InlineData(5, 3, 8)]
-    public void A_node_that_dies_in_the_middle_is_made_up_for(int nodes, int copies, int partitionsDone)
+    public void Other_replicas_take_over_when_a_node_fails_during_a_job(int nodes, int replicas, int partitionsDone)
     {
-        _cluster = new SteppedCluster(new LoopCluster(nodes, partitions: 64, copies: copies), nodes);
-        string expected = Sell(400);
+        _cluster = new SteppedCluster(new LoopCluster(nodes, partitions: 64, replicas: replicas), nodes);
+        string expected = WriteSales(400);
         _cluster.Begin(0, "TORC.MAPREDUCE", "RUN", Sums, "sale:");
         _cluster.Until(() => Status()["partitions_done"]!.Integer >= partitionsDone && _cluster.Cluster[1].HeldReads!.Count > 0);
-        _cluster.Dead = 1;
+        _cluster.DeadNode = 1;
         _cluster.Cluster.Kill(1);
         _cluster.Await(0).ToString().ShouldBe(expected);
     }
 
     [Fact]
-    public void A_replica_that_is_behind_maps_what_the_read_level_has()
+    public void A_job_on_a_stale_replica_honors_the_read_consistency_level()
     {
         _cluster = new SteppedCluster(new LoopCluster(3, partitions: 8, sloppy: false), 3);
         _cluster.Cluster.Cut(0, 2);
@@ -68,7 +68,7 @@ public sealed class MapReduceTests
     }
 
     [Fact]
-    public void Each_kind_of_value_comes_as_what_it_is()
+    public void Each_data_type_is_passed_to_map_in_its_own_Lua_form()
     {
         Do("SET k:s text", "HSET k:h a 1", "RPUSH k:l x y", "SADD k:set m", "ZADD k:z 1.5 m", "XADD k:stream * a 1",
             """JSON.SET k:j $ {"a":[1,true,null]}""", "HELLO 3");
@@ -95,10 +95,10 @@ public sealed class MapReduceTests
     }
 
     [Fact]
-    public void Rows_on_disk_and_in_parts_are_mapped()
+    public void Values_on_disk_and_chunked_values_are_mapped()
     {
         var storage = new StorageOptions { SegmentBytes = 1 << 20, Mode = StorageMode.Log };
-        var cluster = new LoopCluster(1, copies: 1, storage: storage, options: new NodeOptions { ChunkedRowBytesMin = 32 << 10, ChunkBytes = 4 << 10 });
+        var cluster = new LoopCluster(1, replicas: 1, storage: storage, options: new NodeOptions { ChunkedRowBytesMin = 32 << 10, ChunkBytes = 4 << 10 });
         _cluster = new SteppedCluster(cluster, 1);
         for (int batch = 0; batch < 20; batch++)
             _cluster.Call(0, ["RPUSH", "big:list", .. Enumerable.Range(0, 100).Select(item => $"{item,60}")]).IsError.ShouldBeFalse();
@@ -112,39 +112,39 @@ public sealed class MapReduceTests
     }
 
     [Fact]
-    public void Progress_is_told_and_others_are_served_meanwhile()
+    public void A_running_job_reports_progress_and_does_not_block_other_clients()
     {
-        string expected = Sell(300);
+        string expected = WriteSales(300);
         _cluster.Begin(0, "TORC.MAPREDUCE", "RUN", Sums, "sale:", "NAME", "sums");
         _cluster.Until(() => Status()["partitions_done"]!.Integer >= 8);
         RespValue status = Status();
         (status["name"]!.Text, status["prefix"]!.Text, status["stage"]!.Text, status["partitions"]!.Integer).ShouldBe(("sums", "sale:", "map", 32));
         status["rows"]!.Integer.ShouldBeInRange(1, 299);
         _cluster.Cluster[1].Call("SET", "a", "b").ShouldBe("+OK");
-        _cluster.CallBeside(0, "TORC.MAPREDUCE STATUS other").Items.ShouldBeEmpty();
+        _cluster.CallOnNewConnection(0, "TORC.MAPREDUCE STATUS other").Items.ShouldBeEmpty();
         _cluster.Await(0).ToString().ShouldBe(expected);
-        _cluster.CallBeside(0, "TORC.MAPREDUCE STATUS").Items.ShouldBeEmpty();
+        _cluster.CallOnNewConnection(0, "TORC.MAPREDUCE STATUS").Items.ShouldBeEmpty();
     }
 
     [Theory]
     [InlineData(Endless)]
     [InlineData("while true do end")]
     [InlineData("return {map = function() emit(1, 1) end, reduce = function() while true do end end}")]
-    public void Cancel_time_and_a_client_that_leaves_end_all_work(string script)
+    public void Cancel_timeout_and_disconnect_each_stop_all_work(string script)
     {
-        Sell(20);
+        WriteSales(20);
         BeginAndWait(script);
-        _cluster.CallBeside(0, "TORC.MAPREDUCE CANCEL other").Integer.ShouldBe(0);
-        _cluster.CallBeside(0, "TORC.MAPREDUCE CANCEL long").Integer.ShouldBe(1);
+        _cluster.CallOnNewConnection(0, "TORC.MAPREDUCE CANCEL other").Integer.ShouldBe(0);
+        _cluster.CallOnNewConnection(0, "TORC.MAPREDUCE CANCEL long").Integer.ShouldBe(1);
         _cluster.Await(0).Text.ShouldBe("ERR the map-reduce was cancelled");
-        AllWorkEnds();
+        AssertAllWorkStops();
 
         Run(script, "sale:", "TIMEOUT", "30").ShouldStartWith("(error) TIMEOUT the query did not finish within 30 ms (TIMEOUT)");
-        AllWorkEnds();
+        AssertAllWorkStops();
 
         BeginAndWait(script);
         _cluster.Cluster[0].Reconnect();
-        AllWorkEnds();
+        AssertAllWorkStops();
     }
 
     /// <summary>
@@ -152,20 +152,20 @@ public sealed class MapReduceTests
     /// proves that it did not run under the shard's lock.
     /// </summary>
     [Fact]
-    public void No_step_of_a_script_runs_in_a_turn_and_time_ends_a_step_that_is_long()
+    public void Scripts_run_only_in_the_background_and_a_stalled_step_times_out()
     {
         _cluster.Begin(0, "TORC.MAPREDUCE", "RUN", "error('it ran')", "sale:", "TIMEOUT", "30");
         for (int tick = 0; tick < 30; tick++)
             _cluster.Cluster.Elapse(10);
         _cluster.Await(0).Text.ShouldStartWith("TIMEOUT");
-        AllWorkEnds();
+        AssertAllWorkStops();
     }
 
     [Fact]
-    public void Settings_are_the_most_that_a_run_gets()
+    public void Settings_cap_the_TIMEOUT_and_MEMORY_options()
     {
         _cluster = new SteppedCluster(new LoopCluster(3, options: new NodeOptions { MapReduceTimeoutMs = 20, MapReduceMemoryBytesMax = 1 << 20 }), 3);
-        Sell(20);
+        WriteSales(20);
         Run(Endless, "sale:", "TIMEOUT", "100000").ShouldStartWith("(error) TIMEOUT the query did not finish within 20 ms (mapreduce-timeout-ms)");
         Run("return string.rep('x', 2e6)", "sale:", "MEMORY", "100000000").ShouldContain("more than 1048576 bytes (mapreduce-memory-max)");
     }
@@ -175,11 +175,11 @@ public sealed class MapReduceTests
     [InlineData("return {map = function(key) emit(key, string.rep('x', 1e5)) end}")]
     [InlineData("return {map = function() local t = {} for i = 1, 40 do t = {t, t} end emit(1, t) end}")]
     [InlineData("local s = string.rep('x', 2e5) return {map = function(key) emit(key, 1) end, reduce = function() return s end}")]
-    public void The_limit_on_memory_names_itself(string script)
+    public void Exceeding_the_memory_limit_gives_an_error_that_names_the_limit(string script)
     {
-        Sell(30);
+        WriteSales(30);
         Run(script, "sale:", "MEMORY", "1048576").ShouldStartWith("(error) ERR the map-reduce job needs more than 1048576 bytes (MEMORY)");
-        AllWorkEnds();
+        AssertAllWorkStops();
     }
 
     [Theory]
@@ -196,7 +196,7 @@ public sealed class MapReduceTests
     [InlineData("return {map = function(key) pcall(redis.call, 'DEL', key) end}", "cannot call commands")]
     [InlineData("return {map = function(key) x = 1 end}", "readonly table")]
     [InlineData("return {map = function(key) emit(1, 1) end, reduce = function() emit(1, 1) end}", "nonexistent global variable 'emit'")]
-    public void A_mistake_of_the_script_is_told(string script, string error)
+    public void Script_errors_are_reported(string script, string error)
     {
         Do("SET k v");
         string reply = Run(script, "");
@@ -211,30 +211,30 @@ public sealed class MapReduceTests
     [InlineData("NAME a TIMEOUT 0", "at argument 6: expected a TIMEOUT")]
     [InlineData("MEMORY 1mb", "expected a MEMORY")]
     [InlineData("COUNT 1", "expected NAME, TYPE, TIMEOUT, MEMORY or ARGS")]
-    public void A_wrong_option_is_told(string options, string error) => Run(Sums, "sale:", options.Split(' ')).ShouldContain(error);
+    public void Invalid_options_are_reported(string options, string error) => Run(Sums, "sale:", options.Split(' ')).ShouldContain(error);
 
     [Fact]
-    public void A_user_needs_all_keys_of_the_prefix_and_sees_only_its_own_runs()
+    public void A_user_needs_read_access_to_the_whole_prefix_and_sees_only_their_own_jobs()
     {
-        var process = new ScriptedHost(password: null);
-        _cluster = new SteppedCluster(new LoopCluster(3, surroundings: process), 3);
-        string expected = Sell(20);
+        var host = new ScriptedHost(password: null);
+        _cluster = new SteppedCluster(new LoopCluster(3, nodeHost: host), 3);
+        string expected = WriteSales(20);
         _cluster.Begin(0, "ACL SETUSER ada on >secret %R~sale:* %W~other:* +@all".Split(' '));
-        _cluster.Until(() => process.ChangesAsked.Count > 0);
-        _cluster.Cluster[0].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(1, process.ChangesAsked[0]), _cluster.Cluster.Now, outbox));
+        _cluster.Until(() => host.RequestedChanges.Count > 0);
+        _cluster.Cluster[0].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(1, host.RequestedChanges[0]), _cluster.Cluster.Now, outbox));
         _cluster.Await(0).Text.ShouldBe("OK");
         Do("AUTH ada secret");
         Run(Sums, "sale:").ShouldBe(expected);
         foreach (string prefix in (string[])["", "sale", "other:"])
             Run(Sums, prefix).ShouldStartWith("(error) NOPERM");
         BeginAndWait(Endless);
-        _cluster.CallBeside(0, "TORC.MAPREDUCE STATUS").Items.ShouldBeEmpty();
-        _cluster.CallBeside(0, "TORC.MAPREDUCE CANCEL long").Integer.ShouldBe(0);
-        _cluster.CallBeside(0, "AUTH ada secret", "TORC.MAPREDUCE CANCEL long").Integer.ShouldBe(1);
+        _cluster.CallOnNewConnection(0, "TORC.MAPREDUCE STATUS").Items.ShouldBeEmpty();
+        _cluster.CallOnNewConnection(0, "TORC.MAPREDUCE CANCEL long").Integer.ShouldBe(0);
+        _cluster.CallOnNewConnection(0, "AUTH ada secret", "TORC.MAPREDUCE CANCEL long").Integer.ShouldBe(1);
     }
 
     [Fact]
-    public void It_runs_in_no_transaction_script_or_older_cluster()
+    public void Jobs_are_refused_in_transactions_in_scripts_and_at_older_cluster_levels()
     {
         _cluster.Call(0, "EVAL", "return redis.call('TORC.MAPREDUCE', 'RUN', 'return 1', '')", "0").Text.ShouldContain("not allowed from script");
         Do("MULTI");
@@ -246,7 +246,7 @@ public sealed class MapReduceTests
     private string Run(string script, string prefix, params string[] options) =>
         _cluster.Call(0, ["TORC.MAPREDUCE", "RUN", script, prefix, .. options]).ToString();
 
-    private RespValue Status() => _cluster.CallBeside(0, "TORC.MAPREDUCE STATUS").Items.ShouldHaveSingleItem();
+    private RespValue Status() => _cluster.CallOnNewConnection(0, "TORC.MAPREDUCE STATUS").Items.ShouldHaveSingleItem();
 
     private void Do(params string[] commands)
     {
@@ -265,16 +265,16 @@ public sealed class MapReduceTests
         _cluster.IsIdle.ShouldBeFalse();
     }
 
-    private void AllWorkEnds()
+    private void AssertAllWorkStops()
     {
         for (int round = 0; round < 10; round++)
             _cluster.Round();
         _cluster.IsIdle.ShouldBeTrue();
-        _cluster.CallBeside(0, "TORC.MAPREDUCE STATUS").Items.ShouldBeEmpty();
+        _cluster.CallOnNewConnection(0, "TORC.MAPREDUCE STATUS").Items.ShouldBeEmpty();
     }
 
     /// <summary>Writes random sales, and returns the expected reply of <see cref="Sums"/>.</summary>
-    private string Sell(int count)
+    private string WriteSales(int count)
     {
         var random = new SeededRandom((ulong)count);
         var sums = new SortedDictionary<string, long>(StringComparer.Ordinal);

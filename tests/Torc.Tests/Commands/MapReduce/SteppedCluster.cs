@@ -14,7 +14,7 @@ namespace Torc.Tests.Commands.MapReduce;
 /// </summary>
 internal sealed class SteppedCluster
 {
-    private const int RoundsInTick = 20, TickMs = 10, RoundsMax = 200_000;
+    private const int RoundsPerTick = 20, TickMs = 10, RoundsMax = 200_000;
 
     private readonly int _nodes;
     private int _rounds;
@@ -29,9 +29,9 @@ internal sealed class SteppedCluster
     public LoopCluster Cluster { get; }
 
     /// <summary>The node whose background work is no longer run, or -1 for none.</summary>
-    public int Dead { get; set; } = -1;
+    public int DeadNode { get; set; } = -1;
 
-    public bool IsIdle => Enumerable.Range(0, _nodes).All(node => node == Dead || Cluster[node].HeldReads!.Count == 0);
+    public bool IsIdle => Enumerable.Range(0, _nodes).All(node => node == DeadNode || Cluster[node].HeldReads!.Count == 0);
 
     public static RespValue Parse(ReadOnlySpan<byte> bytes)
     {
@@ -44,11 +44,11 @@ internal sealed class SteppedCluster
     {
         for (int node = 0; node < _nodes; node++)
         {
-            if (node != Dead && Cluster[node].HeldReads!.TryDequeue(out (int Shard, ColdRead Read) held))
+            if (node != DeadNode && Cluster[node].HeldReads!.TryDequeue(out (int Shard, ColdRead Read) held))
                 Cluster[node].Read(held.Shard, held.Read);
         }
         Cluster.Run();
-        if (++_rounds % RoundsInTick == 0)
+        if (++_rounds % RoundsPerTick == 0)
             Cluster.Elapse(TickMs);
     }
 
@@ -70,7 +70,7 @@ internal sealed class SteppedCluster
 
     public RespValue Await(int node)
     {
-        Until(() => Cluster[node].IsAtRest);
+        Until(() => Cluster[node].IsIdle);
         return Parse(Cluster[node].TakeOutputBytes());
     }
 
@@ -84,7 +84,7 @@ internal sealed class SteppedCluster
     /// Runs commands on a new connection to the node, and returns the last reply. The node must be able to answer each
     /// command immediately.
     /// </summary>
-    public RespValue CallBeside(int node, params string[] commands)
+    public RespValue CallOnNewConnection(int node, params string[] commands)
     {
         Session session = Cluster[node].Node.OpenSession(1_000, "127.0.0.1:3", "127.0.0.1:2");
         foreach (string command in commands)

@@ -34,11 +34,11 @@ public sealed class BinaryProtocolTests
             "AddQuiet Exists Data exists for key.", "GetKeyAndTouchQuiet Success flagkvw",
             "DeleteQuiet NotFound Not found", "GetKey NotFound none", "NoOperation Success ",
         ]);
-        _cluster[1].CallTogether("GET k", "TTL k").ShouldBe("$2 vw :60");
+        _cluster[1].CallPipelined("GET k", "TTL k").ShouldBe("$2 vw :60");
     }
 
     [Fact]
-    public void A_cas_value_admits_one_write()
+    public void A_CAS_value_allows_only_one_write()
     {
         ulong cas = BinaryPrimitives.ReadUInt64BigEndian(_client.Call(Request(Set, "k", Forever, "1")).AsSpan(16));
 
@@ -76,7 +76,7 @@ public sealed class BinaryProtocolTests
     [Fact]
     public void Nothing_is_stored_before_a_SASL_login()
     {
-        _client = new LoopMemcachedClient(new LoopCluster(1, copies: 1, surroundings: new ScriptedHost("sesame")), 0);
+        _client = new LoopMemcachedClient(new LoopCluster(1, replicas: 1, nodeHost: new ScriptedHost("sesame")), 0);
         byte[][] refused =
         [
             Request(SaslStart, "PLAIN", value: "\0default\0wrong"), Request(SaslStart, "PLAIN", value: "sesame"),

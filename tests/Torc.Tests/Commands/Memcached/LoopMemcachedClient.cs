@@ -21,7 +21,7 @@ internal sealed class LoopMemcachedClient(LoopCluster cluster, int node)
     public void Send(string requests)
     {
         _input = new ReadOnlySequence<byte>([.. _input.ToArray(), .. Encoding.Latin1.GetBytes((requests + "|").Replace("|", "\r\n"))]);
-        Turn();
+        Pump();
     }
 
     public string Call(string requests)
@@ -46,8 +46,8 @@ internal sealed class LoopMemcachedClient(LoopCluster cluster, int node)
         {
             round.ShouldBeLessThan(RoundsMax);
             cluster.Run();
-            Turn();
-            if (cluster[node].IsAtRest && (_input.IsEmpty || cluster[node].IsClosing))
+            Pump();
+            if (cluster[node].IsIdle && (_input.IsEmpty || cluster[node].IsClosing))
                 break;
             if (round % 50 == 49)
                 cluster.Elapse(100);
@@ -60,7 +60,7 @@ internal sealed class LoopMemcachedClient(LoopCluster cluster, int node)
     /// <summary>Returns the item's CAS value, as reported by <c>gets</c>.</summary>
     public string CasOf(string key) => Call($"gets {key}").Split('|')[0].Split(' ')[4];
 
-    private void Turn()
+    private void Pump()
     {
         _session.Receive(ref _input, cluster.Now);
         cluster[node].Receive([]);

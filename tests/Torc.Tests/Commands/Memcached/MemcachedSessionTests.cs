@@ -42,10 +42,10 @@ public sealed class MemcachedSessionTests
     }
 
     [Fact]
-    public void Both_kinds_of_clients_see_the_same_strings()
+    public void Memcached_and_Redis_clients_see_the_same_strings()
     {
         Client.Call("set a 7 100 2|41|incr a 1").ShouldBe("STORED|42");
-        Redis.CallTogether("GET a", "TYPE a", "STRLEN a", "TTL a", "SET b text").ShouldBe("$2 42 +string :2 :100 +OK");
+        Redis.CallPipelined("GET a", "TYPE a", "STRLEN a", "TTL a", "SET b text").ShouldBe("$2 42 +string :2 :100 +OK");
         _clients[1].Call("get a none b").ShouldBe("VALUE a 7 2|42|VALUE b 0 4|text|END");
     }
 
@@ -65,11 +65,11 @@ public sealed class MemcachedSessionTests
     {
         foreach ((int bytes, int ttl) in ((int, int)[])[(1, 0), (1, 100), (2_000, 0), (2_000, 100)])
         {
-            var cluster = new LoopCluster(nodes, copies: nodes, storage: _cluster.Storage);
+            var cluster = new LoopCluster(nodes, replicas: nodes, storage: _cluster.Storage);
             var client = new LoopMemcachedClient(cluster, 0);
             string before = client.Call($"ms a {bytes} F9 T{ttl} c|{new string('5', bytes)}");
 
-            cluster[0].CallTogether(command.Split(';')).ShouldNotContain('-');
+            cluster[0].CallPipelined(command.Split(';')).ShouldNotContain('-');
 
             client.Call("mg a f").ShouldBe(isKept ? "HD f9" : "HD f0");
             (client.Call("mg a c") == before).ShouldBe(isKept);
@@ -77,19 +77,19 @@ public sealed class MemcachedSessionTests
     }
 
     [Fact]
-    public void A_key_of_another_kind_is_a_miss_until_it_is_set_or_deleted()
+    public void A_key_of_another_type_is_a_miss_until_it_is_set_or_deleted()
     {
-        Redis.CallTogether("RPUSH a x", "RPUSH b x");
+        Redis.CallPipelined("RPUSH a x", "RPUSH b x");
         Client.Call("get a|touch a 5|add a 0 0 1|x").ShouldBe("END|NOT_FOUND|NOT_STORED");
         Client.Call("incr a 1|append a 0 0 1|x").Split('|').ShouldAllBe(static reply => reply.StartsWith("CLIENT_ERROR WRONGTYPE"));
         Client.Call("set a 0 0 1|x|delete b").ShouldBe("STORED|DELETED");
-        Redis.CallTogether("GET a", "EXISTS b").ShouldBe("$1 x :0");
+        Redis.CallPipelined("GET a", "EXISTS b").ShouldBe("$1 x :0");
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Of_all_that_swap_with_one_CAS_through_any_node_one_wins(bool beginsWithRedis)
+    public void Exactly_one_of_several_concurrent_writes_with_the_same_CAS_value_wins(bool beginsWithRedis)
     {
         for (int round = 0; round < 20; round++)
         {
@@ -111,13 +111,13 @@ public sealed class MemcachedSessionTests
 
     /// <summary>Updates that queue up for one key are batched into a single write, and so share one version.</summary>
     [Fact]
-    public void Changes_that_go_together_count_once_and_have_a_CAS_each()
+    public void Batched_updates_are_each_applied_once_and_get_distinct_CAS_values()
     {
-        const int each = 100;
+        const int perClient = 100;
         Client.Call("set k 0 0 1|0");
-        Array.ForEach(_clients, static client => client.Send(string.Join('|', Enumerable.Repeat("ma k c", each))));
-        _clients.SelectMany(static client => client.Replies().Split('|')).Distinct().Count().ShouldBe(3 * each);
-        Redis.Call("GET", "k").ShouldBe($"$3 {3 * each}");
+        Array.ForEach(_clients, static client => client.Send(string.Join('|', Enumerable.Repeat("ma k c", perClient))));
+        _clients.SelectMany(static client => client.Replies().Split('|')).Distinct().Count().ShouldBe(3 * perClient);
+        Redis.Call("GET", "k").ShouldBe($"$3 {3 * perClient}");
     }
 
     [Fact]
@@ -131,7 +131,7 @@ public sealed class MemcachedSessionTests
     }
 
     [Fact]
-    public void One_client_is_told_to_make_an_item_anew_and_those_of_other_nodes_are_not()
+    public void Only_one_client_in_the_cluster_wins_the_right_to_recache_an_item()
     {
         Array.ForEach(_clients, static client => client.Send("mg k N30"));
         _clients.Select(static client => client.Replies()).Order().ShouldBe(["HD W", "HD Z", "HD Z"]);
@@ -149,7 +149,7 @@ public sealed class MemcachedSessionTests
     }
 
     [Fact]
-    public void Replies_keep_their_order_when_more_is_sent_than_a_session_takes()
+    public void Replies_stay_in_order_when_a_pipeline_exceeds_the_session_limit()
     {
         const int count = 3_000;
         string keys = string.Join(' ', Enumerable.Range(0, count).Select(static key => $"k{key}"));
@@ -165,24 +165,24 @@ public sealed class MemcachedSessionTests
     }
 
     [Fact]
-    public void A_value_over_the_limit_is_refused_and_takes_the_old_one_along()
+    public void An_oversized_value_is_refused_and_an_oversized_set_deletes_the_old_value()
     {
-        string half = new('h', 20_000), whole = half + half;
-        Client.Call($"set k 0 0 {half.Length}|{half}|append k 0 0 {half.Length}|{half}|add k 0 0 {whole.Length}|{whole}|mg k s")
+        string half = new('h', 20_000), oversized = half + half;
+        Client.Call($"set k 0 0 {half.Length}|{half}|append k 0 0 {half.Length}|{half}|add k 0 0 {oversized.Length}|{oversized}|mg k s")
             .ShouldBe($"STORED|{MemcachedErrors.TooLarge}|{MemcachedErrors.TooLarge}|HD s{half.Length}");
-        Client.Call($"set k 0 0 {whole.Length}|{whole}|mg k s").ShouldBe($"{MemcachedErrors.TooLarge}|EN");
+        Client.Call($"set k 0 0 {oversized.Length}|{oversized}|mg k s").ShouldBe($"{MemcachedErrors.TooLarge}|EN");
     }
 
     [Fact]
-    public void A_string_in_parts_is_read_touched_and_deleted()
+    public void A_chunked_string_can_be_read_touched_and_deleted()
     {
         string value = new('p', 50_000);
-        Redis.CallPatiently("SET", "k", value).ShouldBe("+OK");
+        Redis.CallAndWait("SET", "k", value).ShouldBe("+OK");
         Client.Call("get k|touch k 60|mg k t s|md k I|mg k").ShouldBe($"VALUE k 0 {value.Length}|{value}|END|TOUCHED|HD t60 s{value.Length}|HD|EN");
     }
 
     [Fact]
-    public void An_error_ends_a_list_of_keys_and_is_not_told_to_who_wants_no_reply()
+    public void An_error_ends_a_multi_key_get_and_is_suppressed_by_noreply()
     {
         _cluster.Kill(1);
         _cluster.Kill(2);
@@ -192,9 +192,9 @@ public sealed class MemcachedSessionTests
     }
 
     [Fact]
-    public void Nothing_is_done_before_a_set_has_given_user_and_password()
+    public void Commands_are_refused_until_a_set_supplies_the_user_name_and_password()
     {
-        var client = new LoopMemcachedClient(new LoopCluster(1, copies: 1, surroundings: new ScriptedHost("open sesame")), 0);
+        var client = new LoopMemcachedClient(new LoopCluster(1, replicas: 1, nodeHost: new ScriptedHost("open sesame")), 0);
         string[] refused =
             ["get a b", "add a 0 0 1|x", "ms a 1 T1 F2 C3 E4 N5 I c|x", "mg a v h", "incr a 1", "delete a",
             "flush_all", "stats", "version", "mn"];
@@ -204,12 +204,12 @@ public sealed class MemcachedSessionTests
     }
 
     [Fact]
-    public void A_user_has_the_rights_that_Redis_clients_of_that_name_have()
+    public void ACL_rules_apply_to_memcached_users()
     {
-        var process = new ScriptedHost("closed");
-        var cluster = new LoopCluster(1, copies: 1, surroundings: process);
-        cluster[0].CallTogether("AUTH closed", "ACL SETUSER shop on >secret ~shop:* %R~prices:* +@string");
-        cluster[0].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(1, process.ChangesAsked[0]), cluster.Now, outbox));
+        var host = new ScriptedHost("closed");
+        var cluster = new LoopCluster(1, replicas: 1, nodeHost: host);
+        cluster[0].CallPipelined("AUTH closed", "ACL SETUSER shop on >secret ~shop:* %R~prices:* +@string");
+        cluster[0].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(1, host.RequestedChanges[0]), cluster.Now, outbox));
         cluster.Elapse(3_000);
         cluster[0].TakeOutput().ShouldBe("+OK");
         cluster[0].Reconnect();
@@ -222,7 +222,7 @@ public sealed class MemcachedSessionTests
     }
 
     [Fact]
-    public void A_cluster_with_older_members_says_so() =>
+    public void An_older_cluster_level_refuses_memcached_writes() =>
         new LoopMemcachedClient(new LoopCluster(3, levelMax: 4), 0).Call("set a 1 0 1|x")
             .ShouldStartWith("SERVER_ERROR ERR 'torc.mcset' requires cluster level 5");
 
@@ -232,5 +232,5 @@ public sealed class MemcachedSessionTests
     [InlineData("TORC.MCSET k v TTL")]
     [InlineData("TORC.MCGET k DECR")]
     [InlineData("TORC.MCINCR k -1")]
-    public void The_commands_behind_it_refuse_what_no_request_makes(string command) => Redis.Call(command.Split(' ')).ShouldStartWith("-ERR");
+    public void The_underlying_TORC_commands_reject_invalid_arguments(string command) => Redis.Call(command.Split(' ')).ShouldStartWith("-ERR");
 }

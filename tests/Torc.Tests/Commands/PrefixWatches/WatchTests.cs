@@ -12,7 +12,7 @@ public sealed class WatchTests
     private string _revision = "0";
 
     [Fact]
-    public void It_tells_all_keys_and_then_the_latest_value_of_each_that_changes()
+    public void A_watch_returns_all_keys_first_and_then_the_latest_value_of_each_changed_key()
     {
         Write("SET c:a 1", "HSET c:h f v", "RPUSH c:l x y", "ZADD c:z 1.5 m", "JSON.SET c:j $ [1]", "XADD c:x * f v", "SET other 1");
         Watch(0).ShouldBe("reset c:a=1 c:h=f,v c:j=[1] c:l=x,y c:x(stream) c:z=m,1.5");
@@ -27,7 +27,7 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void A_field_that_ends_is_a_change_of_its_hash()
+    public void The_expiry_of_a_field_is_reported_as_a_change_of_its_hash()
     {
         Write("HSET c:h a 1 b 2", "HPEXPIRE c:h 2000 FIELDS 1 a");
         Watch(0).ShouldBe("reset c:h=a,1,b,2");
@@ -38,30 +38,30 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void It_waits_until_a_key_changes_or_its_time_is_over()
+    public void A_watch_blocks_until_a_key_changes_or_it_times_out()
     {
         Watch(0).ShouldBe("reset");
         _cluster[0].Call("TORC.WATCH", "c:", "FROM", _revision).ShouldBe("");
         Write("SET other 1");
         _cluster.Loop.Elapse(30_000);
-        _cluster[0].IsAtRest.ShouldBeFalse();
+        _cluster[0].IsIdle.ShouldBeFalse();
 
         Write("SET c:a 1");
         _cluster.Loop.Elapse(200);
-        Take(_cluster[0].TakeOutputBytes()).ShouldBe("c:a=1");
+        ParseReply(_cluster[0].TakeOutputBytes()).ShouldBe("c:a=1");
 
         _cluster[0].Call("TORC.WATCH", "c:", "FROM", _revision, "WAIT", "1000").ShouldBe("");
         _cluster.Loop.Elapse(900);
-        _cluster[0].IsAtRest.ShouldBeFalse();
+        _cluster[0].IsIdle.ShouldBeFalse();
         _cluster.Loop.Elapse(200);
-        Take(_cluster[0].TakeOutputBytes()).ShouldBe("");
+        ParseReply(_cluster[0].TakeOutputBytes()).ShouldBe("");
         _cluster.Ask(0, "SLOWLOG GET").ShouldNotContain("TORC.WATCH");
     }
 
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void Another_node_goes_on_where_a_dead_one_left_off(int other)
+    public void A_watch_resumes_on_another_node_after_its_node_fails(int other)
     {
         Write([.. Enumerable.Range(0, 40).Select(static number => $"SET c:{number} old")]);
         Watch(0).ShouldStartWith("reset c:0=old");
@@ -74,16 +74,16 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void A_copy_that_is_behind_tells_what_a_quorum_has()
+    public void A_watch_on_a_stale_replica_returns_what_a_quorum_has()
     {
         Write("SET c:a 1");
         Watch(0).ShouldBe("reset c:a=1");
 
-        Watch(_cluster.LeaveOneBehind("SET c:a 2")).ShouldBe("c:a=2");
+        Watch(_cluster.MakeStaleReplica("SET c:a 2")).ShouldBe("c:a=2");
     }
 
     [Fact]
-    public void Where_the_history_does_not_reach_back_it_begins_with_all_keys()
+    public void A_watch_restarts_with_all_keys_if_its_revision_is_older_than_the_history()
     {
         Write("SET c:a 1", "SET c:b 1");
         Watch(0);
@@ -96,7 +96,7 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void A_key_that_changes_all_the_time_does_not_push_a_watcher_out_of_the_history()
+    public void Frequent_writes_to_one_key_do_not_force_a_watch_to_restart()
     {
         Write("SET c:a 1");
         Watch(0);
@@ -106,7 +106,7 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void Many_bytes_come_in_several_answers_and_of_a_long_value_the_type()
+    public void A_large_result_is_split_across_replies_and_an_oversized_value_returns_only_its_type()
     {
         string value = new('v', 100_000);
         Write([.. Enumerable.Range(0, 60).Select(number => $"SET c:{number} {value}"), $"SET c:long {new string('v', 1_100_000)}"]);
@@ -121,7 +121,7 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void Keys_that_are_slow_to_read_come_in_several_answers()
+    public void A_slow_scan_is_split_across_replies()
     {
         Write([.. Enumerable.Range(0, 4_000).Select(static number => $"SET c:{number} v")]);
         Watch(0).ShouldNotEndWith("more");
@@ -134,13 +134,13 @@ public sealed class WatchTests
             _cluster[0].Read(next.Shard, next.Read);
         _cluster.Loop.Elapse(100);
 
-        string first = Take(_cluster[0].TakeOutputBytes());
+        string first = ParseReply(_cluster[0].TakeOutputBytes());
         first.ShouldEndWith("more");
         $"{first} {Watch(1)}".Split(' ').Count(static word => word.StartsWith("c:", StringComparison.Ordinal)).ShouldBe(4_000);
     }
 
     [Fact]
-    public void A_watcher_needs_the_right_to_its_prefix_for_as_long_as_it_waits()
+    public void A_waiting_watch_fails_when_its_user_loses_access_to_the_prefix()
     {
         Write("ACL SETUSER u on >pw ~c:* +torc.watch");
         _cluster.Ask(0, "AUTH u pw").ShouldBe("+OK");
@@ -154,9 +154,9 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void Too_many_prefixes_are_refused_until_some_have_rested()
+    public void New_prefixes_over_the_limit_are_refused_until_others_have_been_idle()
     {
-        for (int prefix = 0; prefix < ShardPrefixIndexes.RostersMax; prefix++)
+        for (int prefix = 0; prefix < ShardPrefixIndexes.IndexesMax; prefix++)
             _cluster.Ask(0, $"TORC.WATCH p{prefix}").ShouldStartWith("*8");
 
         _cluster.Ask(0, "TORC.WATCH another").ShouldStartWith("-ERR more than 256 prefixes");
@@ -166,7 +166,7 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public void A_revision_that_was_changed_is_refused()
+    public void A_corrupted_revision_is_refused()
     {
         Write("SET c:a 1");
         Watch(0);
@@ -181,12 +181,12 @@ public sealed class WatchTests
     private string Watch(int node)
     {
         _cluster[node].Receive(Encoding.ASCII.GetBytes($"TORC.WATCH c: FROM {_revision} WAIT 0\r\n"));
-        for (int waited = 0; !_cluster[node].IsAtRest && waited < 500; waited++)
+        for (int waited = 0; !_cluster[node].IsIdle && waited < 500; waited++)
             _cluster.Loop.Elapse(20);
-        return Take(_cluster[node].TakeOutputBytes());
+        return ParseReply(_cluster[node].TakeOutputBytes());
     }
 
-    private string Take(ReadOnlySpan<byte> reply)
+    private string ParseReply(ReadOnlySpan<byte> reply)
     {
         new RespReplyReader().Read(ref reply, out RespValue? answer, out _).ShouldBe(ReplyOutcome.Reply);
         answer!.IsError.ShouldBeFalse(answer.Text);

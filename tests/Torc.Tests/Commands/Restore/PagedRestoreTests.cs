@@ -30,7 +30,7 @@ public sealed class PagedRestoreTests
 
     private static readonly string[] Keys = ["hash", "set", "sorted", "list", "stream", "series"];
 
-    private static readonly string[] Uses =
+    private static readonly string[] CheckCommands =
     [
         "HGET hash field7", "HSET hash new value", "HLEN hash", "PEXPIRETIME hash", "SISMEMBER set member9",
         "SREM set member9", "SCARD set", "ZSCORE sorted member7", "ZRANGE sorted 0 -1 WITHSCORES", "LRANGE list 0 -1",
@@ -46,7 +46,7 @@ public sealed class PagedRestoreTests
     {
         LoopCluster source = Source(), target = Cluster(3);
         target.MakeCold(1, new SeededRandom(1), missChance: 0.5);
-        using SavedCluster saved = source.Open(source.Take(0));
+        using SavedCluster saved = source.Open(source.BackUpLog(0));
         saved.FlatBytesMax = flatBytesMax;
 
         foreach (SavedValue value in saved.Values(0, 0))
@@ -65,7 +65,7 @@ public sealed class PagedRestoreTests
     }
 
     [Fact]
-    public void Trees_that_removals_have_reshaped_pass_the_audit()
+    public void Trees_reshaped_by_removals_pass_validation()
     {
         LoopCluster source = Source(), target = Cluster(3);
         for (int at = 0; at < Elements; at += 3)
@@ -80,7 +80,7 @@ public sealed class PagedRestoreTests
     }
 
     [Fact]
-    public void Values_in_insertion_order_are_converted_to_trees_and_keep_their_root()
+    public void Values_in_insertion_order_are_converted_to_trees_with_the_same_checksum()
     {
         LoopCluster source = Cluster(1, new PagingOptions()), target = Cluster(3);
         Fill(source, 0, Elements);
@@ -94,14 +94,14 @@ public sealed class PagedRestoreTests
     }
 
     [Fact]
-    public void An_earlier_end_of_the_log_has_the_values_of_that_time()
+    public void A_log_truncated_at_an_earlier_offset_restores_the_values_of_that_time()
     {
         LoopCluster source = Source();
-        (long end, string root) = (source.Take(0).Shard.EndOffset, source.RootOf(0));
+        (long end, string root) = (source.BackUpLog(0).Shard.EndOffset, source.RootOf(0));
         Fill(source, 2 * Elements, 3 * Elements);
         source.Elapse(30_000);
 
-        using SavedCluster saved = source.Open(source.Take(0).UpTo(end));
+        using SavedCluster saved = source.Open(source.BackUpLog(0).UpTo(end));
         saved.FlatBytesMax = 0;
 
         saved.Root().ShouldBe(root);
@@ -112,9 +112,9 @@ public sealed class PagedRestoreTests
     public void A_transaction_on_paged_values_is_in_a_backup_entirely_or_not_at_all()
     {
         LoopCluster source = Source();
-        (long start, string before) = (source.Take(0).Shard.EndOffset, source.RootOf(0));
+        (long start, string before) = (source.BackUpLog(0).Shard.EndOffset, source.RootOf(0));
         source.Do("MULTI", "HSET hash field8 other", "RPUSH list last", "EXEC");
-        TakenLog log = source.Take(0);
+        LogBackup log = source.BackUpLog(0);
         HashSet<string> roots = [];
 
         for (long end = start; end < log.Shard.EndOffset + 32; end += 32)
@@ -127,7 +127,7 @@ public sealed class PagedRestoreTests
     }
 
     [Fact]
-    public void A_cluster_that_cannot_page_gets_values_without_the_flag_and_refuses_trees()
+    public void A_cluster_without_paging_accepts_only_flat_values_without_the_name_order_flag()
     {
         const byte Level = ClusterLevel.PagedRows - 1;
         LoopCluster source = Source(), target = Cluster(1, levelMax: Level);
@@ -153,7 +153,7 @@ public sealed class PagedRestoreTests
     }
 
     [Fact]
-    public void A_replica_that_missed_the_nodes_fetches_them()
+    public void A_replica_that_missed_the_tree_nodes_fetches_them()
     {
         LoopCluster source = Source(), target = Cluster(3);
 
@@ -165,7 +165,7 @@ public sealed class PagedRestoreTests
             target.Lose(0, 2);
             target.Heal(0, 2);
             target.Elapse(10_000);
-            Commit(target, value, trees.Stub()).Integer.ShouldBe(1);
+            Commit(target, value, trees.Manifest()).Integer.ShouldBe(1);
         }
 
         ShouldBeCopyOf(target, source);
@@ -180,14 +180,14 @@ public sealed class PagedRestoreTests
         var value = new SavedValue("list"u8.ToArray(), new ValueHead(RowKind.List, 0), list);
         var trees = ValueTrees.Of(RowKind.List, list);
         byte[] leaf = trees.Nodes.Single();
-        var roots = Torc.Core.Cells.Trees.TreeAudit.ReadStub(trees.Stub())!.Parts!.Trees!;
+        var roots = Torc.Core.Cells.Trees.TreeAudit.ReadManifest(trees.Manifest())!.Manifest!.Trees!;
 
-        Commit(target, value, trees.Stub()).Text.ShouldContain("cannot get or store all nodes");
+        Commit(target, value, trees.Manifest()).Text.ShouldContain("cannot get or store all nodes");
         channel.Require(0, "TORC.RESTORE", "NODES", value.Key, leaf);
         byte[] miscounted =
-            ValueTrees.StubOf(RowKind.List, [6], roots with { Main = roots.Main with { Count = 3 } }, 4);
-        foreach (byte[] stub in (byte[][])[miscounted, ValueTrees.StubOf(RowKind.List, [6], roots, 4), [7, 1], []])
-            Commit(target, value, stub).Text.ShouldBe(RestoreCommands.ValueError);
+            ValueTrees.ManifestOf(RowKind.List, [6], roots with { Main = roots.Main with { Count = 3 } }, 4);
+        foreach (byte[] manifest in (byte[][])[miscounted, ValueTrees.ManifestOf(RowKind.List, [6], roots, 4), [7, 1], []])
+            Commit(target, value, manifest).Text.ShouldBe(RestoreCommands.ValueError);
 
         target.Ask(0, "EXISTS", "list").ShouldBe(":0");
     }
@@ -211,12 +211,12 @@ public sealed class PagedRestoreTests
     }
 
     [Fact]
-    public void Consumer_groups_that_are_too_large_to_load_are_refused_unread() =>
+    public void Oversized_consumer_groups_are_refused_without_being_read() =>
         Send(Cluster(1), TreeDefects.Stream() with { ContentLength = 1L << 31 })
             .ShouldContain("consumer groups of this stream are too large");
 
     [Fact]
-    public void A_value_can_be_sent_again_and_its_audit_ends_after_the_write()
+    public void A_value_can_be_uploaded_again_and_no_validation_task_remains_afterward()
     {
         LoopCluster target = Cluster(1);
 
@@ -231,7 +231,7 @@ public sealed class PagedRestoreTests
     }
 
     [Fact]
-    public void An_export_in_pieces_is_the_same_file_and_a_stream_over_the_limit_is_named()
+    public void An_export_in_pieces_produces_the_same_file_and_reports_an_oversized_stream()
     {
         LoopCluster source = Source();
         var tiny = new ReadLimits(JoinedBytesMax: 1_000, AtOnceBytesMax: 500, PieceBytes: 333);
@@ -241,7 +241,7 @@ public sealed class PagedRestoreTests
         Should.Throw<MigrationException>(() => Export(source, tiny)).Message.ShouldMatch("stream.* its limit is 1000");
         source.Do("DEL stream");
 
-        Export(source, tiny).ShouldBe(Export(source, ReadLimits.OfCommandLine));
+        Export(source, tiny).ShouldBe(Export(source, ReadLimits.ForCommandLine));
     }
 
     private static LoopCluster Cluster(
@@ -263,7 +263,7 @@ public sealed class PagedRestoreTests
         Fill(source, Elements, Elements + 7);
         source.Do("HDEL hash field3", "ZREM sorted member3", "LPOP list", "XDEL stream 5-1");
         Keys.ShouldAllBe(key => source.RowOf(0, key)!.IsPaged);
-        Keys.ShouldContain(key => source.RowOf(0, key)!.Parts!.JournalBytes > 0);
+        Keys.ShouldContain(key => source.RowOf(0, key)!.Manifest!.JournalBytes > 0);
         return source;
     }
 
@@ -289,7 +289,7 @@ public sealed class PagedRestoreTests
 
     private static IEnumerable<SavedValue> ValuesOf(LoopCluster cluster, int flatBytesMax)
     {
-        using SavedCluster saved = cluster.Open(cluster.Take(0));
+        using SavedCluster saved = cluster.Open(cluster.BackUpLog(0));
         saved.FlatBytesMax = flatBytesMax;
         foreach (SavedValue value in saved.Values(0, 0))
             yield return value;
@@ -307,8 +307,8 @@ public sealed class PagedRestoreTests
             target.Elapse(waitMs);
             Enumerable.Range(0, 3).Select(node => target.RootOf(node)).ShouldAllBe(found => found == root);
         }
-        foreach (string use in Uses)
-            target.Ask(1, use.Split(' ')).ShouldBe(source.Ask(0, use.Split(' ')), use);
+        foreach (string command in CheckCommands)
+            target.Ask(1, command.Split(' ')).ShouldBe(source.Ask(0, command.Split(' ')), command);
     }
 
     private static void Upload(LoopCluster cluster, SavedValue value) =>
@@ -320,14 +320,14 @@ public sealed class PagedRestoreTests
         var value = new SavedValue("key"u8.ToArray(), new ValueHead(trees.Kind, 0), []);
         foreach (byte[] node in trees.Nodes)
             new Channel(cluster).Require(0, "TORC.RESTORE", "NODES", value.Key, node);
-        RespValue reply = Commit(cluster, value, trees.Stub());
+        RespValue reply = Commit(cluster, value, trees.Manifest());
         return reply.IsError ? reply.Text : $"{reply.Integer}";
     }
 
-    private static RespValue Commit(LoopCluster cluster, SavedValue value, byte[] stub)
+    private static RespValue Commit(LoopCluster cluster, SavedValue value, byte[] manifest)
     {
         using CommandBatch batch =
-            new CommandBatch().Add("TORC.RESTORE", "PAGED", value.Key, value.Head.Encode(), stub);
+            new CommandBatch().Add("TORC.RESTORE", "PAGED", value.Key, value.Head.Encode(), manifest);
         return Enumerable.Range(0, 100).Select(_ => new Channel(cluster).Call(batch)[0])
             .First(static reply => reply.IsError || reply.Integer != 0);
     }
@@ -348,7 +348,7 @@ public sealed class PagedRestoreTests
         {
             cluster[0].Receive(batch.Bytes);
             cluster.Run();
-            for (int step = 0; step < 10_000 && !cluster[0].IsAtRest; step++)
+            for (int step = 0; step < 10_000 && !cluster[0].IsIdle; step++)
                 cluster.Elapse(20);
             ReadOnlySpan<byte> output = cluster[0].TakeOutputBytes();
             var replies = new RespValue[batch.Count];

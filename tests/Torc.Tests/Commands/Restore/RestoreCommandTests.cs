@@ -14,7 +14,7 @@ namespace Torc.Tests.Commands.Restore;
 /// </summary>
 public sealed class RestoreCommandTests
 {
-    private static readonly string[] Small =
+    private static readonly string[] SetupCommands =
     [
         "SET string value PXAT 1900000000000", "RPUSH list a b a", "SADD set a b c", "ZADD sorted 1 a 1 b -inf c",
         "HSET hash a 1 b 2", "HSET fields a 1 b 2", "HPEXPIREAT fields 1900000000000 FIELDS 1 a",
@@ -24,7 +24,7 @@ public sealed class RestoreCommandTests
     ];
 
     /// <summary>Commands that read each of the keys above in full, followed by commands that modify them.</summary>
-    private static readonly string[] Uses =
+    private static readonly string[] CheckCommands =
     [
         "GET string", "PEXPIRETIME string", "LRANGE list 0 -1", "SMEMBERS set", "ZRANGE sorted 0 -1 WITHSCORES",
         "HGETALL hash", "HPEXPIRETIME fields FIELDS 2 a b", "XINFO STREAM stream FULL",
@@ -34,23 +34,23 @@ public sealed class RestoreCommandTests
     ];
 
     [Fact]
-    public void Each_kind_of_value_is_what_it_was()
+    public void Every_data_type_is_restored_unchanged()
     {
         (LoopCluster source, LoopCluster target) = (SavedClusters.Cluster(1), SavedClusters.Cluster(3));
-        source.Do(Small);
+        source.Do(SetupCommands);
 
         foreach (SavedValue value in ValuesOf(source))
             target.Load(value).ShouldBe("+OK");
 
         Enumerable.Range(0, 3).Select(node => target.RootOf(node)).ShouldAllBe(root => root == source.RootOf(0, 1));
-        foreach (string use in Uses)
-            target.Ask(0, use.Split(' ')).ShouldBe(source.Ask(0, use.Split(' ')), use);
+        foreach (string command in CheckCommands)
+            target.Ask(0, command.Split(' ')).ShouldBe(source.Ask(0, command.Split(' ')), command);
     }
 
     [Theory]
     [InlineData(64 << 10)]
     [InlineData(4 << 20)]
-    public void Long_values_go_into_records_and_parts_of_another_size(int segmentBytes)
+    public void Large_values_are_restored_into_a_cluster_with_a_different_segment_size(int segmentBytes)
     {
         (LoopCluster source, LoopCluster target) = (SavedClusters.Cluster(1), SavedClusters.Cluster(3, segmentBytes: segmentBytes));
         source.FillHash("hash", 7);
@@ -64,17 +64,17 @@ public sealed class RestoreCommandTests
             target.Load(value, isLong: true).ShouldBe("+OK");
 
         Enumerable.Range(0, 3).Select(node => target.RootOf(node)).ShouldAllBe(root => root == source.RootOf(0, 1));
-        (target.PartsOf(1) > 0).ShouldBe(segmentBytes < ChunkedCluster.RecordBytes);
-        foreach (string use in (string[])
+        (target.ChunksOf(1) > 0).ShouldBe(segmentBytes < ChunkedCluster.RecordBytes);
+        foreach (string command in (string[])
         [
             "HSET hash field6 x", "HLEN hash", "HGET hash field6999", "GET string", "PEXPIRETIME string",
             "XADD stream 999 a 1", "XRANGE stream 149 151", "XPENDING stream group"
         ])
-            target.Ask(1, use.Split(' ')).ShouldBe(source.Ask(0, use.Split(' ')), use);
+            target.Ask(1, command.Split(' ')).ShouldBe(source.Ask(0, command.Split(' ')), command);
     }
 
     [Fact]
-    public void A_value_that_the_target_cannot_hold_is_refused_with_what_to_do()
+    public void A_value_too_large_for_the_target_is_refused_with_the_name_of_the_setting()
     {
         var document = new SavedValue("json"u8.ToArray(), new ValueHead(RowKind.Json, 0), Encoding.ASCII.GetBytes($"\"{ChunkedCluster.Text(200_000)}\""));
 
@@ -82,32 +82,32 @@ public sealed class RestoreCommandTests
     }
 
     [Fact]
-    public void Every_stream_that_commands_make_is_taken()
+    public void Every_stream_that_commands_can_produce_passes_validation()
     {
         LoopCluster cluster = SavedClusters.Cluster(1);
         var random = new SeededRandom(3);
         for (int id = 1; id < 800; id++)
         {
-            long some = Math.Max(1, id - random.Below(40));
+            long recentId = Math.Max(1, id - random.Below(40));
             string[] changes =
-                [$"XDEL s {some} {id}", $"XTRIM s MINID {some - 20}", $"XTRIM s MAXLEN {random.Below(60)}",
+                [$"XDEL s {recentId} {id}", $"XTRIM s MINID {recentId - 20}", $"XTRIM s MAXLEN {random.Below(60)}",
                 $"XGROUP CREATE s g{id % 3} 0", $"XREADGROUP GROUP g{id % 3} c{id % 2} COUNT 3 STREAMS s >",
-                $"XACK s g0 {some}"];
+                $"XACK s g0 {recentId}"];
             cluster.Do($"XADD s {id} f{id % 2} {ChunkedCluster.Text((int)random.Below(900))}");
-            cluster.Ask(0, (random.Below(3) == 0 ? changes[random.Below(changes.Length)] : $"XDEL s {some}").Split(' '));
+            cluster.Ask(0, (random.Below(3) == 0 ? changes[random.Below(changes.Length)] : $"XDEL s {recentId}").Split(' '));
             cluster[0].Node.Shards[0].Rows.Read(new Torc.Storage.RecordKey(0, 0, "s"u8), null, new Torc.Node.Outbox(), out RowView row, out _);
-            ValueHead.Of(row).Takes(row.Value.ToArray()).ShouldBeTrue($"after entry {id}");
+            ValueHead.Of(row).IsValidValue(row.Value.ToArray()).ShouldBeTrue($"after entry {id}");
         }
     }
 
     /// <summary>A command handler throws on a malformed value, which would crash a real node.</summary>
     [Fact]
-    public void Bytes_that_are_no_value_are_refused_and_what_is_taken_can_be_used()
+    public void Corrupt_values_are_either_refused_or_safe_to_use()
     {
         LoopCluster source = SavedClusters.Cluster(1), target = new(1, partitions: 1, shards: 1);
-        source.Do(Small);
+        source.Do(SetupCommands);
         var random = new SeededRandom(5);
-        int refused = 0, taken = 0;
+        int refused = 0, accepted = 0;
         foreach (SavedValue value in ValuesOf(source).Where(static value => value.Head.Kind != RowKind.String))
         {
             for (int round = 0; round < 400; round++)
@@ -116,14 +116,14 @@ public sealed class RestoreCommandTests
                 bytes[random.Below(bytes.Length)] = (byte)random.Below(round % 2 == 0 ? 8 : 256);
                 string reply = target.Load(value with { Bytes = bytes }, isLong: round % 5 == 0);
                 reply.ShouldBeOneOf("+OK", "-" + RestoreCommands.ValueError);
-                _ = reply == "+OK" ? taken++ : refused++;
-                foreach (string[] use in Uses.Select(static use => use.Split(' '))
-                    .Where(use => reply == "+OK" && use.Contains(Encoding.ASCII.GetString(value.Key))))
-                    target[0].Call(use).ShouldNotBeEmpty();
+                _ = reply == "+OK" ? accepted++ : refused++;
+                foreach (string[] command in CheckCommands.Select(static command => command.Split(' '))
+                    .Where(command => reply == "+OK" && command.Contains(Encoding.ASCII.GetString(value.Key))))
+                    target[0].Call(command).ShouldNotBeEmpty();
             }
         }
 
-        Math.Min(refused, taken).ShouldBeGreaterThan(300);
+        Math.Min(refused, accepted).ShouldBeGreaterThan(300);
         target[0].Call("TORC.LOAD", "key", "no head", "value").ShouldBe("-" + RestoreCommands.HeadError);
     }
 
@@ -132,7 +132,7 @@ public sealed class RestoreCommandTests
     [InlineData("RENAME a b")]
     [InlineData("PEXPIREAT a 1900000000001")]
     [InlineData("HSET parted field3000 value3001")]
-    public void A_root_tells_of_each_name_byte_and_deadline(string change)
+    public void The_root_changes_with_any_key_name_value_or_expiry_time(string change)
     {
         LoopCluster cluster = SavedClusters.Cluster(1);
         cluster.Do("SET a 1");
@@ -148,7 +148,7 @@ public sealed class RestoreCommandTests
     }
 
     [Fact]
-    public void Each_replica_tells_of_its_own_copy_and_leaves_out_what_ends_by_the_horizon()
+    public void Each_replica_reports_its_own_root_without_keys_that_expire_by_the_given_time()
     {
         LoopCluster cluster = SavedClusters.Cluster(3);
         cluster.Do("SET lasting 1", "SET ending 1 PXAT 1900000000000", "HSET fields a 1 b 2", "HPEXPIREAT fields 1900000000000 FIELDS 1 a");
@@ -163,7 +163,7 @@ public sealed class RestoreCommandTests
     }
 
     [Fact]
-    public void Who_may_not_use_all_keys_gets_no_roots_and_hears_what_is_denied()
+    public void ROOTS_needs_access_to_all_keys_and_TARGET_lists_the_denied_commands()
     {
         LoopCluster cluster = SavedClusters.Cluster(1);
         cluster[0].Node.Access.UseFile(new MemoryUserFile("user shop on nopass ~shop:* +@all\nuser careful on nopass ~* +@all -flushall")).ShouldBeNull();
@@ -177,7 +177,7 @@ public sealed class RestoreCommandTests
 
     private static SavedValue[] ValuesOf(LoopCluster cluster)
     {
-        using SavedCluster saved = cluster.Open(cluster.Take(0));
+        using SavedCluster saved = cluster.Open(cluster.BackUpLog(0));
         return [.. saved.Values(0, 0)];
     }
 }

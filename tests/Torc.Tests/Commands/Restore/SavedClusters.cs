@@ -12,9 +12,9 @@ using Torc.Tests.Node.Replication.Chunks;
 namespace Torc.Tests.Commands.Restore;
 
 /// <summary>A copy of one shard's log, as a backup would contain it.</summary>
-internal sealed record TakenLog(SavedShard Shard, CrashableDisk Files)
+internal sealed record LogBackup(SavedShard Shard, CrashableDisk Files)
 {
-    public TakenLog UpTo(long offset) => this with { Shard = Shard with { EndOffset = offset } };
+    public LogBackup UpTo(long offset) => this with { Shard = Shard with { EndOffset = offset } };
 }
 
 /// <summary>Helpers that back up a <see cref="LoopCluster"/> and restore values into one.</summary>
@@ -33,7 +33,7 @@ internal static class SavedClusters
             CompactionLiveRatioMax = 0
         });
 
-    public static TakenLog Take(this LoopCluster cluster, int node, int shard = 0)
+    public static LogBackup BackUpLog(this LoopCluster cluster, int node, int shard = 0)
     {
         ShardStore store = cluster[node].Node.Shards[shard].Store;
         CrashableDisk disk = cluster[node].Disks[shard];
@@ -42,17 +42,17 @@ internal static class SavedClusters
             group.Run(disk);
             store.EndFlush(group);
         }
-        return new TakenLog(
+        return new LogBackup(
             new SavedShard((ushort)node, shard, cluster.ShardCount, cluster.Storage.SegmentBytes, store.AppendedOffset),
             disk.CrashClone(new SeededRandom(1), new CrashOptions()));
     }
 
-    public static SavedCluster Open(this LoopCluster cluster, params TakenLog[] logs) => new(
+    public static SavedCluster Open(this LoopCluster cluster, params LogBackup[] logs) => new(
         cluster[0].Node.View.Map!,
         [.. logs.Select(log => new SavedLog(log.Shard, log.Files, cluster.Partitions))]);
 
     /// <summary>Returns the strings in the backup as sorted "key=value" pairs.</summary>
-    public static string Strings(this LoopCluster cluster, params TakenLog[] logs)
+    public static string Strings(this LoopCluster cluster, params LogBackup[] logs)
     {
         using SavedCluster saved = cluster.Open(logs);
         return saved.Strings();
@@ -83,7 +83,7 @@ internal static class SavedClusters
         byte[] reply = cluster[0].CallForBytes(
             [.. name.Select(Encoding.ASCII.GetBytes), value.Key, value.Head.Encode(),
             .. isLong ? value.Bytes.Chunk(10_000) : [value.Bytes]]);
-        for (int waited = 0; !cluster[0].IsAtRest && waited < 20_000; waited += 20)
+        for (int waited = 0; !cluster[0].IsIdle && waited < 20_000; waited += 20)
             cluster.Elapse(20);
         return Encoding.Latin1.GetString(reply).Trim() + cluster[0].TakeOutput();
     }

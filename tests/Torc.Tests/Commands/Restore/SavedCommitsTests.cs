@@ -20,7 +20,7 @@ public sealed class SavedCommitsTests
         List<string> restored = [];
 
         string reply = cluster[0].Send(MSet(After));
-        foreach (TakenLog[] logs in BackupsAfterEachMessage(cluster, nodes))
+        foreach (LogBackup[] logs in BackupsAfterEachMessage(cluster, nodes))
         {
             restored.Add(cluster.Strings(logs));
             reply += cluster[0].TakeOutput();
@@ -35,27 +35,27 @@ public sealed class SavedCommitsTests
     [Fact]
     public void An_acknowledged_transaction_is_restored_although_later_logs_have_reused_its_commit_record()
     {
-        LoopCluster cluster = Cluster(nodes: 5, shards: 1, copies: 1);
+        LoopCluster cluster = Cluster(nodes: 5, shards: 1, replicas: 1);
         cluster[0].Send(MSet(After));
-        TakenLog[] logs = BackupsAfterEachMessage(cluster, 5).First(_ => cluster[0].TakeOutput() == "+OK");
-        ushort home;
+        LogBackup[] logs = BackupsAfterEachMessage(cluster, 5).First(_ => cluster[0].TakeOutput() == "+OK");
+        ushort commitPartition;
         using (SavedCluster saved = cluster.Open(logs))
-            home = saved.Logs.SelectMany(static log => log.Prepared).First().Batch.Home;
-        string tag = "abcdef".Select(static key => $"{key}").First(key => cluster[0].PartitionOf(key) == home);
+            commitPartition = saved.Logs.SelectMany(static log => log.Prepared).First().Batch.Home;
+        string tag = "abcdef".Select(static key => $"{key}").First(key => cluster[0].PartitionOf(key) == commitPartition);
         int node = cluster[0].ReplicasOf(tag)[0];
         cluster.Elapse(200);
         cluster.Do("SELECT 1", string.Join(' ', MSet(Before)));
         cluster.Elapse(200);
 
-        logs[node] = cluster.Take(node);
+        logs[node] = cluster.BackUpLog(node);
 
         cluster.Strings(logs).ShouldBe(After);
     }
 
-    private static LoopCluster Cluster(int nodes, int shards, int copies = 3)
+    private static LoopCluster Cluster(int nodes, int shards, int replicas = 3)
     {
         var storage = new StorageOptions { SegmentBytes = 1 << 17, ResidentBytesMax = 1 << 22 };
-        var cluster = new LoopCluster(nodes, shards: shards, storage: storage, copies: copies);
+        var cluster = new LoopCluster(nodes, shards: shards, storage: storage, replicas: replicas);
         cluster.Do(string.Join(' ', MSet(Before)));
         cluster.Elapse(200);
         return cluster;
@@ -63,13 +63,13 @@ public sealed class SavedCommitsTests
 
     private static string[] MSet(string values) => ["MSET", .. values.Split(' ', '=')];
 
-    private static IEnumerable<TakenLog[]> BackupsAfterEachMessage(LoopCluster cluster, int nodes)
+    private static IEnumerable<LogBackup[]> BackupsAfterEachMessage(LoopCluster cluster, int nodes)
     {
         IEnumerable<int> all = Enumerable.Range(0, nodes), shards = Enumerable.Range(0, cluster.ShardCount);
         do
         {
-            yield return [.. all.SelectMany(node => shards.Select(shard => cluster.Take(node, shard)))];
+            yield return [.. all.SelectMany(node => shards.Select(shard => cluster.BackUpLog(node, shard)))];
         }
-        while (all.Any(from => all.Any(to => cluster.Carry(from, to))));
+        while (all.Any(from => all.Any(to => cluster.Deliver(from, to))));
     }
 }

@@ -53,6 +53,6 @@ internal sealed record TestValue(RowKind Kind, byte[] Header, long ContentLength
         return new TestValue(kind, NameOrder.WithFlag(kind, header.Written), main.Top.Length, main, side);
     }
 
-    public byte[] Stub() =>
-        ValueTrees.StubOf(Kind, Header, new TreeRoots(Main.Root, Side?.Root ?? default), ContentLength);
+    public byte[] Manifest() =>
+        ValueTrees.ManifestOf(Kind, Header, new TreeRoots(Main.Root, Side?.Root ?? default), ContentLength);
 }

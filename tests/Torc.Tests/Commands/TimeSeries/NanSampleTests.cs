@@ -9,7 +9,7 @@ namespace Torc.Tests.Commands.TimeSeries;
 /// <summary>Aggregates and roll-ups treat a NaN sample as if it were not there.</summary>
 public sealed class NanSampleTests
 {
-    private readonly LoopNode _node = new LoopCluster(1, copies: 1)[0];
+    private readonly LoopNode _node = new LoopCluster(1, replicas: 1)[0];
 
     [Fact]
     public void Replacing_the_last_number_of_a_bucket_with_NaN_removes_its_roll_up()
@@ -24,7 +24,7 @@ public sealed class NanSampleTests
     [InlineData("sum", 4, double.NaN, 6)]
     [InlineData("max", 4, double.NaN, 6)]
     [InlineData("count", 1, 0, 1)]
-    public void A_bucket_that_is_empty_in_every_series_of_a_group_is_no_reading(
+    public void GROUPBY_treats_a_bucket_that_is_empty_in_every_series_as_having_no_samples(
         string reducer, double first, double gap, double last)
     {
         Run("TS.CREATE s LABELS r hall", "TS.MADD s 1 4 s 21 6");
@@ -35,7 +35,7 @@ public sealed class NanSampleTests
     }
 
     [Fact]
-    public void A_range_looks_past_NaN_for_the_samples_around_it()
+    public void A_range_skips_NaN_when_it_finds_its_neighboring_samples()
     {
         Run("TS.CREATE s", "TS.MADD s 0 15 s 5 nan s 15 0 s 25 nan s 30 15");
 
@@ -94,5 +94,5 @@ public sealed class NanSampleTests
         "TS.CREATE s DUPLICATE_POLICY last", "TS.CREATE rolled", $"TS.CREATERULE s rolled AGGREGATION {aggregator} 10");
 
     private void Run(params string[] commands) =>
-        Array.ForEach(commands, command => _node.CallPatiently(command.Split(' ')).ShouldNotStartWith("-"));
+        Array.ForEach(commands, command => _node.CallAndWait(command.Split(' ')).ShouldNotStartWith("-"));
 }

@@ -18,11 +18,11 @@ internal sealed class PlainSeries
         [.. Samples.Where(sample => sample.Key >= from && sample.Key <= to)
         .Select(static sample => (sample.Key, sample.Value))];
 
-    public List<(long Time, double Value)> Aggregate(long from, long to, string aggregator, long bucket, long align, bool tellsEmpty = false)
+    public List<(long Time, double Value)> Aggregate(long from, long to, string aggregator, long bucket, long align, bool includeEmpty = false)
     {
         ILookup<long, (long Time, double Value)> buckets = Range(from, to).ToLookup(sample => StartOf(sample.Time, bucket, align));
-        List<long> starts = tellsEmpty ? [] : [.. buckets.Select(static samples => samples.Key)];
-        for (long start = StartOf(from, bucket, align); tellsEmpty && from <= to && start <= Math.Min(to, Newest); start += bucket)
+        List<long> starts = includeEmpty ? [] : [.. buckets.Select(static samples => samples.Key)];
+        for (long start = StartOf(from, bucket, align); includeEmpty && from <= to && start <= Math.Min(to, Newest); start += bucket)
         {
             if (Math.Min(start + bucket - 1, to) >= Samples.Keys[0] && Math.Max(start, from) <= Newest)
                 starts.Add(start);
@@ -39,23 +39,23 @@ internal sealed class PlainSeries
 
     private double ValueOf(string aggregator, double[] values, long first, long last, long to)
     {
-        double Squares() => values.Average() is var mean ? values.Sum(value => (value - mean) * (value - mean)) : 0;
+        double SumOfSquares() => values.Average() is var mean ? values.Sum(value => (value - mean) * (value - mean)) : 0;
         return aggregator switch
         {
             "sum" => values.Sum(),
             "count" => values.Length,
-            "twa" => OverTime(first, Math.Min(last + 1, to)),
-            "last" => Samples.Values[PlaceOf(Math.Min(last, to) + 1) - 1],
+            "twa" => TimeWeightedAverage(first, Math.Min(last + 1, to)),
+            "last" => Samples.Values[LowerBound(Math.Min(last, to) + 1) - 1],
             _ when values.Length == 0 => double.NaN,
             "avg" => values.Average(),
             "min" => values.Min(),
             "max" => values.Max(),
             "range" => values.Max() - values.Min(),
             "first" => values[0],
-            "var.p" => Squares() / values.Length,
-            "std.p" => Math.Sqrt(Squares() / values.Length),
-            "var.s" => Squares() / Math.Max(values.Length - 1, 1),
-            _ => Math.Sqrt(Squares() / Math.Max(values.Length - 1, 1)),
+            "var.p" => SumOfSquares() / values.Length,
+            "std.p" => Math.Sqrt(SumOfSquares() / values.Length),
+            "var.s" => SumOfSquares() / Math.Max(values.Length - 1, 1),
+            _ => Math.Sqrt(SumOfSquares() / Math.Max(values.Length - 1, 1)),
         };
     }
 
@@ -63,23 +63,23 @@ internal sealed class PlainSeries
     /// Returns the time-weighted average, interpolating linearly between samples. The range is clamped to the first and
     /// last sample.
     /// </summary>
-    private double OverTime(long from, long to)
+    private double TimeWeightedAverage(long from, long to)
     {
         (from, to) = (Math.Max(from, Samples.Keys[0]), Math.Min(to, Newest));
-        long[] corners = [from, .. Enumerable.Range(PlaceOf(from), PlaceOf(to) - PlaceOf(from)).Select(place => Samples.Keys[place]), to];
-        return from == to ? LineAt(from) : corners.Zip(corners.Skip(1), (one, next) => (LineAt(one) + LineAt(next)) / 2 * (next - one)).Sum() / (to - from);
+        long[] points = [from, .. Enumerable.Range(LowerBound(from), LowerBound(to) - LowerBound(from)).Select(index => Samples.Keys[index]), to];
+        return from == to ? Interpolate(from) : points.Zip(points.Skip(1), (one, next) => (Interpolate(one) + Interpolate(next)) / 2 * (next - one)).Sum() / (to - from);
     }
 
-    private double LineAt(long time)
+    private double Interpolate(long time)
     {
-        int next = PlaceOf(time);
+        int next = LowerBound(time);
         return Samples.Keys[next] == time ? Samples.Values[next]
             : double.Lerp(
                 Samples.Values[next - 1], Samples.Values[next],
                 (double)(time - Samples.Keys[next - 1]) / (Samples.Keys[next] - Samples.Keys[next - 1]));
     }
 
-    private int PlaceOf(long time)
+    private int LowerBound(long time)
     {
         int low = 0;
         for (int high = Samples.Count; low < high;)

@@ -58,7 +58,7 @@ public sealed class RuleStartTests
     [Fact]
     public void A_cluster_with_older_nodes_keeps_the_rule_in_their_format()
     {
-        _node = new LoopCluster(1, copies: 1, levelMax: ClusterLevel.RuleStarts - 1)[0];
+        _node = new LoopCluster(1, replicas: 1, levelMax: ClusterLevel.RuleStarts - 1)[0];
         CreateRuleAfterSamples("sum");
 
         _node.Samples("TS.RANGE rolled - + LATEST").ShouldBe([(10, 12)]);
@@ -69,5 +69,5 @@ public sealed class RuleStartTests
         $"TS.CREATERULE s rolled AGGREGATION {aggregator} 10");
 
     private void Run(params string[] commands) =>
-        Array.ForEach(commands, command => _node.CallPatiently(command.Split(' ')).ShouldNotStartWith("-"));
+        Array.ForEach(commands, command => _node.CallAndWait(command.Split(' ')).ShouldNotStartWith("-"));
 }

@@ -7,10 +7,10 @@ namespace Torc.Tests.Commands.TimeSeries;
 public sealed class SampleBlockTests
 {
     [Fact]
-    public void Any_times_and_values_come_back_bit_for_bit()
+    public void Timestamps_and_values_round_trip_bit_for_bit()
     {
         var random = new SeededRandom(1);
-        double[] odd =
+        double[] specialValues =
             [0, -0.0, double.NaN, double.PositiveInfinity, double.MaxValue, double.Epsilon,
             4503599627370495, -4503599627370495, 0.1 + 0.2, 1e-9, 123456.789012345];
         for (int round = 0; round < 2_000; round++)
@@ -22,7 +22,7 @@ public sealed class SampleBlockTests
                 left > 0; left--, time += random.Chance(0.8) ? 10 : random.Between(1, 1L << 50))
                 samples.Add(new Sample(
                     time,
-                    round % 3 == 0 && random.Chance(0.1) ? odd[random.Below(odd.Length)]
+                    round % 3 == 0 && random.Chance(0.1) ? specialValues[random.Below(specialValues.Length)]
                     : round % 7 == 0 ? (float)random.Unit() : random.Between(-99_999, 99_999) / scale));
 
             new SampleBlock(Packed(samples)).TryRead(read).ShouldBeTrue($"round {round}");
@@ -33,7 +33,7 @@ public sealed class SampleBlockTests
     }
 
     [Fact]
-    public void What_is_stored_is_frozen()
+    public void The_storage_format_is_frozen()
     {
         Convert.ToHexString(Packed([new(1000, 21.5), new(1010, 21.6), new(1020, 21.4)])).ShouldBe("03E8071401DC06050A06");
         Convert.ToHexString(Packed([new(7, 1e300), new(long.MaxValue, 1e300)])).ShouldBe("0207F8FFFFFFFFFFFFFF7FFF089C7500883CE4377E80F8FFFFFFFFFFFFFF7F");
@@ -46,14 +46,14 @@ public sealed class SampleBlockTests
             {
                 new RollUpRule([98], new Aggregation(Aggregator.Twa, 10, 3), 4)
                 {
-                    Owed = { new RollUpEntry(4, 13, 23, null) }
+                    Pending = { new RollUpEntry(4, 13, 23, null) }
                 }
             }
         };
         Convert.ToHexString(links.Encode()).ShouldBe("01610001620C0A030401040D0A00");
         links.Rules[0].Since = 7;
         Convert.ToHexString(links.Encode()).ShouldBe("01610001628C0A03040701040D0A00");
-        Convert.ToHexString(new SeriesLinks([98]) { Source = [97], Taken = 4 }.Encode()).ShouldBe("016201016104");
+        Convert.ToHexString(new SeriesLinks([98]) { Source = [97], LastApplied = 4 }.Encode()).ShouldBe("016201016104");
         Enum.GetNames<DuplicatePolicy>().ShouldBe(["Last", "First", "Min", "Max", "Sum", "Block"]);
         Enum.GetValues<Aggregator>().Select(Aggregation.NameOf).ShouldBe(PlainSeries.Aggregators);
     }

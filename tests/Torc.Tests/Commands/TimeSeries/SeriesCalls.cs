@@ -15,21 +15,21 @@ internal static class SeriesCalls
         return [.. reply.Items.Select(static sample => (sample.Items[0].Integer, double.Parse(sample.Items[1].Text, CultureInfo.InvariantCulture)))];
     }
 
-    public static long Figure(this LoopNode node, string key, string name) =>
+    public static long SeriesInfo(this LoopNode node, string key, string name) =>
         node.Ask("TS.INFO", key).Items.Chunk(2).Single(pair => pair[0].Text == name)[1].Integer;
 
     /// <summary>
     /// Compares samples with a small tolerance, because summing in a different order changes the rounding.
     /// </summary>
-    public static void ShouldBeNear(this List<(long Time, double Value)> found, IEnumerable<(long Time, double Value)> expected, string what)
+    public static void ShouldBeNear(this List<(long Time, double Value)> found, IEnumerable<(long Time, double Value)> expected, string context)
     {
         List<(long Time, double Value)> wanted = [.. expected];
-        int odd = found.Zip(wanted).TakeWhile(static both => both.First.Time == both.Second.Time
+        int firstMismatch = found.Zip(wanted).TakeWhile(static both => both.First.Time == both.Second.Time
             && (both.First.Value.Equals(both.Second.Value)
                 || Math.Abs(both.First.Value - both.Second.Value) <= 1e-9 * (1 + Math.Abs(both.Second.Value)))).Count();
-        if (odd < Math.Max(found.Count, wanted.Count))
+        if (firstMismatch < Math.Max(found.Count, wanted.Count))
             Assert.Fail(
-                $"{what}: got {found.Count} samples, expected {wanted.Count}; "
-                + $"at index {odd} got {found.ElementAtOrDefault(odd)}, expected {wanted.ElementAtOrDefault(odd)}");
+                $"{context}: got {found.Count} samples, expected {wanted.Count}; "
+                + $"at index {firstMismatch} got {found.ElementAtOrDefault(firstMismatch)}, expected {wanted.ElementAtOrDefault(firstMismatch)}");
     }
 }

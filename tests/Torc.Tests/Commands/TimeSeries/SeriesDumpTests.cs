@@ -13,7 +13,7 @@ public sealed class SeriesDumpTests
 {
     private const string Type = "TSDB-TYPE";
 
-    private readonly LoopNode _node = new LoopCluster(1, copies: 1)[0];
+    private readonly LoopNode _node = new LoopCluster(1, replicas: 1)[0];
 
     [Theory]
     [InlineData("CHUNK_SIZE 48 DUPLICATE_POLICY sum")]
@@ -100,7 +100,7 @@ public sealed class SeriesDumpTests
     }
 
     [Fact]
-    public void A_payload_of_a_released_Torc_loads()
+    public void A_payload_from_an_earlier_Torc_release_loads()
     {
         Run("TS.ADD s 5 1.5");
 
@@ -113,7 +113,7 @@ public sealed class SeriesDumpTests
     public void Below_level_7_every_node_can_restore_a_dump()
     {
         LoopNode old = new LoopCluster(3, levelMax: 6)[0];
-        old.CallPatiently("TS.ADD", "s", "5", "1.5");
+        old.CallAndWait("TS.ADD", "s", "5", "1.5");
         Run("TS.ADD s 5 1.5");
         byte[] released = ModuleDumps.Of("torc-tser", 1, ModuleDumps.Load(_node.Dump("s"))!);
 
@@ -126,7 +126,7 @@ public sealed class SeriesDumpTests
     [Theory]
     [InlineData("COMPRESSED")]
     [InlineData("UNCOMPRESSED")]
-    public void A_series_that_is_too_long_in_the_encoding_of_Redis_is_dumped_as_stored(string encoding)
+    public void A_series_too_large_for_the_Redis_encoding_is_dumped_in_the_native_format(string encoding)
     {
         const int bytesMax = 4_000;
         Run($"TS.CREATE s {encoding} CHUNK_SIZE 48");
@@ -173,7 +173,7 @@ public sealed class SeriesDumpTests
         _node.Samples("TS.RANGE sums - + LATEST").ShouldBeEmpty();
         Run("TS.ADD s 25 1");
 
-        _node.Figure("s", "totalSamples").ShouldBe(4);
+        _node.SeriesInfo("s", "totalSamples").ShouldBe(4);
         _node.Samples("TS.RANGE s - + AGGREGATION sum 10").ShouldBe([(0, 2), (20, 1)]);
         _node.Samples("TS.RANGE sums - +").ShouldBeEmpty();
     }
@@ -193,7 +193,7 @@ public sealed class SeriesDumpTests
     [Fact]
     public void NaN_is_refused_below_level_7()
     {
-        LoopNode old = new LoopCluster(1, copies: 1, levelMax: 6)[0];
+        LoopNode old = new LoopCluster(1, replicas: 1, levelMax: 6)[0];
         old.Call("TS.CREATE", "s");
 
         old.Call("TS.ADD", "s", "1", "nan").ShouldContain("invalid value");
@@ -202,7 +202,7 @@ public sealed class SeriesDumpTests
     }
 
     [Fact]
-    public void A_rule_that_Torc_cannot_run_is_named() =>
+    public void An_unsupported_rule_is_named_in_the_error() =>
         _node.Restore("s", ModuleDumps.Of(Type, 7, "s", 0, 48, 2, 0, 0.0, 0, 0, 0, 0, 1, "t", 10, 0, 14, -1, 0.0, 0))
             .ShouldContain("Torc does not support a time series with a rule that uses countNaN");
 
@@ -223,5 +223,5 @@ public sealed class SeriesDumpTests
     }
 
     private void Run(params string[] commands) =>
-        Array.ForEach(commands, command => _node.CallPatiently(command.Split(' ')).ShouldNotStartWith("-"));
+        Array.ForEach(commands, command => _node.CallAndWait(command.Split(' ')).ShouldNotStartWith("-"));
 }

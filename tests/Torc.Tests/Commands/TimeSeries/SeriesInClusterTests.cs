@@ -19,7 +19,7 @@ public sealed class SeriesInClusterTests
     private readonly IndexedCluster _cluster = new(3);
 
     [Fact]
-    public void A_roll_up_gets_what_a_client_that_left_was_to_bring()
+    public void A_roll_up_update_interrupted_by_a_disconnect_is_completed_by_the_next_write()
     {
         Ask("TS.CREATE s", "TS.CREATE sums", "TS.CREATERULE s sums AGGREGATION sum 10", "TS.ADD s 1 5");
 
@@ -33,7 +33,7 @@ public sealed class SeriesInClusterTests
     }
 
     [Fact]
-    public void Late_samples_through_all_nodes_at_once_leave_the_roll_up_with_the_last_value()
+    public void Concurrent_late_samples_through_all_nodes_leave_the_roll_up_correct()
     {
         var random = new SeededRandom(1);
         Ask("TS.CREATE s", "TS.CREATE counts", "TS.CREATERULE s counts AGGREGATION count 1000", "TS.ADD s 5000 0");
@@ -42,29 +42,29 @@ public sealed class SeriesInClusterTests
             for (int node = 0; node < 3; node++)
                 _cluster[node].Send("TS.ADD", "s", $"{time++}", "1");
             for (int frames = random.Below(12); frames > 0; frames--)
-                _ = random.Below(3) is var from && _cluster.Loop.Carry(from, (from + 1 + random.Below(2)) % 3);
+                _ = random.Below(3) is var from && _cluster.Loop.Deliver(from, (from + 1 + random.Below(2)) % 3);
             if (time % 15 > 0)
                 continue;
             _cluster.Loop.Elapse(200);
-            Enumerable.Range(0, 3).ShouldAllBe(node => _cluster[node].IsAtRest && !_cluster[node].TakeOutput().Contains('-', StringComparison.Ordinal));
+            Enumerable.Range(0, 3).ShouldAllBe(node => _cluster[node].IsIdle && !_cluster[node].TakeOutput().Contains('-', StringComparison.Ordinal));
             _cluster[0].Samples("TS.RANGE counts - +").ShouldBe([(0, time)]);
         }
     }
 
     [Fact]
-    public void A_pipeline_that_fills_in_the_past_waits_for_its_roll_up()
+    public void A_backfill_pipeline_waits_for_its_roll_up_instead_of_failing()
     {
         Ask("TS.CREATE s", "TS.CREATE counts", "TS.CREATERULE s counts AGGREGATION count 1");
 
-        string sent = _cluster[0].CallTogether([.. Enumerable.Range(0, 12_000).Chunk(1_000)
+        string sent = _cluster[0].CallPipelined([.. Enumerable.Range(0, 12_000).Chunk(1_000)
             .Select(static times => $"TS.MADD {string.Join(' ', times.Select(static time => $"s {time} 1"))}")]);
 
         _cluster.Await(0, sent).ShouldNotContain("BUSY");
-        _cluster[1].Figure("counts", "totalSamples").ShouldBe(11_999);
+        _cluster[1].SeriesInfo("counts", "totalSamples").ShouldBe(11_999);
     }
 
     [Fact]
-    public void To_delete_the_newest_sample_uncovers_none_that_a_roll_up_kept()
+    public void Deleting_the_newest_sample_does_not_expose_expired_samples_kept_for_a_roll_up()
     {
         Ask("TS.CREATE s RETENTION 10", "TS.CREATE sums", "TS.CREATERULE s sums AGGREGATION sum 100", "TS.MADD s 1 100 s 50 1", "TS.DEL s - +");
 
@@ -72,12 +72,12 @@ public sealed class SeriesInClusterTests
     }
 
     [Fact]
-    public void A_copy_that_is_behind_finds_series_by_the_labels_that_a_quorum_has()
+    public void Label_queries_on_a_stale_replica_return_what_a_quorum_has()
     {
         Ask("TS.CREATE a LABELS room hall", "TS.CREATE b LABELS room hall", "TS.CREATE c LABELS room cellar");
         Enumerable.Range(0, 3).ShouldAllBe(node => _cluster.Ask(node, "TS.QUERYINDEX room=hall") == "*2 $1 a $1 b");
 
-        int behind = _cluster.LeaveOneBehind("DEL a");
+        int behind = _cluster.MakeStaleReplica("DEL a");
 
         _cluster.Ask(behind, "TS.QUERYINDEX room=hall").ShouldBe("*1 $1 b");
         Ask("TS.ALTER c LABELS room hall", "PEXPIRE b 100", "RENAME c d");
@@ -88,7 +88,7 @@ public sealed class SeriesInClusterTests
     }
 
     [Fact]
-    public void A_series_in_parts_is_found_and_changed_after_a_restart()
+    public void A_chunked_series_can_be_found_and_modified_after_a_restart()
     {
         LoopCluster cluster = ChunkedCluster.Of(3);
         var random = new SeededRandom(2);
@@ -98,7 +98,7 @@ public sealed class SeriesInClusterTests
                 .SelectMany(time => (string[])["s", $"{time}", $"{random.Unit()}"])])
                 .ShouldStartWith("*500 :");
         cluster.Elapse(3_000);
-        cluster.PartsOf(1).ShouldBeGreaterThan(0);
+        cluster.ChunksOf(1).ShouldBeGreaterThan(0);
 
         cluster.Restart();
 
@@ -120,20 +120,20 @@ public sealed class SeriesInClusterTests
     }
 
     [Fact]
-    public void Bytes_from_outside_are_refused_or_work_as_a_series()
+    public void A_corrupt_series_is_either_refused_or_safe_to_use()
     {
         var random = new SeededRandom(3);
         Ask(
             "TS.CREATE s LABELS room hall", "TS.CREATE r", "TS.CREATERULE s r AGGREGATION twa 10",
             $"TS.MADD {string.Join(' ', Enumerable.Range(0, 140).Select(static time => $"s {time * 3} {time % 9}"))}");
         byte[] value = ModuleDumps.Load(_cluster[0].Dump("s")).ShouldNotBeNull();
-        new ValueHead(RowKind.Series, 0).Takes(value).ShouldBeTrue();
-        int taken = 0;
+        new ValueHead(RowKind.Series, 0).IsValidValue(value).ShouldBeTrue();
+        int accepted = 0;
         for (int round = 0; round < 5_000; round++)
         {
             byte[] changed = [.. value];
             changed[random.Chance(0.5) ? random.Below(changed.Length) : ^(1 + random.Below(50))] = (byte)random.Below(256);
-            if (!new ValueHead(RowKind.Series, 0).Takes(changed))
+            if (!new ValueHead(RowKind.Series, 0).IsValidValue(changed))
                 continue;
             using var row = new SeriesRow(new ElementReader(RowKind.Series, changed, 0));
             var change = new SeriesChange(row, "s"u8, _cluster.Loop.Now);
@@ -141,9 +141,9 @@ public sealed class SeriesInClusterTests
             change.Remove(50, 90);
             change.End();
             change.Links?.Encode();
-            taken++;
+            accepted++;
         }
-        taken.ShouldBeInRange(100, 4_900);
+        accepted.ShouldBeInRange(100, 4_900);
     }
 
     private void Ask(params string[] commands) => Array.ForEach(commands, command => _cluster.Ask(0, command).ShouldNotStartWith("-", customMessage: command));

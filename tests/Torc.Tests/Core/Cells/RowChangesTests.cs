@@ -15,24 +15,24 @@ public sealed class RowChangesTests
     [Theory]
     [InlineData(0)]
     [InlineData(1_800_000_000_000)]
-    public void A_row_keeps_what_it_says_and_names_its_changes(long deadlineMs)
+    public void A_row_with_request_IDs_keeps_its_value_and_finds_their_replies(long deadlineMs)
     {
-        byte[] named = Named(At(50), "value", deadlineMs);
-        RowView.TryDecode(At(50), named, out RowView row).ShouldBeTrue();
-        (row.BaseVersion, row.ValueVersion, row.DeadlineMs, row.Kind).ShouldBe((At(50), At(50), deadlineMs, RowKind.String));
+        byte[] withIds = RowWithIds(At(50), "value", deadlineMs);
+        RowView.TryDecode(At(50), withIds, out RowView row).ShouldBeTrue();
+        (row.BaseVersion, row.ValueVersion, row.ExpiryMs, row.Kind).ShouldBe((At(50), At(50), deadlineMs, RowKind.String));
         Encoding.ASCII.GetString(row.Value).ShouldBe("value");
-        row.IsWhole.ShouldBeTrue();
-        AnswerOf(row, First).ShouldBe(":1");
-        AnswerOf(row, Second).ShouldBe("+OK");
-        RowChanges.TryFind(row.Changes, new RequestId(3, 1), out _).ShouldBeFalse();
-        for (int length = 0; length < named.Length - "value".Length; length++)
-            RowView.TryDecode(At(50), named.AsSpan(0, length), out _).ShouldBeFalse($"{length} bytes");
+        row.IsSingleVersion.ShouldBeTrue();
+        ReplyOf(row, First).ShouldBe(":1");
+        ReplyOf(row, Second).ShouldBe("+OK");
+        RowRequestIds.TryFind(row.RequestIds, new RequestId(3, 1), out _).ShouldBeFalse();
+        for (int length = 0; length < withIds.Length - "value".Length; length++)
+            RowView.TryDecode(At(50), withIds.AsSpan(0, length), out _).ShouldBeFalse($"{length} bytes");
     }
 
     [Fact]
     public void The_encoding_is_frozen()
     {
-        Convert.ToHexString(Named(At(50), "v", 0)).ShouldBe(
+        Convert.ToHexString(RowWithIds(At(50), "v", 0)).ShouldBe(
             "19" + "23" + "0300" + "0807060504030201" + "02" + "3A31" + "FFFF" + "0900000000000000" + "0700000000000000" + "03" + "2B4F4B" + "76");
     }
 
@@ -41,25 +41,25 @@ public sealed class RowChangesTests
     /// must still find its request ID in the row.
     /// </summary>
     [Fact]
-    public void Changes_stay_when_something_is_merged_on_top_and_go_with_the_row()
+    public void Request_IDs_survive_a_merged_value_but_not_a_replacement_of_the_row()
     {
         using var cell = new ByteWriter();
         Version top = RowWriter.StringCell(cell, At(60), At(50), "other"u8);
-        byte[] named = Named(At(50), "value", 0);
+        byte[] withIds = RowWithIds(At(50), "value", 0);
         foreach (bool isLeft in new[] { true, false })
         {
-            RowView.TryDecode(At(50), named, out RowView row).ShouldBeTrue();
+            RowView.TryDecode(At(50), withIds, out RowView row).ShouldBeTrue();
             RowView.TryDecode(top, cell.Written, out RowView delta).ShouldBeTrue();
             using var merged = new ByteWriter();
             (isLeft ? RowMerge.Merge(row, delta, merged, out Version max) : RowMerge.Merge(delta, row, merged, out max)).ShouldBe(MergeOutcome.Combined);
             RowView.TryDecode(max, merged.Written, out RowView both).ShouldBeTrue();
             Encoding.ASCII.GetString(both.Value).ShouldBe("other");
-            AnswerOf(both, First).ShouldBe(":1");
+            ReplyOf(both, First).ShouldBe(":1");
 
             using var replaced = new ByteWriter();
-            RowView.TryDecode(RowWriter.String(replaced, At(70), "new"u8, 0), replaced.Written, out RowView whole).ShouldBeTrue();
+            RowView.TryDecode(RowWriter.String(replaced, At(70), "new"u8, 0), replaced.Written, out RowView replacement).ShouldBeTrue();
             using var none = new ByteWriter();
-            RowMerge.Merge(both, whole, none, out _).ShouldBe(MergeOutcome.TookRight);
+            RowMerge.Merge(both, replacement, none, out _).ShouldBe(MergeOutcome.TookRight);
         }
     }
 
@@ -68,13 +68,13 @@ public sealed class RowChangesTests
     /// IDs. Digests must reveal this, even when rows are listed without their values.
     /// </summary>
     [Fact]
-    public void A_listing_tells_whether_an_older_version_names_changes()
+    public void The_digest_of_a_row_without_values_reflects_the_request_IDs_of_its_base_version()
     {
-        RowView.TryDecode(At(50), Named(At(50), "old", 0), out RowView named).ShouldBeTrue();
+        RowView.TryDecode(At(50), RowWithIds(At(50), "old", 0), out RowView withIds).ShouldBeTrue();
         using var appended = new ByteWriter();
         RowView.TryDecode(RowWriter.StringCell(appended, At(60), At(50), "older"u8), appended.Written, out RowView alone).ShouldBeTrue();
         using var merged = new ByteWriter();
-        RowMerge.Merge(named, alone, merged, out Version max).ShouldBe(MergeOutcome.Combined);
+        RowMerge.Merge(withIds, alone, merged, out Version max).ShouldBe(MergeOutcome.Combined);
         RowView.TryDecode(max, merged.Written, out RowView both).ShouldBeTrue();
 
         ListedDigest(both).ShouldNotBe(ListedDigest(alone));
@@ -82,15 +82,15 @@ public sealed class RowChangesTests
     }
 
     [Fact]
-    public void A_delete_names_changes_too()
+    public void A_tombstone_can_also_record_request_IDs()
     {
         using var deleted = new ByteWriter();
         RowView.TryDecode(RowWriter.Tombstone(deleted, At(50)), deleted.Written, out RowView tombstone).ShouldBeTrue();
-        using var named = new ByteWriter();
-        RowWriter.WithChanges(named, tombstone, Changes());
-        RowView.TryDecode(At(50), named.Written, out RowView row).ShouldBeTrue();
+        using var withIds = new ByteWriter();
+        RowWriter.WithRequestIds(withIds, tombstone, RequestIds());
+        RowView.TryDecode(At(50), withIds.Written, out RowView row).ShouldBeTrue();
         (row.IsDeleted, row.CellCount, row.Digest).ShouldBe((true, 0, tombstone.Digest));
-        AnswerOf(row, First).ShouldBe(":1");
+        ReplyOf(row, First).ShouldBe(":1");
     }
 
     private static ulong ListedDigest(in RowView row)
@@ -100,26 +100,26 @@ public sealed class RowChangesTests
         return without.Digest;
     }
 
-    private static string AnswerOf(in RowView row, RequestId name)
+    private static string ReplyOf(in RowView row, RequestId requestId)
     {
-        RowChanges.TryFind(row.Changes, name, out ReadOnlySpan<byte> answer).ShouldBeTrue();
-        return Encoding.ASCII.GetString(answer);
+        RowRequestIds.TryFind(row.RequestIds, requestId, out ReadOnlySpan<byte> reply).ShouldBeTrue();
+        return Encoding.ASCII.GetString(reply);
     }
 
-    private static byte[] Named(Version version, string value, long deadlineMs)
+    private static byte[] RowWithIds(Version version, string value, long deadlineMs)
     {
         using var plain = new ByteWriter();
         RowView.TryDecode(RowWriter.String(plain, version, Encoding.ASCII.GetBytes(value), deadlineMs), plain.Written, out RowView row).ShouldBeTrue();
-        using var named = new ByteWriter();
-        RowWriter.WithChanges(named, row, Changes());
-        return named.Written.ToArray();
+        using var withIds = new ByteWriter();
+        RowWriter.WithRequestIds(withIds, row, RequestIds());
+        return withIds.Written.ToArray();
     }
 
-    private static byte[] Changes()
+    private static byte[] RequestIds()
     {
         using var changes = new ByteWriter();
-        RowChanges.Write(changes, new RowChange(First, 0, ":1"u8));
-        RowChanges.Write(changes, new RowChange(Second, 7, "+OK"u8));
+        RowRequestIds.Write(changes, new RowRequestEntry(First, 0, ":1"u8));
+        RowRequestIds.Write(changes, new RowRequestEntry(Second, 7, "+OK"u8));
         return changes.Written.ToArray();
     }
 

@@ -38,7 +38,7 @@ public sealed class RowDecodeHostileTests
         }).Check(Config.QuickThrowOnFailure.WithMaxTest(300));
 
     [Fact]
-    public void Noise_is_refused_or_canonical()
+    public void Random_bytes_are_refused_or_canonical()
     {
         for (ulong seed = 0; seed < 20_000; seed++)
         {
@@ -78,11 +78,11 @@ public sealed class RowDecodeHostileTests
     [InlineData("0E0F31", "a kind below 8 in the extended encoding")]
     [InlineData("0E1731", "an unknown kind")]
     [InlineData("8A010001610000", "request IDs with a sub-key")]
-    public void Shapes_that_are_refused(string hex, string why, bool valid = false) =>
+    public void Malformed_encodings_are_refused(string hex, string why, bool valid = false) =>
         RowView.TryDecode(new Version(7, 3), Convert.FromHexString(hex), out _).ShouldBe(valid, why);
 
     [Fact]
-    public void Versions_that_nobody_issues_are_refused()
+    public void Invalid_versions_are_refused()
     {
         RowView.TryDecode(Version.None, [0x08], out _).ShouldBeFalse();
         RowView.TryDecode(new Version(Version.StampMax + 1, 0), [0x08], out _).ShouldBeFalse();
@@ -107,12 +107,12 @@ public sealed class RowDecodeHostileTests
     {
         if (!RowView.TryDecode(max, bytes, out RowView row) || row.IsAbsent)
             return;
-        if (row is { NamesChanges: true, IsDeleted: true, IsWhole: true })
+        if (row is { HasRequestIds: true, IsDeleted: true, IsSingleVersion: true })
         {
             // The request IDs of a tombstone are not exposed as a cell, so the model cannot represent them.
             using var again = new ByteWriter();
             RowView.TryDecode(max, RowWriter.TombstoneBytes, out RowView tombstone).ShouldBeTrue();
-            RowWriter.WithChanges(again, tombstone, row.Changes);
+            RowWriter.WithRequestIds(again, tombstone, row.RequestIds);
             again.Written.SequenceEqual(bytes).ShouldBeTrue();
             return;
         }
@@ -121,7 +121,7 @@ public sealed class RowDecodeHostileTests
             cells.Add(new CellModel(cell.Kind, Text(cell.SubKey), cell.Version, cell.IsTombstone ? null : Text(cell.Value)));
         var model = new RowModel(
             row.BaseVersion.IsNone ? [] : [(row.BaseVersion, row.Head.Item.IsNone ? row.Kind : RowKind.Counter)],
-            row.ExpiryVersion.IsNone ? [] : [(row.ExpiryVersion, row.DeadlineMs)],
+            row.ExpiryVersion.IsNone ? [] : [(row.ExpiryVersion, row.ExpiryMs)],
             cells);
         (model with { Item = row.Head.Item }).Encode().ShouldBe(new EncodedRow(max, bytes));
     }

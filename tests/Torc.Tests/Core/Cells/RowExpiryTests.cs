@@ -11,16 +11,16 @@ namespace Torc.Tests.Core.Cells;
 public sealed class RowExpiryTests
 {
     private static readonly EncodedRow Set = Write(to => RowWriter.String(to, V(1), "v"u8, 500));
-    private static readonly EncodedRow LaterDeadline = Set.Merge(Write(to => RowWriter.Expiry(to, V(3), V(1), RowKind.String, 500)));
-    private static readonly EncodedRow Appended = LaterDeadline.Merge(Write(to => RowWriter.StringCell(to, V(4), V(1), "vw"u8)));
+    private static readonly EncodedRow WithExpire = Set.Merge(Write(to => RowWriter.Expiry(to, V(3), V(1), RowKind.String, 500)));
+    private static readonly EncodedRow Appended = WithExpire.Merge(Write(to => RowWriter.StringCell(to, V(4), V(1), "vw"u8)));
 
     public static TheoryData<string> Rows => ["SET with a deadline", "EXPIRE", "EXPIRE, APPEND"];
 
     [Theory]
     [MemberData(nameof(Rows))]
-    public void A_renewed_row_outlives_a_collapse_that_had_not_seen_it_in_any_order(string which)
+    public void A_renewal_survives_a_concurrent_collapse_in_any_merge_order(string scenario)
     {
-        EncodedRow row = Row(which), collapsed = Collapsed(row), persisted = Renewed(row, 0), later = Renewed(row, 900);
+        EncodedRow row = Row(scenario), collapsed = Collapsed(row), persisted = Renewed(row, 0), later = Renewed(row, 900);
         foreach (EncodedRow merged in InEveryOrder(row, collapsed, persisted))
             ShouldHold(merged, row, 0);
         foreach (EncodedRow merged in InEveryOrder(row, collapsed, later))
@@ -31,9 +31,9 @@ public sealed class RowExpiryTests
 
     [Theory]
     [MemberData(nameof(Rows))]
-    public void A_collapsed_row_is_gone_and_a_renewed_one_that_expires_is_too(string which)
+    public void Collapsing_deletes_both_an_original_and_a_renewed_row(string scenario)
     {
-        EncodedRow row = Row(which), renewed = row.Merge(Renewed(row, 900));
+        EncodedRow row = Row(scenario), renewed = row.Merge(Renewed(row, 900));
         foreach (EncodedRow merged in InEveryOrder(row, Collapsed(row), Collapsed(renewed)))
             merged.View.Kind.ShouldBe(RowKind.None);
         foreach (EncodedRow merged in InEveryOrder(row, renewed, Collapsed(renewed)))
@@ -46,9 +46,9 @@ public sealed class RowExpiryTests
 
     [Theory]
     [MemberData(nameof(Rows))]
-    public void A_write_that_a_renewed_row_had_not_seen_stays(string which)
+    public void A_renewal_does_not_overwrite_a_concurrent_write(string scenario)
     {
-        EncodedRow row = Row(which), renewed = Renewed(row, 0);
+        EncodedRow row = Row(scenario), renewed = Renewed(row, 0);
         Version between = new(row.Max.Stamp, row.Max.ActorValue + 10);
         (between > row.Max && between < renewed.Max).ShouldBeTrue();
         EncodedRow set = Write(to => RowWriter.String(to, between, "theirs"u8, 0));
@@ -62,7 +62,7 @@ public sealed class RowExpiryTests
     }
 
     [Fact]
-    public void A_renewed_row_may_be_built_on_whatever_it_was_built_on()
+    public void A_renewed_row_is_still_considered_to_include_earlier_updates()
     {
         EncodedRow renewed = Appended.Merge(Renewed(Appended, 0));
         renewed.View.MayBeBuiltOn(V(2)).ShouldBeTrue();
@@ -71,28 +71,28 @@ public sealed class RowExpiryTests
     }
 
     [Fact]
-    public void A_deadline_can_be_changed_again_and_again()
+    public void A_row_can_be_renewed_repeatedly()
     {
         EncodedRow row = Appended;
         for (ulong stamp = 20; stamp < 30; stamp++)
         {
             EncodedRow before = row;
-            row = row.Merge(Write(to => RowWriter.Renewed(to, V(stamp), before.View, 900)));
+            row = row.Merge(Write(to => RowWriter.ChangeExpiry(to, V(stamp), before.View, 900)));
             ShouldHold(row.Merge(Collapsed(before)), before, 900);
         }
     }
 
-    private static EncodedRow Row(string which) => which switch { "EXPIRE" => LaterDeadline, "EXPIRE, APPEND" => Appended, _ => Set };
+    private static EncodedRow Row(string scenario) => scenario switch { "EXPIRE" => WithExpire, "EXPIRE, APPEND" => Appended, _ => Set };
 
-    private static EncodedRow Renewed(EncodedRow row, long deadlineMs) => Write(to => RowWriter.Renewed(to, V(9), row.View, deadlineMs));
+    private static EncodedRow Renewed(EncodedRow row, long deadlineMs) => Write(to => RowWriter.ChangeExpiry(to, V(9), row.View, deadlineMs));
 
-    private static EncodedRow Collapsed(EncodedRow row) => Write(to => RowWriter.Collapsed(to, row.View));
+    private static EncodedRow Collapsed(EncodedRow row) => Write(to => RowWriter.ExpiredTombstone(to, row.View));
 
     private static void ShouldHold(EncodedRow merged, EncodedRow value, long deadlineMs)
     {
         merged.View.IsLive(800).ShouldBeTrue();
         merged.View.Value.ToArray().ShouldBe(value.View.Value.ToArray());
-        merged.View.DeadlineMs.ShouldBe(deadlineMs);
+        merged.View.ExpiryMs.ShouldBe(deadlineMs);
     }
 
     private static IEnumerable<EncodedRow> InEveryOrder(EncodedRow a, EncodedRow b, EncodedRow c) =>

@@ -19,7 +19,7 @@ public sealed class RowMergeTests
     public static TheoryData<RowKind> Kinds => [.. Enum.GetValues<RowKind>().Except([RowKind.Sibling])];
 
     [Fact]
-    public void Rows_encode_as_the_format_page_says() =>
+    public void The_encoding_matches_the_documented_format() =>
         Prop.ForAll(RowGenerators.AnyRow, row => Reencode(row.Encode()) == row.Encode()).Check(Thorough);
 
     /// <summary>
@@ -28,12 +28,12 @@ public sealed class RowMergeTests
     /// contains both appends.
     /// </summary>
     [Fact]
-    public void A_base_that_a_later_value_has_not_seen_does_not_show_that_a_change_left_no_trace()
+    public void A_superseded_update_may_survive_in_a_later_value_that_did_not_see_the_SET()
     {
-        Version first = At(1), append = At(2), set = At(3), there = At(4);
+        Version first = At(1), append = At(2), set = At(3), remoteAppend = At(4);
         EncodedRow row = String(first, "a").Merge(Cell(append, first, "ab")).Merge(String(set, "new"));
         row.View.MayBeBuiltOn(append).ShouldBeFalse("the SET replaced it");
-        EncodedRow both = row.Merge(Cell(there, first, "abc"));
+        EncodedRow both = row.Merge(Cell(remoteAppend, first, "abc"));
         both.View.BaseVersion.ShouldBe(set);
         both.View.Value.ToArray().ShouldBe("abc"u8.ToArray());
         both.View.MayBeBuiltOn(append).ShouldBeTrue();
@@ -65,7 +65,7 @@ public sealed class RowMergeTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public void Merge_is_a_join_for_every_kind(RowKind kind) =>
+    public void Merge_is_a_semilattice_join_for_every_kind(RowKind kind) =>
         Prop.ForAll(RowGenerators.RowOf(kind == RowKind.None ? RowKind.Hash : kind),
         RowGenerators.RowOf(kind == RowKind.None ? RowKind.Set : kind), (left, right) =>
         {
@@ -98,14 +98,14 @@ public sealed class RowMergeTests
             left.Encode().Merge(right.Encode()).Max == Version.Max(left.Encode().Max, right.Encode().Max)).Check(Thorough);
 
     [Fact]
-    public void A_delete_covers_its_own_version_a_base_with_a_kind_does_not()
+    public void A_tombstone_wins_over_a_value_with_the_same_version()
     {
         EncodedRow set = EncodedRow.Write(to => RowWriter.String(to, V(5), "a"u8, 900));
         EncodedRow deleted = set.Merge(EncodedRow.Write(to => RowWriter.Tombstone(to, V(5))), out MergeOutcome outcome);
         outcome.ShouldBe(MergeOutcome.TookRight);
         deleted.View.IsDeleted.ShouldBeTrue();
         deleted.View.HasValue.ShouldBeFalse();
-        deleted.View.DeadlineMs.ShouldBe(0);
+        deleted.View.ExpiryMs.ShouldBe(0);
 
         EncodedRow older = EncodedRow.Write(to => RowWriter.Tombstone(to, V(4)));
         set.Merge(older).ShouldBe(set);
@@ -116,14 +116,14 @@ public sealed class RowMergeTests
     {
         EncodedRow row = EncodedRow.Write(to => RowWriter.String(to, V(1), "a"u8, 0))
             .Merge(EncodedRow.Write(to => RowWriter.Expiry(to, V(2), V(1), RowKind.String, 700)));
-        row.View.DeadlineMs.ShouldBe(700);
-        row.Merge(EncodedRow.Write(to => RowWriter.StringCell(to, V(3), V(1), "b"u8))).View.DeadlineMs.ShouldBe(700);
-        row.Merge(EncodedRow.Write(to => RowWriter.String(to, V(3), "b"u8, 0))).View.DeadlineMs.ShouldBe(0);
-        row.Merge(EncodedRow.Write(to => RowWriter.Expiry(to, V(3), V(1), RowKind.String, 0))).View.HasDeadline.ShouldBeFalse();
+        row.View.ExpiryMs.ShouldBe(700);
+        row.Merge(EncodedRow.Write(to => RowWriter.StringCell(to, V(3), V(1), "b"u8))).View.ExpiryMs.ShouldBe(700);
+        row.Merge(EncodedRow.Write(to => RowWriter.String(to, V(3), "b"u8, 0))).View.ExpiryMs.ShouldBe(0);
+        row.Merge(EncodedRow.Write(to => RowWriter.Expiry(to, V(3), V(1), RowKind.String, 0))).View.HasExpiry.ShouldBeFalse();
     }
 
     [Fact]
-    public void A_cell_of_another_kind_stays_out_of_sight()
+    public void A_cell_of_a_different_kind_than_the_base_is_hidden()
     {
         EncodedRow set = EncodedRow.Write(to => RowWriter.String(to, V(1), "a"u8, 0));
         EncodedRow increment = EncodedRow.Write(to => RowWriter.StringCell(to, V(7), V(1), "2"u8));

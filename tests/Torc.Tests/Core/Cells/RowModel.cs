@@ -24,15 +24,15 @@ internal sealed record RowModel(
     private bool HasItem => Greatest.Kind == RowKind.Counter;
 
     private (Version Version, RowKind Kind) Greatest => Bases.Count == 0 ? default
-        : Bases.MaxBy(one => (one.Version.ToNumber(), one.Kind switch { RowKind.None => 100, RowKind.Counter => 1.5, _ => (int)one.Kind }));
+        : Bases.MaxBy(item => (item.Version.ToNumber(), item.Kind switch { RowKind.None => 100, RowKind.Counter => 1.5, _ => (int)item.Kind }));
 
     public (Version Version, long DeadlineMs) Expiry =>
-        Expiries.Where(one => Survives(one.Version)).OrderBy(one => (one.Version.ToNumber(), one.DeadlineMs)).LastOrDefault();
+        Expiries.Where(item => Survives(item.Version)).OrderBy(item => (item.Version.ToNumber(), item.DeadlineMs)).LastOrDefault();
 
     public List<CellModel> Surviving =>
         [.. Cells.Where(cell => Survives(cell.Version))
             .GroupBy(cell => (cell.Kind, cell.SubKey))
-            .Select(place => place.OrderBy(cell => (cell.Version.ToNumber(), cell.Value is null)).ThenBy(cell => cell.Value, StringComparer.Ordinal).Last())
+            .Select(versions => versions.OrderBy(cell => (cell.Version.ToNumber(), cell.Value is null)).ThenBy(cell => cell.Value, StringComparer.Ordinal).Last())
             .OrderBy(cell => cell.Kind).ThenBy(cell => cell.SubKey, StringComparer.Ordinal)];
 
     public List<Version> Versions =>
@@ -48,14 +48,14 @@ internal sealed record RowModel(
         int baseTag = version.IsNone ? 0 : version == max ? 1 : 2;
         int expiryTag = Expiry.Version.IsNone ? 0 : Expiry.Version == max ? 1 : Expiry.Version == version ? 2 : 3;
         List<CellModel> cells = Surviving;
-        CellModel? changes = cells.FirstOrDefault(cell => cell.Kind == RowKind.None && cell.Version == max && version == max);
-        List<CellModel> others = [.. cells.Where(cell => cell != changes)];
+        CellModel? requestIds = cells.FirstOrDefault(cell => cell.Kind == RowKind.None && cell.Version == max && version == max);
+        List<CellModel> others = [.. cells.Where(cell => cell != requestIds)];
         bool fits = IsShort(kind, others, max);
-        if (changes is not null && fits)
+        if (requestIds is not null && fits)
             cells = others;
         else
-            changes = null;
-        baseTag = changes is null ? baseTag : 3;
+            requestIds = null;
+        baseTag = requestIds is null ? baseTag : 3;
         bool isShort = IsShort(kind, cells, max);
         bytes.Add((byte)((kind > RowKind.Stream ? 6 : (int)Greatest.Kind) + baseTag * 8 + expiryTag * 32 + (isShort ? 0 : 128)));
         if (baseTag == 2)
@@ -71,17 +71,17 @@ internal sealed record RowModel(
             PutNumber(bytes, Item.Flags * 8L + (int)Item.Marks * 2);
             bytes.AddRange(BitConverter.GetBytes(Item.Cas));
         }
-        if (changes is not null)
+        if (requestIds is not null)
         {
-            PutNumber(bytes, changes.Value!.Length);
-            bytes.AddRange(changes.Value.Select(one => (byte)one));
+            PutNumber(bytes, requestIds.Value!.Length);
+            bytes.AddRange(requestIds.Value.Select(item => (byte)item));
         }
         if (!isShort)
             PutNumber(bytes, cells.Count);
         foreach (CellModel cell in cells)
         {
             if (isShort)
-                bytes.AddRange(cell.Value!.Select(one => (byte)one));
+                bytes.AddRange(cell.Value!.Select(item => (byte)item));
             else
                 Put(bytes, cell, max, version);
         }
@@ -100,11 +100,11 @@ internal sealed record RowModel(
         if (tag == 2)
             Put(bytes, cell.Version);
         PutNumber(bytes, cell.SubKey.Length);
-        bytes.AddRange(cell.SubKey.Select(one => (byte)one));
+        bytes.AddRange(cell.SubKey.Select(item => (byte)item));
         if (cell.Value is null)
             return;
         PutNumber(bytes, cell.Value.Length);
-        bytes.AddRange(cell.Value.Select(one => (byte)one));
+        bytes.AddRange(cell.Value.Select(item => (byte)item));
     }
 
     private static void Put(List<byte> bytes, Version version)

@@ -13,14 +13,14 @@ public sealed class RowReflectsTests
     private static readonly EncodedRow Old = Write(to => RowWriter.String(to, V(2), "old"u8, 0));
 
     [Fact]
-    public void A_write_above_everything_is_reflected()
+    public void The_newest_write_is_reflected()
     {
         foreach (EncodedRow delta in Deltas(5))
             Old.Merge(delta).Reflects(delta).ShouldBeTrue(delta.ToString());
     }
 
     [Fact]
-    public void A_write_below_a_later_SET_or_delete_is_superseded()
+    public void A_write_older_than_a_SET_or_delete_is_superseded()
     {
         foreach (EncodedRow delta in Deltas(5))
         {
@@ -48,7 +48,7 @@ public sealed class RowReflectsTests
     }
 
     [Fact]
-    public void Cells_at_the_write_s_version_must_all_be_there()
+    public void A_write_is_reflected_only_if_all_its_fields_survive()
     {
         EncodedRow delta = Fields(V(5), "a", "b");
         delta.Reflects(delta).ShouldBeTrue();
@@ -59,7 +59,7 @@ public sealed class RowReflectsTests
     }
 
     [Fact]
-    public void A_deadline_that_was_changed_does_not_show_in_a_row_that_is_gone_though_something_older_took_it_away()
+    public void A_TTL_change_is_not_reflected_in_a_deleted_row_even_if_the_delete_is_older()
     {
         EncodedRow row = Write(to => RowWriter.String(to, V(1), "mine"u8, 500)), persist = Write(to => RowWriter.Expiry(to, V(3), V(1), RowKind.String, 0));
         EncodedRow newer = Write(to => RowWriter.String(to, V(2), "theirs"u8, 500)), deleted = Write(to => RowWriter.Tombstone(to, V(2)));

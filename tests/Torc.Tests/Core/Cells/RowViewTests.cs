@@ -15,7 +15,7 @@ public sealed class RowViewTests
     /// Replicas that run different releases compare digests, so the fast path must compute the same digest.
     /// </summary>
     [Fact]
-    public void The_shortcuts_for_simple_rows_agree_with_the_general_decoder()
+    public void The_fast_paths_for_simple_rows_agree_with_the_general_decoder()
     {
         var version = new Version(0x1234_5678_9ABC, 77);
         byte[] ids = [13, 1, 0, 9, 0, 0, 0, 0, 0, 0, 0, 2, 5, 6];
@@ -24,7 +24,7 @@ public sealed class RowViewTests
         foreach (byte flags in simpleFlags)
         {
             byte[] deadline = RowCodec.HasExpiry(flags) ? [0x85, 0x03] : [];
-            byte[] bytes = [flags, .. deadline, .. RowCodec.HasChanges(flags) ? ids : [], 42];
+            byte[] bytes = [flags, .. deadline, .. RowCodec.HasRequestIds(flags) ? ids : [], 42];
             for (int length = 1; length <= bytes.Length; length++)
             {
                 var reader = new ByteReader(bytes.AsSpan(0, length));
@@ -37,7 +37,7 @@ public sealed class RowViewTests
                 cells += cell.Digest();
             RowHead head = row.Head;
             ulong[] versions = [head.Base.Stamp, head.Base.ActorValue, head.Expiry.Stamp, head.Expiry.ActorValue];
-            ulong[] words = [.. versions, (ulong)head.DeadlineMs, cells];
+            ulong[] words = [.. versions, (ulong)head.ExpiryMs, cells];
             row.Digest.ShouldBe(words.Aggregate((ulong)head.Kind + 1, StableHash.Combine));
             row.Value.ToArray().ShouldBe([42]);
         }
@@ -87,7 +87,7 @@ public sealed class RowViewTests
         ]);
 
     [Fact]
-    public void A_string_shows_its_parts()
+    public void A_string_row_exposes_its_versions_value_and_expiry()
     {
         RowView row = Write(to => RowWriter.String(to, V(9), "hello"u8, 500)).View;
         row.MaxVersion.ShouldBe(V(9));
@@ -96,7 +96,7 @@ public sealed class RowViewTests
         row.ValueVersion.ShouldBe(V(9));
         row.Kind.ShouldBe(RowKind.String);
         row.HasValue.ShouldBeTrue();
-        row.HasDeadline.ShouldBeTrue();
+        row.HasExpiry.ShouldBeTrue();
         row.CellCount.ShouldBe(1);
         Encoding.ASCII.GetString(row.Value).ShouldBe("hello");
         row.IsLive(499).ShouldBeTrue();
@@ -111,7 +111,7 @@ public sealed class RowViewTests
         RowView row = Write(to => RowWriter.Expiry(to, V(9), V(2), RowKind.String, 300)).View;
         row.BaseVersion.ShouldBe(V(2));
         row.ExpiryVersion.ShouldBe(V(9));
-        row.DeadlineMs.ShouldBe(300);
+        row.ExpiryMs.ShouldBe(300);
         row.HasValue.ShouldBeFalse();
         row.CellCount.ShouldBe(0);
         row.IsLive(0).ShouldBeFalse();
@@ -133,7 +133,7 @@ public sealed class RowViewTests
     }
 
     [Fact]
-    public void A_collection_lives_while_a_cell_is_visible()
+    public void A_collection_is_live_while_it_has_a_cell_that_is_not_a_tombstone()
     {
         var cells = new List<CellModel> { new(RowKind.Hash, "f", V(2), null) };
         new RowModel([(V(1), RowKind.Hash)], [], cells).Encode().View.IsLive(0).ShouldBeFalse();
@@ -153,13 +153,13 @@ public sealed class RowViewTests
     }
 
     [Fact]
-    public void KEEPTTL_stamps_the_old_deadline_again()
+    public void KEEPTTL_rewrites_the_old_expiry_time_with_the_new_version()
     {
         EncodedRow old = Write(to => RowWriter.String(to, V(1), "a"u8, 700));
         RowView kept = Write(to => RowWriter.StringKeepingExpiry(to, V(5), "b"u8, old.View)).View;
-        kept.DeadlineMs.ShouldBe(700);
+        kept.ExpiryMs.ShouldBe(700);
         kept.ExpiryVersion.ShouldBe(V(5));
-        Write(to => RowWriter.StringKeepingExpiry(to, V(5), "b"u8, RowView.Tombstone(V(1)))).View.HasDeadline.ShouldBeFalse();
+        Write(to => RowWriter.StringKeepingExpiry(to, V(5), "b"u8, RowView.Tombstone(V(1)))).View.HasExpiry.ShouldBeFalse();
     }
 
     [Fact]
@@ -169,7 +169,7 @@ public sealed class RowViewTests
         EncodedRow expiry = Write(to => RowWriter.Expiry(to, V(2), V(1), RowKind.String, 500));
         using var into = new ByteWriter(4_096);
         ulong sum = 0;
-        Allocations.Least(() =>
+        Allocations.MinBytes(() =>
         {
             for (int round = 0; round < 10_000; round++)
             {

@@ -11,10 +11,10 @@ namespace Torc.Tests.Core.Cells;
 /// </summary>
 public sealed class SiblingSetTests
 {
-    private const int Copies = 4;
+    private const int ReplicaCount = 4;
 
     [Fact]
-    public void Copies_end_with_the_same_bytes_and_the_values_that_nobody_has_replaced()
+    public void Replicas_converge_to_the_values_that_no_write_has_replaced()
     {
         for (ulong seed = 0; seed < 300; seed++)
             Run(seed);
@@ -23,31 +23,31 @@ public sealed class SiblingSetTests
     private static void Run(ulong seed)
     {
         var random = new SeededRandom(seed);
-        Row[] copies = [.. Enumerable.Repeat(new Row(Version.None, []), Copies)];
-        List<Row> written = [], read = [copies[0]];
-        var left = new SortedSet<ulong>();
+        Row[] replicas = [.. Enumerable.Repeat(new Row(Version.None, []), ReplicaCount)];
+        List<Row> written = [], read = [replicas[0]];
+        var surviving = new SortedSet<ulong>();
         for (ulong stamp = 1; stamp < 60; stamp++)
         {
-            int at = random.Below(Copies);
+            int at = random.Below(ReplicaCount);
             var version = new Version(stamp, (ulong)(at + 1) << 48);
             if (random.Chance(0.4))
             {
-                read.Add(copies[at] = copies[at].Merge(copies[random.Below(Copies)]));
+                read.Add(replicas[at] = replicas[at].Merge(replicas[random.Below(ReplicaCount)]));
                 continue;
             }
             Row seen = read[random.Below(read.Count)];
             bool deletes = random.Chance(0.05);
-            written.Add(deletes ? new Row(version, RowView.Tombstone(version).Encoded.ToArray()) : copies[at].Put(version, seen));
-            copies[at] = copies[at].Merge(written[^1]);
-            left.ExceptWith(deletes ? [.. left] : seen.Stamps);
-            left.UnionWith(deletes ? [] : [stamp]);
+            written.Add(deletes ? new Row(version, RowView.Tombstone(version).Encoded.ToArray()) : replicas[at].Put(version, seen));
+            replicas[at] = replicas[at].Merge(written[^1]);
+            surviving.ExceptWith(deletes ? [.. surviving] : seen.Stamps);
+            surviving.UnionWith(deletes ? [] : [stamp]);
         }
 
-        Row all = copies.Aggregate(static (one, other) => one.Merge(other));
+        Row all = replicas.Aggregate(static (one, other) => one.Merge(other));
         Row shuffled = written.OrderBy(_ => random.Next()).Aggregate(static (one, other) => one.Merge(other));
-        all.Stamps.ShouldBe([.. left], $"seed {seed}");
+        all.Stamps.ShouldBe([.. surviving], $"seed {seed}");
         shuffled.Bytes.ShouldBe(all.Bytes, $"seed {seed}");
-        all.View().Value.ToArray().ShouldBe(left.Count == 0 ? [] : [(byte)left.Max], $"seed {seed}");
+        all.View().Value.ToArray().ShouldBe(surviving.Count == 0 ? [] : [(byte)surviving.Max], $"seed {seed}");
     }
 
     private sealed record Row(Version Version, byte[] Bytes)
@@ -64,9 +64,9 @@ public sealed class SiblingSetTests
 
         public Row Put(Version version, Row seen)
         {
-            using ByteWriter told = new(), row = new();
-            seen.Siblings.WriteContext(told);
-            var from = new ByteReader(told.Written);
+            using ByteWriter encodedContext = new(), row = new();
+            seen.Siblings.WriteContext(encodedContext);
+            var from = new ByteReader(encodedContext.Written);
             var context = new CausalContext();
             context.Read(ref from);
             SiblingSet siblings = Siblings;

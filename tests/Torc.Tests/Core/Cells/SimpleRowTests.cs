@@ -7,7 +7,7 @@ namespace Torc.Tests.Core.Cells;
 public sealed class SimpleRowTests
 {
     [Fact]
-    public void The_shortcuts_agree_with_the_general_decoder()
+    public void The_fast_paths_agree_with_the_general_decoder()
     {
         var random = new SeededRandom(1);
         var version = new Version(77, 5);
@@ -21,12 +21,12 @@ public sealed class SimpleRowTests
                 continue;
             var rest = new ByteReader(bytes);
             bool isValid = RowCodec.TryReadHead(ref rest, version, out RowHead head, out _, out ReadOnlySpan<byte> ids)
-                && RowChanges.IsValid(ids);
+                && RowRequestIds.IsValid(ids);
             RowView.TryDecode(version, bytes, out RowView row).ShouldBe(isValid);
             if (!isValid)
                 continue;
             simple++;
-            row.DeadlineMs.ShouldBe(head.DeadlineMs);
+            row.ExpiryMs.ShouldBe(head.ExpiryMs);
             row.Value.ToArray().ShouldBe(rest.TakeRest().ToArray());
             row.Digest.ShouldBe(DigestByCells(row));
         }
@@ -41,7 +41,7 @@ public sealed class SimpleRowTests
         RowHead head = row.Head;
         ulong[] words =
         [
-            head.Base.Stamp, head.Base.ActorValue, head.Expiry.Stamp, head.Expiry.ActorValue, (ulong)head.DeadlineMs, sum,
+            head.Base.Stamp, head.Base.ActorValue, head.Expiry.Stamp, head.Expiry.ActorValue, (ulong)head.ExpiryMs, sum,
         ];
         return words.Aggregate((ulong)head.Kind + 1, StableHash.Combine);
     }

@@ -19,7 +19,7 @@ public sealed class HybridClockTests
     }
 
     [Fact]
-    public void Each_shard_has_its_own_actor_of_the_same_node_and_start()
+    public void Each_shard_has_a_distinct_actor_that_identifies_its_node_and_incarnation()
     {
         Actor[] actors = [Me, .. Enumerable.Range(0, 1_024).Select(Me.OfShard)];
         actors.ShouldBeUnique();
@@ -27,7 +27,7 @@ public sealed class HybridClockTests
     }
 
     [Fact]
-    public void Every_stamp_is_above_all_earlier_ones_all_seen_and_the_one_replaced()
+    public void A_timestamp_exceeds_all_issued_and_observed_timestamps_and_the_version_it_replaces()
     {
         for (ulong seed = 0; seed < 20; seed++)
         {
@@ -64,7 +64,7 @@ public sealed class HybridClockTests
     }
 
     [Fact]
-    public void A_stamp_that_no_decoder_accepts_does_not_move_the_clock()
+    public void An_out_of_range_timestamp_does_not_advance_the_clock()
     {
         var clock = new HybridClock(Me);
         clock.Observe(new Version(ulong.MaxValue, 1));

@@ -7,7 +7,7 @@ namespace Torc.Tests.Core.Clocks;
 public sealed class VersionTests
 {
     [Fact]
-    public void Orders_by_stamp_then_actor_and_as_a_128_bit_number_alike()
+    public void Versions_order_by_timestamp_then_actor_like_their_128_bit_numbers()
     {
         var random = new SeededRandom(3);
         for (int round = 0; round < 2_000; round++)
@@ -26,7 +26,7 @@ public sealed class VersionTests
     }
 
     [Fact]
-    public void The_stamp_is_the_high_half() =>
+    public void The_timestamp_is_the_high_64_bits() =>
         new Version(1, 2).ToNumber().ShouldBe(((UInt128)1 << 64) | 2);
 
     [Fact]

@@ -15,14 +15,14 @@ public sealed class ConsensusTests
     /// test if two different values are decided.
     /// </summary>
     [Fact]
-    public void One_value_is_decided_whatever_happens_and_one_is_when_a_majority_talks()
+    public void At_most_one_value_is_decided_under_faults_and_one_is_decided_after_they_end()
     {
-        int decidedBeforeCalm = 0;
+        int decidedDuringFaults = 0;
         for (ulong seed = 0; seed < 1_500; seed++)
         {
             var random = new SeededRandom(seed);
             int voters = 1 + random.Below(5);
-            var world = new VotingWorld(seed, voters, random.Below(3)) { Loss = random.Unit() * 0.5, Repeats = random.Unit() * 0.5 };
+            var world = new VotingWorld(seed, voters, random.Below(3)) { LossRate = random.Unit() * 0.5, DuplicateRate = random.Unit() * 0.5 };
             int wipedMax = (voters - 1) / 2, wiped = 0;
             for (int step = 0; step < 120; step++)
             {
@@ -42,16 +42,16 @@ public sealed class ConsensusTests
                 }
                 world.Step();
             }
-            decidedBeforeCalm += world.Decided is null ? 0 : 1;
+            decidedDuringFaults += world.Decided is null ? 0 : 1;
             Heal(world, $"seed {seed}");
         }
-        decidedBeforeCalm.ShouldBeGreaterThan(300, "some runs should decide despite the faults");
-        decidedBeforeCalm.ShouldBeLessThan(1_400, "the faults should block some runs");
+        decidedDuringFaults.ShouldBeGreaterThan(300, "some runs should decide despite the faults");
+        decidedDuringFaults.ShouldBeLessThan(1_400, "the faults should block some runs");
     }
 
     private static void Heal(VotingWorld world, string context)
     {
-        world.Loss = world.Repeats = 0;
+        world.LossRate = world.DuplicateRate = 0;
         for (int id = 0; id < world.MachineCount; id++)
             world.Continue(id);
         int last = world.MachineCount - 1;
@@ -83,7 +83,7 @@ public sealed class ConsensusTests
     {
         var wiped = new Acceptor(new Voter(1, 999), Three, null);
         wiped.IsVoter.ShouldBeFalse();
-        wiped.Receive(Ask(ConsensusKind.Prepare, 5), 0);
+        wiped.Receive(Request(ConsensusKind.Prepare, 5), 0);
         AnswersOf(wiped).ShouldBeEmpty();
 
         var proposer = NewProposer();
@@ -96,17 +96,17 @@ public sealed class ConsensusTests
     }
 
     [Fact]
-    public void No_answer_leaves_before_its_state_is_durable()
+    public void No_reply_is_sent_before_the_acceptor_state_is_durable()
     {
         var acceptor = new Acceptor(new Voter(1, 11), Three, null);
-        acceptor.Receive(Ask(ConsensusKind.Prepare, 5), 0);
-        acceptor.Receive(Ask(ConsensusKind.Prepare, 3), 2);
+        acceptor.Receive(Request(ConsensusKind.Prepare, 5), 0);
+        acceptor.Receive(Request(ConsensusKind.Prepare, 3), 2);
         acceptor.TakeAnswer(out _, out _).ShouldBeFalse("the promise and the rejection that reveals it must both wait");
         acceptor.TakeUnsaved(out AcceptorState first, out ulong number).ShouldBeTrue();
         first.Promised.Round.ShouldBe(5UL);
-        acceptor.Receive(Ask(ConsensusKind.Accept, 6, One), 0);
+        acceptor.Receive(Request(ConsensusKind.Accept, 6, One), 0);
         acceptor.Saved(number);
-        AnswersOf(acceptor).Select(answer => answer.Kind).ShouldBe([ConsensusKind.Promised, ConsensusKind.Outbid]);
+        AnswersOf(acceptor).Select(answer => answer.Kind).ShouldBe([ConsensusKind.Promised, ConsensusKind.Preempted]);
         acceptor.TakeUnsaved(out _, out number).ShouldBeTrue();
         acceptor.TakeUnsaved(out _, out _).ShouldBeFalse();
         acceptor.Saved(number);
@@ -117,27 +117,27 @@ public sealed class ConsensusTests
     public void A_restarted_voter_keeps_its_promise_and_what_it_accepted()
     {
         var acceptor = new Acceptor(new Voter(1, 11), Three, null);
-        acceptor.Receive(Ask(ConsensusKind.Accept, 5, One), 0);
+        acceptor.Receive(Request(ConsensusKind.Accept, 5, One), 0);
         acceptor.TakeUnsaved(out AcceptorState state, out _);
         var again = new Acceptor(new Voter(1, 11), Three, state);
-        again.Receive(Ask(ConsensusKind.Prepare, 4), 0);
-        again.Receive(Ask(ConsensusKind.Prepare, 6), 0);
+        again.Receive(Request(ConsensusKind.Prepare, 4), 0);
+        again.Receive(Request(ConsensusKind.Prepare, 6), 0);
         again.TakeUnsaved(out _, out ulong number);
         again.Saved(number);
         ConsensusMessage[] answers = AnswersOf(again);
-        answers[0].Kind.ShouldBe(ConsensusKind.Outbid);
+        answers[0].Kind.ShouldBe(ConsensusKind.Preempted);
         answers[1].Value.ToArray().ShouldBe(One);
         answers[1].Accepted.Round.ShouldBe(5UL);
     }
 
     [Fact]
-    public void A_state_of_another_epoch_or_data_directory_is_not_taken_over()
+    public void Saved_state_of_another_epoch_or_data_directory_is_ignored()
     {
         var foreign = new AcceptorState(6, 11, new Ballot(9, Actor.Of(0, 1)), Ballot.None, default);
         foreach (AcceptorState state in new[] { foreign, foreign with { Epoch = 7, Birth = 4 } })
         {
             var acceptor = new Acceptor(new Voter(1, 11), Three, state);
-            acceptor.Receive(Ask(ConsensusKind.Prepare, 1), 0);
+            acceptor.Receive(Request(ConsensusKind.Prepare, 1), 0);
             acceptor.TakeUnsaved(out AcceptorState now, out _).ShouldBeTrue();
             now.Promised.Round.ShouldBe(1UL);
         }
@@ -147,12 +147,12 @@ public sealed class ConsensusTests
     public void A_voter_answers_only_for_the_epoch_whose_map_it_holds()
     {
         var acceptor = new Acceptor(new Voter(1, 11), Three, null);
-        acceptor.Receive(Ask(ConsensusKind.Accept, 5, One) with { Epoch = 8 }, 0);
+        acceptor.Receive(Request(ConsensusKind.Accept, 5, One) with { Epoch = 8 }, 0);
         ConsensusMessage behind = AnswersOf(acceptor).ShouldHaveSingleItem();
         (behind.Kind, behind.Epoch).ShouldBe((ConsensusKind.OtherEpoch, 7UL));
 
         acceptor.Advance(new Electorate(8, Three.Voters));
-        acceptor.Receive(Ask(ConsensusKind.Prepare, 5), 0);
+        acceptor.Receive(Request(ConsensusKind.Prepare, 5), 0);
         acceptor.TakeUnsaved(out _, out ulong number);
         acceptor.Saved(number);
         ConsensusMessage ahead = AnswersOf(acceptor).ShouldHaveSingleItem();
@@ -168,7 +168,7 @@ public sealed class ConsensusTests
     }
 
     [Fact]
-    public void A_value_that_was_accepted_takes_the_place_of_the_proposers_own()
+    public void A_proposer_adopts_a_previously_accepted_value()
     {
         Proposer proposer = NewProposer();
         proposer.Propose(One, default);
@@ -219,12 +219,12 @@ public sealed class ConsensusTests
     {
         using var bytes = new ByteWriter();
         new ConsensusMessage(ConsensusKind.Accept, 7, new Voter(2, 9), new Ballot(3, Actor.Of(1, 5)), Ballot.None, One).Encode(bytes);
-        byte[] whole = bytes.Written.ToArray();
-        for (int length = 0; length < whole.Length; length++)
-            ConsensusMessage.TryDecode(whole.AsSpan(0, length), out _).ShouldBeFalse();
-        for (int bit = 0; bit < whole.Length * 8; bit++)
+        byte[] encoded = bytes.Written.ToArray();
+        for (int length = 0; length < encoded.Length; length++)
+            ConsensusMessage.TryDecode(encoded.AsSpan(0, length), out _).ShouldBeFalse();
+        for (int bit = 0; bit < encoded.Length * 8; bit++)
         {
-            byte[] flipped = [.. whole];
+            byte[] flipped = [.. encoded];
             flipped[bit / 8] ^= (byte)(1 << bit % 8);
             if (!ConsensusMessage.TryDecode(flipped, out ConsensusMessage? read))
                 continue;
@@ -239,7 +239,7 @@ public sealed class ConsensusTests
 
     private static Proposer NewProposer() => new(new Voter(0, 10), Actor.Of(0, 1), Three, new ProposerTunables(), new SeededRandom(1));
 
-    private static ConsensusMessage Ask(ConsensusKind kind, ulong round, byte[]? value = null) =>
+    private static ConsensusMessage Request(ConsensusKind kind, ulong round, byte[]? value = null) =>
         new(kind, 7, new Voter(0, 10), new Ballot(round, Actor.Of(0, 1)), Ballot.None, value);
 
     private static ConsensusMessage Answer(ConsensusKind kind, Voter voter) => new(kind, 7, voter, new Ballot(1, Actor.Of(0, 1)), Ballot.None, default);

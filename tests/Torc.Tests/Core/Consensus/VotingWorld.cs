@@ -28,9 +28,9 @@ internal sealed class VotingWorld
             Start(machine);
     }
 
-    public double Loss { get; set; }
+    public double LossRate { get; set; }
 
-    public double Repeats { get; set; }
+    public double DuplicateRate { get; set; }
 
     public int MachineCount => _machines.Length;
 
@@ -78,10 +78,10 @@ internal sealed class VotingWorld
         {
             int at = _random.Below(_network.Count);
             (ushort from, ushort to, byte[] bytes) = _network[at];
-            if (!_random.Chance(Repeats))
+            if (!_random.Chance(DuplicateRate))
                 _network.RemoveAt(at);
             Machine machine = _machines[to];
-            if (_random.Chance(Loss) || !machine.IsUp)
+            if (_random.Chance(LossRate) || !machine.IsUp)
                 continue;
             ConsensusMessage.TryDecode(bytes, out ConsensusMessage? message).ShouldBeTrue();
             machine.Acceptor.Receive(message!, from);

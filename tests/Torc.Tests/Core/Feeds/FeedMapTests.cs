@@ -23,10 +23,10 @@ public sealed class FeedMapTests
         Fault = FeedFault.LostWrites,
     };
 
-    private readonly ClusterMap _map = new LoopCluster(1, copies: 1)[0].Node.View.Map!;
+    private readonly ClusterMap _map = new LoopCluster(1, replicas: 1)[0].Node.View.Map!;
 
     [Fact]
-    public void The_encoding_is_frozen_and_no_damaged_byte_decodes_to_another_encoding()
+    public void The_encoding_is_frozen_and_corrupt_input_is_refused_or_canonical()
     {
         byte[] bytes = Encode(FeedSteps.RecordSnapshot(FeedSteps.Add(_map, Feed), id: 2, partitions: 4));
 
@@ -59,8 +59,8 @@ public sealed class FeedMapTests
     [Fact]
     public void An_outbox_has_the_slot_of_its_key()
     {
-        IEnumerable<byte[]> ofAllSlots = Enumerable.Range(0, 1 << 16).Select(BitConverter.GetBytes);
-        foreach (byte[] key in ofAllSlots.Concat(",{},a{b}c,}{,{}{a}".Split(',').Select(Encoding.ASCII.GetBytes)))
+        IEnumerable<byte[]> keysInAllSlots = Enumerable.Range(0, 1 << 16).Select(BitConverter.GetBytes);
+        foreach (byte[] key in keysInAllSlots.Concat(",{},a{b}c,}{,{}{a}".Split(',').Select(Encoding.ASCII.GetBytes)))
         {
             byte[] outbox = FeedKeys.OutboxKey('}', key);
             Assert.True(FeedKeys.TryParseOutbox(outbox, out ulong id, out ReadOnlySpan<byte> parsed)

@@ -50,7 +50,7 @@ public sealed class RackCorrectionTests
         ClusterMap map = MapOf("AABC");
 
         Plan(map, static member => member with { IsAlive = member.Id != 2 }).ShouldBeNull();
-        Plan(map, static member => member with { IsWhole = member.Id != 0 }).ShouldBeNull();
+        Plan(map, static member => member with { IsInSync = member.Id != 0 }).ShouldBeNull();
         Plan(map, static member => member with { IsFull = member.Id == 1 }).ShouldBeNull();
         Plan(ChangePlanner.Plan(map, new ChangeRequest.Weight(1, 3)).First!).ShouldBeNull();
         Plan(ScalingSteps.Set(map, ScalingState.Of(map) with { Task = ScalingTask.Weighing })).ShouldBeNull();

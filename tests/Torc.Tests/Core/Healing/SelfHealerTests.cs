@@ -46,7 +46,7 @@ public sealed class SelfHealerTests : IMachineCheck
     }
 
     [Fact]
-    public void A_sign_of_life_restarts_the_delay_and_voids_the_inquiry()
+    public void A_node_that_comes_back_restarts_the_delay_and_invalidates_the_inquiry()
     {
         _answer = null;
         Run(DelaySeconds + 1).ShouldBeNull();
@@ -61,7 +61,7 @@ public sealed class SelfHealerTests : IMachineCheck
     }
 
     [Fact]
-    public void A_change_restarts_the_delay()
+    public void A_topology_change_restarts_the_delay()
     {
         ClusterMap before = _map;
         _map = Run(DelaySeconds + 1).ShouldNotBeNull();
@@ -111,7 +111,7 @@ public sealed class SelfHealerTests : IMachineCheck
     [Fact]
     public void A_spare_of_the_same_rack_is_preferred_and_one_of_another_data_center_is_not_used()
     {
-        _spares.Add(SampleCluster.Node(7, dataCentre: "elsewhere"));
+        _spares.Add(SampleCluster.Node(7, dataCenter: "elsewhere"));
         Run(1);
         _healer.Status.Plan.ShouldContain("remove node 1");
         _spares.AddRange([SampleCluster.Node(8, rack: "other"), SampleCluster.Node(9)]);
@@ -157,7 +157,7 @@ public sealed class SelfHealerTests : IMachineCheck
         {
             (3, "second down") => member with { IsAlive = false, Load = null },
             (3, "second unlinked") => member with { Load = null },
-            (3, "catching up") => member with { IsWhole = false },
+            (3, "catching up") => member with { IsInSync = false },
             (3, "little space") => member with { Load = new NodeLoad { DiskFill = 0.8 } },
             _ => member,
         };
@@ -179,7 +179,7 @@ public sealed class SelfHealerTests : IMachineCheck
         for (long end = _seconds + seconds; _seconds < end;)
         {
             var now = new Instant(++_seconds * 1_000_000, WallMs: 0);
-            var cluster = new ClusterSnapshot(_map, [.. _map.Nodes.Select(See).Select(_alter)], _spares, now);
+            var cluster = new ClusterSnapshot(_map, [.. _map.Nodes.Select(SnapshotOf).Select(_alter)], _spares, now);
             _healer.Observe(_map, node => !_down.Contains(node), now);
             if (_healer.HasOutage && _healer.Decide(cluster, DelaySeconds * 1_000_000L, this) is { } next)
                 return next;
@@ -187,7 +187,7 @@ public sealed class SelfHealerTests : IMachineCheck
         return null;
     }
 
-    private MemberSnapshot See(NodeInfo node)
+    private MemberSnapshot SnapshotOf(NodeInfo node)
     {
         bool isAlive = !_down.Contains(node.Id);
         return new MemberSnapshot(node.Id, isAlive ? new NodeLoad() : null, isAlive, true, HasProvisioner: false);

@@ -12,7 +12,7 @@ namespace Torc.Tests.Core.Membership;
 public sealed class FormationTests
 {
     [Fact]
-    public void A_single_first_node_makes_its_map_at_once()
+    public void A_single_first_node_creates_the_map_immediately()
     {
         Formation alone = Fresh(Settings(1), 0, birth: 7);
         alone.Begin().ShouldBe(FormationOutcome.Made);
@@ -24,16 +24,16 @@ public sealed class FormationTests
     [InlineData(null, ClusterLevel.Newest, 1_024)]
     [InlineData(null, ClusterLevel.ManyPartitions - 1, 256)]
     [InlineData(256, ClusterLevel.Newest, 256)]
-    public void The_default_partition_count_needs_all_first_nodes(int? peerSetting, byte peerLevel, int expected)
+    public void The_default_partition_count_applies_only_if_all_first_nodes_support_it(int? peerSetting, byte peerLevel, int expected)
     {
         Formation one = Fresh(Settings(2) with { PartitionCount = null }, 0, 1);
         Formation two = Fresh(Settings(2) with { PartitionCount = peerSetting, LevelMax = peerLevel }, 1, 2);
 
         for (int round = 0; round < 2; round++)
         {
-            Greeting crossing = one.Greet();
-            one.Hear(two.Greet());
-            two.Hear(crossing);
+            Greeting inFlight = one.Greet();
+            one.Receive(two.Greet());
+            two.Receive(inFlight);
         }
 
         one.Map!.PartitionCount.ShouldBe(expected);
@@ -41,44 +41,44 @@ public sealed class FormationTests
     }
 
     [Fact]
-    public void Nodes_make_the_same_map_once_all_have_heard_of_all()
+    public void Nodes_create_the_same_map_once_each_knows_all_the_others()
     {
         FormationSettings settings = Settings(3);
         Formation[] nodes = [.. Enumerable.Range(0, 3).Select(id => Fresh(settings, id, (ulong)id + 1))];
-        nodes[0].Hear(nodes[1].Greet()).ShouldBe(FormationOutcome.Waiting);
-        nodes[0].Hear(nodes[2].Greet()).ShouldBe(FormationOutcome.Waiting, "the others have not heard of everyone");
-        nodes[1].Hear(nodes[0].Greet());
-        nodes[1].Hear(nodes[2].Greet()).ShouldBe(FormationOutcome.Waiting);
-        nodes[2].Hear(nodes[0].Greet());
-        nodes[2].Hear(nodes[1].Greet()).ShouldBe(FormationOutcome.Made);
-        nodes[0].Hear(nodes[2].Greet()).ShouldBe(FormationOutcome.Adopted);
-        nodes[1].Hear(nodes[0].Greet()).ShouldBe(FormationOutcome.Adopted);
+        nodes[0].Receive(nodes[1].Greet()).ShouldBe(FormationOutcome.Waiting);
+        nodes[0].Receive(nodes[2].Greet()).ShouldBe(FormationOutcome.Waiting, "the others have not heard of everyone");
+        nodes[1].Receive(nodes[0].Greet());
+        nodes[1].Receive(nodes[2].Greet()).ShouldBe(FormationOutcome.Waiting);
+        nodes[2].Receive(nodes[0].Greet());
+        nodes[2].Receive(nodes[1].Greet()).ShouldBe(FormationOutcome.Made);
+        nodes[0].Receive(nodes[2].Greet()).ShouldBe(FormationOutcome.Adopted);
+        nodes[1].Receive(nodes[0].Greet()).ShouldBe(FormationOutcome.Adopted);
         nodes.ShouldAllBe(node => node.Map!.Bytes().SequenceEqual(nodes[0].Map!.Bytes()));
     }
 
     [Fact]
-    public void A_missing_node_holds_formation_back()
+    public void A_missing_node_blocks_formation()
     {
         FormationSettings settings = Settings(3);
         Formation one = Fresh(settings, 0, 1), two = Fresh(settings, 1, 2);
         for (int round = 0; round < 5; round++)
         {
-            one.Hear(two.Greet()).ShouldBe(FormationOutcome.Waiting);
-            two.Hear(one.Greet()).ShouldBe(FormationOutcome.Waiting);
+            one.Receive(two.Greet()).ShouldBe(FormationOutcome.Waiting);
+            two.Receive(one.Greet()).ShouldBe(FormationOutcome.Waiting);
         }
     }
 
     [Fact]
-    public void A_wiped_member_finds_another_birth_in_the_map()
+    public void A_wiped_member_detects_that_the_map_lists_its_old_data_directory()
     {
         FormationSettings settings = Settings(2);
         Formation one = Fresh(settings, 0, 1), two = Fresh(settings, 1, 2);
-        one.Hear(two.Greet());
-        two.Hear(one.Greet()).ShouldBe(FormationOutcome.Made);
+        one.Receive(two.Greet());
+        two.Receive(one.Greet()).ShouldBe(FormationOutcome.Made);
         Formation wiped = Fresh(settings, 1, birth: 99);
-        wiped.Hear(one.Greet()).ShouldBe(FormationOutcome.Waiting, "the other node does not have the map yet");
-        one.Hear(two.Greet());
-        wiped.Hear(one.Greet()).ShouldBe(FormationOutcome.AdoptedAfterWipe);
+        wiped.Receive(one.Greet()).ShouldBe(FormationOutcome.Waiting, "the other node does not have the map yet");
+        one.Receive(two.Greet());
+        wiped.Receive(one.Greet()).ShouldBe(FormationOutcome.AdoptedAfterWipe);
         wiped.Map!.Bytes().ShouldBe(one.Map!.Bytes());
     }
 
@@ -94,17 +94,17 @@ public sealed class FormationTests
     }
 
     [Fact]
-    public void Nodes_that_were_told_differently_do_not_form()
+    public void Nodes_with_different_settings_do_not_form_a_cluster()
     {
-        Formation one = Fresh(Settings(2), 0, 1), two = Fresh(Settings(2) with { Copies = 2 }, 1, 2);
-        one.Hear(two.Greet()).ShouldBe(FormationOutcome.SettingsDiffer);
-        two.Hear(one.Greet()).ShouldBe(FormationOutcome.SettingsDiffer);
+        Formation one = Fresh(Settings(2), 0, 1), two = Fresh(Settings(2) with { WantedReplicas = 2 }, 1, 2);
+        one.Receive(two.Greet()).ShouldBe(FormationOutcome.SettingsDiffer);
+        two.Receive(one.Greet()).ShouldBe(FormationOutcome.SettingsDiffer);
     }
 
     [Fact]
-    public void Copies_in_a_data_centre_without_nodes_make_no_cluster()
+    public void Formation_fails_if_replicas_are_required_in_a_data_center_without_nodes()
     {
-        FormationSettings settings = Settings(1) with { Copies = ReplicationFactor.Of([new("elsewhere", 2)], out _)! };
+        FormationSettings settings = Settings(1) with { WantedReplicas = ReplicationFactor.Of([new("elsewhere", 2)], out _)! };
         Formation one = Fresh(settings, 0, 1);
         one.Begin().ShouldBe(FormationOutcome.Impossible);
         one.Problem.ShouldContain("No node is in data center elsewhere");
@@ -116,13 +116,13 @@ public sealed class FormationTests
     }
 
     [Fact]
-    public void A_wiped_first_node_that_was_removed_is_told_how_to_join()
+    public void A_wiped_first_node_that_was_removed_gets_instructions_for_joining()
     {
         FormationSettings settings = Settings(2);
         Formation member = Fresh(settings, 0, 1), other = Fresh(settings, 1, 2);
-        member.Hear(other.Greet());
-        other.Hear(member.Greet());
-        member.Hear(other.Greet()).ShouldBe(FormationOutcome.Adopted);
+        member.Receive(other.Greet());
+        other.Receive(member.Greet());
+        member.Receive(other.Greet()).ShouldBe(FormationOutcome.Adopted);
         ClusterMapDraft draft = ClusterMapDraft.After(member.Map!);
         draft.Removed = [new RemovedNode(1, draft.Nodes[1].Birth)];
         draft.Nodes = [draft.Nodes[0]];
@@ -131,7 +131,7 @@ public sealed class FormationTests
         member.Advance(draft.ToMap());
 
         Formation back = Fresh(settings, 1, 3);
-        FormationOutcome outcome = back.Hear(member.Greet());
+        FormationOutcome outcome = back.Receive(member.Greet());
         outcome.ShouldBe(FormationOutcome.WasRemoved);
         back.WhyRefused(outcome).ShouldContain("--seeds");
         back.Problem.ShouldContain("node 1 was removed");
@@ -139,22 +139,22 @@ public sealed class FormationTests
     }
 
     [Fact]
-    public void Strangers_are_told_apart()
+    public void Unknown_nodes_and_foreign_clusters_are_detected()
     {
         FormationSettings settings = Settings(2);
         Formation one = Fresh(settings, 0, 1);
-        one.Hear(Fresh(settings, 0, 5).Greet()).ShouldBe(FormationOutcome.UnknownNode, "the same id twice");
+        one.Receive(Fresh(settings, 0, 5).Greet()).ShouldBe(FormationOutcome.UnknownNode, "the same id twice");
         Greeting moved = Fresh(settings, 1, 5).Greet();
-        one.Hear(moved with { Sender = moved.Sender with { PeerAddress = "elsewhere:1" } }).ShouldBe(FormationOutcome.UnknownNode);
+        one.Receive(moved with { Sender = moved.Sender with { PeerAddress = "elsewhere:1" } }).ShouldBe(FormationOutcome.UnknownNode);
 
         Formation other = Fresh(Settings(1), 0, 3);
         other.Begin();
-        one.Hear(other.Greet()).ShouldBe(FormationOutcome.AdoptedAfterWipe, "same address, another birth");
+        one.Receive(other.Greet()).ShouldBe(FormationOutcome.AdoptedAfterWipe, "same address, another birth");
         Formation third = Fresh(settings, 1, 2);
-        third.Hear(other.Greet()).ShouldBe(FormationOutcome.ForeignCluster, "not listed there");
+        third.Receive(other.Greet()).ShouldBe(FormationOutcome.ForeignCluster, "not listed there");
         Formation fourth = Fresh(Settings(1), 0, 8);
         fourth.Begin();
-        fourth.Hear(other.Greet()).ShouldBe(FormationOutcome.ForeignCluster, "another cluster id");
+        fourth.Receive(other.Greet()).ShouldBe(FormationOutcome.ForeignCluster, "another cluster id");
     }
 
     /// <summary>
@@ -162,21 +162,21 @@ public sealed class FormationTests
     /// different maps, and all nodes must eventually have the same one.
     /// </summary>
     [Fact]
-    public void Never_two_clusters_whatever_happens()
+    public void Random_faults_never_create_two_clusters()
     {
         for (ulong seed = 0; seed < 500; seed++)
         {
             var world = new World(seed);
             for (int step = 0; step < 150; step++)
-                world.Step(isCalm: false);
+                world.Step(isFaultFree: false);
             for (int step = 0; step < 300; step++)
-                world.Step(isCalm: true);
+                world.Step(isFaultFree: true);
             world.Clusters().ShouldHaveSingleItem($"seed {seed}: all nodes must end with the same map").ShouldNotBeNull();
         }
     }
 
     [Fact]
-    public void Greetings_go_there_and_back_and_truncated_ones_are_refused()
+    public void Greetings_round_trip_and_truncated_ones_are_refused()
     {
         Formation alone = Fresh(Settings(1), 0, 7);
         CheckRoundTrip(alone.Greet());
@@ -239,23 +239,23 @@ public sealed class FormationTests
         /// </summary>
         public List<ulong?> Clusters() => [.. _nodes.Select(node => node.Map?.ClusterId).Distinct()];
 
-        public void Step(bool isCalm)
+        public void Step(bool isFaultFree)
         {
             int at = _random.Below(_nodes.Length);
-            if (!isCalm && _random.Chance(0.05))
+            if (!isFaultFree && _random.Chance(0.05))
                 Restart(at);
             int to = (at + 1 + _random.Below(_nodes.Length - 1)) % _nodes.Length;
             _inFlight.Add((at, _runs[at], to, _nodes[at].Greet()));
-            int index = isCalm || _random.Chance(0.6) ? _inFlight.Count - 1 : _random.Below(_inFlight.Count);
+            int index = isFaultFree || _random.Chance(0.6) ? _inFlight.Count - 1 : _random.Below(_inFlight.Count);
             (int sender, int run, int receiver, Greeting greeting) = _inFlight[index];
-            if (isCalm || _random.Chance(0.7))
+            if (isFaultFree || _random.Chance(0.7))
                 _inFlight.RemoveAt(index);
-            if (!isCalm && _random.Chance(0.2))
+            if (!isFaultFree && _random.Chance(0.2))
                 return;
             if (_newestRun.GetValueOrDefault((receiver, sender)) > run)
                 return;
             _newestRun[(receiver, sender)] = run;
-            FormationOutcome outcome = _nodes[receiver].Hear(greeting);
+            FormationOutcome outcome = _nodes[receiver].Receive(greeting);
             _disks[receiver] = _nodes[receiver].Map;
             outcome.ShouldNotBe(FormationOutcome.ForeignCluster, _context);
             Clusters().Count(cluster => cluster is not null).ShouldBeLessThanOrEqualTo(1, _context);

@@ -19,7 +19,7 @@ internal sealed class GossipCluster
     private readonly Gossip[] _nodes;
     private readonly Outgoing[] _outgoing;
     private readonly int[] _runs;
-    private readonly List<Delivery>[] _underWay;
+    private readonly List<Delivery>[] _inFlight;
     private readonly List<(int Node, ClusterMap Map)> _persisted = [];
     private readonly HashSet<int> _dead = [];
     private readonly HashSet<(int From, int To)> _cut = [];
@@ -31,7 +31,7 @@ internal sealed class GossipCluster
         _random = new SeededRandom(seed);
         _tunables = tunables ?? new PeerHealthTunables();
         Map = MakeMap(nodes);
-        _underWay = [.. Enumerable.Range(0, delayStepsMax + 1).Select(_ => new List<Delivery>())];
+        _inFlight = [.. Enumerable.Range(0, delayStepsMax + 1).Select(_ => new List<Delivery>())];
         _nodes = new Gossip[nodes];
         _outgoing = new Outgoing[nodes];
         _runs = new int[nodes];
@@ -70,7 +70,7 @@ internal sealed class GossipCluster
 
     public void Heal() => _cut.Clear();
 
-    public void Suspect(int by, int node) => _nodes[by].Suspect((ushort)node, Now, _outgoing[by]);
+    public void Suspect(int observer, int node) => _nodes[observer].Suspect((ushort)node, Now, _outgoing[observer]);
 
     public void UseMap(int node, ClusterMap map) => _nodes[node].UseMap(map, Now);
 
@@ -78,13 +78,13 @@ internal sealed class GossipCluster
         !Enumerable.Range(0, _nodes.Length).Any(other => other != node && !_dead.Contains(other) && _nodes[other].IsLive((ushort)node) != live);
 
     /// <summary>Counts the pairs of live nodes in which one wrongly considers the other down.</summary>
-    public int WrongOpinions()
+    public int FalsePositives()
     {
         int wrong = 0;
-        for (int by = 0; by < _nodes.Length; by++)
+        for (int observer = 0; observer < _nodes.Length; observer++)
         {
-            for (int of = 0; of < _nodes.Length; of++)
-                wrong += !_dead.Contains(by) && !_dead.Contains(of) && !_nodes[by].IsLive((ushort)of) ? 1 : 0;
+            for (int subject = 0; subject < _nodes.Length; subject++)
+                wrong += !_dead.Contains(observer) && !_dead.Contains(subject) && !_nodes[observer].IsLive((ushort)subject) ? 1 : 0;
         }
         return wrong;
     }
@@ -125,7 +125,7 @@ internal sealed class GossipCluster
         foreach ((int node, ClusterMap map) in _persisted)
             _nodes[node].UseMap(map, Now);
         _persisted.Clear();
-        List<Delivery> arriving = _underWay[_step % _underWay.Length];
+        List<Delivery> arriving = _inFlight[_step % _inFlight.Length];
         foreach (Delivery delivery in arriving)
             Deliver(delivery);
         arriving.Clear();
@@ -150,7 +150,7 @@ internal sealed class GossipCluster
     {
         Messages++;
         SentBytes[from] += body.Length + FrameBytes;
-        _underWay[(_step + 1 + _random.Below(_underWay.Length - 1)) % _underWay.Length].Add(new Delivery(from, to, kind, body));
+        _inFlight[(_step + 1 + _random.Below(_inFlight.Length - 1)) % _inFlight.Length].Add(new Delivery(from, to, kind, body));
     }
 
     private readonly record struct Delivery(int From, int To, GossipKind Kind, byte[] Body);

@@ -15,11 +15,11 @@ public sealed class GossipScaleTests(ITestOutputHelper output)
     private const double BytesPerSecondMax = 10_000;
 
     [Fact]
-    public void A_thousand_nodes_know_of_a_change_in_time_and_say_little()
+    public void A_thousand_nodes_learn_of_changes_quickly_and_with_little_traffic()
     {
         var cluster = new GossipCluster(Nodes, 2026, new PeerHealthTunables { IntervalsMax = 8 }, delayStepsMax: 1, StepMs);
         cluster.Elapse(SettleMs);
-        cluster.WrongOpinions().ShouldBe(0, "all came up");
+        cluster.FalsePositives().ShouldBe(0, "all came up");
 
         double quiet = Measure(cluster, 2_000);
         ClusterMap next = GossipCluster.Next(cluster.Map);
@@ -32,7 +32,7 @@ public sealed class GossipScaleTests(ITestOutputHelper output)
         cluster.Kill(321);
         long deathMs = cluster.Until(() => cluster.EverybodySees(321, live: false), KnownWithinMs);
         double whileDeath = cluster.SentBytes.Max() * 1_000.0 / deathMs;
-        int wrong = cluster.WrongOpinions();
+        int wrong = cluster.FalsePositives();
 
         output.WriteLine(
             $"quiet {quiet:F0} B/s; map known after {mapMs} ms at {whileMap:F0} B/s; "

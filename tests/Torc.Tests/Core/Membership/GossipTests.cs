@@ -11,24 +11,24 @@ public sealed class GossipTests
     [InlineData(3, 2)]
     [InlineData(5, 3)]
     [InlineData(40, 4)]
-    public void Everybody_comes_up_stays_up_and_a_death_is_seen_by_all(int nodes, ulong seed)
+    public void All_nodes_see_each_other_as_up_and_detect_a_failure(int nodes, ulong seed)
     {
         var cluster = new GossipCluster(nodes, seed);
-        cluster.Until(() => cluster.WrongOpinions() == 0, 15_000).ShouldBeGreaterThanOrEqualTo(0);
+        cluster.Until(() => cluster.FalsePositives() == 0, 15_000).ShouldBeGreaterThanOrEqualTo(0);
         for (int second = 0; second < 60; second++)
         {
             cluster.Elapse(1_000);
-            cluster.WrongOpinions().ShouldBe(0, $"second {second}");
+            cluster.FalsePositives().ShouldBe(0, $"second {second}");
         }
         cluster.Kill(1);
         cluster.Until(() => cluster.EverybodySees(1, live: false), 15_000).ShouldBeGreaterThanOrEqualTo(0);
-        cluster.WrongOpinions().ShouldBe(0);
+        cluster.FalsePositives().ShouldBe(0);
         cluster.Start(1);
         cluster.Until(() => cluster.EverybodySees(1, live: true), 15_000).ShouldBeGreaterThanOrEqualTo(0);
     }
 
     [Fact]
-    public void A_link_that_broke_is_no_death_while_others_reach_the_peer()
+    public void A_peer_behind_a_broken_link_stays_up_while_others_can_reach_it()
     {
         var cluster = new GossipCluster(4, 5);
         cluster.Elapse(10_000);
@@ -44,7 +44,7 @@ public sealed class GossipTests
     }
 
     [Fact]
-    public void A_broken_link_of_a_dead_peer_is_a_death_as_soon_as_the_probes_are_over()
+    public void A_suspected_dead_peer_is_marked_down_as_soon_as_the_probes_time_out()
     {
         var cluster = new GossipCluster(4, 6);
         cluster.Elapse(10_000);
@@ -60,7 +60,7 @@ public sealed class GossipTests
     /// Nodes gossip heartbeats but not verdicts, so one node's view of a peer does not affect any other node.
     /// </summary>
     [Fact]
-    public void Others_do_not_take_over_an_opinion()
+    public void A_verdict_that_a_peer_is_down_does_not_spread()
     {
         var cluster = new GossipCluster(4, 7);
         cluster.Elapse(10_000);
@@ -76,11 +76,11 @@ public sealed class GossipTests
         cluster[1].IsLive(3).ShouldBeTrue();
         cluster[3].IsLive(1).ShouldBeTrue();
         cluster.Heal();
-        cluster.Until(() => cluster.WrongOpinions() == 0, 15_000).ShouldBeGreaterThanOrEqualTo(0);
+        cluster.Until(() => cluster.FalsePositives() == 0, 15_000).ShouldBeGreaterThanOrEqualTo(0);
     }
 
     [Fact]
-    public void Two_halves_find_each_other_again_after_a_long_cut()
+    public void Two_halves_find_each_other_again_after_a_long_network_partition()
     {
         var cluster = new GossipCluster(10, 8);
         cluster.Elapse(10_000);
@@ -96,11 +96,11 @@ public sealed class GossipTests
         cluster[0].IsLive(9).ShouldBeFalse();
         cluster[0].IsLive(4).ShouldBeTrue();
         cluster.Heal();
-        cluster.Until(() => cluster.WrongOpinions() == 0, 15_000).ShouldBeGreaterThanOrEqualTo(0);
+        cluster.Until(() => cluster.FalsePositives() == 0, 15_000).ShouldBeGreaterThanOrEqualTo(0);
     }
 
     [Fact]
-    public void A_node_that_restarts_with_its_clock_set_back_goes_above_its_old_counter()
+    public void A_node_that_restarts_with_its_clock_set_back_exceeds_its_old_heartbeat_counter()
     {
         var cluster = new GossipCluster(5, 9);
         cluster.Elapse(10_000);
@@ -109,13 +109,13 @@ public sealed class GossipTests
         cluster.Elapse(40_000);
         cluster.Start(4, clockErrorMs: -86_400_000);
         cluster[4].Counter.ShouldBeLessThan(before);
-        cluster.Until(() => cluster[4].Counter > before && cluster.WrongOpinions() == 0, 15_000).ShouldBeGreaterThanOrEqualTo(0);
+        cluster.Until(() => cluster[4].Counter > before && cluster.FalsePositives() == 0, 15_000).ShouldBeGreaterThanOrEqualTo(0);
         cluster.Until(() => Enumerable.Range(0, 4).All(node => cluster[node].IncarnationOf(4) == cluster[4].IncarnationOf(4)), 15_000)
             .ShouldBeGreaterThanOrEqualTo(0, "the new run is known by all");
     }
 
     [Fact]
-    public void A_newer_map_reaches_everybody_also_who_was_away_for_several()
+    public void A_new_map_reaches_all_nodes_including_one_that_missed_several_epochs()
     {
         var cluster = new GossipCluster(8, 10);
         cluster.Elapse(5_000);
@@ -141,7 +141,7 @@ public sealed class GossipTests
     {
         var cluster = new GossipCluster(3, 11);
         var random = new SeededRandom(12);
-        var silent = new Silence();
+        var outbox = new NullOutbox();
         var digest = new HeartbeatDigest { ClusterId = cluster.Map.ClusterId, MapEpoch = 1, Incarnation = 5, Counter = 100 };
         digest.Entries.Add(new HeartbeatDigest.Entry(0, 90, 0));
         digest.Entries.Add(new HeartbeatDigest.Entry(2, 120, 77));
@@ -151,11 +151,11 @@ public sealed class GossipTests
         read.Counter.ShouldBe(100ul);
         read.Entries.ShouldBe(digest.Entries);
         for (int length = 0; length < bytes.Length; length++)
-            cluster[0].TryReceive(1, GossipKind.Round, bytes.Written[..length], cluster.Now, silent, out _).ShouldBeFalse();
+            cluster[0].TryReceive(1, GossipKind.Round, bytes.Written[..length], cluster.Now, outbox, out _).ShouldBeFalse();
 
         using var foreign = new ByteWriter();
         new HeartbeatDigest { ClusterId = cluster.Map.ClusterId + 1, MapEpoch = 1, Counter = 100 }.Encode(foreign);
-        cluster[0].TryReceive(1, GossipKind.Round, foreign.Written, cluster.Now, silent, out _).ShouldBeFalse();
+        cluster[0].TryReceive(1, GossipKind.Round, foreign.Written, cluster.Now, outbox, out _).ShouldBeFalse();
 
         byte[] garbage = new byte[200];
         foreach (GossipKind kind in Enum.GetValues<GossipKind>())
@@ -164,13 +164,13 @@ public sealed class GossipTests
             {
                 random.Fill(garbage);
                 bytes.Written[..Math.Min(bytes.Length, random.Below(60))].CopyTo(garbage);
-                cluster[0].TryReceive(1, kind, garbage.AsSpan(0, random.Below(garbage.Length)), cluster.Now, silent, out ClusterMap? newer);
+                cluster[0].TryReceive(1, kind, garbage.AsSpan(0, random.Below(garbage.Length)), cluster.Now, outbox, out ClusterMap? newer);
                 newer.ShouldBeNull();
             }
         }
     }
 
-    private sealed class Silence : IGossipOutbox
+    private sealed class NullOutbox : IGossipOutbox
     {
         private readonly ByteWriter _body = new();
 

@@ -7,19 +7,19 @@ namespace Torc.Tests.Core.Membership;
 public sealed class MapDeltaTests
 {
     [Fact]
-    public void A_small_change_of_a_large_map_is_small()
+    public void A_small_change_of_a_large_map_gives_a_small_delta()
     {
         ClusterMap map = GossipCluster.MakeMap(1_000), next = GossipCluster.Next(map);
         byte[] delta = Encode(map, next);
         delta.Length.ShouldBeLessThan(200);
         SameBytes(MapDelta.Apply(delta, map)!, next);
-        byte[] whole = Encode(null, next);
-        whole.Length.ShouldBeGreaterThan(50_000);
-        SameBytes(MapDelta.Apply(whole, map)!, next);
+        byte[] full = Encode(null, next);
+        full.Length.ShouldBeGreaterThan(50_000);
+        SameBytes(MapDelta.Apply(full, map)!, next);
     }
 
     [Fact]
-    public void A_node_that_was_put_in_costs_about_its_own_entry()
+    public void The_delta_for_an_added_node_is_about_the_size_of_its_entry()
     {
         ClusterMap older = GossipCluster.MakeMap(100), newer = WithNode(older);
         byte[] delta = Encode(older, newer);
@@ -28,7 +28,7 @@ public sealed class MapDeltaTests
     }
 
     [Fact]
-    public void What_does_not_fit_the_map_at_hand_is_refused()
+    public void A_corrupt_delta_or_one_for_a_different_map_is_refused()
     {
         ClusterMap first = GossipCluster.MakeMap(5), second = GossipCluster.Next(first), third = GossipCluster.Next(second);
         byte[] delta = Encode(second, third);
@@ -40,8 +40,8 @@ public sealed class MapDeltaTests
         {
             byte[] damaged = [.. delta];
             damaged[at] ^= 0x10;
-            if (MapDelta.Apply(damaged, second) is { } sameInSpiteOfIt)
-                SameBytes(sameInSpiteOfIt, third);
+            if (MapDelta.Apply(damaged, second) is { } applied)
+                SameBytes(applied, third);
             MapDelta.Apply(delta.AsSpan(0, at), second).ShouldBeNull($"length {at}");
         }
     }

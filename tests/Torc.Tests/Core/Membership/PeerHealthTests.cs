@@ -11,17 +11,17 @@ public sealed class PeerHealthTests
     private readonly PeerHealth _health = new(0, new PeerHealthTunables { DownAfterMs = 1_000 });
 
     [Fact]
-    public void A_peer_is_up_while_its_link_is_and_it_was_heard_of_lately()
+    public void A_peer_is_up_while_it_is_connected_and_has_sent_something_recently()
     {
         _health.IsUp(1, At(0)).ShouldBeFalse("never heard of");
         _health.LinkUp(1, At(100));
         _health.IsUp(1, At(1_099)).ShouldBeTrue();
         _health.IsUp(1, At(1_100)).ShouldBeFalse();
-        _health.Heard(1, At(1_050));
+        _health.OnMessage(1, At(1_050));
         _health.IsUp(1, At(1_100)).ShouldBeTrue();
         _health.LinkDown(1);
         _health.IsUp(1, At(1_100)).ShouldBeFalse();
-        _health.Heard(1, At(1_200));
+        _health.OnMessage(1, At(1_200));
         _health.IsUp(1, At(1_200)).ShouldBeFalse("a late message does not bring a link back");
         _health.LinkUp(1, At(5_000));
         _health.IsUp(1, At(5_000)).ShouldBeTrue();
@@ -41,7 +41,7 @@ public sealed class PeerHealthTests
     }
 
     [Fact]
-    public void Half_of_the_round_trip_is_taken_off_and_slow_ones_say_nothing()
+    public void Clock_samples_are_corrected_by_half_the_round_trip_and_slow_ones_are_ignored()
     {
         _health.ObserveClock(1, 1_000, 200_000, At(0, 1_100));
         _health.ClockOffsetMs(1, At(0, 1_100)).ShouldBe(0);
@@ -69,7 +69,7 @@ public sealed class PeerHealthTests
     }
 
     [Fact]
-    public void Clocks_of_members_that_were_removed_count_no_more()
+    public void Clocks_of_removed_members_are_ignored()
     {
         ClusterMap map = Planner.Create([.. Enumerable.Range(0, 3).Select(static id => SampleCluster.Node(id))], 8, 3, SampleCluster.Keyspaces, out _);
         for (ushort peer = 1; peer <= 6; peer++)
@@ -91,7 +91,7 @@ public sealed class PeerHealthTests
     }
 
     [Fact]
-    public void Latency_follows_the_answers()
+    public void The_latency_estimate_follows_recent_replies()
     {
         _health.LatencyMicros(1).ShouldBe(0, "an unmeasured peer counts as fast, so that it gets tried");
         _health.ObserveLatency(1, 1_000);

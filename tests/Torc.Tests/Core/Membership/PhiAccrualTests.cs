@@ -7,7 +7,7 @@ public sealed class PhiAccrualTests
     private static readonly double Deviations = PhiAccrual.DeviationsOf(8);
 
     [Fact]
-    public void Phi_is_about_the_exponent_of_the_normal_tail()
+    public void Phi_approximates_the_negative_log10_of_the_normal_tail_probability()
     {
         PhiAccrual.Phi(0).ShouldBe(Math.Log10(2), 0.001, "half of all heartbeats arrive later than the mean");
         PhiAccrual.Phi(1.2816).ShouldBe(1, 0.02);
@@ -17,7 +17,7 @@ public sealed class PhiAccrualTests
     }
 
     [Fact]
-    public void A_peer_that_was_unsteady_is_given_more_time()
+    public void A_peer_with_irregular_heartbeats_gets_a_longer_timeout()
     {
         var steady = new PhiAccrual(64);
         var unsteady = new PhiAccrual(64);
@@ -40,6 +40,6 @@ public sealed class PhiAccrualTests
     }
 
     [Fact]
-    public void Before_anything_was_seen_the_expected_interval_is_taken() =>
+    public void The_expected_interval_is_used_until_there_are_samples() =>
         new PhiAccrual(4).SilenceMsMax(Deviations, 500, 0).ShouldBe(500);
 }

@@ -9,61 +9,61 @@ public sealed class SlowDisksTests
     private long _micros = 1;
 
     [Fact]
-    public void A_disk_is_slow_when_it_stays_much_slower_than_the_others_and_fast_again_when_it_stays_fast()
+    public void A_disk_is_marked_slow_or_fast_only_after_the_condition_has_lasted()
     {
-        Others(1_000, 2_000);
-        Judge(200_000, SlowDisks.SlowAfterMicros - 1_000_000).ShouldBeFalse("it may be a hiccup");
-        Judge(1_000, 1_000_000).ShouldBeFalse();
-        Judge(200_000, SlowDisks.SlowAfterMicros + 1_000_000).ShouldBeTrue();
-        Judge(SlowDisks.SlowFromMicros - 1, 2 * SlowDisks.FastAfterMicros)
+        SetPeerSyncTimes(1_000, 2_000);
+        IsSlowAfter(200_000, SlowDisks.SlowAfterMicros - 1_000_000).ShouldBeFalse("it may be a hiccup");
+        IsSlowAfter(1_000, 1_000_000).ShouldBeFalse();
+        IsSlowAfter(200_000, SlowDisks.SlowAfterMicros + 1_000_000).ShouldBeTrue();
+        IsSlowAfter(SlowDisks.SlowFromMicros - 1, 2 * SlowDisks.FastAfterMicros)
             .ShouldBeTrue("recovery requires a sync time below half of the threshold");
-        Judge(1_000, SlowDisks.FastAfterMicros - 1_000_000).ShouldBeTrue();
-        Judge(1_000, SlowDisks.FastAfterMicros + 1_000_000).ShouldBeFalse();
+        IsSlowAfter(1_000, SlowDisks.FastAfterMicros - 1_000_000).ShouldBeTrue();
+        IsSlowAfter(1_000, SlowDisks.FastAfterMicros + 1_000_000).ShouldBeFalse();
     }
 
     [Fact]
     public void A_pause_of_the_process_does_not_count_as_time_with_a_slow_disk()
     {
-        Others(1_000, 2_000);
-        Judge(1_000, 1_000_000).ShouldBeFalse();
+        SetPeerSyncTimes(1_000, 2_000);
+        IsSlowAfter(1_000, 1_000_000).ShouldBeFalse();
         _micros += 4_000_000;
         _disks.OnResumed(new Instant(_micros, 0));
-        Judge(1_000_000, 1_000_000).ShouldBeFalse("the sync that the pause interrupted is a single slow sample");
-        Judge(1_000_000, SlowDisks.SlowAfterMicros).ShouldBeTrue();
+        IsSlowAfter(1_000_000, 1_000_000).ShouldBeFalse("the sync that the pause interrupted is a single slow sample");
+        IsSlowAfter(1_000_000, SlowDisks.SlowAfterMicros).ShouldBeTrue();
     }
 
     [Fact]
-    public void Nobody_is_slow_where_all_are_alike()
+    public void A_disk_is_slow_only_if_it_is_both_an_outlier_and_above_the_threshold()
     {
-        Others(150_000, 200_000);
-        Judge(200_000, 60_000_000).ShouldBeFalse();
-        Others(1_000, 200_000);
-        Judge(200_000, 60_000_000).ShouldBeFalse("half of the disks are slow");
-        Others(1_000, 1_000);
-        Judge(SlowDisks.SlowFromMicros, 60_000_000).ShouldBeFalse("slower than others, but fast");
+        SetPeerSyncTimes(150_000, 200_000);
+        IsSlowAfter(200_000, 60_000_000).ShouldBeFalse();
+        SetPeerSyncTimes(1_000, 200_000);
+        IsSlowAfter(200_000, 60_000_000).ShouldBeFalse("half of the disks are slow");
+        SetPeerSyncTimes(1_000, 1_000);
+        IsSlowAfter(SlowDisks.SlowFromMicros, 60_000_000).ShouldBeFalse("slower than others, but fast");
     }
 
     [Fact]
-    public void A_node_alone_is_never_slow_and_others_are_what_they_say()
+    public void A_lone_node_is_never_slow_and_peers_report_their_own_status()
     {
-        Judge(200_000, 60_000_000).ShouldBeFalse();
-        _disks.Hear(1, 200_000, isSlow: true);
-        _disks.Hear(2, 200_000, isSlow: false);
+        IsSlowAfter(200_000, 60_000_000).ShouldBeFalse();
+        _disks.OnReport(1, 200_000, isSlow: true);
+        _disks.OnReport(2, 200_000, isSlow: false);
         (_disks.IsSlow(1), _disks.IsSlow(2), _disks.IsSlow(3)).ShouldBe((true, false, false));
         _disks.Forget(1);
         _disks.IsSlow(1).ShouldBeFalse();
     }
 
-    private void Others(long first, long second)
+    private void SetPeerSyncTimes(long first, long second)
     {
-        _disks.Hear(1, first, isSlow: false);
-        _disks.Hear(2, second, isSlow: false);
+        _disks.OnReport(1, first, isSlow: false);
+        _disks.OnReport(2, second, isSlow: false);
     }
 
-    private bool Judge(long ownMicros, long forMicros)
+    private bool IsSlowAfter(long ownMicros, long forMicros)
     {
         for (long end = _micros + forMicros; _micros < end; _micros += 500_000)
-            _disks.Judge(ownMicros, new Instant(_micros, 0));
+            _disks.Evaluate(ownMicros, new Instant(_micros, 0));
         return _disks.IsOwnSlow;
     }
 }

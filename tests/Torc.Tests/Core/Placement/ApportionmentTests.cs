@@ -7,7 +7,7 @@ namespace Torc.Tests.Core.Placement;
 public sealed class ApportionmentTests
 {
     [Fact]
-    public void Gives_out_every_seat_within_caps_and_one_of_the_share()
+    public void All_seats_are_assigned_within_the_caps_and_within_one_of_each_exact_share()
     {
         for (ulong seed = 0; seed < 3_000; seed++)
         {
@@ -33,6 +33,6 @@ public sealed class ApportionmentTests
     }
 
     [Fact]
-    public void A_full_party_leaves_its_rest_to_the_others() =>
+    public void Seats_above_the_cap_of_a_party_go_to_the_others() =>
         Apportionment.Divide(12, [10, 1, 1], [6, 9, 9]).ShouldBe([6, 3, 3]);
 }

@@ -11,7 +11,7 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
     private const ulong Seeds = 40;
 
     [Fact]
-    public void A_join_moves_replicas_to_the_joining_nodes_alone()
+    public void A_join_moves_replicas_only_to_the_joining_nodes()
     {
         for (ulong seed = 0; seed < Seeds; seed++)
         {
@@ -21,10 +21,10 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
             PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Join(joining));
             ClusterMap after = ChangeSamples.Run(plan, context);
             ushort[] old = [.. map.Nodes.Select(node => node.Id)];
-            int between = plan.Moves.Sum(move => move.Added.Count(old.Contains));
-            if (!ChangeSamples.HasDomains(map.Nodes) && !ChangeSamples.HasDomains(after.Nodes))
-                between.ShouldBe(0, context);
-            ChangeSamples.ShouldBeApart(after, context);
+            int movedToOldNodes = plan.Moves.Sum(move => move.Added.Count(old.Contains));
+            if (!ChangeSamples.HasFailureDomains(map.Nodes) && !ChangeSamples.HasFailureDomains(after.Nodes))
+                movedToOldNodes.ShouldBe(0, context);
+            ChangeSamples.ShouldSpreadReplicas(after, context);
             ChangeSamples.ShouldBeNearShares(after, plan, 2, context);
             after.Nodes.Select(node => node.Id).ShouldBe(old.Concat(Enumerable.Range(map.NextNodeId(), joining.Length).Select(id => (ushort)id)), context);
         }
@@ -38,13 +38,13 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
     [InlineData(5, 1024)]
     [InlineData(50, 256)]
     [InlineData(50, 1024)]
-    public void A_join_to_equal_nodes_moves_its_share_and_no_more(int nodes, int partitions)
+    public void A_node_that_joins_equally_weighted_nodes_receives_its_share_and_nothing_else_moves(int nodes, int partitions)
     {
         ClusterMap map = Planner.Create(SampleCluster.Nodes(nodes), partitions, 3, SampleCluster.Keyspaces, out _);
         PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Join([SampleCluster.Node(99)]));
         ClusterMap after = ChangeSamples.Run(plan, $"{nodes} nodes, {partitions} partitions");
         int replicas = partitions * 3;
-        int[] held = [.. after.Nodes.Select(node => ChangeSamples.Held(after, node.Id))];
+        int[] held = [.. after.Nodes.Select(node => ChangeSamples.ReplicasOn(after, node.Id))];
         output.WriteLine($"| {nodes} → {nodes + 1} | {partitions} | {plan.ReplicasMoved} of {replicas} | {plan.ShareMoved:P2} | {1.0 / (nodes + 1):P2} | "
             + $"{plan.Moves.Sum(move => move.Added.Count(id => id < nodes))} | {held.Min()} to {held.Max()} |");
         plan.ReplicasMoved.ShouldBeInRange(replicas / (nodes + 1), (replicas + nodes) / (nodes + 1));
@@ -66,10 +66,10 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
             PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Leave(leaving));
             ClusterMap after = ChangeSamples.Run(plan, context);
             after.Removed.ShouldBe(leaving.Select(id => new RemovedNode(id, map.NodeOf(id)!.Birth)), context);
-            if (!ChangeSamples.HasDomains(map.Nodes))
+            if (!ChangeSamples.HasFailureDomains(map.Nodes))
                 plan.Moves.ShouldAllBe(move => move.Added.Count <= move.Dropped.Count && move.Dropped.All(id => leaving.Contains(id)), context);
-            ChangeSamples.ShouldBeApart(after, context);
-            if (!ChangeSamples.HasDomains(map.Nodes) && map.Nodes.All(node => node.Weight == 1))
+            ChangeSamples.ShouldSpreadReplicas(after, context);
+            if (!ChangeSamples.HasFailureDomains(map.Nodes) && map.Nodes.All(node => node.Weight == 1))
                 ChangeSamples.ShouldBeNearShares(after, plan, 2, context);
         }
     }
@@ -85,7 +85,7 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
             PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Replace(old.Id, old with { Birth = 7 }));
             ClusterMap after = ChangeSamples.Run(plan, context);
             ushort fresh = (ushort)map.NextNodeId();
-            plan.Moves.Count.ShouldBe(ChangeSamples.Held(map, old.Id), context);
+            plan.Moves.Count.ShouldBe(ChangeSamples.ReplicasOn(map, old.Id), context);
             plan.Moves.ShouldAllBe(move => move.Added.Single() == fresh && move.Dropped.Single() == old.Id, context);
             after.IsRemoved(old.Id).ShouldBeTrue();
             after.NodeOf(fresh)!.PeerAddress.ShouldBe(old.PeerAddress, "a replacement may take over the address");
@@ -93,7 +93,7 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Weights_and_the_replication_factor_change_by_the_same_road()
+    public void Changing_a_weight_or_the_replication_factor_gives_a_valid_balanced_placement()
     {
         for (ulong seed = 0; seed < Seeds; seed++)
         {
@@ -104,11 +104,11 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
                 : new ChangeRequest.Weight(map.Nodes[random.Below(map.Nodes.Count)].Id, 1 + random.Below(4));
             PlacementPlan plan = ChangePlanner.Plan(map, request);
             ClusterMap after = ChangeSamples.Run(plan, context);
-            int copies = Math.Min(after.ReplicationFactor, after.Nodes.Count);
+            int replicaCount = Math.Min(after.ReplicationFactor, after.Nodes.Count);
             for (int partition = 0; partition < after.PartitionCount; partition++)
-                after.ReplicasOf(partition).Length.ShouldBe(copies, context);
-            ChangeSamples.ShouldBeApart(after, context);
-            if (!ChangeSamples.HasDomains(map.Nodes))
+                after.ReplicasOf(partition).Length.ShouldBe(replicaCount, context);
+            ChangeSamples.ShouldSpreadReplicas(after, context);
+            if (!ChangeSamples.HasFailureDomains(map.Nodes))
                 ChangeSamples.ShouldBeNearShares(after, plan, 2, context);
         }
     }
@@ -119,7 +119,7 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
         ClusterMap map = Planner.Create(SampleCluster.Nodes(5), 256, 3, [], out _);
         PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Weight(2, 2));
         ClusterMap after = ChangeSamples.Run(plan, "one of five twice as big");
-        int gained = ChangeSamples.Held(after, 2) - ChangeSamples.Held(map, 2);
+        int gained = ChangeSamples.ReplicasOn(after, 2) - ChangeSamples.ReplicasOn(map, 2);
         gained.ShouldBeInRange(101, 103, "768 × 2/6 instead of 768 / 5");
         plan.ReplicasMoved.ShouldBeLessThanOrEqualTo(gained + 2);
     }
@@ -130,17 +130,17 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
         for (ulong seed = 0; seed < Seeds; seed++)
         {
             var random = new SeededRandom(seed);
-            int nodes = 4 + random.Below(30), partitions = 64 << random.Below(3), copies = 1 + random.Below(2);
-            string context = $"seed {seed}: {nodes} nodes, {partitions} partitions, from 3 to {copies} copies";
+            int nodes = 4 + random.Below(30), partitions = 64 << random.Below(3), replicaCount = 1 + random.Below(2);
+            string context = $"seed {seed}: {nodes} nodes, {partitions} partitions, from 3 to {replicaCount} copies";
             ClusterMap map = Planner.Create(SampleCluster.Nodes(nodes), partitions, 3, [], out _);
-            PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.ReplicationFactor(copies));
+            PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.ReplicationFactor(replicaCount));
             plan.ReplicasMoved.ShouldBeLessThanOrEqualTo(nodes / 4, context);
             ChangeSamples.ShouldBeNearShares(ChangeSamples.Run(plan, context), plan, 2, context);
         }
     }
 
     [Fact]
-    public void First_places_stay_even()
+    public void First_replicas_stay_evenly_distributed_as_the_cluster_grows()
     {
         ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 256, 3, [], out _);
         for (int number = 0; number < 9; number++)
@@ -148,14 +148,14 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
             map = ChangeSamples.Run(ChangePlanner.Plan(map, new ChangeRequest.Join([SampleCluster.Node(50 + number)])), "growing");
             foreach (NodeInfo node in map.Nodes)
             {
-                int firsts = Enumerable.Range(0, 256).Count(partition => map.ReplicasOf(partition)[0] == node.Id);
-                firsts.ShouldBeInRange(256 / map.Nodes.Count - 8, 256 / map.Nodes.Count + 8, $"node {node.Id} of {map.Nodes.Count}");
+                int firstReplicas = Enumerable.Range(0, 256).Count(partition => map.ReplicasOf(partition)[0] == node.Id);
+                firstReplicas.ShouldBeInRange(256 / map.Nodes.Count - 8, 256 / map.Nodes.Count + 8, $"node {node.Id} of {map.Nodes.Count}");
             }
         }
     }
 
     [Fact]
-    public void A_join_leaves_first_places_within_two_of_even()
+    public void After_a_join_each_node_is_within_two_of_its_share_of_first_replicas()
     {
         for (ulong seed = 0; seed < Seeds; seed++)
         {
@@ -166,14 +166,14 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
             map = ChangeSamples.Run(ChangePlanner.Plan(map, new ChangeRequest.Join([SampleCluster.Node(99)])), context);
             foreach (NodeInfo node in map.Nodes)
             {
-                double firsts = Enumerable.Range(0, partitions).Count(at => map.ReplicasOf(at)[0] == node.Id);
-                firsts.ShouldBe(partitions / (nodes + 1.0), tolerance: 2, $"{context}: node {node.Id}");
+                double firstReplicas = Enumerable.Range(0, partitions).Count(at => map.ReplicasOf(at)[0] == node.Id);
+                firstReplicas.ShouldBe(partitions / (nodes + 1.0), tolerance: 2, $"{context}: node {node.Id}");
             }
         }
     }
 
     [Fact]
-    public void The_same_question_has_the_same_answer_whatever_the_order_of_the_nodes()
+    public void A_decoded_copy_of_a_map_gives_the_same_plan()
     {
         ClusterMap map = ChangeSamples.Cluster(new SeededRandom(5), out _);
         ClusterMap.TryDecode(map.Bytes(), out ClusterMap? read).ShouldBeTrue();
@@ -182,7 +182,7 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Keyspaces_change_without_moves()
+    public void Changing_database_settings_moves_no_replicas()
     {
         ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 8, 3, SampleCluster.Keyspaces, out _);
         KeyspaceSettings changed = SampleCluster.Keyspaces[1] with { Read = ConsistencyLevel.All };
@@ -194,7 +194,7 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void What_cannot_be_is_refused_in_words()
+    public void Invalid_requests_are_refused_with_a_reason()
     {
         ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 8, 3, SampleCluster.Keyspaces, out _);
         Refusal(map, new ChangeRequest.Leave([0, 1, 2])).ShouldContain("must remain");
@@ -214,7 +214,7 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void New_nodes_in_a_rack_that_is_taken_are_planned_with_a_warning_that_says_what_to_do()
+    public void Joining_an_occupied_rack_is_planned_with_a_warning_that_suggests_a_fix()
     {
         ClusterMap map = Planner.Create([.. Enumerable.Range(0, 3).Select(id => SampleCluster.Node(id, 1, "dc1", $"rack{id + 1}"))], 256, 3, [], out _);
 
@@ -229,7 +229,7 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_leave_that_leaves_too_few_is_planned_with_a_warning()
+    public void A_leave_that_drops_below_the_replication_factor_is_planned_with_a_warning()
     {
         ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 8, 3, [], out _);
         PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Leave([2]));

@@ -15,25 +15,25 @@ internal static class ChangeSamples
     public static ClusterMap Cluster(SeededRandom random, out string context)
     {
         int nodes = random.Chance(0.5) ? 2 + random.Below(8) : 2 + random.Below(59);
-        int partitions = 64 << random.Below(4), copies = 1 + random.Below(5);
-        int centres = random.Chance(0.5) ? 1 : 1 + random.Below(3), racks = centres == 1 && random.Chance(0.6) ? 1 : 1 + random.Below(4);
+        int partitions = 64 << random.Below(4), replicaCount = 1 + random.Below(5);
+        int centers = random.Chance(0.5) ? 1 : 1 + random.Below(3), racks = centers == 1 && random.Chance(0.6) ? 1 : 1 + random.Below(4);
         int weights = random.Chance(0.5) ? 1 : 4;
-        context = $"{nodes} nodes, {partitions} partitions, {copies} copies, {centres} centres, {racks} racks, weights to {weights}";
+        context = $"{nodes} nodes, {partitions} partitions, {replicaCount} copies, {centers} centres, {racks} racks, weights to {weights}";
         NodeInfo[] members = [.. Enumerable.Range(0, nodes).Select(id =>
-            SampleCluster.Node(id * 2, 1 + random.Below(weights), $"dc{random.Below(centres)}", $"r{random.Below(racks)}"))];
-        return Planner.Create(members, partitions, copies, SampleCluster.Keyspaces, out _);
+            SampleCluster.Node(id * 2, 1 + random.Below(weights), $"dc{random.Below(centers)}", $"r{random.Below(racks)}"))];
+        return Planner.Create(members, partitions, replicaCount, SampleCluster.Keyspaces, out _);
     }
 
     /// <summary>Creates a node to join, with the weight, data center and rack of a random member.</summary>
     public static NodeInfo Newcomer(SeededRandom random, ClusterMap map, int number)
     {
-        NodeInfo like = map.Nodes[random.Below(map.Nodes.Count)];
-        return SampleCluster.Node(0, like.Weight, like.DataCentre, like.Rack) with { PeerAddress = $"new{number}:1", Birth = (ulong)number + 50_000 };
+        NodeInfo template = map.Nodes[random.Below(map.Nodes.Count)];
+        return SampleCluster.Node(0, template.Weight, template.DataCenter, template.Rack) with { PeerAddress = $"new{number}:1", Birth = (ulong)number + 50_000 };
     }
 
-    public static bool HasDomains(IEnumerable<NodeInfo> nodes) => nodes.Select(node => (node.DataCentre, node.Rack)).Distinct().Count() > 1;
+    public static bool HasFailureDomains(IEnumerable<NodeInfo> nodes) => nodes.Select(node => (node.DataCenter, node.Rack)).Distinct().Count() > 1;
 
-    public static int Held(ClusterMap map, ushort node) => Enumerable.Range(0, map.PartitionCount).Count(partition => map.IsReplica(partition, node));
+    public static int ReplicasOn(ClusterMap map, ushort node) => Enumerable.Range(0, map.PartitionCount).Count(partition => map.IsReplica(partition, node));
 
     /// <summary>
     /// Runs a plan to completion in batches of moves. Every intermediate map is built, which also validates it.
@@ -61,20 +61,20 @@ internal static class ChangeSamples
     /// <summary>
     /// Asserts that each partition's replicas are in distinct data centers and racks, where there are enough of them.
     /// </summary>
-    public static void ShouldBeApart(ClusterMap map, string context)
+    public static void ShouldSpreadReplicas(ClusterMap map, string context)
     {
-        int copies = map.ReplicasOf(0).Length;
-        int centres = map.Nodes.Select(node => node.DataCentre).Distinct().Count();
+        int replicaCount = map.ReplicasOf(0).Length;
+        int centers = map.Nodes.Select(node => node.DataCenter).Distinct().Count();
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {
             NodeInfo[] replicas = [.. map.ReplicasOf(partition).ToArray().Select(id => map.NodeOf(id)!)];
-            if (copies <= centres)
-                replicas.Select(node => node.DataCentre).Distinct().Count().ShouldBe(copies, $"{context}: data centres of partition {partition}");
-            foreach (IGrouping<string, NodeInfo> centre in replicas.GroupBy(node => node.DataCentre))
+            if (replicaCount <= centers)
+                replicas.Select(node => node.DataCenter).Distinct().Count().ShouldBe(replicaCount, $"{context}: data centres of partition {partition}");
+            foreach (IGrouping<string, NodeInfo> center in replicas.GroupBy(node => node.DataCenter))
             {
-                int racks = map.Nodes.Where(node => node.DataCentre == centre.Key).Select(node => node.Rack).Distinct().Count();
-                if (centre.Count() <= racks)
-                    centre.Select(node => node.Rack).Distinct().Count().ShouldBe(centre.Count(), $"{context}: racks of partition {partition} in {centre.Key}");
+                int racks = map.Nodes.Where(node => node.DataCenter == center.Key).Select(node => node.Rack).Distinct().Count();
+                if (center.Count() <= racks)
+                    center.Select(node => node.Rack).Distinct().Count().ShouldBe(center.Count(), $"{context}: racks of partition {partition} in {center.Key}");
             }
         }
     }
@@ -87,15 +87,15 @@ internal static class ChangeSamples
     {
         if (plan.Warnings.Any(warning => warning.Contains("over weights")))
         {
-            HasDomains(map.Nodes).ShouldBeTrue($"{context}: {plan.Warnings[0]}");
+            HasFailureDomains(map.Nodes).ShouldBeTrue($"{context}: {plan.Warnings[0]}");
             return;
         }
-        int copies = map.ReplicasOf(0).Length;
+        int replicaCount = map.ReplicasOf(0).Length;
         long[] caps = [.. map.Nodes.Select(_ => (long)map.PartitionCount)];
-        int[] shares = Apportionment.Divide(map.PartitionCount * copies, [.. map.Nodes.Select(node => (long)node.Weight)], caps);
-        if (HasDomains(map.Nodes))
+        int[] shares = Apportionment.Divide(map.PartitionCount * replicaCount, [.. map.Nodes.Select(node => (long)node.Weight)], caps);
+        if (HasFailureDomains(map.Nodes))
             return;
         for (int index = 0; index < shares.Length; index++)
-            Math.Abs(Held(map, map.Nodes[index].Id) - shares[index]).ShouldBeLessThanOrEqualTo(tolerance, $"{context}: node {map.Nodes[index].Id}");
+            Math.Abs(ReplicasOn(map, map.Nodes[index].Id) - shares[index]).ShouldBeLessThanOrEqualTo(tolerance, $"{context}: node {map.Nodes[index].Id}");
     }
 }

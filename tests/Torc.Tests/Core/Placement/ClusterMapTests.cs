@@ -8,7 +8,7 @@ namespace Torc.Tests.Core.Placement;
 public sealed class ClusterMapTests
 {
     [Fact]
-    public void Goes_there_and_back()
+    public void A_map_round_trips_through_its_encoding()
     {
         for (ulong seed = 0; seed < 50; seed++)
         {
@@ -41,26 +41,26 @@ public sealed class ClusterMapTests
 
     /// <summary>This encoding exists from cluster level 3 on.</summary>
     [Fact]
-    public void Encoding_with_a_number_for_each_data_centre_is_frozen()
+    public void Encoding_of_a_replication_factor_per_data_center_is_frozen()
     {
         var node = new NodeInfo(3, "h:1", "h", 6379, 8379, "d", "r", 2, 0x0102030405060708);
-        ReplicationFactor copies = ReplicationFactor.Of([new("d", 3), new("a", 2)], out _)!;
-        ClusterMap map = Planner.Create([node], 1, copies, SampleCluster.Keyspaces, out _);
+        ReplicationFactor factor = ReplicationFactor.Of([new("d", 3), new("a", 2)], out _)!;
+        ClusterMap map = Planner.Create([node], 1, factor, SampleCluster.Keyspaces, out _);
         string hex = Convert.ToHexString(map.Bytes());
         hex[..2].ShouldBe("09");
         hex[18..].ShouldStartWith(
             "0100000000000000" + "01000000" + "05" + "02" + "0100000061" + "02" + "0100000064" + "03"
             + "0100" + "0300" + "0807060504030201");
         ClusterMap.TryDecode(map.Bytes(), out ClusterMap? read).ShouldBeTrue();
-        read!.Copies.ShouldBe(copies);
+        read!.WantedReplicas.ShouldBe(factor);
         read.Bytes().ShouldBe(map.Bytes());
         byte[] bytes = map.Bytes();
         foreach ((int at, byte wrong) in new (int, byte)[] { (21, 4), (22, 0), (22, 1), (27, (byte)'e'), (28, 0), (28, 3) })
         {
-            byte kept = bytes[at];
+            byte original = bytes[at];
             bytes[at] = wrong;
             ClusterMap.TryDecode(bytes, out _).ShouldBeFalse($"byte {at} as {wrong}");
-            bytes[at] = kept;
+            bytes[at] = original;
         }
         ClusterMap.TryDecode(bytes, out _).ShouldBeTrue();
     }
@@ -75,10 +75,10 @@ public sealed class ClusterMapTests
         ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 4, 3, [], out _);
         byte[] bytes = ChangeSteps.SetUsers(map, "ada"u8.ToArray()).Bytes();
 
-        bytes[map.Bytes().Length..].ShouldBe([.. DatabaseMapping.Own.All, 3, 0, 0, 0, .. "ada"u8]);
+        bytes[map.Bytes().Length..].ShouldBe([.. DatabaseMapping.Identity.All, 3, 0, 0, 0, .. "ada"u8]);
         ClusterMap.TryDecode(bytes, out ClusterMap? read).ShouldBeTrue();
         ChangeSteps.SwapKeyspaces(read!, 0, 1).Users.ToArray().ShouldBe("ada"u8.ToArray());
-        ClusterMap.TryDecode([.. map.Bytes(), .. DatabaseMapping.Own.All, 0, 0, 0, 0], out _).ShouldBeFalse("one map has one encoding");
+        ClusterMap.TryDecode([.. map.Bytes(), .. DatabaseMapping.Identity.All, 0, 0, 0, 0], out _).ShouldBeFalse("one map has one encoding");
     }
 
     [Fact]
@@ -87,15 +87,15 @@ public sealed class ClusterMapTests
         ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 4, 3, [], out _);
         byte[] bytes = ChangeSteps.SetIndexes(map, "i"u8.ToArray()).Bytes();
 
-        bytes[map.Bytes().Length..].ShouldBe([.. DatabaseMapping.Own.All, 0, 0, 0, 0, 1, 0, 0, 0, .. "i"u8]);
+        bytes[map.Bytes().Length..].ShouldBe([.. DatabaseMapping.Identity.All, 0, 0, 0, 0, 1, 0, 0, 0, .. "i"u8]);
         ClusterMap.TryDecode(bytes, out ClusterMap? read).ShouldBeTrue();
         ClusterMap.TryDecode(ChangeSteps.SetUsers(read!, "ada"u8.ToArray()).Bytes(), out read).ShouldBeTrue();
         read!.Indexes.ToArray().ShouldBe("i"u8.ToArray());
-        ClusterMap.TryDecode([.. map.Bytes(), .. DatabaseMapping.Own.All, 1, 0, 0, 0, 7, 0, 0, 0, 0], out _).ShouldBeFalse("one map has one encoding");
+        ClusterMap.TryDecode([.. map.Bytes(), .. DatabaseMapping.Identity.All, 1, 0, 0, 0, 7, 0, 0, 0, 0], out _).ShouldBeFalse("one map has one encoding");
     }
 
     [Fact]
-    public void Encoding_of_places_of_keyspaces_is_frozen()
+    public void Encoding_of_the_database_mapping_is_frozen()
     {
         ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 2, 3, SampleCluster.Keyspaces, out _);
         ClusterMap swapped = ChangeSteps.SwapKeyspaces(map, 1, 15);
@@ -104,10 +104,10 @@ public sealed class ClusterMapTests
         swapped.Bytes().Length.ShouldBe(map.Bytes().Length + 16);
         ChangeSteps.SwapKeyspaces(swapped, 15, 1).Bytes().Length.ShouldBe(map.Bytes().Length);
         ClusterMap.TryDecode(swapped.Bytes(), out ClusterMap? read).ShouldBeTrue();
-        (read!.Places.PlaceOf(1), read.Places.NameOf(1), read.Places.PlaceOf(254)).ShouldBe(((byte)15, (byte)15, (byte)254));
+        (read!.StorageIds.StorageIdOf(1), read.StorageIds.DatabaseOf(1), read.StorageIds.StorageIdOf(254)).ShouldBe(((byte)15, (byte)15, (byte)254));
         (read.IsSloppy(0), read.IsSloppy(15), read.IsSloppy(1)).ShouldBe(
             (map.IsSloppy(0), map.IsSloppy(1), map.IsSloppy(15)), "settings stay with the database number");
-        ClusterMap.TryDecode([.. map.Bytes(), .. DatabaseMapping.Own.All], out _).ShouldBeFalse("one map has one encoding");
+        ClusterMap.TryDecode([.. map.Bytes(), .. DatabaseMapping.Identity.All], out _).ShouldBeFalse("one map has one encoding");
         ClusterMap.TryDecode([.. swapped.Bytes()[..^1], 2], out _).ShouldBeFalse("the mapping has a duplicate");
         Should.Throw<InvariantException>(() => ChangeSteps.SwapKeyspaces(
             Planner.Create(SampleCluster.Nodes(3), 2, 3, SampleCluster.Keyspaces, out _, 4), 1, 15));
@@ -126,7 +126,7 @@ public sealed class ClusterMapTests
     }
 
     [Fact]
-    public void Tells_what_is_pending_what_is_planned_and_who_is_fenced()
+    public void A_map_reports_pending_moves_planned_moves_and_removed_nodes()
     {
         ClusterMap map = Changing();
         ClusterMap.TryDecode(map.Bytes(), out ClusterMap? read).ShouldBeTrue();
@@ -143,11 +143,11 @@ public sealed class ClusterMapTests
     }
 
     [Fact]
-    public void Looking_up_replicas_takes_no_memory()
+    public void Looking_up_replicas_does_not_allocate()
     {
         ClusterMap map = Changing();
         long replicas = 0;
-        Allocations.Least(() =>
+        Allocations.MinBytes(() =>
         {
             replicas = 0;
             for (int time = 0; time < 1_000; time++)
@@ -157,7 +157,7 @@ public sealed class ClusterMapTests
     }
 
     [Fact]
-    public void Tells_which_keyspaces_are_sloppy()
+    public void A_map_reports_which_databases_use_sloppy_quorums()
     {
         ClusterMap map = Planner.Create([SampleCluster.Node(0)], 1, 3, SampleCluster.Keyspaces, out _);
         ClusterMap.TryDecode(map.Bytes(), out ClusterMap? read).ShouldBeTrue();
@@ -174,7 +174,7 @@ public sealed class ClusterMapTests
 
     [Theory]
     [MemberData(nameof(Faults))]
-    public void Contradictions_are_refused(string fault)
+    public void Inconsistent_maps_are_refused(string fault)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(Changing());
         switch (fault)
@@ -206,11 +206,11 @@ public sealed class ClusterMapTests
     [Fact]
     public void Truncated_or_changed_bytes_are_refused_or_another_valid_map()
     {
-        Mutilate(Planner.Create(SampleCluster.Nodes(4), 8, 3, SampleCluster.Keyspaces, out _).Bytes());
-        Mutilate(Changing().Bytes());
+        CheckCorruptions(Planner.Create(SampleCluster.Nodes(4), 8, 3, SampleCluster.Keyspaces, out _).Bytes());
+        CheckCorruptions(Changing().Bytes());
     }
 
-    private static void Mutilate(byte[] bytes)
+    private static void CheckCorruptions(byte[] bytes)
     {
         for (int length = 0; length < bytes.Length; length++)
             ClusterMap.TryDecode(bytes.AsSpan(0, length), out _).ShouldBeFalse($"length {length}");
@@ -225,7 +225,7 @@ public sealed class ClusterMapTests
     }
 
     [Fact]
-    public void Slots_and_partitions_cover_each_other()
+    public void Partitions_cover_all_slots_without_gaps_or_overlap()
     {
         ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 256, 3, [], out _);
         int next = 0;
@@ -241,7 +241,7 @@ public sealed class ClusterMapTests
     }
 
     [Fact]
-    public void Knows_its_nodes_and_keyspaces()
+    public void Nodes_and_databases_can_be_looked_up_by_ID()
     {
         ClusterMap map = Planner.Create([SampleCluster.Node(5), SampleCluster.Node(2)], 4, 1, SampleCluster.Keyspaces, out _);
         map.NodeOf(5)!.Host.ShouldBe("node5");
@@ -254,7 +254,7 @@ public sealed class ClusterMapTests
     }
 
     [Fact]
-    public void What_is_not_a_map_is_a_bug_of_the_caller()
+    public void Invalid_planner_arguments_violate_an_invariant()
     {
         Should.Throw<InvariantException>(() => Planner.Create(SampleCluster.Nodes(3), 12, 3, [], out _));
         Should.Throw<InvariantException>(() => Planner.Create(SampleCluster.Nodes(3), 8, 0, [], out _));

@@ -9,30 +9,30 @@ namespace Torc.Tests.Core.Placement;
 /// Tests replication factors per data center. Each data center must have exactly its configured number of replicas, in
 /// the initial map and after every change.
 /// </summary>
-public sealed class DataCentreReplicasTests(ITestOutputHelper output)
+public sealed class DataCenterReplicasTests(ITestOutputHelper output)
 {
     private const ulong Seeds = 40;
 
     [Fact]
-    public void Each_data_centre_has_the_number_that_was_asked_for()
+    public void Each_data_center_has_its_configured_number_of_replicas()
     {
         for (ulong seed = 0; seed < 200; seed++)
         {
             ClusterMap map = Cluster(new SeededRandom(seed), out IReadOnlyList<string> warnings, out string context);
-            ShouldBeAsWanted(map, context);
-            foreach (DataCentreReplicas centre in map.Copies.ByDataCentre)
+            ShouldMatchFactor(map, context);
+            foreach (DataCenterReplicas center in map.WantedReplicas.ByDataCenter)
             {
-                NodeInfo[] nodes = [.. map.Nodes.Where(node => node.DataCentre == centre.DataCentre)];
-                bool isShort = nodes.Length < centre.Copies;
+                NodeInfo[] nodes = [.. map.Nodes.Where(node => node.DataCenter == center.DataCenter)];
+                bool isShort = nodes.Length < center.Replicas;
                 warnings.Any(warning =>
-                    warning.Contains($"Data center {centre.DataCentre} should have")).ShouldBe(isShort, context);
-                ShouldFollowWeights(map, nodes, Math.Min(centre.Copies, nodes.Length), warnings, 1, context);
+                    warning.Contains($"Data center {center.DataCenter} should have")).ShouldBe(isShort, context);
+                ShouldFollowWeights(map, nodes, Math.Min(center.Replicas, nodes.Length), warnings, 1, context);
             }
         }
     }
 
     [Fact]
-    public void Every_change_keeps_the_numbers_and_moves_nothing_between_data_centres()
+    public void Changes_keep_the_replica_counts_and_move_nothing_between_data_centers()
     {
         for (ulong seed = 0; seed < Seeds; seed++)
         {
@@ -40,16 +40,16 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
             ClusterMap map = Cluster(random, out _, out string context);
             for (int change = 0; change < 4; change++)
             {
-                ChangeRequest request = Change(random, map);
+                ChangeRequest request = RandomChange(random, map);
                 PlacementPlan plan = ChangePlanner.Plan(map, request);
                 if (plan.Refusal is not null)
                     continue;
                 context += $"; {request.GetType().Name}";
                 ClusterMap after = ChangeSamples.Run(plan, context);
-                ShouldBeAsWanted(after, context);
-                after.Copies.ShouldBe(request is ChangeRequest.ReplicationFactor factor ? factor.Copies : map.Copies, context);
+                ShouldMatchFactor(after, context);
+                after.WantedReplicas.ShouldBe(request is ChangeRequest.ReplicationFactor factor ? factor.Factor : map.WantedReplicas, context);
                 if (request is not ChangeRequest.ReplicationFactor)
-                    ShouldStayApart(map, plan, context);
+                    ShouldMoveWithinDataCenters(map, plan, context);
                 map = after;
             }
         }
@@ -62,12 +62,12 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
     [InlineData(3, 256)]
     [InlineData(5, 256)]
     [InlineData(50, 1024)]
-    public void A_join_moves_its_share_of_its_data_centre_and_no_more(int nodes, int partitions)
+    public void A_joining_node_receives_its_share_of_its_data_center_and_nothing_else_moves(int nodes, int partitions)
     {
         NodeInfo[] members =
             [.. Enumerable.Range(0, nodes).Select(id => SampleCluster.Node(id, 1, "dc1")),
             .. Enumerable.Range(0, 4).Select(id => SampleCluster.Node(100 + id, 1, "dc2"))];
-        ClusterMap map = Planner.Create(members, partitions, Wanted("dc1:3,dc2:2"), [], out IReadOnlyList<string> warnings);
+        ClusterMap map = Planner.Create(members, partitions, ParseFactor("dc1:3,dc2:2"), [], out IReadOnlyList<string> warnings);
         warnings.ShouldBeEmpty();
         PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Join([SampleCluster.Node(200, 1, "dc1")]));
         ClusterMap after = ChangeSamples.Run(plan, $"{nodes} nodes");
@@ -77,19 +77,19 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
             $"| {nodes} → {nodes + 1} of dc1 beside 4 of dc2 | {partitions} | {plan.ReplicasMoved} of {replicas} "
             + $"in dc1 | {(double)plan.ReplicasMoved / replicas:P2} | {1.0 / (nodes + 1):P2} |");
         plan.ReplicasMoved.ShouldBeInRange(replicas / (nodes + 1), (replicas + nodes) / (nodes + 1));
-        plan.Moves.ShouldAllBe(move => move.Added.Count == 1 && move.Added[0] == joined && map.NodeOf(move.Dropped.Single())!.DataCentre == "dc1");
+        plan.Moves.ShouldAllBe(move => move.Added.Count == 1 && move.Added[0] == joined && map.NodeOf(move.Dropped.Single())!.DataCenter == "dc1");
         plan.Warnings.ShouldBeEmpty();
     }
 
     [Fact]
-    public void Warns_of_too_few_nodes_and_of_a_data_centre_without_copies()
+    public void The_planner_warns_of_too_few_nodes_and_of_a_data_center_without_replicas()
     {
-        ClusterMap map = Planner.Create(TwoAndOne(), 8, Wanted("dc1:2,dc2:3"), [], out IReadOnlyList<string> few);
+        ClusterMap map = Planner.Create(ThreeNodesInTwoSites(), 8, ParseFactor("dc1:2,dc2:3"), [], out IReadOnlyList<string> few);
         few.ShouldHaveSingleItem().ShouldBe(
             "Data center dc2 should have 3 replicas of each key but has only 1 nodes, so each key has 1 there.");
         map.ReplicationFactor.ShouldBe(5);
         map.ReplicasPerPartition.ShouldBe(3);
-        Planner.Create(TwoAndOne(), 8, Wanted("dc1:2"), [], out IReadOnlyList<string> none);
+        Planner.Create(ThreeNodesInTwoSites(), 8, ParseFactor("dc1:2"), [], out IReadOnlyList<string> none);
         none.ShouldHaveSingleItem().ShouldContain("dc2 has no replicas");
         PlacementPlan last = ChangePlanner.Plan(map, new ChangeRequest.Leave([2]));
         last.Warnings.ShouldHaveSingleItem().ShouldContain("has only 0 nodes, so each key has 0 there");
@@ -97,13 +97,13 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void What_cannot_be_is_refused_in_words()
+    public void Invalid_requests_are_refused_with_a_reason()
     {
-        ClusterMap map = Planner.Create(TwoAndOne(), 8, Wanted("dc1:2"), [], out _);
-        Refusal(map, new ChangeRequest.ReplicationFactor(Wanted("dc1:2,dc9:1"))).ShouldBe(
+        ClusterMap map = Planner.Create(ThreeNodesInTwoSites(), 8, ParseFactor("dc1:2"), [], out _);
+        Refusal(map, new ChangeRequest.ReplicationFactor(ParseFactor("dc1:2,dc9:1"))).ShouldBe(
             "No node is in data center dc9. There are nodes in dc1, dc2.");
-        Refusal(Planner.Create(TwoAndOne(), 8, 2, [], out _, ClusterLevel.Oldest),
-            new ChangeRequest.ReplicationFactor(Wanted("dc1:2"))).ShouldContain("requires cluster level 3");
+        Refusal(Planner.Create(ThreeNodesInTwoSites(), 8, 2, [], out _, ClusterLevel.Oldest),
+            new ChangeRequest.ReplicationFactor(ParseFactor("dc1:2"))).ShouldContain("requires cluster level 3");
         Refusal(map, new ChangeRequest.Leave([0, 1])).ShouldContain(
             "No node would remain in a data center that stores replicas (dc1:2)");
         Refusal(map, new ChangeRequest.Replace(0, SampleCluster.Node(9, 1, "dc2"))).ShouldContain(
@@ -111,24 +111,24 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void One_number_becomes_a_number_for_each_and_back()
+    public void A_global_replication_factor_can_be_changed_to_one_per_data_center_and_back()
     {
         NodeInfo[] nodes = [.. Enumerable.Range(0, 6).Select(id => SampleCluster.Node(id, 1, $"dc{id % 2 + 1}"))];
         ClusterMap map = Planner.Create(nodes, 64, 4, [], out _);
-        PlacementPlan same = ChangePlanner.Plan(map, new ChangeRequest.ReplicationFactor(Wanted("dc1:2,dc2:2")));
+        PlacementPlan same = ChangePlanner.Plan(map, new ChangeRequest.ReplicationFactor(ParseFactor("dc1:2,dc2:2")));
         same.ReplicasMoved.ShouldBe(0, "the four replicas were already split two and two");
-        PlacementPlan more = ChangePlanner.Plan(ChangeSamples.Run(same, "2 and 2"), new ChangeRequest.ReplicationFactor(Wanted("dc1:3,dc2:1")));
+        PlacementPlan more = ChangePlanner.Plan(ChangeSamples.Run(same, "2 and 2"), new ChangeRequest.ReplicationFactor(ParseFactor("dc1:3,dc2:1")));
         more.Moves.ShouldAllBe(move => move.Added.Count == 1 && move.Added[0] % 2 == 0 && move.Dropped.Count == 1 && move.Dropped[0] % 2 == 1);
         ClusterMap back = ChangeSamples.Run(ChangePlanner.Plan(ChangeSamples.Run(more, "3 and 1"), new ChangeRequest.ReplicationFactor(4)), "4 again");
-        back.Copies.IsByDataCentre.ShouldBeFalse();
-        ChangeSamples.ShouldBeApart(back, "4 again");
+        back.WantedReplicas.IsByDataCenter.ShouldBeFalse();
+        ChangeSamples.ShouldSpreadReplicas(back, "4 again");
     }
 
-    private static ReplicationFactor Wanted(string text) =>
-        ReplicationFactor.TryParse(text, out ReplicationFactor? copies, out string problem)
-        ? copies : throw new ArgumentException(problem);
+    private static ReplicationFactor ParseFactor(string text) =>
+        ReplicationFactor.TryParse(text, out ReplicationFactor? factor, out string problem)
+        ? factor : throw new ArgumentException(problem);
 
-    private static NodeInfo[] TwoAndOne() => [SampleCluster.Node(0, 1, "dc1"), SampleCluster.Node(1, 1, "dc1"), SampleCluster.Node(2, 1, "dc2")];
+    private static NodeInfo[] ThreeNodesInTwoSites() => [SampleCluster.Node(0, 1, "dc1"), SampleCluster.Node(1, 1, "dc1"), SampleCluster.Node(2, 1, "dc2")];
 
     private static string Refusal(ClusterMap map, ChangeRequest request) => ChangePlanner.Plan(map, request).Refusal.ShouldNotBeNull();
 
@@ -138,28 +138,28 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
     /// </summary>
     private static ClusterMap Cluster(SeededRandom random, out IReadOnlyList<string> warnings, out string context)
     {
-        int centres = 1 + random.Below(3), racks = 1 + random.Below(4), weights = random.Chance(0.5) ? 1 : 4;
+        int centers = 1 + random.Below(3), racks = 1 + random.Below(4), weights = random.Chance(0.5) ? 1 : 4;
         var nodes = new List<NodeInfo>();
-        for (int centre = 0; centre < centres; centre++)
+        for (int center = 0; center < centers; center++)
         {
             for (int left = 1 + random.Below(9); left > 0; left--)
-                nodes.Add(SampleCluster.Node(nodes.Count * 2, 1 + random.Below(weights), $"dc{centre}", $"r{random.Below(racks)}"));
+                nodes.Add(SampleCluster.Node(nodes.Count * 2, 1 + random.Below(weights), $"dc{center}", $"r{random.Below(racks)}"));
         }
-        ReplicationFactor copies = Copies(random, centres);
+        ReplicationFactor factor = RandomFactor(random, centers);
         int partitions = 16 << random.Below(4);
-        context = $"{nodes.Count} nodes, {partitions} partitions, {copies}, {racks} racks, weights to {weights}";
-        return Planner.Create(nodes, partitions, copies, SampleCluster.Keyspaces, out warnings);
+        context = $"{nodes.Count} nodes, {partitions} partitions, {factor}, {racks} racks, weights to {weights}";
+        return Planner.Create(nodes, partitions, factor, SampleCluster.Keyspaces, out warnings);
     }
 
-    private static ReplicationFactor Copies(SeededRandom random, int centres)
+    private static ReplicationFactor RandomFactor(SeededRandom random, int centers)
     {
-        int without = centres > 1 && random.Chance(0.2) ? random.Below(centres) : -1;
+        int without = centers > 1 && random.Chance(0.2) ? random.Below(centers) : -1;
         return ReplicationFactor.Of(
-            Enumerable.Range(0, centres).Where(centre => centre != without)
-            .Select(centre => new DataCentreReplicas($"dc{centre}", 1 + random.Below(4))), out _)!;
+            Enumerable.Range(0, centers).Where(center => center != without)
+            .Select(center => new DataCenterReplicas($"dc{center}", 1 + random.Below(4))), out _)!;
     }
 
-    private static ChangeRequest Change(SeededRandom random, ClusterMap map)
+    private static ChangeRequest RandomChange(SeededRandom random, ClusterMap map)
     {
         NodeInfo any = map.Nodes[random.Below(map.Nodes.Count)];
         return random.Below(5) switch
@@ -169,7 +169,7 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
             1 => new ChangeRequest.Leave([any.Id]),
             2 => new ChangeRequest.Replace(any.Id, any with { Birth = random.Next() }),
             3 => new ChangeRequest.Weight(any.Id, 1 + random.Below(4)),
-            _ => new ChangeRequest.ReplicationFactor(Copies(random, map.Nodes.Select(node => node.DataCentre).Distinct().Count())),
+            _ => new ChangeRequest.ReplicationFactor(RandomFactor(random, map.Nodes.Select(node => node.DataCenter).Distinct().Count())),
         };
     }
 
@@ -177,48 +177,48 @@ public sealed class DataCentreReplicasTests(ITestOutputHelper output)
     /// Asserts that each data center has its configured number of replicas, or one per node if it has fewer nodes, and
     /// that they are in distinct racks where possible.
     /// </summary>
-    private static void ShouldBeAsWanted(ClusterMap map, string context)
+    private static void ShouldMatchFactor(ClusterMap map, string context)
     {
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {
             NodeInfo[] replicas = [.. map.ReplicasOf(partition).ToArray().Select(id => map.NodeOf(id)!)];
             replicas.Distinct().Count().ShouldBe(replicas.Length, context);
-            foreach (IGrouping<string, NodeInfo> centre in map.Nodes.GroupBy(node => node.DataCentre))
+            foreach (IGrouping<string, NodeInfo> center in map.Nodes.GroupBy(node => node.DataCenter))
             {
-                NodeInfo[] there = [.. replicas.Where(node => node.DataCentre == centre.Key)];
-                there.Length.ShouldBe(Math.Min(map.Copies.In(centre.Key), centre.Count()), $"{context}: partition {partition} in {centre.Key}");
-                int racks = centre.Select(node => node.Rack).Distinct().Count();
-                if (there.Length <= racks)
-                    there.Select(node => node.Rack).Distinct().Count().ShouldBe(there.Length, $"{context}: racks of partition {partition} in {centre.Key}");
+                NodeInfo[] local = [.. replicas.Where(node => node.DataCenter == center.Key)];
+                local.Length.ShouldBe(Math.Min(map.WantedReplicas.In(center.Key), center.Count()), $"{context}: partition {partition} in {center.Key}");
+                int racks = center.Select(node => node.Rack).Distinct().Count();
+                if (local.Length <= racks)
+                    local.Select(node => node.Rack).Distinct().Count().ShouldBe(local.Length, $"{context}: racks of partition {partition} in {center.Key}");
             }
         }
     }
 
-    private static void ShouldFollowWeights(ClusterMap map, NodeInfo[] nodes, int copies, IReadOnlyList<string> warnings, int tolerance, string context)
+    private static void ShouldFollowWeights(ClusterMap map, NodeInfo[] nodes, int factor, IReadOnlyList<string> warnings, int tolerance, string context)
     {
         if (nodes.Length == 0 || warnings.Any(warning => warning.Contains("over weights")))
             return;
         int[] shares = Apportionment.Divide(
-            map.PartitionCount * copies, [.. nodes.Select(node => (long)node.Weight)],
+            map.PartitionCount * factor, [.. nodes.Select(node => (long)node.Weight)],
             [.. nodes.Select(_ => (long)map.PartitionCount)]);
         for (int index = 0; index < nodes.Length; index++)
-            Math.Abs(ChangeSamples.Held(map, nodes[index].Id) - shares[index]).ShouldBeLessThanOrEqualTo(tolerance, $"{context}: node {nodes[index].Id}");
+            Math.Abs(ChangeSamples.ReplicasOn(map, nodes[index].Id) - shares[index]).ShouldBeLessThanOrEqualTo(tolerance, $"{context}: node {nodes[index].Id}");
     }
 
     /// <summary>
     /// Asserts that a data center gains a replica only if it drops another one or had too few before.
     /// </summary>
-    private static void ShouldStayApart(ClusterMap before, PlacementPlan plan, string context)
+    private static void ShouldMoveWithinDataCenters(ClusterMap before, PlacementPlan plan, string context)
     {
         foreach (PartitionChange move in plan.Moves)
         {
-            foreach (string centre in move.Added.Concat(move.Dropped).Select(id => plan.First!.NodeOf(id)!.DataCentre).Distinct())
+            foreach (string center in move.Added.Concat(move.Dropped).Select(id => plan.First!.NodeOf(id)!.DataCenter).Distinct())
             {
-                int added = move.Added.Count(id => plan.First!.NodeOf(id)!.DataCentre == centre),
-                    dropped = move.Dropped.Count(id => plan.First!.NodeOf(id)!.DataCentre == centre);
-                int there = before.ReplicasOf(move.Partition).ToArray().Count(id => before.NodeOf(id)!.DataCentre == centre);
-                (there + added - dropped).ShouldBeLessThanOrEqualTo(before.Copies.In(centre), context);
-                if (there == before.Copies.In(centre))
+                int added = move.Added.Count(id => plan.First!.NodeOf(id)!.DataCenter == center),
+                    dropped = move.Dropped.Count(id => plan.First!.NodeOf(id)!.DataCenter == center);
+                int local = before.ReplicasOf(move.Partition).ToArray().Count(id => before.NodeOf(id)!.DataCenter == center);
+                (local + added - dropped).ShouldBeLessThanOrEqualTo(before.WantedReplicas.In(center), context);
+                if (local == before.WantedReplicas.In(center))
                     added.ShouldBeLessThanOrEqualTo(dropped, context);
             }
         }

@@ -26,16 +26,16 @@ public sealed class FailoverPlannerTests
     [InlineData("east:2,west:3", false)]
     [InlineData("3", false)]
     public void Force_is_needed_if_the_lost_site_had_a_quorum_and_failback_restores_the_factor(
-        string copies, bool isSafe)
+        string replicas, bool isSafe)
     {
-        ClusterMap map = Map(copies);
+        ClusterMap map = Map(replicas);
         (Plan(map, "west").Refusal is null).ShouldBe(isSafe);
 
         ClusterMap after = Finish(Plan(map, "west", isForced: true).First!);
         ClusterMap back = FailBack(after);
 
-        after.Nodes.ShouldAllBe(node => node.DataCentre == "east");
-        back.Copies.ShouldBe(map.Copies);
+        after.Nodes.ShouldAllBe(node => node.DataCenter == "east");
+        back.WantedReplicas.ShouldBe(map.WantedReplicas);
         back.Failovers.AwaitingFailback.ShouldBeEmpty();
     }
 
@@ -49,7 +49,7 @@ public sealed class FailoverPlannerTests
         ClusterMap map = Finish(Plan(Map(before), "west", isForced: true).First!);
         map = MoveAll(ChangePlanner.Plan(map, new ChangeRequest.ReplicationFactor(interim)));
 
-        FailBack(map).Copies.Total.ShouldBe(after);
+        FailBack(map).WantedReplicas.Total.ShouldBe(after);
     }
 
     [Theory]
@@ -57,19 +57,19 @@ public sealed class FailoverPlannerTests
     [InlineData("east:2,west:2,third:1", "west third")]
     [InlineData("3", "third west")]
     [InlineData("5", "west third")]
-    public void Each_site_that_a_forced_failover_gives_up_can_fail_back(string copies, string order)
+    public void Each_site_that_a_forced_failover_gives_up_can_fail_back(string replicas, string order)
     {
-        ClusterMap before = Map(copies, lastSite: "third");
+        ClusterMap before = Map(replicas, lastSite: "third");
         ClusterMap map = Finish(Plan(before, "west", isForced: true, alsoDown: "third").First!);
 
         foreach (string site in order.Split(' '))
         {
-            NodeInfo[] nodes = site == "west" ? [Node(13), Node(14)] : [Node(15) with { DataCentre = site }];
+            NodeInfo[] nodes = site == "west" ? [Node(13), Node(14)] : [Node(15) with { DataCenter = site }];
             map = MoveAll(ChangePlanner.Plan(map, new ChangeRequest.Failback(site, nodes)));
         }
 
-        map.Copies.ShouldBe(before.Copies);
-        map.ReplicasPerPartition.ShouldBe(before.Copies.Total);
+        map.WantedReplicas.ShouldBe(before.WantedReplicas);
+        map.ReplicasPerPartition.ShouldBe(before.WantedReplicas.Total);
         map.Failovers.AwaitingFailback.ShouldBeEmpty();
     }
 
@@ -111,9 +111,9 @@ public sealed class FailoverPlannerTests
     [Theory]
     [InlineData("east:3,west:3")]
     [InlineData("4")]
-    public void A_canceled_failback_can_be_resumed(string copies)
+    public void A_canceled_failback_can_be_resumed(string replicas)
     {
-        ClusterMap map = Map(copies);
+        ClusterMap map = Map(replicas);
         ClusterMap joining = ChangeSteps.Begin(FailBack(Finish(Plan(map, "west").First!)), [0, 1]);
         var again = new ChangeRequest.Failback("west", []);
 
@@ -121,7 +121,7 @@ public sealed class FailoverPlannerTests
 
         ClusterMap after = MoveAll(resumed);
         Enumerable.Range(0, 16).Select(partition => after.ReplicasOf(partition).Length).Distinct()
-            .ShouldBe([map.Copies.Total]);
+            .ShouldBe([map.WantedReplicas.Total]);
         ChangePlanner.Plan(after, again).Refusal!.ShouldContain("not declared lost");
     }
 
@@ -131,7 +131,7 @@ public sealed class FailoverPlannerTests
         ClusterMap map = Finish(Plan(Map(), "west").First!);
         map = ScalingSteps.Set(map, ScalingState.Of(map) with { Task = ScalingTask.Withdrawing });
 
-        ScalingSteps.PlanOfOperator(map, new ChangeRequest.Failback("west", [Node(13), Node(14), Node(15)]))
+        ScalingSteps.PlanOperatorChange(map, new ChangeRequest.Failback("west", [Node(13), Node(14), Node(15)]))
             .Refusal.ShouldNotBeNull().ShouldContain("autoscaler");
     }
 
@@ -153,7 +153,7 @@ public sealed class FailoverPlannerTests
     }
 
     [Fact]
-    public void A_node_that_the_lost_side_admitted_is_not_taken_for_the_member_with_its_id()
+    public void A_node_that_joined_the_lost_site_is_not_mistaken_for_the_member_with_the_same_ID()
     {
         NodeInfo stranger = Node(99) with { Id = 6 };
         ClusterMap east = FailBack(Finish(Plan(Map(), "west").First!));
@@ -194,11 +194,11 @@ public sealed class FailoverPlannerTests
         new((ushort)id, $"db{id}:7379", $"db{id}", 6379, 8379, id < 3 ? "east" : "west", "", 1, (ulong)id + 1);
 
     private static ClusterMap Map(
-        string copies = "east:3,west:3", byte level = ClusterLevel.Newest, string lastSite = "west")
+        string replicas = "east:3,west:3", byte level = ClusterLevel.Newest, string lastSite = "west")
     {
-        ReplicationFactor.TryParse(copies, out ReplicationFactor? factor, out _).ShouldBeTrue();
+        ReplicationFactor.TryParse(replicas, out ReplicationFactor? factor, out _).ShouldBeTrue();
         KeyspaceSettings database = new(0, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum);
-        NodeInfo[] nodes = [.. Enumerable.Range(0, 5).Select(Node), Node(5) with { DataCentre = lastSite }];
+        NodeInfo[] nodes = [.. Enumerable.Range(0, 5).Select(Node), Node(5) with { DataCenter = lastSite }];
         return Planner.Create(nodes, 16, factor!, [database], out _, level);
     }
 
@@ -206,7 +206,7 @@ public sealed class FailoverPlannerTests
         ClusterMap map, string lost, bool isForced = false, ulong? reportedEpoch = null, string? alsoDown = null)
     {
         Dictionary<ushort, LiveMember> alive = map.Nodes
-            .Where(node => node.DataCentre != lost && node.DataCentre != alsoDown)
+            .Where(node => node.DataCenter != lost && node.DataCenter != alsoDown)
             .ToDictionary(node => node.Id, node => new LiveMember(node.Birth, reportedEpoch ?? map.Epoch, _ => true));
         return new FailoverPlanner(map, lost, alive).Plan(isForced);
     }

@@ -23,15 +23,15 @@ public sealed class FewPeersTests
         for (ulong seed = 0; seed < 100; seed++)
         {
             var random = new SeededRandom(seed);
-            int copies = 2 + random.Below(4), racks = random.Chance(0.5) ? 1 : copies + random.Below(3);
+            int factor = 2 + random.Below(4), racks = random.Chance(0.5) ? 1 : factor + random.Below(3);
             int count = racks * (1 + random.Below(100 / racks));
             NodeInfo[] nodes = [.. Enumerable.Range(0, count).Select(id =>
                 SampleCluster.Node(id, rack: $"r{id * racks / count}"))];
-            ClusterMap map = Planner.Create(nodes, 1024 << random.Below(2), copies, [], out _);
+            ClusterMap map = Planner.Create(nodes, 1024 << random.Below(2), factor, [], out _);
 
             // In an exact ring, a node has (replication factor - 1) peers on each side, and rounding can add one more.
             map.Nodes.Max(node => CountPeers(map, node.Id))
-                .ShouldBeLessThanOrEqualTo(2 * copies, $"seed {seed}: {count} nodes, {racks} racks, {copies} copies");
+                .ShouldBeLessThanOrEqualTo(2 * factor, $"seed {seed}: {count} nodes, {racks} racks, {factor} copies");
         }
     }
 
@@ -41,7 +41,7 @@ public sealed class FewPeersTests
         for (ulong seed = 0; seed < 200; seed++)
         {
             ClusterMap map = ChangeSamples.Cluster(new SeededRandom(seed), out string context);
-            int domains = map.DataCentreCount + map.Nodes.DistinctBy(node => (node.DataCentre, node.Rack)).Count();
+            int domains = map.DataCenterCount + map.Nodes.DistinctBy(node => (node.DataCenter, node.Rack)).Count();
 
             int sets = Sets(map).DistinctBy(set => string.Join(' ', set.Order())).Count();
             sets.ShouldBeLessThanOrEqualTo(

@@ -12,10 +12,10 @@ namespace Torc.Tests.Core.Placement;
 /// </summary>
 public sealed class JointRulesTests
 {
-    private static readonly ConsistencyLevel[] Everywhere = [ConsistencyLevel.One, ConsistencyLevel.Two, ConsistencyLevel.Quorum, ConsistencyLevel.All];
+    private static readonly ConsistencyLevel[] GlobalLevels = [ConsistencyLevel.One, ConsistencyLevel.Two, ConsistencyLevel.Quorum, ConsistencyLevel.All];
 
     [Fact]
-    public void A_quorum_is_one_of_both_sets()
+    public void A_joint_quorum_needs_a_quorum_of_both_sets()
     {
         ClusterMap map = Moving([0, 1, 2], [0, 3, 4]);
         QuorumRule rule = JointRules.Of(map, ConsistencyLevel.Quorum, 0, 0);
@@ -32,25 +32,25 @@ public sealed class JointRulesTests
     /// A read that uses the old set, the new set or both must see every write that a joint quorum acknowledged.
     /// </summary>
     [Fact]
-    public void Any_two_joint_quorums_meet_each_other_and_the_quorums_of_either_set()
+    public void A_joint_quorum_intersects_every_quorum_of_either_set()
     {
         for (ulong seed = 0; seed < 60; seed++)
         {
             var random = new SeededRandom(seed);
-            ushort[] now = Pick(random), then = Pick(random);
-            if (now.SequenceEqual(then))
+            ushort[] oldSet = Pick(random), newSet = Pick(random);
+            if (oldSet.SequenceEqual(newSet))
                 continue;
-            ClusterMap map = Moving(now, then);
+            ClusterMap map = Moving(oldSet, newSet);
             ushort[] nodes = map.MembersOf(0).ToArray();
             int count = nodes.Length;
             QuorumRule joint = JointRules.Of(map, ConsistencyLevel.Quorum, 0, 0);
-            foreach (ushort[] set in new[] { now, then })
+            foreach (ushort[] set in new[] { oldSet, newSet })
             {
                 ReplicaSet members = Set([.. set.Select(node => Array.IndexOf(nodes, node, 0, count))]);
                 QuorumRule single = QuorumRule.Of(members, members.Count / 2 + 1);
-                for (int one = 0; one < 1 << count; one++)
+                for (int mask = 0; mask < 1 << count; mask++)
                 {
-                    var written = new ReplicaSet((ushort)one);
+                    var written = new ReplicaSet((ushort)mask);
                     if (joint.IsMetBy(written))
                         single.IsMetBy(ReplicaSet.FirstOf(count).Except(written))
                             .ShouldBeFalse($"seed {seed}: the replicas that missed a write must not form a quorum");
@@ -60,10 +60,10 @@ public sealed class JointRulesTests
     }
 
     [Fact]
-    public void Every_level_asks_both_sets()
+    public void Every_global_level_applies_to_both_sets()
     {
         ClusterMap map = Moving([0, 1, 2], [3, 4, 5]);
-        foreach (ConsistencyLevel level in Everywhere)
+        foreach (ConsistencyLevel level in GlobalLevels)
         {
             int each = Levels.Required(level, 3);
             QuorumRule rule = JointRules.Of(map, level, 0, 0);
@@ -74,7 +74,7 @@ public sealed class JointRulesTests
     }
 
     [Fact]
-    public void Levels_of_data_centres_ask_both_sets_in_each()
+    public void Data_center_levels_apply_to_both_sets_in_each_data_center()
     {
         ClusterMap map = Moving([0, 1, 2, 6, 7, 8], [0, 1, 3, 6, 7, 8]);
         QuorumRule local = JointRules.Of(map, ConsistencyLevel.LocalQuorum, 0, 0);
@@ -87,7 +87,7 @@ public sealed class JointRulesTests
     }
 
     [Fact]
-    public void Without_a_pending_move_it_is_the_rule_of_the_one_set()
+    public void Without_a_pending_move_only_the_current_set_counts()
     {
         ClusterMap map = Planner.Create(Nodes(), 1, 3, [], out _);
         QuorumRule joint = JointRules.Of(map, ConsistencyLevel.Quorum, 0, 0), single = LevelRules.Of(map, ConsistencyLevel.Quorum, 0, 0);
@@ -102,14 +102,14 @@ public sealed class JointRulesTests
     private static ushort[] Pick(SeededRandom random) =>
         [.. Enumerable.Range(0, 7).OrderBy(_ => random.Next()).Take(1 + random.Below(5)).Select(node => (ushort)node)];
 
-    /// <summary>Nodes 0 to 5 are in one data centre, 6 to 9 in another.</summary>
+    /// <summary>Nodes 0 to 5 are in one data center, 6 to 9 in another.</summary>
     private static NodeInfo[] Nodes() => [.. Enumerable.Range(0, 10).Select(id => SampleCluster.Node(id, 1, id < 6 ? "near" : "far"))];
 
-    private static ClusterMap Moving(ushort[] now, ushort[] then)
+    private static ClusterMap Moving(ushort[] oldSet, ushort[] newSet)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(Planner.Create(Nodes(), 1, 3, [], out _));
-        draft.Replicas[0] = now;
-        draft.Moves[0] = new ReplicaMove(MoveStage.Pending, then);
+        draft.Replicas[0] = oldSet;
+        draft.Moves[0] = new ReplicaMove(MoveStage.Pending, newSet);
         return draft.ToMap();
     }
 }

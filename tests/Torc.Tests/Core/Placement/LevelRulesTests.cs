@@ -10,7 +10,7 @@ namespace Torc.Tests.Core.Placement;
 public sealed class LevelRulesTests
 {
     private static readonly ClusterMap Map = Planner.Create(
-        [.. Enumerable.Range(0, 5).Select(id => SampleCluster.Node(id, dataCentre: id < 3 ? "east" : "west"))],
+        [.. Enumerable.Range(0, 5).Select(id => SampleCluster.Node(id, dataCenter: id < 3 ? "east" : "west"))],
         16, 5, SampleCluster.Keyspaces, out _);
 
     [Theory]
@@ -21,11 +21,11 @@ public sealed class LevelRulesTests
     [InlineData(ConsistencyLevel.LocalQuorum, 0, 2)]
     [InlineData(ConsistencyLevel.LocalQuorum, 4, 2)]
     [InlineData(ConsistencyLevel.EachQuorum, 4, 4)]
-    public void Ask_for_so_many(ConsistencyLevel level, int coordinator, int required) =>
+    public void Each_level_requires_the_expected_number_of_replicas(ConsistencyLevel level, int coordinator, int required) =>
         LevelRules.Of(Map, level, 3, (ushort)coordinator).Required.ShouldBe(required);
 
     [Fact]
-    public void Local_levels_count_only_the_coordinators_data_centre()
+    public void Local_levels_count_only_the_coordinators_data_center()
     {
         for (int partition = 0; partition < Map.PartitionCount; partition++)
         {
@@ -39,7 +39,7 @@ public sealed class LevelRulesTests
     }
 
     [Fact]
-    public void Each_quorum_needs_a_majority_of_both()
+    public void EACH_QUORUM_needs_a_majority_in_both_data_centers()
     {
         ushort[] replicas = Map.ReplicasOf(0).ToArray();
         QuorumRule rule = LevelRules.Of(Map, ConsistencyLevel.EachQuorum, 0, 0);
@@ -52,7 +52,7 @@ public sealed class LevelRulesTests
     public void A_local_level_without_a_local_replica_is_never_met()
     {
         ClusterMap map = Planner.Create(
-            [SampleCluster.Node(0, dataCentre: "east"), SampleCluster.Node(1, dataCentre: "west")], 16, 1, SampleCluster.Keyspaces, out _);
+            [SampleCluster.Node(0, dataCenter: "east"), SampleCluster.Node(1, dataCenter: "west")], 16, 1, SampleCluster.Keyspaces, out _);
         int partition = Enumerable.Range(0, 16).First(index => map.ReplicasOf(index)[0] == 1);
         LevelRules.Of(map, ConsistencyLevel.LocalOne, partition, 0).IsMetBy(new ReplicaSet(ushort.MaxValue)).ShouldBeFalse();
         LevelRules.Of(map, ConsistencyLevel.LocalOne, partition, 1).IsMetBy(ReplicaSet.FirstOf(1)).ShouldBeTrue();

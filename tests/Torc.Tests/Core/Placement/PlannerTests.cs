@@ -11,7 +11,7 @@ public sealed class PlannerTests
     [Theory]
     [InlineData(LevelBeforeRing)]
     [InlineData(ClusterLevel.Newest)]
-    public void Every_plan_is_valid_even_and_as_far_apart_as_it_can_be(byte level)
+    public void Every_plan_is_valid_balanced_and_spread_across_failure_domains(byte level)
     {
         for (ulong seed = 0; seed < 300; seed++)
         {
@@ -25,8 +25,8 @@ public sealed class PlannerTests
             map.ReplicasPerPartition.ShouldBe(Math.Min(wanted, nodes.Length), context);
             for (int partition = 0; partition < partitions; partition++)
                 map.ReplicasOf(partition).ToArray().Distinct().Count().ShouldBe(map.ReplicasPerPartition, context);
-            CheckApart(map, "data center", node => node.DataCentre, warnings, context);
-            CheckFirstsEven(map, context);
+            CheckSpread(map, "data center", node => node.DataCenter, warnings, context);
+            CheckFirstReplicasBalanced(map, context);
             if (!warnings.Any(warning => warning.Contains("over weights")))
                 CheckWeights(map, context);
         }
@@ -35,7 +35,7 @@ public sealed class PlannerTests
     [Theory]
     [InlineData(LevelBeforeRing)]
     [InlineData(ClusterLevel.Newest)]
-    public void Copies_are_on_distinct_racks_whenever_there_are_enough_racks(byte level)
+    public void Replicas_are_in_distinct_racks_whenever_there_are_enough_racks(byte level)
     {
         for (ulong seed = 0; seed < 200; seed++)
         {
@@ -47,21 +47,21 @@ public sealed class PlannerTests
                 for (int count = 1 + random.Below(3); count > 0; count--)
                     nodes.Add(SampleCluster.Node(nodes.Count, 1 + random.Below(4), "", $"r{rack}"));
             }
-            int copies = 1 + random.Below(racks);
-            ClusterMap map = Planner.Create(nodes, 64, copies, [], out IReadOnlyList<string> warnings, level);
+            int factor = 1 + random.Below(racks);
+            ClusterMap map = Planner.Create(nodes, 64, factor, [], out IReadOnlyList<string> warnings, level);
             for (int partition = 0; partition < 64; partition++)
-                map.ReplicasOf(partition).ToArray().Select(id => map.NodeOf(id)!.Rack).Distinct().Count().ShouldBe(copies, $"seed {seed}");
+                map.ReplicasOf(partition).ToArray().Select(id => map.NodeOf(id)!.Rack).Distinct().Count().ShouldBe(factor, $"seed {seed}");
             warnings.ShouldNotContain(warning => warning.Contains("in the same rack"), $"seed {seed}");
         }
     }
 
     [Fact]
-    public void Three_equal_nodes_hold_everything_and_lead_a_third_each()
+    public void Three_equal_nodes_store_everything_and_each_is_first_replica_for_a_third()
     {
         ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 256, 3, SampleCluster.Keyspaces, out IReadOnlyList<string> warnings);
         warnings.ShouldBeEmpty();
-        int[] firsts = [.. Enumerable.Range(0, 256).GroupBy(partition => map.ReplicasOf(partition)[0]).Select(group => group.Count())];
-        firsts.Order().ShouldBe([85, 85, 86]);
+        int[] firstReplicas = [.. Enumerable.Range(0, 256).GroupBy(partition => map.ReplicasOf(partition)[0]).Select(group => group.Count())];
+        firstReplicas.Order().ShouldBe([85, 85, 86]);
     }
 
     [Fact]
@@ -129,7 +129,7 @@ public sealed class PlannerTests
     }
 
     [Fact]
-    public void The_cluster_id_depends_on_the_births()
+    public void The_cluster_ID_depends_on_the_data_directory_IDs()
     {
         NodeInfo[] nodes = SampleCluster.Nodes(3);
         ulong one = Planner.Create(nodes, 8, 3, [], out _).ClusterId;
@@ -138,7 +138,7 @@ public sealed class PlannerTests
     }
 
     [Fact]
-    public void Warns_of_what_cannot_be_had()
+    public void The_planner_warns_of_constraints_that_it_cannot_meet()
     {
         Planner.Create(SampleCluster.Nodes(2), 8, 3, [], out IReadOnlyList<string> few);
         few.ShouldHaveSingleItem().ShouldContain("Replication factor 3");
@@ -154,7 +154,7 @@ public sealed class PlannerTests
         weights.Count.ShouldBeGreaterThan(1);
     }
 
-    private static void CheckApart(ClusterMap map, string what, Func<NodeInfo, string> domainOf, IReadOnlyList<string> warnings, string context)
+    private static void CheckSpread(ClusterMap map, string domainName, Func<NodeInfo, string> domainOf, IReadOnlyList<string> warnings, string context)
     {
         int possible = Math.Min(map.ReplicasPerPartition, map.Nodes.Select(domainOf).Distinct().Count());
         bool isShared = false;
@@ -162,26 +162,26 @@ public sealed class PlannerTests
         {
             int domains = map.ReplicasOf(partition).ToArray().Select(id => domainOf(map.NodeOf(id)!)).Distinct().Count();
             if (possible == map.ReplicasPerPartition)
-                domains.ShouldBe(possible, $"{context}: partition {partition} and {what}");
+                domains.ShouldBe(possible, $"{context}: partition {partition} and {domainName}");
             isShared |= domains < map.ReplicasPerPartition;
         }
         if (isShared && map.Nodes.Select(domainOf).Distinct().Count() > 1)
-            warnings.ShouldContain(warning => warning.Contains($"in the same {what}"), context);
+            warnings.ShouldContain(warning => warning.Contains($"in the same {domainName}"), context);
     }
 
-    private static void CheckFirstsEven(ClusterMap map, string context)
+    private static void CheckFirstReplicasBalanced(ClusterMap map, string context)
     {
         foreach (NodeInfo node in map.Nodes)
         {
-            int held = 0, firsts = 0;
+            int held = 0, firstReplicas = 0;
             for (int partition = 0; partition < map.PartitionCount; partition++)
             {
                 held += map.IsReplica(partition, node.Id) ? 1 : 0;
-                firsts += map.ReplicasOf(partition)[0] == node.Id ? 1 : 0;
+                firstReplicas += map.ReplicasOf(partition)[0] == node.Id ? 1 : 0;
             }
-            int copies = map.ReplicasPerPartition;
-            firsts.ShouldBeInRange(
-                held / copies, (held + copies - 1) / copies, $"{context}: first replicas on node {node.Id}");
+            int factor = map.ReplicasPerPartition;
+            firstReplicas.ShouldBeInRange(
+                held / factor, (held + factor - 1) / factor, $"{context}: first replicas on node {node.Id}");
         }
     }
 
@@ -191,17 +191,17 @@ public sealed class PlannerTests
     /// </summary>
     private static void CheckWeights(ClusterMap map, string context)
     {
-        double seats = map.PartitionCount * map.ReplicasPerPartition, weight = map.Nodes.Sum(node => node.Weight);
+        double remainingReplicas = map.PartitionCount * map.ReplicasPerPartition, weight = map.Nodes.Sum(node => node.Weight);
         var full = new HashSet<ushort>();
-        while (map.Nodes.FirstOrDefault(node => !full.Contains(node.Id) && seats * node.Weight / weight >= map.PartitionCount) is { } big)
+        while (map.Nodes.FirstOrDefault(node => !full.Contains(node.Id) && remainingReplicas * node.Weight / weight >= map.PartitionCount) is { } big)
         {
             full.Add(big.Id);
-            seats -= map.PartitionCount;
+            remainingReplicas -= map.PartitionCount;
             weight -= big.Weight;
         }
         foreach (NodeInfo node in map.Nodes)
         {
-            double share = full.Contains(node.Id) ? map.PartitionCount : seats * node.Weight / weight;
+            double share = full.Contains(node.Id) ? map.PartitionCount : remainingReplicas * node.Weight / weight;
             int held = Enumerable.Range(0, map.PartitionCount).Count(partition => map.IsReplica(partition, node.Id));
             Math.Abs(held - share).ShouldBeLessThanOrEqualTo(1, $"{context}: node {node.Id} holds {held} of {share}");
         }

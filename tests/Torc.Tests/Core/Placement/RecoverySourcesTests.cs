@@ -21,7 +21,7 @@ public sealed class RecoverySourcesTests
         NodeInfo[] nodes = [.. Enumerable.Range(0, 12).Select(id => SampleCluster.Node(id, 1, $"dc{id % 2}"))];
         ClusterMap map = Planner.Create(nodes, 64, 6, [], out _);
 
-        FirstSources(map, dead: 5, moves: 64).Select(node => map.NodeOf(node)!.DataCentre).Distinct().ShouldBe(["dc1"]);
+        FirstSources(map, dead: 5, moves: 64).Select(node => map.NodeOf(node)!.DataCenter).Distinct().ShouldBe(["dc1"]);
     }
 
     private static IEnumerable<ushort> FirstSources(ClusterMap map, ushort dead, int moves)

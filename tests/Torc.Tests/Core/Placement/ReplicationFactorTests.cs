@@ -11,15 +11,15 @@ public sealed class ReplicationFactorTests
     [InlineData("eu-west: 1, us.east:2", null, null)]
     [InlineData("eu-west:1, us.east:2", 3, "eu-west:1,us.east:2")]
     [InlineData("only:4", 4, "only:4")]
-    public void Is_read_as_it_is_written(string text, int? total, string? written)
+    public void Parsing_and_formatting_round_trip(string text, int? total, string? written)
     {
-        ReplicationFactor.TryParse(text, out ReplicationFactor? copies, out _).ShouldBe(total is not null);
-        copies?.Total.ShouldBe(total!.Value);
-        copies?.ToString().ShouldBe(written);
-        if (copies is null)
+        ReplicationFactor.TryParse(text, out ReplicationFactor? factor, out _).ShouldBe(total is not null);
+        factor?.Total.ShouldBe(total!.Value);
+        factor?.ToString().ShouldBe(written);
+        if (factor is null)
             return;
-        ReplicationFactor.TryParse(copies.ToString(), out ReplicationFactor? again, out _).ShouldBeTrue();
-        again.ShouldBe(copies);
+        ReplicationFactor.TryParse(factor.ToString(), out ReplicationFactor? again, out _).ShouldBeTrue();
+        again.ShouldBe(factor);
     }
 
     [Theory]
@@ -36,10 +36,10 @@ public sealed class ReplicationFactorTests
     [InlineData("dc1:2147483647,dc2:2147483647", "at most 16")]
     [InlineData("dc1:2,dc1:1", "listed twice")]
     [InlineData(":2", "The name of a data center")]
-    public void What_is_wrong_is_said_in_words(string text, string problem)
+    public void Invalid_text_is_refused_with_a_reason(string text, string problem)
     {
-        ReplicationFactor.TryParse(text, out ReplicationFactor? copies, out string said).ShouldBeFalse();
-        copies.ShouldBeNull();
-        said.ShouldContain(problem);
+        ReplicationFactor.TryParse(text, out ReplicationFactor? factor, out string message).ShouldBeFalse();
+        factor.ShouldBeNull();
+        message.ShouldContain(problem);
     }
 }

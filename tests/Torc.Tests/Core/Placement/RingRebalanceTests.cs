@@ -56,11 +56,11 @@ public sealed class RingRebalanceTests(ITestOutputHelper output)
         {
             ClusterMap sample = ChangeSamples.Cluster(new SeededRandom(seed), out string context);
             context = $"seed {seed}: {context}";
-            ReplicationFactor copies = sample.Copies;
-            if (sample.DataCentreCount == 3 && ReplicationFactor.TryParse("dc0:3,dc1:2", out var byCenter, out _))
-                copies = byCenter;
-            ClusterMap old = Planner.Create(sample.Nodes, 64, copies, [], out _, ClusterLevel.RingPlacement - 1);
-            ClusterMap fresh = Planner.Create(sample.Nodes, 64, copies, [], out _);
+            ReplicationFactor factor = sample.WantedReplicas;
+            if (sample.DataCenterCount == 3 && ReplicationFactor.TryParse("dc0:3,dc1:2", out var byCenter, out _))
+                factor = byCenter;
+            ClusterMap old = Planner.Create(sample.Nodes, 64, factor, [], out _, ClusterLevel.RingPlacement - 1);
+            ClusterMap fresh = Planner.Create(sample.Nodes, 64, factor, [], out _);
 
             PlacementPlan plan = Rebalance(ChangeSteps.RaiseLevel(old, ClusterLevel.Rebalancing));
 
@@ -71,8 +71,8 @@ public sealed class RingRebalanceTests(ITestOutputHelper output)
                 continue;
             moved++;
             Shape(ring).ShouldBe(Shape(fresh), context);
-            if (!copies.IsByDataCentre)
-                ChangeSamples.ShouldBeApart(ring, context);
+            if (!factor.IsByDataCenter)
+                ChangeSamples.ShouldSpreadReplicas(ring, context);
         }
         moved.ShouldBeGreaterThan(15);
     }
@@ -84,7 +84,7 @@ public sealed class RingRebalanceTests(ITestOutputHelper output)
         var replace = new ChangeRequest.Replace(0, SampleCluster.Node(12, rack: "r1"));
         ClusterMap map = ChangeSamples.Run(ChangePlanner.Plan(Planner.Create(nodes, 64, 3, [], out _), replace), "");
 
-        ChangeSamples.ShouldBeApart(ChangeSamples.Run(Rebalance(map), "rebalance"), "rebalance");
+        ChangeSamples.ShouldSpreadReplicas(ChangeSamples.Run(Rebalance(map), "rebalance"), "rebalance");
     }
 
     [Fact]
@@ -98,17 +98,17 @@ public sealed class RingRebalanceTests(ITestOutputHelper output)
         for (ulong seed = 0; seed < 200; seed++)
         {
             var random = new SeededRandom(seed);
-            int nodes = 3 + random.Below(6), copies = 1 + random.Below(3);
-            int[][] current = Draw(), sets = Draw();
+            int nodes = 3 + random.Below(6), factor = 1 + random.Below(3);
+            int[][] current = RandomSets(), sets = RandomSets();
 
             int[][] assigned = SetAssignment.Solve(current, sets);
 
             assigned.Select(set => string.Concat(set)).Order().ShouldBe(sets.Select(set => string.Concat(set)).Order());
-            assigned.Zip(current, (then, now) => then.Except(now).Count()).Sum()
+            assigned.Zip(current, (newSet, oldSet) => newSet.Except(oldSet).Count()).Sum()
                 .ShouldBe(FewestCopies(current, sets), $"seed {seed}");
 
-            int[][] Draw() => [.. Enumerable.Range(0, 6).Select(_ =>
-                Enumerable.Range(0, nodes).OrderBy(_ => random.Next()).Take(copies).ToArray())];
+            int[][] RandomSets() => [.. Enumerable.Range(0, 6).Select(_ =>
+                Enumerable.Range(0, nodes).OrderBy(_ => random.Next()).Take(factor).ToArray())];
         }
     }
 
@@ -131,7 +131,7 @@ public sealed class RingRebalanceTests(ITestOutputHelper output)
     private static string[] Shape(ClusterMap map)
     {
         ushort[][] sets = [.. Enumerable.Range(0, map.PartitionCount).Select(index => map.ReplicasOf(index).ToArray())];
-        return [.. map.Nodes.Select(node => $"{node.DataCentre} {node.Rack} {node.Weight} "
+        return [.. map.Nodes.Select(node => $"{node.DataCenter} {node.Rack} {node.Weight} "
             + $"{map.CountReplicasOn(node.Id)} {sets.Count(set => set[0] == node.Id)} "
             + $"{sets.Where(set => set.Contains(node.Id)).SelectMany(set => set).Distinct().Count()}").Order()];
     }

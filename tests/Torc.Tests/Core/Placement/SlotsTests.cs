@@ -10,7 +10,7 @@ public sealed class SlotsTests
     [InlineData("foo", 12182)]
     [InlineData("bar", 5061)]
     [InlineData("", 0)]
-    public void Are_those_of_Redis_Cluster(string key, int slot) => Of(key).ShouldBe(slot);
+    public void Slots_match_Redis_Cluster(string key, int slot) => Of(key).ShouldBe(slot);
 
     [Theory]
     [InlineData("{user1000}.following", "user1000")]
@@ -19,7 +19,7 @@ public sealed class SlotsTests
     [InlineData("a{b", "a{b")]
     [InlineData("foo{}{bar}", "foo{}{bar}")]
     [InlineData("}{x}", "x")]
-    public void Depend_on_the_hash_tag_alone(string key, string tag)
+    public void A_slot_depends_only_on_the_hash_tag(string key, string tag)
     {
         if (tag == key)
             Of(key).ShouldNotBe(Of("bar"));

@@ -23,23 +23,23 @@ public sealed class StayerRuleTests
     [InlineData(3, 2, 1, false)]
     [InlineData(3, 3, 2, false)]
     [InlineData(3, 0, 3, false)]
-    public void Those_that_stay_in_a_set_that_shrinks_catch_up(int now, int stay, int come, bool expected)
+    public void Staying_replicas_catch_up_if_the_new_quorum_tolerates_fewer_stale_replicas(int current, int staying, int joining, bool expected)
     {
-        ClusterMap map = Pending(now, stay, come, dataCentres: 1);
-        for (ushort node = 0; node < stay; node++)
-            StayerRule.MustCatchUp(map, 0, node).ShouldBe(expected);
-        for (int node = stay; node < now + come; node++)
-            StayerRule.MustCatchUp(map, 0, (ushort)node).ShouldBeFalse("the node leaves, or joins with all data");
+        ClusterMap map = Pending(current, staying, joining, dataCenters: 1);
+        for (ushort node = 0; node < staying; node++)
+            RetainedReplicaRule.MustCatchUp(map, 0, node).ShouldBe(expected);
+        for (int node = staying; node < current + joining; node++)
+            RetainedReplicaRule.MustCatchUp(map, 0, (ushort)node).ShouldBeFalse("the node leaves, or joins with all data");
     }
 
     /// <summary>Each of two data centers has 3 replicas, and the second goes down to 1.</summary>
     [Fact]
-    public void The_part_of_each_data_centre_is_judged_too()
+    public void The_rule_also_applies_within_each_data_center()
     {
-        ClusterMap map = Pending([0, 2, 4, 1, 3, 5], [0, 2, 4, 1], dataCentres: 2);
-        StayerRule.MustCatchUp(map, 0, 1).ShouldBeTrue();
-        map = Pending([0, 2, 4, 1, 3, 5], [0, 2, 4, 6, 1], dataCentres: 2);
-        StayerRule.MustCatchUp(map, 0, 1).ShouldBeTrue("the set loses one replica, but this data center loses two");
+        ClusterMap map = Pending([0, 2, 4, 1, 3, 5], [0, 2, 4, 1], dataCenters: 2);
+        RetainedReplicaRule.MustCatchUp(map, 0, 1).ShouldBeTrue();
+        map = Pending([0, 2, 4, 1, 3, 5], [0, 2, 4, 6, 1], dataCenters: 2);
+        RetainedReplicaRule.MustCatchUp(map, 0, 1).ShouldBeTrue("the set loses one replica, but this data center loses two");
     }
 
     /// <summary>
@@ -52,15 +52,15 @@ public sealed class StayerRuleTests
         for (ulong seed = 0; seed < 2_000; seed++)
         {
             var random = new SeededRandom(seed);
-            int[] set = Draw(random, 1 + random.Below(6));
+            int[] set = RandomNodes(random, 1 + random.Below(6));
             HashSet<int> holders = [.. set.OrderBy(_ => random.Next()).Take(Levels.Required(ConsistencyLevel.Quorum, set.Length))];
             for (int step = 0; step < 5; step++)
             {
-                int[] next = Draw(random, 1 + random.Below(6));
-                ClusterMap map = Pending(set, next, dataCentres: 1);
+                int[] next = RandomNodes(random, 1 + random.Below(6));
+                ClusterMap map = Pending(set, next, dataCenters: 1);
                 holders.IntersectWith(next);
                 holders.UnionWith(next.Except(set));
-                foreach (int node in next.Where(node => StayerRule.MustCatchUp(map, 0, (ushort)node)))
+                foreach (int node in next.Where(node => RetainedReplicaRule.MustCatchUp(map, 0, (ushort)node)))
                     holders.Add(node);
                 set = next;
                 holders.Count.ShouldBeGreaterThanOrEqualTo(Levels.Required(ConsistencyLevel.Quorum, set.Length), $"seed {seed}, step {step}");
@@ -68,19 +68,19 @@ public sealed class StayerRuleTests
         }
     }
 
-    private static int[] Draw(SeededRandom random, int count) => [.. Enumerable.Range(0, 10).OrderBy(_ => random.Next()).Take(count)];
+    private static int[] RandomNodes(SeededRandom random, int count) => [.. Enumerable.Range(0, 10).OrderBy(_ => random.Next()).Take(count)];
 
-    private static ClusterMap Pending(int now, int stay, int come, int dataCentres) =>
-        Pending([.. Enumerable.Range(0, now)], [.. Enumerable.Range(0, stay), .. Enumerable.Range(now, come)], dataCentres);
+    private static ClusterMap Pending(int current, int staying, int joining, int dataCenters) =>
+        Pending([.. Enumerable.Range(0, current)], [.. Enumerable.Range(0, staying), .. Enumerable.Range(current, joining)], dataCenters);
 
-    private static ClusterMap Pending(int[] now, int[] then, int dataCentres)
+    private static ClusterMap Pending(int[] current, int[] next, int dataCenters)
     {
-        NodeInfo[] nodes = [.. Enumerable.Range(0, 10).Select(id => SampleCluster.Node(id, 1, $"dc{id % dataCentres}"))];
+        NodeInfo[] nodes = [.. Enumerable.Range(0, 10).Select(id => SampleCluster.Node(id, 1, $"dc{id % dataCenters}"))];
         ClusterMapDraft draft = ClusterMapDraft.After(Planner.Create(nodes, 1, 3, [], out _));
-        draft.Replicas[0] = [.. now.Select(id => (ushort)id)];
-        if (now.ToHashSet().SetEquals(then))
+        draft.Replicas[0] = [.. current.Select(id => (ushort)id)];
+        if (current.ToHashSet().SetEquals(next))
             return draft.ToMap();
-        draft.Moves[0] = new ReplicaMove(MoveStage.Planned, [.. then.Select(id => (ushort)id)]);
+        draft.Moves[0] = new ReplicaMove(MoveStage.Planned, [.. next.Select(id => (ushort)id)]);
         return ChangeSteps.Begin(draft.ToMap(), [0]);
     }
 }

@@ -15,31 +15,31 @@ public sealed class VoterChoiceTests
     [InlineData(4, 3)]
     [InlineData(5, 5)]
     [InlineData(60, 5)]
-    public void Are_an_odd_number_up_to_five(int nodes, int voters) =>
+    public void The_number_of_voters_is_odd_and_at_most_five(int nodes, int voters) =>
         Choose(SampleCluster.Nodes(nodes), []).Length.ShouldBe(voters);
 
     [Fact]
-    public void No_data_centre_and_no_rack_holds_more_than_its_part()
+    public void Voters_are_spread_evenly_across_data_centers_and_racks()
     {
         for (ulong seed = 0; seed < 200; seed++)
         {
             NodeInfo[] nodes = SampleCluster.Random(new SeededRandom(seed));
             ushort[] voters = Choose(nodes, []);
             voters.ShouldBe(voters.Order());
-            int[] perCentre = [.. nodes.GroupBy(node => node.DataCentre).Select(centre => centre.Count(node => voters.Contains(node.Id)))];
-            foreach (IGrouping<string, NodeInfo> centre in nodes.GroupBy(node => node.DataCentre))
+            int[] perCenter = [.. nodes.GroupBy(node => node.DataCenter).Select(center => center.Count(node => voters.Contains(node.Id)))];
+            foreach (IGrouping<string, NodeInfo> center in nodes.GroupBy(node => node.DataCenter))
             {
-                int here = centre.Count(node => voters.Contains(node.Id));
-                (here == centre.Count() || here >= perCentre.Max() - 1)
-                    .ShouldBeTrue($"seed {seed}: {centre.Key} has too few voters");
-                int racks = centre.Where(node => voters.Contains(node.Id)).Select(node => node.Rack).Distinct().Count();
-                racks.ShouldBe(Math.Min(here, centre.Select(node => node.Rack).Distinct().Count()), $"seed {seed}: racks of {centre.Key}");
+                int localVoters = center.Count(node => voters.Contains(node.Id));
+                (localVoters == center.Count() || localVoters >= perCenter.Max() - 1)
+                    .ShouldBeTrue($"seed {seed}: {center.Key} has too few voters");
+                int racks = center.Where(node => voters.Contains(node.Id)).Select(node => node.Rack).Distinct().Count();
+                racks.ShouldBe(Math.Min(localVoters, center.Select(node => node.Rack).Distinct().Count()), $"seed {seed}: racks of {center.Key}");
             }
         }
     }
 
     [Fact]
-    public void Who_votes_stays_and_who_joins_or_leaves_does_not_vote()
+    public void Current_voters_are_kept_and_joining_or_leaving_nodes_do_not_vote()
     {
         NodeInfo[] nodes = SampleCluster.Nodes(7);
         Choose(nodes, [2, 3, 4, 5, 6]).ShouldBe([2, 3, 4, 5, 6]);
@@ -49,7 +49,7 @@ public sealed class VoterChoiceTests
     }
 
     [Fact]
-    public void Who_leaves_votes_on_when_one_of_three_would_be_left()
+    public void A_leaving_node_keeps_voting_if_three_voters_would_otherwise_shrink_to_one()
     {
         NodeInfo[] nodes = SampleCluster.Nodes(4);
         nodes[0] = nodes[0] with { State = NodeState.Leaving };
@@ -59,7 +59,7 @@ public sealed class VoterChoiceTests
     }
 
     [Fact]
-    public void Who_is_gone_for_ever_is_never_called_back_to_vote()
+    public void A_permanently_lost_node_never_becomes_a_voter()
     {
         NodeInfo[] nodes = SampleCluster.Nodes(3);
         nodes[1] = nodes[1] with { State = NodeState.Gone };
@@ -68,7 +68,7 @@ public sealed class VoterChoiceTests
     }
 
     [Fact]
-    public void The_vote_goes_to_those_who_stay_before_a_change_ends()
+    public void Voting_moves_to_the_remaining_nodes_before_a_change_ends()
     {
         ClusterMap map = Planner.Create(SampleCluster.Nodes(1), 8, 1, SampleCluster.Keyspaces, out _);
         PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Replace(0, SampleCluster.Node(7)));
@@ -88,7 +88,7 @@ public sealed class VoterChoiceTests
     public void A_majority_of_the_voters_survives_the_loss_of_any_of_three_sites(string sites, int count)
     {
         NodeInfo[] nodes =
-            [.. SampleCluster.Nodes(sites.Length).Select(node => node with { DataCentre = $"{sites[node.Id]}" })];
+            [.. SampleCluster.Nodes(sites.Length).Select(node => node with { DataCenter = $"{sites[node.Id]}" })];
 
         ushort[] voters = Choose(nodes, []);
 
@@ -96,6 +96,6 @@ public sealed class VoterChoiceTests
         voters.CountBy(voter => sites[voter]).Max(static site => site.Value).ShouldBe(count / 2);
     }
 
-    private static ushort[] Choose(NodeInfo[] nodes, ushort[] present) =>
-        VoterChoice.Choose(nodes, present, ClusterLevel.Newest);
+    private static ushort[] Choose(NodeInfo[] nodes, ushort[] currentVoters) =>
+        VoterChoice.Choose(nodes, currentVoters, ClusterLevel.Newest);
 }

@@ -21,12 +21,12 @@ public sealed class CompletionRuleTests
     [InlineData(4, 1, 1, false)]
     [InlineData(4, 2, 2, true)]
     [InlineData(5, 4, 0, true)]
-    public void More_complete_others_than_a_quorum_leaves_out_or_all_others(int replicas, int finished, int complete, bool expected) =>
-        CompletionRule.IsComplete(replicas, replicas - 1, ReplicaSet.FirstOf(finished), ReplicaSet.FirstOf(complete)).ShouldBe(expected);
+    public void A_replica_must_pull_from_all_others_or_from_an_in_sync_member_of_every_quorum(int replicas, int finished, int inSync, bool expected) =>
+        CompletionRule.IsInSync(replicas, replicas - 1, ReplicaSet.FirstOf(finished), ReplicaSet.FirstOf(inSync)).ShouldBe(expected);
 
     [Fact]
     public void Only_finished_exchanges_count() =>
-        CompletionRule.IsComplete(5, 4, ReplicaSet.FirstOf(2), ReplicaSet.FirstOf(4)).ShouldBeFalse();
+        CompletionRule.IsInSync(5, 4, ReplicaSet.FirstOf(2), ReplicaSet.FirstOf(4)).ShouldBeFalse();
 
     /// <summary>
     /// A new replica is not a member of the current set, so it must pull even if that set has only one replica.
@@ -39,8 +39,8 @@ public sealed class CompletionRuleTests
     [InlineData(3, 2, 0, false)]
     [InlineData(3, 2, 2, true)]
     [InlineData(3, 3, 0, true)]
-    public void A_newcomer_needs_more_of_the_present_set_than_a_quorum_leaves_out(int replicas, int finished, int complete, bool expected) =>
-        CompletionRule.IsComplete(replicas, replicas, ReplicaSet.FirstOf(finished), ReplicaSet.FirstOf(complete)).ShouldBe(expected);
+    public void A_new_replica_must_pull_from_a_member_of_every_quorum_of_the_current_set(int replicas, int finished, int inSync, bool expected) =>
+        CompletionRule.IsInSync(replicas, replicas, ReplicaSet.FirstOf(finished), ReplicaSet.FirstOf(inSync)).ShouldBe(expected);
 
     /// <summary>
     /// A write at LOCAL_QUORUM is only on a majority of one data center, which may have included this replica.
@@ -52,6 +52,6 @@ public sealed class CompletionRuleTests
     [InlineData(3, 1, false)]
     [InlineData(3, 2, true)]
     [InlineData(5, 3, true)]
-    public void Enough_of_the_own_data_centre(int near, int complete, bool expected) =>
-        CompletionRule.MeetsLocalQuorums(near, complete).ShouldBe(expected);
+    public void A_replica_must_also_cover_every_quorum_of_its_own_data_center(int localReplicas, int inSync, bool expected) =>
+        CompletionRule.MeetsLocalQuorums(localReplicas, inSync).ShouldBe(expected);
 }

@@ -15,22 +15,22 @@ public sealed class ExchangeWatermarksTests
     private static readonly byte[] Keyspaces = [254, 0];
 
     [Fact]
-    public void An_old_row_of_a_peer_that_may_not_know_its_delete_is_left_alone()
+    public void An_old_row_is_skipped_if_the_peer_may_have_missed_its_delete()
     {
-        var floors = new ExchangeWatermarks(Own: 100, PeerProof: 90, PruneBelow: 0);
-        floors.DoubtedBelow.ShouldBe(100UL);
-        floors.Skips(Live(95)).ShouldBeTrue();
-        floors.Skips(Live(101)).ShouldBeFalse("newer than the watermark");
-        (floors with { PeerProof = 100 }).Skips(Live(95)).ShouldBeFalse("the peer has seen every delete up to 100");
-        (floors with { PeerProof = 100 }).Skips(Deleted(95)).ShouldBeTrue("it would be collected again");
-        (floors with { PeerProof = 100 }).Skips(Deleted(101)).ShouldBeFalse();
+        var watermarks = new ExchangeWatermarks(Own: 100, PeerProof: 90, PruneBelow: 0);
+        watermarks.UntrustedBelow.ShouldBe(100UL);
+        watermarks.Skips(Live(95)).ShouldBeTrue();
+        watermarks.Skips(Live(101)).ShouldBeFalse("newer than the watermark");
+        (watermarks with { PeerProof = 100 }).Skips(Live(95)).ShouldBeFalse("the peer has seen every delete up to 100");
+        (watermarks with { PeerProof = 100 }).Skips(Deleted(95)).ShouldBeTrue("it would be collected again");
+        (watermarks with { PeerProof = 100 }).Skips(Deleted(101)).ShouldBeFalse();
     }
 
     [Theory]
     // The peer's proof covers the watermark, so the old row is fetched. The tombstone is not.
     [InlineData(100UL, 40UL, new[] { 1 })]
     [InlineData(0UL, 40UL, new int[0])]
-    public void What_is_lacking_below_the_own_floor_comes_from_proved_peers_only(ulong proof, ulong own, int[] fetched)
+    public void Missing_rows_below_the_watermark_are_fetched_only_if_the_proof_of_the_peer_covers_it(ulong proof, ulong own, int[] fetched)
     {
         using var exchange = Exchange(new ExchangeWatermarks(own, proof, 0), peerHasRows: true);
         List(exchange, Live(39, "a"), Deleted(39, "b"));
@@ -41,7 +41,7 @@ public sealed class ExchangeWatermarksTests
     }
 
     [Fact]
-    public void A_row_that_is_held_here_is_compared_whatever_its_age()
+    public void A_row_that_exists_locally_is_compared_regardless_of_its_age()
     {
         using var exchange = Exchange(new ExchangeWatermarks(Own: 100, PeerProof: 0, PruneBelow: 0), peerHasRows: true);
         List(exchange, Deleted(39, "a"));
@@ -51,7 +51,7 @@ public sealed class ExchangeWatermarksTests
     }
 
     [Fact]
-    public void A_copy_that_is_being_completed_looks_at_all_rows_that_the_peer_does_not_hold()
+    public void A_replica_that_is_catching_up_checks_every_row_that_the_peer_lacks_for_pruning()
     {
         using var exchange = Exchange(new ExchangeWatermarks(0, 100, PruneBelow: 100), peerHasRows: true);
         List(exchange, Live(50, "a"));
@@ -63,7 +63,7 @@ public sealed class ExchangeWatermarksTests
     }
 
     [Fact]
-    public void So_it_does_where_the_peer_holds_nothing()
+    public void Rows_are_checked_for_pruning_even_if_the_peer_has_none()
     {
         using var exchange = Exchange(new ExchangeWatermarks(0, 100, PruneBelow: 100), peerHasRows: false);
         exchange.Step.ShouldBe(ExchangeStep.AskPeer);
@@ -77,14 +77,14 @@ public sealed class ExchangeWatermarksTests
     }
 
     [Fact]
-    public void A_listing_of_a_peer_that_has_met_damage_since_drops_nothing()
+    public void Nothing_is_pruned_if_the_peer_is_no_longer_in_sync()
     {
         using var exchange = Exchange(new ExchangeWatermarks(0, 100, PruneBelow: 100), peerHasRows: true);
-        exchange.PeerListed(0, peerIsComplete: false, [0, 0, 0, 0]).ShouldBeFalse();
+        exchange.PeerListed(0, peerIsInSync: false, [0, 0, 0, 0]).ShouldBeFalse();
     }
 
     [Fact]
-    public void Trees_show_what_only_this_side_holds_when_that_is_asked_for()
+    public void A_two_way_tree_descent_finds_ranges_that_only_the_local_replica_has()
     {
         var mine = new MerkleTree(1);
         mine.Change(0xF000_0000_0000_0000, 7);
@@ -108,13 +108,13 @@ public sealed class ExchangeWatermarksTests
     /// <summary>
     /// Returns an exchange that has finished the system keyspace, and is about to list all of database 0.
     /// </summary>
-    private static PartitionExchange Exchange(in ExchangeWatermarks floors, bool peerHasRows)
+    private static PartitionExchange Exchange(in ExchangeWatermarks watermarks, bool peerHasRows)
     {
-        var exchange = new PartitionExchange(0, 1, Keyspaces, new Unbuilt());
+        var exchange = new PartitionExchange(0, 1, Keyspaces, new UnbuiltTrees());
         using var roots = new ByteWriter();
         if (peerHasRows)
             PeerRoot.Write(roots, 0, null);
-        exchange.PeerRoots(true, roots.Written, floors).ShouldBeTrue();
+        exchange.PeerRoots(true, roots.Written, watermarks).ShouldBeTrue();
         return exchange;
     }
 
@@ -123,7 +123,7 @@ public sealed class ExchangeWatermarksTests
         using RangeListing listing = Listing(entries);
         using var bytes = new ByteWriter();
         listing.Encode(bytes);
-        exchange.PeerListed(0, peerIsComplete: true, bytes.Written).ShouldBeTrue();
+        exchange.PeerListed(0, peerIsInSync: true, bytes.Written).ShouldBeTrue();
     }
 
     private static RangeListing Listing(params RangeEntry[] entries)
@@ -139,7 +139,7 @@ public sealed class ExchangeWatermarksTests
     }
 
     /// <summary>Reports an empty system keyspace (254), and no Merkle tree yet for the user database.</summary>
-    private sealed class Unbuilt : IOwnTrees
+    private sealed class UnbuiltTrees : IOwnTrees
     {
         public bool TryGetTree(byte keyspace, out MerkleTree? tree)
         {

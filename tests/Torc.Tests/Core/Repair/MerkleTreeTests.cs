@@ -11,7 +11,7 @@ public sealed class MerkleTreeTests
     /// Keys are added, updated and deleted while the tree is being built and rebuilt at different depths.
     /// </summary>
     [Fact]
-    public void A_tree_kept_with_each_change_is_the_tree_of_the_rows()
+    public void An_incrementally_updated_tree_equals_one_built_from_scratch()
     {
         for (ulong seed = 1; seed <= 200; seed++)
             ChangeAndBuild(seed);
@@ -124,16 +124,16 @@ public sealed class MerkleTreeTests
             inLeaf += key >> (64 - 4 * depth) == changed >> (64 - 4 * depth) ? 1 : 0;
         }
         theirs.Change(changed, 99);
-        using var exchange = new PartitionExchange(0, 1, Keyspaces, new Own(mine));
+        using var exchange = new PartitionExchange(0, 1, Keyspaces, new LocalTrees(mine));
         using var bytes = new ByteWriter();
         PeerRoot.Write(bytes, 0, theirs);
-        exchange.PeerRoots(peerIsComplete: true, bytes.Written).ShouldBeTrue();
-        long asked = 0;
+        exchange.PeerRoots(peerIsInSync: true, bytes.Written).ShouldBeTrue();
+        long requestBytes = 0;
         while (exchange.Step == ExchangeStep.AskNodes)
         {
-            asked += 10 + exchange.Question.Length * sizeof(int);
+            requestBytes += 10 + exchange.NodesToExpand.Length * sizeof(int);
             bytes.Clear();
-            TreeDescent.TryAnswer(theirs, exchange.Level, QuestionBytes(exchange.Question), bytes).ShouldBeTrue();
+            TreeDescent.TryAnswer(theirs, exchange.Level, EncodeRequest(exchange.NodesToExpand), bytes).ShouldBeTrue();
             exchange.PeerNodes(answered: true, bytes.Written);
         }
         exchange.Step.ShouldBe(ExchangeStep.AskPeer);
@@ -141,36 +141,36 @@ public sealed class MerkleTreeTests
         (exchange.To - exchange.From).ShouldBe(1UL << (64 - 4 * depth));
         inLeaf.ShouldBeLessThanOrEqualTo(2 * MerkleTree.RowsPerLeafMax);
         long listing = (inLeaf + 1) * (4 + 40 + 24);
-        (asked + exchange.BytesCompared + listing).ShouldBeLessThan(64 * 1024);
+        (requestBytes + exchange.BytesCompared + listing).ShouldBeLessThan(64 * 1024);
     }
 
     [Fact]
-    public void Equal_roots_end_an_exchange_at_once_and_no_tree_means_listing()
+    public void Equal_roots_end_an_exchange_and_a_missing_tree_falls_back_to_listing_keys()
     {
         var tree = new MerkleTree(1);
         tree.Change(5, 6);
         using var roots = new ByteWriter();
         PeerRoot.Write(roots, 0, tree);
-        using var equal = new PartitionExchange(0, 1, Keyspaces, new Own(tree));
+        using var equal = new PartitionExchange(0, 1, Keyspaces, new LocalTrees(tree));
         equal.PeerRoots(true, roots.Written).ShouldBeTrue();
         equal.Step.ShouldBe(ExchangeStep.Finished);
-        equal.PeerWasComplete.ShouldBeTrue();
+        equal.PeerWasInSync.ShouldBeTrue();
 
-        using var unbuilt = new PartitionExchange(0, 1, Keyspaces, new Own(null, isBuilt: false));
+        using var unbuilt = new PartitionExchange(0, 1, Keyspaces, new LocalTrees(null, isBuilt: false));
         unbuilt.PeerRoots(true, roots.Written).ShouldBeTrue();
         unbuilt.Step.ShouldBe(ExchangeStep.AskPeer);
         (unbuilt.From, unbuilt.To).ShouldBe((0UL, 0UL));
 
-        using var left = new PartitionExchange(0, 1, Keyspaces, new Own(null, isBuilt: false), onlyTrees: true);
-        left.PeerRoots(true, roots.Written).ShouldBeTrue();
-        left.Step.ShouldBe(ExchangeStep.Finished);
-        left.LeftOut.ShouldBeTrue();
+        using var treesOnly = new PartitionExchange(0, 1, Keyspaces, new LocalTrees(null, isBuilt: false), onlyTrees: true);
+        treesOnly.PeerRoots(true, roots.Written).ShouldBeTrue();
+        treesOnly.Step.ShouldBe(ExchangeStep.Finished);
+        treesOnly.SkippedKeyspace.ShouldBeTrue();
     }
 
     [Fact]
     public void Malformed_roots_and_nodes_are_refused()
     {
-        using var exchange = new PartitionExchange(0, 1, Keyspaces, new Own(new MerkleTree(1)));
+        using var exchange = new PartitionExchange(0, 1, Keyspaces, new LocalTrees(new MerkleTree(1)));
         exchange.PeerRoots(true, [0, 1, 2]).ShouldBeFalse();
         exchange.PeerRoots(true, [9, 1, 1, 1, 1, 1, 1, 1, 1, 1]).ShouldBeFalse();
         exchange.PeerRoots(true, [0, 99, 1, 1, 1, 1, 1, 1, 1, 1]).ShouldBeFalse();
@@ -185,11 +185,11 @@ public sealed class MerkleTreeTests
     private static byte[] Answer(TreeDescent descent, MerkleTree theirs)
     {
         using var answer = new ByteWriter();
-        TreeDescent.TryAnswer(theirs, descent.Level, QuestionBytes(descent.Question), answer).ShouldBeTrue();
+        TreeDescent.TryAnswer(theirs, descent.Level, EncodeRequest(descent.NodesToExpand), answer).ShouldBeTrue();
         return answer.Written.ToArray();
     }
 
-    private static byte[] QuestionBytes(ReadOnlySpan<int> nodes)
+    private static byte[] EncodeRequest(ReadOnlySpan<int> nodes)
     {
         using var bytes = new ByteWriter();
         foreach (int node in nodes)
@@ -206,7 +206,7 @@ public sealed class MerkleTreeTests
         tree.RangeCounted(end);
     }
 
-    private sealed class Own(MerkleTree? own, bool isBuilt = true) : IOwnTrees
+    private sealed class LocalTrees(MerkleTree? own, bool isBuilt = true) : IOwnTrees
     {
         public bool TryGetTree(byte keyspace, out MerkleTree? tree)
         {

@@ -14,7 +14,7 @@ public sealed class PartitionExchangeTests
     /// gains rows during the exchange.
     /// </summary>
     [Fact]
-    public void Afterwards_this_side_holds_everything_that_the_peer_held()
+    public void After_an_exchange_the_replica_has_every_write_that_the_peer_had()
     {
         for (ulong seed = 0; seed < 300; seed++)
         {
@@ -32,7 +32,7 @@ public sealed class PartitionExchangeTests
             }
             foreach (((byte, ulong) key, ulong row) in atStart)
                 (row & ~mine.GetValueOrDefault(key)).ShouldBe(0UL, $"seed {seed}: {key}");
-            exchange.PeerWasComplete.ShouldBeTrue();
+            exchange.PeerWasInSync.ShouldBeTrue();
             exchange.RowsFetched.ShouldBeLessThanOrEqualTo(exchange.RowsCompared);
         }
     }
@@ -50,7 +50,7 @@ public sealed class PartitionExchangeTests
     }
 
     [Fact]
-    public void An_empty_peer_is_one_question_per_keyspace()
+    public void An_empty_peer_costs_one_request_per_keyspace()
     {
         using var exchange = new PartitionExchange(0, 1, Keyspaces);
         byte[] empty = [0, 0, 0, 0];
@@ -59,23 +59,23 @@ public sealed class PartitionExchangeTests
             exchange.Step.ShouldBe(ExchangeStep.AskPeer);
             exchange.Keyspace.ShouldBe(keyspace);
             exchange.From.ShouldBe(0UL);
-            exchange.PeerListed(0, peerIsComplete: false, empty).ShouldBeTrue();
+            exchange.PeerListed(0, peerIsInSync: false, empty).ShouldBeTrue();
         }
         exchange.Step.ShouldBe(ExchangeStep.Finished);
-        exchange.PeerWasComplete.ShouldBeFalse();
+        exchange.PeerWasInSync.ShouldBeFalse();
     }
 
     [Fact]
-    public void Completeness_is_that_of_the_first_answer()
+    public void The_first_reply_decides_whether_the_peer_counts_as_in_sync()
     {
         using var exchange = new PartitionExchange(0, 1, Keyspaces);
         byte[] empty = [0, 0, 0, 0];
-        exchange.PeerListed(99, peerIsComplete: false, empty);
-        exchange.PeerListed(0, peerIsComplete: true, empty);
-        exchange.PeerListed(0, peerIsComplete: true, empty);
-        exchange.PeerListed(0, peerIsComplete: true, empty);
+        exchange.PeerListed(99, peerIsInSync: false, empty);
+        exchange.PeerListed(0, peerIsInSync: true, empty);
+        exchange.PeerListed(0, peerIsInSync: true, empty);
+        exchange.PeerListed(0, peerIsInSync: true, empty);
         exchange.Step.ShouldBe(ExchangeStep.Finished);
-        exchange.PeerWasComplete.ShouldBeFalse();
+        exchange.PeerWasInSync.ShouldBeFalse();
     }
 
     [Fact]
@@ -99,7 +99,7 @@ public sealed class PartitionExchangeTests
             ulong end = List(theirs, exchange.Keyspace, exchange.From, 1 + random.Below(20), listing);
             using var bytes = new ByteWriter();
             listing.Encode(bytes);
-            exchange.PeerListed(end, peerIsComplete: true, bytes.Written).ShouldBeTrue();
+            exchange.PeerListed(end, peerIsInSync: true, bytes.Written).ShouldBeTrue();
         }
         else if (exchange.Step == ExchangeStep.ScanLocal)
         {

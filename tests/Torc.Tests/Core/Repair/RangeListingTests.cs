@@ -7,7 +7,7 @@ namespace Torc.Tests.Core.Repair;
 public sealed class RangeListingTests
 {
     [Fact]
-    public void Goes_there_and_back_sorted_by_hash_and_key()
+    public void A_listing_round_trips_sorted_by_hash_and_key()
     {
         using RangeListing listing = Sample();
         using var bytes = new ByteWriter();
@@ -25,7 +25,7 @@ public sealed class RangeListingTests
     }
 
     [Fact]
-    public void Truncated_unsorted_doubled_or_foreign_entries_are_refused()
+    public void Truncated_duplicate_or_out_of_range_entries_are_refused()
     {
         using RangeListing listing = Sample();
         using var bytes = new ByteWriter();
@@ -40,16 +40,16 @@ public sealed class RangeListingTests
         read.TryDecode(bytes.Written, 0, listing[19].Hash).ShouldBeFalse("after the range");
         read.TryDecode(bytes.Written, listing[0].Hash, listing[19].Hash + 1).ShouldBeTrue();
 
-        using var doubled = new RangeListing();
-        doubled.Add(StableHash.Hash64("a"u8), "a"u8, new Version(1, 1), 5);
-        doubled.Add(StableHash.Hash64("a"u8), "a"u8, new Version(1, 1), 5);
+        using var duplicates = new RangeListing();
+        duplicates.Add(StableHash.Hash64("a"u8), "a"u8, new Version(1, 1), 5);
+        duplicates.Add(StableHash.Hash64("a"u8), "a"u8, new Version(1, 1), 5);
         bytes.Clear();
-        doubled.Encode(bytes);
+        duplicates.Encode(bytes);
         read.TryDecode(bytes.Written, 0, 0).ShouldBeFalse("twice the same key");
     }
 
     [Fact]
-    public void Takes_so_many_entries_and_no_more()
+    public void The_number_of_entries_is_limited()
     {
         using var listing = new RangeListing();
         for (int count = 0; count < RangeListing.EntriesMax; count++)
@@ -63,7 +63,7 @@ public sealed class RangeListingTests
     [InlineData(5, 9, 4, false)]
     [InlineData(5, 0, ulong.MaxValue, true)]
     [InlineData(0, 0, 0, true)]
-    public void Ranges_are_half_open_and_end_zero_is_the_top(ulong from, ulong end, ulong hash, bool contains) =>
+    public void Ranges_are_half_open_and_an_end_of_zero_means_unbounded(ulong from, ulong end, ulong hash, bool contains) =>
         HashRange.Contains(from, end, hash).ShouldBe(contains);
 
     private static RangeListing Sample()

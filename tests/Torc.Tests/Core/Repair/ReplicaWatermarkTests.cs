@@ -10,42 +10,42 @@ namespace Torc.Tests.Core.Repair;
 public sealed class ReplicaWatermarkTests
 {
     [Fact]
-    public void A_floor_is_closed_held_and_raised_in_this_order()
+    public void A_watermark_is_closed_held_and_raised_in_that_order()
     {
-        ReplicaWatermark floor = default;
-        floor.MayRaise(10).ShouldBeFalse("nothing was held");
-        Should.Throw<Exception>(() => floor.Hold(10));
-        Should.Throw<Exception>(() => floor.Raise(10));
-        floor = floor.Close(10);
-        floor.Proven.ShouldBe(0UL);
-        floor = floor.Hold(10);
-        (floor.Proven, floor.Floor).ShouldBe((10UL, 0UL));
-        floor.Raise(10).ShouldBe(new ReplicaWatermark(10, 10, 10));
+        ReplicaWatermark watermark = default;
+        watermark.MayRaise(10).ShouldBeFalse("nothing was held");
+        Should.Throw<Exception>(() => watermark.Hold(10));
+        Should.Throw<Exception>(() => watermark.Raise(10));
+        watermark = watermark.Close(10);
+        watermark.Proven.ShouldBe(0UL);
+        watermark = watermark.Hold(10);
+        (watermark.Proven, watermark.Floor).ShouldBe((10UL, 0UL));
+        watermark.Raise(10).ShouldBe(new ReplicaWatermark(10, 10, 10));
     }
 
     [Fact]
-    public void It_only_rises()
+    public void A_watermark_never_decreases()
     {
-        ReplicaWatermark floor = new ReplicaWatermark(0, 0, 0).Close(20).Hold(20).Raise(20);
-        floor.Close(5).Hold(5).Raise(5).ShouldBe(floor);
+        ReplicaWatermark watermark = new ReplicaWatermark(0, 0, 0).Close(20).Hold(20).Raise(20);
+        watermark.Close(5).Hold(5).Raise(5).ShouldBe(watermark);
     }
 
     [Fact]
-    public void A_copy_that_may_miss_the_end_of_its_log_keeps_its_floor_and_proves_no_other()
+    public void A_replica_that_may_have_lost_its_log_tail_keeps_its_watermark_but_cannot_raise_it()
     {
-        ReplicaWatermark floor = new ReplicaWatermark(10, 0, 0).Close(20).Hold(20).BecameIncomplete();
-        floor.ShouldBe(new ReplicaWatermark(10, 0, 20));
-        floor.MayRaise(20).ShouldBeFalse();
-        floor.MayRaise(10).ShouldBeTrue();
+        ReplicaWatermark watermark = new ReplicaWatermark(10, 0, 0).Close(20).Hold(20).FellOutOfSync();
+        watermark.ShouldBe(new ReplicaWatermark(10, 0, 20));
+        watermark.MayRaise(20).ShouldBeFalse();
+        watermark.MayRaise(10).ShouldBeTrue();
     }
 
     [Fact]
-    public void A_newcomer_or_a_damaged_copy_begins_without_a_floor_and_takes_over_the_highest_of_those_it_copied_from()
+    public void A_new_or_damaged_replica_resets_its_watermark_and_adopts_that_of_its_sources()
     {
-        ReplicaWatermark floor = new ReplicaWatermark(10, 15, 20).BecameUnknown();
-        floor.ShouldBe(new ReplicaWatermark(0, 0, 20));
-        floor.BecameComplete(30, 40)
+        ReplicaWatermark watermark = new ReplicaWatermark(10, 15, 20).BecameUnknown();
+        watermark.ShouldBe(new ReplicaWatermark(0, 0, 20));
+        watermark.CaughtUp(30, 40)
             .ShouldBe(new ReplicaWatermark(30, 40, 40), "it must issue no timestamp below the proven one");
-        floor.BecameComplete(0, 0).ShouldBe(new ReplicaWatermark(0, 0, 20));
+        watermark.CaughtUp(0, 0).ShouldBe(new ReplicaWatermark(0, 0, 20));
     }
 }

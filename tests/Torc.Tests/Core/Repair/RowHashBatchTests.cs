@@ -23,11 +23,11 @@ public sealed class RowHashBatchTests
         for (int step = 0; step < 20_000; step++)
         {
             RowView row = RandomRow(random);
-            Version floor = random.Chance(0.1) ? RandomVersion(random) : Version.None;
+            Version flushWatermark = random.Chance(0.1) ? RandomVersion(random) : Version.None;
             ulong keyHash = random.Next();
             int target = random.Below(sums.Length);
-            expected[target] ^= RowHash.Of(keyHash, row, floor);
-            RowHashInput.Read(keyHash, row, floor, out RowHashInput input);
+            expected[target] ^= RowHash.Of(keyHash, row, flushWatermark);
+            RowHashInput.Read(keyHash, row, flushWatermark, out RowHashInput input);
             batch.Add(target, keyHash, input);
             if (!random.Chance(0.02))
                 continue;
@@ -52,7 +52,7 @@ public sealed class RowHashBatchTests
         if (random.Chance(0.5))
             return row;
         var withIds = new ByteWriter();
-        RowWriter.WithChanges(withIds, row, changes: default);
+        RowWriter.WithRequestIds(withIds, row, requestIds: default);
         return RowView.OfDecoded(version, withIds.Written);
     }
 }

@@ -12,9 +12,9 @@ public sealed class WatermarkAgreementTests
     private readonly WatermarkAgreement _agreement = new(7, [0, 1, 2, 3], [1, 2]);
 
     [Fact]
-    public void Every_node_closes_and_only_then_do_replicas_hold_and_only_then_raise()
+    public void Each_step_starts_only_after_all_participants_have_finished_the_previous_one()
     {
-        _agreement.Asked.ShouldBe([(ushort)0, 1, 2, 3]);
+        _agreement.Participants.ShouldBe([(ushort)0, 1, 2, 3]);
         foreach (ushort node in new ushort[] { 3, 1, 1, 0 })
             _agreement.Answered(node, WatermarkStep.Close, WatermarkAnswer.Done).ShouldBeFalse();
         _agreement.Awaits(2).ShouldBeTrue();
@@ -23,7 +23,7 @@ public sealed class WatermarkAgreementTests
         _agreement.Answered(2, WatermarkStep.Close, WatermarkAnswer.Done).ShouldBeTrue();
 
         _agreement.Step.ShouldBe(WatermarkStep.Hold);
-        _agreement.Asked.ShouldBe([(ushort)1, 2]);
+        _agreement.Participants.ShouldBe([(ushort)1, 2]);
         _agreement.Answered(3, WatermarkStep.Hold, WatermarkAnswer.Done).ShouldBeFalse("node 3 is not a replica");
         _agreement.Answered(1, WatermarkStep.Hold, WatermarkAnswer.Done).ShouldBeFalse();
         _agreement.Answered(1, WatermarkStep.Close, WatermarkAnswer.Done).ShouldBeFalse("late");
@@ -38,7 +38,7 @@ public sealed class WatermarkAgreementTests
     }
 
     [Fact]
-    public void One_refusal_before_the_last_step_ends_it()
+    public void A_refusal_before_the_last_step_fails_the_agreement()
     {
         _agreement.Answered(3, WatermarkStep.Close, WatermarkAnswer.Refused).ShouldBeFalse();
         _agreement.HasFailed.ShouldBeTrue();

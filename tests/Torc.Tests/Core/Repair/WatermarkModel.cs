@@ -23,11 +23,11 @@ internal sealed class WatermarkModel
     private readonly Dictionary<(int Key, ulong Version), HashSet<int>> _holders = [];
     private readonly (ulong Version, bool IsDelete)[] _acknowledged = new (ulong, bool)[Keys];
     private readonly bool _skipsHolding;
-    private readonly double _lossShare;
+    private readonly double _lossRate;
     private readonly HashSet<ulong> _stampsWithoutGone = [];
     private bool _isLastGone;
     private bool _isLastCutOff;
-    private int _pullShare;
+    private int _pullPercent;
     private ulong _wall = 1_000;
 
     /// <param name="seed">The seed for all random choices.</param>
@@ -41,8 +41,8 @@ internal sealed class WatermarkModel
     {
         _replicas = [.. Enumerable.Range(0, replicas).Select(id => new Replica(id))];
         _random = new SeededRandom(seed);
-        _pullShare = 1 + _random.Below(15);
-        _lossShare = _random.Unit() / 2;
+        _pullPercent = 1 + _random.Below(15);
+        _lossRate = _random.Unit() / 2;
         _skipsHolding = skipsHolding;
     }
 
@@ -53,7 +53,7 @@ internal sealed class WatermarkModel
     public bool RemovesReplica { get; init; }
 
     /// <summary>A deliberate defect: a replica that was left out adopts the watermark without catching up.</summary>
-    public bool AdoptsFloorUnchecked { get; init; }
+    public bool AdoptsWatermarkUnchecked { get; init; }
 
     public int RaisedWithoutGone { get; private set; }
 
@@ -76,7 +76,7 @@ internal sealed class WatermarkModel
             _isLastCutOff = _isLastGone && _random.Chance(0.7);
         }
         int choice = _random.Below(100);
-        if (choice < 75 - _pullShare)
+        if (choice < 75 - _pullPercent)
             Deliver();
         else if (choice < 75)
             Pull(replica, _replicas.FirstOrDefault(peer => peer != replica && replica.Hold is { } hold && !hold.Pulled.Contains(peer.Id)) ?? other);
@@ -97,7 +97,7 @@ internal sealed class WatermarkModel
     /// </summary>
     public void Settle()
     {
-        _pullShare = 25;
+        _pullPercent = 25;
         for (int round = 0; round < 2_000 && !IsSettled(); round++)
             Step(withFaults: false);
         if (!IsSettled())
@@ -123,7 +123,7 @@ internal sealed class WatermarkModel
     {
         foreach (Replica replica in _replicas)
         {
-            if (!replica.IsComplete)
+            if (!replica.IsInSync)
                 return false;
             for (int key = 0; key < Keys; key++)
             {
@@ -141,7 +141,7 @@ internal sealed class WatermarkModel
     {
         // A replica that was left out of a watermark is not checked, because GcFence excludes it from quorum reads
         // until it has caught up.
-        foreach (Replica replica in _replicas.Where(one => one.IsComplete && one.Floor.Proven >= one.LeftOutOf))
+        foreach (Replica replica in _replicas.Where(one => one.IsInSync && one.Watermark.Proven >= one.LeftOutOf))
         {
             foreach ((int key, Row row) in replica.Rows)
             {
@@ -171,18 +171,18 @@ internal sealed class WatermarkModel
         _messages.Add(message);
     }
 
-    private void Write(Replica at, int key)
+    private void Write(Replica node, int key)
     {
-        if (!at.IsComplete)
+        if (!node.IsInSync)
             return;
-        ulong above = at.Rows.TryGetValue(key, out Row? row) ? row.Version : 0;
+        ulong above = node.Rows.TryGetValue(key, out Row? row) ? row.Version : 0;
         // Simulate clock skew in both directions.
         ulong wall = _wall + ((ulong)_random.Below(64) << 4) - (32UL << 4);
-        at.Clock = Math.Max(Math.Max(at.Clock, above) + 16, wall) / 16 * 16 + (ulong)at.Id;
-        ulong version = at.Clock;
+        node.Clock = Math.Max(Math.Max(node.Clock, above) + 16, wall) / 16 * 16 + (ulong)node.Id;
+        ulong version = node.Clock;
         bool isDelete = _random.Chance(0.6);
-        Apply(at, key, version, isDelete);
-        foreach (Replica other in _replicas.Where(other => other != at && Reaches(at, other) && !_random.Chance(_lossShare)))
+        Apply(node, key, version, isDelete);
+        foreach (Replica other in _replicas.Where(other => other != node && Reaches(node, other) && !_random.Chance(_lossRate)))
             Send(() => Apply(other, key, version, isDelete));
     }
 
@@ -190,110 +190,110 @@ internal sealed class WatermarkModel
     /// Applies a write as LocalRows does. A write up to the watermark is ignored if the key has no row, because the
     /// key's tombstone may have been collected.
     /// </summary>
-    private void Apply(Replica at, int key, ulong version, bool isDelete)
+    private void Apply(Replica node, int key, ulong version, bool isDelete)
     {
-        at.Clock = Math.Max(at.Clock, version);
-        if (version <= at.Fence && !isDelete)
+        node.Clock = Math.Max(node.Clock, version);
+        if (version <= node.Fence && !isDelete)
             return;
-        if (!at.Rows.ContainsKey(key) && version <= at.Floor.Floor)
+        if (!node.Rows.ContainsKey(key) && version <= node.Watermark.Floor)
             return;
-        Merge(at, key, version, isDelete);
-        if (!at.IsComplete)
+        Merge(node, key, version, isDelete);
+        if (!node.IsInSync)
             return;
         if (!_holders.TryGetValue((key, version), out HashSet<int>? holders))
             _holders.Add((key, version), holders = []);
         // A replica that acknowledged the write and then lost it no longer counts, because its requests ended when it
         // crashed.
-        int stillThere = _replicas.Count(replica =>
-            holders.Contains(replica.Id) && replica.IsComplete
+        int currentHolders = _replicas.Count(replica =>
+            holders.Contains(replica.Id) && replica.IsInSync
             && replica.Rows.TryGetValue(key, out Row? row) && row.Version >= version);
-        if (at.Rows[key].Version == version && holders.Add(at.Id) && stillThere >= 1 && version > _acknowledged[key].Version)
+        if (node.Rows[key].Version == version && holders.Add(node.Id) && currentHolders >= 1 && version > _acknowledged[key].Version)
             _acknowledged[key] = (version, isDelete);
     }
 
-    private static void Merge(Replica at, int key, ulong version, bool isDelete)
+    private static void Merge(Replica node, int key, ulong version, bool isDelete)
     {
-        if (at.Rows.TryGetValue(key, out Row? row) && row.Version >= version)
+        if (node.Rows.TryGetValue(key, out Row? row) && row.Version >= version)
             return;
-        at.Rows[key] = new Row(version, isDelete, ++at.Appended, row);
+        node.Rows[key] = new Row(version, isDelete, ++node.Appended, row);
     }
 
     /// <summary>
     /// Models an anti-entropy exchange in two steps: the peer's watermarks are read now, and its rows when the message
     /// is delivered.
     /// </summary>
-    private void Pull(Replica at, Replica from)
+    private void Pull(Replica node, Replica from)
     {
-        if (!Reaches(at, from))
+        if (!Reaches(node, from))
             return;
-        int run = at.Run, fromRun = from.Run;
-        ulong holding = at.Hold?.Stamp ?? 0, floor = from.IsComplete ? from.Floor.Floor : 0, proven = from.IsComplete ? from.Floor.Proven : 0;
-        bool wasComplete = from.IsComplete;
-        MeetFloor(at, floor);
-        bool prunes = !at.IsComplete;
+        int incarnation = node.Incarnation, peerIncarnation = from.Incarnation;
+        ulong holding = node.Hold?.Stamp ?? 0, watermark = from.IsInSync ? from.Watermark.Floor : 0, proven = from.IsInSync ? from.Watermark.Proven : 0;
+        bool wasInSync = from.IsInSync;
+        OnPeerWatermark(node, watermark);
+        bool prunes = !node.IsInSync;
         Send(() =>
         {
             // An exchange that relies on the peer's watermark checks at the end that it has not changed.
-            bool hasRisen = from.IsComplete && from.Floor.Floor != floor && (prunes || holding != 0);
-            if (at.Run == run && from.Run == fromRun && from.IsComplete == wasComplete && at.IsComplete != prunes && !hasRisen)
-                Take(at, from, wasComplete, floor, proven, holding);
+            bool hasRisen = from.IsInSync && from.Watermark.Floor != watermark && (prunes || holding != 0);
+            if (node.Incarnation == incarnation && from.Incarnation == peerIncarnation && from.IsInSync == wasInSync && node.IsInSync != prunes && !hasRisen)
+                FinishPull(node, from, wasInSync, watermark, proven, holding);
         });
     }
 
-    private void MeetFloor(Replica at, ulong floor)
+    private void OnPeerWatermark(Replica node, ulong watermark)
     {
-        if (floor <= at.Floor.Floor || !at.IsComplete)
+        if (watermark <= node.Watermark.Floor || !node.IsInSync)
             return;
-        if (at.Floor.MayRaise(floor))
-            at.Floor = at.Floor.Raise(floor);
-        else if (AdoptsFloorUnchecked && at.LeftOutOf >= floor)
-            at.Floor = at.Floor.BecameComplete(floor, floor);
+        if (node.Watermark.MayRaise(watermark))
+            node.Watermark = node.Watermark.Raise(watermark);
+        else if (AdoptsWatermarkUnchecked && node.LeftOutOf >= watermark)
+            node.Watermark = node.Watermark.CaughtUp(watermark, watermark);
         else
-            at.BecomeIncomplete();
+            node.StartCatchingUp();
     }
 
-    private void Take(Replica at, Replica from, bool wasComplete, ulong floor, ulong proven, ulong holding)
+    private void FinishPull(Replica node, Replica from, bool wasInSync, ulong watermark, ulong proven, ulong holding)
     {
-        ulong own = Math.Max(at.Floor.Floor, at.FloorMet);
-        var floors = new ExchangeWatermarks(own, proven, at.IsComplete ? 0 : floor);
+        ulong own = Math.Max(node.Watermark.Floor, node.HighestPeerWatermark);
+        var watermarks = new ExchangeWatermarks(own, proven, node.IsInSync ? 0 : watermark);
         foreach ((int key, Row row) in from.Rows.OrderBy(row => row.Key))
         {
-            bool skips = !at.Rows.ContainsKey(key) && row.Version <= own && (floors.DoubtedBelow != 0 || row.IsDelete);
+            bool skips = !node.Rows.ContainsKey(key) && row.Version <= own && (watermarks.UntrustedBelow != 0 || row.IsDelete);
             if (!skips)
-                Merge(at, key, row.Version, row.IsDelete);
+                Merge(node, key, row.Version, row.IsDelete);
         }
-        foreach (int key in at.Rows.Where(row => !from.Rows.ContainsKey(row.Key) && row.Value.Version <= floors.PruneBelow).Select(row => row.Key).ToArray())
+        foreach (int key in node.Rows.Where(row => !from.Rows.ContainsKey(row.Key) && row.Value.Version <= watermarks.PruneBelow).Select(row => row.Key).ToArray())
         {
-            at.Rows.Remove(key);
+            node.Rows.Remove(key);
             Pruned++;
         }
-        at.Clock = Math.Max(at.Clock, from.Clock);
-        if (wasComplete && at.Hold?.Stamp == holding)
-            at.Hold.Pulled.Add(from.Id);
-        if (at.IsComplete)
+        node.Clock = Math.Max(node.Clock, from.Clock);
+        if (wasInSync && node.Hold?.Stamp == holding)
+            node.Hold.Pulled.Add(from.Id);
+        if (node.IsInSync)
             return;
-        at.PulledFrom.Add(from.Id);
-        if (wasComplete)
+        node.PulledFrom.Add(from.Id);
+        if (wasInSync)
         {
-            at.CompletePulled.Add(from.Id);
-            at.FloorMet = Math.Max(at.FloorMet, floor);
-            at.ProvenMet = Math.Max(at.ProvenMet, proven);
+            node.PulledFromInSync.Add(from.Id);
+            node.HighestPeerWatermark = Math.Max(node.HighestPeerWatermark, watermark);
+            node.HighestPeerProven = Math.Max(node.HighestPeerProven, proven);
         }
-        if (at.CompletePulled.Count < Nodes - 1 && at.PulledFrom.Count < Nodes - 1)
+        if (node.PulledFromInSync.Count < Nodes - 1 && node.PulledFrom.Count < Nodes - 1)
             return;
-        at.BecomeComplete();
-        RecallFence(at);
+        node.BecomeInSync();
+        RestoreFence(node);
     }
 
     /// <summary>
     /// Rebuilds the fence, which is kept only in memory, from the timestamps that the replica has stored.
     /// </summary>
-    private void RecallFence(Replica at)
+    private void RestoreFence(Replica node)
     {
-        foreach (ulong stamp in (ulong[])[at.Floor.Floor, at.Floor.Held, at.Floor.Closed])
+        foreach (ulong stamp in (ulong[])[node.Watermark.Floor, node.Watermark.Held, node.Watermark.Closed])
         {
             if (_stampsWithoutGone.Contains(stamp))
-                at.Fence = Math.Max(at.Fence, stamp);
+                node.Fence = Math.Max(node.Fence, stamp);
         }
     }
 
@@ -305,7 +305,7 @@ internal sealed class WatermarkModel
             // A leader usually backs off while another leader's attempt is in progress.
             bool yields = _replicas.Any(other => other != leader && Reaches(leader, other)
                 && other.Attempt is { IsFinished: false, HasFailed: false }) && !_random.Chance(0.02);
-            if (!leader.IsComplete || stamp <= leader.Floor.Floor || yields || !_random.Chance(0.3))
+            if (!leader.IsInSync || stamp <= leader.Watermark.Floor || yields || !_random.Chance(0.3))
                 return;
             bool leavesOut = _isLastGone && leader != Last;
             // Agreements with and without the last replica never use the same timestamp.
@@ -337,57 +337,57 @@ internal sealed class WatermarkModel
 
     private bool Reaches(Replica one, Replica other) => !_isLastCutOff || (one != Last && other != Last);
 
-    private WatermarkAnswer Answer(Replica at, WatermarkStep step, ulong stamp)
+    private WatermarkAnswer Answer(Replica node, WatermarkStep step, ulong stamp)
     {
         bool leavesOut = _stampsWithoutGone.Contains(stamp);
-        if (!at.IsComplete)
+        if (!node.IsInSync)
             return WatermarkAnswer.Refused;
         switch (step)
         {
             case WatermarkStep.Close:
-                at.Floor = at.Floor.Close(stamp);
-                at.Clock = Math.Max(at.Clock, stamp);
+                node.Watermark = node.Watermark.Close(stamp);
+                node.Clock = Math.Max(node.Clock, stamp);
                 if (leavesOut)
-                    at.Fence = Math.Max(at.Fence, stamp);
-                if (at.Closed.Stamp < stamp)
-                    at.Closed = (stamp, at.Appended);
+                    node.Fence = Math.Max(node.Fence, stamp);
+                if (node.Closed.Stamp < stamp)
+                    node.Closed = (stamp, node.Appended);
                 return WatermarkAnswer.Done;
             case WatermarkStep.Hold:
-                if (at.Hold?.Stamp != stamp)
+                if (node.Hold?.Stamp != stamp)
                 {
-                    if (at.Hold?.Stamp > stamp || at.Closed.Stamp != stamp)
+                    if (node.Hold?.Stamp > stamp || node.Closed.Stamp != stamp)
                         return WatermarkAnswer.Refused;
-                    at.Hold = new Hold(stamp, at.Closed.Appended);
+                    node.Hold = new HoldStepState(stamp, node.Closed.Appended);
                 }
-                if (leavesOut && at.Floor.Held < stamp && at.Floor.Closed > stamp)
+                if (leavesOut && node.Watermark.Held < stamp && node.Watermark.Closed > stamp)
                     return WatermarkAnswer.Refused;
-                int pulled = at.Hold.Pulled.Count(id => !leavesOut || id != Last.Id);
+                int pulled = node.Hold.Pulled.Count(id => !leavesOut || id != Last.Id);
                 if (pulled < Nodes - (leavesOut ? 2 : 1) && !_skipsHolding)
                     return WatermarkAnswer.NotYet;
-                at.Floor = at.Floor.Hold(stamp);
+                node.Watermark = node.Watermark.Hold(stamp);
                 return WatermarkAnswer.Done;
             default:
-                if (!at.Floor.MayRaise(stamp))
+                if (!node.Watermark.MayRaise(stamp))
                     return WatermarkAnswer.Refused;
-                at.Floor = at.Floor.Raise(stamp);
+                node.Watermark = node.Watermark.Raise(stamp);
                 Raised++;
                 if (leavesOut)
                 {
                     RaisedWithoutGone++;
                     Last.LeftOutOf = Math.Max(Last.LeftOutOf, stamp);
                 }
-                if (at.Hold?.Stamp == stamp)
-                    at.Sweeps = (stamp, at.Hold.Appended);
+                if (node.Hold?.Stamp == stamp)
+                    node.SweepLimit = (stamp, node.Hold.Appended);
                 return WatermarkAnswer.Done;
         }
     }
 
-    private void Sweep(Replica at)
+    private void Sweep(Replica node)
     {
-        (ulong floor, long appended) = at.Sweeps;
-        foreach ((int key, Row row) in at.Rows.Where(row => row.Value.IsDelete && row.Value.Version <= floor && row.Value.Appended <= appended).ToArray())
+        (ulong watermark, long appended) = node.SweepLimit;
+        foreach ((int key, Row row) in node.Rows.Where(row => row.Value.IsDelete && row.Value.Version <= watermark && row.Value.Appended <= appended).ToArray())
         {
-            at.Rows.Remove(key);
+            node.Rows.Remove(key);
             _collected[key] = Math.Max(_collected[key], row.Version);
             Collected++;
         }
@@ -397,37 +397,37 @@ internal sealed class WatermarkModel
     /// Restarts a replica, possibly with data loss. This happens only while all others are in sync, so that fewer than
     /// a quorum ever lose data.
     /// </summary>
-    private void Fail(Replica at)
+    private void Fail(Replica node)
     {
-        if (_replicas.Any(replica => replica != at && !replica.IsComplete))
+        if (_replicas.Any(replica => replica != node && !replica.IsInSync))
             return;
-        at.Restart();
+        node.Restart();
         switch (_random.Below(4))
         {
             case 0:
-                at.Rows.Clear();
-                at.Floor = default;
-                at.Clock = 0;
-                at.BecomeIncomplete(isDamaged: true);
+                node.Rows.Clear();
+                node.Watermark = default;
+                node.Clock = 0;
+                node.StartCatchingUp(isDamaged: true);
                 break;
             case 1:
                 // Simulate corruption: some keys revert to their previous record, and others disappear.
-                foreach (int key in at.Rows.Keys.Where(_ => _random.Chance(0.4)).ToArray())
+                foreach (int key in node.Rows.Keys.Where(_ => _random.Chance(0.4)).ToArray())
                 {
-                    if (at.Rows[key].Before is { } before)
-                        at.Rows[key] = before;
+                    if (node.Rows[key].Before is { } before)
+                        node.Rows[key] = before;
                     else
-                        at.Rows.Remove(key);
+                        node.Rows.Remove(key);
                 }
-                at.BecomeIncomplete(isDamaged: true);
+                node.StartCatchingUp(isDamaged: true);
                 break;
         }
-        RecallFence(at);
+        RestoreFence(node);
     }
 
     private sealed record Row(ulong Version, bool IsDelete, long Appended, Row? Before);
 
-    private sealed class Hold(ulong stamp, long appended)
+    private sealed class HoldStepState(ulong stamp, long appended)
     {
         public ulong Stamp => stamp;
 
@@ -442,27 +442,27 @@ internal sealed class WatermarkModel
 
         public SortedDictionary<int, Row> Rows { get; } = [];
 
-        public ReplicaWatermark Floor { get; set; }
+        public ReplicaWatermark Watermark { get; set; }
 
-        public bool IsComplete { get; private set; } = true;
+        public bool IsInSync { get; private set; } = true;
 
         public ulong Clock { get; set; }
 
         public long Appended { get; set; }
 
-        public int Run { get; private set; }
+        public int Incarnation { get; private set; }
 
         public (ulong Stamp, long Appended) Closed { get; set; }
 
-        public Hold? Hold { get; set; }
+        public HoldStepState? Hold { get; set; }
 
-        public (ulong Floor, long Appended) Sweeps { get; set; }
+        public (ulong Floor, long Appended) SweepLimit { get; set; }
 
         public WatermarkAgreement? Attempt { get; set; }
 
         public HashSet<int> PulledFrom { get; } = [];
 
-        public HashSet<int> CompletePulled { get; } = [];
+        public HashSet<int> PulledFromInSync { get; } = [];
 
         /// <summary>
         /// Replicated values at or below this timestamp are refused. It is set by agreements that leave out a replica.
@@ -472,41 +472,41 @@ internal sealed class WatermarkModel
         /// <summary>The highest watermark that was raised without this replica. Only the checker uses it.</summary>
         public ulong LeftOutOf { get; set; }
 
-        public ulong FloorMet { get; set; }
+        public ulong HighestPeerWatermark { get; set; }
 
-        public ulong ProvenMet { get; set; }
+        public ulong HighestPeerProven { get; set; }
 
         public void Restart()
         {
-            Run++;
+            Incarnation++;
             Fence = 0;
             Attempt = null;
             Closed = default;
             Hold = null;
-            Sweeps = default;
-            Clock = Math.Max(Floor.Closed, Rows.Count == 0 ? 0 : Rows.Values.Max(row => row.Version));
+            SweepLimit = default;
+            Clock = Math.Max(Watermark.Closed, Rows.Count == 0 ? 0 : Rows.Values.Max(row => row.Version));
         }
 
-        public void BecomeIncomplete(bool isDamaged = false)
+        public void StartCatchingUp(bool isDamaged = false)
         {
-            Floor = isDamaged ? Floor.BecameUnknown() : Floor.BecameIncomplete();
-            IsComplete = false;
+            Watermark = isDamaged ? Watermark.BecameUnknown() : Watermark.FellOutOfSync();
+            IsInSync = false;
             Closed = default;
             Hold = null;
-            Sweeps = default;
+            SweepLimit = default;
             PulledFrom.Clear();
-            CompletePulled.Clear();
-            FloorMet = ProvenMet = 0;
+            PulledFromInSync.Clear();
+            HighestPeerWatermark = HighestPeerProven = 0;
         }
 
-        public void BecomeComplete()
+        public void BecomeInSync()
         {
-            Floor = Floor.BecameComplete(FloorMet, ProvenMet);
-            Clock = Math.Max(Clock, Floor.Closed);
-            IsComplete = true;
+            Watermark = Watermark.CaughtUp(HighestPeerWatermark, HighestPeerProven);
+            Clock = Math.Max(Clock, Watermark.Closed);
+            IsInSync = true;
         }
 
         public override string ToString() =>
-            $"{id} complete {IsComplete} {Floor} [{string.Join(' ', Rows.Select(row => $"{row.Key}:{row.Value.Version}{(row.Value.IsDelete ? "x" : "")}"))}]";
+            $"{id} complete {IsInSync} {Watermark} [{string.Join(' ', Rows.Select(row => $"{row.Key}:{row.Value.Version}{(row.Value.IsDelete ? "x" : "")}"))}]";
     }
 }

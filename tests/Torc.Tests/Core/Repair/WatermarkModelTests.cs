@@ -11,7 +11,7 @@ public sealed class WatermarkModelTests
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
-    public void Nothing_deleted_comes_back_nothing_acknowledged_is_lost_and_replicas_agree(int replicas)
+    public void Replicas_converge_without_resurrecting_deleted_keys_or_losing_acknowledged_writes(int replicas)
     {
         int raised = 0, collected = 0, pruned = 0;
         for (ulong seed = 1; seed <= 300; seed++)
@@ -28,11 +28,11 @@ public sealed class WatermarkModelTests
     }
 
     [Fact]
-    public void A_floor_that_is_raised_before_all_hold_everything_is_caught() =>
+    public void The_model_detects_a_watermark_that_is_raised_without_the_hold_step() =>
         Enumerable.Range(1, 300).Any(seed => Run((ulong)seed, 3, skipsHolding: true).Violation is not null).ShouldBeTrue();
 
     [Fact]
-    public void Floors_without_a_removed_replica_are_safe_even_if_it_keeps_running_and_returns()
+    public void Watermarks_agreed_without_a_removed_replica_are_safe_even_if_it_returns()
     {
         int raised = 0;
         for (ulong seed = 1; seed <= 300; seed++)
@@ -46,7 +46,7 @@ public sealed class WatermarkModelTests
 
     [Fact]
     public void A_removed_replica_that_returns_without_catching_up_is_caught() => Enumerable.Range(1, 300)
-        .Select(seed => Run(new WatermarkModel((ulong)seed, 3) { RemovesReplica = true, AdoptsFloorUnchecked = true }))
+        .Select(seed => Run(new WatermarkModel((ulong)seed, 3) { RemovesReplica = true, AdoptsWatermarkUnchecked = true }))
         .Any(model => model.Violation is not null).ShouldBeTrue();
 
     private static WatermarkModel Run(ulong seed, int replicas, bool skipsHolding = false) =>

@@ -5,7 +5,7 @@ namespace Torc.Tests.Core.Replication;
 /// <summary>
 /// Starts a quorum read or write with the rule that most consistency levels use: any N of the replicas.
 /// </summary>
-internal static class AnyOf
+internal static class QuorumTestExtensions
 {
     public static void Begin(this QuorumWrite write, int replicas, int required) =>
         write.Begin(replicas, QuorumRule.Of(ReplicaSet.FirstOf(replicas), required));

@@ -10,7 +10,7 @@ public sealed class LevelsTests
     [InlineData(3, 1, 2, 2, 3)]
     [InlineData(4, 1, 2, 3, 4)]
     [InlineData(5, 1, 2, 3, 5)]
-    public void Require_so_many_replicas(int replicas, int one, int two, int quorum, int all)
+    public void Each_consistency_level_requires_the_expected_number_of_replicas(int replicas, int one, int two, int quorum, int all)
     {
         Levels.Required(ConsistencyLevel.One, replicas).ShouldBe(one);
         Levels.Required(ConsistencyLevel.Two, replicas).ShouldBe(two);
@@ -19,14 +19,14 @@ public sealed class LevelsTests
     }
 
     [Fact]
-    public void Two_quorums_always_meet()
+    public void Two_quorums_always_overlap()
     {
         for (int replicas = 1; replicas <= ReplicaSet.ReplicasMax; replicas++)
             (2 * Levels.Required(ConsistencyLevel.Quorum, replicas)).ShouldBeGreaterThan(replicas);
     }
 
     [Fact]
-    public void Names_go_there_and_back_and_numbers_are_frozen()
+    public void Level_names_round_trip_and_their_numbers_are_frozen()
     {
         foreach (ConsistencyLevel level in Enum.GetValues<ConsistencyLevel>())
         {

@@ -15,7 +15,7 @@ public sealed class QuorumAllocationTests
         var read = new QuorumRead();
         var write = new QuorumWrite();
         int decided = 0, runs = 0;
-        Allocations.Least(() =>
+        Allocations.MinBytes(() =>
         {
             runs++;
             for (int round = 0; round < rounds; round++)

@@ -13,13 +13,13 @@ namespace Torc.Tests.Core.Replication;
 public sealed class QuorumReadPropertyTests
 {
     [Fact]
-    public void Replies_show_what_a_quorum_holds_and_leave_it_on_a_quorum()
+    public void A_read_returns_all_quorum_writes_and_leaves_its_result_on_a_quorum()
     {
         int agreed = 0, repaired = 0, failed = 0;
         for (ulong seed = 0; seed < 20_000; seed++)
         {
-            var conversation = new Conversation(seed);
-            switch (conversation.Run())
+            var scenario = new ReadScenario(seed);
+            switch (scenario.Run())
             {
                 case ReadDecision.Agreed: agreed++; break;
                 case ReadDecision.Repaired: repaired++; break;
@@ -29,26 +29,26 @@ public sealed class QuorumReadPropertyTests
         Math.Min(agreed, Math.Min(repaired, failed)).ShouldBeGreaterThan(1_000, "every outcome must be covered");
     }
 
-    private sealed class Conversation
+    private sealed class ReadScenario
     {
         private readonly SeededRandom _random;
         private readonly string _context;
         private readonly QuorumRead _read = new();
         private readonly ulong[] _rows;
-        private readonly bool[] _complete;
+        private readonly bool[] _inSync;
         private readonly int _required;
-        private readonly ulong _promised;
+        private readonly ulong _guaranteedWrites;
         private readonly List<(string Kind, int Replica)> _inFlight = [];
         private readonly Dictionary<int, ulong> _data = [];
         private ulong _merged;
 
-        public Conversation(ulong seed)
+        public ReadScenario(ulong seed)
         {
             _context = $"seed {seed}";
             _random = new SeededRandom(seed);
             int replicas = 1 + _random.Below(5);
             _required = Levels.Required(_random.Chance(0.7) ? ConsistencyLevel.Quorum : (ConsistencyLevel)_random.Below(4), replicas);
-            _complete = [.. Enumerable.Range(0, replicas).Select(_ => _random.Chance(0.85))];
+            _inSync = [.. Enumerable.Range(0, replicas).Select(_ => _random.Chance(0.85))];
             _rows = new ulong[replicas];
             for (int write = 0; write < 3; write++)
             {
@@ -57,9 +57,9 @@ public sealed class QuorumReadPropertyTests
             }
             for (int write = 0; write < 3; write++)
             {
-                int holders = Enumerable.Range(0, replicas).Count(replica => _complete[replica] && (_rows[replica] >> write & 1) != 0);
-                if (holders + _required > _complete.Count(one => one))
-                    _promised |= 1UL << write;
+                int holders = Enumerable.Range(0, replicas).Count(replica => _inSync[replica] && (_rows[replica] >> write & 1) != 0);
+                if (holders + _required > _inSync.Count(inSync => inSync))
+                    _guaranteedWrites |= 1UL << write;
             }
             _read.Begin(replicas, _required, _random.Below(replicas + 1) - 1);
             foreach (int replica in Enumerable.Range(0, replicas))
@@ -94,11 +94,11 @@ public sealed class QuorumReadPropertyTests
             if (kind == "repair")
             {
                 _rows[replica] |= _merged;
-                _read.RepairAcknowledged(replica, _complete[replica]);
+                _read.RepairAcknowledged(replica, _inSync[replica]);
                 return;
             }
             bool isData = kind == "data";
-            if (_read.Answer(replica, _rows[replica], new Version(_rows[replica], 0), _complete[replica], isData) && isData)
+            if (_read.Answer(replica, _rows[replica], new Version(_rows[replica], 0), _inSync[replica], isData) && isData)
                 _data[replica] = _rows[replica];
         }
 
@@ -119,8 +119,8 @@ public sealed class QuorumReadPropertyTests
         {
             ulong reply = _read.Decision == ReadDecision.Repaired ? _merged
                 : _data.TryGetValue(_read.DataReplica, out ulong row) ? row : 0;
-            (_promised & ~reply).ShouldBe(0UL, $"{_context}: a write that a quorum held is missing");
-            int holders = Enumerable.Range(0, _rows.Length).Count(replica => _complete[replica] && (reply & ~_rows[replica]) == 0);
+            (_guaranteedWrites & ~reply).ShouldBe(0UL, $"{_context}: a write that a quorum held is missing");
+            int holders = Enumerable.Range(0, _rows.Length).Count(replica => _inSync[replica] && (reply & ~_rows[replica]) == 0);
             if (_required > 1)
                 holders.ShouldBeGreaterThanOrEqualTo(_required, $"{_context}: the reply is not on enough replicas");
         }

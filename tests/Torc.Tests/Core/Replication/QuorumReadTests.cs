@@ -5,11 +5,11 @@ namespace Torc.Tests.Core.Replication;
 
 public sealed class QuorumReadTests
 {
-    private const ulong Old = 11, New = 22, Other = 33, Joined = 44;
+    private const ulong Old = 11, New = 22, Other = 33, MergedDigest = 44;
     private readonly QuorumRead _read = new();
 
     [Fact]
-    public void Agrees_when_enough_complete_digests_are_equal_and_prefers_local_data()
+    public void Equal_digests_from_enough_in_sync_replicas_agree_and_local_data_is_preferred()
     {
         _read.Begin(3, 2, localIndex: 1);
         Answer(0, New, data: true);
@@ -21,7 +21,7 @@ public sealed class QuorumReadTests
     }
 
     [Fact]
-    public void Absent_everywhere_is_an_agreement_without_data()
+    public void Replicas_agree_on_an_absent_key_without_sending_data()
     {
         _read.Begin(3, 2);
         Answer(0, 0);
@@ -30,7 +30,7 @@ public sealed class QuorumReadTests
     }
 
     [Fact]
-    public void Asks_one_replica_per_differing_digest_for_its_row_once()
+    public void The_row_is_fetched_once_from_one_replica_for_each_differing_digest()
     {
         _read.Begin(5, 3, localIndex: 4);
         Answer(4, Old, data: true);
@@ -55,18 +55,18 @@ public sealed class QuorumReadTests
         _read.TakeRepairsNeeded().ShouldBe(ReplicaSet.Single(0));
         _read.TakeRepairsNeeded().IsEmpty.ShouldBeTrue("each replica is returned only once");
         _read.Answered.ShouldBe(1);
-        _read.RepairAcknowledged(0, complete: true);
+        _read.RepairAcknowledged(0, inSync: true);
         _read.Decision.ShouldBe(ReadDecision.Repaired);
         _read.Answered.ShouldBe(2);
     }
 
     [Fact]
-    public void Both_are_repaired_when_neither_holds_the_join()
+    public void Both_replicas_are_repaired_if_neither_has_the_merged_row()
     {
         _read.Begin(3, 2);
         Answer(0, New, data: true);
         Answer(1, Other, data: true);
-        _read.Merged(Joined);
+        _read.Merged(MergedDigest);
         _read.TakeRepairsNeeded().ShouldBe(ReplicaSet.FirstOf(2));
         _read.RepairAcknowledged(0, true);
         _read.Decision.ShouldBe(ReadDecision.Repair);
@@ -77,7 +77,7 @@ public sealed class QuorumReadTests
     }
 
     [Fact]
-    public void A_missing_row_needs_no_data_but_a_repair()
+    public void A_replica_without_the_row_is_repaired_without_a_fetch()
     {
         _read.Begin(3, 2);
         Answer(0, 0);
@@ -88,26 +88,26 @@ public sealed class QuorumReadTests
     }
 
     [Fact]
-    public void Incomplete_replicas_do_not_count_and_their_misses_say_nothing()
+    public void A_replica_that_is_catching_up_does_not_count_and_its_missing_row_is_ignored()
     {
         _read.Begin(3, 2);
         Answer(0, New, data: true);
-        Answer(1, 0, complete: false);
+        Answer(1, 0, inSync: false);
         _read.Decision.ShouldBe(ReadDecision.Waiting);
         Answer(2, New);
         _read.Decision.ShouldBe(ReadDecision.Agreed);
     }
 
     [Fact]
-    public void What_an_incomplete_replica_holds_is_merged_and_it_is_repaired_without_waiting()
+    public void A_replica_that_is_catching_up_is_merged_and_repaired_without_being_awaited()
     {
         _read.Begin(3, 2);
-        Answer(1, Other, complete: false);
+        Answer(1, Other, inSync: false);
         Answer(0, New, data: true);
         Answer(2, New);
         _read.Decision.ShouldBe(ReadDecision.FetchData);
         _read.TakeDataNeeded().ShouldBe(ReplicaSet.Single(1));
-        Answer(1, Other, complete: false, data: true);
+        Answer(1, Other, inSync: false, data: true);
         _read.Decision.ShouldBe(ReadDecision.Merge);
         _read.Merged(New);
         _read.Decision.ShouldBe(ReadDecision.Repaired, "two in-sync replicas already hold the merged row");
@@ -115,20 +115,20 @@ public sealed class QuorumReadTests
     }
 
     [Fact]
-    public void Two_of_three_incomplete_cannot_reach_a_quorum()
+    public void There_is_no_quorum_while_two_of_three_replicas_are_catching_up()
     {
         _read.Begin(3, 2);
-        Answer(1, New, complete: false, data: true);
+        Answer(1, New, inSync: false, data: true);
         _read.Decision.ShouldBe(ReadDecision.Waiting);
-        Answer(2, New, complete: false, data: true);
+        Answer(2, New, inSync: false, data: true);
         _read.Decision.ShouldBe(ReadDecision.CannotReach);
     }
 
     [Fact]
-    public void ONE_takes_the_first_complete_answer_and_never_repairs()
+    public void ONE_takes_the_first_in_sync_reply_and_never_repairs()
     {
         _read.Begin(3, 1, localIndex: 0);
-        Answer(1, Other, complete: false, data: true);
+        Answer(1, Other, inSync: false, data: true);
         _read.Decision.ShouldBe(ReadDecision.Waiting);
         Answer(0, Old, data: true);
         _read.Decision.ShouldBe(ReadDecision.Agreed);
@@ -137,7 +137,7 @@ public sealed class QuorumReadTests
     }
 
     [Fact]
-    public void Fails_when_too_few_are_left()
+    public void A_read_fails_when_too_few_replicas_remain()
     {
         _read.Begin(3, 2);
         _read.Fail(0);
@@ -164,7 +164,7 @@ public sealed class QuorumReadTests
     }
 
     [Fact]
-    public void An_answer_during_the_fetch_steps_in_for_a_failure()
+    public void A_reply_that_arrives_during_the_fetch_can_replace_a_failed_replica()
     {
         _read.Begin(3, 2);
         Answer(0, Old, data: true);
@@ -178,7 +178,7 @@ public sealed class QuorumReadTests
     }
 
     [Fact]
-    public void A_row_that_grew_between_digest_and_data_is_merged_with_the_rest()
+    public void A_row_that_changes_between_digest_and_fetch_is_compared_again()
     {
         _read.Begin(3, 2);
         Answer(0, Old);
@@ -204,7 +204,7 @@ public sealed class QuorumReadTests
     }
 
     [Fact]
-    public void A_late_answer_counts_or_is_repaired_during_the_repair()
+    public void A_reply_that_arrives_during_repair_is_either_counted_or_repaired()
     {
         _read.Begin(3, 2);
         Answer(0, Old, data: true);
@@ -225,17 +225,17 @@ public sealed class QuorumReadTests
     }
 
     [Fact]
-    public void A_repair_of_an_incomplete_replica_does_not_count()
+    public void Repairing_a_replica_that_is_catching_up_does_not_count()
     {
         _read.Begin(3, 2);
         Answer(0, Old, data: true);
         Answer(1, New, data: true);
         _read.Merged(New);
         _read.TakeRepairsNeeded();
-        _read.RepairAcknowledged(0, complete: false);
+        _read.RepairAcknowledged(0, inSync: false);
         _read.Decision.ShouldBe(ReadDecision.Repair);
     }
 
-    private void Answer(int replica, ulong digest, bool complete = true, bool data = false) =>
-        _read.Answer(replica, digest, new Version(digest, 0), complete, data);
+    private void Answer(int replica, ulong digest, bool inSync = true, bool data = false) =>
+        _read.Answer(replica, digest, new Version(digest, 0), inSync, data);
 }

@@ -8,7 +8,7 @@ public sealed class QuorumRuleTests
     private static readonly ReplicaSet East = new(0b000111), West = new(0b111000);
 
     [Fact]
-    public void Is_met_when_each_set_has_enough()
+    public void A_rule_is_met_when_each_set_has_enough_replies()
     {
         QuorumRule rule = QuorumRule.Of(East, 2);
         rule.Require(West, 1);
@@ -20,7 +20,7 @@ public sealed class QuorumRuleTests
     }
 
     [Fact]
-    public void Lacks_members_of_the_sets_that_are_short_only()
+    public void Only_members_of_unsatisfied_sets_are_reported_as_missing()
     {
         QuorumRule rule = QuorumRule.Of(East, 2);
         rule.Require(West, 2);
@@ -30,7 +30,7 @@ public sealed class QuorumRuleTests
     }
 
     [Fact]
-    public void A_set_that_is_too_small_is_never_enough()
+    public void A_rule_over_too_small_a_set_is_never_met()
     {
         QuorumRule rule = QuorumRule.Of(ReplicaSet.Empty, 1);
         rule.IsMetBy(new ReplicaSet(ushort.MaxValue)).ShouldBeFalse();
@@ -45,7 +45,7 @@ public sealed class QuorumRuleTests
         var write = new QuorumWrite();
         write.Begin(6, rule);
         foreach (int replica in new[] { 0, 1, 2, 3 })
-            write.Acknowledge(replica, reflected: true, default, complete: true);
+            write.Acknowledge(replica, reflected: true, default, inSync: true);
         write.Decision.ShouldBe(WriteDecision.Waiting);
         write.Fail(4);
         write.Decision.ShouldBe(WriteDecision.Waiting);
@@ -54,28 +54,28 @@ public sealed class QuorumRuleTests
 
         write.Begin(6, rule);
         foreach (int replica in new[] { 5, 0, 3, 2 })
-            write.Acknowledge(replica, reflected: true, default, complete: true);
+            write.Acknowledge(replica, reflected: true, default, inSync: true);
         write.Decision.ShouldBe(WriteDecision.Acknowledged);
     }
 
     [Fact]
-    public void A_read_agrees_and_repairs_by_sets()
+    public void A_read_needs_replies_and_repairs_in_each_set()
     {
         QuorumRule rule = QuorumRule.Of(East, 2);
         rule.Require(West, 1);
         var read = new QuorumRead();
         read.Begin(6, rule, localIndex: 0);
-        read.Answer(0, digest: 7, default, complete: true, hasData: true);
-        read.Answer(1, digest: 7, default, complete: true, hasData: false);
+        read.Answer(0, digest: 7, default, inSync: true, hasData: true);
+        read.Answer(1, digest: 7, default, inSync: true, hasData: false);
         read.Decision.ShouldBe(ReadDecision.Waiting);
-        read.Answer(4, digest: 9, default, complete: true, hasData: true);
+        read.Answer(4, digest: 9, default, inSync: true, hasData: true);
         read.Decision.ShouldBe(ReadDecision.Merge);
         read.Merged(9);
         read.Decision.ShouldBe(ReadDecision.Repair);
         read.TakeRepairsNeeded().ShouldBe(new ReplicaSet(0b11));
-        read.RepairAcknowledged(0, complete: true);
+        read.RepairAcknowledged(0, inSync: true);
         read.Decision.ShouldBe(ReadDecision.Repair);
-        read.RepairAcknowledged(1, complete: true);
+        read.RepairAcknowledged(1, inSync: true);
         read.Decision.ShouldBe(ReadDecision.Repaired);
     }
 }

@@ -10,7 +10,7 @@ public sealed class QuorumWriteTests
     private readonly QuorumWrite _write = new();
 
     [Fact]
-    public void Is_acknowledged_at_the_required_number()
+    public void A_write_is_acknowledged_once_enough_replicas_have_replied()
     {
         _write.Begin(3, 2);
         Acknowledge(0);
@@ -22,20 +22,20 @@ public sealed class QuorumWriteTests
     }
 
     [Fact]
-    public void Incomplete_replicas_store_but_do_not_count()
+    public void Replicas_that_are_catching_up_store_the_write_but_do_not_count()
     {
         _write.Begin(3, 2);
         Acknowledge(0);
-        Acknowledge(1, complete: false);
+        Acknowledge(1, inSync: false);
         _write.Decision.ShouldBe(WriteDecision.Waiting);
         _write.Acknowledged.ShouldBe(1);
         _write.Stored.Count.ShouldBe(2);
-        Acknowledge(2, complete: false);
+        Acknowledge(2, inSync: false);
         _write.Decision.ShouldBe(WriteDecision.CannotReach);
     }
 
     [Fact]
-    public void Duplicates_and_strangers_do_not_count()
+    public void Duplicate_replies_and_unknown_replicas_do_not_count()
     {
         _write.Begin(3, 2);
         Acknowledge(0);
@@ -48,7 +48,7 @@ public sealed class QuorumWriteTests
     }
 
     [Fact]
-    public void Cannot_reach_as_soon_as_the_rest_is_too_few()
+    public void A_write_fails_as_soon_as_too_few_replicas_remain()
     {
         _write.Begin(3, 2);
         Acknowledge(0);
@@ -76,11 +76,11 @@ public sealed class QuorumWriteTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Is_superseded_by_any_replica_that_held_something_above(bool complete)
+    public void A_newer_version_on_any_replica_supersedes_the_write(bool inSync)
     {
         _write.Begin(3, 2);
         Acknowledge(0);
-        _write.Acknowledge(1, false, new Version(9, 2), complete);
+        _write.Acknowledge(1, false, new Version(9, 2), inSync);
         _write.Decision.ShouldBe(WriteDecision.Superseded);
         _write.Winner.ShouldBe(new Version(9, 2));
         _write.Acknowledge(2, false, new Version(12, 2), true);
@@ -130,7 +130,7 @@ public sealed class QuorumWriteTests
     }
 
     [Fact]
-    public void Cannot_reach_when_the_fallbacks_fail_too()
+    public void A_write_fails_if_the_nodes_that_store_its_hints_fail_too()
     {
         _write.Begin(3, 2);
         Acknowledge(0);
@@ -146,7 +146,7 @@ public sealed class QuorumWriteTests
     }
 
     [Fact]
-    public void Is_superseded_by_a_hint_above_it()
+    public void A_newer_hint_supersedes_the_write()
     {
         _write.Begin(3, 2);
         Acknowledge(0);
@@ -158,7 +158,7 @@ public sealed class QuorumWriteTests
     }
 
     [Fact]
-    public void Begin_forgets_everything()
+    public void Begin_resets_all_state()
     {
         _write.Begin(3, 2);
         _write.Acknowledge(1, false, new Version(9, 2), true);
@@ -171,7 +171,7 @@ public sealed class QuorumWriteTests
 
     /// <summary>The model simply counts the first reply of each replica. Replies arrive in random order.</summary>
     [Fact]
-    public void Agrees_with_plain_counting_over_random_conversations()
+    public void Decisions_match_a_naive_count_for_random_replies()
     {
         for (ulong seed = 0; seed < 5_000; seed++)
         {
@@ -190,12 +190,12 @@ public sealed class QuorumWriteTests
                     _write.Fail(replica);
                 else
                     _write.Acknowledge(replica, answer != "superseded", Mine, answer != "incomplete");
-                int counted = answers.Count(one => one == "complete");
+                int counted = answers.Count(reply => reply == "complete");
                 if (expected == WriteDecision.Waiting)
                 {
                     expected = answers.Contains("superseded") ? WriteDecision.Superseded
                         : counted >= required ? WriteDecision.Acknowledged
-                        : counted + answers.Count(one => one is null) < required ? WriteDecision.CannotReach
+                        : counted + answers.Count(reply => reply is null) < required ? WriteDecision.CannotReach
                         : WriteDecision.Waiting;
                 }
                 _write.Decision.ShouldBe(expected, $"seed {seed} step {step}");
@@ -204,5 +204,5 @@ public sealed class QuorumWriteTests
         }
     }
 
-    private void Acknowledge(int replica, bool complete = true) => _write.Acknowledge(replica, true, Mine, complete);
+    private void Acknowledge(int replica, bool inSync = true) => _write.Acknowledge(replica, true, Mine, inSync);
 }

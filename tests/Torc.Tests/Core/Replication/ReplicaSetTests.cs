@@ -11,21 +11,21 @@ public sealed class ReplicaSetTests
         for (ulong seed = 0; seed < 200; seed++)
         {
             var random = new SeededRandom(seed);
-            (ReplicaSet left, SortedSet<int> leftTwin) = Draw(random);
-            (ReplicaSet right, SortedSet<int> rightTwin) = Draw(random);
-            Members(left).ShouldBe(leftTwin);
-            left.Count.ShouldBe(leftTwin.Count);
-            left.First.ShouldBe(leftTwin.Count == 0 ? -1 : leftTwin.Min);
-            Members(left.Or(right)).ShouldBe(leftTwin.Union(rightTwin).Order());
-            Members(left.And(right)).ShouldBe(leftTwin.Intersect(rightTwin).Order());
-            Members(left.Except(right)).ShouldBe(leftTwin.Except(rightTwin).Order());
+            (ReplicaSet left, SortedSet<int> leftModel) = RandomSet(random);
+            (ReplicaSet right, SortedSet<int> rightModel) = RandomSet(random);
+            Members(left).ShouldBe(leftModel);
+            left.Count.ShouldBe(leftModel.Count);
+            left.First.ShouldBe(leftModel.Count == 0 ? -1 : leftModel.Min);
+            Members(left.Or(right)).ShouldBe(leftModel.Union(rightModel).Order());
+            Members(left.And(right)).ShouldBe(leftModel.Intersect(rightModel).Order());
+            Members(left.Except(right)).ShouldBe(leftModel.Except(rightModel).Order());
             for (int replica = 0; replica < ReplicaSet.ReplicasMax; replica++)
-                left.Contains(replica).ShouldBe(leftTwin.Contains(replica));
+                left.Contains(replica).ShouldBe(leftModel.Contains(replica));
         }
     }
 
     [Fact]
-    public void Holds_all_sixteen_and_no_more()
+    public void A_set_holds_at_most_sixteen_replicas()
     {
         ReplicaSet.FirstOf(16).Count.ShouldBe(16);
         ReplicaSet.FirstOf(16).Contains(16).ShouldBeFalse();
@@ -41,20 +41,20 @@ public sealed class ReplicaSetTests
         return members;
     }
 
-    private static (ReplicaSet, SortedSet<int>) Draw(SeededRandom random)
+    private static (ReplicaSet, SortedSet<int>) RandomSet(SeededRandom random)
     {
         ReplicaSet set = ReplicaSet.Empty;
-        var twin = new SortedSet<int>();
+        var model = new SortedSet<int>();
         for (int count = random.Below(30); count > 0; count--)
         {
             int replica = random.Below(ReplicaSet.ReplicasMax);
             bool isAdded = random.Chance(0.7);
             set = isAdded ? set.With(replica) : set.Without(replica);
             if (isAdded)
-                twin.Add(replica);
+                model.Add(replica);
             else
-                twin.Remove(replica);
+                model.Remove(replica);
         }
-        return (set, twin);
+        return (set, model);
     }
 }

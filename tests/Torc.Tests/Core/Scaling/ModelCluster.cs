@@ -19,15 +19,15 @@ internal sealed class ModelCluster : IProvisioner
     private readonly Dictionary<ushort, ScalingController> _controllers = [];
     private readonly Dictionary<string, NodeInfo[]> _orders = [];
     private long _micros;
-    private int _started = 100;
+    private int _nextNodeId = 100;
 
-    public ModelCluster(int nodes, ScalingMode mode = ScalingMode.On, int dataCentres = 1)
+    public ModelCluster(int nodes, ScalingMode mode = ScalingMode.On, int dataCenters = 1)
     {
         Map = Planner.Create(
-            [.. Enumerable.Range(0, nodes).Select(id => SampleCluster.Node(id, weight: 100, $"dc{id % dataCentres}"))],
+            [.. Enumerable.Range(0, nodes).Select(id => SampleCluster.Node(id, weight: 100, $"dc{id % dataCenters}"))],
             64, 3, SampleCluster.Keyspaces, out _);
         if (mode != ScalingMode.Off)
-            Say(policy => policy with { Mode = mode, CoolDownSeconds = CoolDown, ProcessorPercent = 75 });
+            SetPolicy(policy => policy with { Mode = mode, CoolDownSeconds = CoolDown, ProcessorPercent = 75 });
     }
 
     public string Name => "model";
@@ -42,7 +42,7 @@ internal sealed class ModelCluster : IProvisioner
     public double Demand { get; set; } = 1;
 
     /// <summary>Adjusts a node's load after it has been computed from the node's replicas.</summary>
-    public Func<ushort, NodeLoad, NodeLoad> Shape { get; set; } = static (_, load) => load;
+    public Func<ushort, NodeLoad, NodeLoad> AdjustLoad { get; set; } = static (_, load) => load;
 
     public Predicate<ushort> HasProvisioner { get; set; } = static _ => true;
 
@@ -52,10 +52,10 @@ internal sealed class ModelCluster : IProvisioner
 
     public List<ProvisionerCall> Calls { get; } = [];
 
-    /// <summary>If set, handles provisioner calls instead of <see cref="Carry"/>.</summary>
-    public Action<ProvisionerCall>? Answer { get; set; }
+    /// <summary>If set, handles provisioner calls instead of <see cref="Fulfill"/>.</summary>
+    public Action<ProvisionerCall>? CallHandler { get; set; }
 
-    public Func<string, bool> MayGo { get; set; } = static _ => true;
+    public Func<string, bool> MayRelease { get; set; } = static _ => true;
 
     /// <summary>If true, topology changes never finish.</summary>
     public bool IsStalled { get; set; }
@@ -68,9 +68,9 @@ internal sealed class ModelCluster : IProvisioner
     /// <summary>The history of the cluster's node count.</summary>
     public List<int> Sizes { get; } = [];
 
-    public void Say(Func<ScalingPolicy, ScalingPolicy> change) => Map = ScalingSteps.SetPolicy(Map, change(State.Policy), new ScalingNote(0, "said"));
+    public void SetPolicy(Func<ScalingPolicy, ScalingPolicy> change) => Map = ScalingSteps.SetPolicy(Map, change(State.Policy), new ScalingNote(0, "said"));
 
-    public void Operate(ChangeRequest request) => Map = ScalingSteps.PlanOfOperator(Map, request).First!;
+    public void ApplyOperatorChange(ChangeRequest request) => Map = ScalingSteps.PlanOperatorChange(Map, request).First!;
 
     /// <summary>
     /// Restarts all nodes: the controllers lose their state, and the map is decoded from its stored form.
@@ -101,7 +101,7 @@ internal sealed class ModelCluster : IProvisioner
     }
 
     /// <summary>Applies the demand, and runs until the cluster has grown and settled.</summary>
-    public ModelCluster GrownBy(double demand)
+    public ModelCluster GrowUnder(double demand)
     {
         Demand = demand;
         Run(2 * CoolDown);
@@ -109,19 +109,19 @@ internal sealed class ModelCluster : IProvisioner
         return this;
     }
 
-    public bool CanGiveBack(string address, IReadOnlyList<NodeInfo> staying) => MayGo(address);
+    public bool CanRelease(string address, IReadOnlyList<NodeInfo> staying) => MayRelease(address);
 
     public void Begin(ProvisionerCall call)
     {
         Calls.Add(call);
-        (Answer ?? Carry)(call);
+        (CallHandler ?? Fulfill)(call);
     }
 
-    public void Carry(ProvisionerCall call)
+    public void Fulfill(ProvisionerCall call)
     {
-        call.GivenBack.Intersect(Map.Nodes.Select(static node => node.PeerAddress)).ShouldBeEmpty();
+        call.Released.Intersect(Map.Nodes.Select(static node => node.PeerAddress)).ShouldBeEmpty();
         if (call.Wanted > 0 && _orders.TryAdd(call.Order, []))
-            Candidates.AddRange(_orders[call.Order] = [.. Enumerable.Range(0, call.Wanted).Select(_ => SampleCluster.Node(_started++, weight: 100, "dc0"))]);
+            Candidates.AddRange(_orders[call.Order] = [.. Enumerable.Range(0, call.Wanted).Select(_ => SampleCluster.Node(_nextNodeId++, weight: 100, "dc0"))]);
         call.Succeed(call.Wanted > 0 ? [.. _orders[call.Order].Select(static node => node.PeerAddress)] : []);
     }
 
@@ -131,10 +131,10 @@ internal sealed class ModelCluster : IProvisioner
         NodeInfo[] up = [.. Map.Nodes.Where(node => !Down.Contains(node.Id))];
         double replicas = up.Sum(node => Map.CountReplicasOn(node.Id));
         MemberSnapshot[] members = [.. Map.Nodes.Select(node => Down.Contains(node.Id)
-            ? new MemberSnapshot(node.Id, null, IsAlive: false, IsWhole: true, HasProvisioner: false)
-            : new MemberSnapshot(node.Id, LoadOf(node.Id, Map.CountReplicasOn(node.Id) / replicas), IsAlive: true, IsWhole: true, HasProvisioner(node.Id)))];
-        var sight = new ClusterSnapshot(Map, members, Candidates, new Instant(_micros, _micros / 1_000));
-        ClusterMap?[] proposed = [.. up.Select(node => ControllerOf(node.Id).Step(sight))];
+            ? new MemberSnapshot(node.Id, null, IsAlive: false, IsInSync: true, HasProvisioner: false)
+            : new MemberSnapshot(node.Id, LoadOf(node.Id, Map.CountReplicasOn(node.Id) / replicas), IsAlive: true, IsInSync: true, HasProvisioner(node.Id)))];
+        var snapshot = new ClusterSnapshot(Map, members, Candidates, new Instant(_micros, _micros / 1_000));
+        ClusterMap?[] proposed = [.. up.Select(node => ControllerOf(node.Id).Step(snapshot))];
         if (!HasNoVoters)
             Map = proposed.FirstOrDefault(static map => map is not null) ?? (Map.IsChanging && !IsStalled ? Finished(Map) : Map);
         Candidates.RemoveAll(candidate => Map.Nodes.Any(node => node.Birth == candidate.Birth));
@@ -142,10 +142,10 @@ internal sealed class ModelCluster : IProvisioner
             Sizes.Add(Nodes);
     }
 
-    private NodeLoad LoadOf(ushort node, double part) => Shape(node, new NodeLoad
+    private NodeLoad LoadOf(ushort node, double share) => AdjustLoad(node, new NodeLoad
     {
-        Processor = Demand * part,
-        RequestsPerSecond = 1_000 * Demand * part,
+        Processor = Demand * share,
+        RequestsPerSecond = 1_000 * Demand * share,
         P99Micros = 1_000
     });
 

@@ -26,10 +26,10 @@ public sealed class RebalanceRuleTests
     }
 
     [Fact]
-    public void It_is_only_suggested_in_that_mode()
+    public void Suggest_mode_only_suggests_a_rebalance()
     {
         ModelCluster cluster = Scattered();
-        cluster.Say(static policy => policy with { Mode = ScalingMode.Suggest });
+        cluster.SetPolicy(static policy => policy with { Mode = ScalingMode.Suggest });
         cluster.Run(2 * CoolDown);
 
         cluster.Reason.ShouldEndWith("in a ring. Would rebalance the cluster.");
@@ -37,10 +37,10 @@ public sealed class RebalanceRuleTests
     }
 
     [Fact]
-    public void It_waits_for_room_for_the_old_and_the_new_replicas()
+    public void A_rebalance_waits_for_space_for_both_the_old_and_the_new_replicas()
     {
         ModelCluster cluster = Scattered();
-        cluster.Shape = static (_, load) => load with { DiskFill = 0.75 };
+        cluster.AdjustLoad = static (_, load) => load with { DiskFill = 0.75 };
         cluster.Run(2 * CoolDown);
 
         cluster.Reason.ShouldContain("A rebalance needs more free memory or disk space on node");
@@ -48,7 +48,7 @@ public sealed class RebalanceRuleTests
     }
 
     [Fact]
-    public void It_waits_until_all_nodes_have_been_up_for_a_cool_down()
+    public void A_rebalance_waits_until_all_nodes_have_been_up_for_a_cool_down()
     {
         ModelCluster cluster = Scattered();
         cluster.Down.Add(7);
@@ -61,7 +61,7 @@ public sealed class RebalanceRuleTests
     }
 
     [Fact]
-    public void Canceling_it_pauses_the_autoscaler()
+    public void Canceling_a_rebalance_pauses_the_autoscaler()
     {
         ModelCluster cluster = Scattered();
         cluster.RunUntil(() => cluster.State.Task == ScalingTask.Rebalancing);
@@ -75,10 +75,10 @@ public sealed class RebalanceRuleTests
     [Theory]
     [InlineData(0.7, 1_000)]
     [InlineData(0.62, 40_000)]
-    public void It_waits_for_headroom(double processor, long p99Micros)
+    public void A_rebalance_waits_for_CPU_and_latency_headroom(double processor, long p99Micros)
     {
         ModelCluster cluster = Scattered();
-        cluster.Shape = (_, load) => load with { Processor = processor, P99Micros = p99Micros };
+        cluster.AdjustLoad = (_, load) => load with { Processor = processor, P99Micros = p99Micros };
         cluster.Run(2 * CoolDown);
 
         IsRing(cluster).ShouldBeFalse();
@@ -87,7 +87,7 @@ public sealed class RebalanceRuleTests
     [Theory]
     [InlineData(0)] // the node that runs the autoscaler
     [InlineData(7)]
-    public void It_is_canceled_when_a_node_stays_down(ushort node)
+    public void A_rebalance_is_canceled_when_a_node_stays_down(ushort node)
     {
         ModelCluster cluster = Stalled();
         cluster.Down.Add(node);
@@ -101,10 +101,10 @@ public sealed class RebalanceRuleTests
     [Theory]
     [InlineData(0.9, 1_000)]
     [InlineData(0.62, 60_000)]
-    public void It_is_canceled_when_the_cluster_stays_overloaded(double processor, long p99Micros)
+    public void A_rebalance_is_canceled_when_the_cluster_stays_overloaded(double processor, long p99Micros)
     {
         ModelCluster cluster = Stalled();
-        cluster.Shape = (_, load) => load with { Processor = processor, P99Micros = p99Micros };
+        cluster.AdjustLoad = (_, load) => load with { Processor = processor, P99Micros = p99Micros };
         cluster.Run(3);
         cluster.Map.IsChanging.ShouldBeTrue();
         cluster.Run(2 * CoolDown);
@@ -118,7 +118,7 @@ public sealed class RebalanceRuleTests
         cluster.State.Notes[^1].Text.ShouldBe($"Canceled the rebalance because {reason}.");
 
         cluster.Down.Clear();
-        cluster.Shape = static (_, load) => load;
+        cluster.AdjustLoad = static (_, load) => load;
         cluster.IsStalled = false;
         cluster.Run(2 * CoolDown);
         IsRing(cluster).ShouldBeTrue();

@@ -19,9 +19,9 @@ public sealed class ScalingControllerTests
     [InlineData(ScalingTask.Joining)]
     [InlineData(ScalingTask.Draining)]
     [InlineData(ScalingTask.GivingBack)]
-    public void The_next_controller_ends_what_the_last_began_and_repeats_nothing(ScalingTask task)
+    public void A_new_controller_finishes_the_task_of_the_old_one_without_repeating_it(ScalingTask task)
     {
-        ModelCluster cluster = Busy(task);
+        ModelCluster cluster = ClusterInTask(task);
         cluster.Down.Add(0);
         cluster.RunUntil(() => cluster.State.Task == ScalingTask.None);
         cluster.State.Controller.ShouldBe((ushort)1);
@@ -36,22 +36,22 @@ public sealed class ScalingControllerTests
     [InlineData(ScalingTask.Ordering)]
     [InlineData(ScalingTask.Joining)]
     [InlineData(ScalingTask.GivingBack)]
-    public void So_does_a_cluster_that_restarts_or_is_switched_off(ScalingTask task)
+    public void A_task_finishes_even_after_a_restart_with_autoscaling_turned_off(ScalingTask task)
     {
-        ModelCluster cluster = Busy(task);
-        cluster.Say(static policy => policy with { Mode = ScalingMode.Off });
+        ModelCluster cluster = ClusterInTask(task);
+        cluster.SetPolicy(static policy => policy with { Mode = ScalingMode.Off });
         cluster.RestartAll();
         cluster.Run(3 * CoolDown);
         ShouldHaveDoneOnce(cluster, task);
     }
 
     [Fact]
-    public void An_order_whose_answer_died_with_its_controller_is_repeated_under_its_number()
+    public void An_order_whose_reply_was_lost_in_a_restart_is_retried_with_the_same_ID()
     {
         var cluster = new ModelCluster(3) { Demand = 2.7 };
-        cluster.Answer = call => cluster.Carry(call with { });
+        cluster.CallHandler = call => cluster.Fulfill(call with { });
         cluster.RunUntil(() => cluster.Calls.Count == 1);
-        cluster.Answer = null;
+        cluster.CallHandler = null;
         cluster.RestartAll();
         cluster.Run(2 * CoolDown);
 
@@ -60,9 +60,9 @@ public sealed class ScalingControllerTests
     }
 
     [Fact]
-    public void A_controller_without_the_voters_calls_no_provisioner()
+    public void A_controller_without_a_voter_majority_does_not_call_the_provisioner()
     {
-        ModelCluster cluster = Busy(ScalingTask.GivingBack);
+        ModelCluster cluster = ClusterInTask(ScalingTask.GivingBack);
         cluster.HasNoVoters = true;
         cluster.Run(3 * CoolDown);
         cluster.Calls.ShouldAllBe(static call => call.Wanted > 0);
@@ -81,17 +81,17 @@ public sealed class ScalingControllerTests
     }
 
     [Fact]
-    public void It_lets_in_only_nodes_that_it_asked_for()
+    public void The_controller_admits_only_nodes_that_it_ordered()
     {
         var cluster = new ModelCluster(3);
-        NodeInfo stranger = SampleCluster.Node(50);
-        cluster.Candidates.Add(stranger);
-        cluster.GrownBy(2.7).Nodes.ShouldBe(4);
-        cluster.Candidates.ShouldBe([stranger]);
+        NodeInfo unordered = SampleCluster.Node(50);
+        cluster.Candidates.Add(unordered);
+        cluster.GrowUnder(2.7).Nodes.ShouldBe(4);
+        cluster.Candidates.ShouldBe([unordered]);
     }
 
     [Fact]
-    public void Nodes_that_come_join_and_those_that_never_do_are_given_back()
+    public void Ordered_nodes_that_never_ask_to_join_are_released()
     {
         var cluster = new ModelCluster(3) { Demand = 3 };
         cluster.RunUntil(() => cluster.Candidates.Count == 2);
@@ -101,7 +101,7 @@ public sealed class ScalingControllerTests
         (cluster.Nodes, cluster.Reason).ShouldBe((4, "Waiting for 10.0.0.101:7379 to ask to join."));
         cluster.RunUntil(() => cluster.State.Task == ScalingTask.None);
 
-        cluster.Calls[^1].GivenBack.ShouldBe(["10.0.0.101:7379"]);
+        cluster.Calls[^1].Released.ShouldBe(["10.0.0.101:7379"]);
         cluster.State.Notes[^2].Text.ShouldStartWith("10.0.0.101:7379 did not ask to join within 10 minutes");
     }
 
@@ -113,9 +113,9 @@ public sealed class ScalingControllerTests
     public void A_provisioner_that_fails_is_tried_five_times_and_again_after_a_cool_down(string? started, string why)
     {
         var cluster = new ModelCluster(3) { Demand = 2.7 };
-        cluster.Answer = started is null ? call => call.Fail(why) : call => call.Succeed(started.Split(',', StringSplitOptions.RemoveEmptyEntries));
+        cluster.CallHandler = started is null ? call => call.Fail(why) : call => call.Succeed(started.Split(',', StringSplitOptions.RemoveEmptyEntries));
         cluster.RunUntil(() => cluster.Calls.Count == 5);
-        cluster.Answer = null;
+        cluster.CallHandler = null;
         cluster.Run(CoolDown - 5);
         cluster.State.Notes[^1].Text.ShouldBe($"Gave up asking for 1 node. The provisioner failed: {why}");
         cluster.Reason.ShouldEndWith("but is cooling down after a provisioner failure.");
@@ -128,10 +128,10 @@ public sealed class ScalingControllerTests
     }
 
     [Fact]
-    public void It_waits_for_an_operators_change_and_a_cool_down_after_it()
+    public void The_controller_waits_for_an_operator_change_and_a_cool_down_after_it()
     {
         var cluster = new ModelCluster(4) { Demand = 2.7, IsStalled = true };
-        cluster.Operate(new ChangeRequest.Leave([3]));
+        cluster.ApplyOperatorChange(new ChangeRequest.Leave([3]));
         cluster.Run(2 * CoolDown);
         cluster.Reason.ShouldBe("Waiting for the operator's change to finish.");
         cluster.IsStalled = false;
@@ -141,36 +141,36 @@ public sealed class ScalingControllerTests
     }
 
     [Fact]
-    public void A_drain_that_is_cancelled_pauses_it_and_ends_no_node()
+    public void Canceling_a_drain_pauses_autoscaling_and_stops_no_node()
     {
-        ModelCluster cluster = Busy(ScalingTask.Draining);
+        ModelCluster cluster = ClusterInTask(ScalingTask.Draining);
         cluster.Map = ScalingSteps.Cancel(cluster.Map, wallMs: 0);
         cluster.Run(4 * CoolDown);
 
-        (cluster.Nodes, cluster.State.Policy.Word).ShouldBe((4, "paused"));
+        (cluster.Nodes, cluster.State.Policy.StatusText).ShouldBe((4, "paused"));
         cluster.Calls.ShouldAllBe(static call => call.Wanted > 0);
     }
 
     [Fact]
-    public void A_node_that_the_operator_lets_in_first_is_still_its_own()
+    public void An_ordered_node_that_the_operator_admits_still_belongs_to_the_autoscaler()
     {
-        ModelCluster cluster = Busy(ScalingTask.Awaiting);
-        cluster.Operate(new ChangeRequest.Join([.. cluster.Candidates]));
+        ModelCluster cluster = ClusterInTask(ScalingTask.Awaiting);
+        cluster.ApplyOperatorChange(new ChangeRequest.Join([.. cluster.Candidates]));
         cluster.Run(CoolDown);
         cluster.State.Added.ShouldBe([(ushort)3]);
         ShouldHaveDoneOnce(cluster, ScalingTask.Awaiting);
     }
 
     [Fact]
-    public void A_node_that_the_operator_let_in_under_another_address_is_not_ended()
+    public void A_node_that_the_operator_admitted_under_another_address_is_not_stopped()
     {
-        var cluster = new ModelCluster(3) { Demand = 2.7, Answer = static call => call.Succeed(["db4:7379"]) };
+        var cluster = new ModelCluster(3) { Demand = 2.7, CallHandler = static call => call.Succeed(["db4:7379"]) };
         cluster.Candidates.Add(SampleCluster.Node(4, weight: 100, "dc0"));
         cluster.RunUntil(() => cluster.State.Task == ScalingTask.Awaiting);
         cluster.Run(1);
         cluster.Reason.ShouldBe("Waiting for db4:7379 to ask to join. 10.0.0.4:7379 is asking to join: "
             + "if that is the new node, make the provisioner return this address.");
-        cluster.Operate(new ChangeRequest.Join([.. cluster.Candidates]));
+        cluster.ApplyOperatorChange(new ChangeRequest.Join([.. cluster.Candidates]));
         cluster.RunUntil(() => cluster.State.Task == ScalingTask.None);
 
         cluster.Calls.ShouldAllBe(static call => call.Wanted > 0);
@@ -180,10 +180,10 @@ public sealed class ScalingControllerTests
     [Theory]
     [InlineData(ScalingTask.GivingBack)]
     [InlineData(ScalingTask.Withdrawing)]
-    public void No_node_is_let_in_that_the_provisioner_may_be_ending(ScalingTask task)
+    public void A_node_that_the_provisioner_may_be_stopping_cannot_join(ScalingTask task)
     {
-        ModelCluster cluster = Busy(task == ScalingTask.GivingBack ? task : ScalingTask.Awaiting);
-        cluster.Answer = static _ => { };
+        ModelCluster cluster = ClusterInTask(task == ScalingTask.GivingBack ? task : ScalingTask.Awaiting);
+        cluster.CallHandler = static _ => { };
         cluster.Candidates.Clear();
         cluster.RunUntil(() => cluster.Calls[^1].Wanted == 0);
         NodeInfo other = SampleCluster.Node(50), late = other with { PeerAddress = cluster.State.Addresses.Single() };
@@ -195,13 +195,13 @@ public sealed class ScalingControllerTests
         cluster.Run(1);
         Refusal(new ChangeRequest.Join([late])).ShouldBeNull();
 
-        string? Refusal(ChangeRequest request) => ScalingSteps.PlanOfOperator(cluster.Map, request).Refusal;
+        string? Refusal(ChangeRequest request) => ScalingSteps.PlanOperatorChange(cluster.Map, request).Refusal;
     }
 
     [Fact]
-    public void A_controller_that_has_slept_asks_the_voters_again_before_it_ends_a_node()
+    public void A_controller_that_was_paused_checks_with_the_voters_before_stopping_a_node()
     {
-        ModelCluster cluster = Busy(ScalingTask.GivingBack);
+        ModelCluster cluster = ClusterInTask(ScalingTask.GivingBack);
         cluster.RunUntil(() => cluster.State.Attempts == 1);
         cluster.Sleep(600);
         cluster.HasNoVoters = true;
@@ -215,10 +215,10 @@ public sealed class ScalingControllerTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void One_that_is_cut_off_or_succeeded_stops_the_call_that_ends_nodes(bool isCutOff)
+    public void An_isolated_or_replaced_controller_revokes_its_call_to_stop_nodes(bool isCutOff)
     {
-        ModelCluster cluster = Busy(ScalingTask.GivingBack);
-        cluster.Answer = static _ => { };
+        ModelCluster cluster = ClusterInTask(ScalingTask.GivingBack);
+        cluster.CallHandler = static _ => { };
         cluster.Run(CoolDown);
         ProvisionerCall call = cluster.Calls[^1];
         (call.Wanted, call.IsRevoked).ShouldBe((0, false));
@@ -233,26 +233,26 @@ public sealed class ScalingControllerTests
     [Theory]
     [InlineData(10, 5, 1)]
     [InlineData(4, 4, 2)]
-    public void An_order_that_was_given_up_is_not_made_again_for_fewer_nodes(int bound, int nodes, int orders)
+    public void An_abandoned_order_is_retried_at_its_original_size_unless_that_exceeds_the_node_limit(int bound, int nodes, int orders)
     {
         var cluster = new ModelCluster(3) { Demand = 3 };
-        cluster.Answer = call =>
+        cluster.CallHandler = call =>
         {
-            cluster.Carry(call with { });
+            cluster.Fulfill(call with { });
             call.Fail("too late");
         };
         cluster.RunUntil(() => cluster.Calls.Count == 5);
-        (cluster.Answer, cluster.Demand) = (null, 2.7);
-        cluster.Say(policy => policy with { NodesMax = bound });
+        (cluster.CallHandler, cluster.Demand) = (null, 2.7);
+        cluster.SetPolicy(policy => policy with { NodesMax = bound });
         cluster.RunUntil(() => cluster.Nodes > 3);
 
         (cluster.Nodes, cluster.Calls.DistinctBy(static call => call.Order).Count()).ShouldBe((nodes, orders));
     }
 
     [Fact]
-    public void A_task_whose_provisioner_was_taken_away_is_given_up()
+    public void A_task_is_abandoned_if_no_node_has_a_provisioner_anymore()
     {
-        ModelCluster cluster = Busy(ScalingTask.GivingBack);
+        ModelCluster cluster = ClusterInTask(ScalingTask.GivingBack);
         cluster.HasProvisioner = static _ => false;
         cluster.RestartAll();
         cluster.RunUntil(() => cluster.State.Task == ScalingTask.None);
@@ -261,19 +261,19 @@ public sealed class ScalingControllerTests
     }
 
     [Fact]
-    public void A_cool_down_that_is_shortened_counts_at_once()
+    public void Shortening_the_cool_down_takes_effect_immediately()
     {
         var cluster = new ModelCluster(4) { Demand = 2.7 };
-        cluster.Say(static policy => policy with { CoolDownSeconds = ScalingPolicy.CoolDownSecondsMax });
-        cluster.Operate(new ChangeRequest.Leave([3]));
+        cluster.SetPolicy(static policy => policy with { CoolDownSeconds = ScalingPolicy.CoolDownSecondsMax });
+        cluster.ApplyOperatorChange(new ChangeRequest.Leave([3]));
         cluster.Run(2);
-        cluster.Say(static policy => policy with { CoolDownSeconds = CoolDown });
+        cluster.SetPolicy(static policy => policy with { CoolDownSeconds = CoolDown });
         cluster.Run(2 * CoolDown);
         cluster.Nodes.ShouldBe(4);
     }
 
     [Fact]
-    public void The_state_keeps_its_bytes()
+    public void The_encoding_of_the_scaling_state_is_frozen()
     {
         var state = new ScalingState
         {
@@ -298,7 +298,7 @@ public sealed class ScalingControllerTests
             StrainedNodes = 6,
             Addresses = ["a:1"],
             Added = [2],
-            Weights = [new FirstWeight(1, 100)],
+            Weights = [new OriginalWeight(1, 100)],
             Notes = [new ScalingNote(258, "x")],
         };
         ClusterMap.TryDecode(ScalingSteps.Set(new ModelCluster(3).Map, state).Bytes(), out ClusterMap? map).ShouldBeTrue();
@@ -316,11 +316,11 @@ public sealed class ScalingControllerTests
     /// Returns a cluster that has just started the given task, while growing from three nodes to four or shrinking
     /// back.
     /// </summary>
-    private static ModelCluster Busy(ScalingTask task)
+    private static ModelCluster ClusterInTask(ScalingTask task)
     {
         var cluster = new ModelCluster(3) { Demand = 2.7 };
         if (task >= ScalingTask.Draining)
-            cluster.GrownBy(2.7).Demand = 0.3;
+            cluster.GrowUnder(2.7).Demand = 0.3;
         cluster.RunUntil(() => cluster.State.Task == task);
         return cluster;
     }

@@ -10,7 +10,7 @@ namespace Torc.Tests.Core.Scaling;
 public sealed class ScalingRulesTests
 {
     [Fact]
-    public void It_is_off_until_asked_for()
+    public void Autoscaling_does_nothing_while_it_is_off()
     {
         var cluster = new ModelCluster(3, ScalingMode.Off) { Demand = 3 };
         cluster.Run(3 * CoolDown);
@@ -18,9 +18,9 @@ public sealed class ScalingRulesTests
     }
 
     [Fact]
-    public void Nodes_come_with_load_and_go_a_cool_down_after_it_down_to_the_number_of_copies()
+    public void The_cluster_grows_under_load_and_later_shrinks_down_to_the_replication_factor()
     {
-        ModelCluster cluster = new ModelCluster(3).GrownBy(2.7);
+        ModelCluster cluster = new ModelCluster(3).GrowUnder(2.7);
         cluster.State.Notes[^1].Text.ShouldBe("Nodes are 90 % busy on average, and the limit is 75 %. Decided to add 1 node.");
         cluster.Demand = 0.4;
         cluster.Run(CoolDown - 10);
@@ -28,18 +28,18 @@ public sealed class ScalingRulesTests
         cluster.Run(4 * CoolDown);
 
         cluster.Sizes.ShouldBe([3, 4, 3]);
-        cluster.Calls[^1].GivenBack.ShouldBe(["10.0.0.100:7379"]);
+        cluster.Calls[^1].Released.ShouldBe(["10.0.0.100:7379"]);
         cluster.Reason.ShouldBe("Nodes are 13 % busy on average. 3 replicas need 3 nodes.");
     }
 
     [Fact]
-    public void A_burst_brings_no_node_nor_does_work_without_requests()
+    public void Neither_a_short_burst_nor_background_work_adds_a_node()
     {
         var cluster = new ModelCluster(3);
         cluster.Run(CoolDown);
         cluster.Demand = 3;
         cluster.Run(3);
-        cluster.Shape = static (_, load) => load with { RequestsPerSecond = 0 };
+        cluster.AdjustLoad = static (_, load) => load with { RequestsPerSecond = 0 };
         cluster.Run(2 * CoolDown);
 
         cluster.Calls.ShouldBeEmpty();
@@ -49,7 +49,7 @@ public sealed class ScalingRulesTests
     [Theory]
     [InlineData(9, 4)]
     [InlineData(CoolDown, 5)]
-    public void A_restart_brings_no_node_and_a_death_does(int downSeconds, int nodes)
+    public void A_short_outage_adds_no_node_but_a_long_one_does(int downSeconds, int nodes)
     {
         var cluster = new ModelCluster(4) { Demand = 2.6 };
         cluster.Run(CoolDown);
@@ -65,7 +65,7 @@ public sealed class ScalingRulesTests
     [InlineData(3.0)]
     [InlineData(3.3)]
     [InlineData(5.2)]
-    public void A_load_that_trembles_about_any_level_makes_no_node_come_and_go(double demand)
+    public void A_fluctuating_load_does_not_cause_flapping(double demand)
     {
         var random = new SeededRandom(1);
         var cluster = new ModelCluster(3);
@@ -81,7 +81,7 @@ public sealed class ScalingRulesTests
     [Fact]
     public void Weight_moves_from_a_slow_node_before_any_node_is_added()
     {
-        var cluster = new ModelCluster(6) { Demand = 3.3, Shape = static (node, load) => load with { Processor = load.Processor * (node == 2 ? 1.6 : 1) } };
+        var cluster = new ModelCluster(6) { Demand = 3.3, AdjustLoad = static (node, load) => load with { Processor = load.Processor * (node == 2 ? 1.6 : 1) } };
         cluster.Run(10 * CoolDown);
 
         cluster.Calls.ShouldBeEmpty();
@@ -93,17 +93,17 @@ public sealed class ScalingRulesTests
     }
 
     [Fact]
-    public void Weight_moves_also_in_a_cluster_that_the_operator_made_greater_than_the_bound()
+    public void Weight_also_moves_in_a_cluster_that_is_larger_than_the_node_limit()
     {
-        var cluster = new ModelCluster(11) { Shape = static (node, load) => node == 1 ? load with { Processor = 0.9 } : load };
+        var cluster = new ModelCluster(11) { AdjustLoad = static (node, load) => node == 1 ? load with { Processor = 0.9 } : load };
         cluster.Run(CoolDown);
         (cluster.Nodes, cluster.Map.NodeOf(1)!.Weight < 100).ShouldBe((11, true));
     }
 
     [Fact]
-    public void A_node_that_is_busy_whatever_it_holds_keeps_half_its_weight_and_is_named()
+    public void A_node_that_stays_busy_regardless_of_its_data_keeps_half_its_weight_and_is_reported()
     {
-        var cluster = new ModelCluster(6) { Shape = static (node, load) => node == 1 ? load with { Processor = 0.9 } : load };
+        var cluster = new ModelCluster(6) { AdjustLoad = static (node, load) => node == 1 ? load with { Processor = 0.9 } : load };
         cluster.Run(10 * CoolDown);
 
         cluster.Map.NodeOf(1)!.Weight.ShouldBe(50);
@@ -114,13 +114,13 @@ public sealed class ScalingRulesTests
     [Theory]
     [InlineData(true, "full in memory")]
     [InlineData(false, "full on disk")]
-    public void Data_brings_nodes_and_keeps_them(bool isMemory, string words)
+    public void Memory_or_disk_usage_adds_nodes_and_prevents_their_removal(bool isMemory, string words)
     {
         var cluster = new ModelCluster(3) { Demand = 0.1 };
-        cluster.Shape = (_, load) => isMemory ? load with { MemoryFill = load.Processor * 26 } : load with { DiskFill = load.Processor * 26 };
+        cluster.AdjustLoad = (_, load) => isMemory ? load with { MemoryFill = load.Processor * 26 } : load with { DiskFill = load.Processor * 26 };
         cluster.Run(4 * CoolDown);
         cluster.State.Notes[1].Text.ShouldStartWith($"Nodes are 87 % {words} on average, and the limit is 80 %.");
-        cluster.Say(static policy => policy with { NodesMax = 3 });
+        cluster.SetPolicy(static policy => policy with { NodesMax = 3 });
         cluster.Run(2 * CoolDown);
 
         cluster.Sizes.ShouldBe([3, 4]);
@@ -128,17 +128,17 @@ public sealed class ScalingRulesTests
     }
 
     [Fact]
-    public void One_small_disk_among_as_many_nodes_as_copies_brings_a_node()
+    public void One_full_disk_adds_a_node_if_every_node_stores_all_data()
     {
-        var cluster = new ModelCluster(3) { Shape = static (node, load) => load with { DiskFill = load.Processor * (node == 0 ? 2.7 : 0.3) } };
+        var cluster = new ModelCluster(3) { AdjustLoad = static (node, load) => load with { DiskFill = load.Processor * (node == 0 ? 2.7 : 0.3) } };
         cluster.Run(CoolDown);
         cluster.State.Notes[1].Text.ShouldBe("Node 0 is 90 % full on disk, the limit is 80 %, and no weight can be moved. Decided to add 1 node.");
     }
 
     [Fact]
-    public void A_node_that_came_for_the_goal_of_latency_stays_while_that_load_does()
+    public void A_node_added_for_latency_stays_as_long_as_the_load_does()
     {
-        var cluster = new ModelCluster(3) { Demand = 1.7, Shape = static (_, load) => load with { P99Micros = load.Processor > 0.5 ? 80_000 : 9_000 } };
+        var cluster = new ModelCluster(3) { Demand = 1.7, AdjustLoad = static (_, load) => load with { P99Micros = load.Processor > 0.5 ? 80_000 : 9_000 } };
         cluster.Run(10 * CoolDown);
         cluster.State.Notes[1].Text.ShouldBe(
             "p99 is 80 ms, and the goal is 50 ms; nodes are 57 % busy on average. Decided to add 1 node.");
@@ -149,32 +149,32 @@ public sealed class ScalingRulesTests
     }
 
     [Fact]
-    public void Slow_answers_of_idle_nodes_bring_none()
+    public void High_latency_on_idle_nodes_adds_no_node()
     {
-        var cluster = new ModelCluster(3) { Demand = 0.6, Shape = static (_, load) => load with { P99Micros = 80_000 } };
+        var cluster = new ModelCluster(3) { Demand = 0.6, AdjustLoad = static (_, load) => load with { P99Micros = 80_000 } };
         cluster.Run(2 * CoolDown);
         cluster.Calls.ShouldBeEmpty();
         cluster.Reason.ShouldContain("p99 is 80 ms, and the goal is 50 ms; more nodes would not help.");
     }
 
     [Fact]
-    public void Bounds_hold_both_ways()
+    public void The_minimum_and_maximum_node_counts_are_respected()
     {
         var cluster = new ModelCluster(3) { Demand = 0.1 };
-        cluster.Say(static policy => policy with { NodesMin = 5, NodesMax = 6 });
+        cluster.SetPolicy(static policy => policy with { NodesMin = 5, NodesMax = 6 });
         cluster.Run(3 * CoolDown);
         cluster.Demand = 9;
         cluster.Run(3 * CoolDown);
         cluster.Reason.ShouldEndWith("More nodes are needed, but the upper bound is 6.");
-        cluster.Say(static policy => policy with { NodesMin = 1, NodesMax = 4 });
+        cluster.SetPolicy(static policy => policy with { NodesMin = 1, NodesMax = 4 });
         cluster.Run(CoolDown);
         cluster.Sizes.ShouldBe([3, 5, 6, 4]);
     }
 
     [Fact]
-    public void No_node_goes_while_one_is_down_nor_for_a_cool_down_after()
+    public void No_node_is_removed_while_another_is_down_or_for_a_cool_down_afterward()
     {
-        ModelCluster cluster = new ModelCluster(4).GrownBy(3.5);
+        ModelCluster cluster = new ModelCluster(4).GrowUnder(3.5);
         cluster.Demand = 0.1;
         cluster.Down.Add(2);
         cluster.Run(3 * CoolDown);
@@ -187,14 +187,14 @@ public sealed class ScalingRulesTests
     }
 
     [Fact]
-    public void Only_its_own_nodes_go_and_only_those_that_the_provisioner_can_end()
+    public void Only_nodes_that_the_autoscaler_added_and_the_provisioner_can_stop_are_removed()
     {
-        ModelCluster cluster = new ModelCluster(5).GrownBy(4.2);
+        ModelCluster cluster = new ModelCluster(5).GrowUnder(4.2);
         cluster.Demand = 0.1;
-        cluster.MayGo = static _ => false;
+        cluster.MayRelease = static _ => false;
         cluster.Run(3 * CoolDown);
         cluster.Nodes.ShouldBe(6);
-        cluster.MayGo = static _ => true;
+        cluster.MayRelease = static _ => true;
         cluster.Run(4 * CoolDown);
 
         cluster.Map.Nodes.Select(static node => (int)node.Id).ShouldBe([0, 1, 2, 3, 4]);
@@ -205,18 +205,18 @@ public sealed class ScalingRulesTests
     public void A_weight_that_the_operator_sets_stays()
     {
         var cluster = new ModelCluster(6) { Demand = 3.3 };
-        cluster.Operate(new ChangeRequest.Weight(2, 170));
+        cluster.ApplyOperatorChange(new ChangeRequest.Weight(2, 170));
         cluster.Run(6 * CoolDown);
         cluster.Map.NodeOf(2)!.Weight.ShouldBe(170);
 
-        cluster.Say(static policy => policy with { Mode = ScalingMode.Off });
-        cluster.Say(static policy => policy with { Mode = ScalingMode.On });
+        cluster.SetPolicy(static policy => policy with { Mode = ScalingMode.Off });
+        cluster.SetPolicy(static policy => policy with { Mode = ScalingMode.On });
         cluster.Run(2 * CoolDown);
         cluster.Map.NodeOf(2)!.Weight.ShouldBeLessThan(170);
     }
 
     [Fact]
-    public void It_only_makes_suggestions_while_a_data_center_awaits_its_failback()
+    public void The_autoscaler_only_makes_suggestions_while_a_data_center_awaits_its_failback()
     {
         var cluster = new ModelCluster(3) { Demand = 3 };
         ClusterMapDraft draft = ClusterMapDraft.After(cluster.Map);
@@ -235,13 +235,13 @@ public sealed class ScalingRulesTests
     [InlineData(ScalingMode.On, false, false, 1, ", but no node has a provisioner.")]
     [InlineData(ScalingMode.On, false, true, 3,
         ", but autoscaling only makes suggestions in a cluster with several data centers.")]
-    public void What_it_may_not_do_it_tells(ScalingMode mode, bool isPaused, bool hasProvisioner, int dataCentres, string end)
+    public void The_autoscaler_explains_why_it_cannot_act(ScalingMode mode, bool isPaused, bool hasProvisioner, int dataCenters, string suffix)
     {
-        var cluster = new ModelCluster(3, mode, dataCentres) { Demand = 3, HasProvisioner = _ => hasProvisioner };
-        cluster.Say(policy => policy with { IsPaused = isPaused });
+        var cluster = new ModelCluster(3, mode, dataCenters) { Demand = 3, HasProvisioner = _ => hasProvisioner };
+        cluster.SetPolicy(policy => policy with { IsPaused = isPaused });
         cluster.Run(2 * CoolDown);
 
-        cluster.Reason.ShouldBe("Nodes are 100 % busy on average, and the limit is 75 %. Would add 2 nodes" + end);
+        cluster.Reason.ShouldBe("Nodes are 100 % busy on average, and the limit is 75 %. Would add 2 nodes" + suffix);
         (cluster.Nodes, cluster.Calls.Count).ShouldBe((3, 0));
     }
 }

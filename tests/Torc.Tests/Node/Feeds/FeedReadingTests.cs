@@ -47,7 +47,7 @@ public sealed class FeedReadingTests
     public void A_group_gets_errors_until_it_has_dealt_with_trimmed_entries()
     {
         LoopCluster cluster = new LoopCluster(3).WithFeed("MAXAGE 1");
-        cluster[0].CallTogether($"XGROUP CREATE {StreamKey} g 0", "XADD other 1 a b", "XGROUP CREATE other g 0");
+        cluster[0].CallPipelined($"XGROUP CREATE {StreamKey} g 0", "XADD other 1 a b", "XGROUP CREATE other g 0");
         string pending = Write(cluster, "k1");
         cluster.Await($"{GroupRead} >").ShouldContain("k1");
         Write(cluster, "k2");
@@ -102,8 +102,8 @@ public sealed class FeedReadingTests
         LoopCluster cluster = new LoopCluster(3).WithFeed();
         string last = Write(cluster, "k");
         cluster.Await($"XGROUP CREATE {StreamKey} g $").ShouldBe("+OK");
-        cluster[1].CallTogether($"XREAD BLOCK 0 STREAMS {StreamKey} $").ShouldBe("");
-        cluster[2].CallTogether($"XREADGROUP GROUP g c BLOCK 0 STREAMS {StreamKey} >").ShouldBe("");
+        cluster[1].CallPipelined($"XREAD BLOCK 0 STREAMS {StreamKey} $").ShouldBe("");
+        cluster[2].CallPipelined($"XREADGROUP GROUP g c BLOCK 0 STREAMS {StreamKey} >").ShouldBe("");
         cluster.Await("TORC.FEED DROP f").ShouldBe("+OK");
         cluster.Elapse(2_000);
 
@@ -118,7 +118,7 @@ public sealed class FeedReadingTests
     public void Clients_cannot_change_a_stream()
     {
         LoopCluster cluster = new(3);
-        cluster[1].CallTogether("MULTI", $"DEL {StreamKey}").ShouldBe("+OK +QUEUED");
+        cluster[1].CallPipelined("MULTI", $"DEL {StreamKey}").ShouldBe("+OK +QUEUED");
         string id = Write(cluster.WithFeed(), "k");
         string[] changes =
         [
@@ -129,7 +129,7 @@ public sealed class FeedReadingTests
         foreach (string change in changes.Select(static text => text.Replace("@", StreamKey, StringComparison.Ordinal)))
             cluster.Await(change).ShouldContain("belongs to a feed", customMessage: change);
         cluster.Await("EXEC", 1).ShouldContain("belongs to a feed");
-        cluster[2].CallTogether("SELECT 1", "SET a b", $"COPY a {StreamKey} DB 0 REPLACE").ShouldContain("to a feed");
+        cluster[2].CallPipelined("SELECT 1", "SET a b", $"COPY a {StreamKey} DB 0 REPLACE").ShouldContain("to a feed");
         cluster.Await($"{Read} 0", 2).ShouldContain("select database 0");
 
         cluster.Await($"COPY {StreamKey} other").ShouldBe(":1");
@@ -143,7 +143,7 @@ public sealed class FeedReadingTests
     [InlineData("%R~k*", true)]
     public void Reading_a_stream_needs_the_right_to_read_the_prefix(string rule, bool mayRead)
     {
-        LoopCluster cluster = new LoopCluster(1, copies: 1).WithFeed();
+        LoopCluster cluster = new LoopCluster(1, replicas: 1).WithFeed();
         cluster.Await($"ACL SETUSER u on nopass +@all ~__feed__:* {rule}").ShouldBe("+OK");
         cluster.Await("AUTH u any").ShouldBe("+OK");
         string[] reads =

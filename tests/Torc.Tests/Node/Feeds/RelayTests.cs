@@ -23,7 +23,7 @@ public sealed class RelayTests
     [InlineData(4, 2, 3, "linearizable")]
     public void Small_and_large_entries_arrive_once_and_in_order(int nodes, int shards, int copies, string policy)
     {
-        var cluster = new LoopCluster(nodes, shards: shards, copies: copies, storage: InMemory);
+        var cluster = new LoopCluster(nodes, shards: shards, replicas: copies, storage: InMemory);
         cluster.Await($"TORC.CLUSTER POLICY 0 {policy}").ShouldBe("+OK");
         cluster.WithFeed("STREAMS 2");
         List<string> written = [];
@@ -56,14 +56,14 @@ public sealed class RelayTests
         for (int hop = 0, node = 0; hop < 200; hop++)
         {
             writers.Continue();
-            if (cluster[node].IsAtRest)
+            if (cluster[node].IsIdle)
             {
                 string reply = cluster[node].TakeOutput();
                 reply.ShouldNotStartWith("-");
                 string[] ids = [.. Regex.Matches(reply, @"(?<= )\d+-\d+(?= \*)").Select(static id => id.Value)];
                 consumed.AddRange(ids);
                 node = hop * nodes / 200; // the consumer visits every node
-                cluster[node].SendTogether(
+                cluster[node].SendPipelined(
                     read != GroupRead ? $"{read} STREAMS {StreamKey} {consumed.LastOrDefault("0")}"
                     : ids.Length > 0 ? $"XACK {StreamKey} g {string.Join(' ', ids)}"
                     : $"{read} STREAMS {StreamKey} >");
@@ -77,7 +77,7 @@ public sealed class RelayTests
     }
 
     [Fact]
-    public void An_outbox_without_a_majority_delays_no_other()
+    public void An_outbox_without_a_majority_does_not_delay_other_outboxes()
     {
         LoopCluster cluster = new LoopCluster(6, partitions: 32).WithFeed();
         ushort[] relays = cluster[0].ReplicasOf(StreamKey);
@@ -103,7 +103,7 @@ public sealed class RelayTests
     [Fact]
     public void A_stream_that_all_replicas_have_lost_starts_again_with_a_gap()
     {
-        LoopCluster cluster = new LoopCluster(1, copies: 1).WithFeed();
+        LoopCluster cluster = new LoopCluster(1, replicas: 1).WithFeed();
         cluster.Await("SET k lost").ShouldBe("+OK");
         string position = cluster.InfoField("last-id");
         cluster.RestartEmpty(0, wiped: false, starts: 2);
@@ -184,7 +184,7 @@ public sealed class RelayTests
     public void Writes_are_refused_when_too_many_wait_for_an_unavailable_stream()
     {
         var options = new NodeOptions { FeedBacklogKeysMax = 1 };
-        LoopCluster cluster = new LoopCluster(2, shards: 1, copies: 1, options: options).WithFeed();
+        LoopCluster cluster = new LoopCluster(2, shards: 1, replicas: 1, options: options).WithFeed();
         int relay = cluster[0].ReplicasOf(StreamKey)[0], other = 1 - relay;
         cluster.Kill(relay);
         string[] keys =

@@ -29,10 +29,10 @@ internal static class RelayedFeed
     /// <summary>Sends a command, given as words, and lets time pass until it is answered.</summary>
     public static string Await(this LoopCluster cluster, string command, int node = 0)
     {
-        List<OperatorRequest> changes = ((TestHost)cluster.Surroundings).ChangesAsked;
+        List<OperatorRequest> changes = ((TestHost)cluster.NodeHost).RequestedChanges;
         int asked = changes.Count;
         string reply = cluster[node].Call(command.Split(' '));
-        for (int ticks = 0; !cluster[node].IsAtRest; ticks++)
+        for (int ticks = 0; !cluster[node].IsIdle; ticks++)
         {
             ticks.ShouldBeLessThan(1_000, command);
             while (asked < changes.Count)

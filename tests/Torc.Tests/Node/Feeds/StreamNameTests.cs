@@ -10,14 +10,14 @@ public sealed class StreamNameTests
 {
     private const string Create = "TORC.FEED CREATE f PREFIX _";
 
-    private readonly FeedAdministration _admin = new(new LoopCluster(1, copies: 1));
+    private readonly FeedAdministration _admin = new(new LoopCluster(1, replicas: 1));
 
     [Theory]
     [InlineData("__feed__:mine")]
     [InlineData("__feed__:f:0:dead-letters")]
     [InlineData("__feed__:f:0:1")]
     [InlineData("__feed__:f:256")]
-    public void A_key_that_cannot_be_a_stream_is_covered(string key)
+    public void A_feed_records_a_key_whose_name_only_resembles_a_stream(string key)
     {
         _admin.Run($"SET {key} v", $"{Create} SNAPSHOT").ShouldBe("+OK +OK");
         _admin.Entries().ShouldBe([$"{key} snapshot"]);
@@ -52,8 +52,8 @@ public sealed class StreamNameTests
     public void An_export_leaves_out_only_the_streams()
     {
         using var cluster = new LoopChannel(nodes: 1);
-        cluster.Ask("MSET __feed__:f:2 v __feed__:g:0 v").Text.ShouldBe("OK");
-        cluster.Ask($"{Create} STREAMS 2").Text.ShouldBe("OK");
+        cluster.Execute("MSET __feed__:f:2 v __feed__:g:0 v").Text.ShouldBe("OK");
+        cluster.Execute($"{Create} STREAMS 2").Text.ShouldBe("OK");
 
         new ClusterReader(cluster).Scan(0).SelectMany(static keys => keys).Select(Encoding.ASCII.GetString)
             .ShouldBe(["__feed__:f:2", "__feed__:g:0"], ignoreOrder: true);

@@ -12,7 +12,7 @@ namespace Torc.Tests.Node.Replication;
 public sealed class PeerAffinitiesTests
 {
     [Fact]
-    public void Both_neighbors_in_a_ring_are_preferred_equally_and_in_a_small_cluster_nobody_is()
+    public void Both_ring_neighbors_are_preferred_equally_except_in_a_small_cluster()
     {
         var affinities = new PeerAffinities();
 

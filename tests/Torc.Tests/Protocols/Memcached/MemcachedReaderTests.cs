@@ -64,7 +64,7 @@ public sealed class MemcachedReaderTests
     }
 
     [Fact]
-    public void Only_a_list_of_keys_may_be_longer_than_a_line()
+    public void Only_a_list_of_keys_may_exceed_the_line_length_limit()
     {
         string words = string.Concat(Enumerable.Repeat(" key", MemcachedReader.LineBytesMax));
         foreach (int pieceBytes in (int[])[1, 1_000, 100_000])
@@ -76,7 +76,7 @@ public sealed class MemcachedReaderTests
     }
 
     [Fact]
-    public void Damaged_input_never_throws_and_is_read_the_same_in_any_pieces()
+    public void Corrupt_input_never_throws_and_parses_the_same_however_it_is_split()
     {
         string[] inputs = [.. Corpus.Select(static row => row.Data.Item1)];
         for (ulong seed = 0; seed < 5_000; seed++)
@@ -115,7 +115,7 @@ public sealed class MemcachedReaderTests
             (request.RecacheTtl is not null, $"R{request.RecacheTtl}"),
             (request.Cas is not null, $"C{request.Cas}"), (request.NewCas is not null, $"E{request.NewCas}"), (request.Delta != 1, $"D{request.Delta}"),
             (request.Initial != 0, $"J{request.Initial}"), (request.Invalidates, "I"),
-            (request.Returned.Length > 0, $"[{Encoding.Latin1.GetString(request.Returned.Written)}]"),
+            (request.ReplyFlags.Length > 0, $"[{Encoding.Latin1.GetString(request.ReplyFlags.Written)}]"),
             (request.Value.Length > 0, $"={Encoding.Latin1.GetString(request.Value.Written)}"),
         ];
         return string.Join(' ', parts.Where(static part => part.IsThere).Select(static part => part.Text));

@@ -19,7 +19,7 @@ public sealed class CommandBufferTests
     [Theory]
     [InlineData(-1)]
     [InlineData(1)]
-    public void An_index_out_of_range_is_a_bug(int index)
+    public void An_index_out_of_range_throws(int index)
     {
         using CommandBuffer command = Of("PING");
         Should.Throw<InvariantException>(() => command[index].Length);
@@ -40,7 +40,7 @@ public sealed class CommandBufferTests
     }
 
     [Fact]
-    public void A_copy_of_nothing_is_empty()
+    public void A_copy_of_an_empty_buffer_is_empty()
     {
         using var original = new CommandBuffer();
         using CommandBuffer copy = Of("GET", "a");
@@ -50,7 +50,7 @@ public sealed class CommandBufferTests
     }
 
     [Fact]
-    public void Large_memory_is_given_up_and_small_memory_kept()
+    public void Clear_releases_large_arrays_and_keeps_small_ones()
     {
         using CommandBuffer command = Of("SET", "k", new string('v', 200));
         command.Clear();
@@ -76,33 +76,33 @@ public sealed class CommandBufferTests
     [Theory]
     [InlineData(11UL)]
     [InlineData(12UL)]
-    public void It_behaves_like_a_list_of_arrays(ulong seed)
+    public void The_buffer_behaves_like_a_list_of_arrays(ulong seed)
     {
         const int steps = 5_000, argumentsMax = 200;
         var random = new SeededRandom(seed);
-        var twin = new List<byte[]>();
+        var model = new List<byte[]>();
         using var command = new CommandBuffer();
         using var copy = new CommandBuffer();
         for (int step = 0; step < steps; step++)
         {
-            if (twin.Count == argumentsMax || random.Chance(0.02))
+            if (model.Count == argumentsMax || random.Chance(0.02))
             {
                 command.Clear();
-                twin.Clear();
+                model.Clear();
             }
             byte[] argument = new byte[random.Chance(0.99) ? random.Below(30) : random.Below(20_000)];
             random.Fill(argument);
             command.Add(argument);
-            twin.Add(argument);
-            int probe = random.Below(twin.Count);
-            command.Count.ShouldBe(twin.Count, $"seed {seed}, step {step}");
-            command[probe].SequenceEqual(twin[probe]).ShouldBeTrue($"seed {seed}, step {step}");
+            model.Add(argument);
+            int probe = random.Below(model.Count);
+            command.Count.ShouldBe(model.Count, $"seed {seed}, step {step}");
+            command[probe].SequenceEqual(model[probe]).ShouldBeTrue($"seed {seed}, step {step}");
             if (!random.Chance(0.05))
                 continue;
             copy.CopyFrom(command);
-            copy.Count.ShouldBe(twin.Count);
-            for (int index = 0; index < twin.Count; index++)
-                copy[index].SequenceEqual(twin[index]).ShouldBeTrue($"seed {seed}, step {step}, copied argument {index}");
+            copy.Count.ShouldBe(model.Count);
+            for (int index = 0; index < model.Count; index++)
+                copy[index].SequenceEqual(model[index]).ShouldBeTrue($"seed {seed}, step {step}, copied argument {index}");
         }
     }
 

@@ -15,24 +15,24 @@ internal sealed class CommandFeed(RespLimits limits) : IDisposable
     /// The results so far: commands as <c>[a|b]</c>, and refused commands as <c>(reason)</c>. The text ends with the
     /// protocol error, if any, or with <c>…</c> if the input ended within a command.
     /// </summary>
-    internal StringBuilder Seen { get; } = new();
+    internal StringBuilder Transcript { get; } = new();
 
     internal bool Failed { get; private set; }
 
     internal RespErrorKind? FailureKind { get; private set; }
 
-    internal static string Whole(ReadOnlySpan<byte> input, RespLimits limits)
+    internal static string InOnePiece(ReadOnlySpan<byte> input, RespLimits limits)
     {
         using var feed = new CommandFeed(limits);
-        feed.Give(input);
+        feed.Feed(input);
         return feed.Finish();
     }
 
     internal static string SplitAt(ReadOnlySpan<byte> input, int split, RespLimits limits)
     {
         using var feed = new CommandFeed(limits);
-        feed.Give(input[..split]);
-        feed.Give(input[split..]);
+        feed.Feed(input[..split]);
+        feed.Feed(input[split..]);
         return feed.Finish();
     }
 
@@ -40,11 +40,11 @@ internal sealed class CommandFeed(RespLimits limits) : IDisposable
     {
         using var feed = new CommandFeed(limits);
         for (int index = 0; index < input.Length; index++)
-            feed.Give(input.Slice(index, 1));
+            feed.Feed(input.Slice(index, 1));
         return feed.Finish();
     }
 
-    internal void Give(ReadOnlySpan<byte> piece)
+    internal void Feed(ReadOnlySpan<byte> piece)
     {
         ParseOutcome outcome;
         do
@@ -55,27 +55,27 @@ internal sealed class CommandFeed(RespLimits limits) : IDisposable
                 piece.Length.ShouldBe(0, "a reader that needs more input must have consumed all of it");
             if (outcome == ParseOutcome.Command)
                 piece.Length.ShouldBeLessThan(before, "a command consumes at least one byte");
-            Note(outcome, error);
+            Record(outcome, error);
         } while (outcome is ParseOutcome.Command or ParseOutcome.Refused);
     }
 
     internal string Finish()
     {
         if (!Failed && !_reader.AtStart)
-            Seen.Append('…');
-        return Seen.ToString();
+            Transcript.Append('…');
+        return Transcript.ToString();
     }
 
     public void Dispose() => _command.Dispose();
 
-    private void Note(ParseOutcome outcome, RespError? error)
+    private void Record(ParseOutcome outcome, RespError? error)
     {
         if (outcome == ParseOutcome.Command)
         {
-            Seen.Append('[');
+            Transcript.Append('[');
             for (int index = 0; index < _command.Count; index++)
-                Seen.Append(index == 0 ? "" : "|").Append(Encoding.Latin1.GetString(_command[index]));
-            Seen.Append(']');
+                Transcript.Append(index == 0 ? "" : "|").Append(Encoding.Latin1.GetString(_command[index]));
+            Transcript.Append(']');
         }
         (error is not null).ShouldBe(outcome is ParseOutcome.Error or ParseOutcome.Refused);
         if (error is null || Failed)
@@ -83,10 +83,10 @@ internal sealed class CommandFeed(RespLimits limits) : IDisposable
         FailureKind = error.Kind;
         if (outcome == ParseOutcome.Refused)
         {
-            Seen.Append('(').Append(error.Message).Append(')');
+            Transcript.Append('(').Append(error.Message).Append(')');
             return;
         }
         Failed = true;
-        Seen.Append(error.Message);
+        Transcript.Append(error.Message);
     }
 }

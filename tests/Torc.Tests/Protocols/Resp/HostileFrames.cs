@@ -46,50 +46,50 @@ internal sealed class HostileFrames(SeededRandom random, IReadOnlyList<byte[]> c
     {
         for (int mutations = random.Below(MutationsMax + 1); mutations > 0 && length > 0; mutations--)
         {
-            int place = random.Below(length);
+            int offset = random.Below(length);
             switch (random.Below(6))
             {
                 case 0:
-                    frame[place] = (byte)random.Below(256);
+                    frame[offset] = (byte)random.Below(256);
                     break;
                 case 1:
-                    frame[place] = (byte)Alphabet[random.Below(Alphabet.Length)];
+                    frame[offset] = (byte)Alphabet[random.Below(Alphabet.Length)];
                     break;
                 case 2:
-                    length = place;
+                    length = offset;
                     break;
                 case 3:
-                    frame[(place + 1)..length].CopyTo(frame[place..]);
+                    frame[(offset + 1)..length].CopyTo(frame[offset..]);
                     length--;
                     break;
                 case 4:
                     byte[] other = corpus[random.Below(corpus.Count)];
-                    length = Splice(frame, place, 0, other.AsSpan(random.Below(other.Length)), length);
+                    length = Splice(frame, offset, 0, other.AsSpan(random.Below(other.Length)), length);
                     break;
                 default:
-                    length = ReplaceNumber(frame, place, length);
+                    length = ReplaceNumber(frame, offset, length);
                     break;
             }
         }
         return length;
     }
 
-    private int ReplaceNumber(Span<byte> frame, int place, int length)
+    private int ReplaceNumber(Span<byte> frame, int offset, int length)
     {
-        int found = frame[place..length].IndexOfAnyInRange((byte)'0', (byte)'9');
+        int found = frame[offset..length].IndexOfAnyInRange((byte)'0', (byte)'9');
         if (found < 0)
             return length;
-        int start = place + found;
+        int start = offset + found;
         int digits = frame[start..length].IndexOfAnyExceptInRange((byte)'0', (byte)'9');
         return Splice(frame, start, digits < 0 ? length - start : digits, Numbers[random.Below(Numbers.Length)], length);
     }
 
-    private static int Splice(Span<byte> frame, int place, int replaced, ReadOnlySpan<byte> inserted, int length)
+    private static int Splice(Span<byte> frame, int offset, int replaced, ReadOnlySpan<byte> inserted, int length)
     {
         if (length - replaced + inserted.Length > FrameBytesMax)
             return length;
-        frame[(place + replaced)..length].CopyTo(frame[(place + inserted.Length)..]);
-        inserted.CopyTo(frame[place..]);
+        frame[(offset + replaced)..length].CopyTo(frame[(offset + inserted.Length)..]);
+        inserted.CopyTo(frame[offset..]);
         return length - replaced + inserted.Length;
     }
 }

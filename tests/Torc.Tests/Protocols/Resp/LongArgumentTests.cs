@@ -12,7 +12,7 @@ public sealed class LongArgumentTests
     [InlineData(1UL, 70_000)]
     [InlineData(2UL, 3 << 20)]
     [InlineData(3UL, 20 << 20)]
-    public void They_arrive_intact_in_pieces_of_any_size(ulong seed, int pieceBytesMax)
+    public void Long_arguments_arrive_intact_in_pieces_of_any_size(ulong seed, int pieceBytesMax)
     {
         var random = new SeededRandom(seed);
         byte[][] arguments = [.. ((int[])[4, 5 << 20, 3, (12 << 20) + 1, 2 << 20]).Select(length => new byte[length])];
@@ -39,7 +39,7 @@ public sealed class LongArgumentTests
     }
 
     [Fact]
-    public void One_that_is_abandoned_while_it_moves_leaves_nothing_in_the_next_command()
+    public void An_argument_abandoned_while_its_buffer_grows_does_not_leak_into_the_next_command()
     {
         var reader = new RespCommandReader();
         using var command = new CommandBuffer();

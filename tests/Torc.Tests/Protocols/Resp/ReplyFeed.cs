@@ -11,22 +11,22 @@ internal sealed class ReplyFeed(RespReplyLimits limits)
     internal const string Error = "error: ";
 
     private readonly RespReplyReader _reader = new(limits);
-    private readonly List<string> _seen = [];
+    private readonly List<string> _results = [];
     private bool _failed;
-    private bool _within;
+    private bool _isMidReply;
 
-    internal static string Whole(ReadOnlySpan<byte> input, RespReplyLimits limits)
+    internal static string InOnePiece(ReadOnlySpan<byte> input, RespReplyLimits limits)
     {
         var feed = new ReplyFeed(limits);
-        feed.Give(input);
+        feed.Feed(input);
         return feed.Finish();
     }
 
     internal static string SplitAt(ReadOnlySpan<byte> input, int split, RespReplyLimits limits)
     {
         var feed = new ReplyFeed(limits);
-        feed.Give(input[..split]);
-        feed.Give(input[split..]);
+        feed.Feed(input[..split]);
+        feed.Feed(input[split..]);
         return feed.Finish();
     }
 
@@ -34,7 +34,7 @@ internal sealed class ReplyFeed(RespReplyLimits limits)
     {
         var feed = new ReplyFeed(limits);
         for (int index = 0; index < input.Length; index++)
-            feed.Give(input.Slice(index, 1));
+            feed.Feed(input.Slice(index, 1));
         return feed.Finish();
     }
 
@@ -44,44 +44,44 @@ internal sealed class ReplyFeed(RespReplyLimits limits)
         ReplyOutcome outcome;
         do
         {
-            feed._within = !input.IsEmpty;
+            feed._isMidReply = !input.IsEmpty;
             outcome = feed._reader.Read(ref input, out RespValue? reply, out RespError? error);
-            feed.Note(outcome, reply, error);
+            feed.Record(outcome, reply, error);
         } while (outcome == ReplyOutcome.Reply);
         return feed.Finish();
     }
 
-    internal void Give(ReadOnlySpan<byte> piece)
+    internal void Feed(ReadOnlySpan<byte> piece)
     {
         while (!piece.IsEmpty && !_failed)
         {
             int before = piece.Length;
             ReplyOutcome outcome = _reader.Read(ref piece, out RespValue? reply, out RespError? error);
-            _within = outcome == ReplyOutcome.NeedMore;
-            if (_within)
+            _isMidReply = outcome == ReplyOutcome.NeedMore;
+            if (_isMidReply)
                 piece.Length.ShouldBe(0, "a reader that needs more input must have consumed all of it");
             if (outcome == ReplyOutcome.Reply)
                 piece.Length.ShouldBeLessThan(before, "a reply consumes at least one byte");
-            Note(outcome, reply, error);
+            Record(outcome, reply, error);
         }
     }
 
     internal string Finish()
     {
-        if (_within && !_failed)
-            _seen.Add("…");
-        return string.Join(';', _seen);
+        if (_isMidReply && !_failed)
+            _results.Add("…");
+        return string.Join(';', _results);
     }
 
-    private void Note(ReplyOutcome outcome, RespValue? reply, RespError? error)
+    private void Record(ReplyOutcome outcome, RespValue? reply, RespError? error)
     {
         (reply is not null).ShouldBe(outcome == ReplyOutcome.Reply);
         (error is not null).ShouldBe(outcome == ReplyOutcome.Error);
         if (reply is not null)
-            _seen.Add(reply.ToString());
+            _results.Add(reply.ToString());
         if (error is null)
             return;
         _failed = true;
-        _seen.Add(Error + error.Message);
+        _results.Add(Error + error.Message);
     }
 }

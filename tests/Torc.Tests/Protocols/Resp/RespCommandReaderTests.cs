@@ -14,25 +14,25 @@ public sealed class RespCommandReaderTests
         get
         {
             var data = new TheoryData<string, string>();
-            foreach ((string input, string seen) in RespCorpus.Commands.Concat(RespCorpus.Errors))
-                data.Add(input, seen);
+            foreach ((string input, string expected) in RespCorpus.Commands.Concat(RespCorpus.Errors))
+                data.Add(input, expected);
             return data;
         }
     }
 
     [Theory]
     [MemberData(nameof(Payloads))]
-    public void Payload_reads_the_same_however_it_is_cut(string text, string seen)
+    public void Input_parses_the_same_however_it_is_split(string text, string expected)
     {
         byte[] input = RespCorpus.Bytes(text);
-        CommandFeed.Whole(input, Limits).ShouldBe(seen);
-        CommandFeed.ByteByByte(input, Limits).ShouldBe(seen);
+        CommandFeed.InOnePiece(input, Limits).ShouldBe(expected);
+        CommandFeed.ByteByByte(input, Limits).ShouldBe(expected);
         for (int split = 0; split <= input.Length; split++)
-            CommandFeed.SplitAt(input, split, Limits).ShouldBe(seen, $"cut at byte {split}");
+            CommandFeed.SplitAt(input, split, Limits).ShouldBe(expected, $"cut at byte {split}");
     }
 
     [Fact]
-    public void Input_is_taken_to_the_end_of_the_command_and_no_further()
+    public void Input_is_consumed_only_to_the_end_of_the_command()
     {
         byte[] input = RespCorpus.Bytes("PING\r\n*1\r\n$4\r\nQUIT\r\nrest");
         var reader = new RespCommandReader();
@@ -82,7 +82,7 @@ public sealed class RespCommandReaderTests
     }
 
     [Fact]
-    public void A_reset_within_a_command_forgets_it()
+    public void A_reset_discards_a_partial_command()
     {
         var reader = new RespCommandReader();
         using var command = new CommandBuffer();
@@ -99,7 +99,7 @@ public sealed class RespCommandReaderTests
     [InlineData(1UL)]
     [InlineData(2UL)]
     [InlineData(3UL)]
-    public void Random_commands_come_back_as_written(ulong seed)
+    public void Random_commands_round_trip(ulong seed)
     {
         const int commandsMax = 300, argumentsMax = 40, argumentBytesMax = 3000, pieceBytesMax = 5000;
         var random = new SeededRandom(seed);
@@ -140,7 +140,7 @@ public sealed class RespCommandReaderTests
     }
 
     [Fact]
-    public void A_bulk_of_the_greatest_length_in_small_pieces_costs_linear_time_and_memory()
+    public void A_bulk_of_the_maximum_length_in_small_pieces_costs_linear_time_and_memory()
     {
         const int pieceBytes = 4096;
         const int allocatedFactorMax = 4;
@@ -172,7 +172,7 @@ public sealed class RespCommandReaderTests
     }
 
     [Fact]
-    public void Announced_lengths_allocate_nothing()
+    public void Declared_lengths_cause_no_large_allocation()
     {
         const int smallBytes = 4096;
         RespLimits wide = new() { ArgumentsMax = int.MaxValue, BulkBytesMax = int.MaxValue, CommandBytesMax = int.MaxValue };
@@ -203,7 +203,7 @@ public sealed class RespCommandReaderTests
         {
             Run(reader, command, pipeline, 1);
             int commands = 0;
-            Allocations.Least(() => commands = Run(reader, command, pipeline, rounds)).ShouldBe(0);
+            Allocations.MinBytes(() => commands = Run(reader, command, pipeline, rounds)).ShouldBe(0);
             commands.ShouldBe(rounds * (pipeline == longer ? 1 : 2));
         }
     }

@@ -34,10 +34,10 @@ public sealed class RespDoubleTests
     [InlineData(double.NaN, "nan")]
     [InlineData(double.PositiveInfinity, "inf")]
     [InlineData(double.NegativeInfinity, "-inf")]
-    public void A_double_has_the_text_that_Redis_gives_it(double value, string text) => Format(value).ShouldBe(text);
+    public void A_double_is_formatted_as_in_Redis(double value, string text) => Format(value).ShouldBe(text);
 
     [Fact]
-    public void Every_double_reads_back_to_itself()
+    public void Every_double_round_trips()
     {
         const int draws = 200_000;
         const ulong seed = 31;
@@ -66,7 +66,7 @@ public sealed class RespDoubleTests
     [InlineData("--1")]
     [InlineData("e5")]
     [InlineData("1,5")]
-    public void What_is_no_number_is_refused(string text) =>
+    public void Invalid_numbers_are_rejected(string text) =>
         RespDouble.TryParse(Encoding.ASCII.GetBytes(text), out _).ShouldBeFalse();
 
     [Theory]

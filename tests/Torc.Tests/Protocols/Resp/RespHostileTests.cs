@@ -24,7 +24,7 @@ public sealed class RespHostileTests
     private static readonly TimeSpan TimeMax = TimeSpan.FromSeconds(60);
 
     [Fact]
-    public void Hostile_commands_end_in_a_documented_outcome_that_no_cut_changes()
+    public void Fuzzed_commands_give_the_same_valid_outcome_however_they_are_split()
     {
         byte[][] corpus = [.. RespCorpus.Commands.Concat(RespCorpus.Errors).Select(payload => RespCorpus.Bytes(payload.Input))];
         RespLimits[] limits = [RespLimits.Default, RespLimits.BeforeAuthentication];
@@ -34,11 +34,11 @@ public sealed class RespHostileTests
         Run(corpus, (random, frame) =>
         {
             RespLimits limit = limits[random.Below(limits.Length)];
-            whole.Give(frame, limit);
+            whole.Feed(frame, limit);
             for (ReadOnlySpan<byte> rest = frame; !rest.IsEmpty;)
             {
                 int length = Math.Min(rest.Length, 1 + random.Below(8));
-                pieces.Give(rest[..length], limit);
+                pieces.Feed(rest[..length], limit);
                 rest = rest[length..];
             }
             commands += whole.Commands;
@@ -46,7 +46,7 @@ public sealed class RespHostileTests
             unfinished += whole.Error is null && !whole.AtStart ? 1 : 0;
             bool alike = whole.Hash == pieces.Hash && whole.Commands == pieces.Commands
                 && whole.Error == pieces.Error && whole.AtStart == pieces.AtStart;
-            bool documented = whole.Error?.Message.StartsWith("ERR Protocol error: ", StringComparison.Ordinal) ?? true;
+            bool isKnownOutcome = whole.Error?.Message.StartsWith("ERR Protocol error: ", StringComparison.Ordinal) ?? true;
             // A partial command may continue in the next frame, but an error always closes the connection.
             if (whole.Error is not null || random.Chance(HangUpChance))
             {
@@ -55,7 +55,7 @@ public sealed class RespHostileTests
             }
             whole.StartFrame();
             pieces.StartFrame();
-            return alike && documented;
+            return alike && isKnownOutcome;
         });
         // Check that the generated frames produce each outcome often.
         commands.ShouldBeGreaterThan(FramesTotal / 10);
@@ -64,7 +64,7 @@ public sealed class RespHostileTests
     }
 
     [Fact]
-    public void Hostile_replies_end_in_a_documented_outcome_that_no_cut_changes()
+    public void Fuzzed_replies_give_the_same_outcome_however_they_are_split()
     {
         byte[][] corpus = [.. RespCorpus.Replies.Select(payload => payload.Input).Concat(RespCorpus.ReplyErrors).Select(RespCorpus.Bytes)];
         var whole = new ReplyDigest();
@@ -72,11 +72,11 @@ public sealed class RespHostileTests
         int replies = 0, errors = 0;
         Run(corpus, (random, frame) =>
         {
-            whole.Give(frame);
+            whole.Feed(frame);
             for (ReadOnlySpan<byte> rest = frame; !rest.IsEmpty;)
             {
                 int length = Math.Min(rest.Length, 1 + random.Below(8));
-                pieces.Give(rest[..length]);
+                pieces.Feed(rest[..length]);
                 rest = rest[length..];
             }
             replies += whole.Replies;
@@ -130,7 +130,7 @@ public sealed class RespHostileTests
 
         internal bool AtStart => _reader.AtStart;
 
-        internal void Give(ReadOnlySpan<byte> piece, RespLimits limits)
+        internal void Feed(ReadOnlySpan<byte> piece, RespLimits limits)
         {
             ParseOutcome outcome;
             while ((outcome = _reader.Read(ref piece, _command, limits, out RespError? error)) == ParseOutcome.Command)
@@ -166,7 +166,7 @@ public sealed class RespHostileTests
 
         internal RespError? Error { get; private set; }
 
-        internal void Give(ReadOnlySpan<byte> piece)
+        internal void Feed(ReadOnlySpan<byte> piece)
         {
             ReplyOutcome outcome;
             while ((outcome = _reader.Read(ref piece, out RespValue? reply, out RespError? error)) == ReplyOutcome.Reply)

@@ -14,16 +14,16 @@ public sealed class RespLimitsTests
     [InlineData("*1\r\n$-1\r\n", "ERR Protocol error: invalid bulk length")]
     [InlineData("*1\r\n$4\r\nPING\r\nPING\n", "[PING][PING]")]
     [InlineData("*10\r\n$16384\r\n", "…")]
-    public void Before_authentication_the_limits_are_those_of_Redis(string input, string seen) =>
-        SeenEveryWay(input, RespLimits.BeforeAuthentication).ShouldBe(seen);
+    public void Before_authentication_the_limits_are_those_of_Redis(string input, string transcript) =>
+        ParseWithEverySplit(input, RespLimits.BeforeAuthentication).ShouldBe(transcript);
 
     [Fact]
-    public void Before_authentication_the_greatest_command_of_ten_arguments_is_read()
+    public void The_largest_allowed_command_is_read_before_authentication()
     {
         string argument = "$16384\r\n" + new string('x', 16384) + "\r\n";
         string input = "*10\r\n" + string.Concat(Enumerable.Repeat(argument, 10));
-        string seen = CommandFeed.Whole(RespCorpus.Bytes(input), RespLimits.BeforeAuthentication);
-        seen.Length.ShouldBe(10 * 16384 + 11);
+        string transcript = CommandFeed.InOnePiece(RespCorpus.Bytes(input), RespLimits.BeforeAuthentication);
+        transcript.Length.ShouldBe(10 * 16384 + 11);
     }
 
     [Theory]
@@ -39,28 +39,28 @@ public sealed class RespLimitsTests
         "*2\r\n$20\r\n01234567890123456789\r\n$13\r\n0123456789012\r\n",
         "(ERR command too large: its arguments are over the limit of 40 bytes, which client-query-buffer-limit sets)")]
     [InlineData("*6\r\n$21\r\n012345678901234567890\r\n$1\r\nb", "…")]
-    public void A_command_over_a_limit_is_read_to_its_end_and_refused_and_the_next_one_is_read(string input, string seen)
+    public void A_command_over_a_limit_is_skipped_and_refused_and_the_next_one_is_read(string input, string transcript)
     {
-        bool isWhole = seen != "…";
-        SeenEveryWay("PING\r\n" + input + (isWhole ? "*1\r\n$4\r\nPONG\r\nPING\r\n" : ""), Small).ShouldBe("[PING]" + seen + (isWhole ? "[PONG][PING]" : ""));
+        bool isComplete = transcript != "…";
+        ParseWithEverySplit("PING\r\n" + input + (isComplete ? "*1\r\n$4\r\nPONG\r\nPING\r\n" : ""), Small).ShouldBe("[PING]" + transcript + (isComplete ? "[PONG][PING]" : ""));
     }
 
     [Theory]
     [InlineData(11, 1, "(NOAUTH Authentication required: unauthenticated multibulk length is limited to 10 arguments)")]
     [InlineData(2, 16_385, "(NOAUTH Authentication required: unauthenticated bulk length is limited to 16384 bytes)")]
-    public void Before_authentication_too_it_is_refused_at_its_end(int arguments, int bytes, string seen)
+    public void An_oversized_command_is_also_skipped_and_refused_before_authentication(int arguments, int bytes, string transcript)
     {
         string command = $"*{arguments}\r\n" + string.Concat(Enumerable.Repeat($"${bytes}\r\n{new string('x', bytes)}\r\n", arguments));
-        CommandFeed.Whole(RespCorpus.Bytes(command + "PING\r\n"), RespLimits.BeforeAuthentication).ShouldBe(seen + "[PING]");
+        CommandFeed.InOnePiece(RespCorpus.Bytes(command + "PING\r\n"), RespLimits.BeforeAuthentication).ShouldBe(transcript + "[PING]");
     }
 
     [Theory]
     [InlineData("*2\r\n$21\r\n012345678901234567890x\r\n", "ERR Protocol error: invalid CRLF in request")]
     [InlineData("*6\r\n$1\r\na\r\nPING\r\n", "ERR Protocol error: expected '$', got 'P'")]
-    public void What_is_no_RESP_ends_the_stream_in_a_refused_command_too(string input, string seen) => SeenEveryWay(input, Small).ShouldBe(seen);
+    public void Invalid_RESP_inside_a_refused_command_still_ends_the_stream(string input, string transcript) => ParseWithEverySplit(input, Small).ShouldBe(transcript);
 
     [Fact]
-    public void What_is_refused_costs_no_memory()
+    public void A_refused_command_is_not_buffered()
     {
         const int pieceBytes = 64 * 1024, pieces = 500;
         RespLimits limits = RespLimits.Default;
@@ -87,32 +87,32 @@ public sealed class RespLimitsTests
     public void An_inline_command_may_be_as_long_as_the_limit(int spaces, int letters, string lineEnd, bool tooBig)
     {
         string line = new string(' ', spaces) + new string('x', letters);
-        SeenEveryWay(line + lineEnd, Small).ShouldBe(
+        ParseWithEverySplit(line + lineEnd, Small).ShouldBe(
             tooBig ? "ERR Protocol error: too big inline request" : $"[{line}]");
     }
 
     [Theory]
     [InlineData("*", "ERR Protocol error: too big mbulk count string")]
     [InlineData("*1\r\n$", "ERR Protocol error: too big bulk count string")]
-    public void A_length_without_end_is_refused(string start, string seen)
+    public void An_unterminated_length_is_refused(string start, string transcript)
     {
-        SeenEveryWay(start + new string('1', 31), Small).ShouldBe(seen);
-        SeenEveryWay(start + new string('\0', 31), Small).ShouldBe(seen);
+        ParseWithEverySplit(start + new string('1', 31), Small).ShouldBe(transcript);
+        ParseWithEverySplit(start + new string('\0', 31), Small).ShouldBe(transcript);
     }
 
     [Theory]
     [InlineData("\0", "ERR Protocol error: too big inline request")]
     [InlineData("*\0", "ERR Protocol error: too big mbulk count string")]
     [InlineData("$\0", "ERR Protocol error: too big inline request")]
-    public void A_stream_without_line_ends_is_given_up(string start, string seen)
+    public void A_stream_without_line_ends_fails_at_the_inline_limit(string start, string transcript)
     {
         RespLimits limits = RespLimits.Default;
         using var feed = new CommandFeed(limits);
-        feed.Give(RespCorpus.Bytes(start));
+        feed.Feed(RespCorpus.Bytes(start));
         int pieces = 0;
         while (!feed.Failed && pieces++ < limits.InlineBytesMax)
-            feed.Give("payload"u8);
-        feed.Finish().ShouldBe(seen);
+            feed.Feed("payload"u8);
+        feed.Finish().ShouldBe(transcript);
         (pieces * 7).ShouldBeInRange(limits.InlineBytesMax, limits.InlineBytesMax + 14);
     }
 
@@ -120,11 +120,11 @@ public sealed class RespLimitsTests
     public void The_limit_for_a_bulk_is_inclusive()
     {
         RespLimits limits = RespLimits.Default;
-        CommandFeed.Whole(RespCorpus.Bytes($"*2\r\n${limits.BulkBytesMax}\r\n"), limits).ShouldBe("…");
+        CommandFeed.InOnePiece(RespCorpus.Bytes($"*2\r\n${limits.BulkBytesMax}\r\n"), limits).ShouldBe("…");
     }
 
     [Fact]
-    public void Errors_tell_their_kind()
+    public void Errors_report_their_kind()
     {
         KindOf("*x\r\n", RespLimits.Default).ShouldBe(RespErrorKind.Malformed);
         KindOf("*1\r\n$21\r\n012345678901234567890\r\n", Small).ShouldBe(RespErrorKind.TooLarge);
@@ -135,17 +135,17 @@ public sealed class RespLimitsTests
     private static RespErrorKind? KindOf(string input, RespLimits limits)
     {
         using var feed = new CommandFeed(limits);
-        feed.Give(RespCorpus.Bytes(input));
+        feed.Feed(RespCorpus.Bytes(input));
         return feed.FailureKind;
     }
 
-    private static string SeenEveryWay(string text, RespLimits limits)
+    private static string ParseWithEverySplit(string text, RespLimits limits)
     {
         byte[] input = RespCorpus.Bytes(text);
-        string seen = CommandFeed.Whole(input, limits);
-        CommandFeed.ByteByByte(input, limits).ShouldBe(seen);
+        string transcript = CommandFeed.InOnePiece(input, limits);
+        CommandFeed.ByteByByte(input, limits).ShouldBe(transcript);
         for (int split = 1; split < input.Length; split++)
-            CommandFeed.SplitAt(input, split, limits).ShouldBe(seen, $"cut at byte {split}");
-        return seen;
+            CommandFeed.SplitAt(input, split, limits).ShouldBe(transcript, $"cut at byte {split}");
+        return transcript;
     }
 }

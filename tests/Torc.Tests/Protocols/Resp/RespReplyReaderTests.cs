@@ -22,10 +22,10 @@ public sealed class RespReplyReaderTests
 
     [Theory]
     [MemberData(nameof(Replies))]
-    public void Reply_reads_the_same_however_it_is_cut(string text, string values)
+    public void A_reply_parses_the_same_however_it_is_split(string text, string values)
     {
         byte[] input = RespCorpus.Bytes(text);
-        ReplyFeed.Whole(input, Limits).ShouldBe(values);
+        ReplyFeed.InOnePiece(input, Limits).ShouldBe(values);
         ReplyFeed.ByteByByte(input, Limits).ShouldBe(values);
         for (int split = 0; split <= input.Length; split++)
         {
@@ -37,10 +37,10 @@ public sealed class RespReplyReaderTests
 
     [Theory]
     [MemberData(nameof(Errors))]
-    public void What_is_no_reply_is_an_error_however_it_is_cut(string text)
+    public void An_invalid_reply_is_an_error_however_it_is_split(string text)
     {
         byte[] input = RespCorpus.Bytes(text);
-        string seen = ReplyFeed.Whole(input, Limits);
+        string seen = ReplyFeed.InOnePiece(input, Limits);
         seen.ShouldStartWith(ReplyFeed.Error + "Protocol error in a reply: ");
         ReplyFeed.ByteByByte(input, Limits).ShouldBe(seen);
         for (int split = 0; split <= input.Length; split++)
@@ -74,13 +74,13 @@ public sealed class RespReplyReaderTests
     {
         RespReplyLimits small = new() { BulkBytesMax = 10, LineBytesMax = 20, ValuesMax = 6, ReplyBytesMax = 30, DepthMax = 3 };
         byte[] input = RespCorpus.Bytes(text);
-        ReplyFeed.Whole(input, small).ShouldBe(seen);
+        ReplyFeed.InOnePiece(input, small).ShouldBe(seen);
         for (int split = 0; split <= input.Length; split++)
             ReplyFeed.SplitAt(input, split, small).ShouldBe(seen, $"cut at byte {split}");
     }
 
     [Fact]
-    public void Announced_lengths_allocate_little()
+    public void Declared_lengths_cause_no_large_allocation()
     {
         const int smallBytes = 4096;
         RespReplyLimits wide = new() { BulkBytesMax = int.MaxValue, ValuesMax = int.MaxValue, ReplyBytesMax = long.MaxValue };
@@ -111,7 +111,7 @@ public sealed class RespReplyReaderTests
     {
         foreach (string header in (string[])["%2", "*4"])
         {
-            RespValue reply = One(header + "\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$5\r\nproto\r\n:3\r\n");
+            RespValue reply = ParseOne(header + "\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$5\r\nproto\r\n:3\r\n");
             reply["role"]!.Text.ShouldBe("master");
             reply["proto"]!.Integer.ShouldBe(3);
             reply["master"].ShouldBeNull();
@@ -121,24 +121,24 @@ public sealed class RespReplyReaderTests
     [Fact]
     public void Attributes_belong_to_the_value_after_them()
     {
-        RespValue reply = One("|1\r\n+a\r\n:1\r\n*2\r\n:7\r\n|1\r\n+b\r\n:2\r\n:8\r\n");
+        RespValue reply = ParseOne("|1\r\n+a\r\n:1\r\n*2\r\n:7\r\n|1\r\n+b\r\n:2\r\n:8\r\n");
         reply.Attributes.Select(value => value.ToString()).ShouldBe(["\"a\"", "(integer) 1"]);
         reply.Items[0].Attributes.ShouldBeEmpty();
         reply.Items[1].Attributes.Select(value => value.ToString()).ShouldBe(["\"b\"", "(integer) 2"]);
     }
 
     [Fact]
-    public void A_verbatim_string_keeps_its_format_apart()
+    public void A_verbatim_string_separates_its_format_from_its_text()
     {
-        RespValue reply = One("=7\r\nmkd:*a*\r\n");
+        RespValue reply = ParseOne("=7\r\nmkd:*a*\r\n");
         reply.Kind.ShouldBe(RespKind.Verbatim);
         reply.Format.ShouldBe("mkd");
         reply.Text.ShouldBe("*a*");
     }
 
-    internal static RespValue One(string text) => One(Encoding.Latin1.GetBytes(text));
+    internal static RespValue ParseOne(string text) => ParseOne(Encoding.Latin1.GetBytes(text));
 
-    internal static RespValue One(ReadOnlySpan<byte> input)
+    internal static RespValue ParseOne(ReadOnlySpan<byte> input)
     {
         new RespReplyReader().Read(ref input, out RespValue? reply, out _).ShouldBe(ReplyOutcome.Reply);
         input.Length.ShouldBe(0);

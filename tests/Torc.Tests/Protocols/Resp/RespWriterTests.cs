@@ -47,7 +47,7 @@ public sealed class RespWriterTests
     }
 
     [Fact]
-    public void An_invariant_guards_counts_and_formats()
+    public void Invalid_counts_and_formats_throw()
     {
         using var to = new ByteWriter();
         Should.Throw<InvariantException>(() => to.ArrayHeader(-1));
@@ -57,7 +57,7 @@ public sealed class RespWriterTests
     [Theory]
     [InlineData(RespProtocol.Resp2, 21UL)]
     [InlineData(RespProtocol.Resp3, 22UL)]
-    public void What_is_written_is_read_back(RespProtocol protocol, ulong seed)
+    public void Random_replies_round_trip(RespProtocol protocol, ulong seed)
     {
         const int replies = 3_000, depth = 4;
         var random = new SeededRandom(seed);
@@ -68,7 +68,7 @@ public sealed class RespWriterTests
             to.Clear();
             expected.Clear();
             WriteRandom(random, to, expected, protocol, depth);
-            RespReplyReaderTests.One(to.Written).ToString().ShouldBe(expected.ToString(), $"seed {seed}, reply {index}");
+            RespReplyReaderTests.ParseOne(to.Written).ToString().ShouldBe(expected.ToString(), $"seed {seed}, reply {index}");
         }
     }
 
@@ -78,7 +78,7 @@ public sealed class RespWriterTests
         const int rounds = 10_000;
         using var to = new ByteWriter(4096);
         WriteOneOfEach(to);
-        Allocations.Least(() =>
+        Allocations.MinBytes(() =>
         {
             for (int round = 0; round < rounds; round++)
                 WriteOneOfEach(to);

@@ -33,7 +33,7 @@ internal sealed class AggregateBench : IDocumentSource
 
     public SearchLimits Limits { get; set; } = SearchLimits.Default;
 
-    public int Work { get; set; } = 200;
+    public int WorkPerStep { get; set; } = 200;
 
     public int RowsRead { get; private set; }
 
@@ -71,7 +71,7 @@ internal sealed class AggregateBench : IDocumentSource
         bool isOnDisk = name != _fetched && _random.Chance(0.1);
         _fetched = name;
         RowsRead += isOnDisk ? 0 : 1;
-        return isOnDisk ? DocumentRead.NotNow : DocumentRead.Found;
+        return isOnDisk ? DocumentRead.Pending : DocumentRead.Found;
     }
 
     /// <summary>Runs a query, and returns the reply as text without quotes.</summary>
@@ -88,18 +88,18 @@ internal sealed class AggregateBench : IDocumentSource
         return Parse(reply.Written);
     }
 
-    public IndexQuery Question(string line)
+    public IndexQuery ParseQuery(string line)
     {
         AggregateQuery.TryParse(
             _definition, Command(["FT.AGGREGATE", "i", .. Words(line)]), Limits,
-            out IndexQuery? question, out string? error).ShouldBeTrue(error);
-        return question!;
+            out IndexQuery? query, out string? error).ShouldBeTrue(error);
+        return query!;
     }
 
-    public PartRun RunOn(IndexQuery question, IndexPart part)
+    public QueryRun RunOn(IndexQuery query, IndexPart part)
     {
-        PartRun run = question.Start(part, new RunScope(PartitionSet.All, 1, Limits));
-        while (run.Step(this, Work) is StepOutcome.More or StepOutcome.Waiting)
+        QueryRun run = query.Start(part, new RunScope(PartitionSet.All, 1, Limits));
+        while (run.Step(this, WorkPerStep) is StepOutcome.More or StepOutcome.Waiting)
         {
         }
         return run;
@@ -107,20 +107,20 @@ internal sealed class AggregateBench : IDocumentSource
 
     public AggregateResult? Run(string[] words, out string? error)
     {
-        if (!AggregateQuery.TryParse(_definition, Command(["FT.AGGREGATE", "i", .. words]), Limits, out IndexQuery? question, out error))
+        if (!AggregateQuery.TryParse(_definition, Command(["FT.AGGREGATE", "i", .. words]), Limits, out IndexQuery? query, out error))
             return null;
-        var merged = (AggregatePartial)question.NewPartial();
+        var merged = (AggregatePartial)query.NewPartial();
         foreach (IndexPart part in Parts.OrderBy(_ => _random.Next()))
         {
-            PartRun run = RunOn(question, part);
+            QueryRun run = RunOn(query, part);
             if ((error = run.Error) is not null)
                 return null;
             using var bytes = new ByteWriter();
             run.Result.Encode(bytes);
-            merged.Merge(question.Decode(bytes.Written)!);
+            merged.Merge(query.Decode(bytes.Written)!);
         }
         AggregateMerge merge = merged.Finish();
-        for (MergeSteps = 1; merge.Step(Work) == StepOutcome.More;)
+        for (MergeSteps = 1; merge.Step(WorkPerStep) == StepOutcome.More;)
             MergeSteps++;
         error = merge.Error;
         return merge.Result;

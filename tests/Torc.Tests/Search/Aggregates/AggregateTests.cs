@@ -42,7 +42,7 @@ public sealed class AggregateTests
     [InlineData("@price:[$low~+inf] FILTER @shop==$shop PARAMS 4 low 10 shop North DIALECT 2", "[2, [shop, North], [shop, North]]")]
     [InlineData("apple ADDSCORES LOAD 1 __key APPLY @__score>0 AS __score", "[2, [__score, 1, __key, a], [__score, 1, __key, b]]")]
     [InlineData("plum GROUPBY 0 REDUCE COUNT 0", "[0]")]
-    public void Answers(string line, string reply) => _bench.Ask(line).ShouldBe(reply);
+    public void A_pipeline_returns_the_expected_rows(string line, string reply) => _bench.Ask(line).ShouldBe(reply);
 
     [Theory]
     [InlineData("", "expected a query")]
@@ -63,22 +63,22 @@ public sealed class AggregateTests
     [InlineData("* SORTBY 1 @price SORTBY 1 @shop", "Multiple SORTBY steps")]
     [InlineData("* LIMIT -1 5", "expected LIMIT, an integer")]
     [InlineData("* WITHCURSOR COUNT 0", "expected COUNT, an integer")]
-    public void Refuses(string line, string error) => _bench.Ask(line).ShouldContain(error);
+    public void An_invalid_pipeline_is_refused(string line, string error) => _bench.Ask(line).ShouldContain(error);
 
     [Fact]
-    public void Replies_have_the_shapes_of_both_protocols_and_come_in_pieces()
+    public void Cursor_pages_have_the_right_shape_in_RESP2_and_RESP3()
     {
         const string Line = "* GROUPBY 1 @shop REDUCE COUNT 0 AS n WITHCURSOR COUNT 2 MAXIDLE 500";
-        var question = (AggregateQuery)_bench.Question(Line);
-        (question.CursorCount, question.CursorIdleMs).ShouldBe((2, 500));
+        var query = (AggregateQuery)_bench.ParseQuery(Line);
+        (query.CursorCount, query.CursorIdleMs).ShouldBe((2, 500));
         AggregateResult result = _bench.Run(AggregateBench.Words(Line), out _)!;
-        Piece(RespProtocol.Resp2).ShouldBe("*3 :3 *4 $4 shop $5 North $1 n $1 2 *4 $4 shop $5 South $1 n $1 1 ");
+        NextPage(RespProtocol.Resp2).ShouldBe("*3 :3 *4 $4 shop $5 North $1 n $1 2 *4 $4 shop $5 South $1 n $1 1 ");
         result.Remaining.ShouldBe(1);
-        Piece(RespProtocol.Resp3).ShouldBe(
+        NextPage(RespProtocol.Resp3).ShouldBe(
             "%5 +attributes *0 +format +STRING +results *1 %2 +extra_attributes %2 $4 shop _ $1 n $1 1 +values *0 +total_results :3 +warning *0 ");
         result.Remaining.ShouldBe(0);
 
-        string Piece(RespProtocol protocol)
+        string NextPage(RespProtocol protocol)
         {
             using var to = new ByteWriter();
             result.Write(to, protocol, 2);
@@ -99,13 +99,13 @@ public sealed class AggregateTests
     }
 
     [Fact]
-    public void A_tag_that_takes_the_place_of_another_between_steps_has_its_own_group()
+    public void A_tag_that_reuses_the_slot_of_a_removed_tag_during_a_query_gets_its_own_group()
     {
         var bench = new AggregateBench(Schema, parts: 1);
         for (int number = 0; number < 3_000; number++)
             bench.Put($"k{number}", "shop", number == 0 ? "gone" : "stays");
-        IndexQuery question = bench.Question("* GROUPBY 1 @shop REDUCE COUNT 0 AS n");
-        PartRun run = question.Start(bench.Parts[0], new RunScope(PartitionSet.All, 1, bench.Limits));
+        IndexQuery query = bench.ParseQuery("* GROUPBY 1 @shop REDUCE COUNT 0 AS n");
+        QueryRun run = query.Start(bench.Parts[0], new RunScope(PartitionSet.All, 1, bench.Limits));
         while (run.Matched == 0)
             run.Step(bench, 1);
         bench.Put("k0", "shop", "stays");
@@ -130,7 +130,7 @@ public sealed class AggregateTests
     }
 
     [Fact]
-    public void The_nearest_of_all_parts_go_into_the_pipeline()
+    public void KNN_feeds_the_nearest_neighbors_across_all_parts_into_the_pipeline()
     {
         var bench = new AggregateBench("SCHEMA n NUMERIC v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2");
         for (int n = 0; n < 26; n++)
@@ -142,7 +142,7 @@ public sealed class AggregateTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void An_estimate_of_256_values_is_exact_however_often_they_come(int parts)
+    public void The_distinct_estimate_is_exact_for_256_values_with_duplicates(int parts)
     {
         var bench = new AggregateBench(Schema, parts);
         for (int number = 0; number < 4 * 512; number++)
@@ -151,9 +151,9 @@ public sealed class AggregateTests
     }
 
     [Fact]
-    public void Estimates_are_near_and_samples_are_fair()
+    public void Estimates_are_accurate_and_samples_are_unbiased()
     {
-        AggregateBench bench = Many(30_000);
+        AggregateBench bench = WithDocuments(30_000);
         RespValue row = bench.Reply(AggregateBench.Words(
             "* GROUPBY 0 REDUCE QUANTILE 2 price 0.9 AS q REDUCE COUNT_DISTINCTISH 1 price AS about "
             + "REDUCE COUNT_DISTINCT 1 price AS exact REDUCE RANDOM_SAMPLE 2 price 500 AS some")).Items[1];
@@ -167,9 +167,9 @@ public sealed class AggregateTests
     }
 
     [Fact]
-    public void Each_limit_names_itself()
+    public void Each_limit_error_names_the_limit()
     {
-        AggregateBench bench = Many(300);
+        AggregateBench bench = WithDocuments(300);
         bench.Limits = SearchLimits.Default with { ResultsMax = 200, GroupsMax = 250 };
         bench.Ask("*").ShouldContain("more than 200 rows (search-results-max)");
         bench.Ask("* GROUPBY 1 @price LIMIT 0 1").ShouldContain("more than 250 groups (search-groups-max)");
@@ -183,9 +183,9 @@ public sealed class AggregateTests
     }
 
     [Fact]
-    public void Rows_are_read_only_where_the_part_cannot_tell()
+    public void Documents_are_read_only_for_values_that_the_index_lacks()
     {
-        AggregateBench bench = Many(3_000);
+        AggregateBench bench = WithDocuments(3_000);
         bench.Ask("* LOAD 1 note FILTER @price<2 GROUPBY 1 @shop REDUCE SUM 1 price AS sum").ShouldBe("[2, [shop, s0, sum, 0], [shop, s1, sum, 1]]");
         bench.RowsRead.ShouldBe(0);
         bench.Ask("* LOAD * SORTBY 1 @price MAX 1").ShouldBe("[3000, [price, 0, shop, s0]]");
@@ -196,14 +196,14 @@ public sealed class AggregateTests
     [InlineData("* GROUPBY 0 REDUCE SUM 1 price")]
     [InlineData("* GROUPBY 1 @shop REDUCE SUM 1 price REDUCE COUNT 0")]
     [InlineData("* APPLY @price*2 AS twice FILTER @shop!='s1' GROUPBY 1 @shop REDUCE AVG 1 twice")]
-    public void A_sum_allocates_nothing_for_a_document(string line)
+    public void A_sum_allocates_nothing_per_document(string line)
     {
-        long Bytes(AggregateBench bench) => Allocations.Least(() => bench.RunOn(bench.Question(line), bench.Parts[0]).Error.ShouldBeNull());
-        (Bytes(Many(12_000, parts: 1)) - Bytes(Many(2_000, parts: 1))).ShouldBeLessThan(10_000);
+        long Bytes(AggregateBench bench) => Allocations.MinBytes(() => bench.RunOn(bench.ParseQuery(line), bench.Parts[0]).Error.ShouldBeNull());
+        (Bytes(WithDocuments(12_000, parts: 1)) - Bytes(WithDocuments(2_000, parts: 1))).ShouldBeLessThan(10_000);
     }
 
     [Fact]
-    public void A_partial_with_any_byte_changed_gives_a_reply_or_an_error()
+    public void A_corrupt_partial_result_gives_a_reply_or_an_error()
     {
         var bench = new AggregateBench(Schema, parts: 1);
         bench.Put("a", "shop", "North", "price", "30");
@@ -211,25 +211,25 @@ public sealed class AggregateTests
             "* GROUPBY 1 @shop REDUCE TOLIST 1 price REDUCE QUANTILE 2 price 1 REDUCE COUNT_DISTINCTISH 1 price "
             + "REDUCE FIRST_VALUE 1 price REDUCE RANDOM_SAMPLE 2 price 1"])
         {
-            IndexQuery question = bench.Question(line);
-            using var whole = new ByteWriter();
-            bench.RunOn(question, bench.Parts[0]).Result.Encode(whole);
-            question.Decode(whole.Written).ShouldNotBeNull();
-            for (int change = 0; change < whole.Length * 3; change++)
+            IndexQuery query = bench.ParseQuery(line);
+            using var encoded = new ByteWriter();
+            bench.RunOn(query, bench.Parts[0]).Result.Encode(encoded);
+            query.Decode(encoded.Written).ShouldNotBeNull();
+            for (int change = 0; change < encoded.Length * 3; change++)
             {
-                byte[] bytes = whole.Written.ToArray();
+                byte[] bytes = encoded.Written.ToArray();
                 bytes[change / 3] ^= (byte)((change % 3) switch { 0 => 1, 1 => 7, _ => 0xFF });
                 using var reply = new ByteWriter();
-                question.Decode(bytes)?.WriteReply(reply, RespProtocol.Resp3);
+                query.Decode(bytes)?.WriteReply(reply, RespProtocol.Resp3);
                 if (reply.Length > 0)
                     AggregateBench.Parse(reply.Written).Kind.ShouldBeOneOf(RespKind.Map, RespKind.Error);
             }
         }
     }
 
-    private static AggregateBench Many(int count, int parts = 3)
+    private static AggregateBench WithDocuments(int count, int parts = 3)
     {
-        var bench = new AggregateBench(Schema, parts) { Work = PartRun.StepWork };
+        var bench = new AggregateBench(Schema, parts) { WorkPerStep = QueryRun.StepWork };
         for (int number = 0; number < count; number++)
             bench.Put($"k{number}", "shop", $"s{number % 10}", "price", $"{number}");
         return bench;

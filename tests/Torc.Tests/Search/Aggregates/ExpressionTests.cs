@@ -68,7 +68,7 @@ public sealed class ExpressionTests
     [InlineData("geodistance(@t, @at)", "nan")]
     [InlineData("$p", "') || @n")]
     [InlineData("@__key", "k")]
-    public void Gives(string expression, string value) => Apply(expression).Items[1]["x"]!.ToString().Replace("\"", "").ShouldBe(value);
+    public void An_expression_evaluates_to_the_expected_value(string expression, string value) => Apply(expression).Items[1]["x"]!.ToString().Replace("\"", "").ShouldBe(value);
 
     [Theory]
     [InlineData("1 +", "Syntax error at offset 3 at the end: expected a number, a string")]
@@ -87,7 +87,7 @@ public sealed class ExpressionTests
     [InlineData("strlen(@n)", "Invalid type for argument 1 of strlen(): expected a string")]
     [InlineData("format('%d', 1)", "expected %s or %%")]
     [InlineData("format('%s')", "Not enough arguments for format")]
-    public void Fails(string expression, string error) => Apply(expression).Text.ShouldContain(error);
+    public void An_invalid_expression_gives_the_expected_error(string expression, string error) => Apply(expression).Text.ShouldContain(error);
 
     [Theory]
     [InlineData("(", "the limit is 100")]
@@ -99,11 +99,11 @@ public sealed class ExpressionTests
         Apply(string.Concat(Enumerable.Repeat(piece, 100_000)) + "1").Text.ShouldContain(error);
 
     [Fact]
-    public void A_text_cannot_grow_without_end() =>
+    public void String_growth_is_limited() =>
         _bench.Ask("* " + string.Concat(Enumerable.Repeat("APPLY format('%s%s%s%s',@t,@t,@t,@t) AS t ", 100))).ShouldContain("one row takes too much work");
 
     [Fact]
-    public void Any_bytes_give_a_value_or_an_error()
+    public void Random_input_gives_a_value_or_an_error()
     {
         string[] pieces =
         [
@@ -129,7 +129,7 @@ public sealed class ExpressionTests
     [InlineData("@none != 1", false)]
     [InlineData("!exists(@none)", true)]
     [InlineData("!(@name > 1)", false)]
-    public void The_filter_of_an_index_takes_what_is_missing_or_fails_for_false(string text, bool accepts)
+    public void An_index_filter_treats_missing_fields_and_errors_as_false(string text, bool accepts)
     {
         DocumentFilter.TryParse(Encoding.UTF8.GetBytes(text), out DocumentFilter? filter, out _).ShouldBeTrue();
         Value[] values = [.. filter!.Names.Select(name => name switch

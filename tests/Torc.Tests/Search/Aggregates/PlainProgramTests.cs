@@ -9,7 +9,7 @@ namespace Torc.Tests.Search.Aggregates;
 /// Runs random FT.AGGREGATE pipelines on an index of several parts (one for each shard), and compares the results with
 /// a LINQ model.
 /// </summary>
-public sealed class PlainProgramTests
+public sealed class AggregateModelTests
 {
     private const int Queries = 120;
 
@@ -18,7 +18,7 @@ public sealed class PlainProgramTests
     [InlineData(2, 2)]
     [InlineData(3, 5)]
     [InlineData(4, 9)]
-    public void Generated_pipelines_agree(ulong seed, int parts)
+    public void Generated_pipelines_match_the_model(ulong seed, int parts)
     {
         var random = new SeededRandom(seed);
         var bench = new AggregateBench("SCHEMA shop TAG price NUMERIC count NUMERIC city TEXT SORTABLE note TEXT", parts);
@@ -40,13 +40,13 @@ public sealed class PlainProgramTests
         }
         for (int query = 0; query < Queries; query++)
         {
-            var program = new PlainProgram(random, documents);
-            bench.Work = 1 + random.Below(2_000);
-            RespValue reply = bench.Reply(AggregateBench.Words(program.Line));
-            reply.IsError.ShouldBeFalse($"{program.Line}: {reply}");
+            var model = new ModelPipeline(random, documents);
+            bench.WorkPerStep = 1 + random.Below(2_000);
+            RespValue reply = bench.Reply(AggregateBench.Words(model.Line));
+            reply.IsError.ShouldBeFalse($"{model.Line}: {reply}");
             reply.Items.Skip(1).Select(row => Show(row.Items.Chunk(2).Select(pair => (pair[0].Text, Show(pair[1])))))
-                .ShouldBe(program.Rows.Select(row => Show(row.Select(pair => (pair.Key, Show(pair.Value))))), program.Line);
-            reply.Items[0].Integer.ShouldBe(program.Total, program.Line);
+                .ShouldBe(model.Rows.Select(row => Show(row.Select(pair => (pair.Key, Show(pair.Value))))), model.Line);
+            reply.Items[0].Integer.ShouldBe(model.Total, model.Line);
         }
     }
 
@@ -65,13 +65,13 @@ public sealed class PlainProgramTests
     /// <summary>
     /// Generates a random pipeline, and computes its expected rows by applying each step as it is generated.
     /// </summary>
-    private sealed class PlainProgram
+    private sealed class ModelPipeline
     {
         private readonly SeededRandom _random;
         private List<string> _numbers = ["price", "count"], _texts = ["shop", "city", "note"];
         private int _names;
 
-        public PlainProgram(SeededRandom random, List<Row> documents)
+        public ModelPipeline(SeededRandom random, List<Row> documents)
         {
             _random = random;
             long least = random.Between(-60, 90);
@@ -79,13 +79,13 @@ public sealed class PlainProgramTests
             Rows = [.. documents.Where(row => (double)row["price"]! >= least).Select(row => new Row(row))];
             for (int groups = random.Below(3); groups >= 0; groups--)
             {
-                RowSteps();
+                AddFilterAndApplySteps();
                 Total = Rows.Count;
                 if (random.Chance(0.5))
                 {
-                    Arrange();
+                    AddSortAndLimit();
                     int before = Rows.Count;
-                    RowSteps();
+                    AddFilterAndApplySteps();
                     Total -= before - Rows.Count;
                 }
                 if (groups > 0)
@@ -114,9 +114,9 @@ public sealed class PlainProgramTests
 
         private string Pick(IEnumerable<string> names) => names.ElementAt(_random.Below(names.Count()));
 
-        private string Any() => Pick([.. _numbers, .. _texts]);
+        private string PickProperty() => Pick([.. _numbers, .. _texts]);
 
-        private void RowSteps()
+        private void AddFilterAndApplySteps()
         {
             while (_random.Chance(0.4))
             {
@@ -134,9 +134,9 @@ public sealed class PlainProgramTests
             }
         }
 
-        private void Arrange()
+        private void AddSortAndLimit()
         {
-            (string Name, bool IsDescending)[] keys = [.. Enumerable.Range(0, _random.Below(3)).Select(_ => (Any(), _random.Chance(0.5)))];
+            (string Name, bool IsDescending)[] keys = [.. Enumerable.Range(0, _random.Below(3)).Select(_ => (PickProperty(), _random.Chance(0.5)))];
             (int offset, int count) = (0, 10);
             if (keys.Length > 0)
                 Line += $" SORTBY {keys.Length * 2} {string.Join(' ', keys.Select(key => $"@{key.Name} {(key.IsDescending ? "DESC" : "ASC")}"))}";
@@ -149,7 +149,7 @@ public sealed class PlainProgramTests
 
         private void Group()
         {
-            string[] properties = [.. Enumerable.Range(0, _random.Below(3)).Select(_ => Any()).Distinct()];
+            string[] properties = [.. Enumerable.Range(0, _random.Below(3)).Select(_ => PickProperty()).Distinct()];
             string counted = $"x{_names++}";
             Line += $" GROUPBY {properties.Length} {string.Join(' ', properties.Select(name => "@" + name))} REDUCE COUNT 0 AS {counted}";
             List<Row>[] groups = [.. Rows
@@ -174,7 +174,7 @@ public sealed class PlainProgramTests
 
         private (string, Func<List<Row>, object?>) Reducer()
         {
-            (string number, string any, string by) = (Pick(_numbers), Any(), Any());
+            (string number, string any, string by) = (Pick(_numbers), PickProperty(), PickProperty());
             double[] Numbers(List<Row> rows) => [.. rows.Select(row => row.GetValueOrDefault(number)).OfType<double>().Order()];
             List<object> Distinct(List<Row> rows) => [.. rows.Select(row => row.GetValueOrDefault(any)).OfType<object>().Distinct()];
             return _random.Below(11) switch

@@ -30,7 +30,7 @@ internal sealed class FailingDisk(IDisk disk) : IDisk
         return _writeWaits.Task;
     }
 
-    public void LetWritesGo() => _mayWrite.Set();
+    public void ReleaseWrites() => _mayWrite.Set();
 
     /// <summary>Returns true if a completed write contained these bytes.</summary>
     public bool HasWritten(ReadOnlySpan<byte> bytes)
@@ -45,8 +45,8 @@ internal sealed class FailingDisk(IDisk disk) : IDisk
 
     public DiskOutcome Create(string name, long length, out IDiskFile? file)
     {
-        DiskOutcome outcome = disk.Create(name, length, out IDiskFile? made);
-        file = made is null ? null : new FailingFile(this, made);
+        DiskOutcome outcome = disk.Create(name, length, out IDiskFile? created);
+        file = created is null ? null : new FailingFile(this, created);
         return outcome;
     }
 
@@ -77,7 +77,7 @@ internal sealed class FailingDisk(IDisk disk) : IDisk
 
         public DiskOutcome Read(long offset, Span<byte> into) => file.Read(offset, into);
 
-        public bool TryReadAtOnce(long offset, Span<byte> into) => file.TryReadAtOnce(offset, into);
+        public bool TryReadCached(long offset, Span<byte> into) => file.TryReadCached(offset, into);
 
         public DiskOutcome SetLength(long length) => file.SetLength(length);
 

@@ -23,7 +23,7 @@ public sealed class FixedSettingsTests
     };
 
     [Fact]
-    public void What_a_cluster_and_a_directory_have_of_their_own_counts_and_each_other_wish_is_told()
+    public void Stored_settings_take_precedence_and_each_conflicting_option_is_reported()
     {
         SettingValues settings = SettingSources.Read(
             new Dictionary<string, string>
@@ -37,8 +37,8 @@ public sealed class FixedSettingsTests
                 ["weight"] = "200",
                 ["shards"] = "4",
             }, None, null);
-        Dictionary<Setting, object> counting = FixedSettings.Counting(Directory, Map(), 0);
-        FixedSettings.Differences(settings, counting).ShouldBe(
+        Dictionary<Setting, object> effective = FixedSettings.Effective(Directory, Map(), 0);
+        FixedSettings.Differences(settings, effective).ShouldBe(
         [
             "partitions is 8, not 64 (option --partitions): it was fixed when the cluster was created",
             "rack is r1, not r9 (option --rack): it was stored when the node joined; to change it, restart with "
@@ -50,22 +50,22 @@ public sealed class FixedSettingsTests
             "sloppy-quorum is on, not off (option --sloppy-quorum): it was fixed when the cluster was created",
             "weight is 100, not 200 (option --weight): the cluster has stored the weight since the node joined; change it with 'torc weight'",
         ]);
-        IReadOnlyDictionary<string, string> shown = NodeConfiguration.Shown(settings, 16379, counting);
+        IReadOnlyDictionary<string, string> shown = NodeConfiguration.ConfigValues(settings, 16379, effective);
         (shown["partitions"], shown["read-consistency"], shown["segment-bytes"], shown["maxclients"]).ShouldBe(("8", "quorum", "4194304", "10000"));
     }
 
     [Fact]
-    public void Nothing_is_told_of_what_the_user_left_open() =>
+    public void Settings_that_the_user_did_not_specify_are_not_reported() =>
         FixedSettings.Differences(
             SettingSources.Read(new Dictionary<string, string> { ["shards"] = "0" }, None, null),
-            FixedSettings.Counting(Directory, Map(), 0)).ShouldBeEmpty();
+            FixedSettings.Effective(Directory, Map(), 0)).ShouldBeEmpty();
 
     [Fact]
-    public void A_node_that_will_move_to_its_rack_says_so()
+    public void A_pending_move_to_another_rack_is_reported()
     {
         var options = new Dictionary<string, string> { ["rack"] = "r9", ["move-on-rack-change"] = "on" };
 
-        FixedSettings.Differences(SettingSources.Read(options, None, null), FixedSettings.Counting(Directory, Map(), 0))
+        FixedSettings.Differences(SettingSources.Read(options, None, null), FixedSettings.Effective(Directory, Map(), 0))
             .ShouldHaveSingleItem().ShouldStartWith("rack is r1, not r9 (option --rack): the node will move");
     }
 

@@ -30,7 +30,7 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
 {
     public const int SegmentBytes = 8 << 20;
 
-    private static readonly TimeSpan FormPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan FormationTimeout = TimeSpan.FromSeconds(10);
     private readonly TemporaryDirectory _directory = new();
     private readonly LibcDisk _disk;
     private readonly ColdReaders _coldReaders;
@@ -76,10 +76,10 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
         Host.Start();
         var control = new ControlHost(parts, NullLogger.Instance, static _ => { }, static _ => { });
         parts.Links.Loopback = new PeerListener(
-            _node, parts.Links, control, _broker, [Host], new LinkSecrets(static () => []), strangersMax: 0,
+            _node, parts.Links, control, _broker, [Host], new LinkSecrets(static () => []), unauthenticatedMax: 0,
             NullLogger.Instance, CancellationToken.None).OnLoopback;
         control.Start([Host]);
-        SpinWait.SpinUntil(() => _node.MapEpochInShards > 0, FormPatience).ShouldBeTrue();
+        SpinWait.SpinUntil(() => _node.MapEpochInShards > 0, FormationTimeout).ShouldBeTrue();
     }
 
     public FailingDisk Disk { get; }
@@ -100,21 +100,21 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
     /// connection.
     /// </summary>
     /// <param name="outputBytesMax">The limit on the client's unread replies.</param>
-    /// <param name="wasWoken">
+    /// <param name="cancelsFirstRead">
     /// Cancels the connection's first read, as happens when a wake-up that was meant for its previous handler arrives
     /// late.
     /// </param>
-    public (IDuplexPipe End, Task Served, ClientConnection Connection) Connect(long outputBytesMax = 1 << 20, bool wasWoken = false)
+    public (IDuplexPipe End, Task Served, ClientConnection Connection) Connect(long outputBytesMax = 1 << 20, bool cancelsFirstRead = false)
     {
-        (IDuplexPipe end, ClientConnection client) = Accept(outputBytesMax, wasWoken);
+        (IDuplexPipe end, ClientConnection client) = Accept(outputBytesMax, cancelsFirstRead);
         return (end, Task.Run(client.Run), client);
     }
 
     /// <summary>Like <see cref="Connect"/>, but the caller runs the connection.</summary>
-    public (IDuplexPipe End, ClientConnection Connection) Accept(long outputBytesMax = 1 << 20, bool wasWoken = false)
+    public (IDuplexPipe End, ClientConnection Connection) Accept(long outputBytesMax = 1 << 20, bool cancelsFirstRead = false)
     {
         var pipes = new PipePair();
-        if (wasWoken)
+        if (cancelsFirstRead)
             pipes.Right.Input.CancelPendingRead();
         var context = new DefaultConnectionContext("test", pipes.Right, pipes.Left);
         var client = new ClientConnection(
@@ -128,7 +128,7 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
 
     public void Dispose()
     {
-        Disk.LetWritesGo();
+        Disk.ReleaseWrites();
         _loop?.Dispose();
         Host.Dispose();
         _coldReaders.Dispose();

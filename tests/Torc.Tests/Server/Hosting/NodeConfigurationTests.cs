@@ -17,7 +17,7 @@ public sealed class NodeConfigurationTests
     [InlineData("::", "", "db1.example:7400")]
     [InlineData("0.0.0.0", "db2.example", "db2.example:7400")]
     [InlineData("10.0.0.5", "", "10.0.0.5:7400")]
-    public void Peers_are_told_a_host_that_they_can_dial(string bind, string advertise, string told)
+    public void A_node_advertises_a_host_that_peers_can_dial(string bind, string advertise, string expected)
     {
         var given = new Dictionary<string, string> { ["bind"] = bind, ["advertise"] = advertise, ["peer-port"] = "7400" };
         SettingValues settings = SettingSources.Read(given, new Dictionary<string, string>(), null);
@@ -25,6 +25,6 @@ public sealed class NodeConfigurationTests
             [new NodeInfo(0, "db1.example:7379", "db1.example", 6379, 8379, "dc1", "r1", 100, 1)], 8, 1,
             [new KeyspaceSettings(0, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum)], out _);
 
-        NodeConfiguration.Member(settings, NodeConfiguration.Self(settings, 0, birth: 1), map).PeerAddress.ShouldBe(told);
+        NodeConfiguration.Member(settings, NodeConfiguration.Self(settings, 0, birth: 1), map).PeerAddress.ShouldBe(expected);
     }
 }

@@ -10,7 +10,7 @@ public sealed class ShardCountChangeTests
     [InlineData(0, 2, 4)]
     [InlineData(0, 32, 16)]
     [InlineData(1, 8, 1)]
-    public void Four_shards_grow_with_the_event_loops_unless_a_count_is_set(int shards, int loops, int expected)
+    public void The_shard_count_grows_with_the_event_loops_unless_it_is_set_explicitly(int shards, int loops, int expected)
     {
         var options = new Dictionary<string, string> { ["shards"] = $"{shards}", ["event-loops"] = $"{loops}" };
         SettingValues settings = SettingSources.Read(options, new Dictionary<string, string>(), null);

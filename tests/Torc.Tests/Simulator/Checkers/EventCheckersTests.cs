@@ -12,10 +12,10 @@ namespace Torc.Tests.Simulator.Checkers;
 public class EventCheckersTests
 {
     private static readonly int[] Replicas = [1, 2, 3];
-    private static readonly DecidedBatches Sets = new(Replicas, [], Replicas, _ => 0);
+    private static readonly PartitionReplicaSets Sets = new(Replicas, [], Replicas, _ => 0);
 
     [Fact]
-    public void Stamps_are_unique_and_those_of_an_actor_only_rise()
+    public void Timestamps_must_be_unique_and_increasing_per_issuer_and_partition()
     {
         var checker = new StampChecker();
         checker.Issued(new StampIssued(1, 1, 7, Stamp(10, actor: 1)));
@@ -30,7 +30,7 @@ public class EventCheckersTests
     }
 
     [Fact]
-    public void A_tree_is_that_of_its_rows_and_of_the_other_replicas()
+    public void A_Merkle_tree_must_match_its_rows_and_the_trees_of_the_other_replicas()
     {
         ReplicaTree tree = new(1, 5, 0, IsBuilt: true, Root: 9, OfRows: 9);
         TreeChecker.Check([tree, tree with { Node = 2 }, tree with { Node = 3, IsBuilt = false, Root = 0 }, tree with { Partition = 6, Root = 7, OfRows = 7 }])
@@ -40,7 +40,7 @@ public class EventCheckersTests
     }
 
     [Fact]
-    public void Complete_replicas_of_the_set_make_a_quorum()
+    public void In_sync_members_of_the_replica_set_form_a_quorum()
     {
         QuorumChecker checker = MakeQuorumChecker();
         checker.Decided(Write(100, 200, 1, 2));
@@ -48,7 +48,7 @@ public class EventCheckersTests
     }
 
     [Fact]
-    public void Only_a_replica_that_the_write_came_to_is_counted()
+    public void Only_a_replica_that_received_the_write_may_be_counted()
     {
         var checker = new ArrivalChecker();
         checker.Arrived(2, 8, epoch: 3);
@@ -60,7 +60,7 @@ public class EventCheckersTests
     }
 
     [Fact]
-    public void A_replica_that_goes_by_a_later_map_is_not_counted()
+    public void A_replica_at_a_later_epoch_must_not_be_counted()
     {
         var checker = new ArrivalChecker();
         checker.Arrived(2, 8, epoch: 2);
@@ -73,7 +73,7 @@ public class EventCheckersTests
     }
 
     [Fact]
-    public void A_vote_only_rises()
+    public void A_saved_vote_must_never_go_backward()
     {
         var low = new Ballot(1, new Actor(1));
         var high = new Ballot(2, new Actor(1));
@@ -92,7 +92,7 @@ public class EventCheckersTests
     [InlineData(3, 1, 4)]
     [InlineData(3, 1, 1)]
     [InlineData(3, 1, 3)]
-    public void Too_few_foreign_repeated_or_incomplete_replicas_do_not(int invariant, params int[] nodes)
+    public void Too_few_foreign_duplicate_or_out_of_sync_replicas_do_not_form_a_quorum(int invariant, params int[] nodes)
     {
         QuorumChecker checker = MakeQuorumChecker();
         checker.Decided(Write(100, 200, nodes));
@@ -100,10 +100,10 @@ public class EventCheckersTests
     }
 
     [Fact]
-    public void A_replica_counts_when_it_was_complete_at_some_time_during_the_request()
+    public void A_replica_counts_if_it_was_in_sync_at_some_time_during_the_request()
     {
         QuorumChecker checker = MakeQuorumChecker();
-        checker.SetComplete(2, 7, false, 150);
+        checker.SetInSync(2, 7, false, 150);
         checker.Decided(Write(100, 200, 1, 2));
         checker.Violations.ShouldBeEmpty();
         checker.Decided(Write(160, 200, 1, 2));
@@ -137,15 +137,15 @@ public class EventCheckersTests
     [InlineData(ConsistencyLevel.LocalOne, new[] { 2, 4 }, false)]
     [InlineData(ConsistencyLevel.EachQuorum, new[] { 1, 3, 2, 4 }, true)]
     [InlineData(ConsistencyLevel.EachQuorum, new[] { 1, 3, 5, 2 }, false)]
-    public void Levels_across_data_centres_count_in_the_right_ones(ConsistencyLevel level, int[] counted, bool isMet)
+    public void Data_center_consistency_levels_count_replicas_in_the_right_data_centers(ConsistencyLevel level, int[] counted, bool isMet)
     {
         int[] replicas = [1, 2, 3, 4, 5];
         var checker = new QuorumChecker();
         foreach (int node in replicas)
-            checker.SetComplete(node, 7, true, 0);
+            checker.SetInSync(node, 7, true, 0);
         checker.Decided(new WriteDecided(1, 2, 5, 7, level, counted)
         {
-            Sets = new DecidedBatches(replicas, [], replicas, node => node % 2),
+            Sets = new PartitionReplicaSets(replicas, [], replicas, node => node % 2),
         });
         checker.Violations.Any().ShouldBe(!isMet);
     }
@@ -158,7 +158,7 @@ public class EventCheckersTests
     {
         var checker = new QuorumChecker();
         foreach (int node in (int[])[1, 2, 4])
-            checker.SetComplete(node, 7, true, 0);
+            checker.SetInSync(node, 7, true, 0);
         return checker;
     }
 

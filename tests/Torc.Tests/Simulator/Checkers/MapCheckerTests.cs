@@ -15,31 +15,31 @@ public class MapCheckerTests
     private readonly MapChecker _checker = new();
 
     [Fact]
-    public void Nodes_hold_the_same_maps_one_after_another()
+    public void Nodes_may_adopt_the_same_maps_at_different_times()
     {
         foreach (int node in new[] { 0, 1, 2 })
-            _checker.Held(node, 1, First);
-        _checker.Held(1, 1, With(ConsistencyLevel.One));
-        _checker.Held(0, 1, With(ConsistencyLevel.One));
+            _checker.Persisted(node, 1, First);
+        _checker.Persisted(1, 1, With(ConsistencyLevel.One));
+        _checker.Persisted(0, 1, With(ConsistencyLevel.One));
         _checker.Violations.ShouldBeEmpty();
     }
 
     [Fact]
-    public void Two_maps_of_one_epoch_are_reported()
+    public void Two_different_maps_with_the_same_epoch_are_reported()
     {
-        _checker.Held(0, 1, With(ConsistencyLevel.One));
-        _checker.Held(1, 1, With(ConsistencyLevel.All));
+        _checker.Persisted(0, 1, With(ConsistencyLevel.One));
+        _checker.Persisted(1, 1, With(ConsistencyLevel.All));
         _checker.Violations.Select(violation => violation.Invariant).ShouldBe([9]);
     }
 
     [Fact]
-    public void A_node_that_goes_back_is_reported_unless_its_disk_was_wiped()
+    public void A_node_that_reverts_to_an_older_map_is_reported_unless_its_disk_was_wiped()
     {
-        _checker.Held(0, 1, With(ConsistencyLevel.One));
-        _checker.Held(0, 2, First);
+        _checker.Persisted(0, 1, With(ConsistencyLevel.One));
+        _checker.Persisted(0, 2, First);
         _checker.Violations.ShouldBeEmpty();
-        _checker.Held(1, 1, With(ConsistencyLevel.One));
-        _checker.Held(1, 1, First);
+        _checker.Persisted(1, 1, With(ConsistencyLevel.One));
+        _checker.Persisted(1, 1, First);
         _checker.Violations.Select(violation => violation.Invariant).ShouldBe([9]);
     }
 

@@ -10,7 +10,7 @@ namespace Torc.Tests.Simulator.Checkers;
 public class MembershipCheckersTests
 {
     private const int Partition = 7;
-    private static readonly DecidedBatches Moving = new([1, 2, 3], [3, 4, 5], [1, 2, 3, 4, 5], node => node % 2);
+    private static readonly PartitionReplicaSets Moving = new([1, 2, 3], [3, 4, 5], [1, 2, 3, 4, 5], node => node % 2);
 
     [Theory]
     [InlineData(true, 1, 3, 4)]
@@ -18,26 +18,26 @@ public class MembershipCheckersTests
     [InlineData(false, 1, 2, 3)]
     [InlineData(false, 3, 4, 5)]
     [InlineData(false, 1, 4, 5)]
-    public void While_a_partition_moves_both_sets_meet_the_level_and_newcomers_count_for_the_new_one(bool isMet, params int[] counted)
+    public void A_write_to_a_moving_partition_needs_a_quorum_in_both_replica_sets(bool isMet, params int[] counted)
     {
         var checker = new QuorumChecker();
         foreach (int node in Moving.Present)
-            checker.SetComplete(node, Partition, true, 0);
+            checker.SetInSync(node, Partition, true, 0);
         checker.Decided(new WriteDecided(100, 200, 1, Partition, ConsistencyLevel.Quorum, counted) { Sets = Moving });
         checker.Violations.Any().ShouldBe(!isMet);
     }
 
     [Fact]
-    public void A_copy_of_the_present_set_that_is_incomplete_does_not_count_while_it_moves()
+    public void An_out_of_sync_replica_of_the_old_set_does_not_count_during_a_move()
     {
         var checker = new QuorumChecker();
-        checker.SetComplete(1, Partition, true, 0);
+        checker.SetInSync(1, Partition, true, 0);
         checker.Decided(new WriteDecided(100, 200, 1, Partition, ConsistencyLevel.Quorum, [1, 3, 4]) { Sets = Moving });
         checker.Violations.Count.ShouldBe(1);
     }
 
     [Fact]
-    public void Who_was_removed_is_never_listed_again_nor_forgotten()
+    public void A_removed_node_must_stay_on_the_removed_list_and_never_be_a_member_again()
     {
         ClusterMap first = Planner.Create(SampleCluster.Nodes(4), 8, 2, SampleCluster.Keyspaces, out _);
         ClusterMap removed = With(first, 9, Remove);
@@ -50,7 +50,7 @@ public class MembershipCheckersTests
     }
 
     [Fact]
-    public void A_node_that_knows_that_it_was_removed_does_nothing_more()
+    public void A_node_must_not_act_after_learning_that_it_was_removed()
     {
         var checker = new FenceChecker();
         checker.Acted(1, node: 3, incarnation: 5, "stamped a write");
@@ -65,28 +65,28 @@ public class MembershipCheckersTests
     [InlineData(ConsistencyLevel.Quorum, true)]
     [InlineData(ConsistencyLevel.All, true)]
     [InlineData(ConsistencyLevel.One, false)]
-    public void A_write_outlives_a_move_when_a_majority_acknowledged_it(ConsistencyLevel level, bool isKept)
+    public void A_write_must_survive_a_partition_move_if_a_majority_acknowledged_it(ConsistencyLevel level, bool isKept)
     {
         var scenario = new Scenario();
         scenario.Do(OperationKind.Write, 0, 1, level: level);
         Operation read = scenario.ReadAt(ConsistencyLevel.All, 20, 21);
         foreach (Operation operation in scenario.History.Operations)
-            (operation.MovedMicros, operation.CopiesLeast) = (10_000, 2);
+            (operation.MovedMicros, operation.ReplicasMin) = (10_000, 2);
         read.MayHaveMoved.ShouldBeTrue();
-        scenario.Broken(StaleReadChecker.Check).Length.ShouldBe(isKept ? 1 : 0);
+        scenario.ViolatedInvariants(StaleReadChecker.Check).Length.ShouldBe(isKept ? 1 : 0);
     }
 
     [Fact]
-    public void With_fewer_copies_fewer_losses_excuse()
+    public void Losing_the_only_replica_excuses_a_stale_read()
     {
         var scenario = new Scenario();
         scenario.Write(0, 1);
         scenario.Read(20, 21);
         foreach (Operation operation in scenario.History.Operations)
-            (operation.MovedMicros, operation.CopiesLeast) = (10_000, 1);
-        scenario.Broken(StaleReadChecker.Check).ShouldBe([1]);
+            (operation.MovedMicros, operation.ReplicasMin) = (10_000, 1);
+        scenario.ViolatedInvariants(StaleReadChecker.Check).ShouldBe([1]);
         scenario.Lost(1, 5);
-        scenario.Broken(StaleReadChecker.Check).ShouldBeEmpty("the only replica lost its data");
+        scenario.ViolatedInvariants(StaleReadChecker.Check).ShouldBeEmpty("the only replica lost its data");
     }
 
     private static void Remove(ClusterMapDraft draft)

@@ -10,7 +10,7 @@ public class OrderCheckerTests
     private readonly OrderHistory _history = new();
 
     [Fact]
-    public void Operations_one_after_the_other_are_told_what_the_ones_before_made()
+    public void A_sequential_history_with_correct_replies_is_accepted()
     {
         _history.Get(0, 1, null);
         _history.SetIfAbsent(2, 3, "7");
@@ -21,7 +21,7 @@ public class OrderCheckerTests
         _history.GetDelete(12, 13, "8é");
         _history.GetDelete(14, 15, null);
         _history.Increment(16, 17, 1);
-        _history.Broken().ShouldBeEmpty();
+        _history.Violations().ShouldBeEmpty();
     }
 
     [Fact]
@@ -32,15 +32,15 @@ public class OrderCheckerTests
         _history.Increment(2, 8, 2);
         _history.Get(3, 7, "2");
         _history.Get(3, 7, null);
-        _history.Broken().ShouldBeEmpty();
+        _history.Violations().ShouldBeEmpty();
     }
 
     [Fact]
-    public void Two_increments_never_answer_the_same_number()
+    public void Two_increments_must_not_return_the_same_number()
     {
         _history.Increment(0, 10, 1);
         _history.Increment(1, 9, 1);
-        _history.Broken().Length.ShouldBe(1);
+        _history.Violations().Length.ShouldBe(1);
     }
 
     [Fact]
@@ -49,83 +49,83 @@ public class OrderCheckerTests
         _history.Increment(0, 1, 1);
         _history.Increment(2, 3, 2);
         _history.Get(4, 5, "1");
-        _history.Broken().Length.ShouldBe(1);
+        _history.Violations().Length.ShouldBe(1);
     }
 
     [Fact]
-    public void One_client_wins_a_key()
+    public void Only_one_concurrent_SET_NX_may_succeed()
     {
         _history.SetIfAbsent(0, 10, "a");
         _history.SetIfAbsent(1, 9, "b", isSet: false);
-        _history.Broken().ShouldBeEmpty();
+        _history.Violations().ShouldBeEmpty();
         _history.SetIfAbsent(2, 8, "c");
-        _history.Broken().Length.ShouldBe(1);
+        _history.Violations().Length.ShouldBe(1);
     }
 
     [Fact]
-    public void Reads_do_not_go_back_while_a_change_is_under_way()
+    public void Reads_must_not_go_backward_while_a_write_is_in_flight()
     {
         _history.Increment(0, 10, 1);
         _history.Get(1, 2, null);
         _history.Get(3, 4, "1");
-        _history.Broken().ShouldBeEmpty();
+        _history.Violations().ShouldBeEmpty();
         _history.Get(5, 6, null);
-        _history.Broken().Length.ShouldBe(1);
+        _history.Violations().Length.ShouldBe(1);
     }
 
     [Fact]
-    public void One_client_takes_a_value_away()
+    public void Only_one_concurrent_GETDEL_may_return_the_value()
     {
         _history.Append(0, 1, "a", 1);
         _history.GetDelete(2, 10, "a");
         _history.GetDelete(3, 9, null);
-        _history.Broken().ShouldBeEmpty();
+        _history.Violations().ShouldBeEmpty();
         _history.GetDelete(4, 8, "a");
-        _history.Broken().Length.ShouldBe(1);
+        _history.Violations().Length.ShouldBe(1);
     }
 
     [Theory]
     [InlineData("", true)]
     [InlineData("a", true)]
     [InlineData("aa", false)]
-    public void What_has_no_answer_takes_effect_once_or_never(string seen, bool isPossible)
+    public void An_operation_with_unknown_outcome_takes_effect_at_most_once(string seen, bool isPossible)
     {
         _history.Unknown(OperationKind.Append, 0, "a");
         _history.Get(1, 2, null);
         _history.Append(3, 4, "b", seen.Length + 1);
         _history.Get(5, 6, seen + "b");
-        _history.Broken().Length.ShouldBe(isPossible ? 0 : 1);
+        _history.Violations().Length.ShouldBe(isPossible ? 0 : 1);
     }
 
     [Fact]
-    public void What_has_no_answer_takes_effect_at_any_later_time_and_not_before_it_was_sent()
+    public void An_operation_with_unknown_outcome_may_take_effect_any_time_after_it_was_sent()
     {
         _history.Unknown(OperationKind.Increment, 5);
         _history.Get(8, 9, null);
         _history.Get(10, 11, "1");
-        _history.Broken().ShouldBeEmpty();
+        _history.Violations().ShouldBeEmpty();
         _history.Get(3, 4, "1");
-        _history.Broken().Length.ShouldBe(1);
+        _history.Violations().Length.ShouldBe(1);
     }
 
     [Fact]
-    public void A_value_that_was_seen_stays()
+    public void A_value_that_was_read_must_not_disappear()
     {
         _history.Unknown(OperationKind.WriteIfAbsent, 0, "a");
         _history.Get(1, 2, "a");
-        _history.Broken().ShouldBeEmpty();
+        _history.Violations().ShouldBeEmpty();
         _history.Get(3, 4, null);
-        _history.Broken().Length.ShouldBe(1);
+        _history.Violations().Length.ShouldBe(1);
     }
 
     [Fact]
-    public void What_was_refused_never_takes_effect()
+    public void A_refused_operation_must_never_take_effect()
     {
         _history.Refused(OperationKind.Increment, 0, 1);
         _history.Get(2, 3, null);
-        _history.Broken().ShouldBeEmpty();
+        _history.Violations().ShouldBeEmpty();
         _history.Get(4, 5, "1");
-        _history.Broken().Length.ShouldBe(1);
+        _history.Violations().Length.ShouldBe(1);
     }
 
     [Theory]
@@ -135,76 +135,76 @@ public class OrderCheckerTests
     {
         _history.Increment(0, 10, 1, client: 4);
         _history.Get(0, 10, null, reader);
-        _history.Broken().Length.ShouldBe(broken);
+        _history.Violations().Length.ShouldBe(broken);
     }
 
     [Fact]
-    public void Keys_have_orders_of_their_own()
+    public void Each_key_is_checked_separately()
     {
         _history.Increment(0, 1, 1);
         _history.Key = "other";
         _history.Increment(2, 3, 1);
-        _history.Broken().ShouldBeEmpty();
+        _history.Violations().ShouldBeEmpty();
         _history.Increment(4, 5, 1);
         OrderChecker.Check(_history.Operations).Select(violation => violation.Key).ShouldBe(["other"]);
     }
 
     [Fact]
-    public void Plain_writes_are_part_of_it_when_asked_for()
+    public void SET_and_DEL_are_checked_only_if_plain_writes_are_enabled()
     {
         _history.Set(0, 1, "a");
-        _history.Delete(2, 3, isThere: true);
-        _history.Delete(4, 5, isThere: false);
-        _history.Broken(new OrderOptions { WithPlainWrites = true }).ShouldBeEmpty();
+        _history.Delete(2, 3, existed: true);
+        _history.Delete(4, 5, existed: false);
+        _history.Violations(new OrderOptions { WithPlainWrites = true }).ShouldBeEmpty();
         _history.Get(6, 7, "a");
-        _history.Broken(new OrderOptions { WithPlainWrites = true }).Length.ShouldBe(1);
-        _history.Broken().ShouldBeEmpty();
+        _history.Violations(new OrderOptions { WithPlainWrites = true }).Length.ShouldBe(1);
+        _history.Violations().ShouldBeEmpty();
     }
 
     [Fact]
-    public void What_was_answered_after_a_loss_says_nothing()
+    public void Replies_after_a_data_loss_are_not_checked()
     {
         _history.Increment(0, 1, 1);
         _history.Increment(2, 6, 1);
         _history.Get(7, 8, null);
-        _history.Broken(new OrderOptions { HoldsUntilMicros = _ => 5 }).ShouldBeEmpty();
-        _history.Broken(new OrderOptions { HoldsUntilMicros = _ => 6 }).Length.ShouldBe(1);
+        _history.Violations(new OrderOptions { CheckUntilMicros = _ => 5 }).ShouldBeEmpty();
+        _history.Violations(new OrderOptions { CheckUntilMicros = _ => 6 }).Length.ShouldBe(1);
     }
 
     [Fact]
-    public void Many_changes_without_an_answer_are_no_hard_case()
+    public void Many_writes_with_unknown_outcome_stay_within_the_search_limit()
     {
         for (int index = 0; index < 40; index++)
             _history.Unknown(OperationKind.Increment, index, client: index % 3);
         _history.Get(50, 51, "30");
         for (int index = 0; index < 40; index++)
             _history.Unknown(OperationKind.WriteIfAbsent, 52, $"{index}");
-        _history.Broken().ShouldBeEmpty();
+        _history.Violations().ShouldBeEmpty();
         _history.Get(53, 54, "29");
-        _history.Broken().ShouldHaveSingleItem().ShouldContain("no order");
+        _history.Violations().ShouldHaveSingleItem().ShouldContain("no order");
     }
 
     [Fact]
-    public void Many_operations_at_once_are_no_hard_case_when_their_order_makes_no_difference()
+    public void Many_concurrent_reads_stay_within_the_search_limit()
     {
         for (int index = 0; index < 14; index++)
             _history.Get(0, 10, null);
-        _history.Broken().ShouldBeEmpty();
+        _history.Violations().ShouldBeEmpty();
         _history.Get(11, 12, "a");
-        _history.Broken().ShouldHaveSingleItem().ShouldContain("no order");
+        _history.Violations().ShouldHaveSingleItem().ShouldContain("no order");
     }
 
     [Fact]
-    public void A_key_that_is_too_hard_is_reported()
+    public void A_key_that_exceeds_the_search_limit_is_reported()
     {
         for (int index = 0; index < 12; index++)
             _history.Unknown(OperationKind.Append, 0, $"{(char)('a' + index)}");
         _history.Get(1, 2, "zz");
-        _history.Broken(new OrderOptions { StepsMax = 100 }).ShouldHaveSingleItem().ShouldContain("too many to find their order in 100 steps");
+        _history.Violations(new OrderOptions { StepsMax = 100 }).ShouldHaveSingleItem().ShouldContain("too many to find their order in 100 steps");
     }
 
     [Fact]
-    public void A_violation_shows_the_shortest_beginning_without_reads_that_do_not_matter()
+    public void A_violation_shows_the_shortest_failing_prefix_without_irrelevant_reads()
     {
         _history.Get(0, 1_000, null);
         _history.Increment(2_000, 3_000, 1, client: 4);
@@ -212,7 +212,7 @@ public class OrderCheckerTests
         _history.Unknown(OperationKind.Append, 5_500, "5", client: 5);
         _history.Increment(6_000, 8_000, 1, client: 6);
         _history.Increment(7_000, 9_000, 7, client: 7);
-        _history.Broken().ShouldHaveSingleItem().Split('\n').ShouldBe([
+        _history.Violations().ShouldHaveSingleItem().Split('\n').ShouldBe([
             "invariant 5: no order of these operations on key explains what clients were told:",
             "    [0.002000, 0.003000] client 4: INCR -> 1",
             "    [0.005500, ...     ) client 5: APPEND 5 -> unknown",
@@ -224,7 +224,7 @@ public class OrderCheckerTests
     [Theory]
     [InlineData(4_000, false)]
     [InlineData(5_000, true)]
-    public void A_violation_begins_when_the_key_was_last_absent_for_certain(long end, bool isUnderWay)
+    public void A_violation_report_starts_where_the_key_was_last_known_to_be_absent(long end, bool isInFlight)
     {
         _history.Increment(0, 1_000, 1);
         _history.Unknown(OperationKind.Read, 1_500);
@@ -232,16 +232,16 @@ public class OrderCheckerTests
         _history.GetDelete(3_500, end, null);
         _history.Increment(4_500, 6_000, 1, client: 6);
         _history.Increment(5_500, 7_000, 1, client: 7);
-        _history.Broken().ShouldHaveSingleItem().Split('\n')[1..].Length.ShouldBe(isUnderWay ? 3 : 2);
+        _history.Violations().ShouldHaveSingleItem().Split('\n')[1..].Length.ShouldBe(isInFlight ? 3 : 2);
     }
 
     [Fact]
-    public void A_violation_leaves_out_no_change_that_may_still_take_effect()
+    public void A_violation_report_includes_every_write_that_may_still_take_effect()
     {
         _history.Unknown(OperationKind.Increment, 0);
         _history.GetDelete(1, 2, null);
         _history.Increment(3, 4, 1);
         _history.Increment(5, 6, 4);
-        _history.Broken().ShouldHaveSingleItem().Split('\n')[1..].Length.ShouldBe(4);
+        _history.Violations().ShouldHaveSingleItem().Split('\n')[1..].Length.ShouldBe(4);
     }
 }

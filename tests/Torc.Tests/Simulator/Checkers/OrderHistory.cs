@@ -14,7 +14,7 @@ internal sealed class OrderHistory
 
     public string Key { get; set; } = "key";
 
-    public string[] Broken(OrderOptions? options = null) => [.. OrderChecker.Check(_operations, options).Select(violation => violation.ToString())];
+    public string[] Violations(OrderOptions? options = null) => [.. OrderChecker.Check(_operations, options).Select(violation => violation.ToString())];
 
     public Operation Get(long from, long to, string? value, int? client = null) => Add(OperationKind.Read, from, to, value, null, client);
 
@@ -29,8 +29,8 @@ internal sealed class OrderHistory
 
     public Operation Set(long from, long to, string value) => Add(OperationKind.Write, from, to, value, null, null);
 
-    public Operation Delete(long from, long to, bool isThere) =>
-        Add(OperationKind.Delete, from, to, null, null, null, isThere ? OperationOutcome.Done : OperationOutcome.NotApplied);
+    public Operation Delete(long from, long to, bool existed) =>
+        Add(OperationKind.Delete, from, to, null, null, null, existed ? OperationOutcome.Done : OperationOutcome.NotApplied);
 
     public Operation Unknown(OperationKind kind, long from, string? value = null, int? client = null) =>
         Add(kind, from, from, value, null, client, OperationOutcome.Unknown);

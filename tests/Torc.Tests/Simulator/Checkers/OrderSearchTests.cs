@@ -19,18 +19,18 @@ public class OrderSearchTests
         OperationKind.ReadAndDelete, OperationKind.Write, OperationKind.Delete];
 
     [Fact]
-    public void What_came_of_an_order_is_accepted_and_a_changed_answer_as_far_as_another_order_explains_it()
+    public void Valid_histories_are_accepted_and_mutated_histories_match_the_brute_force_verdict()
     {
         int accepted = 0, rejected = 0;
         for (ulong seed = 0; seed < Histories; seed++)
         {
             var random = new SeededRandom(seed);
-            List<Told> history = Play(random);
+            List<RecordedCall> history = Generate(random);
             Search(history).ShouldBe(OrderVerdict.Ordered, $"seed {seed}: {string.Join('\n', history)}");
 
             int changed = random.Below(history.Count);
-            history[changed] = Change(history[changed], random);
-            bool isPossible = CanBeOrdered(history, new HashSet<Told>(), null);
+            history[changed] = Mutate(history[changed], random);
+            bool isPossible = CanBeOrdered(history, new HashSet<RecordedCall>(), null);
             Search(history).ShouldBe(isPossible ? OrderVerdict.Ordered : OrderVerdict.Impossible, $"seed {seed}: {string.Join('\n', history)}");
             (accepted, rejected) = isPossible ? (accepted + 1, rejected) : (accepted, rejected + 1);
         }
@@ -42,29 +42,29 @@ public class OrderSearchTests
     /// Generates a linearizable history, in which each operation takes effect at one instant between its start and its
     /// end.
     /// </summary>
-    private static List<Told> Play(SeededRandom random)
+    private static List<RecordedCall> Generate(SeededRandom random)
     {
         OperationKind[] kinds = random.Chance(0.5) ? Counter : Text;
-        int reach = random.Below(4) * 10;
+        int maxOffset = random.Below(4) * 10;
         string? value = null;
-        var history = new List<Told>();
+        var history = new List<RecordedCall>();
         int count = 2 + random.Below(OperationsMax - 1);
         for (int index = 0; index < count; index++)
         {
-            int moment = index * 10;
+            int effectTime = index * 10;
             OperationKind kind = kinds[random.Below(kinds.Length)];
             string written = kinds == Counter ? $"{random.Below(3)}" : random.Chance(0.5) ? "a" : "b";
-            var told = new Told(index, index, kind, written, moment - random.Below(reach + 1), moment + random.Below(reach + 1), OperationOutcome.Done, null);
-            double fate = random.Unit();
-            if (fate < 0.1)
+            var call = new RecordedCall(index, index, kind, written, effectTime - random.Below(maxOffset + 1), effectTime + random.Below(maxOffset + 1), OperationOutcome.Done, null);
+            double roll = random.Unit();
+            if (roll < 0.1)
             {
-                history.Add(told with { Outcome = OperationOutcome.Refused });
+                history.Add(call with { Outcome = OperationOutcome.Refused });
                 continue;
             }
-            bool isUnknown = fate < 0.3;
+            bool isUnknown = roll < 0.3;
             if (!isUnknown || random.Chance(0.5))
-                (told, value) = Do(told, value);
-            history.Add(isUnknown ? told with { Outcome = OperationOutcome.Unknown, Answer = null } : told);
+                (call, value) = Apply(call, value);
+            history.Add(isUnknown ? call with { Outcome = OperationOutcome.Unknown, Answer = null } : call);
         }
         return random.Chance(0.3) ? Pipelined(history) : history;
     }
@@ -73,65 +73,65 @@ public class OrderSearchTests
     /// Moves every second operation into one client's pipeline, which spans the whole history. The result is still
     /// linearizable, because those operations took effect in pipeline order.
     /// </summary>
-    private static List<Told> Pipelined(List<Told> history)
+    private static List<RecordedCall> Pipelined(List<RecordedCall> history)
     {
-        int from = history.Min(told => told.From), to = history.Max(told => told.To);
-        return [.. history.Select((told, index) => index % 2 == 0 ? told with { Client = 100, From = from, To = to } : told)];
+        int from = history.Min(call => call.From), to = history.Max(call => call.To);
+        return [.. history.Select((call, index) => index % 2 == 0 ? call with { Client = 100, From = from, To = to } : call)];
     }
 
-    private static (Told Told, string? Value) Do(Told told, string? value)
+    private static (RecordedCall Told, string? Value) Apply(RecordedCall call, string? value)
     {
-        Told not = told with { Outcome = OperationOutcome.NotApplied };
+        RecordedCall notApplied = call with { Outcome = OperationOutcome.NotApplied };
         string? number = value is null ? "1" : int.TryParse(value, out int old) ? (old + 1).ToString(CultureInfo.InvariantCulture) : null;
-        return told.Kind switch
+        return call.Kind switch
         {
-            OperationKind.Read => (told with { Answer = value }, value),
-            OperationKind.Append => (told with { Answer = $"{(value + told.Written).Length}" }, value + told.Written),
-            OperationKind.Increment => number is null ? (not, value) : (told with { Answer = number }, number),
-            OperationKind.WriteIfAbsent => value is null ? (told, told.Written) : (not, value),
-            OperationKind.ReadAndDelete => (told with { Answer = value }, null),
-            OperationKind.Write => (told, told.Written),
-            _ => (value is null ? not : told, null),
+            OperationKind.Read => (call with { Answer = value }, value),
+            OperationKind.Append => (call with { Answer = $"{(value + call.Written).Length}" }, value + call.Written),
+            OperationKind.Increment => number is null ? (notApplied, value) : (call with { Answer = number }, number),
+            OperationKind.WriteIfAbsent => value is null ? (call, call.Written) : (notApplied, value),
+            OperationKind.ReadAndDelete => (call with { Answer = value }, null),
+            OperationKind.Write => (call, call.Written),
+            _ => (value is null ? notApplied : call, null),
         };
     }
 
-    private static Told Change(Told told, SeededRandom random) => told.Kind switch
+    private static RecordedCall Mutate(RecordedCall call, SeededRandom random) => call.Kind switch
     {
-        OperationKind.WriteIfAbsent or OperationKind.Delete when told.IsAnswered =>
-            told with { Outcome = told.Outcome == OperationOutcome.Done ? OperationOutcome.NotApplied : OperationOutcome.Done },
-        OperationKind.Increment or OperationKind.Append when told.IsAnswered => told with { Answer = $"{1 + random.Below(4)}" },
-        OperationKind.Read or OperationKind.ReadAndDelete when told.IsAnswered =>
-            told with { Answer = random.Chance(0.3) ? null : told.Answer is null ? "1" : told.Answer + "a" },
-        _ => told with { Outcome = OperationOutcome.Refused },
+        OperationKind.WriteIfAbsent or OperationKind.Delete when call.IsAnswered =>
+            call with { Outcome = call.Outcome == OperationOutcome.Done ? OperationOutcome.NotApplied : OperationOutcome.Done },
+        OperationKind.Increment or OperationKind.Append when call.IsAnswered => call with { Answer = $"{1 + random.Below(4)}" },
+        OperationKind.Read or OperationKind.ReadAndDelete when call.IsAnswered =>
+            call with { Answer = random.Chance(0.3) ? null : call.Answer is null ? "1" : call.Answer + "a" },
+        _ => call with { Outcome = OperationOutcome.Refused },
     };
 
-    private static bool CanBeOrdered(List<Told> history, HashSet<Told> done, string? value)
+    private static bool CanBeOrdered(List<RecordedCall> history, HashSet<RecordedCall> done, string? value)
     {
-        if (history.All(told => !told.IsAnswered || done.Contains(told)))
+        if (history.All(call => !call.IsAnswered || done.Contains(call)))
             return true;
-        foreach (Told told in history)
+        foreach (RecordedCall call in history)
         {
-            if (told.Outcome == OperationOutcome.Refused || done.Contains(told) || history.Any(other => !done.Contains(other) && other.IsBefore(told)))
+            if (call.Outcome == OperationOutcome.Refused || done.Contains(call) || history.Any(other => !done.Contains(other) && other.IsBefore(call)))
                 continue;
-            (Told redone, string? next) = Do(told with { Outcome = OperationOutcome.Done, Answer = null }, value);
-            if (told.IsAnswered && redone != told)
+            (RecordedCall redone, string? next) = Apply(call with { Outcome = OperationOutcome.Done, Answer = null }, value);
+            if (call.IsAnswered && redone != call)
                 continue;
-            done.Add(told);
+            done.Add(call);
             bool isPossible = CanBeOrdered(history, done, next);
-            done.Remove(told);
+            done.Remove(call);
             if (isPossible)
                 return true;
         }
         return false;
     }
 
-    private static OrderVerdict Search(List<Told> history) => OrderSearch.Run(history.Select(told => told.ToOperation()), long.MaxValue, 1_000_000);
+    private static OrderVerdict Search(List<RecordedCall> history) => OrderSearch.Run(history.Select(call => call.ToOperation()), long.MaxValue, 1_000_000);
 
-    private sealed record Told(int Id, int Client, OperationKind Kind, string Written, int From, int To, OperationOutcome Outcome, string? Answer)
+    private sealed record RecordedCall(int Id, int Client, OperationKind Kind, string Written, int From, int To, OperationOutcome Outcome, string? Answer)
     {
         public bool IsAnswered => Outcome is OperationOutcome.Done or OperationOutcome.NotApplied;
 
-        public bool IsBefore(Told other) => IsAnswered && (To < other.From || (Client == other.Client && Id < other.Id));
+        public bool IsBefore(RecordedCall other) => IsAnswered && (To < other.From || (Client == other.Client && Id < other.Id));
 
         public Operation ToOperation()
         {

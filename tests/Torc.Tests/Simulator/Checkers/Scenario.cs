@@ -28,15 +28,15 @@ internal sealed class Scenario
         long to,
         OperationOutcome outcome = OperationOutcome.Done,
         ConsistencyLevel level = ConsistencyLevel.Quorum,
-        long deadline = 0)
+        long expiry = 0)
     {
-        Operation operation = Start(kind, from, level, deadline);
+        Operation operation = Start(kind, from, level, expiry);
         History.Complete(operation, outcome, to * Micros);
         return operation;
     }
 
-    public Operation Write(long from, long to, OperationOutcome outcome = OperationOutcome.Done, long deadline = 0) =>
-        Do(OperationKind.Write, from, to, outcome, deadline: deadline);
+    public Operation Write(long from, long to, OperationOutcome outcome = OperationOutcome.Done, long expiry = 0) =>
+        Do(OperationKind.Write, from, to, outcome, expiry: expiry);
 
     public Operation Unanswered(OperationKind kind, long from) => Start(kind, from, ConsistencyLevel.Quorum, 0);
 
@@ -60,10 +60,10 @@ internal sealed class Scenario
     public void Recovered(int node, long at) => History.Losses.Recovered(node, at * Micros);
 
     /// <summary>Runs a checker, and returns the invariant number of each violation in the order found.</summary>
-    public int[] Broken(Func<History, IEnumerable<Violation>> checker) =>
+    public int[] ViolatedInvariants(Func<History, IEnumerable<Violation>> checker) =>
         [.. checker(History).Select(violation => violation.Invariant)];
 
-    private Operation Start(OperationKind kind, long from, ConsistencyLevel level, long deadline)
+    private Operation Start(OperationKind kind, long from, ConsistencyLevel level, long expiry)
     {
         var operation = new Operation
         {
@@ -73,7 +73,7 @@ internal sealed class Scenario
             Kind = kind,
             Level = level,
             InvokedMicros = from * Micros,
-            DeadlineMs = deadline,
+            ExpiryMs = expiry,
         };
         if (operation.WritesValue)
             operation.Value = Tokens.Make(operation.Id, 3);

@@ -11,7 +11,7 @@ public class StaleReadCheckerTests
 {
     private readonly Scenario _scenario = new();
 
-    private int[] Broken => _scenario.Broken(StaleReadChecker.Check);
+    private int[] ViolatedInvariants => _scenario.ViolatedInvariants(StaleReadChecker.Check);
 
     [Fact]
     public void The_last_write_or_any_concurrent_one_may_be_read()
@@ -21,7 +21,7 @@ public class StaleReadCheckerTests
         _scenario.Read(20, 21, first);
         _scenario.Read(22, 23, second);
         _scenario.Read(24, 25, first);
-        Broken.ShouldBeEmpty("either concurrent write may win, and a write retried with a new timestamp may reappear");
+        ViolatedInvariants.ShouldBeEmpty("either concurrent write may win, and a write retried with a new timestamp may reappear");
     }
 
     [Fact]
@@ -30,7 +30,7 @@ public class StaleReadCheckerTests
         Operation first = _scenario.Write(0, 10);
         _scenario.Write(20, 30);
         _scenario.Read(40, 41, first);
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
     }
 
     [Fact]
@@ -39,11 +39,11 @@ public class StaleReadCheckerTests
         Operation first = _scenario.Write(0, 10);
         _scenario.Write(20, 30);
         _scenario.Read(29, 41, first);
-        Broken.ShouldBeEmpty();
+        ViolatedInvariants.ShouldBeEmpty();
     }
 
     [Fact]
-    public void An_unknown_write_may_take_effect_at_any_time_and_be_outranked_at_any_time()
+    public void A_write_with_unknown_outcome_may_take_effect_or_be_superseded_at_any_time()
     {
         Operation known = _scenario.Write(0, 10);
         Operation unknown = _scenario.Write(1, 11, OperationOutcome.Unknown);
@@ -52,9 +52,9 @@ public class StaleReadCheckerTests
         _scenario.Read(40, 41, later);
         _scenario.Read(42, 43, unanswered);
         _scenario.Read(44, 45, unknown);
-        Broken.ShouldBeEmpty();
+        ViolatedInvariants.ShouldBeEmpty();
         _scenario.Read(46, 47, known);
-        Broken.Length.ShouldBe(1, "the acknowledged write and both earlier reads forbid it");
+        ViolatedInvariants.Length.ShouldBe(1, "the acknowledged write and both earlier reads forbid it");
     }
 
     [Fact]
@@ -65,31 +65,31 @@ public class StaleReadCheckerTests
         _scenario.Read(0, 11, first);
         Operation second = _scenario.Write(0, 12);
         _scenario.Read(0, 13, second);
-        Broken.ShouldBeEmpty();
+        ViolatedInvariants.ShouldBeEmpty();
 
         _scenario.Read(0, 14, first);
-        Broken.ShouldBe([1], "the read missed an earlier write of its pipeline");
+        ViolatedInvariants.ShouldBe([1], "the read missed an earlier write of its pipeline");
     }
 
     [Fact]
-    public void The_later_write_of_a_pipeline_stays()
+    public void The_later_write_of_a_pipeline_must_win()
     {
         _scenario.Connection = 1;
         Operation first = _scenario.Write(0, 10);
         _scenario.Write(0, 10);
         _scenario.Connection = 2;
         _scenario.Read(20, 30, first);
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
     }
 
     [Fact]
-    public void A_read_does_not_see_what_is_behind_it_in_its_pipeline()
+    public void A_read_must_not_see_a_later_write_of_its_pipeline()
     {
         _scenario.Connection = 1;
         Operation read = _scenario.Unanswered(OperationKind.Read, 0);
         Operation write = _scenario.Write(0, 10);
         History.CompleteRead(read, write.Value, 10_000);
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
     }
 
     /// <summary>Either read may be answered by replicas that the other client's write has not reached yet.</summary>
@@ -101,18 +101,18 @@ public class StaleReadCheckerTests
         _scenario.Connection = 1;
         _scenario.Read(10, 20, other);
         _scenario.Read(10, 20, before);
-        Broken.ShouldBeEmpty();
+        ViolatedInvariants.ShouldBeEmpty();
     }
 
     [Fact]
-    public void What_is_not_answered_in_a_pipeline_may_come_at_any_time()
+    public void A_pipelined_write_with_unknown_outcome_may_take_effect_at_any_time()
     {
         _scenario.Connection = 1;
         Operation unknown = _scenario.Write(0, 10, OperationOutcome.Unknown);
         _scenario.Write(0, 10);
         _scenario.Connection = 2;
         _scenario.Read(20, 30, unknown);
-        Broken.ShouldBeEmpty();
+        ViolatedInvariants.ShouldBeEmpty();
     }
 
     [Fact]
@@ -121,9 +121,9 @@ public class StaleReadCheckerTests
         _scenario.Read(0, 1);
         _scenario.Write(2, 3);
         _scenario.Read(2, 4);
-        Broken.ShouldBeEmpty();
+        ViolatedInvariants.ShouldBeEmpty();
         _scenario.Read(5, 6);
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
     }
 
     [Theory]
@@ -135,29 +135,29 @@ public class StaleReadCheckerTests
         _scenario.Write(0, 1);
         _scenario.Do(OperationKind.Delete, 2, 3, outcome);
         _scenario.Read(4, 5);
-        Broken.Length.ShouldBe(broken ? 1 : 0);
+        ViolatedInvariants.Length.ShouldBe(broken ? 1 : 0);
     }
 
     [Fact]
-    public void A_delete_from_before_the_write_explains_nothing()
+    public void A_delete_before_the_write_does_not_explain_nil()
     {
         _scenario.Do(OperationKind.Delete, 0, 1);
         _scenario.Write(2, 3);
         _scenario.Read(4, 5);
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
     }
 
     [Fact]
-    public void A_value_from_before_an_acknowledged_delete_is_a_delete_undone()
+    public void Reading_a_value_after_its_acknowledged_delete_is_a_violation()
     {
         Operation write = _scenario.Write(0, 1);
         _scenario.Do(OperationKind.Delete, 2, 3);
         _scenario.Read(4, 5, write);
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
     }
 
     [Fact]
-    public void Values_that_nobody_wrote_there_or_then_are_caught()
+    public void Reading_a_value_that_was_never_successfully_written_is_a_violation()
     {
         Operation refused = _scenario.Write(0, 1, OperationOutcome.Refused);
         Operation notApplied = _scenario.Do(OperationKind.WriteIfAbsent, 0, 1, OperationOutcome.NotApplied);
@@ -165,7 +165,7 @@ public class StaleReadCheckerTests
         _scenario.Read(2, 3, notApplied);
         _scenario.ReadValue(ConsistencyLevel.One, 2, 3, "99:xxx;");
         _scenario.ReadValue(ConsistencyLevel.One, 2, 3, "garbage");
-        Broken.ShouldBe([1, 1, 1, 1]);
+        ViolatedInvariants.ShouldBe([1, 1, 1, 1]);
     }
 
     /// <summary>
@@ -178,23 +178,23 @@ public class StaleReadCheckerTests
     [InlineData(ConsistencyLevel.Two, true)]
     [InlineData(ConsistencyLevel.Quorum, true)]
     [InlineData(ConsistencyLevel.All, true)]
-    public void Only_a_read_of_less_than_a_majority_may_show_an_attempt_that_lost(ConsistencyLevel level, bool broken)
+    public void Only_a_read_below_QUORUM_may_see_the_value_of_a_losing_SET_NX(ConsistencyLevel level, bool broken)
     {
         Operation loser = _scenario.Do(OperationKind.WriteIfAbsent, 0, 10, OperationOutcome.NotApplied);
         _scenario.Do(OperationKind.WriteIfAbsent, 3, 6);
         _scenario.ReadAt(level, 7, 8, loser);
-        Broken.Length.ShouldBe(broken ? 1 : 0);
+        ViolatedInvariants.Length.ShouldBe(broken ? 1 : 0);
     }
 
     [Theory]
     [InlineData(OperationOutcome.Refused, 7)]
     [InlineData(OperationOutcome.NotApplied, 11)]
-    public void A_read_at_one_shows_no_attempt_of_what_was_refused_or_is_over(OperationOutcome outcome, long readAt)
+    public void A_read_at_ONE_must_not_see_a_losing_SET_NX_that_was_refused_or_has_finished(OperationOutcome outcome, long readAt)
     {
         Operation loser = _scenario.Do(OperationKind.WriteIfAbsent, 0, 10, outcome);
         _scenario.Do(OperationKind.WriteIfAbsent, 3, 6);
         _scenario.ReadAt(ConsistencyLevel.One, readAt, readAt + 1, loser);
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
     }
 
     [Fact]
@@ -202,7 +202,7 @@ public class StaleReadCheckerTests
     {
         Operation write = _scenario.Write(0, 1);
         _scenario.ReadValue(ConsistencyLevel.Quorum, 2, 3, write.Value!.Replace("xxx", "xyx", StringComparison.Ordinal));
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
     }
 
     [Fact]
@@ -211,7 +211,7 @@ public class StaleReadCheckerTests
         Operation read = _scenario.ReadValue(ConsistencyLevel.Quorum, 0, 1, Tokens.Make(2, 3));
         Operation write = _scenario.Write(5, 6);
         read.Value.ShouldBe(write.Value);
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
     }
 
     [Fact]
@@ -220,23 +220,23 @@ public class StaleReadCheckerTests
         Operation write = _scenario.Write(0, 1);
         Operation append = _scenario.Do(OperationKind.Append, 2, 3);
         _scenario.Read(4, 5, write, append);
-        Broken.ShouldBeEmpty();
+        ViolatedInvariants.ShouldBeEmpty();
         _scenario.Read(6, 7, write, append, append);
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
     }
 
     [Fact]
-    public void Strong_reads_do_not_go_back_even_to_explain_an_unknown_write()
+    public void Quorum_reads_must_not_go_backward_after_seeing_a_write_with_unknown_outcome()
     {
         Operation first = _scenario.Write(0, 10);
         Operation unknown = _scenario.Write(20, 30, OperationOutcome.Unknown);
         _scenario.Read(40, 41, unknown);
         _scenario.Read(50, 51, first);
-        Broken.ShouldBe([4]);
+        ViolatedInvariants.ShouldBe([4]);
     }
 
     [Fact]
-    public void Weak_reads_prove_nothing_and_are_held_to_nothing()
+    public void Reads_at_ONE_may_be_stale_and_do_not_constrain_later_reads()
     {
         Operation first = _scenario.Write(0, 10);
         Operation unknown = _scenario.Write(20, 30, OperationOutcome.Unknown);
@@ -244,20 +244,20 @@ public class StaleReadCheckerTests
         _scenario.Read(50, 51, first);
         _scenario.Do(OperationKind.Write, 60, 61);
         _scenario.ReadAt(ConsistencyLevel.One, 70, 71, first);
-        Broken.ShouldBeEmpty();
+        ViolatedInvariants.ShouldBeEmpty();
     }
 
     [Fact]
-    public void A_read_at_one_sees_what_was_written_at_all()
+    public void A_read_at_ONE_must_see_a_write_at_ALL()
     {
         Operation first = _scenario.Do(OperationKind.Write, 0, 10);
         _scenario.Do(OperationKind.Write, 20, 30, level: ConsistencyLevel.All);
         _scenario.ReadAt(ConsistencyLevel.One, 40, 41, first);
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
     }
 
     [Fact]
-    public void A_write_may_be_lost_only_with_as_many_nodes_at_once_as_hold_it()
+    public void A_write_may_be_lost_only_if_a_write_quorum_of_nodes_loses_data_at_once()
     {
         Operation first = _scenario.Write(0, 10);
         _scenario.Write(20, 30);
@@ -266,58 +266,58 @@ public class StaleReadCheckerTests
         _scenario.Lost(1, 36);
         _scenario.Recovered(1, 38);
         _scenario.Read(40, 41, first);
-        Broken.ShouldBe([1], "only one node at a time had lost data");
+        ViolatedInvariants.ShouldBe([1], "only one node at a time had lost data");
         _scenario.Lost(1, 50);
         _scenario.Lost(2, 55);
         _scenario.Read(60, 61, first);
-        Broken.ShouldBe([1], "the second read is excused, the first is not");
+        ViolatedInvariants.ShouldBe([1], "the second read is excused, the first is not");
     }
 
     [Fact]
-    public void Setting_if_absent_says_that_the_key_was_absent()
+    public void A_successful_SET_NX_counts_as_a_read_of_nil()
     {
         _scenario.Write(0, 1);
         _scenario.Do(OperationKind.WriteIfAbsent, 2, 3, OperationOutcome.NotApplied);
-        Broken.ShouldBeEmpty();
+        ViolatedInvariants.ShouldBeEmpty();
         _scenario.Do(OperationKind.WriteIfAbsent, 4, 5);
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
     }
 
     [Fact]
-    public void A_delete_that_found_nothing_says_so_too_and_does_not_excuse_itself()
+    public void A_delete_that_found_no_key_counts_as_a_read_of_nil_before_the_delete()
     {
         _scenario.Do(OperationKind.Delete, 0, 1, OperationOutcome.NotApplied);
         _scenario.Write(2, 3);
         _scenario.Do(OperationKind.Delete, 4, 5, OperationOutcome.NotApplied);
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
     }
 
     [Fact]
-    public void Nil_is_explained_by_a_deadline_that_may_have_passed_on_some_clock()
+    public void Nil_is_allowed_if_the_key_may_have_expired_on_some_clock()
     {
         _scenario.History.ClockErrorMsMax = 10;
-        _scenario.Write(0, 1, deadline: Scenario.Epoch + 100);
+        _scenario.Write(0, 1, expiry: Scenario.Epoch + 100);
         _scenario.Read(88, 89);
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
         _scenario.Read(90, 91);
-        Broken.ShouldBe([1], "only the first read is too early");
+        ViolatedInvariants.ShouldBe([1], "only the first read is too early");
     }
 
     [Fact]
-    public void A_deadline_that_was_taken_away_explains_nothing()
+    public void A_removed_TTL_does_not_explain_nil()
     {
-        _scenario.Write(0, 1, deadline: Scenario.Epoch + 100);
+        _scenario.Write(0, 1, expiry: Scenario.Epoch + 100);
         _scenario.Do(OperationKind.Expire, 2, 3);
         _scenario.Read(200, 201);
-        Broken.ShouldBe([1]);
+        ViolatedInvariants.ShouldBe([1]);
     }
 
     [Fact]
-    public void An_append_keeps_the_deadline()
+    public void An_append_keeps_the_TTL()
     {
-        _scenario.Write(0, 1, deadline: Scenario.Epoch + 100);
+        _scenario.Write(0, 1, expiry: Scenario.Epoch + 100);
         _scenario.Do(OperationKind.Append, 2, 3);
         _scenario.Read(200, 201);
-        Broken.ShouldBeEmpty();
+        ViolatedInvariants.ShouldBeEmpty();
     }
 }

@@ -12,10 +12,10 @@ public sealed class GrowingClusterTests
     [Theory]
     [InlineData(1UL)]
     [InlineData(2UL)]
-    public void A_machine_with_seeds_waits_is_let_in_and_is_known_again_after_a_restart(ulong seed)
+    public void A_node_with_seeds_waits_for_admission_and_keeps_its_id_after_a_restart(ulong seed)
     {
         var cluster = new MachineCluster(seed);
-        cluster.Until(() => cluster.IsWhole && cluster.ControlOf(0).Admissions.Candidates.Length == 1);
+        cluster.Until(() => cluster.IsHealthy && cluster.ControlOf(0).Admissions.Candidates.Length == 1);
         cluster[3].Host!.Node.View.Membership.ShouldBe(MembershipState.Joining);
 
         NodeInfo candidate = cluster.ControlOf(0).View.Candidates.ShouldHaveSingleItem();
@@ -37,29 +37,29 @@ public sealed class GrowingClusterTests
     /// is upgraded.
     /// </summary>
     [Fact]
-    public void A_rolling_upgrade_raises_the_level_with_its_last_node()
+    public void A_rolling_upgrade_raises_the_cluster_level_after_the_last_node()
     {
         var cluster = new MachineCluster(seed: 3, isUpgraded: true);
-        cluster.Until(() => cluster.IsWhole);
+        cluster.Until(() => cluster.IsHealthy);
         cluster.ControlOf(0).View.Map!.Level.ShouldBe(ClusterLevel.Oldest);
         for (int machine = 0; machine < MachineCluster.FirstNodes; machine++)
         {
             cluster.ControlOf(1).View.Map!.Level.ShouldBe(ClusterLevel.Oldest, $"node {machine} runs the old version");
             cluster[machine].Kill();
             cluster[machine].Start();
-            cluster.Until(() => cluster.IsWhole);
+            cluster.Until(() => cluster.IsHealthy);
         }
         cluster.Until(() => Enumerable.Range(0, MachineCluster.FirstNodes).All(node => cluster.ControlOf(node).View.Map!.Level == ClusterLevel.Newest));
     }
 
     [Fact]
-    public void First_nodes_of_two_versions_begin_at_the_level_that_both_know()
+    public void Founding_nodes_of_mixed_versions_start_at_the_older_cluster_level()
     {
         var cluster = new MachineCluster(seed: 4, isUpgraded: true);
         cluster.Until(() => cluster[2].Host is not null);
         cluster[2].Wipe();
         cluster[2].Start();
-        cluster.Until(() => cluster.IsWhole);
+        cluster.Until(() => cluster.IsHealthy);
         cluster.ControlOf(2).View.Map!.Level.ShouldBe(ClusterLevel.Oldest);
     }
 }

@@ -51,16 +51,16 @@ internal sealed class MachineCluster : INodeObserver
     public bool IsMember(int machine) => _machines[machine].Host?.Node.View.Membership == MembershipState.Member;
 
     /// <summary>True if all founding nodes are members and see each other as up.</summary>
-    public bool IsWhole => Enumerable.Range(0, FirstNodes).All(node =>
+    public bool IsHealthy => Enumerable.Range(0, FirstNodes).All(node =>
         IsMember(node) && Enumerable.Range(0, FirstNodes).All(other => ControlOf(node).View.IsUp((ushort)other)));
 
     /// <summary>Partitions a machine from all others, or heals that partition.</summary>
-    public void SetAlone(int machine, bool isAlone)
+    public void SetIsolated(int machine, bool isIsolated)
     {
         int address = ClusterContext.PeerAddress(machine);
         foreach (int other in Enumerable.Range(0, _machines.Count).Where(other => other != machine).Select(ClusterContext.PeerAddress))
         {
-            if (isAlone)
+            if (isIsolated)
             {
                 _network.Cut(address, other);
                 _network.Cut(other, address);
@@ -80,7 +80,7 @@ internal sealed class MachineCluster : INodeObserver
 
     public void Elapse(long milliseconds) => _queue.RunUntil(_queue.NowMicros + milliseconds * Instant.MicrosPerMs);
 
-    void INodeObserver.OnNodeEvent(int node, in NodeEvent happened) => Events.Add((node, happened));
+    void INodeObserver.OnNodeEvent(int node, in NodeEvent nodeEvent) => Events.Add((node, nodeEvent));
 
     void INodeObserver.OnNodeStarted(int node, TorcNode torc)
     {

@@ -9,34 +9,34 @@ namespace Torc.Tests.Simulator.Cluster;
 /// Replaces a stopped node's data directory with an older copy. Peers remember a later position of the node's log and
 /// report the rollback to it, so the node does not count toward quorums until it has caught up.
 /// </summary>
-public sealed class PutBackTests
+public sealed class DataRollbackTests
 {
     [Theory]
     [InlineData(1UL, 2)]
     [InlineData(2UL, 2)] // An even seed enables the cluster secret.
     [InlineData(1UL, 0)] // Node 0 dials its peers, while node 2 accepts their connections.
     [InlineData(2UL, 0)]
-    public void A_node_whose_log_went_back_catches_up_before_it_counts(ulong seed, int node)
+    public void A_node_whose_log_was_rolled_back_catches_up_before_it_counts_toward_quorums(ulong seed, int node)
     {
-        MachineCluster cluster = Whole(seed);
+        MachineCluster cluster = StartCluster(seed);
         DataCopy copy = CopyOf(cluster, node);
         Restart(cluster, node, copy: null);
-        Noticed(cluster).ShouldBeEmpty("a normal restart is not a rollback");
+        DetectedRollbacks(cluster).ShouldBeEmpty("a normal restart is not a rollback");
         cluster.Elapse(milliseconds: 2_000); // Let heartbeats announce the node's new log position.
 
         cluster.Events.Clear();
         Restart(cluster, node, copy);
-        Noticed(cluster).ShouldBe([node]);
-        (int Node, NodeEvent Event)[] ofCopies = [.. cluster.Events.Where(static happened =>
-            happened.Event.Kind is NodeEventKind.PartitionIncomplete or NodeEventKind.LogWentBack
+        DetectedRollbacks(cluster).ShouldBe([node]);
+        (int Node, NodeEvent Event)[] events = [.. cluster.Events.Where(static entry =>
+            entry.Event.Kind is NodeEventKind.PartitionIncomplete or NodeEventKind.LogWentBack
             or NodeEventKind.PeerUp)];
-        ofCopies[0].Event.Kind.ShouldBe(NodeEventKind.LogWentBack, "detection must precede any PeerUp event");
-        ofCopies[1].Event.Kind.ShouldBe(NodeEventKind.PartitionIncomplete);
-        cluster.Until(() => AllComplete(cluster, node));
+        events[0].Event.Kind.ShouldBe(NodeEventKind.LogWentBack, "detection must precede any PeerUp event");
+        events[1].Event.Kind.ShouldBe(NodeEventKind.PartitionIncomplete);
+        cluster.Until(() => IsInSync(cluster, node));
 
         cluster.Events.Clear();
         Restart(cluster, node, copy: null);
-        Noticed(cluster).ShouldBeEmpty("the peers now know the log position after the rollback");
+        DetectedRollbacks(cluster).ShouldBeEmpty("the peers now know the log position after the rollback");
     }
 
     /// <summary>
@@ -46,7 +46,7 @@ public sealed class PutBackTests
     [Theory]
     [InlineData(1UL)]
     [InlineData(2UL)]
-    public void A_copy_from_before_the_cluster_was_formed_does_not_count(ulong seed)
+    public void A_directory_from_before_cluster_formation_is_detected_as_a_rollback(ulong seed)
     {
         var cluster = new MachineCluster(seed, machines: MachineCluster.FirstNodes);
         cluster.Until(() => cluster[2].Host is not null);
@@ -54,14 +54,14 @@ public sealed class PutBackTests
         cluster.IsMember(2).ShouldBeFalse();
         DataCopy copy = cluster[2].CopyData();
         cluster[2].Start();
-        cluster.Until(() => cluster.IsWhole);
+        cluster.Until(() => cluster.IsHealthy);
         cluster.Elapse(milliseconds: 2_000);
 
         cluster.Events.Clear();
         Restart(cluster, 2, copy);
-        Noticed(cluster).ShouldBe([2]);
-        cluster.ControlOf(2).WasBornWithMap.ShouldBeFalse("otherwise its empty replicas would count as in sync");
-        cluster.Until(() => AllComplete(cluster, 2));
+        DetectedRollbacks(cluster).ShouldBe([2]);
+        cluster.ControlOf(2).IsFoundingRun.ShouldBeFalse("otherwise its empty replicas would count as in sync");
+        cluster.Until(() => IsInSync(cluster, 2));
     }
 
     /// <summary>
@@ -71,15 +71,15 @@ public sealed class PutBackTests
     [Theory]
     [InlineData(1UL, 2)]
     [InlineData(2UL, 0)]
-    public void Runs_that_reached_nobody_do_not_hide_it(ulong seed, int node)
+    public void Restarts_while_isolated_do_not_hide_a_rollback(ulong seed, int node)
     {
-        MachineCluster cluster = Whole(seed);
+        MachineCluster cluster = StartCluster(seed);
         DataCopy copy = CopyOf(cluster, node);
         Restart(cluster, node, copy: null);
         cluster.Elapse(milliseconds: 2_000);
         Stop(cluster, node);
-        cluster[node].PutBack(copy);
-        cluster.SetAlone(node, isAlone: true);
+        cluster[node].RestoreData(copy);
+        cluster.SetIsolated(node, isIsolated: true);
         for (int run = 0; run < 20; run++)
         {
             cluster[node].Start();
@@ -87,27 +87,27 @@ public sealed class PutBackTests
             cluster.Elapse(milliseconds: 500);
             Stop(cluster, node);
         }
-        Noticed(cluster).ShouldBeEmpty();
+        DetectedRollbacks(cluster).ShouldBeEmpty();
 
-        cluster.SetAlone(node, isAlone: false);
+        cluster.SetIsolated(node, isIsolated: false);
         cluster[node].Start();
-        cluster.Until(() => cluster[node].Host is not null && cluster.IsWhole);
-        Noticed(cluster).ShouldBe([node]);
-        cluster.Until(() => AllComplete(cluster, node));
+        cluster.Until(() => cluster[node].Host is not null && cluster.IsHealthy);
+        DetectedRollbacks(cluster).ShouldBe([node]);
+        cluster.Until(() => IsInSync(cluster, node));
     }
 
     /// <summary>
     /// A node with a full disk cannot record its start in its log, so it must not announce a log position to its peers.
     /// </summary>
     [Fact]
-    public void A_run_that_had_no_room_to_begin_is_not_missed()
+    public void A_start_on_a_full_disk_is_not_later_mistaken_for_a_rollback()
     {
-        MachineCluster cluster = Whole(seed: 4);
+        MachineCluster cluster = StartCluster(seed: 4);
         Stop(cluster, 2);
         foreach (CrashableDisk disk in cluster[2].Disks)
             Fill(disk);
         cluster[2].Start();
-        cluster.Until(() => cluster[2].Host is not null && cluster.IsWhole);
+        cluster.Until(() => cluster[2].Host is not null && cluster.IsHealthy);
         cluster.Elapse(milliseconds: 3_000);
         cluster[2].Host!.Node.LogOffset.ShouldBe(0);
         cluster[2].Kill();
@@ -115,13 +115,13 @@ public sealed class PutBackTests
             disk.CapacityBytes = long.MaxValue;
         Restart(cluster, 2, copy: null);
         cluster.Until(() => cluster[2].Host!.Node.LogOffset > 0);
-        Noticed(cluster).ShouldBeEmpty();
+        DetectedRollbacks(cluster).ShouldBeEmpty();
     }
 
     [Fact]
-    public void A_cluster_that_is_put_back_as_a_whole_counts_at_once()
+    public void Rolling_back_all_nodes_together_leaves_them_in_sync()
     {
-        MachineCluster cluster = Whole(seed: 3);
+        MachineCluster cluster = StartCluster(seed: 3);
         int[] nodes = [.. Enumerable.Range(0, MachineCluster.FirstNodes)];
         foreach (int node in nodes)
             cluster[node].BeginStopping(static () => { });
@@ -129,24 +129,24 @@ public sealed class PutBackTests
         DataCopy[] copies = [.. nodes.Select(node => cluster[node].CopyData())];
         foreach (int node in nodes)
             cluster[node].Start();
-        cluster.Until(() => cluster.IsWhole);
+        cluster.Until(() => cluster.IsHealthy);
         cluster.Elapse(milliseconds: 2_000);
 
         foreach (int node in nodes)
             cluster[node].Kill();
         foreach (int node in nodes)
-            cluster[node].PutBack(copies[node]);
+            cluster[node].RestoreData(copies[node]);
         foreach (int node in nodes)
             cluster[node].Start();
-        cluster.Until(() => cluster.IsWhole);
-        Noticed(cluster).ShouldBeEmpty();
-        nodes.ShouldAllBe(node => AllComplete(cluster, node));
+        cluster.Until(() => cluster.IsHealthy);
+        DetectedRollbacks(cluster).ShouldBeEmpty();
+        nodes.ShouldAllBe(node => IsInSync(cluster, node));
     }
 
-    private static MachineCluster Whole(ulong seed)
+    private static MachineCluster StartCluster(ulong seed)
     {
         var cluster = new MachineCluster(seed, machines: MachineCluster.FirstNodes);
-        cluster.Until(() => cluster.IsWhole);
+        cluster.Until(() => cluster.IsHealthy);
         cluster.Elapse(milliseconds: 2_000);
         return cluster;
     }
@@ -169,9 +169,9 @@ public sealed class PutBackTests
         if (cluster[node].Host is not null)
             Stop(cluster, node);
         if (copy is not null)
-            cluster[node].PutBack(copy);
+            cluster[node].RestoreData(copy);
         cluster[node].Start();
-        cluster.Until(() => cluster[node].Host is not null && cluster.IsWhole);
+        cluster.Until(() => cluster[node].Host is not null && cluster.IsHealthy);
     }
 
     /// <summary>
@@ -190,12 +190,12 @@ public sealed class PutBackTests
         disk.CapacityBytes = 0;
     }
 
-    private static int[] Noticed(MachineCluster cluster) =>
-        [.. cluster.Events.Where(static happened => happened.Event.Kind == NodeEventKind.LogWentBack).Select(static happened => happened.Node)];
+    private static int[] DetectedRollbacks(MachineCluster cluster) =>
+        [.. cluster.Events.Where(static entry => entry.Event.Kind == NodeEventKind.LogWentBack).Select(static entry => entry.Node)];
 
-    private static bool AllComplete(MachineCluster cluster, int node)
+    private static bool IsInSync(MachineCluster cluster, int node)
     {
         TorcNode torc = cluster[node].Host!.Node;
-        return Enumerable.Range(0, torc.PartitionCount).All(torc.IsCompleteHere);
+        return Enumerable.Range(0, torc.PartitionCount).All(torc.IsInSyncHere);
     }
 }

@@ -11,35 +11,35 @@ namespace Torc.Tests.Simulator.Days;
 /// </summary>
 public sealed class DayTests(ITestOutputHelper output)
 {
-    private const long PatienceMicros = 60_000_000;
+    private const long TimeoutMicros = 60_000_000;
 
     [Fact]
-    public void A_short_day_with_kills_meets_its_goal_with_few_nodes_and_loses_nothing()
+    public void A_short_day_with_node_kills_meets_the_latency_goal_with_few_nodes_and_loses_no_data()
     {
         DayResult day = SimulatedDay.Run(DayPlan.Short);
         output.WriteLine(day.Report(withNotes: true));
-        day.Faults.ShouldBeEmpty();
+        day.Failures.ShouldBeEmpty();
     }
 
     [Fact]
-    public void A_bad_day_is_told()
+    public void A_day_that_misses_its_goals_reports_each_failure()
     {
         var day = new DayResult(
             DayPlan.Short, [new DayPart(1, long.MaxValue, 9, Nodes: 4, ForecastNodes: 3)], [3, 4, 3, 4, 3], [],
             ["lost"])
         {
-            Carried = new Dictionary<int, double>()
+            CapacityBySize = new Dictionary<int, double>()
         };
-        day.Faults.ShouldBe(
+        day.Failures.ShouldBe(
             [$"part 0: p99 is never ms, and the goal {DayPlan.Short.GoalMs}",
             "1.33 times the nodes of a perfect forecast",
             "the cluster did not grow once and shrink back once: 3 4 3 4 3", "lost"]);
     }
 
     [Fact]
-    public void The_policy_outlasts_all_nodes_and_a_mistake_changes_nothing()
+    public void The_policy_survives_a_full_restart_and_invalid_commands_do_not_change_it()
     {
-        using ScaledCluster scaled = Three();
+        using ScaledCluster scaled = StartThreeNodes();
         scaled.Autoscale("PAUSE").Text.ShouldBe("ERR autoscaling is off. Enable it with ON or SUGGEST first");
         foreach (string words in (string[])["BOUNDS 4 7", "goal 20", "processor 60", "suggest", "pause"])
             scaled.Autoscale(words.Split(' ')).Text.ShouldBe("OK");
@@ -52,7 +52,7 @@ public sealed class DayTests(ITestOutputHelper output)
             machine.Kill();
             machine.Start();
         }
-        scaled.Cluster.RunUntil(() => scaled.Cluster.IsWhole, PatienceMicros).ShouldBeTrue();
+        scaled.Cluster.RunUntil(() => scaled.Cluster.IsInSync, TimeoutMicros).ShouldBeTrue();
         scaled.Cluster.Run(7_000_000);
 
         string[] names = ["mode", "nodes-min", "nodes-max", "p99-goal-ms", "processor-percent", "controller", "provisioner", "reason"];
@@ -61,31 +61,31 @@ public sealed class DayTests(ITestOutputHelper output)
             .ShouldBe(["paused", "4", "7", "20", "60", "0", "simulated",
                 "The cluster has 3 nodes, and the lower bound is 4. Would add 1 node, but autoscaling is paused."]);
         scaled.Autoscale("RESUME");
-        scaled.State.Policy.Word.ShouldBe("suggest");
+        scaled.State.Policy.StatusText.ShouldBe("suggest");
     }
 
     [Fact]
-    public void A_join_goes_on_when_the_controller_dies_and_an_operators_cancel_pauses_the_next()
+    public void A_join_survives_the_death_of_the_controller_and_a_manual_cancel_pauses_autoscaling()
     {
-        using ScaledCluster scaled = Three();
+        using ScaledCluster scaled = StartThreeNodes();
         LoadedCluster cluster = scaled.Cluster;
         scaled.Autoscale("BOUNDS", "4", "4");
         scaled.Autoscale("ON");
-        cluster.RunUntil(() => scaled.State.Task == ScalingTask.Awaiting, PatienceMicros).ShouldBeTrue();
+        cluster.RunUntil(() => scaled.State.Task == ScalingTask.Awaiting, TimeoutMicros).ShouldBeTrue();
         cluster.Machines.All[0].Kill();
-        cluster.RunUntil(() => scaled.State.Task == ScalingTask.None, PatienceMicros).ShouldBeTrue();
+        cluster.RunUntil(() => scaled.State.Task == ScalingTask.None, TimeoutMicros).ShouldBeTrue();
         (scaled.State.Controller, cluster.Map.Nodes.Count, cluster.Machines.All.Count).ShouldBe(((ushort)1, 4, 4));
 
         cluster.Machines.All[0].Start();
         scaled.Autoscale("BOUNDS", "3", "3");
-        cluster.RunUntil(() => scaled.State.Task == ScalingTask.Draining, PatienceMicros).ShouldBeTrue();
+        cluster.RunUntil(() => scaled.State.Task == ScalingTask.Draining, TimeoutMicros).ShouldBeTrue();
         cluster.Run(200_000);
         scaled.Call("TORC.CLUSTER", "CANCEL").IsError.ShouldBeFalse();
         cluster.Run(6_000_000);
-        (scaled.State.Policy.Word, cluster.Map.Nodes.Count, cluster.Machines.InService.Count).ShouldBe(("paused", 4, 4));
+        (scaled.State.Policy.StatusText, cluster.Map.Nodes.Count, cluster.Machines.InService.Count).ShouldBe(("paused", 4, 4));
     }
 
-    private static ScaledCluster Three()
+    private static ScaledCluster StartThreeNodes()
     {
         var scaled = new ScaledCluster(DayPlan.Short.SettingsOf(3), new ProcessorCosts(), seed: 1);
         scaled.Autoscale("COOL-DOWN", "3").Text.ShouldBe("OK");

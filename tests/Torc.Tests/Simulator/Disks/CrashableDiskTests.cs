@@ -39,7 +39,7 @@ public class CrashableDiskTests
     }
 
     [Fact]
-    public void A_deletion_that_was_not_synced_comes_back_with_its_durable_bytes()
+    public void An_unsynced_delete_is_undone_and_the_file_has_its_synced_content()
     {
         var disk = new CrashableDisk();
         MakeFile(disk, "a", "old").Write(0, "new"u8);
@@ -65,7 +65,7 @@ public class CrashableDiskTests
     }
 
     [Fact]
-    public void A_prefix_keeps_the_order_across_files_and_a_subset_does_not()
+    public void KeepPrefix_preserves_write_order_across_files_and_KeepSubset_does_not()
     {
         var disk = new CrashableDisk();
         IDiskFile first = MakeFile(disk, "a", "0");
@@ -83,7 +83,7 @@ public class CrashableDiskTests
     }
 
     [Fact]
-    public void A_sector_holds_one_of_its_versions_and_length_changes_on_its_own()
+    public void Sector_content_and_file_length_survive_a_crash_independently()
     {
         var disk = new CrashableDisk();
         IDiskFile file = MakeFile(disk, "a", "0");
@@ -163,7 +163,7 @@ public class CrashableDiskTests
     }
 
     [Fact]
-    public void A_full_disk_takes_what_fits_and_works_again_when_it_grows()
+    public void A_full_disk_writes_partially_and_recovers_when_its_capacity_grows()
     {
         var disk = new CrashableDisk(10);
         IDiskFile file = MakeFile(disk, "a", "12345678");
@@ -193,7 +193,7 @@ public class CrashableDiskTests
     }
 
     [Fact]
-    public void What_a_failed_sync_dropped_is_lost_although_a_later_sync_succeeds()
+    public void Writes_dropped_by_a_failed_sync_stay_lost_after_a_later_sync_succeeds()
     {
         var disk = new CrashableDisk();
         IDiskFile file = MakeFile(disk, "a", new string('o', 5000));
@@ -210,7 +210,7 @@ public class CrashableDiskTests
     }
 
     [Fact]
-    public void Reads_fail_where_and_when_told()
+    public void Read_failures_can_be_injected_by_range_and_by_count()
     {
         var disk = new CrashableDisk();
         IDiskFile file = MakeFile(disk, "a", "0123456789");
@@ -245,7 +245,7 @@ public class CrashableDiskTests
     }
 
     [Fact]
-    public void A_handle_from_before_the_crash_is_dead_and_a_process_restart_keeps_the_page_cache()
+    public void A_process_restart_invalidates_handles_and_keeps_the_page_cache()
     {
         var disk = new CrashableDisk();
         IDiskFile file = MakeFile(disk, "a", "0");
@@ -259,7 +259,7 @@ public class CrashableDiskTests
     }
 
     [Fact]
-    public void Too_many_images_are_an_error_not_an_endless_test()
+    public void Enumerating_too_many_crash_images_throws()
     {
         var disk = new CrashableDisk();
         IDiskFile file = MakeFile(disk, "a", "0");

@@ -9,7 +9,7 @@ namespace Torc.Tests.Simulator.Disks;
 /// must leave the last synced content, and KeepAll the latest content. In the other modes, each byte must be zero or
 /// have a value that it had since the last sync.
 /// </summary>
-public class CrashableDiskTwinTests
+public class CrashableDiskModelTests
 {
     private const int LengthMax = 20_000;
 
@@ -20,7 +20,7 @@ public class CrashableDiskTwinTests
     [InlineData(4)]
     [InlineData(5)]
     [InlineData(6)]
-    public void Random_calls_agree_with_the_twin(ulong seed)
+    public void Random_operations_match_the_model(ulong seed)
     {
         var random = new SeededRandom(seed);
         for (int round = 0; round < 20; round++)
@@ -30,7 +30,7 @@ public class CrashableDiskTwinTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void The_same_seed_gives_the_same_image(ulong seed)
+    public void The_same_seed_gives_the_same_crash_image(ulong seed)
     {
         byte[] first = ImageOf(seed);
         byte[] second = ImageOf(seed);

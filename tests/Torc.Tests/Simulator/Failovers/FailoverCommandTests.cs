@@ -18,7 +18,7 @@ public sealed class FailoverCommandTests : IDisposable
     public void Dispose() => _sites.Dispose();
 
     [Fact]
-    public void Errors_and_findings_lead_from_the_outage_to_the_failback()
+    public void Errors_and_health_findings_guide_the_operator_from_outage_to_failback()
     {
         string[] commands =
             ["HSET h f v", "LPUSH l x", "EVAL redis.call('INCR',KEYS[1]) 1 n", "MULTI;INCR a;DEL b;EXEC"];
@@ -46,7 +46,7 @@ public sealed class FailoverCommandTests : IDisposable
     }
 
     [Fact]
-    public void A_survivor_that_dies_during_the_merge_is_given_up_only_by_force()
+    public void A_survivor_that_dies_during_the_failover_can_be_dropped_only_with_FORCE()
     {
         SimulatedMachine victim = _sites.Survivors[^1];
         Call("SET k v").ShouldBeEmpty();
@@ -56,7 +56,7 @@ public sealed class FailoverCommandTests : IDisposable
         _sites.Survivors.Remove(victim);
 
         Call("GET k").ShouldContain("the failover from data center dc0 is in progress");
-        _sites.Ask(_sites.Survivors[0], new OperatorRequest.Cancel())!.ShouldContain("cannot be canceled");
+        _sites.SubmitAndWait(_sites.Survivors[0], new OperatorRequest.Cancel())!.ShouldContain("cannot be canceled");
         Call("TORC.CLUSTER FAILOVER dc0").ShouldMatch("down too .node 5.*QUORUM writes may be lost.*--force");
         FailOver("dc0 FORCE");
 
@@ -79,11 +79,11 @@ public sealed class FailoverCommandTests : IDisposable
         FailOver("dc0 FORCE");
 
         _sites.Map.Voters.ShouldBe([1, 3, 5]);
-        _sites.Await("it is in sync", () => _sites.Cluster.Machines.AreWhole(_sites.Map));
+        _sites.Await("it is in sync", () => _sites.Cluster.Machines.AreInSync(_sites.Map));
     }
 
     [Fact]
-    public void A_wiped_survivor_that_reaches_the_lost_site_first_waits_for_its_own()
+    public void A_wiped_survivor_that_reaches_only_the_lost_site_waits_for_its_own_site()
     {
         SimulatedMachine wiped = WipeSurvivorNextToLostSite();
         _sites.Cluster.Run(micros: 5_000_000);
@@ -109,7 +109,7 @@ public sealed class FailoverCommandTests : IDisposable
     }
 
     [Fact]
-    public void A_restarted_site_holds_its_clients_back_until_it_is_fenced_and_keeps_its_users()
+    public void A_restarted_lost_site_serves_no_client_until_it_is_fenced_and_keeps_its_ACL_users()
     {
         Call("ACL SETUSER ada on >secret +ping").ShouldBeEmpty();
         Kill([.. _sites.Lost]);
@@ -130,7 +130,7 @@ public sealed class FailoverCommandTests : IDisposable
     }
 
     [Fact]
-    public void A_site_that_has_failed_back_can_survive_the_other_one()
+    public void A_site_that_has_failed_back_can_take_over_from_the_other_site()
     {
         Call("SET k v").ShouldBeEmpty();
         Kill([.. _sites.Lost]);
@@ -141,7 +141,7 @@ public sealed class FailoverCommandTests : IDisposable
         SimulatedMachine returned = _sites.Lost[0];
 
         _sites.Survivors.ForEach(machine => machine.Kill());
-        _sites.Retry("the failover", () => _sites.Ask(returned, TwoSites.FailoverAt(returned, "dc1")));
+        _sites.Retry("the failover", () => _sites.SubmitAndWait(returned, TwoSites.FailoverAt(returned, "dc1")));
         _sites.Await("it ends", () => returned.PersistedMap is { Nodes.Count: 3 });
 
         _sites.Call(returned, ["GET", "k"])![0].Text.ShouldBe("v");
@@ -159,7 +159,7 @@ public sealed class FailoverCommandTests : IDisposable
         _sites.Await("the nodes ask to join", () => View.Candidates.Length == 3);
         Call("TORC.CLUSTER FAILBACK dc0").ShouldBeEmpty();
         _sites.Await("the failback starts", () => View.Map!.IsChanging);
-        _sites.Ask(_sites.Survivors[0], new OperatorRequest.Cancel()).ShouldBeNull();
+        _sites.SubmitAndWait(_sites.Survivors[0], new OperatorRequest.Cancel()).ShouldBeNull();
         _sites.Await("it is canceled", () => !View.Map!.IsChanging && View.Candidates.IsEmpty);
 
         State().ShouldBe("unfinished");
@@ -174,7 +174,7 @@ public sealed class FailoverCommandTests : IDisposable
     }
 
     [Fact]
-    public void An_active_active_database_keeps_its_local_writes_and_regains_its_queues()
+    public void An_active_active_database_accepts_local_writes_in_an_outage_and_LPUSH_after_failover()
     {
         Call("TORC.CLUSTER POLICY 0 active-active").ShouldBeEmpty();
         Kill([.. _sites.Lost]);
@@ -221,7 +221,7 @@ public sealed class FailoverCommandTests : IDisposable
             is { IsError: true } error ? error.Text : "";
 
     private IEnumerable<string> Advice() =>
-        DataCentreFindings.Of(ClusterSummaries.Of(View, _ => true)!).Select(finding => finding.Advice);
+        DataCenterFindings.Of(ClusterSummaries.Of(View, _ => true)!).Select(finding => finding.Advice);
 
     private void Kill(params SimulatedMachine[] machines)
     {

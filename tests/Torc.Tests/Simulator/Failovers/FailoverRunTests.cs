@@ -10,7 +10,7 @@ public sealed class FailoverRunTests
     [Theory]
     [InlineData(3UL)]
     [InlineData(4UL)]
-    public void A_wrongly_declared_site_does_no_harm(ulong seed)
+    public void Declaring_a_live_data_center_lost_breaks_no_invariant(ulong seed)
     {
         (bool hasPassed, string report) = FailoverRun.Run(seed);
 

@@ -31,7 +31,7 @@ public sealed class FeedRunTests
         [Defect.DropLeavesOutboxes] = "still has outboxes",
     };
 
-    public static TheoryData<Defect> Defects => [.. Enum.GetValues<Defect>().Where(FeedRuns.Stages)];
+    public static TheoryData<Defect> Defects => [.. Enum.GetValues<Defect>().Where(FeedRuns.Exercises)];
 
     [Fact]
     public void A_run_passes_and_can_be_replayed()
@@ -48,7 +48,7 @@ public sealed class FeedRunTests
     }
 
     [Fact]
-    public void The_relay_does_not_change_the_order_in_which_blocked_clients_are_served()
+    public void A_change_feed_does_not_alter_the_order_in_which_blocked_clients_are_served()
     {
         var settings = new RunSettings
         {
@@ -79,8 +79,8 @@ public sealed class FeedRunTests
         Report(caught.ShouldNotBeNull()).ShouldBeEmpty();
     }
 
-    private static RunPlan PlanOf(int seed, Defect provoked) =>
-        RunPlan.Of((ulong)seed, FeedRuns.Draw((ulong)seed, provoked), DurationMicros);
+    private static RunPlan PlanOf(int seed, Defect targetDefect) =>
+        RunPlan.Of((ulong)seed, FeedRuns.Draw((ulong)seed, targetDefect), DurationMicros);
 
     private static string Report(RunPlan plan) => RunReport.Violations(SimulationRun.Run(plan));
 }

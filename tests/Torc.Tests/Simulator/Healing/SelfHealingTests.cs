@@ -61,7 +61,7 @@ public sealed class SelfHealingTests
     /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void No_partition_removes_a_healthy_node(ulong seed)
+    public void A_network_partition_never_removes_a_healthy_node(ulong seed)
     {
         using var healing = new HealingCluster(seed);
         SeededRandom random = healing.Cluster.Random.Fork("partitions");
@@ -76,7 +76,7 @@ public sealed class SelfHealingTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void A_check_that_is_wrong_removes_no_node_that_reaches_another(ulong seed)
+    public void A_faulty_machine_check_cannot_remove_a_node_that_still_reaches_a_peer(ulong seed)
     {
         using var healing = new HealingCluster(seed) { ConfirmsEverything = true };
         int[] order = [.. Enumerable.Range(0, Nodes).Select(node => (int)((seed + (ulong)node) % Nodes))];
@@ -88,7 +88,7 @@ public sealed class SelfHealingTests
     }
 
     [Fact]
-    public void A_node_that_is_only_stopped_keeps_its_place()
+    public void A_stopped_node_whose_machine_exists_stays_a_member()
     {
         using var healing = new HealingCluster(seed: 1);
         LoadedCluster cluster = healing.Cluster;
@@ -114,7 +114,7 @@ public sealed class SelfHealingTests
     }
 
     private static void AwaitHealing(LoadedCluster cluster, SimulatedMachine lost) => cluster
-        .RunUntil(() => !cluster.Machines.IsMember(lost) && !cluster.Map.IsChanging && cluster.IsWhole, HealingMicrosMax)
+        .RunUntil(() => !cluster.Machines.IsMember(lost) && !cluster.Map.IsChanging && cluster.IsInSync, HealingMicrosMax)
         .ShouldBeTrue(string.Join(' ', PlansOf(cluster)));
 
     /// <summary>
@@ -141,7 +141,7 @@ public sealed class SelfHealingTests
         }
         cluster.RunUntil(() => cluster.Map.IsChanging, 2 * Delay).ShouldBeFalse();
         network.HealAll();
-        cluster.RunUntil(() => cluster.IsWhole, HealingMicrosMax).ShouldBeTrue();
+        cluster.RunUntil(() => cluster.IsInSync, HealingMicrosMax).ShouldBeTrue();
         (cluster.Map.IsChanging, cluster.Map.Nodes.Count).ShouldBe((false, Nodes));
     }
 }

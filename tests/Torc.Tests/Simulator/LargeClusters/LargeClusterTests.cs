@@ -17,7 +17,7 @@ public sealed class LargeClusterTests
         new() { Keys = 200, WriteShare = 0.3, IncrementShare = 0.3, ConnectionsPerNode = 1 };
 
     [Fact]
-    public void A_cluster_with_few_links_forms_serves_and_repairs_a_silent_node()
+    public void A_cluster_without_a_full_mesh_forms_serves_and_recovers_from_a_silent_node()
     {
         LargeClusterResult result = LargeClusterRun.Run(nodes: 24, seed: 1);
 
@@ -42,7 +42,7 @@ public sealed class LargeClusterTests
         for (int step = 0; step < 1_000; step++)
         {
             cluster.Run(Second / 100);
-            cluster.IsWhole.ShouldBeTrue();
+            cluster.IsInSync.ShouldBeTrue();
             closed += Math.Max(0, links - Links(cluster));
             links = Links(cluster);
         }
@@ -53,7 +53,7 @@ public sealed class LargeClusterTests
     }
 
     [Fact]
-    public void A_peer_that_only_the_voters_can_reach_goes_down_when_it_is_needed_and_recovers()
+    public void An_unreachable_peer_is_marked_down_once_a_link_to_it_is_needed_and_then_recovers()
     {
         using var cluster = new LoadedCluster(Settings(), costs: null, seed: 1);
         TorcNode node = cluster.Machines.All[5].Host!.Node;
@@ -70,7 +70,7 @@ public sealed class LargeClusterTests
     }
 
     [Fact]
-    public void A_cluster_that_shrinks_to_a_full_mesh_has_all_its_links_in_time()
+    public void A_cluster_that_shrinks_to_full_mesh_size_opens_all_links_before_the_change_ends()
     {
         using var cluster = new LoadedCluster(Settings(), costs: null, seed: 1);
         NodeHost host = cluster.Machines.All[5].Host!;
@@ -80,11 +80,11 @@ public sealed class LargeClusterTests
         cluster.RunUntil(() => cluster.Map.Epoch > 3, 30 * Second).ShouldBeTrue();
         Links(cluster).ShouldBe(Nodes * (Nodes - 1));
 
-        cluster.RunUntil(() => cluster.Map.Nodes.Count < Nodes && cluster.IsWhole, 30 * Second).ShouldBeTrue();
+        cluster.RunUntil(() => cluster.Map.Nodes.Count < Nodes && cluster.IsInSync, 30 * Second).ShouldBeTrue();
         host.Node.View.UsesLinksOnDemand.ShouldBeFalse();
     }
 
-    private static int Links(LoadedCluster cluster) => cluster.Machines.All.Sum(static of => of.Host!.OpenLinks);
+    private static int Links(LoadedCluster cluster) => cluster.Machines.All.Sum(static machine => machine.Host!.OpenLinks);
 
     private static RunSettings Settings(int idleMs = 60_000) => LoadedCluster.Calm with
     {

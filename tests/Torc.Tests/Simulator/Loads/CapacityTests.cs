@@ -8,15 +8,15 @@ namespace Torc.Tests.Simulator.Loads;
 public sealed class CapacityTests
 {
     /// <summary>Uses slow CPUs and a tight p99 limit, so that a few requests are enough to find the capacity.</summary>
-    private static readonly CapacityPlan Brief =
+    private static readonly CapacityPlan QuickPlan =
         new() { TrialRequests = 500, Partitions = 64, Costs = new ProcessorCosts().Times(10), P99Micros = 3_000 };
 
     [Fact]
-    public void Ten_nodes_in_a_ring_need_fewer_socket_calls_and_handle_more_than_scattered_ones()
+    public void Ring_placement_needs_fewer_socket_calls_and_has_more_capacity_than_scattered_placement()
     {
-        CapacityResult ring = CapacityRun.Measure(Brief with { Nodes = 10 });
+        CapacityResult ring = CapacityRun.Measure(QuickPlan with { Nodes = 10 });
         CapacityResult scattered =
-            CapacityRun.Measure(Brief with { Nodes = 10, Level = ClusterLevel.RingPlacement - 1 });
+            CapacityRun.Measure(QuickPlan with { Nodes = 10, Level = ClusterLevel.RingPlacement - 1 });
 
         ring.SocketCalls.ShouldBeLessThan(scattered.SocketCalls);
         ring.PerSecond.ShouldBeGreaterThan(scattered.PerSecond);
@@ -26,7 +26,7 @@ public sealed class CapacityTests
     [Fact]
     public void A_grown_cluster_is_measured_while_a_node_is_down()
     {
-        CapacityResult result = CapacityRun.Measure(Brief with { Nodes = 6, NodesPerJoin = 2, HasNodeDown = true });
+        CapacityResult result = CapacityRun.Measure(QuickPlan with { Nodes = 6, NodesPerJoin = 2, HasNodeDown = true });
 
         result.CpuShares.Count.ShouldBe(5);
         result.PerSecond.ShouldBePositive();

@@ -18,45 +18,45 @@ public sealed class HotKeyLoadTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Mixes))]
-    public void One_key_with_half_of_all_requests_leaves_the_nodes_even_and_fast(double writes, double increments, bool goesToOwner)
+    public void Coalescing_balances_CPU_and_raises_throughput_when_one_key_gets_half_of_all_requests(double writes, double increments, bool goesToOwner)
     {
         var shape = new LoadShape { Exponent = 0.99, HotShare = 0.5, WriteShare = writes, IncrementShare = increments, GoesToOwner = goesToOwner };
 
-        (double rate, double busiest) = Measure(shape, tames: true);
+        (double rate, double busiest) = Measure(shape, coalesces: true);
 
         busiest.ShouldBeLessThanOrEqualTo(1.3);
-        (rate / Measure(shape, tames: false).Rate).ShouldBeGreaterThanOrEqualTo(2.5);
+        (rate / Measure(shape, coalesces: false).Rate).ShouldBeGreaterThanOrEqualTo(2.5);
     }
 
     [Theory]
     [MemberData(nameof(Mixes))]
-    public void So_does_Zipfian_load(double writes, double increments, bool goesToOwner)
+    public void Coalescing_balances_CPU_and_raises_throughput_under_Zipfian_load(double writes, double increments, bool goesToOwner)
     {
         var shape = new LoadShape { Exponent = 0.99, WriteShare = writes, IncrementShare = increments, GoesToOwner = goesToOwner };
 
-        (double rate, double busiest) = Measure(shape, tames: true);
+        (double rate, double busiest) = Measure(shape, coalesces: true);
 
         busiest.ShouldBeLessThanOrEqualTo(1.3);
-        rate.ShouldBeGreaterThan(Measure(shape, tames: false).Rate);
+        rate.ShouldBeGreaterThan(Measure(shape, coalesces: false).Rate);
     }
 
     /// <summary>
     /// Returns the requests per second, and the ratio of the busiest node's CPU use to the average. The simulation uses
     /// CPU costs measured on real nodes, and the default options.
     /// </summary>
-    private (double Rate, double Busiest) Measure(LoadShape shape, bool tames)
+    private (double Rate, double Busiest) Measure(LoadShape shape, bool coalesces)
     {
-        const int underWay = 1_000;
-        const long findingMicros = 420_000, settlingMicros = 10_000;
+        const int inFlight = 1_000;
+        const long detectionMicros = 420_000, settlingMicros = 10_000;
         long measuredMicros = IsNightly ? 100_000 : 30_000;
-        int findingRequests = !tames ? 0 : shape.HotShare > 0 ? 3 : 10;
+        int detectionRequests = !coalesces ? 0 : shape.HotShare > 0 ? 3 : 10;
         using var cluster = new LoadedCluster(
-            LoadedCluster.Calm with { Node = new NodeOptions { HotKeys = new HotKeyOptions { Coalesces = tames } } },
+            LoadedCluster.Calm with { Node = new NodeOptions { HotKeys = new HotKeyOptions { Coalesces = coalesces } } },
             new ProcessorCosts(), seed: 1);
         var clients = new LoadClients(cluster, shape);
-        clients.Keep(findingRequests); // Detect the hot keys under a light load, which takes fewer simulation steps.
-        cluster.Run(findingMicros);
-        clients.Keep(underWay - findingRequests);
+        clients.KeepInFlight(detectionRequests); // Detect the hot keys under a light load, which takes fewer simulation steps.
+        cluster.Run(detectionMicros);
+        clients.KeepInFlight(inFlight - detectionRequests);
         cluster.Run(settlingMicros);
         clients.TakeTally();
 
@@ -64,9 +64,9 @@ public sealed class HotKeyLoadTests(ITestOutputHelper output)
 
         LoadTally tally = clients.TakeTally();
         (double rate, double busiest) = (tally.LatencyMicros.Count * 1e6 / measuredMicros, busy.Max() / busy.Average());
-        output.WriteLine($"{shape}, coalescing {tames}: {rate:N0} requests/s, "
+        output.WriteLine($"{shape}, coalescing {coalesces}: {rate:N0} requests/s, "
             + $"busiest node at {busiest:F2} times the average, {tally.Failed} failed");
-        if (tames)
+        if (coalesces)
             tally.Failed.ShouldBe(0);
         clients.StopAndCheck().ShouldBeEmpty();
         return (rate, busiest);

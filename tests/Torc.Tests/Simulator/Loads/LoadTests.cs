@@ -15,9 +15,9 @@ public sealed class LoadTests
     [InlineData(1, 50, 1, 12.1)]
     [InlineData(1, 50, 16, 1.60)]
     [InlineData(3, 17, 16, 9.0)]
-    public void A_write_costs_what_was_measured(int nodes, int connectionsPerNode, int pipeline, double measuredMicros)
+    public void The_simulated_CPU_cost_of_a_write_matches_the_measured_cost(int nodes, int connectionsPerNode, int pipeline, double measuredMicros)
     {
-        using var cluster = new LoadedCluster(LoadedCluster.Calm with { Nodes = nodes, Copies = nodes }, new ProcessorCosts(), seed: 1);
+        using var cluster = new LoadedCluster(LoadedCluster.Calm with { Nodes = nodes, Replicas = nodes }, new ProcessorCosts(), seed: 1);
         int written = 0;
         LoadConnection[] connections = [.. Enumerable.Range(0, nodes * connectionsPerNode)
             .Select(number => new LoadConnection(cluster.Callers, number % nodes))];
@@ -47,31 +47,31 @@ public sealed class LoadTests
     }
 
     [Fact]
-    public void Under_a_rate_a_killed_node_costs_some_requests_and_no_write()
+    public void Killing_a_node_at_a_fixed_request_rate_fails_few_requests_and_loses_no_write()
     {
         using var cluster = new LoadedCluster(LoadedCluster.Calm, new ProcessorCosts().Times(100), seed: 2);
         var clients = new LoadClients(cluster, new LoadShape { Keys = 50, Exponent = 0.99, WriteShare = 0.3, IncrementShare = 0.1, GoesToOwner = true });
         clients.Offer(static _ => 500);
         cluster.Run(2_000_000);
-        LoadTally calm = clients.TakeTally();
+        LoadTally healthy = clients.TakeTally();
         SimulatedMachine victim = cluster.Machines.All[1];
         victim.Kill();
         cluster.Run(1_000_000);
         victim.Start();
         cluster.Run(1_000_000);
 
-        calm.Failed.ShouldBe(0);
-        calm.LatencyMicros.Count.ShouldBeInRange(900, 1_100);
+        healthy.Failed.ShouldBe(0);
+        healthy.LatencyMicros.Count.ShouldBeInRange(900, 1_100);
         clients.TakeTally().LatencyMicros.Count.ShouldBeGreaterThan(850);
         clients.StopAndCheck().ShouldBeEmpty();
     }
 
     [Fact]
-    public void Lost_writes_are_told()
+    public void Lost_writes_are_reported()
     {
-        using var cluster = new LoadedCluster(LoadedCluster.Calm with { Nodes = 1, Copies = 1 }, new ProcessorCosts(), seed: 3);
+        using var cluster = new LoadedCluster(LoadedCluster.Calm with { Nodes = 1, Replicas = 1 }, new ProcessorCosts(), seed: 3);
         var clients = new LoadClients(cluster, new LoadShape { WriteShare = 1 });
-        clients.Keep(1);
+        clients.KeepInFlight(1);
         cluster.Run(5_000);
         var other = new LoadConnection(cluster.Callers, 0);
         cluster.RunUntil(() => other.IsConnected, MeasuredMicros).ShouldBeTrue();
@@ -82,7 +82,7 @@ public sealed class LoadTests
     }
 
     [Fact]
-    public void A_read_may_not_show_a_write_that_was_followed_by_another()
+    public void A_read_must_not_return_an_overwritten_value()
     {
         var ledger = new WriteLedger();
         ledger.OnWritten("k", ledger.BeginWrite(), begunMicros: 0, nowMicros: 10);

@@ -92,7 +92,7 @@ public sealed class OverloadTests(ITestOutputHelper output)
     {
         using LoadedCluster cluster = Start(budget: 0);
         var clients = new LoadClients(cluster, Writes);
-        clients.Keep(concurrency);
+        clients.KeepInFlight(concurrency);
         cluster.Run(Second);
         return RateOf(Measure(cluster, clients));
     }

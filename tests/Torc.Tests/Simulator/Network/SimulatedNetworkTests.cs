@@ -9,7 +9,7 @@ public class SimulatedNetworkTests
 {
     private const int Client = 1;
     private const int Server = 2;
-    private static readonly NetworkOptions Rough = new()
+    private static readonly NetworkOptions Unreliable = new()
     {
         DelayMeanMicros = 5_000,
         SpikeChance = 0.1,
@@ -24,13 +24,13 @@ public class SimulatedNetworkTests
     [InlineData(3)]
     public void Bytes_arrive_in_order_through_delays_splits_and_flapping_links(ulong seed)
     {
-        var pair = new Pair(seed, Rough with { GiveUpMinMs = 100_000, GiveUpMaxMs = 100_000 });
+        var pair = new Pair(seed, Unreliable with { GiveUpMinMs = 100_000, GiveUpMaxMs = 100_000 });
         var random = new SeededRandom(seed);
         var sent = new StringBuilder();
         for (int step = 0; step < 500; step++)
         {
             sent.Append(step).Append(' ');
-            pair.Near.Send(Encoding.ASCII.GetBytes($"{step} "));
+            pair.ClientEnd.Send(Encoding.ASCII.GetBytes($"{step} "));
             pair.Queue.RunUntil(pair.Queue.NowMicros + random.Below(20_000));
             if (random.Chance(0.1))
                 pair.Network.Cut(Client, Server);
@@ -41,16 +41,16 @@ public class SimulatedNetworkTests
         pair.Queue.RunUntil(pair.Queue.NowMicros + 10_000_000);
 
         pair.AtServer.Text.ShouldBe(sent.ToString(), $"seed {seed}");
-        pair.Near.BytesUnderWay.ShouldBe(0);
+        pair.ClientEnd.BytesInFlight.ShouldBe(0);
     }
 
     [Fact]
     public void A_link_cut_one_way_lets_the_other_way_through()
     {
-        var pair = new Pair(1, Rough);
+        var pair = new Pair(1, Unreliable);
         pair.Network.Cut(Client, Server);
-        pair.Near.Send("lost?"u8);
-        pair.Far.Send("heard"u8);
+        pair.ClientEnd.Send("lost?"u8);
+        pair.ServerEnd.Send("heard"u8);
         pair.Queue.RunUntil(pair.Queue.NowMicros + 900_000);
 
         pair.AtServer.Text.ShouldBe("");
@@ -58,11 +58,11 @@ public class SimulatedNetworkTests
     }
 
     [Fact]
-    public void Both_ends_give_a_cut_connection_up_and_what_was_held_is_lost()
+    public void Both_ends_time_out_a_cut_connection_and_queued_data_is_lost()
     {
-        var pair = new Pair(1, Rough);
+        var pair = new Pair(1, Unreliable);
         pair.Network.Cut(Client, Server);
-        pair.Near.Send("lost"u8);
+        pair.ClientEnd.Send("lost"u8);
         pair.Queue.RunUntil(pair.Queue.NowMicros + 3_000_000);
         pair.Network.HealAll();
         pair.Queue.RunUntil(pair.Queue.NowMicros + 3_000_000);
@@ -74,11 +74,11 @@ public class SimulatedNetworkTests
     }
 
     [Fact]
-    public void Closing_delivers_what_was_sent_first()
+    public void Data_sent_before_a_close_is_delivered()
     {
-        var pair = new Pair(1, Rough);
-        pair.Near.Send("last words"u8);
-        pair.Near.Close();
+        var pair = new Pair(1, Unreliable);
+        pair.ClientEnd.Send("last words"u8);
+        pair.ClientEnd.Close();
         pair.Queue.RunUntil(pair.Queue.NowMicros + 1_000_000);
 
         pair.AtServer.Text.ShouldBe("last words");
@@ -89,22 +89,22 @@ public class SimulatedNetworkTests
     [Fact]
     public void A_peer_that_lost_power_is_noticed_by_writing_to_it()
     {
-        var pair = new Pair(1, Rough with { GiveUpMinMs = 50_000, GiveUpMaxMs = 60_000 });
-        pair.Far.Abandon();
+        var pair = new Pair(1, Unreliable with { GiveUpMinMs = 50_000, GiveUpMaxMs = 60_000 });
+        pair.ServerEnd.Abandon();
         pair.Queue.RunUntil(pair.Queue.NowMicros + 1_000_000);
-        pair.Near.IsOpen.ShouldBeTrue("half open");
+        pair.ClientEnd.IsOpen.ShouldBeTrue("half open");
 
-        pair.Near.Send("anyone?"u8);
+        pair.ClientEnd.Send("anyone?"u8);
         pair.Queue.RunUntil(pair.Queue.NowMicros + 1_000_000);
 
-        pair.Near.IsOpen.ShouldBeFalse();
+        pair.ClientEnd.IsOpen.ShouldBeFalse();
         pair.AtClient.Closed.ShouldBe(1);
     }
 
     [Fact]
-    public void A_connection_to_nobody_or_over_a_cut_link_fails()
+    public void Connecting_without_a_listener_or_over_a_cut_link_fails()
     {
-        var pair = new Pair(1, Rough);
+        var pair = new Pair(1, Unreliable);
         var outcomes = new List<ConnectionEnd?>();
         pair.Network.Connect(Client, 99, pair.AtClient, outcomes.Add);
         pair.Network.Cut(Server, Client);
@@ -115,7 +115,7 @@ public class SimulatedNetworkTests
     }
 
     [Fact]
-    public void The_same_seed_gives_the_same_hash_and_another_seed_another()
+    public void The_event_hash_is_determined_by_the_seed()
     {
         ulong[] hashes = [HashOf(1), HashOf(1), HashOf(2)];
         hashes[0].ShouldBe(hashes[1]);
@@ -124,9 +124,9 @@ public class SimulatedNetworkTests
 
     private static ulong HashOf(ulong seed)
     {
-        var pair = new Pair(seed, Rough);
+        var pair = new Pair(seed, Unreliable);
         for (int step = 0; step < 100; step++)
-            pair.Near.Send("abcdef"u8);
+            pair.ClientEnd.Send("abcdef"u8);
         pair.Queue.RunUntil(10_000_000);
         return pair.Queue.Hash;
     }
@@ -138,10 +138,10 @@ public class SimulatedNetworkTests
             Network = new SimulatedNetwork(Queue, new SeededRandom(seed), options);
             Network.Listen(Server, end =>
             {
-                Far = end;
+                ServerEnd = end;
                 return AtServer;
             });
-            Network.Connect(Client, Server, AtClient, end => Near = end!);
+            Network.Connect(Client, Server, AtClient, end => ClientEnd = end!);
             Queue.RunUntil(1_000_000);
         }
 
@@ -153,9 +153,9 @@ public class SimulatedNetworkTests
 
         public Recorder AtServer { get; } = new();
 
-        public ConnectionEnd Near { get; private set; } = null!;
+        public ConnectionEnd ClientEnd { get; private set; } = null!;
 
-        public ConnectionEnd Far { get; private set; } = null!;
+        public ConnectionEnd ServerEnd { get; private set; } = null!;
     }
 
     private sealed class Recorder : IConnectionHandler

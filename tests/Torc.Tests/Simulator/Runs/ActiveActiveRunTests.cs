@@ -8,7 +8,7 @@ public sealed class ActiveActiveRunTests
     private const int SeedsMax = 100;
 
     [Fact]
-    public void Sites_keep_their_guarantees_under_cuts_and_node_faults()
+    public void Data_centers_keep_their_guarantees_under_network_partitions_and_node_faults()
     {
         ActiveActiveResult result = ActiveActiveRun.Run(seed: 3);
 

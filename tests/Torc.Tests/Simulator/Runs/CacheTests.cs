@@ -17,7 +17,7 @@ public sealed class CacheTests
     [InlineData(1, 1)]
     [InlineData(2, 3)]
     [InlineData(3, 4)]
-    public void What_is_evicted_stays_so(ulong seed, int nodes)
+    public void Evicted_keys_do_not_reappear(ulong seed, int nodes)
     {
         var faults = new FaultOptions
         {
@@ -26,7 +26,7 @@ public sealed class CacheTests
             DurationMicrosMax = 6_000_000
         };
         RunSettings settings = CacheWorkload.Into(
-            new RunSettings { Nodes = nodes, Copies = Math.Min(nodes, 3), Shards = 1, Sloppy = false, Faults = faults },
+            new RunSettings { Nodes = nodes, Replicas = Math.Min(nodes, 3), Shards = 1, Sloppy = false, Faults = faults },
             new SeededRandom(seed));
         RunResult result = SimulationRun.Run(RunPlan.Of(seed, settings, DurationMicros));
         result.Violations.ShouldBeEmpty(RunReport.Violations(result));

@@ -22,26 +22,26 @@ public sealed class CleanStopTests
     [InlineData(1, Durability.EverySecond)]
     [InlineData(2, Durability.OperatingSystem)]
     [InlineData(3, Durability.Always)]
-    public void A_process_that_ended_cleanly_has_nothing_to_catch_up_with_before_it_counts(ulong seed, Durability durability)
+    public void A_cleanly_stopped_node_is_in_sync_without_catching_up(ulong seed, Durability durability)
     {
-        long completed = CompletedWithoutStops(seed, durability);
+        long baseline = InSyncEventsWithoutStops(seed, durability);
         RunResult stops = Run(seed, durability, FaultKind.Stop);
         stops.Faults[FaultKind.Stop].ShouldBeGreaterThan(StopsMin);
-        Completed(stops).ShouldBe(completed, "each replica must become in sync only once, when the cluster forms");
+        InSyncEvents(stops).ShouldBe(baseline, "each replica must become in sync only once, when the cluster forms");
     }
 
     /// <summary>The control case, which shows that the test above can fail.</summary>
     [Fact]
-    public void One_that_was_killed_has()
+    public void A_killed_node_has_to_catch_up()
     {
-        long completed = CompletedWithoutStops(1, Durability.EverySecond);
-        Completed(Run(1, Durability.EverySecond, FaultKind.Kill)).ShouldBeGreaterThan(completed);
+        long baseline = InSyncEventsWithoutStops(1, Durability.EverySecond);
+        InSyncEvents(Run(1, Durability.EverySecond, FaultKind.Kill)).ShouldBeGreaterThan(baseline);
     }
 
-    private static long CompletedWithoutStops(ulong seed, Durability durability) => Baselines.GetOrAdd(
-        (seed, durability), static run => Completed(Run(run.Seed, run.Durability, FaultKind.SlowLink)));
+    private static long InSyncEventsWithoutStops(ulong seed, Durability durability) => Baselines.GetOrAdd(
+        (seed, durability), static run => InSyncEvents(Run(run.Seed, run.Durability, FaultKind.SlowLink)));
 
-    private static long Completed(RunResult result) => result.NodeEvents[nameof(NodeEventKind.PartitionComplete)];
+    private static long InSyncEvents(RunResult result) => result.NodeEvents[nameof(NodeEventKind.PartitionComplete)];
 
     private static RunResult Run(ulong seed, Durability durability, FaultKind kind)
     {

@@ -118,8 +118,8 @@ public class DefectTests
     public static TheoryData<Defect> Defects =>
     [
         .. Enum.GetValues<Defect>()
-            .Where(defect => defect != Defect.None && !StagedDefectTests.Covers(defect) && !FailoverRun.Stages(defect))
-            .Where(defect => !FeedRuns.Stages(defect)),
+            .Where(defect => defect != Defect.None && !StagedDefectTests.Covers(defect) && !FailoverRun.Exercises(defect))
+            .Where(defect => !FeedRuns.Exercises(defect)),
     ];
 
     [Theory]
@@ -137,7 +137,7 @@ public class DefectTests
 
     [Theory]
     [MemberData(nameof(Defects))]
-    public void What_provokes_a_defect_breaks_nothing_without_it(Defect defect)
+    public void The_scenario_that_triggers_a_defect_passes_without_the_defect(Defect defect)
     {
         RunResult result = SimulationRun.Run(RunPlan.Draw(1, HarmlessMicros, defect) with { Defect = Defect.None });
 

@@ -13,13 +13,13 @@ public sealed class HotKeyRunTests
     private static readonly int Seeds = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? 60 : 1;
 
     [Fact]
-    public void Requests_that_travel_together_break_no_invariant()
+    public void Coalesced_requests_break_no_invariant()
     {
-        CoalescingCounts spared = default;
+        CoalescingCounts coalesced = default;
         for (ulong seed = 1; seed <= (ulong)Seeds; seed++)
         {
             RunSettings drawn = RunSettings.Draw(new SeededRandom(seed), changes: seed % 2 == 0, mayHaveHotKeys: false);
-            RunSettings settings = HotKeyDraws.Crowded(drawn, longer: 3) with { IsUpgraded = false, Node = drawn.Node with { HotKeys = HotKeyDraws.Always } };
+            RunSettings settings = HotKeyDraws.WithContention(drawn, factor: 3) with { IsUpgraded = false, Node = drawn.Node with { HotKeys = HotKeyDraws.Always } };
             settings = settings with
             {
                 Faults = settings.Faults with { IntervalMeanMicros = 700_000, DurationMicrosMax = 1_500_000 },
@@ -38,9 +38,9 @@ public sealed class HotKeyRunTests
             RunResult result = SimulationRun.Run(RunPlan.Of(seed, settings, durationMicros: 6_000_000));
 
             result.Violations.ShouldBeEmpty($"seed {seed}: {RunReport.Violations(result)}");
-            spared += result.Tamed;
+            coalesced += result.Coalesced;
         }
-        ((long[])[spared.Reads, spared.Writes, spared.Increments]).ShouldAllBe(static count => count > 0);
-        TestContext.Current.TestOutputHelper!.WriteLine($"{spared}");
+        ((long[])[coalesced.Reads, coalesced.Writes, coalesced.Increments]).ShouldAllBe(static count => count > 0);
+        TestContext.Current.TestOutputHelper!.WriteLine($"{coalesced}");
     }
 }

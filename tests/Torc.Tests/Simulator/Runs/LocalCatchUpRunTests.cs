@@ -26,8 +26,8 @@ public sealed class LocalCatchUpRunTests
         RunSettings settings = RunPlan.Draw(seed, 15 * Second, paging: false).Settings with
         {
             Nodes = nodes,
-            Copies = nodes,
-            DataCentres = 2,
+            Replicas = nodes,
+            DataCenters = 2,
             IsUpgraded = false,
             Changes = ChangeOptions.None,
             ReadLevel = writeLevel == ConsistencyLevel.Quorum ? writeLevel : ConsistencyLevel.LocalQuorum,

@@ -14,7 +14,7 @@ public class OrderedKeysTests
     [Theory]
     [InlineData(OrderedCommands.Changes)]
     [InlineData(OrderedCommands.All)]
-    public void While_nothing_fails_each_key_has_one_order(OrderedCommands commands)
+    public void Without_faults_every_key_is_linearizable(OrderedCommands commands)
     {
         RunResult result = Run(commands, Defect.None);
 
@@ -23,7 +23,7 @@ public class OrderedKeysTests
     }
 
     [Fact]
-    public void Changes_that_are_run_twice_have_none()
+    public void Updates_that_run_twice_violate_linearizability()
     {
         RunResult result = Run(OrderedCommands.Changes, Defect.ForwardRunTwice);
 
@@ -31,7 +31,7 @@ public class OrderedKeysTests
     }
 
     [Fact]
-    public void Clients_of_ordered_keys_come_on_top_of_what_a_seed_decides()
+    public void Adding_linearizability_clients_does_not_change_the_rest_of_the_plan_for_a_seed()
     {
         RunPlan without = RunPlan.Draw(3, DurationMicros, ordered: OrderedCommands.None), with = RunPlan.Draw(3, DurationMicros);
 

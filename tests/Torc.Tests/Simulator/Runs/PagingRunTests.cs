@@ -9,7 +9,7 @@ public sealed class PagingRunTests
     private const ulong SeedsMax = 30;
 
     [Fact]
-    public void Runs_that_page_exercise_every_part_of_paging_and_pass()
+    public void Runs_with_paged_collections_cover_every_paging_feature_and_pass()
     {
         var total = new PagingCoverage();
         for (ulong seed = 1; seed <= SeedsMax && !IsComplete(total); seed++)

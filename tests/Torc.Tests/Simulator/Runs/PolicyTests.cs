@@ -9,7 +9,7 @@ public sealed class PolicyTests
     private const long DurationMicros = 12_000_000;
 
     [Fact]
-    public void Registers_have_one_order_and_siblings_are_kept_under_every_pair_of_faults()
+    public void Linearizable_and_siblings_databases_keep_their_guarantees_under_every_pair_of_faults()
     {
         RunResult[] results = [.. Enumerable.Range(0, PolicyRuns.Pairs)
             .Select(static seed => SimulationRun.Run(RunPlan.Draw((ulong)seed, DurationMicros, policies: true)))];

@@ -16,7 +16,7 @@ public sealed class QueueRunTests
     /// reply, the sender either recovers the results from the replicas or cancels the envelope.
     /// </summary>
     [Fact]
-    public void Under_faults_settlements_both_cancel_envelopes_and_recover_their_results()
+    public void Under_faults_some_unanswered_envelopes_are_canceled_and_others_are_recovered()
     {
         RunResult result = SimulationRun.Run(RunPlan.Of(1, CommitProvocation.OfQueues(), durationMicros: 15_000_000));
 

@@ -22,10 +22,10 @@ public class RelayedRunTests(ITestOutputHelper output)
     [InlineData(4, 4, ConsistencyLevel.LocalQuorum)]
     [InlineData(5, 4, ConsistencyLevel.EachQuorum)]
     [InlineData(6, 4, ConsistencyLevel.Quorum)]
-    public void A_cluster_of_two_data_centres_under_faults_keeps_its_promises(ulong seed, int copies, ConsistencyLevel level)
+    public void Two_data_centers_keep_all_invariants_under_faults(ulong seed, int replicas, ConsistencyLevel level)
     {
         RunPlan drawn = RunPlan.Draw(seed, DurationMicros);
-        RunSettings settings = Settings(drawn, copies, level, relays: true);
+        RunSettings settings = Settings(drawn, replicas, level, relays: true);
         RunResult result = SimulationRun.Run(drawn with
         {
             Settings = settings,
@@ -38,7 +38,7 @@ public class RelayedRunTests(ITestOutputHelper output)
     [Theory]
     [InlineData(ConsistencyLevel.LocalQuorum)]
     [InlineData(ConsistencyLevel.EachQuorum)]
-    public void Fewer_bytes_cross(ConsistencyLevel level)
+    public void Relays_reduce_the_traffic_between_data_centers(ConsistencyLevel level)
     {
         (long relayed, long done) = BytesOf(level, relays: true);
         (long direct, long doneDirectly) = BytesOf(level, relays: false);
@@ -68,14 +68,14 @@ public class RelayedRunTests(ITestOutputHelper output)
         };
         RunResult result = SimulationRun.Run(drawn with { Settings = settings, Faults = ImmutableArray<Fault>.Empty, Clients = [.. Enumerable.Range(0, 8)] });
         result.Violations.ShouldBeEmpty(RunReport.Violations(result));
-        return (result.BytesAcross, result.Operations[Torc.Simulator.Checkers.OperationOutcome.Done]);
+        return (result.CrossSiteBytes, result.Operations[Torc.Simulator.Checkers.OperationOutcome.Done]);
     }
 
-    private static RunSettings Settings(RunPlan drawn, int copies, ConsistencyLevel level, bool relays) => drawn.Settings with
+    private static RunSettings Settings(RunPlan drawn, int replicas, ConsistencyLevel level, bool relays) => drawn.Settings with
     {
         Nodes = 6,
-        DataCentres = 2,
-        Copies = copies,
+        DataCenters = 2,
+        Replicas = replicas,
         ReadLevel = level,
         WriteLevel = level,
         Node = drawn.Settings.Node with { RelaysWrites = relays },

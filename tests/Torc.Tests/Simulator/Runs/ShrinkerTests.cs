@@ -9,7 +9,7 @@ public class ShrinkerTests
     private const long DurationMicros = 60_000_000;
 
     [Fact]
-    public void What_does_not_matter_is_left_out()
+    public void Irrelevant_faults_clients_and_operations_are_removed()
     {
         RunPlan plan = Enumerable.Range(1, 100).Select(seed => RunPlan.Draw((ulong)seed, DurationMicros)).First(drawn => drawn.Faults.Length > 20);
         int first = plan.Faults[3].Number, second = plan.Faults[11].Number;
@@ -33,7 +33,7 @@ public class ShrinkerTests
     }
 
     [Fact]
-    public void Another_violation_than_the_first_does_not_count()
+    public void A_smaller_plan_that_violates_a_different_invariant_is_rejected()
     {
         RunPlan plan = RunPlan.Draw(2, DurationMicros);
 
@@ -44,7 +44,7 @@ public class ShrinkerTests
     }
 
     [Fact]
-    public void It_stops_when_told()
+    public void Shrinking_stops_when_its_callback_returns_false()
     {
         RunPlan plan = RunPlan.Draw(2, DurationMicros);
         int runs = 0;

@@ -25,7 +25,7 @@ public class SimulationRunTests
     [InlineData(4)]
     [InlineData(16)]
     [InlineData(20)]
-    public void A_cluster_under_faults_keeps_its_promises(ulong seed)
+    public void A_cluster_keeps_all_invariants_under_faults(ulong seed)
     {
         RunResult result = SimulationRun.Run(RunPlan.Draw(seed, ShortMicros));
 
@@ -38,7 +38,7 @@ public class SimulationRunTests
     [InlineData(28)]
     [InlineData(47)]
     [InlineData(80)]
-    public void A_cluster_that_changes_under_faults_keeps_its_promises(ulong seed)
+    public void A_cluster_keeps_all_invariants_during_topology_changes_and_faults(ulong seed)
     {
         RunPlan plan = RunPlan.Draw(seed, ChangingMicros, changes: true);
         RunResult result = SimulationRun.Run(plan);

@@ -10,7 +10,7 @@ namespace Torc.Tests.Simulator.Runs;
 public sealed class SlowReplicaTests(ITestOutputHelper output)
 {
     private const long DurationMicros = 25_000_000;
-    private const long NoticedMicros = 6_000_000;
+    private const long WarmUpMicros = 6_000_000;
     private const long SlowMicros = 200_000;
 
     private static readonly RunSettings Healthy = new()
@@ -27,7 +27,7 @@ public sealed class SlowReplicaTests(ITestOutputHelper output)
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
-    public void It_adds_at_most_a_fifth_to_the_99th_percentile_of_quorum_operations(int slow)
+    public void A_slow_replica_adds_at_most_20_percent_to_the_p99_of_quorum_operations(int slow)
     {
         var extra = new long[Healthy.Nodes];
         extra[slow] = SlowMicros;
@@ -39,20 +39,20 @@ public sealed class SlowReplicaTests(ITestOutputHelper output)
     /// <summary>Pools three seeds, because the ratio from a single run varies by about 0.02.</summary>
     private static long Percentile99(RunSettings settings)
     {
-        long[] answers = [.. ((ulong[])[1, 2, 3]).SelectMany(seed => Latencies(settings, seed)).Order()];
-        return answers[answers.Length * 99 / 100];
+        long[] latencies = [.. ((ulong[])[1, 2, 3]).SelectMany(seed => Latencies(settings, seed)).Order()];
+        return latencies[latencies.Length * 99 / 100];
     }
 
     private static long[] Latencies(RunSettings settings, ulong seed)
     {
         RunResult result = SimulationRun.Run(RunPlan.Of(seed, settings, DurationMicros) with { Faults = [] });
         result.Violations.ShouldBeEmpty(RunReport.Violations(result));
-        long[] answers =
+        long[] latencies =
         [
-            .. result.Answers.Where(static answer => answer.AtMicros is > NoticedMicros and < DurationMicros)
+            .. result.Latencies.Where(static answer => answer.AtMicros is > WarmUpMicros and < DurationMicros)
                 .Select(static answer => answer.Micros),
         ];
-        answers.Length.ShouldBeGreaterThan(5_000);
-        return answers;
+        latencies.Length.ShouldBeGreaterThan(5_000);
+        return latencies;
     }
 }

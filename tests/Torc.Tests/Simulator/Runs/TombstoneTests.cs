@@ -15,27 +15,27 @@ public sealed class TombstoneTests
     private static readonly RunSettings Deleting = new()
     {
         Workload = new WorkloadOptions { Clients = 6, PauseMeanMicros = 15_000, Keys = 6, KeyLifeMicros = 4_000_000, DeleteWeight = 6, ExpireWeight = 4 },
-        Node = new() { TracesPromises = true, TombstoneAgeMs = 400, RepairIntervalMs = 50 },
+        Node = new() { TracesWrites = true, TombstoneAgeMs = 400, RepairIntervalMs = 50 },
         Faults = new FaultOptions { Kinds = [], IntervalMeanMicros = 60_000_000 },
     };
 
     private static readonly FaultKind[] Failures = [FaultKind.Kill, FaultKind.Wipe, FaultKind.FlipBits, FaultKind.Pause, FaultKind.CutBothWays];
 
     [Fact]
-    public void They_are_collected_while_all_nodes_are_up() => Run(Deleting, 1, faults: false).ShouldBeGreaterThan(20);
+    public void Tombstones_are_collected_while_all_nodes_are_up() => Run(Deleting, 1, faults: false).ShouldBeGreaterThan(20);
 
     [Fact]
-    public void One_replica_needs_nobody() => Run(Deleting with { Nodes = 1, Copies = 1 }, 2, faults: false).ShouldBeGreaterThan(10);
+    public void A_single_replica_collects_tombstones_by_itself() => Run(Deleting with { Nodes = 1, Replicas = 1 }, 2, faults: false).ShouldBeGreaterThan(10);
 
     [Theory]
     [InlineData(3)]
     [InlineData(4)]
-    public void They_are_collected_between_failures(ulong seed) => Run(Deleting, seed, faults: true).ShouldBeGreaterThan(0);
+    public void Tombstones_are_collected_between_failures(ulong seed) => Run(Deleting, seed, faults: true).ShouldBeGreaterThan(0);
 
     [Theory]
     [InlineData(5)]
     [InlineData(6)]
-    public void Hints_are_no_way_back(ulong seed) => Run(Deleting with { Nodes = 5, Sloppy = true }, seed, faults: true).ShouldBeGreaterThan(0);
+    public void Hinted_handoff_does_not_resurrect_deleted_keys(ulong seed) => Run(Deleting with { Nodes = 5, Sloppy = true }, seed, faults: true).ShouldBeGreaterThan(0);
 
     /// <summary>Runs a simulation, and returns how many times a replica collected tombstones.</summary>
     private static long Run(RunSettings settings, ulong seed, bool faults)

@@ -32,7 +32,7 @@ public sealed class UnreadableOnceTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void Replicas_agree_afterwards(ulong seed)
+    public void Replicas_converge_after_transient_read_errors(ulong seed)
     {
         RunResult result = SimulationRun.Run(RunPlan.Of(seed, Settings, DurationMicros));
         result.Violations.ShouldBeEmpty(RunReport.Violations(result));

@@ -16,13 +16,13 @@ public sealed class WrongClockRunTests
     [InlineData(0, HourMs)]
     [InlineData(1, HourMs)]
     [InlineData(2, -HourMs)]
-    public void Keys_end_when_they_should(int node, long errorMs)
+    public void Keys_expire_on_time_despite_one_wrong_clock(int node, long errorMs)
     {
         var errors = new long[3];
         errors[node] = errorMs;
         var settings = new RunSettings { WrongClocksMs = [.. errors], Workload = new WorkloadOptions { ExpireWeight = 10, PauseMeanMicros = 10_000 } };
         RunResult result = SimulationRun.Run(RunPlan.Of(7, settings, DurationMicros) with { Faults = [] });
         result.Violations.ShouldBeEmpty(RunReport.Violations(result));
-        result.Answers.Count.ShouldBeGreaterThan(500);
+        result.Latencies.Count.ShouldBeGreaterThan(500);
     }
 }

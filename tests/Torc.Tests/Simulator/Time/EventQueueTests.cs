@@ -6,7 +6,7 @@ namespace Torc.Tests.Simulator.Time;
 public class EventQueueTests
 {
     [Fact]
-    public void Events_run_by_time_and_then_by_the_order_they_were_scheduled_in()
+    public void Events_run_in_time_order_and_ties_run_in_scheduling_order()
     {
         var queue = new EventQueue();
         var ran = new List<string>();
@@ -26,7 +26,7 @@ public class EventQueueTests
     }
 
     [Fact]
-    public void Later_events_wait_and_cancelled_ones_never_run()
+    public void Future_events_wait_and_canceled_events_never_run()
     {
         var queue = new EventQueue();
         int ran = 0;
@@ -42,7 +42,7 @@ public class EventQueueTests
     }
 
     [Fact]
-    public void The_hash_tells_runs_apart_that_differ_in_time_label_order_or_observation()
+    public void The_hash_distinguishes_runs_that_differ_in_time_label_order_or_observation()
     {
         ulong[] hashes =
         [
@@ -56,7 +56,7 @@ public class EventQueueTests
     }
 
     [Fact]
-    public void A_drifting_clock_jumps_and_is_corrected_without_moving_the_monotonic_one_back()
+    public void Wall_clock_jumps_and_corrections_do_not_move_the_monotonic_clock()
     {
         var queue = new EventQueue();
         var clock = new NodeClock(queue, epochWallMs: 1_000_000);

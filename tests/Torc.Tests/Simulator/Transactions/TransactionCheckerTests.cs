@@ -14,7 +14,7 @@ public sealed class TransactionCheckerTests
     private readonly History _history = new(3, 0);
 
     [Fact]
-    public void Whole_units_have_an_order()
+    public void A_serializable_history_is_accepted()
     {
         Done(0, 10, "INCRBY a -3;INCRBY b 3", "-3;3");
         Done(5, 15, Read, "-;-;-");
@@ -22,25 +22,25 @@ public sealed class TransactionCheckerTests
         Done(31, 32, "EXPECT a -3;EXPECT c -;SET a -4;SET c 1", TransactionModel.Aborted);
         Done(40, 50, Read, "-4;3;1");
 
-        Judge().ShouldBeEmpty();
+        FindViolations().ShouldBeEmpty();
     }
 
     [Fact]
-    public void A_sum_that_is_wrong_has_none()
+    public void A_partially_applied_transaction_is_a_violation()
     {
         Done(0, 10, "INCRBY a -3;INCRBY b 3", "-3;3");
         Done(20, 30, Read, "-3;-;-");
 
-        Judge().ShouldHaveSingleItem().Key.ShouldBe(Group);
+        FindViolations().ShouldHaveSingleItem().Key.ShouldBe(Group);
     }
 
     [Fact]
-    public void A_watched_key_that_was_changed_has_none()
+    public void Committing_after_a_watched_key_has_changed_is_a_violation()
     {
         Done(0, 10, "INCRBY a -3;INCRBY b 3", "-3;3");
         Done(20, 30, "EXPECT a -;EXPECT b -;SET a -1;SET b 1", "OK;OK");
 
-        Judge().ShouldHaveSingleItem();
+        FindViolations().ShouldHaveSingleItem();
     }
 
     [Theory]
@@ -53,7 +53,7 @@ public sealed class TransactionCheckerTests
         Add(10, "INCRBY a -3;INCRBY b 3");
         Done(20, 30, Read, seen);
 
-        Judge().Length.ShouldBe(violations);
+        FindViolations().Length.ShouldBe(violations);
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class TransactionCheckerTests
         Done(10, 20, Read, "-3;-;-");
         Done(50, 60, Read, "-3;3;-");
 
-        Judge().ShouldHaveSingleItem();
+        FindViolations().ShouldHaveSingleItem();
     }
 
     [Theory]
@@ -77,10 +77,10 @@ public sealed class TransactionCheckerTests
         Add(10, "RPOPLPUSH p q");
         Done(20, 30, "LRANGE p 0 -1;LRANGE q 0 -1", seen);
 
-        Judge().Length.ShouldBe(violations);
+        FindViolations().Length.ShouldBe(violations);
     }
 
-    private Violation[] Judge() => [.. new TransactionChecker(static (_, _) => long.MaxValue).Check(_history)];
+    private Violation[] FindViolations() => [.. new TransactionChecker(static (_, _) => long.MaxValue).Check(_history)];
 
     private Operation Add(long fromMicros, string commands) => _history.Invoke(new Operation
     {
@@ -94,8 +94,8 @@ public sealed class TransactionCheckerTests
 
     private void Done(long fromMicros, long untilMicros, string commands, string answer)
     {
-        Operation unit = Add(fromMicros, commands);
-        unit.Answer = answer;
-        History.Complete(unit, OperationOutcome.Done, untilMicros);
+        Operation transaction = Add(fromMicros, commands);
+        transaction.Answer = answer;
+        History.Complete(transaction, OperationOutcome.Done, untilMicros);
     }
 }

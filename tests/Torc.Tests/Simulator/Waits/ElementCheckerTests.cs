@@ -8,36 +8,36 @@ public sealed class ElementCheckerTests
     private readonly List<ListCall> _calls = [];
 
     [Fact]
-    public void Each_element_is_taken_or_there()
+    public void A_history_in_which_each_element_is_popped_or_still_listed_is_accepted()
     {
         Push("a", "q");
         Push("b", "q");
-        Take("a", "q", "r");
+        Pop("a", "q", "r");
 
         Check(("q", ["b"]), ("r", [])).ShouldBeEmpty();
     }
 
     [Fact]
-    public void None_is_taken_twice()
+    public void An_element_that_is_popped_twice_is_a_violation()
     {
         Push("a", "q");
-        Take("a", "q");
-        Take("a", "q");
+        Pop("a", "q");
+        Pop("a", "q");
 
         Check(("q", [])).ShouldHaveSingleItem().What.ShouldContain("was taken before");
     }
 
     [Fact]
-    public void None_is_there_that_was_taken()
+    public void A_popped_element_that_is_still_listed_is_a_violation()
     {
         Push("a", "q");
-        Take("a", "q");
+        Pop("a", "q");
 
         Check(("q", ["a"])).ShouldHaveSingleItem();
     }
 
     [Fact]
-    public void Each_that_is_gone_has_a_client_that_may_have_taken_it()
+    public void Each_missing_element_needs_its_own_pop_with_unknown_outcome()
     {
         Push("a", "q");
         Push("b", "r");
@@ -48,11 +48,11 @@ public sealed class ElementCheckerTests
         Check(("q", []), ("r", [])).ShouldBeEmpty();
     }
 
-    private Violation[] Check(params (string List, string[] Elements)[] left) =>
-        [.. ElementChecker.Check(_calls, left.ToDictionary(static list => list.List, static list => list.Elements))];
+    private Violation[] Check(params (string List, string[] Elements)[] remaining) =>
+        [.. ElementChecker.Check(_calls, remaining.ToDictionary(static list => list.List, static list => list.Elements))];
 
     private void Push(string element, string list) => _calls.Add(new ListCall(0, [list], 0) { Pushed = element, Outcome = OperationOutcome.Done });
 
-    private void Take(string element, params string[] lists) =>
+    private void Pop(string element, params string[] lists) =>
         _calls.Add(new ListCall(0, lists, 0) { Taken = (lists[0], element), Outcome = OperationOutcome.Done });
 }

@@ -30,7 +30,7 @@ public sealed class FormTests
     [InlineData("interval", "2 days 00:00:01", "00000000000F42400000000200000000")]
     [InlineData("text[]", "{}", "000000000000000000000019")]
     [InlineData("int2[]", "{7,NULL}", "0000000100000001000000150000000200000001000000020007FFFFFFFF")]
-    public void A_value_has_its_binary_form(string name, string text, string binary)
+    public void A_value_survives_a_round_trip_through_its_binary_format(string name, string text, string binary)
     {
         SqlType type = SqlType.Named(name);
         using var written = new ByteWriter();
@@ -42,10 +42,10 @@ public sealed class FormTests
     }
 
     [Fact]
-    public void Any_bytes_are_a_value_or_an_error_of_SQL()
+    public void Arbitrary_bytes_decode_to_a_value_or_raise_a_SQL_error()
     {
         var random = new Random(1);
-        foreach (SqlType type in SqlType.Plain)
+        foreach (SqlType type in SqlType.Scalars)
         {
             foreach (int length in new[] { 0, 1, 2, 4, 8, 10, 16 })
             {
@@ -61,7 +61,7 @@ public sealed class FormTests
     [InlineData("delimiter=| null=nil")]
     [InlineData("format=csv")]
     [InlineData("format=csv quote=' escape=\\ delimiter=; null=nil")]
-    public void What_COPY_writes_it_reads_byte_by_byte(string options)
+    public void COPY_output_can_be_read_back_one_byte_at_a_time(string options)
     {
         string?[][] rows = [[null, ""], ["nil2", "\\N"], ["a,b;c|d\te", "\"'\\"], ["line\r\nend\n", "\\."], ["\\", "grüße"]];
 
@@ -71,14 +71,14 @@ public sealed class FormTests
     [Theory]
     [InlineData("format=text", "\\101\\x42\\q\t\\N\r\n\\.\nnot read", "ABq|null")]
     [InlineData("format=csv header=true", "x,y\r\na\"b,\"c,\"\"\"\"", "ab,c|\"")]
-    public void COPY_reads_what_others_write(string options, string text, string row) =>
+    public void COPY_reads_escapes_and_quoting_that_other_programs_write(string options, string text, string row) =>
         string.Join('|', Read(options, text).Single().Select(static field => field ?? "null")).ShouldBe(row);
 
     [Theory]
     [InlineData("a\n", "missing data")]
     [InlineData("a,b,\n", "extra data")]
     [InlineData("a,\"b\n", "unterminated")]
-    public void COPY_refuses_a_line_of_another_shape(string text, string error) =>
+    public void COPY_refuses_a_malformed_line(string text, string error) =>
         Should.Throw<SqlException>(() => Read("format=csv", text)).Message.ShouldStartWith(error);
 
     private static CopyFormat Format(string options) => CopyFormat.Of(
@@ -90,7 +90,7 @@ public sealed class FormTests
         List<string?[]> rows = [];
         var reader = new CopyReader(Format(options), 2, rows.Add);
         foreach (byte next in Encoding.UTF8.GetBytes(text))
-            reader.Take([next]);
+            reader.Feed([next]);
         reader.Finish();
         return rows;
     }

@@ -10,23 +10,23 @@ namespace Torc.Tests.Sql.Wire;
 /// Drives a PostgreSQL protocol session in memory, by default on a store without tables. It renders each reply message
 /// as its type letter with selected fields, for example "T D(1) C(SELECT 1) Z(I)".
 /// </summary>
-internal sealed class PostgresTalk : ISqlHost, IPostgresClient, IDisposable
+internal sealed class PostgresTestClient : ISqlHost, IPostgresClient, IDisposable
 {
     private readonly PostgresSession _session;
     private readonly List<byte> _sent = [];
 
-    public PostgresTalk(params string[] settings)
+    public PostgresTestClient(params string[] settings)
     {
         _session = new PostgresSession(this, this);
-        _session.Open((Startup)Opening.Parse(Fields([3 << 16, "user", "ann", .. settings, ""])), new CancelRequest(1, 2));
-        Greeting = Say();
+        _session.Open((Startup)StartupPacket.Parse(Fields([3 << 16, "user", "ann", .. settings, ""])), new CancelRequest(1, 2));
+        Greeting = Exchange();
     }
 
     public string Greeting { get; }
 
-    public bool IsOver { get; private set; }
+    public bool IsClosed { get; private set; }
 
-    public int PieceBytesMax { get; private set; }
+    public int LargestSendBytes { get; private set; }
 
     public SqlLimits Limits { get; init; } = new();
 
@@ -46,22 +46,22 @@ internal sealed class PostgresTalk : ISqlHost, IPostgresClient, IDisposable
     public static byte[] Message(char kind, params object[] fields) => [(byte)kind, .. Fields([Fields(fields).Length + 4]), .. Fields(fields)];
 
     /// <summary>Delivers each byte array as a separate read, and returns the rendered replies.</summary>
-    public string Say(params byte[][] pieces)
+    public string Exchange(params byte[][] pieces)
     {
         foreach (byte[] piece in pieces)
-            IsOver |= !_session.Receive(piece);
+            IsClosed |= !_session.Receive(piece);
         List<string> words = [];
         for (Span<byte> rest = _sent.ToArray(); !rest.IsEmpty;)
         {
             int end = 1 + BinaryPrimitives.ReadInt32BigEndian(rest[1..]);
-            words.Add((char)rest[0] + Shown((char)rest[0], rest[5..end]));
+            words.Add((char)rest[0] + FormatFields((char)rest[0], rest[5..end]));
             rest = rest[end..];
         }
         _sent.Clear();
         return string.Join(' ', words);
     }
 
-    public string Query(string text) => Say(Message('Q', text));
+    public string Query(string text) => Exchange(Message('Q', text));
 
     public RespValue[] Call(ReadOnlySpan<byte> commands, int count)
     {
@@ -80,7 +80,7 @@ internal sealed class PostgresTalk : ISqlHost, IPostgresClient, IDisposable
 
     public void Send(ReadOnlyMemory<byte> bytes)
     {
-        PieceBytesMax = Math.Max(PieceBytesMax, bytes.Length);
+        LargestSendBytes = Math.Max(LargestSendBytes, bytes.Length);
         _sent.AddRange(bytes.Span);
     }
 
@@ -88,7 +88,7 @@ internal sealed class PostgresTalk : ISqlHost, IPostgresClient, IDisposable
     {
     }
 
-    public void Rest()
+    public void MarkIdle()
     {
     }
 
@@ -103,7 +103,7 @@ internal sealed class PostgresTalk : ISqlHost, IPostgresClient, IDisposable
         _ => (byte[])field,
     })];
 
-    private static string Shown(char kind, ReadOnlySpan<byte> body)
+    private static string FormatFields(char kind, ReadOnlySpan<byte> body)
     {
         string[] texts = Encoding.UTF8.GetString(body).Split('\0');
         return kind switch
@@ -119,10 +119,10 @@ internal sealed class PostgresTalk : ISqlHost, IPostgresClient, IDisposable
     private static string[] Values(char kind, MessageReader reader)
     {
         string[] values = new string[reader.Count()];
-        for (int place = 0; place < values.Length; place++)
+        for (int index = 0; index < values.Length; index++)
         {
             int number = reader.Int32();
-            values[place] = kind == 't' ? $"{number}" : number < 0 ? "null"
+            values[index] = kind == 't' ? $"{number}" : number < 0 ? "null"
                 : reader.Take(number) is var bytes && bytes is [0, ..] ? Convert.ToHexString(bytes)
                 : Encoding.UTF8.GetString(bytes);
         }

@@ -3,7 +3,7 @@ using Torc.Storage.Directory;
 
 namespace Torc.Tests.Storage.Directory;
 
-public sealed unsafe class DirectoryApproachTests
+public sealed unsafe class DirectoryPrefetchTests
 {
     [Theory]
     [InlineData(0)]
@@ -11,32 +11,32 @@ public sealed unsafe class DirectoryApproachTests
     [InlineData(60)]
     [InlineData(3_000)]
     [InlineData(200_000)]
-    public void The_way_ends_where_a_lookup_does(int keys)
+    public void A_prefetch_finds_the_same_entry_as_a_lookup(int keys)
     {
         const ulong seed = 21;
         var random = new SeededRandom(seed);
-        var twin = new DirectoryTwin();
+        var model = new DirectoryModel();
         using var arena = new BucketArena(1 << 30);
-        using var directory = new KeyDirectory(arena, twin);
+        using var directory = new KeyDirectory(arena, model);
         for (int key = 0; key < keys; key++)
-            KeyDirectoryTests.InsertNew(directory, twin, random, random.Next());
-        foreach (long address in twin.Addresses)
-            ShouldEndLikeALookup(directory, arena, twin.HashOf(address), $"seed {seed}, {keys} keys");
+            KeyDirectoryTests.InsertNew(directory, model, random, random.Next());
+        foreach (long address in model.Addresses)
+            ShouldMatchLookup(directory, arena, model.HashOf(address), $"seed {seed}, {keys} keys");
         for (int absent = 0; absent < 1_000; absent++)
-            ShouldEndLikeALookup(directory, arena, random.Next(), $"seed {seed}, {keys} keys");
+            ShouldMatchLookup(directory, arena, random.Next(), $"seed {seed}, {keys} keys");
     }
 
-    private static void ShouldEndLikeALookup(KeyDirectory directory, BucketArena arena, ulong hash, string context)
+    private static void ShouldMatchLookup(KeyDirectory directory, BucketArena arena, ulong hash, string context)
     {
-        bool isExpected = directory.TryGuess(hash, out long expected, out _);
-        DirectoryPrefetch way = default;
-        directory.Approach(hash, ref way);
+        bool isExpected = directory.TryFindFirst(hash, out long expected, out _);
+        DirectoryPrefetch prefetch = default;
+        directory.BeginPrefetch(hash, ref prefetch);
         bool isFound = false;
         ulong* found = null;
-        while (way.IsUnderWay)
+        while (prefetch.IsActive)
         {
             isFound.ShouldBeFalse(context); // A prefetch must stop at its first match.
-            isFound = way.Advance(arena, out found);
+            isFound = prefetch.Advance(arena, out found);
         }
         isFound.ShouldBe(isExpected, context);
         if (isExpected)

@@ -7,24 +7,24 @@ namespace Torc.Tests.Storage.Directory;
 /// A naive reference model of a key directory, the index from key hashes to log addresses. It also stands in for the
 /// log by returning the hash of the record at an address, unless that record is cold (only on disk).
 /// </summary>
-internal sealed class DirectoryTwin : IHashSource
+internal sealed class DirectoryModel : IHashSource
 {
     private readonly Dictionary<long, ulong> _hashes = [];
     private readonly List<long> _addresses = [];
-    private readonly Dictionary<long, int> _places = [];
+    private readonly Dictionary<long, int> _indexes = [];
 
     public int Count => _addresses.Count;
 
     /// <summary>Decides which records are not in memory. By default, all records are in memory.</summary>
     public Func<long, bool> IsCold { get; set; } = _ => false;
 
-    public long Asked { get; private set; }
+    public long HashLookups { get; private set; }
 
     public IReadOnlyList<long> Addresses => _addresses;
 
     public bool TryHashOf(long address, out ulong hash)
     {
-        Asked++;
+        HashLookups++;
         hash = 0;
         return !IsCold(address) && _hashes.TryGetValue(address, out hash);
     }
@@ -36,18 +36,18 @@ internal sealed class DirectoryTwin : IHashSource
     public void Add(ulong hash, long address)
     {
         _hashes.Add(address, hash);
-        _places.Add(address, _addresses.Count);
+        _indexes.Add(address, _addresses.Count);
         _addresses.Add(address);
     }
 
     public void Remove(long address)
     {
-        int place = _places[address];
+        int index = _indexes[address];
         long last = _addresses[^1];
-        _addresses[place] = last;
-        _places[last] = place;
+        _addresses[index] = last;
+        _indexes[last] = index;
         _addresses.RemoveAt(_addresses.Count - 1);
-        _places.Remove(address);
+        _indexes.Remove(address);
         _hashes.Remove(address);
     }
 
@@ -71,7 +71,7 @@ internal sealed class DirectoryTwin : IHashSource
         foreach (long address in _addresses)
         {
             directory.Contains(_hashes[address], address).ShouldBeTrue(context);
-            CandidatesHave(directory, _hashes[address], address).ShouldBeTrue(context);
+            IsCandidate(directory, _hashes[address], address).ShouldBeTrue(context);
         }
         var seen = new SetSink([]);
         directory.Scan(0, int.MaxValue, ref seen).ShouldBe(0UL, context);
@@ -79,7 +79,7 @@ internal sealed class DirectoryTwin : IHashSource
         seen.Addresses.SetEquals(_addresses).ShouldBeTrue(context);
     }
 
-    public static bool CandidatesHave(KeyDirectory directory, ulong hash, long address)
+    public static bool IsCandidate(KeyDirectory directory, ulong hash, long address)
     {
         foreach (long candidate in directory.Candidates(hash))
         {

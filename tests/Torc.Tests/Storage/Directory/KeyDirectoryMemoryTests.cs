@@ -12,7 +12,7 @@ public sealed class KeyDirectoryMemoryTests
     private const double BytesPerKeyMax = 14;
 
     [Fact]
-    public void A_million_keys_over_64_directories_stay_within_the_bytes_a_key()
+    public void A_million_keys_in_64_directories_stay_within_the_memory_target_per_key()
     {
         const ulong seed = 21;
         var random = new SeededRandom(seed);
@@ -32,7 +32,7 @@ public sealed class KeyDirectoryMemoryTests
     }
 
     [Fact]
-    public void A_million_keys_in_one_directory_stay_within_the_bytes_a_key()
+    public void A_million_keys_in_one_directory_stay_within_the_memory_target_per_key()
     {
         const ulong seed = 22;
         var random = new SeededRandom(seed);
@@ -69,7 +69,7 @@ public sealed class KeyDirectoryMemoryTests
     }
 
     [Fact]
-    public void Skewed_hashes_cost_little_more_than_even_ones()
+    public void Skewed_hashes_use_a_bounded_amount_of_memory_per_key()
     {
         const ulong seed = 24;
         var random = new SeededRandom(seed);
@@ -101,7 +101,7 @@ public sealed class KeyDirectoryMemoryTests
         Exercise(directory, hashes, 0, 20_000); // Warm up the JIT compiler and map the arena's first chunks.
         int from = 20_000;
         long found = 0;
-        Allocations.Least(() =>
+        Allocations.MinBytes(() =>
         {
             found += Exercise(directory, hashes, from, from + 20_000);
             from += 20_000;

@@ -10,7 +10,7 @@ public sealed class KeyDirectoryScanTests
     {
         for (ulong seed = 1; seed <= 5; seed++)
         {
-            (KeyDirectory directory, DirectoryTwin twin, BucketArena arena) = Filled(seed, keys: 20_000);
+            (KeyDirectory directory, DirectoryModel model, BucketArena arena) = Filled(seed, keys: 20_000);
             var random = new SeededRandom(seed).Fork("budgets");
             ulong from = 0;
             int total = 0;
@@ -21,23 +21,23 @@ public sealed class KeyDirectoryScanTests
                 ulong end = directory.Scan(from, budget, ref sink);
                 (end == 0 || end > from).ShouldBeTrue($"seed {seed}: the scan went back");
                 sink.Visits.ShouldBeLessThan(budget + 120, $"seed {seed}");
-                var expected = twin.Addresses.Where(address => InRange(twin.HashOf(address), from, end)).ToHashSet();
+                var expected = model.Addresses.Where(address => InRange(model.HashOf(address), from, end)).ToHashSet();
                 sink.Addresses.SetEquals(expected).ShouldBeTrue($"seed {seed}, from {from:x}, end {end:x}");
                 sink.Visits.ShouldBe(expected.Count);
                 total += sink.Visits;
                 from = end;
             } while (from != 0);
-            total.ShouldBe(twin.Count, $"seed {seed}");
+            total.ShouldBe(model.Count, $"seed {seed}");
             directory.Dispose();
             arena.Dispose();
         }
     }
 
     [Fact]
-    public void A_bounded_range_visits_what_may_be_in_it_and_ends_there()
+    public void A_bounded_scan_visits_all_entries_in_its_range_and_stops_at_its_end()
     {
         const ulong seed = 6;
-        (KeyDirectory directory, DirectoryTwin twin, BucketArena arena) = Filled(seed, keys: 20_000);
+        (KeyDirectory directory, DirectoryModel model, BucketArena arena) = Filled(seed, keys: 20_000);
         var random = new SeededRandom(seed).Fork("ranges");
         for (int round = 0; round < 200; round++)
         {
@@ -48,15 +48,15 @@ public sealed class KeyDirectoryScanTests
             var sink = new SetSink([]);
             directory.Scan(from, end, int.MaxValue, ref sink).ShouldBe(end);
             string context = $"seed {seed}, round {round}, from {from:x}, end {end:x}";
-            foreach (long address in twin.Addresses)
+            foreach (long address in model.Addresses)
             {
-                if (InRange(twin.HashOf(address), from, end))
+                if (InRange(model.HashOf(address), from, end))
                     sink.Addresses.Contains(address).ShouldBeTrue(context);
             }
             // An entry stores only part of its hash, so the scan may include entries up to 2^40 outside the range.
             foreach (long address in sink.Addresses)
                 InRange(
-                    twin.HashOf(address), from - Math.Min(from, 1UL << 40),
+                    model.HashOf(address), from - Math.Min(from, 1UL << 40),
                     end == 0 || end + (1UL << 40) < end ? 0 : end + (1UL << 40)).ShouldBeTrue(context);
         }
         directory.Dispose();
@@ -68,9 +68,9 @@ public sealed class KeyDirectoryScanTests
     {
         for (ulong seed = 1; seed <= 8; seed++)
         {
-            (KeyDirectory directory, DirectoryTwin twin, BucketArena arena) = Filled(seed, keys: 300);
+            (KeyDirectory directory, DirectoryModel model, BucketArena arena) = Filled(seed, keys: 300);
             var random = new SeededRandom(seed).Fork("changes");
-            var steady = twin.Addresses.Where(address => address % 3 != 0).ToHashSet();
+            var steady = model.Addresses.Where(address => address % 3 != 0).ToHashSet();
             var sink = new SetSink([]);
             bool grow = seed % 2 == 0;
             ulong from = 0;
@@ -80,13 +80,13 @@ public sealed class KeyDirectoryScanTests
                 from = directory.Scan(from, 5, ref sink);
                 calls++;
                 for (int change = 0; change < 400 && grow && calls < 40; change++)
-                    KeyDirectoryTests.InsertNew(directory, twin, random, random.Next());
+                    KeyDirectoryTests.InsertNew(directory, model, random, random.Next());
                 for (int change = 0; change < 4 && !grow; change++)
-                    RemoveOneBut(steady, directory, twin, random);
+                    RemoveRandomExcept(steady, directory, model, random);
             } while (from != 0);
             steady.IsSubsetOf(sink.Addresses).ShouldBeTrue($"seed {seed}: an entry was missed");
             calls.ShouldBeGreaterThan(2);
-            twin.ShouldEqual(directory, $"seed {seed}");
+            model.ShouldEqual(directory, $"seed {seed}");
             directory.Dispose();
             arena.Dispose();
         }
@@ -96,12 +96,12 @@ public sealed class KeyDirectoryScanTests
     public void Colliding_hashes_are_scanned_too()
     {
         using var arena = new BucketArena(1 << 30);
-        var twin = new DirectoryTwin();
-        using var directory = new KeyDirectory(arena, twin);
+        var model = new DirectoryModel();
+        using var directory = new KeyDirectory(arena, model);
         for (long address = 0; address < 500; address++)
         {
             directory.Insert(0x8000_0000_0000_0000, address);
-            twin.Add(0x8000_0000_0000_0000, address);
+            model.Add(0x8000_0000_0000_0000, address);
         }
         var above = new SetSink([]);
         directory.Scan(0x8000_0100_0000_0000, 1_000, ref above).ShouldBe(0UL);
@@ -113,23 +113,23 @@ public sealed class KeyDirectoryScanTests
 
     private static bool InRange(ulong hash, ulong from, ulong end) => hash >= from && (end == 0 || hash < end);
 
-    private static (KeyDirectory Directory, DirectoryTwin Twin, BucketArena Arena) Filled(ulong seed, int keys)
+    private static (KeyDirectory Directory, DirectoryModel Twin, BucketArena Arena) Filled(ulong seed, int keys)
     {
         var random = new SeededRandom(seed);
         var arena = new BucketArena(1 << 30);
-        var twin = new DirectoryTwin();
-        var directory = new KeyDirectory(arena, twin);
+        var model = new DirectoryModel();
+        var directory = new KeyDirectory(arena, model);
         for (int key = 0; key < keys; key++)
-            KeyDirectoryTests.InsertNew(directory, twin, random, random.Next());
-        return (directory, twin, arena);
+            KeyDirectoryTests.InsertNew(directory, model, random, random.Next());
+        return (directory, model, arena);
     }
 
-    private static void RemoveOneBut(HashSet<long> kept, KeyDirectory directory, DirectoryTwin twin, SeededRandom random)
+    private static void RemoveRandomExcept(HashSet<long> kept, KeyDirectory directory, DirectoryModel model, SeededRandom random)
     {
-        long address = twin.Addresses[random.Below(twin.Count)];
+        long address = model.Addresses[random.Below(model.Count)];
         if (kept.Contains(address))
             return;
-        directory.Remove(twin.HashOf(address), address).ShouldBeTrue();
-        twin.Remove(address);
+        directory.Remove(model.HashOf(address), address).ShouldBeTrue();
+        model.Remove(address);
     }
 }

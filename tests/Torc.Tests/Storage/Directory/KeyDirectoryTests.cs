@@ -27,7 +27,7 @@ public sealed class KeyDirectoryTests
 
     [Theory]
     [MemberData(nameof(Shapes))]
-    public void Behaves_like_a_dictionary_while_records_are_cold(string shape, int steps)
+    public void Behaves_like_a_dictionary_while_records_are_only_on_disk(string shape, int steps)
     {
         RunRandomly(shape, steps, seed: 4, coldChance: 1);
         RunRandomly(shape, steps, seed: 5, coldChance: 0.01);
@@ -35,7 +35,7 @@ public sealed class KeyDirectoryTests
 
     [Theory]
     [MemberData(nameof(Shapes))]
-    public void A_directory_that_was_filled_at_once_behaves_like_one_that_grew(string shape, int steps)
+    public void A_bulk_loaded_directory_behaves_like_one_built_by_inserts(string shape, int steps)
     {
         RunRandomly(shape, steps / 4, seed: 6, coldChance: 0, filled: 1);
         RunRandomly(shape, steps / 4, seed: 7, coldChance: 0, filled: steps);
@@ -43,28 +43,28 @@ public sealed class KeyDirectoryTests
     }
 
     [Fact]
-    public void Filling_takes_no_more_memory_than_growing_and_scans_in_order()
+    public void Bulk_loading_uses_about_as_much_memory_as_inserting()
     {
         const ulong seed = 13;
         var random = new SeededRandom(seed);
-        var twin = new DirectoryTwin();
+        var model = new DirectoryModel();
         using var arena = new BucketArena(1 << 30);
-        using var grown = new KeyDirectory(arena, twin);
-        using var filled = new KeyDirectory(arena, twin);
+        using var grown = new KeyDirectory(arena, model);
+        using var filled = new KeyDirectory(arena, model);
         for (int key = 0; key < 100_000; key++)
-            InsertNew(grown, twin, random, random.Next());
-        Fill(filled, twin);
-        twin.ShouldEqual(filled, $"seed {seed}");
+            InsertNew(grown, model, random, random.Next());
+        Fill(filled, model);
+        model.ShouldEqual(filled, $"seed {seed}");
         filled.MemoryBytes.ShouldBeInRange(grown.MemoryBytes * 95 / 100, grown.MemoryBytes * 105 / 100);
-        CandidatesPerLookup(filled, twin).ShouldBeLessThan(1.01);
-        Should.Throw<InvariantException>(() => Fill(filled, twin));
+        CandidatesPerLookup(filled, model).ShouldBeLessThan(1.01);
+        Should.Throw<InvariantException>(() => Fill(filled, model));
     }
 
     [Fact]
-    public void An_empty_directory_has_nothing_and_no_memory()
+    public void An_empty_directory_has_no_entries_and_uses_no_memory()
     {
         using var arena = new BucketArena(1 << 30);
-        using var directory = new KeyDirectory(arena, new DirectoryTwin());
+        using var directory = new KeyDirectory(arena, new DirectoryModel());
         directory.Count.ShouldBe(0);
         directory.MemoryBytes.ShouldBe(0);
         directory.Contains(5, 5).ShouldBeFalse();
@@ -82,7 +82,7 @@ public sealed class KeyDirectoryTests
     {
         var random = new SeededRandom(3);
         using var arena = new BucketArena(1 << 30);
-        using var directory = new KeyDirectory(arena, new DirectoryTwin());
+        using var directory = new KeyDirectory(arena, new DirectoryModel());
         for (int key = 0; key < 7; key++)
             directory.Insert(random.Next(), key);
         directory.MemoryBytes.ShouldBe(64);
@@ -92,62 +92,62 @@ public sealed class KeyDirectoryTests
     public void The_smallest_and_greatest_hash_and_address_are_kept()
     {
         using var arena = new BucketArena(1 << 30);
-        using var directory = new KeyDirectory(arena, new DirectoryTwin());
+        using var directory = new KeyDirectory(arena, new DirectoryModel());
         directory.Insert(0, 0);
         directory.Insert(ulong.MaxValue, KeyDirectory.AddressesMax - 1);
         directory.Contains(0, 0).ShouldBeTrue();
         directory.Contains(ulong.MaxValue, KeyDirectory.AddressesMax - 1).ShouldBeTrue();
         directory.Contains(0, KeyDirectory.AddressesMax - 1).ShouldBeFalse();
-        DirectoryTwin.CandidatesHave(directory, 0, 0).ShouldBeTrue();
+        DirectoryModel.IsCandidate(directory, 0, 0).ShouldBeTrue();
         Should.Throw<InvariantException>(() => directory.Insert(1, KeyDirectory.AddressesMax));
         Should.Throw<InvariantException>(() => directory.Insert(1, -1));
     }
 
     [Fact]
-    public void Splits_wait_for_cold_records_and_are_caught_up_with_when_they_are_warm()
+    public void Bucket_splits_are_deferred_until_the_records_are_in_memory()
     {
         // An entry stores only a part of its hash, the tag. These hashes share more bits than a tag holds, so a split
         // needs the full hashes from the records.
         const ulong seed = 8;
         var random = new SeededRandom(seed);
-        var twin = new DirectoryTwin { IsCold = _ => true };
+        var model = new DirectoryModel { IsCold = _ => true };
         using var arena = new BucketArena(1 << 30);
-        using var directory = new KeyDirectory(arena, twin);
+        using var directory = new KeyDirectory(arena, model);
         for (int key = 0; key < 2_000; key++)
-            InsertNew(directory, twin, random, random.Next() >> 30);
-        twin.ShouldEqual(directory, $"seed {seed}, cold");
-        CandidatesPerLookup(directory, twin).ShouldBeGreaterThan(1_000);
+            InsertNew(directory, model, random, random.Next() >> 30);
+        model.ShouldEqual(directory, $"seed {seed}, cold");
+        CandidatesPerLookup(directory, model).ShouldBeGreaterThan(1_000);
 
-        twin.IsCold = _ => false;
+        model.IsCold = _ => false;
         for (int key = 0; key < 200; key++)
-            InsertNew(directory, twin, random, random.Next() >> 30);
-        twin.ShouldEqual(directory, $"seed {seed}, warm");
-        CandidatesPerLookup(directory, twin).ShouldBeLessThan(10);
+            InsertNew(directory, model, random, random.Next() >> 30);
+        model.ShouldEqual(directory, $"seed {seed}, warm");
+        CandidatesPerLookup(directory, model).ShouldBeLessThan(10);
     }
 
     [Fact]
-    public void Lookups_meet_few_false_candidates_when_tags_were_renewed_often()
+    public void Lookups_have_few_false_candidates_after_many_splits()
     {
         const ulong seed = 9;
         var random = new SeededRandom(seed);
-        var twin = new DirectoryTwin();
+        var model = new DirectoryModel();
         using var arena = new BucketArena(1 << 30);
-        using var directory = new KeyDirectory(arena, twin);
+        using var directory = new KeyDirectory(arena, model);
         for (int key = 0; key < 300_000; key++)
-            InsertNew(directory, twin, random, random.Next());
-        twin.Asked.ShouldBeGreaterThan(0);
-        CandidatesPerLookup(directory, twin).ShouldBeLessThan(1.01);
+            InsertNew(directory, model, random, random.Next());
+        model.HashLookups.ShouldBeGreaterThan(0);
+        CandidatesPerLookup(directory, model).ShouldBeLessThan(1.01);
     }
 
     [Fact]
-    public void A_cleared_directory_gives_its_memory_to_others()
+    public void The_memory_of_a_cleared_directory_is_reused_by_other_directories()
     {
         const ulong seed = 10;
         var random = new SeededRandom(seed);
         using var arena = new BucketArena(1 << 30);
-        var twin = new DirectoryTwin();
-        using var first = new KeyDirectory(arena, twin);
-        using var second = new KeyDirectory(arena, twin);
+        var model = new DirectoryModel();
+        using var first = new KeyDirectory(arena, model);
+        using var second = new KeyDirectory(arena, model);
         for (int key = 0; key < 200_000; key++)
             first.Insert(random.Next(), key);
         first.Clear();
@@ -166,83 +166,83 @@ public sealed class KeyDirectoryTests
     {
         const ulong seed = 12;
         var random = new SeededRandom(seed);
-        var twin = new DirectoryTwin();
+        var model = new DirectoryModel();
         using var arena = new BucketArena(1 << 30);
-        using var directory = new KeyDirectory(arena, twin);
+        using var directory = new KeyDirectory(arena, model);
         for (int key = 0; key < 50_000; key++)
-            InsertNew(directory, twin, random, random.Next());
+            InsertNew(directory, model, random, random.Next());
         long full = directory.MemoryBytes;
-        while (twin.Count > 5_000)
+        while (model.Count > 5_000)
         {
-            long address = twin.Addresses[random.Below(twin.Count)];
-            directory.Remove(twin.HashOf(address), address).ShouldBeTrue();
-            twin.Remove(address);
+            long address = model.Addresses[random.Below(model.Count)];
+            directory.Remove(model.HashOf(address), address).ShouldBeTrue();
+            model.Remove(address);
         }
         directory.MemoryBytes.ShouldBeLessThan(full / 4);
-        twin.ShouldEqual(directory, $"seed {seed}");
-        foreach (long address in twin.Addresses.ToArray())
-            directory.Remove(twin.HashOf(address), address).ShouldBeTrue();
+        model.ShouldEqual(directory, $"seed {seed}");
+        foreach (long address in model.Addresses.ToArray())
+            directory.Remove(model.HashOf(address), address).ShouldBeTrue();
         directory.MemoryBytes.ShouldBe(0);
         arena.UsedBytes.ShouldBe(0);
     }
 
-    internal static void InsertNew(KeyDirectory directory, DirectoryTwin twin, SeededRandom random, ulong hash)
+    internal static void InsertNew(KeyDirectory directory, DirectoryModel model, SeededRandom random, ulong hash)
     {
-        long address = twin.NewAddress(random);
+        long address = model.NewAddress(random);
         directory.Insert(hash, address);
-        twin.Add(hash, address);
+        model.Add(hash, address);
     }
 
-    private static double CandidatesPerLookup(KeyDirectory directory, DirectoryTwin twin)
+    private static double CandidatesPerLookup(KeyDirectory directory, DirectoryModel model)
     {
         long candidates = 0;
-        foreach (long address in twin.Addresses)
+        foreach (long address in model.Addresses)
         {
-            foreach (long _ in directory.Candidates(twin.HashOf(address)))
+            foreach (long _ in directory.Candidates(model.HashOf(address)))
                 candidates++;
         }
-        return (double)candidates / twin.Count;
+        return (double)candidates / model.Count;
     }
 
-    private static void Fill(KeyDirectory directory, DirectoryTwin twin) =>
-        directory.Fill(twin.Addresses.Select(address => new DirectoryEntry(twin.HashOf(address), address)).OrderBy(entry => entry.Hash).ToArray());
+    private static void Fill(KeyDirectory directory, DirectoryModel model) =>
+        directory.Fill(model.Addresses.Select(address => new DirectoryEntry(model.HashOf(address), address)).OrderBy(entry => entry.Hash).ToArray());
 
     private static void RunRandomly(string shape, int steps, ulong seed, double coldChance, int filled = 0)
     {
         string context = $"{shape}, seed {seed}, cold {coldChance}, filled {filled}";
         var random = new SeededRandom(seed);
-        var twin = new DirectoryTwin();
+        var model = new DirectoryModel();
         var coldRandom = random.Fork("cold");
         var cold = new Dictionary<long, bool>();
-        twin.IsCold = address => cold.TryGetValue(address, out bool known) ? known : cold[address] = coldRandom.Chance(coldChance);
+        model.IsCold = address => cold.TryGetValue(address, out bool known) ? known : cold[address] = coldRandom.Chance(coldChance);
         using var arena = new BucketArena(1 << 30);
-        using var directory = new KeyDirectory(arena, twin);
+        using var directory = new KeyDirectory(arena, model);
         for (int key = 0; key < filled; key++)
-            twin.Add(HashOf(shape, random), twin.NewAddress(random));
-        Fill(directory, twin);
+            model.Add(HashOf(shape, random), model.NewAddress(random));
+        Fill(directory, model);
         double growth = 0.6;
         for (int step = 0; step < steps; step++)
         {
             if (step % (steps / 8) == 0)
                 growth = random.Chance(0.6) ? 0.8 : 0.25;
-            if (twin.Count == 0 || random.Chance(growth))
-                InsertNew(directory, twin, random, HashOf(shape, random));
+            if (model.Count == 0 || random.Chance(growth))
+                InsertNew(directory, model, random, HashOf(shape, random));
             else
-                ChangeOne(directory, twin, random, context);
+                ChangeOne(directory, model, random, context);
             if (step % 3_000 == 0)
-                twin.ShouldEqual(directory, context);
+                model.ShouldEqual(directory, context);
         }
-        twin.ShouldEqual(directory, context);
-        foreach (long address in twin.Addresses)
-            directory.Remove(twin.HashOf(address), address).ShouldBeTrue(context);
+        model.ShouldEqual(directory, context);
+        foreach (long address in model.Addresses)
+            directory.Remove(model.HashOf(address), address).ShouldBeTrue(context);
         arena.UsedBytes.ShouldBe(0, context);
     }
 
-    private static void ChangeOne(KeyDirectory directory, DirectoryTwin twin, SeededRandom random, string context)
+    private static void ChangeOne(KeyDirectory directory, DirectoryModel model, SeededRandom random, string context)
     {
-        long address = twin.Addresses[random.Below(twin.Count)];
-        ulong hash = twin.HashOf(address);
-        long other = twin.NewAddress(random);
+        long address = model.Addresses[random.Below(model.Count)];
+        ulong hash = model.HashOf(address);
+        long other = model.NewAddress(random);
         directory.Contains(hash, other).ShouldBeFalse(context);
         directory.Remove(hash, other).ShouldBeFalse(context);
         directory.Replace(hash, other, address).ShouldBeFalse(context);
@@ -250,17 +250,17 @@ public sealed class KeyDirectoryTests
         {
             directory.Remove(hash, address).ShouldBeTrue(context);
             directory.Contains(hash, address).ShouldBeFalse(context);
-            DirectoryTwin.CandidatesHave(directory, hash, address).ShouldBeFalse(context);
-            twin.Remove(address);
+            DirectoryModel.IsCandidate(directory, hash, address).ShouldBeFalse(context);
+            model.Remove(address);
         }
         else
         {
             directory.Replace(hash, address, other).ShouldBeTrue(context);
             directory.Contains(hash, address).ShouldBeFalse(context);
-            twin.Remove(address);
-            twin.Add(hash, other);
+            model.Remove(address);
+            model.Add(hash, other);
         }
-        directory.Count.ShouldBe(twin.Count, context);
+        directory.Count.ShouldBe(model.Count, context);
     }
 
     private static ulong HashOf(string shape, SeededRandom random) => shape switch

@@ -14,19 +14,19 @@ public sealed class EditCodecTests : IDisposable
     private readonly ByteWriter _edit = new(), _after = new();
 
     [Fact]
-    public void What_is_written_makes_the_new_row_of_the_old_one()
+    public void Applying_an_edit_to_the_old_row_produces_the_new_row()
     {
         var random = new SeededRandom(20_261_220);
         int written = 0;
         for (int round = 0; round < 20_000; round++)
         {
-            byte[] before = Draw(random, random.Below(400)), after = Change(random, before);
+            byte[] before = RandomBytes(random, random.Below(400)), after = Change(random, before);
             int bytesMax = HeadBytes + random.Below(after.Length + 1);
             if (!EditCodec.TryWrite(before, after, round, bytesMax, _edit))
                 continue;
             written++;
             _edit.Length.ShouldBeLessThanOrEqualTo(bytesMax);
-            EditCodec.BeforeEnd(_edit.Written).ShouldBe(round);
+            EditCodec.BaseEnd(_edit.Written).ShouldBe(round);
             EditCodec.TryApply(before, _edit.Written, _after).ShouldBeTrue($"round {round}");
             _after.Written.SequenceEqual(after).ShouldBeTrue($"round {round}");
         }
@@ -38,7 +38,7 @@ public sealed class EditCodecTests : IDisposable
     [InlineData("another value", 45)]
     [InlineData("an element less", 52)]
     [InlineData("an element elsewhere", 70)]
-    public void A_change_of_one_element_is_small(string change, int bytesMax)
+    public void Changing_one_element_produces_a_small_edit(string change, int bytesMax)
     {
         List<string> elements = [.. Enumerable.Range(0, 100).Select(static number => $"element {number} has a value;")];
         byte[] before = StoreHarness.Bytes(elements.Count + ":" + string.Concat(elements));
@@ -65,7 +65,7 @@ public sealed class EditCodecTests : IDisposable
     }
 
     [Fact]
-    public void The_bytes_of_an_edit_are_frozen()
+    public void The_edit_format_is_frozen()
     {
         byte[] before = StoreHarness.Bytes("0123456789abcdefghijklmnopqrstuvwxyz"), after = StoreHarness.Bytes("0123456789abcdef+ghijklmnopqrstuvwxyz");
         EditCodec.TryWrite(before, after, 0x0102030405060708, 100, _edit).ShouldBeTrue();
@@ -73,10 +73,10 @@ public sealed class EditCodecTests : IDisposable
     }
 
     [Fact]
-    public void What_is_no_edit_of_the_row_is_refused()
+    public void A_truncated_edit_is_refused_and_a_corrupt_edit_does_not_throw()
     {
         var random = new SeededRandom(5);
-        byte[] before = Draw(random, 300);
+        byte[] before = RandomBytes(random, 300);
         EditCodec.TryWrite(before, Change(random, before), 0, 300, _edit).ShouldBeTrue();
         byte[] edit = _edit.Written.ToArray();
         for (int length = 0; length < edit.Length; length++)
@@ -99,7 +99,7 @@ public sealed class EditCodecTests : IDisposable
     /// <summary>
     /// Generates random bytes, sometimes from a two-letter alphabet so that the encoder finds many accidental matches.
     /// </summary>
-    private static byte[] Draw(SeededRandom random, int length)
+    private static byte[] RandomBytes(SeededRandom random, int length)
     {
         byte[] bytes = new byte[length];
         int letters = random.Chance(0.3) ? 2 : 200;
@@ -115,7 +115,7 @@ public sealed class EditCodecTests : IDisposable
         {
             int at = random.Below(after.Count + 1), removed = Math.Min(random.Below(40), after.Count - at);
             after.RemoveRange(at, removed);
-            after.InsertRange(at, Draw(random, random.Below(40)));
+            after.InsertRange(at, RandomBytes(random, random.Below(40)));
         }
         return [.. after];
     }

@@ -12,7 +12,7 @@ public sealed class EditedRowsTests : IDisposable
     private int _version;
 
     [Fact]
-    public void A_change_of_a_large_row_writes_what_differs()
+    public void Updating_a_large_row_appends_only_a_delta()
     {
         PutLarge("first");
         long before = _harness.Store.AppendedOffset;
@@ -25,7 +25,7 @@ public sealed class EditedRowsTests : IDisposable
     }
 
     [Fact]
-    public void A_segment_that_edits_need_stays_until_the_row_is_whole_again()
+    public void The_base_segment_of_edits_is_kept_until_the_row_is_rewritten_in_full()
     {
         PutLarge("first");
         Row changed = PutLarge("other");
@@ -36,7 +36,7 @@ public sealed class EditedRowsTests : IDisposable
         _harness.Get(Large).ShouldBe(changed);
 
         changed = PutLarge("third");
-        _harness.Settle();
+        _harness.RunUntilIdle();
         string[] left = [.. _harness.Disk.List().Select(static file => file.Name)];
         left.ShouldNotContain("segment-0000000000000001.torc");
         _harness.Reopen();
@@ -45,7 +45,7 @@ public sealed class EditedRowsTests : IDisposable
 
     /// <summary>The segment with the full record has no space left for the first edit.</summary>
     [Fact]
-    public void A_segment_stays_when_the_edit_that_needs_it_is_in_the_next_one()
+    public void The_base_segment_is_kept_when_the_edit_is_in_the_next_segment()
     {
         PutLarge("first");
         for (int version = 0; _harness.Store.AppendedOffset % 4096 < 3980; version++)
@@ -61,7 +61,7 @@ public sealed class EditedRowsTests : IDisposable
     }
 
     [Fact]
-    public void While_an_older_version_may_have_to_read_the_log_rows_are_written_whole()
+    public void Rows_are_written_in_full_while_the_log_must_stay_readable_by_an_older_version()
     {
         _harness.Options = _harness.Options with { HasEdits = false };
         _harness.Reopen();
@@ -77,7 +77,7 @@ public sealed class EditedRowsTests : IDisposable
     }
 
     [Fact]
-    public void While_writes_go_on_rows_become_whole_again_and_segments_go()
+    public void Under_continuous_writes_edited_rows_are_rewritten_and_old_segments_are_freed()
     {
         for (int round = 0; round < 200; round++)
         {
@@ -96,7 +96,7 @@ public sealed class EditedRowsTests : IDisposable
     /// rows get edits only while they are in the newest segments.
     /// </summary>
     [Fact]
-    public void A_segment_of_which_a_row_is_edited_while_it_is_compacted_stays()
+    public void A_segment_is_kept_if_one_of_its_rows_is_edited_during_compaction()
     {
         for (int steps = 0; steps < 12; steps++)
         {

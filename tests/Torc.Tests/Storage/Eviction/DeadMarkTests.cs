@@ -22,7 +22,7 @@ public sealed class DeadMarkTests : IKeyOwner
         using var harness = new StoreHarness(new CrashableDisk(), StoreHarness.Small(SegmentBytes));
         for (int key = 0; key < Keys; key++)
             Put(harness, key, version: 1, limitBytes: 0);
-        harness.Find(NameOf(0), out _, out RecordPlace place);
+        harness.Find(NameOf(0), out _, out RecordLocation place);
         Segment first = place.Segment!;
         Put(harness, 0, version: 2, limitBytes: 0);
         HasMarks(first).ShouldBeTrue();
@@ -36,7 +36,7 @@ public sealed class DeadMarkTests : IKeyOwner
 
         for (int key = 3; key < Keys / 2; key++)
             Put(harness, key, version: 2, LimitBytes);
-        harness.Settle();
+        harness.RunUntilIdle();
         harness.Store.ListSegments().ShouldNotContain(extent => extent.Sequence == first.Sequence);
         for (int key = 0; key < Keys; key++)
             harness.Get(NameOf(key)).ShouldBe(RowOf(key == 2 ? 1u : 2u));

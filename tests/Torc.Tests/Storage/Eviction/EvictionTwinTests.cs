@@ -9,10 +9,10 @@ namespace Torc.Tests.Storage.Eviction;
 /// Compares a store with a dictionary while the memory limit and the eviction policy keep changing. A key may disappear
 /// only through the <see cref="IKeyOwner.TryEvict"/> callback.
 /// </summary>
-public sealed class EvictionTwinTests : IKeyOwner
+public sealed class EvictionModelTests : IKeyOwner
 {
     private const int Keyspaces = 2, Partitions = 3;
-    private readonly SortedDictionary<Name, Row> _twin = [];
+    private readonly SortedDictionary<Name, Row> _model = [];
     private StoreHarness _harness = null!;
     private SeededRandom _random = null!;
     private EvictionRule _rule;
@@ -24,7 +24,7 @@ public sealed class EvictionTwinTests : IKeyOwner
     [InlineData(StorageMode.Memory, 8 << 20, 2)]
     [InlineData(StorageMode.Log, 16 << 10, 3)]
     [InlineData(StorageMode.Log, 8 << 20, 4)]
-    public void Nothing_else_is_lost_or_changed(StorageMode mode, int segmentBytes, ulong seed)
+    public void Eviction_does_not_lose_or_change_other_keys(StorageMode mode, int segmentBytes, ulong seed)
     {
         using StoreHarness harness = _harness = new StoreHarness(
             new CrashableDisk(),
@@ -40,12 +40,12 @@ public sealed class EvictionTwinTests : IKeyOwner
             harness.Store.Cache.MakeRoom(this);
         }
         _evicted.ShouldBeGreaterThan(1_000);
-        harness.ScanAll(Keyspaces, Partitions, 50).ShouldBe(_twin);
+        harness.ScanAll(Keyspaces, Partitions, 50).ShouldBe(_model);
         if (mode == StorageMode.Memory)
             return;
         harness.CloseClean();
         harness.Reopen();
-        harness.ScanAll(Keyspaces, Partitions, 50).ShouldBe(_twin);
+        harness.ScanAll(Keyspaces, Partitions, 50).ShouldBe(_model);
     }
 
     long IKeyOwner.MsToLive(Unsigned128 version, ReadOnlySpan<byte> row) => 1 + (long)(version.Low % 1_000);
@@ -54,25 +54,25 @@ public sealed class EvictionTwinTests : IKeyOwner
     bool IKeyOwner.TryEvict(in RecordKey key)
     {
         var name = new Name(key.Keyspace, key.Partition, StoreHarness.Text(key.Key));
-        Row row = _twin[name];
+        Row row = _model[name];
         (name.Keyspace, _rule.Order == EvictionOrder.Never, row.Flags == RecordFlags.Tombstone).ShouldBe(((byte)0, false, false));
-        (row.Flags == RecordFlags.HasDeadline || !_rule.NeedsDeadline).ShouldBeTrue();
-        bool leavesDelete = _random.Chance(0.05);
-        if (_random.Chance(0.05) || (leavesDelete
+        (row.Flags == RecordFlags.HasDeadline || !_rule.RequiresExpiry).ShouldBeTrue();
+        bool leavesTombstone = _random.Chance(0.05);
+        if (_random.Chance(0.05) || (leavesTombstone
             ? _harness.Store.Put(key, RecordFlags.Tombstone, row.Version, [])
             : _harness.Store.Forget(key)) != PutOutcome.Done)
             return false;
-        if (leavesDelete)
-            _twin[name] = new Row(RecordFlags.Tombstone, row.Version, "");
+        if (leavesTombstone)
+            _model[name] = new Row(RecordFlags.Tombstone, row.Version, "");
         else
-            _twin.Remove(name);
+            _model.Remove(name);
         _evicted++;
         return true;
     }
 
     private void ChangeRule(StorageMode mode)
     {
-        _harness.ScanAll(Keyspaces, Partitions, 50).ShouldBe(_twin);
+        _harness.ScanAll(Keyspaces, Partitions, 50).ShouldBe(_model);
         _rule = new EvictionRule((EvictionOrder)_random.Below(5), _random.Chance(0.3), Keyspaces: 1);
         _limit = mode == StorageMode.Log && _random.Chance(0.2) ? 0 : _random.Between(256 << 10, 512 << 10);
     }
@@ -90,15 +90,15 @@ public sealed class EvictionTwinTests : IKeyOwner
         var name = new Name((byte)(_random.Chance(0.01) ? 1 : 0), (ushort)_random.Below(Partitions), $"key{(int)Math.Pow(3_000, _random.Unit())}");
         if (_random.Chance(0.0002) && _harness.Store.DropPartition(name.Keyspace, name.Partition) == PutOutcome.Done)
         {
-            foreach (Name dropped in _twin.Keys.Where(other => (other.Keyspace, other.Partition) == (name.Keyspace, name.Partition)).ToList())
-                _twin.Remove(dropped);
+            foreach (Name dropped in _model.Keys.Where(other => (other.Keyspace, other.Partition) == (name.Keyspace, name.Partition)).ToList())
+                _model.Remove(dropped);
         }
-        _harness.Get(name).ShouldBe(_twin.GetValueOrDefault(name));
+        _harness.Get(name).ShouldBe(_model.GetValueOrDefault(name));
         _harness.Store.Cache.CountUse(StableHash.Hash64(StoreHarness.Bytes(name.Key)));
         var row = new Row(
             _random.Chance(0.8) ? RecordFlags.HasDeadline : RecordFlags.None, (UInt128)(step + 1),
             new string((char)('a' + (step % 3)), _random.Below(1_200)));
         if (_random.Chance(0.7) && _harness.TryPut(name, row) == PutOutcome.Done)
-            _twin[name] = row;
+            _model[name] = row;
     }
 }

@@ -13,7 +13,7 @@ public sealed class FullDiskTests
 
     /// <summary>The large rows fill many segments, and each row has edits in most of those segments.</summary>
     [Fact]
-    public void It_heals_when_deletes_make_room()
+    public void A_full_disk_recovers_when_deletes_free_space()
     {
         var disk = new CrashableDisk(40 * SegmentBytes);
         using var harness = new StoreHarness(disk, StoreHarness.Small(SegmentBytes) with { ReservedSegments = 4, LargeRows = new LargeText.Maker() });
@@ -38,16 +38,16 @@ public sealed class FullDiskTests
             harness.Maintain();
         }
 
-        for (int gone = 0; gone < small; gone++)
+        for (int deleted = 0; deleted < small; deleted++)
         {
             // A delete may have to wait for compaction, but must succeed without an operator adding space.
-            for (int attempts = 0; harness.TryPut(new Name(0, 0, $"small{gone}"), new Row(RecordFlags.Tombstone, 2, "")) != PutOutcome.Done; attempts++)
+            for (int attempts = 0; harness.TryPut(new Name(0, 0, $"small{deleted}"), new Row(RecordFlags.Tombstone, 2, "")) != PutOutcome.Done; attempts++)
             {
                 attempts.ShouldBeLessThan(20);
-                harness.Settle();
+                harness.RunUntilIdle();
             }
         }
-        harness.Settle();
+        harness.RunUntilIdle();
 
         harness.Store.IsDiskFull.ShouldBeFalse();
         harness.Put(new Name(0, 0, "new"), new Row(RecordFlags.None, 1, new string('n', 100)));

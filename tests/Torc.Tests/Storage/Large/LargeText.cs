@@ -22,34 +22,34 @@ internal sealed class LargeText(byte[] bytes) : ILargeRow
 
     public void CopyTo(Span<byte> to) => _bytes.CopyTo(to);
 
-    public void Rest()
+    public void TrimBuffers()
     {
         // There is no read cache to release.
     }
 
-    public bool Fits(Unsigned128 version, ReadOnlySpan<byte> difference) => TryMake(difference, out _);
+    public bool CanApply(Unsigned128 version, ReadOnlySpan<byte> difference) => TryApplyDelta(difference, out _);
 
     public void Apply(ReadOnlySpan<byte> difference)
     {
-        TryMake(difference, out byte[] made).ShouldBeTrue();
-        _bytes = made;
+        TryApplyDelta(difference, out byte[] updated).ShouldBeTrue();
+        _bytes = updated;
     }
 
-    private bool TryMake(ReadOnlySpan<byte> difference, out byte[] made)
+    private bool TryApplyDelta(ReadOnlySpan<byte> difference, out byte[] updated)
     {
         using var next = new ByteWriter();
         bool fits = Difference.TryApply(_bytes, difference, next);
-        made = next.Written.ToArray();
+        updated = next.Written.ToArray();
         return fits;
     }
 
-    public sealed class Maker : ILargeRowMaker
+    public sealed class Maker : ILargeRowFactory
     {
         public int BytesMin => 120;
 
-        public bool IsFor(byte keyspace) => true;
+        public bool Supports(byte keyspace) => true;
 
-        public bool TryMake(Unsigned128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large)
+        public bool TryCreate(Unsigned128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large)
         {
             large = new LargeText(row.ToArray());
             return true;

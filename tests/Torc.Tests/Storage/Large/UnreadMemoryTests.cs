@@ -32,14 +32,14 @@ public sealed class UnreadMemoryTests
     /// Live records between released ranges must remain readable through compaction, eviction and restarts.
     /// </summary>
     [Fact]
-    public void What_lives_between_voids_stays()
+    public void Live_records_between_released_ranges_are_preserved()
     {
         using StoreHarness harness = Make();
         for (int round = 1; round <= 12; round++)
         {
             Edit(harness, round * 300);
             harness.Put(Small with { Key = $"small{round}" }, new Row(RecordFlags.None, 1, $"value {round}"));
-            harness.Settle();
+            harness.RunUntilIdle();
         }
         Compare();
         harness.Reopen();
@@ -50,7 +50,7 @@ public sealed class UnreadMemoryTests
 
         void Compare()
         {
-            harness.Settle();
+            harness.RunUntilIdle();
             harness.Get(Large)!.Version.ShouldBe((UInt128)3_600);
             harness.Get(Large)!.Bytes.Length.ShouldBe(RowBytes);
             for (int round = 1; round <= 12; round++)
@@ -59,15 +59,15 @@ public sealed class UnreadMemoryTests
     }
 
     [Fact]
-    public void A_void_is_passed_over_where_it_begins()
+    public void A_released_range_is_skipped_from_its_start_offset()
     {
         var unread = new UnreadRecords();
         unread.Add(5_000);
-        unread.Leave([(64, 4_096), (8_192, 16_384)], bytesSeen: 4_000);
+        unread.SetHoles([(64, 4_096), (8_192, 16_384)], bytesSeen: 4_000);
         unread.NewBytes.ShouldBe(1_000);
-        unread.EndOfVoidAt(64).ShouldBe(4_096);
-        unread.EndOfVoidAt(8_192).ShouldBe(16_384);
-        unread.EndOfVoidAt(4_096).ShouldBe(4_096);
+        unread.EndOfHoleAt(64).ShouldBe(4_096);
+        unread.EndOfHoleAt(8_192).ShouldBe(16_384);
+        unread.EndOfHoleAt(4_096).ShouldBe(4_096);
     }
 
     private static StoreHarness Make()

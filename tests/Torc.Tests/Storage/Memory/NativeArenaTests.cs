@@ -8,7 +8,7 @@ public sealed unsafe class NativeArenaTests
     private static readonly int PageBytes = Environment.SystemPageSize;
 
     [Fact]
-    public void A_slot_of_huge_pages_starts_on_one_and_is_zero()
+    public void Huge_page_slots_are_aligned_and_zeroed()
     {
         using var arena = new NativeArena(2 * NativeArena.HugePageBytes, slotsMax: 3);
         for (int expected = 0; expected < 3; expected++)
@@ -23,7 +23,7 @@ public sealed unsafe class NativeArenaTests
     }
 
     [Fact]
-    public void No_more_slots_than_named_are_rented()
+    public void Renting_fails_beyond_the_slot_limit()
     {
         using var arena = new NativeArena(PageBytes, slotsMax: 9);
         for (int count = 0; count < 9; count++)
@@ -77,7 +77,7 @@ public sealed unsafe class NativeArenaTests
     }
 
     [Fact]
-    public void Discarded_memory_comes_back_zeroed_and_after_what_still_holds_pages()
+    public void Discarded_slots_are_zeroed_and_reused_after_slots_that_still_have_pages()
     {
         using var arena = new NativeArena(PageBytes, slotsMax: 3);
         for (int count = 0; count < 3; count++)
@@ -103,7 +103,7 @@ public sealed unsafe class NativeArenaTests
     }
 
     [Fact]
-    public void Released_memory_comes_back_zeroed_and_rented_slots_stay()
+    public void Released_slots_are_zeroed_and_rented_slots_keep_their_content()
     {
         using var arena = new NativeArena(PageBytes, slotsMax: 4);
         arena.TryRent(out int kept).ShouldBeTrue();
@@ -120,7 +120,7 @@ public sealed unsafe class NativeArenaTests
     }
 
     [Fact]
-    public void Returning_twice_is_a_bug_that_is_seen()
+    public void Returning_a_slot_that_is_not_rented_fails_an_assertion()
     {
         using var arena = new NativeArena(PageBytes, slotsMax: 4);
         arena.TryRent(out int slot).ShouldBeTrue();

@@ -59,10 +59,10 @@ public sealed class DirectoryReplayTests
         for (ushort partition = 0; partition < 3; partition++)
         {
             PartitionCounts counts = partitions.Get(0, partition)?.Counts ?? default;
-            var there = expected.Where(pair => pair.Key.Partition == partition).ToList();
-            counts.Records.ShouldBe(there.Count, $"seed {seed}");
-            counts.Bytes.ShouldBe(there.Sum(static pair => pair.Value.Size), $"seed {seed}");
-            foreach (((_, string key), (long address, _)) in there)
+            var entries = expected.Where(pair => pair.Key.Partition == partition).ToList();
+            counts.Records.ShouldBe(entries.Count, $"seed {seed}");
+            counts.Bytes.ShouldBe(entries.Sum(static pair => pair.Value.Size), $"seed {seed}");
+            foreach (((_, string key), (long address, _)) in entries)
                 partitions.Get(0, partition)!.Directory.Contains(HashOf(key, hashBits), address).ShouldBeTrue($"seed {seed}, {key}");
         }
         segments.Ordered.Sum(static segment => segment.LiveRecords).ShouldBe(expected.Count, $"seed {seed}");
@@ -112,7 +112,7 @@ public sealed class DirectoryReplayTests
             keyBytes += index[entry].KeyLength;
         }
         SegmentIndex.WriteHeader(
-            file.Span, LogId, sequence, index.End, index.Count, keyBytes, index.ControlRecords, index.NamedOffset,
+            file.Span, LogId, sequence, index.End, index.Count, keyBytes, index.ControlRecords, index.KnownDurableOffset,
             Crc32C.Compute(file.Span[SegmentIndex.HeaderBytes..]));
         return SegmentIndex.TryDecode(file, LogId, sequence, SegmentBytes)!;
     }

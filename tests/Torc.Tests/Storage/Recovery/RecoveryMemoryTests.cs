@@ -81,7 +81,7 @@ public sealed class RecoveryMemoryTests
     [Theory]
     [InlineData(32 << 10, false)]
     [InlineData(1 << 20, true)]
-    public void After_a_start_segments_are_loaded_only_up_to_the_limit_for_loading(int bytesMax, bool loadsAll)
+    public void Warm_up_after_a_start_loads_segments_only_up_to_its_memory_limit(int bytesMax, bool loadsAll)
     {
         using var harness = new StoreHarness(_disk, StoreHarness.Small());
         Write(harness, 2_000);
@@ -90,7 +90,7 @@ public sealed class RecoveryMemoryTests
 
         harness.Store.Cache.LimitLoading(bytesMax);
         harness.Store.Cache.Configure(1 << 20, new EvictionRule(EvictionOrder.Never, false, 1), harness.Now);
-        harness.Settle();
+        harness.RunUntilIdle();
 
         StoreStatistics statistics = harness.Store.Statistics;
         statistics.ResidentBytes.ShouldBeLessThan(bytesMax);
@@ -116,6 +116,6 @@ public sealed class RecoveryMemoryTests
             _expected[name] = new Row(RecordFlags.None, (UInt128)operation, $"{operation}");
             harness.Put(name, _expected[name]);
         }
-        harness.Settle();
+        harness.RunUntilIdle();
     }
 }

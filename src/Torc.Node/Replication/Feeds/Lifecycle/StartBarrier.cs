@@ -55,7 +55,7 @@ internal sealed class StartBarrier(Shard shard, CatchUp catchUp)
     }
 
     private bool IsDrained() =>
-        !shard.Operations.HasKeyOperation(_lastOperation) && shard.Batches.IsEmpty && shard.HintBytes.Count == 0
+        !shard.Operations.HasKeyOperation(_lastOperation) && shard.LegacyBatches.IsEmpty && shard.HintBytes.Count == 0
         && !shard.Commits.Parts.HasLock(key => key.Epoch < shard.View.Map!.EpochOf(key.Partition));
 
     private bool TryPull(ClusterMap map)

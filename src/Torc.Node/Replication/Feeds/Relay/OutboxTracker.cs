@@ -24,7 +24,7 @@ internal sealed class OutboxTracker(Shard shard)
     private const int ProgressMs = 500;
 
     /// <summary>Writes are refused at this multiple of the backlog at which they are delayed.</summary>
-    private const int RefusedBacklogs = 16;
+    private const int RefusalFactor = 16;
 
     private readonly Dictionary<ulong, LinkedListNode<Tracked>> _byHash = [];
     private readonly LinkedList<Tracked> _byDueTime = [];
@@ -103,7 +103,7 @@ internal sealed class OutboxTracker(Shard shard)
             Volatile.Write(ref _overflowing, [.. _backlogs.Keys.Where(IsOverLimit)]);
     }
 
-    private bool IsOverLimit(FeedStreamId stream) => _backlogs[stream].Count >= RefusedBacklogs * BacklogMax;
+    private bool IsOverLimit(FeedStreamId stream) => _backlogs[stream].Count >= RefusalFactor * BacklogMax;
 
     private long NextRepeat() => shard.Deadline(shard.View.WithRoundTrips(RepeatMs, 4));
 
@@ -116,7 +116,7 @@ internal sealed class OutboxTracker(Shard shard)
             byte[] streamKey = FeedKeys.StreamKey(shard.View.Map!.Feeds.Find(stream.Feed)!, stream.Index);
             _backlogs.Add(stream, backlog = new Backlog(stream.Feed, RelayPlacement.PartitionOf(shard, streamKey)));
         }
-        if (backlog.Count >= RefusedBacklogs * BacklogMax)
+        if (backlog.Count >= RefusalFactor * BacklogMax)
             return null;
         var outbox = new Tracked(key.Hash, key.Partition, backlog)
         {

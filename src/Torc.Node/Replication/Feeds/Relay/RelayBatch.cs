@@ -53,14 +53,14 @@ internal sealed class RelayBatch(Shard shard, StreamRelay relay)
     /// Whether a transaction has a hold on the stream (a lock at its coordinator) without a claim. That transaction
     /// began before this batch, and a commit would abort it.
     /// </summary>
-    private bool IsStreamHeld => shard.Gate.HolderOf(relay.Id.GateKey) is LockOperation
+    private bool IsStreamHeld => shard.Gate.HolderOf(relay.Id.GateKey) is HoldOperation
         && !shard.Commits.Claims.HasOlder(relay.Id.GateKey, Youngest, own: Claimants.Hold, others: Claimants.None);
 
     public void Advance()
     {
         if (_phase == Phase.Committing)
             return;
-        Obstacle stream = relay.CanRun ? Draft.Check(relay.Feed.Place, relay.Key, _priority) : Obstacle.NeedsHolds;
+        Obstacle stream = relay.CanRun ? Draft.Check(relay.Feed.StorageId, relay.Key, _priority) : Obstacle.NeedsHolds;
         if (stream == Obstacle.NeedsHolds || PhaseMs > shard.Options.OperationTimeoutMs)
             Fail();
         else if (stream != Obstacle.None || IsStreamHeld || AwaitsOutbox())

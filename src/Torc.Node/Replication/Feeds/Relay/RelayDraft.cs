@@ -26,11 +26,11 @@ internal sealed class RelayDraft(Shard shard)
     public FetchedRow? Missing => _workspace.MissingRows.FirstOrDefault();
 
     /// <summary>Returns the obstacle that prevents the use of a key, if there is one.</summary>
-    public Obstacle Check(byte place, byte[] key, Version priority)
+    public Obstacle Check(byte keyspace, byte[] key, Version priority)
     {
         _workspace.Priority = priority;
         _workspace.BeginTransaction();
-        _workspace.Declare(place, key);
+        _workspace.Declare(keyspace, key);
         return _workspace.Obstacle;
     }
 
@@ -54,7 +54,7 @@ internal sealed class RelayDraft(Shard shard)
     public BatchKey[]? Seal(StreamRelay relay)
     {
         _workspace.BeginTransaction();
-        TransactionRow stream = _workspace.Find(relay.Feed.Place, relay.Key);
+        TransactionRow stream = _workspace.Find(relay.Feed.StorageId, relay.Key);
         BeginStep(shard.Commands.Find(RelaySteps.Trim)!, stream);
         _step.Arguments.Add(relay.FeedArgument);
         NumberArgument.Add(_step.Arguments, (ulong)_entries.Length);
@@ -109,7 +109,7 @@ internal sealed class RelayDraft(Shard shard)
     {
         _step.Spec = spec;
         _step.Kind = spec.Kind;
-        _step.Keyspace = row.Place;
+        _step.Keyspace = row.StorageKeyspace;
         _step.Arguments.Clear();
         _step.Arguments.Add(spec.NameBytes);
         _step.Arguments.Add(row.Key);

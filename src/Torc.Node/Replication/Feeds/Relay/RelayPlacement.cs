@@ -16,7 +16,7 @@ internal static class RelayPlacement
 
     /// <summary>The first healthy replica of a partition, or <see cref="Router.None"/>.</summary>
     public static int CoordinatorOf(Shard shard, ushort partition) => Router.Coordinator(
-        shard.View, CommandKind.ReadModifyWrite, partition, shard.Node.IsCompleteHere(partition), isLocal: false);
+        shard.View, CommandKind.ReadModifyWrite, partition, shard.Node.IsInSyncHere(partition), isLocal: false);
 
     /// <summary>The node that reports a partition's outboxes first: the relay's own node, if it has them.</summary>
     public static int ReporterOf(Shard shard, ushort partition, ushort relay) =>
@@ -37,6 +37,6 @@ internal static class RelayPlacement
     }
 
     private static bool IsHealthy(Shard shard, ushort node, ushort partition) => node == shard.View.Self
-        ? shard.Node.IsCompleteHere(partition)
-        : shard.View.IsUp(node) && shard.View.IsPeerComplete(node, partition);
+        ? shard.Node.IsInSyncHere(partition)
+        : shard.View.IsUp(node) && shard.View.IsPeerInSync(node, partition);
 }

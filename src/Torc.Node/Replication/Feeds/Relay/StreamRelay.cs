@@ -42,7 +42,7 @@ internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
 
     public byte[] Key => key;
 
-    public ClaimedKey Id { get; } = IdOf(shard, feed.Place, key);
+    public ClaimedKey Id { get; } = IdOf(shard, feed.StorageId, key);
 
     /// <summary>How long the last commit took.</summary>
     public int CommitMs { get; set; }
@@ -77,7 +77,7 @@ internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
 
     public void Advance()
     {
-        if (_batch is null && CanRun && shard.View.Map!.PolicyAt(feed.Place) == KeyspacePolicy.Linearizable)
+        if (_batch is null && CanRun && shard.View.Map!.PolicyAt(feed.StorageId) == KeyspacePolicy.Linearizable)
         {
             // Transactions in a linearizable database always lock their keys first, which only the fallback does.
             while (_queue.TryPeek(out PendingOutbox? next) && Fallback.TryAdd(next))
@@ -156,8 +156,8 @@ internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
         _skipsPause = false;
     }
 
-    private static ClaimedKey IdOf(Shard shard, byte place, byte[] key) =>
-        new(RelayPlacement.PartitionOf(shard, key), Request.GateKeyOf(place, StableHash.Hash64(key)));
+    private static ClaimedKey IdOf(Shard shard, byte keyspace, byte[] key) =>
+        new(RelayPlacement.PartitionOf(shard, key), Request.GateKeyOf(keyspace, StableHash.Hash64(key)));
 
     private bool MayBegin()
     {

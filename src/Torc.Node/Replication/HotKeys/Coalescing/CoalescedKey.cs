@@ -17,7 +17,7 @@ internal sealed class CoalescedKey
     private readonly ByteWriter _name = new(0);
     private readonly SharedReads?[] _reads = new SharedReads?[Levels.Count];
     private readonly KeyLane _lane;
-    private long _readsHotUntilMicros, _changesHotUntilMicros;
+    private long _readsHotUntilMicros, _writesHotUntilMicros;
 
     public CoalescedKey(Shard shard, CoalescedKeys all)
     {
@@ -39,10 +39,10 @@ internal sealed class CoalescedKey
     /// <summary>Whether the key is scheduled for a call to <see cref="Advance"/>.</summary>
     public bool IsDue { get; set; }
 
-    public bool HasChanges => _lane.HasChanges;
+    public bool HasWrites => _lane.HasWrites;
 
     /// <summary>Whether the key is still hot for writes, so that its lane must stay open.</summary>
-    private bool WantsLane => Shard.Now.MonotonicMicros < _changesHotUntilMicros;
+    private bool WantsLane => Shard.Now.MonotonicMicros < _writesHotUntilMicros;
 
     /// <summary>Whether sessions may rely on the lane to order their requests.</summary>
     public bool OffersLane => WantsLane && !_lane.IsCrowded;
@@ -51,7 +51,7 @@ internal sealed class CoalescedKey
     {
         (Id, Keyspace) = (request.GateKey, request.Keyspace);
         _name.Write(request.Key);
-        _readsHotUntilMicros = _changesHotUntilMicros = 0;
+        _readsHotUntilMicros = _writesHotUntilMicros = 0;
     }
 
     /// <summary>
@@ -64,9 +64,9 @@ internal sealed class CoalescedKey
     {
         if ((heat & Heat.Reads) != 0)
             _readsHotUntilMicros = untilMicros;
-        if ((heat & Heat.Changes) == 0)
+        if ((heat & Heat.Writes) == 0)
             return;
-        _changesHotUntilMicros = untilMicros;
+        _writesHotUntilMicros = untilMicros;
         _lane.Open();
     }
 
@@ -126,11 +126,11 @@ internal sealed class CoalescedKey
     /// Initializes a request that represents many. It takes its consistency levels, protocol and session from one of
     /// them. The caller adds the arguments.
     /// </summary>
-    public void Prepare(Request shared, Request one, CommandSpec spec, CommandKind kind, IReplyListener taker)
+    public void Prepare(Request shared, Request template, CommandSpec spec, CommandKind kind, IReplyListener listener)
     {
         shared.Reset();
-        (shared.Spec, shared.Kind, shared.Keyspace, shared.Protocol) = (spec, kind, Keyspace, one.Protocol);
-        (shared.ReadLevel, shared.WriteLevel, shared.Session) = (one.ReadLevel, one.WriteLevel, one.Session);
-        (shared.ReplyListener, shared.IsCoalesced) = (taker, true);
+        (shared.Spec, shared.Kind, shared.Keyspace, shared.Protocol) = (spec, kind, Keyspace, template.Protocol);
+        (shared.ReadLevel, shared.WriteLevel, shared.Session) = (template.ReadLevel, template.WriteLevel, template.Session);
+        (shared.ReplyListener, shared.IsCoalesced) = (listener, true);
     }
 }

@@ -26,10 +26,10 @@ public readonly record struct CoalescingCounts(int Keys, long Reads, long Writes
 /// Waiting requests continue at the end of a turn (the shard's handling of one batch of inputs). That way all requests
 /// of the turn are sent together, and none starts from inside the operation that has just ended.
 /// </remarks>
-internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
+internal sealed class CoalescedKeys(Shard shard, HotKeySampler sampler)
 {
     private const uint LanesMax = 1_024;
-    private const int SharedOneIn = 16;
+    private const int SharedBytesDivisor = 16;
     private const int BurstMin = 12;
 
     private readonly Dictionary<ulong, CoalescedKey> _byId = [];
@@ -52,7 +52,7 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
     /// The limit on the replies that one shared read or write batch produces in a turn. Further reads wait for the next
     /// one.
     /// </summary>
-    public int SharedBytesMax => shard.Options.ReplyBytesMax / SharedOneIn;
+    public int SharedBytesMax => shard.Options.ReplyBytesMax / SharedBytesDivisor;
 
     /// <summary>The coalescing statistics. Thread-safe.</summary>
     public CoalescingCounts Counts => _coalesced with { Keys = _all.Count };
@@ -82,7 +82,7 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
     {
         if (request.Call is null && _delays.Add(request.GateKey, shard.Now.MonotonicMicros, shard.Options.HotKeys)
             && HasRoomFor(request))
-            OnHot(request, Heat.Reads | Heat.Changes);
+            OnHot(request, Heat.Reads | Heat.Writes);
     }
 
     /// <summary>A request for a hot key is about to run.</summary>
@@ -91,11 +91,11 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
         HotKeyOptions options = shard.Options.HotKeys;
         if (!options.Coalesces || request.Policy != KeyspacePolicy.Lww || shard.View is not { Refusal: null, Map.Level: >= ClusterLevel.HotKeys })
             return;
-        heat &= (SharedReads.IsWorthIt(shard, request) ? Heat.Reads : Heat.None) | (CoalescedWrites.IsWorthIt(shard, request) ? Heat.Changes : Heat.None);
+        heat &= (SharedReads.IsWorthIt(shard, request) ? Heat.Reads : Heat.None) | (CoalescedWrites.IsWorthIt(shard, request) ? Heat.Writes : Heat.None);
         if (heat == Heat.None || (_byId.GetValueOrDefault(request.GateKey) ?? (_all.Count < options.KeysMax ? Add(request) : null)) is not { } key)
             return;
         key.OnHot(heat, shard.Deadline(options.CoolingMs));
-        watch.Sketch.Mark(key.Id, isTamed: true);
+        sampler.Sketch.SetCoalesced(key.Id, isCoalesced: true);
         if (key.OffersLane)
             Volatile.Write(ref _lanes[key.Id % LanesMax], key.Id);
     }
@@ -106,10 +106,10 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
     public bool TryTake(Request request)
     {
         CoalescedKey? key = _byId.GetValueOrDefault(request.GateKey) ?? (request.IsAhead ? Add(request) : null);
-        if (key is null || request.Session is null || !KeyLane.IsInOrder(request))
+        if (key is null || request.Session is null || !KeyLane.IsOrdered(request))
             return false;
         key.Take(request);
-        EndOfferIfOver(key);
+        UnpublishLaneIfUnavailable(key);
         return true;
     }
 
@@ -126,27 +126,27 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
     {
         while (_due.TryDequeue(out CoalescedKey? key))
         {
-            Sample sample = watch.IsDue() ? watch.Begin(key.Keyspace, key.Name, key.HasChanges) : default;
+            Sample sample = sampler.IsDue() ? sampler.Begin(key.Keyspace, key.Name, key.HasWrites) : default;
             key.IsDue = false;
             key.Advance();
-            watch.End(sample);
+            sampler.End(sample);
         }
     }
 
     public void OnTick()
     {
-        for (int place = _all.Count - 1; place >= 0; place--)
+        for (int index = _all.Count - 1; index >= 0; index--)
         {
-            CoalescedKey key = _all[place];
-            EndOfferIfOver(key);
+            CoalescedKey key = _all[index];
+            UnpublishLaneIfUnavailable(key);
             if (!key.TryEnd())
             {
                 Wake(key);
                 continue;
             }
-            watch.Sketch.Mark(key.Id, isTamed: false);
+            sampler.Sketch.SetCoalesced(key.Id, isCoalesced: false);
             _byId.Remove(key.Id);
-            _all.RemoveAt(place);
+            _all.RemoveAt(index);
             _free.Push(key);
         }
     }
@@ -161,7 +161,7 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
     private bool HasRoomFor(Request request) =>
         _all.Count < shard.Options.HotKeys.KeysMax / 2 || HasLane(request.GateKey);
 
-    private void EndOfferIfOver(CoalescedKey key)
+    private void UnpublishLaneIfUnavailable(CoalescedKey key)
     {
         if (!key.OffersLane && HasLane(key.Id))
             Volatile.Write(ref _lanes[key.Id % LanesMax], 0);

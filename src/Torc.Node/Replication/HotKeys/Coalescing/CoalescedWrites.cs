@@ -30,7 +30,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     private readonly ByteWriter _reply = new(0);
     private Request? _last; // the last write in the batch
     private Request? _leader; // the request that is sent on behalf of all
-    private long _shownBytes; // the estimated size of the replies to the batch's reads
+    private long _readReplyBytes; // the estimated size of the replies to the batch's reads
     private bool _isMerged;
     private bool _isReady;
     private bool _isContended; // a write was superseded, so other nodes write the key too
@@ -50,13 +50,13 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     /// Whether coalescing writes is useful. It is not if this node has the only replica, or if keyspace notifications
     /// must report every write.
     /// </summary>
-    public static bool IsWorthIt(Shard shard, Request request) => !IsListenedTo(shard) && shard.View.Map is { Nodes.Count: > 1 } map
+    public static bool IsWorthIt(Shard shard, Request request) => !HasSubscribers(shard) && shard.View.Map is { Nodes.Count: > 1 } map
         && (map.ReplicasPerPartition > 1 || !map.IsReplica(request.Partition, shard.View.Self));
 
     public static bool IsUnknown(ReadOnlySpan<byte> reply) => reply.StartsWith("-TIMEOUT"u8);
 
     /// <summary>Forgets earlier contention when the lane reopens.</summary>
-    public void Forget() => _isContended = false;
+    public void Reset() => _isContended = false;
 
     /// <summary>Adds a request if it is compatible with the batch, whose kind the first write determines.</summary>
     public bool TryAdd(in Waiter waiter)
@@ -65,17 +65,17 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         bool isRead = request.Kind == CommandKind.Read;
         bool mayMerge = !waiter.IsAlone
             && (isRead
-                ? _last is not null && _shownBytes < key.All.SharedBytesMax && DeterminesRead(_last, request)
+                ? _last is not null && _readReplyBytes < key.All.SharedBytesMax && DeterminesRead(_last, request)
                 : MayMerge(request))
             && key.Is(request);
         if (_last is null && !isRead)
-            _isMerged = mayMerge && !IsListenedTo(Shard);
+            _isMerged = mayMerge && !HasSubscribers(Shard);
         else if (isRead ? !(_isMerged && mayMerge) : request.Kind != _last!.Kind || request.WriteLevel != _last.WriteLevel || (_isMerged && !mayMerge))
             return false;
         else if (_isMerged && request.Kind == CommandKind.Write && MayHideRefusal(request))
             return false;
         _members.Add(waiter);
-        _shownBytes += isRead ? _last!.Arguments.ArgumentBytes : 0;
+        _readReplyBytes += isRead ? _last!.Arguments.ArgumentBytes : 0;
         _last = isRead ? _last : request;
         return true;
     }
@@ -84,7 +84,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     {
         if (_last is not { } last)
             return;
-        (_last, _shownBytes) = (null, 0);
+        (_last, _readReplyBytes) = (null, 0);
         if (_isMerged && NeedsRequestId(last))
         {
             Send(_leader = AsReadModifyWrite(last), Router.None);
@@ -147,20 +147,20 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     private bool MayHideRefusal(Request write) =>
         write.Arguments.ArgumentBytes < _last!.Arguments.ArgumentBytes && Shard.IsStorageFull();
 
-    private static bool IsListenedTo(Shard shard) =>
+    private static bool HasSubscribers(Shard shard) =>
         (shard.WantedEvents & (KeyEventKinds.String | KeyEventKinds.Generic | KeyEventKinds.Overwritten)) != 0;
 
     /// <summary>
     /// Whether a write determines the result of the read that follows it. A write with an absolute expiry time does
     /// not, because that time may have passed.
     /// </summary>
-    private static bool DeterminesRead(Request change, Request read) =>
+    private static bool DeterminesRead(Request write, Request read) =>
         read.Spec.Has(CommandTraits.ReturnsString)
-        && (read.ReadLevel == change.WriteLevel || read.ReadLevel is ConsistencyLevel.One or ConsistencyLevel.LocalOne)
-        && (change.Spec.SetForm is not { Option: "" } || change.Arguments.Count == 3
-            || (change.Arguments.Count == 5 && (change.Arguments[3].Is("EX"u8) || change.Arguments[3].Is("PX"u8))));
+        && (read.ReadLevel == write.WriteLevel || read.ReadLevel is ConsistencyLevel.One or ConsistencyLevel.LocalOne)
+        && (write.Spec.SetForm is not { Option: "" } || write.Arguments.Count == 3
+            || (write.Arguments.Count == 5 && (write.Arguments[3].Is("EX"u8) || write.Arguments[3].Is("PX"u8))));
 
-    private Request SumOfAll(Request one)
+    private Request SumOfAll(Request template)
     {
         var sums = default(SumCommand.Sums);
         foreach (Waiter member in _members)
@@ -168,7 +168,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
             if (member.Request.Kind != CommandKind.Read)
                 sums = sums.With(SumCommand.IncrementOf(member.Request));
         }
-        key.Prepare(_shared, one, _sumSpec, CommandKind.ReadModifyWrite, lane);
+        key.Prepare(_shared, template, _sumSpec, CommandKind.ReadModifyWrite, lane);
         SumCommand.Write(_shared, key.Name, sums);
         _shared.RouteByKey(1, Shard.View.Map!);
         return _shared;
@@ -192,29 +192,29 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         return _shared;
     }
 
-    private void Send(Request change, int coordinator)
+    private void Send(Request write, int coordinator)
     {
-        lane.Await(change);
-        Shard.Route(change, coordinator);
+        lane.Await(write);
+        Shard.Route(write, coordinator);
     }
 
     /// <summary>
     /// Plain writes that must be forwarded anyway go to one replica, so that they do not supersede each other. Returns
     /// <see cref="Router.None"/> for normal routing.
     /// </summary>
-    private int CoordinatorOf(Request change) =>
-        change.Kind == CommandKind.Write && !Shard.View.Map!.IsReplica(change.Partition, Shard.View.Self)
-            ? NearCoordinatorOf(change)
+    private int CoordinatorOf(Request write) =>
+        write.Kind == CommandKind.Write && !Shard.View.Map!.IsReplica(write.Partition, Shard.View.Self)
+            ? NearCoordinatorOf(write)
             : Router.None;
 
     /// <summary>The key's coordinator of read-modify-writes, if it is in this data center.</summary>
-    private int NearCoordinatorOf(Request change)
+    private int NearCoordinatorOf(Request write)
     {
         ClusterMap map = Shard.View.Map!;
         if (Shard.View.Refusal is not null)
             return Router.None;
         int first = Router.Coordinator(
-            Shard.View, CommandKind.ReadModifyWrite, change.Partition, Shard.CanServe(change), change.IsLocal);
+            Shard.View, CommandKind.ReadModifyWrite, write.Partition, Shard.CanServe(write), write.IsLocal);
         return first == Router.None || Shard.IsRemote(map, (ushort)first) ? Router.None : first;
     }
 
@@ -238,12 +238,12 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         bool isSum = _leader!.Spec == _sumSpec;
         long number = isSum ? ReplyReader.IntegerOf(reply) : 0;
         ReadOnlySpan<byte> value = default;
-        int changes = 0;
+        int writes = 0;
         foreach (Waiter member in _members)
         {
             Request request = member.Request;
             bool isRead = request.Kind == CommandKind.Read;
-            changes += isRead ? 0 : 1;
+            writes += isRead ? 0 : 1;
             if (!isRead && isSum)
                 number += SumCommand.IncrementOf(request);
             else if (!isRead)
@@ -254,15 +254,15 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
             Write(Shard.Replies.Begin(request), isRead, isSum, number, value);
             Shard.Replies.End(request, refused: false, _isReady);
         }
-        Shard.Keys.Change(changes - 1);
-        Shard.WriteCounts.Count(WriteRoute.Coalesced, changes - 1);
-        key.All.CountCoalesced(reads: _members.Count - changes, writes: isSum ? 0 : changes - 1, increments: isSum ? changes - 1 : 0);
+        Shard.Keys.Change(writes - 1);
+        Shard.WriteCounts.Count(WriteRoute.Coalesced, writes - 1);
+        key.All.CountCoalesced(reads: _members.Count - writes, writes: isSum ? 0 : writes - 1, increments: isSum ? writes - 1 : 0);
     }
 
     private void Write(ByteWriter reply, bool isRead, bool isSum, long number, ReadOnlySpan<byte> value)
     {
         if (isRead)
-            Shard.Keys.LookedUp(found: true);
+            Shard.Keys.CountLookup(found: true);
         if (isRead && isSum)
             reply.BulkInteger(number);
         else if (isRead)

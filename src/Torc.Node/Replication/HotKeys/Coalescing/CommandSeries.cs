@@ -38,7 +38,7 @@ internal sealed class CommandSeries : TransactionSeries
         request is { Kind: CommandKind.ReadModifyWrite, WriteLevel: ConsistencyLevel.Quorum, RequestId.IsNone: true }
         && request.Keyspace < KeyspaceSettings.UserKeyspacesMax && !request.Spec.Has(CommandFlags.UpdatesRange)
         && !request.Spec.Has(CommandFlags.NoMulti) // memcached's commands derive CAS values from the final version
-        && !ReferenceEquals(request.Spec.Name, LockCommands.Rewrite) // it must send the whole row, not a patch
+        && !ReferenceEquals(request.Spec.Name, HoldCommands.Rewrite) // it must send the whole row, not a patch
         && shard.View.Map is { Level: >= ClusterLevel.AtomicCommits, ReplicasPerPartition: > 1 }
         && (shard.IsInSync(request.Partition) || shard.View.Map.Level >= ClusterLevel.Homes)
         && request.Session?.Broker.Reads is null; // CLIENT TRACKING NOLOOP needs to know the client of each write.
@@ -64,7 +64,7 @@ internal sealed class CommandSeries : TransactionSeries
     public override bool TryWriteCall(int index, CallTraits traits, bool withScripts, ByteWriter to)
     {
         Request request = _requests[index];
-        byte database = _key.Shard.View.Map!.Places.NameOf(request.Keyspace);
+        byte database = _key.Shard.View.Map!.StorageIds.DatabaseOf(request.Keyspace);
         traits &= Follows(index) ? traits : ~CallTraits.Follows;
         PortableCall.WriteHeader(to, traits, user: default, rules: 0, commands: 1);
         PortableCall.WriteCommand(to, database, request.Protocol, request.Arguments);
@@ -85,7 +85,7 @@ internal sealed class CommandSeries : TransactionSeries
         {
             Request request = _requests[index];
             if (_results[index].RemovesExpired)
-                shard.Notify(request, KeyEvents.Gone(true));
+                shard.Notify(request, KeyEvents.OfEviction(true));
             shard.Notify(request, _results[index].Events);
             ReadOnlySpan<byte> reply = _replies.Written[StartOf(index).._results[index].End];
             shard.Replies.Send(request, reply, refused: false, isReady: shard.WaitsForSync);

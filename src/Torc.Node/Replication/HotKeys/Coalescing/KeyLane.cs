@@ -30,24 +30,24 @@ internal sealed class KeyLane : IReplyListener
         + "check torc status for nodes that are down";
 
     /// <summary>One connection's outstanding requests on the key.</summary>
-    private struct Line
+    private struct LaneClient
     {
         public int Reads; // reads in flight outside the batch
         public int Queued; // all other requests, whether waiting or in the batch
         public int InSeries; // the queued requests that are in a CommandSeries
-        public long StaysIn; // the last scan in which a request had to keep waiting
-        public long GoesIn; // the last scan in which a request joined the batch
+        public long BlockedScan; // the last scan in which a request had to keep waiting
+        public long BatchedScan; // the last scan in which a request joined the batch
     }
 
     private readonly CoalescedKey _key;
     private readonly CoalescedWrites _batch;
     private readonly List<Waiter> _waiting = [];
-    private readonly List<Waiter> _behind = []; // in a scan, waiters of connections that are already in the batch
-    private readonly List<Request> _freed = [];
-    private readonly Dictionary<Session, Line> _lines = [];
+    private readonly List<Waiter> _deferred = []; // in a scan, waiters of connections that are already in the batch
+    private readonly List<Request> _readyReads = [];
+    private readonly Dictionary<Session, LaneClient> _clients = [];
     private long _scans;
-    private long _movedMicros; // when a write last finished without a timeout
-    private bool _mayGo; // a waiter may have become runnable since the last scan
+    private long _progressMicros; // when a write last finished without a timeout
+    private bool _needsScan; // a waiter may have become runnable since the last scan
     private int _writesInFlight;
     private readonly SeriesListener _series;
 
@@ -60,7 +60,7 @@ internal sealed class KeyLane : IReplyListener
 
     public bool IsOpen { get; private set; }
 
-    public bool HasChanges => _writesInFlight > 0 || _series.InFlight > 0 || !_batch.IsEmpty || _waiting.Count > 0;
+    public bool HasWrites => _writesInFlight > 0 || _series.InFlight > 0 || !_batch.IsEmpty || _waiting.Count > 0;
 
     /// <summary>
     /// Whether the queue is so long that sessions should hold back their requests instead of adding to it.
@@ -68,7 +68,7 @@ internal sealed class KeyLane : IReplyListener
     public bool IsCrowded => _waiting.Count >= Shard.Options.WaitersPerKeyMax;
 
     /// <summary>Whether the lane is closed and waits for no replies.</summary>
-    public bool IsUnused => !IsOpen && _lines.Count == 0;
+    public bool IsUnused => !IsOpen && _clients.Count == 0;
 
     private Shard Shard => _key.Shard;
 
@@ -76,7 +76,7 @@ internal sealed class KeyLane : IReplyListener
     /// Whether a request must pass through the lane. A transaction's commit bypasses it, because the transaction has
     /// already locked the key, and a batch may be waiting for it.
     /// </summary>
-    public static bool IsInOrder(Request request) =>
+    public static bool IsOrdered(Request request) =>
         request.IsOrdered && !CommitKeyCommand.Is(request.Spec) && !CommitBatchCommand.Is(request.Spec);
 
     public void Open()
@@ -84,30 +84,30 @@ internal sealed class KeyLane : IReplyListener
         if (IsOpen)
             return;
         IsOpen = true;
-        _batch.Forget();
+        _batch.Reset();
         foreach (Request request in _key.RequestsInProgress())
         {
-            if (request is not { ReplyListener: null, Session: { } session } || !IsInOrder(request))
+            if (request is not { ReplyListener: null, Session: { } session } || !IsOrdered(request))
                 continue;
-            ref Line line = ref LineOf(session);
-            (request.Kind == CommandKind.Read ? ref line.Reads : ref line.Queued)++;
+            ref LaneClient client = ref ClientOf(session);
+            (request.Kind == CommandKind.Read ? ref client.Reads : ref client.Queued)++;
             Await(request);
         }
     }
 
-    public void CloseIfIdle() => IsOpen &= HasChanges;
+    public void CloseIfIdle() => IsOpen &= HasWrites;
 
     public void Take(Request request)
     {
-        ref Line line = ref LineOf(request.Session!);
-        if (request.Kind == CommandKind.Read && line.Queued == 0)
+        ref LaneClient client = ref ClientOf(request.Session!);
+        if (request.Kind == CommandKind.Read && client.Queued == 0)
         {
-            line.Reads++;
+            client.Reads++;
             Read(request);
             return;
         }
-        _mayGo |= line is { Queued: 0, Reads: 0 };
-        line.Queued++;
+        _needsScan |= client is { Queued: 0, Reads: 0 };
+        client.Queued++;
         if (_waiting.Count >= Shard.Options.OperationsMax)
             Refuse(request, CommandErrors.KeyBusy);
         else
@@ -129,7 +129,7 @@ internal sealed class KeyLane : IReplyListener
     public void AwaitInSeries(Request request)
     {
         request.ReplyListener = _series;
-        LineOf(request.Session!).InSeries++;
+        ClientOf(request.Session!).InSeries++;
         _series.InFlight++;
     }
 
@@ -142,8 +142,8 @@ internal sealed class KeyLane : IReplyListener
             return;
         _batch.OnReply(request, reply, isReady);
         if (!CoalescedWrites.IsUnknown(reply))
-            _movedMicros = Shard.Now.MonotonicMicros;
-        _mayGo = true;
+            _progressMicros = Shard.Now.MonotonicMicros;
+        _needsScan = true;
         if (--_writesInFlight == 0)
             _key.Wake();
     }
@@ -151,15 +151,15 @@ internal sealed class KeyLane : IReplyListener
     /// <summary>Removes an answered request from its connection's counts.</summary>
     public void Leave(Request request, bool wasQueued = true)
     {
-        ref Line line = ref LineOf(request.Session!);
-        (wasQueued ? ref line.Queued : ref line.Reads)--;
-        if (line is { Reads: 0, Queued: 0 })
+        ref LaneClient client = ref ClientOf(request.Session!);
+        (wasQueued ? ref client.Queued : ref client.Reads)--;
+        if (client is { Reads: 0, Queued: 0 })
         {
-            _lines.Remove(request.Session!);
+            _clients.Remove(request.Session!);
         }
-        else if (line.Reads == 0 && !wasQueued)
+        else if (client.Reads == 0 && !wasQueued)
         {
-            _mayGo = true;
+            _needsScan = true;
             _key.Wake();
         }
     }
@@ -169,17 +169,17 @@ internal sealed class KeyLane : IReplyListener
         if (_writesInFlight == 0 && !_batch.IsEmpty)
             _batch.End(_waiting);
         RefuseLate();
-        if (_writesInFlight > 0 || !_mayGo)
+        if (_writesInFlight > 0 || !_needsScan)
             return;
-        _mayGo = false;
+        _needsScan = false;
         Scan();
-        foreach (Request read in _freed)
+        foreach (Request read in _readyReads)
             Read(read);
-        _freed.Clear();
+        _readyReads.Clear();
         _batch.Send();
     }
 
-    private ref Line LineOf(Session session) => ref CollectionsMarshal.GetValueRefOrAddDefault(_lines, session, out _);
+    private ref LaneClient ClientOf(Session session) => ref CollectionsMarshal.GetValueRefOrAddDefault(_clients, session, out _);
 
     private void Read(Request read)
     {
@@ -200,13 +200,13 @@ internal sealed class KeyLane : IReplyListener
     private void RefuseLate()
     {
         long sinceMicros = Shard.Deadline((-2 * Shard.Options.ForwardTimeoutMs) - Shard.Options.OperationTimeoutMs);
-        if (_movedMicros >= sinceMicros)
+        if (_progressMicros >= sinceMicros)
             return;
         int late = 0;
         while (late < _waiting.Count && _waiting[late].SinceMicros < sinceMicros)
             Refuse(_waiting[late++].Request, LateError);
         _waiting.RemoveRange(0, late);
-        _mayGo |= late > 0;
+        _needsScan |= late > 0;
     }
 
     /// <summary>
@@ -217,35 +217,35 @@ internal sealed class KeyLane : IReplyListener
     {
         _scans++;
         int left = 0;
-        for (int place = 0; place < _waiting.Count; place++)
+        for (int index = 0; index < _waiting.Count; index++)
         {
-            Waiter waiter = _waiting[place];
-            ref Line line = ref LineOf(waiter.Request.Session!);
-            if (line.StaysIn != _scans && line.InSeries == 0 && TryPlace(waiter, ref line))
+            Waiter waiter = _waiting[index];
+            ref LaneClient client = ref ClientOf(waiter.Request.Session!);
+            if (client.BlockedScan != _scans && client.InSeries == 0 && TryPlace(waiter, ref client))
                 continue;
-            line.StaysIn = _scans;
-            if (line.GoesIn == _scans)
-                _behind.Add(waiter);
+            client.BlockedScan = _scans;
+            if (client.BatchedScan == _scans)
+                _deferred.Add(waiter);
             else
                 _waiting[left++] = waiter;
         }
         _waiting.RemoveRange(left, _waiting.Count - left);
-        _waiting.AddRange(_behind);
-        _behind.Clear();
+        _waiting.AddRange(_deferred);
+        _deferred.Clear();
     }
 
-    private bool TryPlace(in Waiter waiter, ref Line line)
+    private bool TryPlace(in Waiter waiter, ref LaneClient client)
     {
         bool isRead = waiter.Request.Kind == CommandKind.Read;
-        if ((isRead || line.Reads == 0) && _batch.TryAdd(waiter))
+        if ((isRead || client.Reads == 0) && _batch.TryAdd(waiter))
         {
-            line.GoesIn = _scans;
+            client.BatchedScan = _scans;
             return true;
         }
-        if (!isRead || line.GoesIn == _scans)
+        if (!isRead || client.BatchedScan == _scans)
             return false;
-        (line.Queued, line.Reads) = (line.Queued - 1, line.Reads + 1);
-        _freed.Add(waiter.Request);
+        (client.Queued, client.Reads) = (client.Queued - 1, client.Reads + 1);
+        _readyReads.Add(waiter.Request);
         return true;
     }
 
@@ -256,11 +256,11 @@ internal sealed class KeyLane : IReplyListener
         public void OnReply(Request request, ReadOnlySpan<byte> reply, bool isReady)
         {
             InFlight--;
-            lane.LineOf(request.Session!).InSeries--;
+            lane.ClientOf(request.Session!).InSeries--;
             lane.Leave(request);
             if (!CoalescedWrites.IsUnknown(reply))
-                lane._movedMicros = lane.Shard.Now.MonotonicMicros;
-            lane._mayGo = true;
+                lane._progressMicros = lane.Shard.Now.MonotonicMicros;
+            lane._needsScan = true;
             lane._key.Wake();
         }
     }

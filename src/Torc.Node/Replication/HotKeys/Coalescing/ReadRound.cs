@@ -30,21 +30,21 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
     public bool IsReady { get; private set; }
 
     /// <summary>The number of reads that had arrived when the round began. The round may answer only those.</summary>
-    public long Covers { get; private set; }
+    public long CoveredReads { get; private set; }
 
     /// <summary>Whether the round runs the client's own command, so that all its reads get the same reply.</summary>
-    public bool IsByCommand { get; private set; }
+    public bool RunsCommand { get; private set; }
 
     /// <summary>Starts the round, and returns the request for the caller to route.</summary>
-    public Request Begin(Request first, long covers, bool isByCommand)
+    public Request Begin(Request first, long coveredReads, bool runsCommand)
     {
-        (IsFree, Covers, IsByCommand) = (false, covers, isByCommand);
-        key.Prepare(_request, first, isByCommand ? first.Spec : _spec, CommandKind.Read, this);
-        if (isByCommand)
+        (IsFree, CoveredReads, RunsCommand) = (false, coveredReads, runsCommand);
+        key.Prepare(_request, first, runsCommand ? first.Spec : _spec, CommandKind.Read, this);
+        if (runsCommand)
             _request.Arguments.CopyFrom(first.Arguments);
         else
             RoundCommand.Write(_request, key.Name, _digest);
-        _request.RouteByKey(isByCommand ? first.KeyIndex : 1, key.Shard.View.Map!);
+        _request.RouteByKey(runsCommand ? first.KeyIndex : 1, key.Shard.View.Map!);
         return _request;
     }
 
@@ -62,12 +62,12 @@ internal sealed class ReadRound(CoalescedKey key) : IReplyListener
     public bool TryRow(out RowView row, out long wallMs)
     {
         row = default;
-        if (!RoundCommand.TryRead(Reply, out wallMs, out bool isOther, out RowView other))
+        if (!RoundCommand.TryRead(Reply, out wallMs, out bool hasChanged, out RowView newRow))
             return false;
-        if (isOther)
+        if (hasChanged)
         {
             _row.Clear();
-            (_version, _digest) = (RowWriter.Copy(_row, other), other.Digest);
+            (_version, _digest) = (RowWriter.Copy(_row, newRow), newRow.Digest);
         }
         return RowView.TryDecode(_version, _row.Written, out row);
     }

@@ -37,21 +37,21 @@ public static class RoundCommand
 
     internal static void Write(Request to, ReadOnlySpan<byte> key, ulong digest)
     {
-        Span<byte> kept = stackalloc byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64LittleEndian(kept, digest);
+        Span<byte> digestBytes = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(digestBytes, digest);
         to.Arguments.Add(to.Spec.NameBytes);
         to.Arguments.Add(key);
-        to.Arguments.Add(kept);
+        to.Arguments.Add(digestBytes);
     }
 
     /// <summary>Decodes a successful reply. Returns false if the row was too large to send.</summary>
-    public static bool TryRead(ReadOnlySpan<byte> reply, out long wallMs, out bool isOther, out RowView other)
+    public static bool TryRead(ReadOnlySpan<byte> reply, out long wallMs, out bool hasChanged, out RowView newRow)
     {
         var from = new ByteReader(ReplyReader.IsNull(reply) ? default : ReplyReader.BulkOf(reply));
         wallMs = from.ReadInt64();
-        isOther = from.Remaining > 0;
-        other = default;
-        return !from.Failed && (!isOther || (RowView.TryDecode(from.ReadVersion(), from.TakeRest(), out other) && !from.Failed));
+        hasChanged = from.Remaining > 0;
+        newRow = default;
+        return !from.Failed && (!hasChanged || (RowView.TryDecode(from.ReadVersion(), from.TakeRest(), out newRow) && !from.Failed));
     }
 
     private static void OnRead(in ReadContext context)
@@ -62,10 +62,10 @@ public static class RoundCommand
             context.Reply.Null(context.Request.Protocol);
             return;
         }
-        bool isOther = row.Digest != new ByteReader(context.Arguments[2]).ReadUInt64();
-        Span<byte> answer = context.Reply.BulkToFill(sizeof(long) + (isOther ? VersionBytes + row.Length : 0));
+        bool hasChanged = row.Digest != new ByteReader(context.Arguments[2]).ReadUInt64();
+        Span<byte> answer = context.Reply.BulkToFill(sizeof(long) + (hasChanged ? VersionBytes + row.Length : 0));
         BinaryPrimitives.WriteInt64LittleEndian(answer, context.Now.WallMs);
-        if (!isOther)
+        if (!hasChanged)
             return;
         BinaryPrimitives.WriteUInt64LittleEndian(answer[sizeof(long)..], row.MaxVersion.Stamp);
         BinaryPrimitives.WriteUInt64LittleEndian(answer[(2 * sizeof(long))..], row.MaxVersion.ActorValue);

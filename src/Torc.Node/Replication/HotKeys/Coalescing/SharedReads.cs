@@ -29,16 +29,16 @@ internal sealed class SharedReads(CoalescedKey key)
     /// A round answers at least this many reads, however long its row is. Above that, the number depends on the row's
     /// length, because each handler may scan the whole row and all run without yielding.
     /// </summary>
-    private const int RunsAlways = 256;
+    private const int ReadsPerRoundMin = 256;
 
     private readonly Queue<Request> _waiting = new();
     private readonly List<ReadRound> _rounds = [];
-    private long _taken; // all reads so far, including those in _waiting
-    private long _askedFor; // the read count when the last round began
+    private long _readCount; // all reads so far, including those in _waiting
+    private long _coveredReads; // the read count when the last round began
     private long _askedMicros;
     private long _largeUntilMicros;
-    private bool _isByCommand;
-    private uint _late; // each late round selects a different replica
+    private bool _runsCommand;
+    private uint _lateRounds; // each late round selects a different replica
 
     public bool IsIdle => _waiting.Count == 0 && _rounds.TrueForAll(static round => round.IsFree);
 
@@ -46,7 +46,7 @@ internal sealed class SharedReads(CoalescedKey key)
 
     private Shard Shard => key.Shard;
 
-    private long Answered => _taken - _waiting.Count;
+    private long Answered => _readCount - _waiting.Count;
 
     /// <summary>
     /// Whether a request may share a round. Internal commands may not, nor may reads that must not count as an access
@@ -54,7 +54,7 @@ internal sealed class SharedReads(CoalescedKey key)
     /// </summary>
     public static bool MayShare(Request request) =>
         request.Kind == CommandKind.Read && !request.Spec.Has(CommandFlags.Internal)
-        && KeyAccessTracker.Counts(request);
+        && KeyAccessTracker.IsAccess(request);
 
     /// <summary>Whether sharing reads is useful. It is not if the local replica can answer alone.</summary>
     public static bool IsWorthIt(Shard shard, Request request) => shard.View.Map is { Nodes.Count: > 1 } map
@@ -65,14 +65,14 @@ internal sealed class SharedReads(CoalescedKey key)
         if (_waiting.Count >= Shard.Options.WaitersPerKeyMax)
             return false;
         if (_waiting.Count == 0)
-            _isByCommand = Shard.Now.MonotonicMicros < _largeUntilMicros;
-        if (_isByCommand && !HasSameAnswer(request))
+            _runsCommand = Shard.Now.MonotonicMicros < _largeUntilMicros;
+        if (_runsCommand && !HasSameAnswer(request))
         {
-            Spread(request, Shard.Turn);
+            SendToReplica(request, Shard.Turn);
             return true;
         }
         _waiting.Enqueue(request);
-        _taken++;
+        _readCount++;
         key.Wake();
         return true;
     }
@@ -90,12 +90,12 @@ internal sealed class SharedReads(CoalescedKey key)
     {
         if (_waiting.Count == 0)
             return;
-        bool isAwaited = Answered < _askedFor;
+        bool isAwaited = Answered < _coveredReads;
         if ((isAwaited && Shard.Now.MonotonicMicros - _askedMicros <= Shard.Options.SpeculativeReadMs * Instant.MicrosPerMs) || FreeRound() is not { } next)
             return;
-        _late += isAwaited ? 1u : 0;
-        (_askedFor, _askedMicros) = (_taken, Shard.Now.MonotonicMicros);
-        Spread(next.Begin(_waiting.Peek(), _taken, _isByCommand), (ulong)Shard.View.Self + (uint)key.Id + _late);
+        _lateRounds += isAwaited ? 1u : 0;
+        (_coveredReads, _askedMicros) = (_readCount, Shard.Now.MonotonicMicros);
+        SendToReplica(next.Begin(_waiting.Peek(), _readCount, _runsCommand), (ulong)Shard.View.Self + (uint)key.Id + _lateRounds);
     }
 
     /// <summary>Drops the cached state, so that this object can serve another key.</summary>
@@ -111,13 +111,13 @@ internal sealed class SharedReads(CoalescedKey key)
     /// </summary>
     private bool HasSameAnswer(Request request)
     {
-        if (request.Spec.Tips.Contains(CommandTips.Changing[0]))
+        if (request.Spec.Tips.Contains(CommandTips.Nondeterministic[0]))
             return false;
         if (!_waiting.TryPeek(out Request? first))
             return true;
         bool isSame = request.Spec.Number == first.Spec.Number && request.Protocol == first.Protocol && request.Arguments.Count == first.Arguments.Count;
-        for (int place = 1; isSame && place < first.Arguments.Count; place++)
-            isSame = request.Arguments[place].SequenceEqual(first.Arguments[place]);
+        for (int index = 1; isSame && index < first.Arguments.Count; index++)
+            isSame = request.Arguments[index].SequenceEqual(first.Arguments[index]);
         return isSame;
     }
 
@@ -129,7 +129,7 @@ internal sealed class SharedReads(CoalescedKey key)
         return free;
     }
 
-    private void Spread(Request request, ulong choice) =>
+    private void SendToReplica(Request request, ulong choice) =>
         Shard.Route(request, Shard.View.Refusal is null
             ? Router.AnyReader(Shard.View, request.Partition, Shard.CanServe(request), request.IsLocal, choice)
             : Router.None);
@@ -138,29 +138,29 @@ internal sealed class SharedReads(CoalescedKey key)
     {
         bool isError = ReplyReader.IsError(round.Reply);
         long done = 0, fullAt = (long)Shard.Outbox.ReplyBytes.Length + key.All.SharedBytesMax;
-        if (isError || round.IsByCommand)
+        if (isError || round.RunsCommand)
         {
-            for (; Answered < round.Covers && (isError || Shard.Outbox.ReplyBytes.Length <= fullAt); done++)
+            for (; Answered < round.CoveredReads && (isError || Shard.Outbox.ReplyBytes.Length <= fullAt); done++)
             {
                 if (done > 0 && !isError)
-                    Shard.Keys.LookedUp(found: true);
+                    Shard.Keys.CountLookup(found: true);
                 Shard.Replies.Send(_waiting.Dequeue(), round.Reply, refused: false, round.IsReady);
             }
         }
         else if (round.TryRow(out RowView row, out long wallMs))
         {
-            long doneMax = Math.Max(RunsAlways, key.All.SharedBytesMax / Math.Max(row.Length, 1));
-            for (; Answered < round.Covers && done < doneMax && Shard.Outbox.ReplyBytes.Length <= fullAt; done++)
+            long doneMax = Math.Max(ReadsPerRoundMin, key.All.SharedBytesMax / Math.Max(row.Length, 1));
+            for (; Answered < round.CoveredReads && done < doneMax && Shard.Outbox.ReplyBytes.Length <= fullAt; done++)
                 Answer(_waiting.Dequeue(), row, Shard.Now with { WallMs = wallMs }, round.IsReady);
         }
         else
         {
             _largeUntilMicros = Shard.Deadline(LargeMs);
             while (_waiting.TryDequeue(out Request? read))
-                Spread(read, Shard.Turn);
+                SendToReplica(read, Shard.Turn);
         }
-        if (Answered < round.Covers)
-            _askedFor = Answered; // the remaining reads need a new round
+        if (Answered < round.CoveredReads)
+            _coveredReads = Answered; // the remaining reads need a new round
         key.All.CountCoalesced(reads: (int)Math.Max(done - 1, 0));
         round.End();
     }

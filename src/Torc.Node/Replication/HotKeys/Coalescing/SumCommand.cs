@@ -15,9 +15,9 @@ internal static class SumCommand
     /// <summary>Larger increments are not coalesced, so that no sum overflows.</summary>
     private const long IncrementMax = uint.MaxValue;
 
-    public readonly record struct Sums(long All, long Lowest, long Highest)
+    public readonly record struct Sums(long Total, long Lowest, long Highest)
     {
-        public Sums With(long increment) => new(All + increment, Math.Min(Lowest, All + increment), Math.Max(Highest, All + increment));
+        public Sums With(long increment) => new(Total + increment, Math.Min(Lowest, Total + increment), Math.Max(Highest, Total + increment));
     }
 
     /// <summary>Whether a request is an increment that can be part of a sum.</summary>
@@ -37,12 +37,12 @@ internal static class SumCommand
         ? increment
         : throw new InvariantException($"{request.Spec.Name} cannot be part of a sum of increments");
 
-    public static void Write(Request to, ReadOnlySpan<byte> key, Sums of)
+    public static void Write(Request to, ReadOnlySpan<byte> key, Sums totals)
     {
         Span<byte> sums = stackalloc byte[3 * sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(sums, of.All);
-        BinaryPrimitives.WriteInt64LittleEndian(sums[sizeof(long)..], of.Lowest);
-        BinaryPrimitives.WriteInt64LittleEndian(sums[(2 * sizeof(long))..], of.Highest);
+        BinaryPrimitives.WriteInt64LittleEndian(sums, totals.Total);
+        BinaryPrimitives.WriteInt64LittleEndian(sums[sizeof(long)..], totals.Lowest);
+        BinaryPrimitives.WriteInt64LittleEndian(sums[(2 * sizeof(long))..], totals.Highest);
         to.Arguments.Add(to.Spec.NameBytes);
         to.Arguments.Add(key);
         to.Arguments.Add(sums);

@@ -22,7 +22,7 @@ internal readonly record struct Sample(ulong Id, int Slot, bool IsWrite, int Wei
 internal sealed class HotKeySampler(Shard shard)
 {
     /// <summary>The time constant of the decay: a statistic falls to about a third in this time.</summary>
-    private const double FadingSeconds = 2;
+    private const double DecaySeconds = 2;
 
     /// <summary>
     /// The samples that a key needs in one window to count as hot, because fewer may be a coincidence.
@@ -48,7 +48,7 @@ internal sealed class HotKeySampler(Shard shard)
     /// <summary>The sampling ratio: one in this many inputs is sampled. Thread-safe.</summary>
     public int Ratio => _sampler.Ratio;
 
-    private HotKeyTracking? Tracking => shard.Node.HotKeys.Tracking is { End: null } trial ? trial : null;
+    private HotKeyTracking? Tracking => shard.Node.HotKeys.Tracking is { End: null } tracking ? tracking : null;
 
     private int RatioMax => Tracking?.Request.SampleRatio ?? int.MaxValue;
 
@@ -66,12 +66,12 @@ internal sealed class HotKeySampler(Shard shard)
         heat = Heat.None;
         if (request.Session is null || !HasKey(request))
             return default;
-        int place = Enter(sample, request.Keyspace, request.Key);
+        int index = Enter(sample, request.Keyspace, request.Key);
         Add(sample, new KeyLoad(IsCall(request) ? 1 : 0, BytesOf(request.Arguments), 0));
         request.SampleWeight = (ushort)sample.Weight;
         bool isBatched = CoalescedWrites.MayMerge(request) || CommandSeries.MayRun(shard, request);
-        Heat kind = SharedReads.MayShare(request) ? Heat.Reads : isBatched ? Heat.Changes : Heat.None;
-        heat = Sketch.Warm(place, kind, sample.Weight);
+        Heat kind = SharedReads.MayShare(request) ? Heat.Reads : isBatched ? Heat.Writes : Heat.None;
+        heat = Sketch.CountRecent(index, kind, sample.Weight);
         return Timed(sample);
     }
 
@@ -82,14 +82,14 @@ internal sealed class HotKeySampler(Shard shard)
             return Begin((shard.Operations.Find(operation) as KeyOperation)?.Request);
         int weight = _sampler.Take(RatioMax);
         if (ReplicaRequests.TryKeyOf(message, out RecordKey key, out RecordUse use))
-            return Begin(key.Keyspace, key.Key, use == RecordUse.Change, weight);
+            return Begin(key.Keyspace, key.Key, use == RecordUse.Write, weight);
         if (message.Kind is not (PeerMessageKind.Forward or PeerMessageKind.NamedForward))
             return default;
         ReadOnlySpan<byte> body = message.Kind == PeerMessageKind.Forward ? message.Body : IdentifiedForwardMessage.ForwardBodyOf(message.Body);
-        bool isOfKey = ForwardMessage.TryReadKey(body, out byte keyspace, out ReadOnlySpan<byte> name)
+        bool hasKey = ForwardMessage.TryReadKey(body, out byte keyspace, out ReadOnlySpan<byte> name)
             && ForwardMessage.KindOf(body)
             is CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite or CommandKind.Lock;
-        return isOfKey ? Begin(keyspace, name, ForwardMessage.KindOf(body) != CommandKind.Read, weight) : default;
+        return hasKey ? Begin(keyspace, name, ForwardMessage.KindOf(body) != CommandKind.Read, weight) : default;
     }
 
     /// <summary>Starts a sample of the work on a coalesced key's waiting requests.</summary>
@@ -127,8 +127,8 @@ internal sealed class HotKeySampler(Shard shard)
         _windowMicros = _windowMicros == 0 ? now : _windowMicros;
         if (now - _windowMicros < options.WindowMs * Instant.MicrosPerMs)
             return;
-        double seconds = (now - _windowMicros) / MicrosPerSecond, kept = FadingSeconds / (FadingSeconds + seconds);
-        Sketch.Decay(kept, hotFrom: Math.Max(options.RequestsPerSecondMin * seconds, ratio == 1 ? 1 : HotSamplesMin * ratio));
+        double seconds = (now - _windowMicros) / MicrosPerSecond, kept = DecaySeconds / (DecaySeconds + seconds);
+        Sketch.Decay(kept, hotThreshold: Math.Max(options.RequestsPerSecondMin * seconds, ratio == 1 ? 1 : HotSamplesMin * ratio));
         (_seconds, _windowMicros) = ((_seconds + seconds) * kept, now);
     }
 
@@ -143,7 +143,7 @@ internal sealed class HotKeySampler(Shard shard)
     /// Whether a request counts as a client call. Only a transaction's first request for a key counts, and requests for
     /// chunks never do.
     /// </summary>
-    private static bool IsCall(Request request) => request.Kind == CommandKind.Lock ? !LockCommands.IsForLockedKey(request.Spec) : KeyLane.IsInOrder(request);
+    private static bool IsCall(Request request) => request.Kind == CommandKind.Lock ? !HoldCommands.IsForHeldKey(request.Spec) : KeyLane.IsOrdered(request);
 
     private Sample Begin(Request? request)
     {
@@ -164,14 +164,14 @@ internal sealed class HotKeySampler(Shard shard)
 
     private int Enter(in Sample sample, byte keyspace, ReadOnlySpan<byte> key)
     {
-        Tracking?.SketchOf(shard.Index, sample.Slot).Enter(sample.Id, keyspace, key, sample.Weight);
-        return Sketch.Enter(sample.Id, keyspace, key, sample.Weight);
+        Tracking?.SketchOf(shard.Index, sample.Slot).FindOrAdd(sample.Id, keyspace, key, sample.Weight);
+        return Sketch.FindOrAdd(sample.Id, keyspace, key, sample.Weight);
     }
 
     private void Add(in Sample sample, KeyLoad load)
     {
         Sketch.Add(Sketch.Find(sample.Id), sample.IsWrite, load * sample.Weight);
-        if (Tracking?.SketchOf(shard.Index, sample.Slot) is { } tried)
-            tried.Add(tried.Find(sample.Id), sample.IsWrite, load * sample.Weight);
+        if (Tracking?.SketchOf(shard.Index, sample.Slot) is { } tracked)
+            tracked.Add(tracked.Find(sample.Id), sample.IsWrite, load * sample.Weight);
     }
 }

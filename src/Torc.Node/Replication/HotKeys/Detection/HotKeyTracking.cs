@@ -23,9 +23,9 @@ internal sealed record TrackingRequest
 /// <summary>A point in time during a measurement, with the CPU time that the process had used until then.</summary>
 internal sealed record TrackingMark(Instant Now, double UserSeconds, double SystemSeconds)
 {
-    public static TrackingMark Of(Instant now, INodeHost surroundings)
+    public static TrackingMark Of(Instant now, INodeHost host)
     {
-        ProcessDescription process = surroundings.Process;
+        ProcessDescription process = host.Process;
         return new TrackingMark(now, process.UserSeconds, process.SystemSeconds);
     }
 }
@@ -34,12 +34,12 @@ internal sealed record TrackingMark(Instant Now, double UserSeconds, double Syst
 /// One measurement from HOTKEYS START to HOTKEYS STOP. It has its own sketches, whose figures do not decay. Each shard
 /// writes its own sketch, and any thread may read them.
 /// </summary>
-internal sealed class HotKeyTracking(TrackingRequest wish, int shards, TrackingMark start)
+internal sealed class HotKeyTracking(TrackingRequest request, int shards, TrackingMark start)
 {
     private const long MsPerSecond = 1_000;
     private TrackingMark? _end;
 
-    public TrackingRequest Request => wish;
+    public TrackingRequest Request => request;
 
     public TrackingMark Start => start;
 
@@ -50,18 +50,18 @@ internal sealed class HotKeyTracking(TrackingRequest wish, int shards, TrackingM
     public KeySketch[] Selected { get; } = [.. Enumerable.Range(0, shards).Select(static _ => new KeySketch())];
 
     /// <summary>One sketch per shard, for the keys in all other slots.</summary>
-    public KeySketch[] Others { get; } = [.. Enumerable.Range(0, wish.Slots.Length == 0 ? 0 : shards).Select(static _ => new KeySketch())];
+    public KeySketch[] Others { get; } = [.. Enumerable.Range(0, request.Slots.Length == 0 ? 0 : shards).Select(static _ => new KeySketch())];
 
     public KeySketch SketchOf(int shard, int slot) =>
-        wish.Slots.Length == 0 || wish.Slots.AsSpan().BinarySearch((ushort)slot) >= 0 ? Selected[shard] : Others[shard];
+        request.Slots.Length == 0 || request.Slots.AsSpan().BinarySearch((ushort)slot) >= 0 ? Selected[shard] : Others[shard];
 
     /// <summary>Ends the measurement. Returns false if it had already ended.</summary>
-    public bool TryEnd(Instant now, INodeHost surroundings) =>
-        End is null && Interlocked.CompareExchange(ref _end, TrackingMark.Of(now, surroundings), null) is null;
+    public bool TryEnd(Instant now, INodeHost host) =>
+        End is null && Interlocked.CompareExchange(ref _end, TrackingMark.Of(now, host), null) is null;
 
-    public void EndIfDue(Instant now, INodeHost surroundings)
+    public void EndIfDue(Instant now, INodeHost host)
     {
-        if (wish.Seconds > 0 && now.MsSince(start.Now) >= wish.Seconds * MsPerSecond)
-            TryEnd(now, surroundings);
+        if (request.Seconds > 0 && now.MsSince(start.Now) >= request.Seconds * MsPerSecond)
+            TryEnd(now, host);
     }
 }

@@ -19,7 +19,7 @@ internal enum Heat : byte
     Reads = 1,
 
     /// <summary>Writes that can be coalesced, such as SET and INCR.</summary>
-    Changes = 2,
+    Writes = 2,
 }
 
 internal sealed class KeySketch
@@ -39,11 +39,11 @@ internal sealed class KeySketch
     {
         public KeyLoad Reads, Writes;
         public int Generation; // odd while the entry's key is being replaced
-        public int RecentReads, RecentChanges; // request counts in the current window
+        public int RecentReads, RecentWrites; // request counts in the current window
         public int KeyBytes;
         public byte Keyspace;
         public Heat Heat; // the kinds of requests that made the key hot in the previous window
-        public bool IsTamed;
+        public bool IsCoalesced;
     }
 
     private readonly ulong[] _ids = new ulong[Capacity];
@@ -57,97 +57,97 @@ internal sealed class KeySketch
     public KeyLoad Total { get; private set; }
 
     /// <summary>Returns the index of the key's entry, adding the key if it is not listed.</summary>
-    public int Enter(ulong id, byte keyspace, ReadOnlySpan<byte> key, int weight)
+    public int FindOrAdd(ulong id, byte keyspace, ReadOnlySpan<byte> key, int weight)
     {
         _weight += weight;
-        int place = Find(id);
-        if (place >= 0)
-            return place;
-        place = _count < Capacity ? _count : Lowest();
-        ref Entry entry = ref _entries[place];
+        int index = Find(id);
+        if (index >= 0)
+            return index;
+        index = _count < Capacity ? _count : Lowest();
+        ref Entry entry = ref _entries[index];
         int generation = Interlocked.Increment(ref entry.Generation);
         entry = new Entry { Generation = generation, Keyspace = keyspace, KeyBytes = key.Length };
-        _ids[place] = id;
-        key[..Math.Min(key.Length, NameBytesMax)].CopyTo(_names.AsSpan(place * NameBytesMax));
+        _ids[index] = id;
+        key[..Math.Min(key.Length, NameBytesMax)].CopyTo(_names.AsSpan(index * NameBytesMax));
         Volatile.Write(ref entry.Generation, generation + 1);
-        if (place == _count)
-            Volatile.Write(ref _count, place + 1);
-        return place;
+        if (index == _count)
+            Volatile.Write(ref _count, index + 1);
+        return index;
     }
 
     /// <summary>Returns the index of the key's entry, or -1 if the key is not listed.</summary>
     public int Find(ulong id) => _ids.AsSpan(0, _count).IndexOf(id);
 
-    /// <param name="place">
+    /// <param name="index">
     /// The index of the key's entry. If it is negative, the key has been evicted and only the total is updated.
     /// </param>
     /// <param name="isWrite">Whether the load counts toward the key's writes or its reads.</param>
     /// <param name="load">The sample's load, multiplied by the sample's weight.</param>
-    public void Add(int place, bool isWrite, KeyLoad load)
+    public void Add(int index, bool isWrite, KeyLoad load)
     {
         Total += load;
-        if (place < 0)
+        if (index < 0)
             return;
-        ref KeyLoad sum = ref isWrite ? ref _entries[place].Writes : ref _entries[place].Reads;
+        ref KeyLoad sum = ref isWrite ? ref _entries[index].Writes : ref _entries[index].Reads;
         sum += load;
-        _ranks[place] += _weight * (Share(load.Requests, Total.Requests) + Share(load.Bytes, Total.Bytes) + Share(load.ProcessorMicros, Total.ProcessorMicros));
+        _ranks[index] += _weight * (Share(load.Requests, Total.Requests) + Share(load.Bytes, Total.Bytes) + Share(load.ProcessorMicros, Total.ProcessorMicros));
     }
 
     /// <summary>
     /// Counts coalescable requests for an entry. Returns the kinds of requests that made the key hot in the previous
     /// window.
     /// </summary>
-    public Heat Warm(int place, Heat kind, int requests)
+    public Heat CountRecent(int index, Heat kind, int requests)
     {
-        ref Entry entry = ref _entries[place];
+        ref Entry entry = ref _entries[index];
         entry.RecentReads += kind == Heat.Reads ? requests : 0;
-        entry.RecentChanges += kind == Heat.Changes ? requests : 0;
+        entry.RecentWrites += kind == Heat.Writes ? requests : 0;
         return kind == Heat.None ? Heat.None : entry.Heat;
     }
 
-    public void Mark(ulong id, bool isTamed)
+    public void SetCoalesced(ulong id, bool isCoalesced)
     {
-        if (Find(id) is >= 0 and int place)
-            _entries[place].IsTamed = isTamed;
+        if (Find(id) is >= 0 and int index)
+            _entries[index].IsCoalesced = isCoalesced;
     }
 
     /// <summary>Ends a window: decays all figures, and determines which keys were hot.</summary>
-    /// <param name="kept">The fraction of each figure that is retained.</param>
-    /// <param name="hotFrom">The number of requests in the window that makes a key hot.</param>
-    public void Decay(double kept, double hotFrom)
+    /// <param name="retained">The fraction of each figure that is retained.</param>
+    /// <param name="hotThreshold">The number of requests in the window that makes a key hot.</param>
+    public void Decay(double retained, double hotThreshold)
     {
         if (_weight == 0)
             return;
-        kept = _weight * kept < RankMin ? 0 : kept;
-        (_weight, Total) = (_weight * kept, Total * kept);
-        for (int place = 0; place < _count; place++)
+        retained = _weight * retained < RankMin ? 0 : retained;
+        (_weight, Total) = (_weight * retained, Total * retained);
+        for (int index = 0; index < _count; index++)
         {
-            ref Entry entry = ref _entries[place];
-            double factor = _ranks[place] * kept < RankMin ? 0 : kept;
-            _ranks[place] *= factor;
+            ref Entry entry = ref _entries[index];
+            double factor = _ranks[index] * retained < RankMin ? 0 : retained;
+            _ranks[index] *= factor;
             (entry.Reads, entry.Writes) = (entry.Reads * factor, entry.Writes * factor);
-            bool isHot = entry.RecentReads + entry.RecentChanges >= hotFrom;
-            entry.Heat = (isHot && entry.RecentReads > 0 ? Heat.Reads : Heat.None) | (isHot && entry.RecentChanges > 0 ? Heat.Changes : Heat.None);
-            entry.RecentReads = entry.RecentChanges = 0;
+            bool isHot = entry.RecentReads + entry.RecentWrites >= hotThreshold;
+            entry.Heat = (isHot && entry.RecentReads > 0 ? Heat.Reads : Heat.None) | (isHot && entry.RecentWrites > 0 ? Heat.Writes : Heat.None);
+            entry.RecentReads = entry.RecentWrites = 0;
         }
     }
 
     /// <summary>Returns all listed keys, with their figures multiplied by a factor. Thread-safe.</summary>
-    public List<HotKey> Keys(DatabaseMapping places, double factor)
+    public List<HotKey> Keys(DatabaseMapping databases, double factor)
     {
         var keys = new List<HotKey>();
-        for (int place = Volatile.Read(ref _count) - 1; place >= 0; place--)
+        for (int index = Volatile.Read(ref _count) - 1; index >= 0; index--)
         {
-            int generation = Volatile.Read(ref _entries[place].Generation);
-            (Entry entry, ulong id) = (_entries[place], _ids[place]);
+            int generation = Volatile.Read(ref _entries[index].Generation);
+            (Entry entry, ulong id) = (_entries[index], _ids[index]);
             if (entry.Reads + entry.Writes == default)
                 continue;
-            byte[] name = _names.AsSpan(place * NameBytesMax, Math.Min(entry.KeyBytes, NameBytesMax)).ToArray();
+            byte[] name = _names.AsSpan(index * NameBytesMax, Math.Min(entry.KeyBytes, NameBytesMax)).ToArray();
             Interlocked.MemoryBarrier();
-            if (generation % 2 == 0 && generation == Volatile.Read(ref _entries[place].Generation))
+            if (generation % 2 == 0 && generation == Volatile.Read(ref _entries[index].Generation))
                 keys.Add(new HotKey(
-                    places.NameOf(entry.Keyspace), name, entry.KeyBytes > NameBytesMax,
-                    entry.Reads * factor, entry.Writes * factor, entry.IsTamed) { Id = id });
+                    databases.DatabaseOf(entry.Keyspace), name, entry.KeyBytes > NameBytesMax,
+                    entry.Reads * factor, entry.Writes * factor, entry.IsCoalesced) { Id = id });
         }
         return keys;
     }
@@ -158,10 +158,10 @@ internal sealed class KeySketch
     {
         int lowest = 0;
         double rank = double.MaxValue;
-        for (int place = 0; place < _ranks.Length; place++)
+        for (int index = 0; index < _ranks.Length; index++)
         {
-            if (_ranks[place] < rank)
-                (lowest, rank) = (place, _ranks[place]);
+            if (_ranks[index] < rank)
+                (lowest, rank) = (index, _ranks[index]);
         }
         return lowest;
     }

@@ -12,7 +12,7 @@ internal struct Sampler(ulong seed)
 
     private readonly SeededRandom _random = new(seed);
     private int _left = 1;
-    private int _affordable = 1;
+    private int _adaptiveRatio = 1;
     private int _samples; // samples taken since the last tick, or since the ratio rose
 
     /// <summary>
@@ -33,7 +33,7 @@ internal struct Sampler(ulong seed)
     {
         int weight = Ratio;
         if (++_samples == SamplesPerTickMax)
-            (_affordable, _samples) = (Math.Min(2 * _affordable, RatioMax), SamplesPerTickMax / 2);
+            (_adaptiveRatio, _samples) = (Math.Min(2 * _adaptiveRatio, RatioMax), SamplesPerTickMax / 2);
         Draw(ratioMax);
         return weight;
     }
@@ -41,7 +41,7 @@ internal struct Sampler(ulong seed)
     public void OnTick(int ratioMax)
     {
         if (_samples < SamplesPerTickMax / 3)
-            _affordable = Math.Max(_affordable / 2, 1);
+            _adaptiveRatio = Math.Max(_adaptiveRatio / 2, 1);
         _samples = 0;
         Draw(ratioMax);
     }
@@ -52,7 +52,7 @@ internal struct Sampler(ulong seed)
     /// </summary>
     private void Draw(int ratioMax)
     {
-        Ratio = Math.Min(_affordable, ratioMax);
+        Ratio = Math.Min(_adaptiveRatio, ratioMax);
         _left = Ratio == 1 ? 1 : 1 + (int)_random.Exponential(-1 / Math.Log(1 - (1.0 / Ratio)));
     }
 }

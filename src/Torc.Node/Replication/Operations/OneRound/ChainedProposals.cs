@@ -21,20 +21,20 @@ internal static class ChainedProposals
     {
         if (!ProposalChain.TryRead(message, out ProposalChain chain) || !TryRead(chain.Proposal, out Header header))
             return false;
-        int place = chain.IndexOf(shard.View.Self);
-        if (place < 1 || chain[place - 1] != from || shard.View.Map?.NodeOf(chain.Coordinator) is null
+        int position = chain.IndexOf(shard.View.Self);
+        if (position < 1 || chain[position - 1] != from || shard.View.Map?.NodeOf(chain.Coordinator) is null
             || !ProposalAcceptor.IsUserKey(shard, header.Key.Keyspace, message.Partition))
             return false;
         shard.Clock.Observe(header.Version);
         shard.Contacts.OnHandled(chain.Coordinator);
         ColdRead? cold = null;
-        if (IsIntact(shard, chain, place, header.Version))
+        if (IsIntact(shard, chain, position, header.Version))
         {
-            if (place == chain.Count - 1 && !IsCold(shard, header, finished, out cold))
+            if (position == chain.Count - 1 && !IsCold(shard, header, finished, out cold))
                 return TryAccept(shard, chain, finished);
-            if (place < chain.Count - 1 && TryPromise(shard, header, finished, out cold))
+            if (position < chain.Count - 1 && TryPromise(shard, header, finished, out cold))
             {
-                PassOn(shard, chain[place + 1], message);
+                Forward(shard, chain[position + 1], message);
                 return true;
             }
         }
@@ -71,7 +71,7 @@ internal static class ChainedProposals
     /// <summary>
     /// Forwards the proposal once this replica's promise is durable, because the next node relies on that promise.
     /// </summary>
-    internal static void PassOn(Shard shard, ushort next, in PeerMessage message)
+    internal static void Forward(Shard shard, ushort next, in PeerMessage message)
     {
         PeerBuffer to =
             shard.IsLogSafe(shard.Promises.EndOffset) ? shard.Outbox.Immediate(next) : shard.Outbox.Gated(next);
@@ -88,14 +88,14 @@ internal static class ChainedProposals
     /// Whether the earlier promises still hold, and the later nodes can answer. A node that has begun to catch up may
     /// have lost its promise with its disk.
     /// </summary>
-    private static bool IsIntact(Shard shard, in ProposalChain chain, int place, Version version)
+    private static bool IsIntact(Shard shard, in ProposalChain chain, int position, Version version)
     {
         for (int index = 0; index < chain.Count; index++)
         {
             ushort node = chain[index];
             if (!shard.View.IsUp(node) || shard.InDoubt.WasDownSince(node, version)
-                || (index < place && shard.Commits.CatchUps.HasServed(chain.Proposal.Partition, node))
-                || (index == place + 1 && shard.View.IsStalled(node)))
+                || (index < position && shard.Commits.CatchUps.HasServed(chain.Proposal.Partition, node))
+                || (index == position + 1 && shard.View.IsStalled(node)))
                 return false;
         }
         return true;

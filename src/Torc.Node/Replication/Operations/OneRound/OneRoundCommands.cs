@@ -64,13 +64,13 @@ internal sealed class OneRoundCommands(Shard shard)
 
     /// <summary>Whether all replicas run one-round commands, even at local consistency levels.</summary>
     public static bool AreEnabled(ClusterMap map) =>
-        map is { Level: >= ClusterLevel.OneRoundCommands, ReplicasPerPartition: ReplicaCount, DataCentreCount: 1 };
+        map is { Level: >= ClusterLevel.OneRoundCommands, ReplicasPerPartition: ReplicaCount, DataCenterCount: 1 };
 
     /// <summary>Starts or queues a new request. Returns false if the caller must route it.</summary>
     public bool TryTake(Request request)
     {
         bool isUpdate = request.Kind == CommandKind.ReadModifyWrite;
-        if ((!isUpdate && shard.Gate.IsEmpty) || !ForwardLine.IsOrdered(request))
+        if ((!isUpdate && shard.Gate.IsEmpty) || !ForwardSequence.IsOrdered(request))
             return false;
         KeyOperation? holder = shard.Gate.HolderOf(request.GateKey);
         if (holder is OneRoundOperation)
@@ -158,7 +158,7 @@ internal sealed class OneRoundCommands(Shard shard)
     {
         if (!shard.View.IsMultiSite)
             return map.IsReplica(request.Partition, request.OriginNode);
-        int proposer = Router.FirstInSiteOf(request.OriginNode, shard.View, request.Partition, selfComplete: true);
+        int proposer = Router.FirstInSiteOf(request.OriginNode, shard.View, request.Partition, isSelfInSync: true);
         return proposer != Router.None && proposer != shard.View.Self;
     }
 
@@ -194,7 +194,7 @@ internal sealed class OneRoundCommands(Shard shard)
         && !map.Feeds.Covers(key.Keyspace, key.Key)
         && shard.IsInSync(key.Partition)
         && (shard.Commits.IsIdle || !IsWantedByTransactions(Promises.GateOf(key)))
-        && (shard.Batches.IsEmpty || !shard.Batches.BlocksPromise(Promises.GateOf(key), RequestId.None));
+        && (shard.LegacyBatches.IsEmpty || !shard.LegacyBatches.BlocksPromise(Promises.GateOf(key), RequestId.None));
 
     public void MarkContended(ulong gateKey) =>
         _contended[gateKey % ContendedSlots] = (gateKey, shard.Deadline(ContendedMs));
@@ -238,9 +238,9 @@ internal sealed class OneRoundCommands(Shard shard)
             PeerBuffer to = shard.Outbox.Immediate(node);
             WriteMessage.Write(to, key.Partition, noReply, key.Keyspace, key.Key, version, row);
         }
-        else if (shard.Fallbacks.Choose(shard.View.Map!, key.Partition, node, []) is not Fallbacks.None and int keeper)
+        else if (shard.Fallbacks.Choose(shard.View.Map!, key.Partition, node, []) is not Fallbacks.None and int fallback)
         {
-            PeerBuffer to = shard.Outbox.Immediate((ushort)keeper);
+            PeerBuffer to = shard.Outbox.Immediate((ushort)fallback);
             HintMessage.Write(to, key.Partition, noReply, node, key.Keyspace, key.Key, version, row);
         }
     }
@@ -262,7 +262,7 @@ internal sealed class OneRoundCommands(Shard shard)
             ? map.ReplicasOf(partition).Length > 1 && SiteProposerOf(partition) == shard.View.Self
             : map.ReplicasOf(partition).Length == ReplicaCount && map.IsReplica(partition, shard.View.Self))
         && shard.View.ClockIsTrusted
-        && shard.View.ReluctanceOf(shard.View.Self) == 0
+        && shard.View.RoutingPenaltyOf(shard.View.Self) == 0
         && !shard.IsStorageFull()
         && !shard.Operations.IsFull
         && !NeedsSerialSyncs(map, partition);

@@ -42,7 +42,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     public const int ObjectBytes = 256 + PendingResult.InlineBytes;
 
     /// <summary>How long a silent peer may delay the fallback after a refusal, or a competing promise.</summary>
-    private const int PatienceMs = 150;
+    private const int GracePeriodMs = 150;
 
     /// <summary>An upper bound on what a record takes besides its key and row.</summary>
     private const int RecordOverheadBytes = 64;
@@ -92,9 +92,9 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
 
     private int Majority => _route.Majority;
 
-    private bool IsPatient => _sinceMicros > Shard.Deadline(-Shard.View.WithRoundTrips(PatienceMs, 2));
+    private bool IsInGracePeriod => _sinceMicros > Shard.Deadline(-Shard.View.WithRoundTrips(GracePeriodMs, 2));
 
-    private bool MayKeepLoading => (IsPatient || !Shard.View.IsMultiSite)
+    private bool MayKeepLoading => (IsInGracePeriod || !Shard.View.IsMultiSite)
         && (_isForwarded ? Shard.OneRound.CanProposeForwarded(Request) : Shard.OneRound.IsEligible(Request));
 
     /// <summary>
@@ -107,7 +107,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     /// <summary>
     /// Whether to wait for a follower in this site. That costs little, and lets reads at a local level see the write.
     /// </summary>
-    private bool AwaitsNearFollower => !_outstanding.And(_route.Followers).And(_route.Near).IsEmpty && IsPatient;
+    private bool AwaitsNearFollower => !_outstanding.And(_route.Followers).And(_route.Near).IsEmpty && IsInGracePeriod;
 
     /// <summary>
     /// Whether the outcome depends on a peer that has not answered, because the other peer has refused, or has accepted
@@ -118,7 +118,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     /// <summary>Delays another coordinator's promise request until the proposal is decided.</summary>
     public bool TryDeferPromise(ushort from, in PeerMessage message)
     {
-        if (!IsPatient || Shard.Replicas.Parked >= Shard.Options.ParkedMessagesMax)
+        if (!IsInGracePeriod || Shard.Replicas.Parked >= Shard.Options.ParkedMessagesMax)
             return false;
         Shard.Replicas.Parked++;
         (_deferredPromises ??= []).Add(new ParkedMessage(Shard, from, message));
@@ -134,7 +134,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         if (applied.Outcome != ApplyOutcome.Applied || written.BaseVersion < _version)
             return;
         _wasOverwritten = true;
-        Shard.ReplacedRequests.OnOverwritten(RecordKey, ProposedRow().Changes, written);
+        Shard.ReplacedRequests.OnOverwritten(RecordKey, ProposedRow().RequestIds, written);
     }
 
     public override void Prefetch()
@@ -167,7 +167,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         if (!_route.Peers.IsEmpty && Shard.OneRound.IsOpen(RecordKey) && TryPromise(out cold))
         {
             if (!TryReadBase(out RowView basis, out cold))
-                lacksChunks = Shard.View.IsMultiSite && basis.Large is not null && Shard.Chunks.Lacks(Request, basis);
+                lacksChunks = Shard.View.IsMultiSite && basis.Large is not null && Shard.Chunks.NeedsLoad(Request, basis);
             else if (TryRun(basis))
                 return;
             Shard.Promises.Withdraw(GateKey, _version);
@@ -207,8 +207,8 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             Shard.OnDamagedRecord(Request.Partition);
         Shard.Clock.Observe(basis.MaxVersion);
         return found is FindOutcome.Found or FindOutcome.NotFound
-            && (basis.IsAbsent || (basis.IsWhole && !basis.LacksValue && !basis.HasTotals))
-            && (_takesAnySize ? !Shard.Chunks.Lacks(Request, basis) : Fits(basis))
+            && (basis.IsAbsent || (basis.IsSingleVersion && !basis.LacksValue && !basis.HasTotals))
+            && (_takesAnySize ? !Shard.Chunks.NeedsLoad(Request, basis) : Fits(basis))
             && (!_isForwarded || basis.MaxVersion.Stamp < Request.RequestId.Number)
             && basis.MaxVersion < _version;
     }
@@ -247,7 +247,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             Shard.InDoubt.AssignUnlistedId(Request);
         AppliedRequests.Write(Shard, Request, basis, reply, Shard.OneRound.RequestIds);
         if (result.Edit is null)
-            RowWriter.WithChanges(row, result.Delta, Shard.OneRound.RequestIds.Written);
+            RowWriter.WithRequestIds(row, result.Delta, Shard.OneRound.RequestIds.Written);
         else if (!TryKeepEdit(result.Edit, basis.MaxVersion, row))
             return false;
         _result.Set(row.Written, reply.Written);
@@ -261,7 +261,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
 
     private bool TryKeepEdit(LargeEdit edit, Version basis, ByteWriter header)
     {
-        edit.NameChanges(_version, Shard.OneRound.RequestIds.Written, out RowView edited);
+        edit.AddRequestIds(_version, Shard.OneRound.RequestIds.Written, out RowView edited);
         header.Write(edited.WithoutElements.Encoded);
         _edit = new ProposedEdit(edit, basis, _version);
         return Shard.Chunks.Admit(RecordKey, edit) == ApplyOutcome.Applied;
@@ -392,7 +392,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         else if (TryTakeAnswer(from, out int peer))
         {
             _isInDoubt = true;
-            if (reply is { Status: WriteStatus.Applied, Complete: true })
+            if (reply is { Status: WriteStatus.Applied, IsInSync: true })
             {
                 if (_route.IsChained && _accepted.IsEmpty)
                     SendToFollowers();
@@ -458,9 +458,9 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             FallBack();
         else if (_phase == Phase.Stored && _accepted.Count >= Majority && !AwaitsNearFollower)
             Commit();
-        else if (!IsPatient && (NeedsSilentPeer || MayHaveLostChains))
+        else if (!IsInGracePeriod && (NeedsSilentPeer || MayHaveLostChains))
             FallBack();
-        else if (!IsPatient)
+        else if (!IsInGracePeriod)
             ResumePromises();
     }
 
@@ -514,7 +514,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     }
 
     private bool IsSecondPeerDue() => Shard.WaitsForSync && _route.Near.Contains(_outstanding.First)
-        && Shard.View.ReluctanceOf(Replicas[_outstanding.First]) == 0;
+        && Shard.View.RoutingPenaltyOf(Replicas[_outstanding.First]) == 0;
 
     /// <summary>Stores the row, and counts this replica unless a newer promise or a transaction came first.</summary>
     private void Store()
@@ -610,7 +610,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         Request request = Request;
         request.MayBeApplied |= _isInDoubt || !_outstanding.IsEmpty;
         if (_wasOverwritten && !request.MayBeApplied
-            && RowChanges.TryFind(ProposedRow().Changes, request.RequestId, out ReadOnlySpan<byte> recorded))
+            && RowRequestIds.TryFind(ProposedRow().RequestIds, request.RequestId, out ReadOnlySpan<byte> recorded))
             Shard.ReplacedRequests.Withdraw(GateKey, request.RequestId, recorded);
         if (request.Attempt.IsOffer)
         {

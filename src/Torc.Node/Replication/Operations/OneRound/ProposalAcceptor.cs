@@ -65,10 +65,10 @@ internal static class ProposalAcceptor
     /// Returns the prepared write batch, from the proposal's own site, that has locked the key and that the proposal
     /// should wait for. Returns null if there is none, or if the message is not a proposal.
     /// </summary>
-    public static PreparedPart? OvertakenPartOf(Shard shard, ushort from, PeerMessage message)
+    public static PreparedPart? BlockingPartOf(Shard shard, ushort from, PeerMessage message)
     {
         if (message.Kind == PeerMessageKind.ProposalChain && ProposalChain.TryRead(message, out ProposalChain chain))
-            return OvertakenPartOf(shard, chain.Coordinator, chain.Proposal);
+            return BlockingPartOf(shard, chain.Coordinator, chain.Proposal);
         if (!shard.View.IsMultiSite || message.Kind is not (PeerMessageKind.Proposal or PeerMessageKind.EditProposal)
             || !ChainedProposals.TryRead(message, out ChainedProposals.Header header))
             return null;
@@ -95,7 +95,7 @@ internal static class ProposalAcceptor
     {
         if (isStored)
         {
-            var accepted = new WriteReply(operation, WriteStatus.Applied, Complete: true, version);
+            var accepted = new WriteReply(operation, WriteStatus.Applied, IsInSync: true, version);
             accepted.Write(shard.Outbox.Gated(to), key.Partition);
         }
         else
@@ -129,7 +129,7 @@ internal static class ProposalAcceptor
         if (IsNewer(row, collectedUpTo, basis))
             return false;
         OneRoundOperation? proposer = shard.OneRound.ProposerOf(key);
-        ApplyResult applied = shard.Rows.ApplyReplicated(key, proposed, row, record.Place, shard.Outbox);
+        ApplyResult applied = shard.Rows.ApplyReplicated(key, proposed, row, record.Location, shard.Outbox);
         proposer?.OnPeerWrite(proposed, applied);
         return applied is { Outcome: ApplyOutcome.Applied, Reflected: true };
     }

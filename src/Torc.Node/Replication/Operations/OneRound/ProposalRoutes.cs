@@ -30,7 +30,7 @@ internal readonly record struct ProposalRoute(
         ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
         chain[0] = replicas[Local];
         chain[^1] = replicas[acceptor];
-        int count = 1, site = map.DataCentreOf(replicas[acceptor]);
+        int count = 1, site = map.DataCenterOf(replicas[acceptor]);
         foreach (int peer in Near.Without(acceptor))
         {
             if (count < chain.Length - 1)
@@ -38,7 +38,7 @@ internal readonly record struct ProposalRoute(
         }
         foreach (int peer in Usable.Except(Near).Without(acceptor))
         {
-            if (count < chain.Length - 1 && map.DataCentreOf(replicas[peer]) == site)
+            if (count < chain.Length - 1 && map.DataCenterOf(replicas[peer]) == site)
                 chain[count++] = replicas[peer];
         }
         return count == chain.Length - 1;
@@ -77,10 +77,10 @@ internal sealed class ProposalRoutes(int partitions)
         for (int replica = 0; replica < replicas.Length; replica++)
         {
             ushort node = replicas[replica];
-            bool counts = JointRules.Counts(map, partition, node, view.IsPeerComplete(node, partition));
+            bool counts = JointRules.Counts(map, partition, node, view.IsPeerInSync(node, partition));
             if (node != view.Self && counts && view.IsUp(node) && !view.IsStalled(node))
                 peers = peers.With(replica);
-            if (map.DataCentreOf(node) == map.DataCentreOf(view.Self))
+            if (map.DataCenterOf(node) == map.DataCenterOf(view.Self))
                 near = near.With(replica);
         }
         int majority = view.IsMultiSite ? (replicas.Length / 2) + 1 : ProposalRoute.ChainEnds;

@@ -32,7 +32,7 @@ internal sealed class ProposedEdit(LargeEdit edit, Version basis, Version versio
     public static ApplyResult Apply(Shard shard, in RecordKey key, in EditMessage message, ColdRead? finished)
     {
         FindOutcome found = shard.Rows.Read(
-            key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold, forPart: true);
+            key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold, forRangeUpdate: true);
         if (found == FindOutcome.Cold)
             return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
         if (found == FindOutcome.Damaged)
@@ -46,7 +46,7 @@ internal sealed class ProposedEdit(LargeEdit edit, Version basis, Version versio
             return new ApplyResult(ApplyOutcome.Applied, wasRepaired, row.MaxVersion, false, null);
         }
         return row.HasValue && message.TryApplyTo(row, shard.OneRound.Row, out RowView edited)
-            ? shard.Rows.ApplyReplicated(key, edited, row, record.Place, shard.Outbox)
+            ? shard.Rows.ApplyReplicated(key, edited, row, record.Location, shard.Outbox)
             : new ApplyResult(ApplyOutcome.LacksBase, false, row.MaxVersion, false, null);
     }
 

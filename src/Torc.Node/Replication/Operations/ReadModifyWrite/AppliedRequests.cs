@@ -7,7 +7,7 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Replication.Operations.ReadModifyWrite;
 
 /// <summary>
-/// Builds the list of request IDs and replies that a new row records (<see cref="RowChanges"/>), so that a retry can
+/// Builds the list of request IDs and replies that a new row records (<see cref="RowRequestIds"/>), so that a retry can
 /// see that it has been applied. The list has the current request, and each entry of the previous row that
 /// <see cref="InDoubtRequests"/> says may still be retried. <see cref="ReadModifyWriteOperation"/> calls this just
 /// before it writes.
@@ -19,26 +19,26 @@ internal static class AppliedRequests
     /// <param name="shard">The coordinator's shard.</param>
     /// <param name="request">The request that is being applied.</param>
     /// <param name="row">The row that the request updates.</param>
-    /// <param name="answer">The request's reply, or null if the request is not to be recorded.</param>
+    /// <param name="reply">The request's reply, or null if the request is not to be recorded.</param>
     /// <param name="to">Receives the encoded list.</param>
     /// <param name="attempt">The version to tag the reply with (<see cref="RecordedReply"/>), or none.</param>
     public static void Write(
-        Shard shard, Request request, in RowView row, ByteWriter? answer, ByteWriter to, Version attempt = default)
+        Shard shard, Request request, in RowView row, ByteWriter? reply, ByteWriter to, Version attempt = default)
     {
         to.Clear();
-        ReadOnlySpan<byte> named = row.Changes;
-        int byClients = named.Length > ClientIdsMax ? CountOfClients(named) : 0;
-        for (ReadOnlySpan<byte> entry = named; RowChanges.TryRead(ref named, out RowChange change); entry = named)
+        ReadOnlySpan<byte> recorded = row.RequestIds;
+        int clientIds = recorded.Length > ClientIdsMax ? CountClientIds(recorded) : 0;
+        for (ReadOnlySpan<byte> entry = recorded; RowRequestIds.TryRead(ref recorded, out RowRequestEntry change); entry = recorded)
         {
-            if (change.Name.Node == RequestId.ByClient && byClients-- > ClientIdsMax)
+            if (change.Id.Node == RequestId.ByClient && clientIds-- > ClientIdsMax)
                 continue;
-            if (change.Name == request.RequestId || shard.InDoubt.MayRunAgain(request, change))
-                to.Write(entry[..^named.Length]);
+            if (change.Id == request.RequestId || shard.InDoubt.MayRunAgain(request, change))
+                to.Write(entry[..^recorded.Length]);
         }
         WritePlainWrite(shard, row, to);
         shard.InDoubt.RecordUnwritten(request, to);
-        if (answer is not null)
-            WriteOwn(shard, request, answer, to, attempt);
+        if (reply is not null)
+            WriteOwn(shard, request, reply, to, attempt);
     }
 
     /// <summary>
@@ -46,22 +46,22 @@ internal static class AppliedRequests
     /// because those requests may still be retried.
     /// </summary>
     /// <remarks>
-    /// The list also gets the entries in <paramref name="unnamed"/>, which are the immediately preceding requests that
+    /// The list also gets the entries in <paramref name="unrecorded"/>, which are the immediately preceding requests that
     /// changed nothing. That buffer is then cleared.
     /// </remarks>
     public static void WriteBatched(
-        Shard shard, Request request, in RowView row, Version stamp, ByteWriter unnamed, ByteWriter answer,
+        Shard shard, Request request, in RowView row, Version stamp, ByteWriter unrecorded, ByteWriter reply,
         ByteWriter to)
     {
         to.Clear();
         if (request.Policy == KeyspacePolicy.ActiveActive)
-            Lineage.CopyRequestIds(row.Changes, to);
+            Lineage.CopyRequestIds(row.RequestIds, to);
         else
-            to.Write(row.Changes);
-        to.Write(unnamed.Written);
-        unnamed.Clear();
+            to.Write(row.RequestIds);
+        to.Write(unrecorded.Written);
+        unrecorded.Clear();
         shard.InDoubt.RecordUnwritten(request, to);
-        WriteOwn(shard, request, answer, to);
+        WriteOwn(shard, request, reply, to);
         shard.Conflicts.WriteLineage(request, row, stamp, isChange: true, to);
     }
 
@@ -69,13 +69,13 @@ internal static class AppliedRequests
     /// Converts a recorded null reply to the given RESP version. A reply is recorded in the protocol of the first
     /// attempt, but the client may retry over another connection.
     /// </summary>
-    public static void Translate(ByteWriter answer, RespProtocol protocol)
+    public static void Translate(ByteWriter reply, RespProtocol protocol)
     {
         ReadOnlySpan<byte> other = protocol == RespProtocol.Resp2 ? "_\r\n"u8 : "$-1\r\n"u8;
-        if (!answer.Written.SequenceEqual(other))
+        if (!reply.Written.SequenceEqual(other))
             return;
-        answer.Clear();
-        answer.Write(protocol == RespProtocol.Resp2 ? "$-1\r\n"u8 : "_\r\n"u8);
+        reply.Clear();
+        reply.Write(protocol == RespProtocol.Resp2 ? "$-1\r\n"u8 : "_\r\n"u8);
     }
 
     /// <summary>
@@ -85,18 +85,18 @@ internal static class AppliedRequests
     public static void WritePlainWrite(Shard shard, in RowView row, ByteWriter to)
     {
         bool isRecent = shard.Now.WallMs - row.MaxVersion.WallMs < shard.Options.UpdateLifetimeMs;
-        if (!isRecent || row.Kind != RowKind.String || row.NamesChanges)
+        if (!isRecent || row.Kind != RowKind.String || row.HasRequestIds)
             return;
         Version tag = shard.View.Map!.Level >= ClusterLevel.AttemptTags ? row.MaxVersion : Version.None;
-        RowChanges.Write(to, new RowChange(RequestId.OfWrite(row.BaseVersion), shard.Now.WallMs, "+OK\r\n"u8), tag);
+        RowRequestIds.Write(to, new RowRequestEntry(RequestId.OfWrite(row.BaseVersion), shard.Now.WallMs, "+OK\r\n"u8), tag);
     }
 
     public static void WriteOwn(
-        Shard shard, Request request, ByteWriter answer, ByteWriter to, Version attempt = default)
+        Shard shard, Request request, ByteWriter reply, ByteWriter to, Version attempt = default)
     {
-        bool fits = answer.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax;
-        RowChanges.Write(
-            to, new RowChange(request.RequestId, shard.Now.WallMs, fits ? answer.Written : default), attempt);
+        bool fits = reply.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax;
+        RowRequestIds.Write(
+            to, new RowRequestEntry(request.RequestId, shard.Now.WallMs, fits ? reply.Written : default), attempt);
     }
 
     /// <summary>The record of a request that a transaction commits. Only committed rows ever have it.</summary>
@@ -104,7 +104,7 @@ internal static class AppliedRequests
     {
         using var record = new ByteWriter();
         bool fits = reply.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax;
-        RowChanges.Write(record, new RowChange(id, wallMs, fits ? reply : default));
+        RowRequestIds.Write(record, new RowRequestEntry(id, wallMs, fits ? reply : default));
         return record.Written.ToArray();
     }
 
@@ -112,24 +112,24 @@ internal static class AppliedRequests
     /// Appends a record from <see cref="Encode"/> to a row's list, and drops the oldest client-supplied IDs beyond the
     /// limit.
     /// </summary>
-    public static byte[] Append(ReadOnlySpan<byte> named, ReadOnlySpan<byte> record)
+    public static byte[] Append(ReadOnlySpan<byte> recorded, ReadOnlySpan<byte> record)
     {
         using var all = new ByteWriter();
-        int byClients = CountOfClients(named);
-        while (RowChanges.TryRead(ref named, out RowChange change))
+        int clientIds = CountClientIds(recorded);
+        while (RowRequestIds.TryRead(ref recorded, out RowRequestEntry change))
         {
-            if (change.Name.Node != RequestId.ByClient || byClients-- <= ClientIdsMax)
-                RowChanges.Write(all, change);
+            if (change.Id.Node != RequestId.ByClient || clientIds-- <= ClientIdsMax)
+                RowRequestIds.Write(all, change);
         }
         all.Write(record);
         return all.Written.ToArray();
     }
 
-    private static int CountOfClients(ReadOnlySpan<byte> named)
+    private static int CountClientIds(ReadOnlySpan<byte> recorded)
     {
         int count = 0;
-        while (RowChanges.TryRead(ref named, out RowChange change))
-            count += change.Name.Node == RequestId.ByClient ? 1 : 0;
+        while (RowRequestIds.TryRead(ref recorded, out RowRequestEntry change))
+            count += change.Id.Node == RequestId.ByClient ? 1 : 0;
         return count;
     }
 }

@@ -45,44 +45,44 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     /// <summary>
     /// Applies the waiting commands to a row, and replaces the row with the result. The batch must be empty.
     /// </summary>
-    /// <param name="made">The row that the first command produced.</param>
+    /// <param name="newRow">The row that the first command produced.</param>
     /// <param name="stamp">The version of the shared write.</param>
-    /// <param name="isFollowing">
+    /// <param name="skippedRead">
     /// Whether the quorum read was skipped. If so, only unconditional updates, such as INCR, may join.
     /// </param>
     /// <param name="row">The buffer that holds the encoded row.</param>
-    public void Take(ref RowView made, Version stamp, bool isFollowing, ByteWriter row)
+    public void Take(ref RowView newRow, Version stamp, bool skippedRead, ByteWriter row)
     {
         ByteWriter last = row;
         foreach (KeyOperation waiter in first.Shard.Gate.WaitersOf(first.GateKey))
         {
-            if (_members.Count == CountMax || made.Length > RowBytesMax || made.IsChunked || HasExpirations(made)
-                || waiter is not ReadModifyWriteOperation next || !MayJoin(next) || MayBeIn(made, next))
+            if (_members.Count == CountMax || newRow.Length > RowBytesMax || newRow.IsChunked || HasExpirations(newRow)
+                || waiter is not ReadModifyWriteOperation next || !MayJoin(next) || MayBeApplied(newRow, next))
                 break;
-            if (!next.TryApplyOnTop(made, stamp, isFollowing, _unrecorded, out ByteWriter? changed) || changed?.Length > RowBytesMax)
+            if (!next.TryApplyOnTop(newRow, stamp, skippedRead, _unrecorded, out ByteWriter? changed) || changed?.Length > RowBytesMax)
                 break;
             _members.Add((next, next.Id, changed is not null));
             if (changed is null)
                 continue;
             last = changed;
-            Decode(stamp, last, out made);
+            Decode(stamp, last, out newRow);
         }
         if (last == row)
             return;
         row.Clear();
         row.Write(last.Written);
-        Decode(stamp, row, out made);
+        Decode(stamp, row, out newRow);
     }
 
     /// <summary>
     /// Returns whether a linearizable row has expired data. A command that observes the expiry must also remove the
     /// data, which a batched command would not do.
     /// </summary>
-    private bool HasExpirations(in RowView row) => first.Request.IsLinearizable && Expirations.HaveCome(row, first.Shard.Now.WallMs);
+    private bool HasExpirations(in RowView row) => first.Request.IsLinearizable && Expirations.HasExpiredData(row, first.Shard.Now.WallMs);
 
-    private static void Decode(Version stamp, ByteWriter row, out RowView made)
+    private static void Decode(Version stamp, ByteWriter row, out RowView newRow)
     {
-        bool isRow = RowView.TryDecode(stamp, row.Written, out made);
+        bool isRow = RowView.TryDecode(stamp, row.Written, out newRow);
         Check.That(isRow);
     }
 
@@ -91,28 +91,28 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     /// separate edit. The replicas receive the edits in order, and acknowledge only the last.
     /// </summary>
     /// <param name="writing">The write phase of the first command.</param>
-    /// <param name="isFollowing">Whether the quorum read was skipped.</param>
+    /// <param name="skippedRead">Whether the quorum read was skipped.</param>
     /// <param name="stamp">The version of the first edit. On return, that of the last edit.</param>
     /// <param name="applied">The local result of the first edit. On return, that of the last edit.</param>
-    /// <param name="follows">
+    /// <param name="previous">
     /// The base version and difference to send for the first edit. On return, those of the last edit.
     /// </param>
-    public void TakeAsEdits(WritePhase writing, bool isFollowing, ref Version stamp, ref ApplyResult applied, ref PreviousWrite follows)
+    public void TakeAsEdits(WritePhase writing, bool skippedRead, ref Version stamp, ref ApplyResult applied, ref PreviousWrite previous)
     {
         foreach (KeyOperation waiter in first.Shard.Gate.WaitersOf(first.GateKey))
         {
             if (_members.Count == CountMax || !applied.Reflected || waiter is not ReadModifyWriteOperation next
-                || !MayJoin(next) || !TryReadLarge(next, stamp, out RowView row) || MayBeIn(row, next))
+                || !MayJoin(next) || !TryReadLarge(next, stamp, out RowView row) || MayBeApplied(row, next))
                 return;
             Version following = stamp.Following;
-            if (!next.TryEditOnTop(row, following, isFollowing, _unrecorded, out PreviousWrite nextFollows, out ApplyResult nextApplied))
+            if (!next.TryEditOnTop(row, following, skippedRead, _unrecorded, out PreviousWrite nextPrevious, out ApplyResult nextApplied))
                 return;
-            bool isChange = nextFollows.Difference is not null;
+            bool isChange = nextPrevious.Difference is not null;
             _members.Add((next, next.Id, isChange));
             if (!isChange)
                 continue;
-            writing.SendAhead(stamp, follows);
-            (stamp, applied, follows) = (following, nextApplied, nextFollows);
+            writing.SendAhead(stamp, previous);
+            (stamp, applied, previous) = (following, nextApplied, nextPrevious);
         }
     }
 
@@ -120,26 +120,26 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
         first.Shard.Rows.Read(
             first.RecordKey, null, first.Shard.Outbox, out row, out _, out _,
             next.Request.Spec.Has(CommandFlags.UpdatesRange)) == FindOutcome.Found
-        && row.Large is LargeRow { IsLoaded: true } && row.MaxVersion == stamp && row.Changes.Length <= RowBytesMax && LastWriter.MaySkipRead(first, row);
+        && row.Large is LargeRow { IsLoaded: true } && row.MaxVersion == stamp && row.RequestIds.Length <= RowBytesMax && LastWriter.MaySkipRead(first, row);
 
     private bool MayJoin(ReadModifyWriteOperation next)
     {
         Request request = next.Request, other = first.Request;
-        bool isAlike = next.IsRegistered && next.Phase != UpdatePhase.Batched && next.CanBatch
+        bool isCompatible = next.IsRegistered && next.Phase != UpdatePhase.Batched && next.CanBatch
             && request.WriteLevel == other.WriteLevel && request.Keyspace == other.Keyspace && request.Key.SequenceEqual(other.Key);
-        return isAlike && (request.RequestId.IsNone || next.IsFresh) && !first.Shard.IsStorageFull();
+        return isCompatible && (request.RequestId.IsNone || next.IsFresh) && !first.Shard.IsStorageFull();
     }
 
     /// <summary>
     /// Returns whether a forwarded command may already be applied, because its sender lost contact with this node and
     /// retried elsewhere. Such a command must run by itself, which detects the earlier attempt.
     /// </summary>
-    private bool MayBeIn(in RowView row, ReadModifyWriteOperation next)
+    private bool MayBeApplied(in RowView row, ReadModifyWriteOperation next)
     {
-        RequestId name = next.Request.RequestId;
-        return next.Request.Session is null && name is { IsNone: false }
-            && (RowChanges.MayName(row.Changes, name) || first.Shard.InDoubt.IsFromStoppedNode(name) || next.WasFlushed
-                || first.Shard.ReplacedRequests.TryFind(first.RecordKey, row, name, out _));
+        RequestId id = next.Request.RequestId;
+        return next.Request.Session is null && id is { IsNone: false }
+            && (RowRequestIds.MayContain(row.RequestIds, id) || first.Shard.InDoubt.IsFromStoppedNode(id) || next.WasFlushed
+                || first.Shard.ReplacedRequests.TryFind(first.RecordKey, row, id, out _));
     }
 
     /// <summary>
@@ -148,8 +148,8 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     /// </summary>
     public void OnSent()
     {
-        for (int named = _members.FindLastIndex(static joined => joined.IsChange); named >= 0; named--)
-            _members[named].Operation.Request.MayBeApplied = true;
+        for (int index = _members.FindLastIndex(static joined => joined.IsChange); index >= 0; index--)
+            _members[index].Operation.Request.MayBeApplied = true;
     }
 
     /// <summary>Marks the members as committed.</summary>
@@ -162,10 +162,10 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
             operation.Phase = UpdatePhase.Batched;
             operation.RememberObserved();
         }
-        Forget();
+        Clear();
     }
 
-    public void Forget()
+    public void Clear()
     {
         _members.Clear();
         _unrecorded.Clear();

@@ -18,7 +18,7 @@ internal readonly record struct EarlierAttempt(RequestId RequestId, bool MayBeAp
     /// Returns whether the row merges several writes, and so may contain the attempt without its ID. A write at a level
     /// local to one data center may have dropped the row's request IDs.
     /// </summary>
-    public bool IsMixedInto(in RowView row) => MayBeApplied && !row.IsAbsent && !row.IsWhole;
+    public bool MayBeMergedInto(in RowView row) => MayBeApplied && !row.IsAbsent && !row.IsSingleVersion;
 
     /// <summary>
     /// Returns whether the row is newer than the attempt and records no request IDs, so that the attempt's outcome
@@ -28,7 +28,7 @@ internal readonly record struct EarlierAttempt(RequestId RequestId, bool MayBeAp
     /// <param name="changes">Whether running the command again would change the row.</param>
     public bool IsUndecidableFrom(in RowView row, bool changes)
     {
-        if (row.NamesChanges)
+        if (row.HasRequestIds)
             return false;
         // Other replicas have applied a flush that has not reached this node yet.
         if (row.IsDeleted && RequestId.HasTime && (MayBeApplied || !IsFresh) && row.MaxVersion.Stamp > RequestId.Number)

@@ -28,7 +28,7 @@ internal sealed class InDoubtRequests(Shard shard)
     private const int RepeatedMax = 64;
 
     /// <summary>How long a client may take to retry a request whose ID it supplied.</summary>
-    internal const long ClientsLifeMs = 60_000;
+    internal const long ClientIdLifetimeMs = 60_000;
 
     /// <summary>
     /// The number of remembered replies to requests that wrote nothing. It must cover the time that a reply takes to
@@ -40,14 +40,14 @@ internal sealed class InDoubtRequests(Shard shard)
     /// This many consecutive incarnations (process starts) of a node use disjoint IDs. A shard can issue 65,536 IDs per
     /// millisecond, divided by this number, before its clock runs ahead.
     /// </summary>
-    private const ulong RunsApart = 16;
+    private const ulong IncarnationStride = 16;
 
-    private readonly record struct Unwritten(ulong Key, RequestId Name, byte[] Answer);
+    private readonly record struct Unwritten(ulong Key, RequestId Id, byte[] Answer);
 
     /// <summary>The ID numbers of this node's unsettled requests on one key.</summary>
-    private sealed class OfKey
+    private sealed class KeyRequests
     {
-        public List<ulong> UnderWay { get; } = []; // in ascending order
+        public List<ulong> InProgress { get; } = []; // in ascending order
 
         public List<ulong> Repeated { get; } = [];
     }
@@ -55,10 +55,10 @@ internal sealed class InDoubtRequests(Shard shard)
     private readonly Unwritten[] _unwritten = new Unwritten[UnwrittenMax];
     private int _nextUnwritten;
     private ulong _newestUnwritten;
-    private readonly Dictionary<ushort, ulong> _ends = []; // the timestamp of each node's last stop
+    private readonly Dictionary<ushort, ulong> _stoppedAt = []; // the timestamp of each node's last stop
     private ulong _start; // this node's first timestamp since it started; lower IDs predate the restart
-    private readonly Dictionary<ulong, OfKey> _byKey = [];
-    private readonly Stack<OfKey> _free = new();
+    private readonly Dictionary<ulong, KeyRequests> _byKey = [];
+    private readonly Stack<KeyRequests> _free = new();
     private readonly Queue<(ulong Key, ulong Number, long UntilMicros)> _repeated = new();
 
     /// <summary>The plain writes that were superseded and then committed as read-modify-writes.</summary>
@@ -74,16 +74,16 @@ internal sealed class InDoubtRequests(Shard shard)
     {
         // The ID comes from the hybrid clock, so it is above every flush that this node has seen.
         ulong number = StampNow();
-        number += unchecked(shard.Clock.Actor.Incarnation - number) % RunsApart;
+        number += unchecked(shard.Clock.Actor.Incarnation - number) % IncarnationStride;
         shard.Clock.Observe(new Version(number, 0));
         return new RequestId(shard.View.Self, number);
     }
 
     /// <summary>Records that a node has stopped, or appears to have stopped.</summary>
-    public void OnPeerDown(ushort node) => _ends[node] = StampNow();
+    public void OnPeerDown(ushort node) => _stoppedAt[node] = StampNow();
 
     /// <summary>Whether a peer may have gone down since this shard's clock observed a version.</summary>
-    public bool WasDownSince(ushort node, Version observed) => _ends.GetValueOrDefault(node) > observed.Stamp;
+    public bool WasDownSince(ushort node, Version observed) => _stoppedAt.GetValueOrDefault(node) > observed.Stamp;
 
     private ulong StampNow() => shard.Clock.Stamp(shard.Now, Version.None).Stamp;
 
@@ -91,24 +91,24 @@ internal sealed class InDoubtRequests(Shard shard)
     /// Advances the clock past the ID of a forwarded request, so that all later local timestamps, including the one
     /// that records its sender's stop, are above that ID.
     /// </summary>
-    public void Arrived(Request request)
+    public void OnForwarded(Request request)
     {
         if (!request.RequestId.HasTime)
             return;
         Start();
-        var named = new Version(request.RequestId.Number, 0);
-        if (named.WallMs < shard.Now.WallMs + shard.Options.ClockSkewMsMax) // do not adopt the time of a skewed clock
-            shard.Clock.Observe(request.IsUnwrittenHedge ? HedgedWrites.MinVersionOf(request.RequestId) : named);
+        var idVersion = new Version(request.RequestId.Number, 0);
+        if (idVersion.WallMs < shard.Now.WallMs + shard.Options.ClockSkewMsMax) // do not adopt the time of a skewed clock
+            shard.Clock.Observe(request.IsUnwrittenHedge ? HedgedWrites.MinVersionOf(request.RequestId) : idVersion);
     }
 
     private void Start() => _start = _start == 0 ? StampNow() : _start;
 
     /// <summary>Returns whether the node that issued the ID has since stopped, or appeared to stop.</summary>
-    public bool IsFromStoppedNode(RequestId name)
+    public bool IsFromStoppedNode(RequestId id)
     {
         Start();
-        bool hasEnded = _ends.TryGetValue(name.Node, out ulong end) && name.Node != shard.View.Self;
-        return name.Number < (hasEnded ? end : _start);
+        bool hasEnded = _stoppedAt.TryGetValue(id.Node, out ulong end) && id.Node != shard.View.Self;
+        return id.Number < (hasEnded ? end : _start);
     }
 
     /// <summary>
@@ -136,9 +136,9 @@ internal sealed class InDoubtRequests(Shard shard)
     public void List(Request request)
     {
         request.Attempt.InProgressNumber = request.RequestId.Number;
-        ref OfKey? changes = ref CollectionsMarshal.GetValueRefOrAddDefault(_byKey, request.GateKey, out _);
-        changes ??= _free.TryPop(out OfKey? free) ? free : new OfKey();
-        changes.UnderWay.Insert(~changes.UnderWay.BinarySearch(request.RequestId.Number), request.RequestId.Number);
+        ref KeyRequests? requests = ref CollectionsMarshal.GetValueRefOrAddDefault(_byKey, request.GateKey, out _);
+        requests ??= _free.TryPop(out KeyRequests? free) ? free : new KeyRequests();
+        requests.InProgress.Insert(~requests.InProgress.BinarySearch(request.RequestId.Number), request.RequestId.Number);
     }
 
     /// <summary>Gives a new ID to a request that no attempt has applied, as if it had just arrived.</summary>
@@ -162,39 +162,39 @@ internal sealed class InDoubtRequests(Shard shard)
     {
         ulong number = request.Attempt.InProgressNumber;
         request.Attempt.InProgressNumber = 0;
-        OfKey changes = _byKey[request.GateKey];
-        changes.UnderWay.Remove(number);
+        KeyRequests requests = _byKey[request.GateKey];
+        requests.InProgress.Remove(number);
         if (request.Attempt.WasForwarded && request.MayBeApplied)
         {
-            changes.Repeated.Add(number);
+            requests.Repeated.Add(number);
             _repeated.Enqueue((request.GateKey, number, shard.Now.MonotonicMicros + shard.Options.UpdateLifetimeMs * Instant.MicrosPerMs));
         }
-        FreeIfEmpty(request.GateKey, changes);
+        FreeIfEmpty(request.GateKey, requests);
     }
 
     /// <summary>Whether this run of this node issued the request, and knows that no attempt can still run.</summary>
     public bool IsSettledHere(ulong gateKey, RequestId id) =>
         id.Node == shard.View.Self && !IsFromStoppedNode(id) && shard.Gate.HolderOf(gateKey)?.Request.RequestId != id
-        && !(_byKey.TryGetValue(gateKey, out OfKey? open)
-            && ((open.UnderWay.Count > 0 && id.Number >= open.UnderWay[0]) || open.Repeated.Contains(id.Number)));
+        && !(_byKey.TryGetValue(gateKey, out KeyRequests? open)
+            && ((open.InProgress.Count > 0 && id.Number >= open.InProgress[0]) || open.Repeated.Contains(id.Number)));
 
     private void ForgetRepeated()
     {
         while (_repeated.TryPeek(out (ulong Key, ulong Number, long UntilMicros) oldest) && oldest.UntilMicros < shard.Now.MonotonicMicros)
         {
             _repeated.Dequeue();
-            OfKey changes = _byKey[oldest.Key];
-            changes.Repeated.Remove(oldest.Number);
-            FreeIfEmpty(oldest.Key, changes);
+            KeyRequests requests = _byKey[oldest.Key];
+            requests.Repeated.Remove(oldest.Number);
+            FreeIfEmpty(oldest.Key, requests);
         }
     }
 
-    private void FreeIfEmpty(ulong key, OfKey changes)
+    private void FreeIfEmpty(ulong key, KeyRequests requests)
     {
-        if (changes.UnderWay.Count > 0 || changes.Repeated.Count > 0)
+        if (requests.InProgress.Count > 0 || requests.Repeated.Count > 0)
             return;
         _byKey.Remove(key);
-        _free.Push(changes);
+        _free.Push(requests);
     }
 
     /// <summary>
@@ -216,18 +216,18 @@ internal sealed class InDoubtRequests(Shard shard)
     private ulong FirstOf(Request request, out ReadOnlySpan<ulong> repeated)
     {
         ForgetRepeated();
-        _byKey.TryGetValue(request.GateKey, out OfKey? changes);
-        ulong first = changes is { UnderWay.Count: > 0 } ? changes.UnderWay[0] : request.RequestId.HasTime ? request.RequestId.Number : ulong.MaxValue;
-        repeated = CollectionsMarshal.AsSpan(changes?.Repeated);
+        _byKey.TryGetValue(request.GateKey, out KeyRequests? requests);
+        ulong first = requests is { InProgress.Count: > 0 } ? requests.InProgress[0] : request.RequestId.HasTime ? request.RequestId.Number : ulong.MaxValue;
+        repeated = CollectionsMarshal.AsSpan(requests?.Repeated);
         if (repeated.Length > RepeatedMax)
         {
-            foreach (ulong untold in repeated[RepeatedMax..])
-                first = Math.Min(first, untold);
+            foreach (ulong unreported in repeated[RepeatedMax..])
+                first = Math.Min(first, unreported);
             repeated = repeated[..RepeatedMax];
         }
         // A write batch is listed under its first key only, but it holds all of its keys, so check the holder too.
-        Request? here = shard.Gate.HolderOf(request.GateKey)?.Request;
-        return here is { Session: not null } && here.RequestId.Node == shard.View.Self ? Math.Min(first, here.RequestId.Number) : first;
+        Request? holder = shard.Gate.HolderOf(request.GateKey)?.Request;
+        return holder is { Session: not null } && holder.RequestId.Node == shard.View.Self ? Math.Min(first, holder.RequestId.Number) : first;
     }
 
     /// <summary>Returns the oldest unsettled ID on any key, for a write batch.</summary>
@@ -235,11 +235,11 @@ internal sealed class InDoubtRequests(Shard shard)
     {
         ForgetRepeated();
         ulong first = ulong.MaxValue;
-        foreach (OfKey changes in _byKey.Values)
+        foreach (KeyRequests requests in _byKey.Values)
         {
-            if (changes.UnderWay.Count > 0)
-                first = Math.Min(first, changes.UnderWay[0]);
-            foreach (ulong repeated in changes.Repeated)
+            if (requests.InProgress.Count > 0)
+                first = Math.Min(first, requests.InProgress[0]);
+            foreach (ulong repeated in requests.Repeated)
                 first = Math.Min(first, repeated);
         }
         return first;
@@ -260,17 +260,17 @@ internal sealed class InDoubtRequests(Shard shard)
     }
 
     /// <summary>Adds to a row's request IDs the sender's earlier requests that were answered without a write.</summary>
-    public void RecordUnwritten(Request request, ByteWriter changes)
+    public void RecordUnwritten(Request request, ByteWriter requests)
     {
         if (request.Session is not null || _newestUnwritten < request.Attempt.FirstUnsettled
             || (request.RequestId.HasTime && request.Attempt.FirstUnsettled >= request.RequestId.Number))
             return;
         foreach (ref readonly Unwritten earlier in _unwritten.AsSpan())
         {
-            if (earlier.Key != request.GateKey || earlier.Name.Node != request.OriginNode || earlier.Name.Number < request.Attempt.FirstUnsettled)
+            if (earlier.Key != request.GateKey || earlier.Id.Node != request.OriginNode || earlier.Id.Number < request.Attempt.FirstUnsettled)
                 continue;
-            if (!RowChanges.TryFind(changes.Written, earlier.Name, out _))
-                RowChanges.Write(changes, new RowChange(earlier.Name, 0, earlier.Answer));
+            if (!RowRequestIds.TryFind(requests.Written, earlier.Id, out _))
+                RowRequestIds.Write(requests, new RowRequestEntry(earlier.Id, 0, earlier.Answer));
         }
     }
 
@@ -278,20 +278,20 @@ internal sealed class InDoubtRequests(Shard shard)
     /// Returns whether a request recorded in a row may be retried or may still be running, as far as the coordinator of
     /// <paramref name="request"/> knows.
     /// </summary>
-    public bool MayRunAgain(Request request, in RowChange change)
+    public bool MayRunAgain(Request request, in RowRequestEntry recorded)
     {
-        long ageMs = shard.Now.WallMs - change.WrittenMs;
-        if (change.Name.Node == RequestId.ByClient)
-            return ageMs < ClientsLifeMs;
-        if (ageMs >= shard.Options.UpdateLifetimeMs || RewriteMarks.IsMark(change))
+        long ageMs = shard.Now.WallMs - recorded.WrittenMs;
+        if (recorded.Id.Node == RequestId.ByClient)
+            return ageMs < ClientIdLifetimeMs;
+        if (ageMs >= shard.Options.UpdateLifetimeMs || RewriteMarks.IsMark(recorded))
             return false;
-        if (change.Name.Node == RequestId.ByVersion || IsFromStoppedNode(change.Name))
+        if (recorded.Id.Node == RequestId.ByVersion || IsFromStoppedNode(recorded.Id))
             return true;
         ushort origin = request.Session is null ? request.OriginNode : shard.View.Self;
-        if (change.Name.Node == origin && request.Session is null)
-            return change.Name.Number >= request.Attempt.FirstUnsettled || request.Attempt.Repeated.Contains(change.Name.Number);
-        if (change.Name.Node != shard.View.Self)
+        if (recorded.Id.Node == origin && request.Session is null)
+            return recorded.Id.Number >= request.Attempt.FirstUnsettled || request.Attempt.Repeated.Contains(recorded.Id.Number);
+        if (recorded.Id.Node != shard.View.Self)
             return true;
-        return change.Name.Number >= FirstOf(request, out ReadOnlySpan<ulong> repeated) || repeated.Contains(change.Name.Number);
+        return recorded.Id.Number >= FirstOf(request, out ReadOnlySpan<ulong> repeated) || repeated.Contains(recorded.Id.Number);
     }
 }

@@ -22,7 +22,7 @@ internal static class LastWriter
     /// </summary>
     private const ulong StepsMax = 200;
 
-    private const long FollowedMsMax = 600_000;
+    private const long RowAgeMsMax = 600_000;
 
     /// <summary>
     /// Returns whether this node wrote the entire row recently, has not restarted since, and has promised no newer
@@ -32,7 +32,7 @@ internal static class LastWriter
     public static bool MaySkipRead(KeyOperation operation, in RowView row)
     {
         Shard shard = operation.Shard;
-        if (!row.IsWhole || LocalRows.IsUnstampedDelete(row) || operation.Map.DataCentreCount > 1 || operation.Map.IsPending(operation.Request.Partition))
+        if (!row.IsSingleVersion || LocalRows.IsUnstampedDelete(row) || operation.Map.DataCenterCount > 1 || operation.Map.IsPending(operation.Request.Partition))
             return false;
         if (operation.Request.Policy == KeyspacePolicy.ActiveActive)
             return false; // active-active conflict detection needs a distinct timestamp for each write
@@ -42,7 +42,7 @@ internal static class LastWriter
             return false;
         ulong steps = row.MaxVersion.ActorValue - shard.Clock.Actor.Value;
         long ageMs = shard.Now.WallMs - row.MaxVersion.WallMs;
-        long ageMsMax = shard.Options.TombstoneAgeMs > 0 ? Math.Min(shard.Options.TombstoneAgeMs / 2, FollowedMsMax) : FollowedMsMax;
+        long ageMsMax = shard.Options.TombstoneAgeMs > 0 ? Math.Min(shard.Options.TombstoneAgeMs / 2, RowAgeMsMax) : RowAgeMsMax;
         return steps < StepsMax && ageMs < ageMsMax && row.MaxVersion.Stamp > shard.GcWatermarks.Of(operation.Request.Partition).Closed
             && shard.Promises.MinUpdateVersion(operation.RecordKey) <= row.MaxVersion
             && !shard.Rows.Observers.Ignores(operation.RecordKey, row.MaxVersion.WallMs);
@@ -54,11 +54,11 @@ internal static class LastWriter
     /// </summary>
     /// <param name="shard">The coordinator's shard.</param>
     /// <param name="row">The previous row.</param>
-    /// <param name="made">The new row.</param>
+    /// <param name="newRow">The new row.</param>
     /// <param name="last">The version of this node's last write if the quorum read was skipped, otherwise none.</param>
     /// <param name="edit">The edit, if the row is large.</param>
     /// <param name="difference">Receives the difference between the rows, if one is sent.</param>
-    public static PreviousWrite Of(Shard shard, in RowView row, in RowView made, Version last, LargeEdit? edit, ByteWriter difference)
+    public static PreviousWrite Describe(Shard shard, in RowView row, in RowView newRow, Version last, LargeEdit? edit, ByteWriter difference)
     {
         difference.Clear();
         if (edit is not null)
@@ -66,8 +66,8 @@ internal static class LastWriter
             difference.Write(edit.Difference);
             return new PreviousWrite(row.MaxVersion, difference, edit.Row.Checksum, IsLarge: true, IsPromised: last.IsNone);
         }
-        bool isShort = !last.IsNone && !row.IsChunked && !made.IsChunked && made.Encoded.Length >= shard.Options.EditedRowBytesMin
-            && Difference.TryWrite(row.Encoded, made.Encoded, made.Encoded.Length / 4, difference);
+        bool isShort = !last.IsNone && !row.IsChunked && !newRow.IsChunked && newRow.Encoded.Length >= shard.Options.EditedRowBytesMin
+            && Difference.TryWrite(row.Encoded, newRow.Encoded, newRow.Encoded.Length / 4, difference);
         return isShort ? new PreviousWrite(last, difference, Crc32C.Compute(row.Encoded)) : new PreviousWrite(last);
     }
 }

@@ -72,17 +72,17 @@ internal sealed class OutcomeCheck(KeyOperation operation)
 
     /// <summary>Asks all replicas.</summary>
     /// <param name="rule">The quorum that commits an attempt.</param>
-    /// <param name="change">The request ID.</param>
+    /// <param name="requestId">The request ID.</param>
     /// <param name="stamp">The version that the replicas promise.</param>
-    /// <param name="mindsFlush">
+    /// <param name="checksFlush">
     /// Whether a replica that was flushed after the request began must report that it cannot know the outcome.
     /// </param>
     /// <param name="plainAttempt">The version that a plain write has used after a quorum read, or none.</param>
     public CheckedOutcome Begin(
-        in QuorumRule rule, RequestId change, Version stamp, bool mindsFlush, Version plainAttempt)
+        in QuorumRule rule, RequestId requestId, Version stamp, bool checksFlush, Version plainAttempt)
     {
         int local = operation.LocalIndex;
-        (_rule, _requestId) = (rule, change);
+        (_rule, _requestId) = (rule, requestId);
         _plainAttempt = plainAttempt;
         _applied = _others = _failed = _unreachable = _overwritten = ReplicaSet.Empty;
         _attempts.Clear();
@@ -98,8 +98,8 @@ internal sealed class OutcomeCheck(KeyOperation operation)
             else if (operation.Shard.View.IsUp(node))
                 PromiseMessage.Write(
                     operation.Shard.Outbox.Immediate(node), operation.Request.Partition, operation.Id, operation.Request.Keyspace, wantsData: true,
-                    operation.Request.Key, stamp, change, mindsFlush);
-            else if (change.HasTime && operation.Shard.Hints.IsDownSince(node, BeganMicros(change)))
+                    operation.Request.Key, stamp, requestId, checksFlush);
+            else if (requestId.HasTime && operation.Shard.Hints.IsDownSince(node, BeganMicros(requestId)))
                 _unreachable = _unreachable.With(replica);
             else
                 _failed = _failed.With(replica);
@@ -111,12 +111,12 @@ internal sealed class OutcomeCheck(KeyOperation operation)
     /// Returns a lower bound on the start of any attempt. If there may be other attempts, only the timestamp in the
     /// request ID is known, and it may come from a clock that is ahead.
     /// </summary>
-    private long BeganMicros(RequestId change)
+    private long BeganMicros(RequestId requestId)
     {
         (Instant now, NodeOptions options) = (operation.Shard.Now, operation.Shard.Options);
         if (operation.Request is { Session: not null, MayBeApplied: false })
             return operation.DeadlineMicros - (options.OperationTimeoutMs * Instant.MicrosPerMs);
-        return now.MonotonicMicros - ((now.WallMs - (long)(change.Number >> Version.CounterBits) + options.ClockSkewMsMax) * Instant.MicrosPerMs);
+        return now.MonotonicMicros - ((now.WallMs - (long)(requestId.Number >> Version.CounterBits) + options.ClockSkewMsMax) * Instant.MicrosPerMs);
     }
 
     public CheckedOutcome OnReply(ushort from, in ReadReply reply)
@@ -124,7 +124,7 @@ internal sealed class OutcomeCheck(KeyOperation operation)
         int replica = operation.Replicas.IndexOf(from);
         if (replica >= 0)
             Count(replica, reply.Answer, reply.Status == ReadStatus.Answered, reply.Row);
-        if (replica >= 0 && reply is { Status: ReadStatus.Answered, Complete: true } && Overwrites(reply.Row))
+        if (replica >= 0 && reply is { Status: ReadStatus.Answered, IsInSync: true } && Overwrites(reply.Row))
             _overwritten = _overwritten.With(replica);
         return Decide();
     }
@@ -151,14 +151,14 @@ internal sealed class OutcomeCheck(KeyOperation operation)
 
     /// <summary>Whether the row is a newer SET. A tombstone may be an expired row that depended on the value.</summary>
     private bool Overwrites(in RowView row) => !_plainAttempt.IsNone && row.MaxVersion > _plainAttempt
-        && row is { IsWhole: true, Kind: RowKind.String, NamesChanges: false, HasTotals: false };
+        && row is { IsSingleVersion: true, Kind: RowKind.String, HasRequestIds: false, HasTotals: false };
 
     private bool IsOverwritten =>
         _rule.IsMetBy(_overwritten) && operation.RuleOf(operation.Request.WriteLevel).IsMetBy(_overwritten);
 
     private void Count(int replica, ReadOnlySpan<byte> remembered, bool isRead, in RowView row)
     {
-        bool isInRow = RowChanges.TryFind(row.Changes, _requestId, out ReadOnlySpan<byte> recorded);
+        bool isInRow = RowRequestIds.TryFind(row.RequestIds, _requestId, out ReadOnlySpan<byte> recorded);
         _isInSomeRow |= isInRow || RequestId.OfWrite(row.BaseVersion) == _requestId;
         if (isInRow || !remembered.IsEmpty)
             AddHolder(replica, isInRow ? recorded : remembered);

@@ -55,7 +55,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private readonly OutcomeCheck _outcomeCheck;
     private readonly BatchedUpdates _batch;
     private readonly ByteWriter _row = new();
-    private readonly ByteWriter _changes = new();
+    private readonly ByteWriter _requestIds = new();
     private readonly ByteWriter _difference = new();
     private LargeEdit? _edit; // the change, if it is an edit of a large row
     private PageFaultException? _fault; // the page fault from the handler's last run, if any
@@ -127,19 +127,19 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         && Request.RequestId.Node != RequestId.ByClient && !IsRewriteCommand;
 
     private bool IsRewriteCommand =>
-        ReferenceEquals(Request.Spec.Name, LockCommands.Rewrite)
+        ReferenceEquals(Request.Spec.Name, HoldCommands.Rewrite)
             || ReferenceEquals(Request.Spec.Name, OrderCommand.Name);
 
     protected override void Reset()
     {
         base.Reset();
         _row.ClearAndKeep(RetainedBytesMax);
-        _changes.ClearAndKeep(RetainedBytesMax);
+        _requestIds.ClearAndKeep(RetainedBytesMax);
         _difference.ClearAndKeep(RetainedBytesMax);
         _isCounted = Request.Session is null && Request.Attempt.IsCounted;
         _expired = default;
         _earlier = EarlierOutcome.Unknown;
-        _batch.Forget();
+        _batch.Clear();
         _edit = null;
         _maySkipRead = true;
         _yieldsUntilMicros = 0;
@@ -211,7 +211,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             RetryAbove(row.MaxVersion);
         else if (IsReplacedBy(row))
             AnswerUnknown(ReplacedReason);
-        else if (Shard.Chunks.Lacks(Request, row))
+        else if (Shard.Chunks.NeedsLoad(Request, row))
             Adopt(row);
         else if (!TryKeepTotals(row))
             OnReady(row, _promise);
@@ -237,21 +237,21 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// </summary>
     private void Adopt(in RowView row)
     {
-        LargeEdit edit = RowWriter.Again(Delta, _promise, row)!;
-        AppliedRequests.Write(Shard, Request, row, null, _changes);
+        LargeEdit edit = RowWriter.Rewrite(Delta, _promise, row)!;
+        AppliedRequests.Write(Shard, Request, row, null, _requestIds);
         MarkAsRewrite(row, _promise);
-        Shard.Conflicts.WriteLineage(Request, row, _promise, isChange: false, _changes);
-        edit.NameChanges(_promise, _changes.Written, out RowView made);
-        PreviousWrite follows = LastWriter.Of(Shard, row, made, Version.None, edit, _difference);
-        if (Shard.ApplyReplicated(RecordKey, made, CompletedRead).Outcome == ApplyOutcome.Applied)
-            Writing.SendAhead(_promise, follows);
+        Shard.Conflicts.WriteLineage(Request, row, _promise, isChange: false, _requestIds);
+        edit.AddRequestIds(_promise, _requestIds.Written, out RowView newRow);
+        PreviousWrite previous = LastWriter.Describe(Shard, row, newRow, Version.None, edit, _difference);
+        if (Shard.ApplyReplicated(RecordKey, newRow, CompletedRead).Outcome == ApplyOutcome.Applied)
+            Writing.SendAhead(_promise, previous);
         Wait();
     }
 
     private void MarkAsRewrite(in RowView row, Version stamp)
     {
         if (Map.Level >= ClusterLevel.AtomicCommits && row.HasValue && _expired == default)
-            RewriteMarks.Write(_changes, stamp, RewriteMarks.LastChangeOf(row));
+            RewriteMarks.Write(_requestIds, stamp, RewriteMarks.LastChangeOf(row));
     }
 
     protected virtual bool IsReplacedBy(in RowView row) => false;
@@ -261,7 +261,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     {
         if (!Map.Feeds.Covers(Request.Keyspace, Request.Key) || !Registers.DropsExpirations(this, row))
         {
-            Change(row, stamp, last: default);
+            RunAndWrite(row, stamp, last: default);
             return;
         }
         Request.MayBeApplied |= WasSent && !IsRead;
@@ -283,7 +283,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         }
         Register();
-        LeaveAttempt();
+        AbandonAttempt();
         Phase = UpdatePhase.CheckingOutcome;
         Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView row, out _);
         Version promise = NewBallot(row);
@@ -335,7 +335,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _earlier = _outcomeCheck.AreAllAttemptsGone && IsOnlyCoordinator
             ? EarlierOutcome.None
             : EarlierOutcome.NoneBelowCheck;
-        LeaveAttempt();
+        AbandonAttempt();
         if (!MayCoordinate)
             OnMovedAway();
         else
@@ -374,7 +374,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         bool hasRival = !above.IsNone && above.Actor.NodeId != Shard.View.Self;
         if (hasRival && !Request.HasLocalOrder && (IsRead || _attempts > 0))
             _yieldsUntilMicros = Shard.Deadline(RivalRoundTrips * Shard.View.SiteRoundTripMs);
-        LeaveAttempt();
+        AbandonAttempt();
         if (!MayCoordinate)
             OnMovedAway();
         else if (++_attempts % AttemptsAtOnceMax == 0)
@@ -386,27 +386,27 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>
     /// Retries after a page has been loaded. Nothing was written, so a last writer may still skip the read.
     /// </summary>
-    private void RunAgainWithPage(PageFaultException fault, bool keepsTurn)
+    private void RunAgainWithPage(PageFaultException fault, bool maySkipRead)
     {
         Register();
-        LeaveAttempt();
-        _maySkipRead = keepsTurn;
+        AbandonAttempt();
+        _maySkipRead = maySkipRead;
         WaitForPage(fault);
     }
 
     private void Wait()
     {
         Register();
-        LeaveAttempt();
+        AbandonAttempt();
         Park(null);
     }
 
     /// <summary>Abandons the current attempt. Late answers to it no longer find the operation.</summary>
-    private void LeaveAttempt()
+    private void AbandonAttempt()
     {
         Phase = UpdatePhase.Local;
         _maySkipRead = false;
-        _batch.Forget();
+        _batch.Clear();
         Writing.Reset();
         Shard.Operations.Renew(this);
     }
@@ -415,7 +415,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// Starts with a quorum read even if this node wrote last. Nothing has been written, so no attempt can have been
     /// committed.
     /// </summary>
-    protected void RunToRead()
+    protected void RunWithRead()
     {
         _maySkipRead = false;
         _earlier = EarlierOutcome.None;
@@ -425,7 +425,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>
     /// Called when a commit has replaced the lock request, and will write on top of the row that the lock read.
     /// </summary>
-    protected void OnOtherRequest()
+    protected void OnRequestReplaced()
     {
         _earlier = EarlierOutcome.Unknown;
         _isCounted = false;
@@ -447,9 +447,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             OnMovedAway();
             return;
         }
-        if (!IsRead && !Request.MayBeApplied && !MayStamp())
+        if (!IsRead && !Request.MayBeApplied && !MayWrite())
             return;
-        if (!Shard.Batches.IsEmpty && Shard.Batches.BlocksPromise(GateKey, PromiseRequestId))
+        if (!Shard.LegacyBatches.IsEmpty && Shard.LegacyBatches.BlocksPromise(GateKey, PromiseRequestId))
         {
             OnMovedAway(); // the request is deferred until the key's write batch has finished
             return;
@@ -471,7 +471,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         }
         if (Replicas.Length > 1 && _maySkipRead && IsFresh && !IsRead && !MayBeApplied && LastWriter.MaySkipRead(this, row))
         {
-            Change(row, row.MaxVersion.Following, row.MaxVersion);
+            RunAndWrite(row, row.MaxVersion.Following, row.MaxVersion);
             return;
         }
         _maySkipRead = false;
@@ -495,7 +495,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (mayHaveMoved && !TryRead(finished, out row, out _))
             return;
         Phase = UpdatePhase.Reading;
-        Reading.Begin(row, RuleOf(ReadLevel), _promise, PromiseRequestId, mindsFlush: !IsNew && ChecksFlush);
+        Reading.Begin(row, RuleOf(ReadLevel), _promise, PromiseRequestId, checksFlush: !IsNew && ChecksFlush);
     }
 
     /// <summary>Replaces the first quorum read of a forwarded command with a proposal, to save a round trip.</summary>
@@ -542,32 +542,32 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <param name="last">
     /// The version of this node's last write if the quorum read was skipped, and otherwise none.
     /// </param>
-    private void Change(in RowView row, Version stamp, Version last)
+    private void RunAndWrite(in RowView row, Version stamp, Version last)
     {
         Check.That(HoldsKey && !Request.RequestId.IsNone); // the queue orders commands, and the ID makes retries safe
         Check.That(last.IsNone || !MayBeApplied); // only a quorum read can find an earlier attempt
-        _batch.Forget(); // left over from an attempt that found the log full
+        _batch.Clear(); // left over from an attempt that found the log full
         bool isRelative = false;
-        bool isMade = BeginChange(row, out ReadOnlySpan<byte> answer);
-        bool isAgreed = IsSettled(row, hasRead: last.IsNone, isMade);
-        bool changes = !isMade && TryRunHandler(row, stamp, out isRelative);
+        bool isApplied = BeginChange(row, out ReadOnlySpan<byte> answer);
+        bool isAgreed = IsSettled(row, hasRead: last.IsNone, isApplied);
+        bool changes = !isApplied && TryRunHandler(row, stamp, out isRelative);
         if (_fault is not null)
         {
-            RunAgainWithPage(_fault, keepsTurn: !last.IsNone);
+            RunAgainWithPage(_fault, maySkipRead: !last.IsNone);
             return;
         }
         var earlier = new EarlierAttempt(Request.RequestId, MayBeApplied, IsFresh, WasSent ? Stamp.Stamp : Request.RequestId.Number);
-        if (!IsRead && (earlier.IsMixedInto(row) || (isMade ? answer.IsEmpty : earlier.IsUndecidableFrom(row, changes))))
+        if (!IsRead && (earlier.MayBeMergedInto(row) || (isApplied ? answer.IsEmpty : earlier.IsUndecidableFrom(row, changes))))
         {
             AnswerResultLost();
             return;
         }
         // Record even a command that changes nothing, if another attempt could otherwise find something to do.
-        bool isNamed = changes || (!isMade && !IsRead && (Request.MayBeApplied || Request.RequestId.Node == RequestId.ByClient));
+        bool mustRecord = changes || (!isApplied && !IsRead && (Request.MayBeApplied || Request.RequestId.Node == RequestId.ByClient));
         // If the reply to a forwarded command is lost, its retry must not run on top of a later command of its client.
-        bool mayBeRetried = !isMade && !IsRead && Request.Session is null;
+        bool mayBeRetried = !isApplied && !IsRead && Request.Session is null;
         // Counters with per-node totals always differ among replicas, and a rewrite would lose concurrent increments.
-        if (!isNamed && (isAgreed || row.HasTotals))
+        if (!mustRecord && (isAgreed || row.HasTotals))
         {
             if (mayBeRetried)
                 Shard.InDoubt.AnsweredWithoutWrite(Request, Reply.Written);
@@ -585,37 +585,37 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (!changes)
             _edit = Registers.Rewrite(this, Delta, stamp, row, out _expired);
         _row.Clear();
-        AppliedRequests.Write(Shard, Request, row, isNamed || mayBeRetried ? Reply : null, _changes, TagOf(stamp));
+        AppliedRequests.Write(Shard, Request, row, mustRecord || mayBeRetried ? Reply : null, _requestIds, TagOf(stamp));
         if (!changes || IsRewriteCommand)
             MarkAsRewrite(row, stamp);
-        Shard.Conflicts.WriteLineage(Request, row, stamp, changes, _changes);
-        RowView made;
+        Shard.Conflicts.WriteLineage(Request, row, stamp, changes, _requestIds);
+        RowView newRow;
         if (_edit is not null)
         {
-            _edit.NameChanges(stamp, _changes.Written, out made);
+            _edit.AddRequestIds(stamp, _requestIds.Written, out newRow);
         }
         else
         {
             AddRequestIds(stamp);
-            DecodeDelta(Request, stamp, _row, out made);
+            DecodeDelta(Request, stamp, _row, out newRow);
             if (changes && CanBatch && Replicas.Length > 1)
-                _batch.Take(ref made, stamp, isFollowing: !last.IsNone, _row);
+                _batch.Take(ref newRow, stamp, skippedRead: !last.IsNone, _row);
         }
         if (Request.Spec.Name == InternalCommands.Head) // WATCH needs the version after the rewrite
-            ReadOperation.Answer(Shard, Request, made, Reply);
-        if (!HasRoom(made, row))
+            ReadOperation.Answer(Shard, Request, newRow, Reply);
+        if (!HasRoom(newRow, row))
             return;
-        PreviousWrite follows = LastWriter.Of(Shard, row, made, last, _edit, _difference);
-        ApplyResult applied = ApplyHere(made, row, _batch.Count > 0 ? 0 : Request.Author);
+        PreviousWrite previous = LastWriter.Describe(Shard, row, newRow, last, _edit, _difference);
+        ApplyResult applied = ApplyHere(newRow, row, _batch.Count > 0 ? 0 : Request.Author);
         if (applied.Outcome != ApplyOutcome.Applied)
         {
             OnNotApplied(applied);
             return;
         }
         if (_edit is not null && changes && CanBatch && Replicas.Length > 1)
-            _batch.TakeAsEdits(Writing, isFollowing: !last.IsNone, ref stamp, ref applied, ref follows);
+            _batch.TakeAsEdits(Writing, skippedRead: !last.IsNone, ref stamp, ref applied, ref previous);
         _batch.OnSent();
-        Send(stamp, _row, applied, follows);
+        Send(stamp, _row, applied, previous);
     }
 
     /// <summary>
@@ -636,22 +636,22 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Reply.Clear();
         _edit = null;
         _fault = null;
-        bool isMade = RowChanges.TryFind(row.Changes, Request.RequestId, out answer);
+        bool isApplied = RowRequestIds.TryFind(row.RequestIds, Request.RequestId, out answer);
         answer = RecordedReply.ReplyOf(answer);
         Reply.Write(answer);
         AppliedRequests.Translate(Reply, Request.Protocol);
-        return isMade;
+        return isApplied;
     }
 
-    private ApplyResult ApplyHere(in RowView made, in RowView row, long author)
+    private ApplyResult ApplyHere(in RowView newRow, in RowView row, long author)
     {
         Shard.Rows.Author = author;
         // The entire row is rewritten even for a new TTL. A write that does not grow the value may use the memory
         // reserve.
         bool needsMemory = Request.Spec.Has(CommandFlags.DenyOutOfMemory) || _batch.NeedMemory;
-        ApplyResult applied = needsMemory && IsLonger(made, row)
-            ? Shard.Apply(RecordKey, made, CompletedRead)
-            : Shard.ApplyReplicated(RecordKey, made, CompletedRead);
+        ApplyResult applied = needsMemory && IsLonger(newRow, row)
+            ? Shard.Apply(RecordKey, newRow, CompletedRead)
+            : Shard.ApplyReplicated(RecordKey, newRow, CompletedRead);
         Shard.Rows.Author = 0;
         return applied;
     }
@@ -687,16 +687,16 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>Encodes the row in <see cref="MutationOperation.Delta"/> with the request IDs to record.</summary>
     protected void WriteWithRequestIds(in RowView row, Version stamp, bool isNew, ByteWriter to)
     {
-        AppliedRequests.Write(Shard, Request, row, isNew ? Reply : null, _changes, TagOf(stamp));
-        DecodeDelta(Request, stamp, Delta, out RowView made);
-        RowWriter.WithChanges(to, made, _changes.Written);
+        AppliedRequests.Write(Shard, Request, row, isNew ? Reply : null, _requestIds, TagOf(stamp));
+        DecodeDelta(Request, stamp, Delta, out RowView newRow);
+        RowWriter.WithRequestIds(to, newRow, _requestIds.Written);
     }
 
     /// <summary>
     /// Like <see cref="WriteWithRequestIds"/>, for a row that this node has just computed and so need not validate.
     /// </summary>
     private void AddRequestIds(Version stamp) =>
-        RowWriter.WithChanges(_row, RowView.OfDecoded(stamp, Delta.Written), _changes.Written);
+        RowWriter.WithRequestIds(_row, RowView.OfDecoded(stamp, Delta.Written), _requestIds.Written);
 
     /// <summary>
     /// Applies this command on top of a row that is about to be written. Returns false if it must wait for its own
@@ -704,15 +704,15 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// </summary>
     /// <param name="row">The row that the commands ahead have produced.</param>
     /// <param name="stamp">The version of the shared write.</param>
-    /// <param name="anyValue">
+    /// <param name="skippedRead">
     /// The quorum read was skipped, so only an unconditional update, such as INCR, may join.
     /// </param>
-    /// <param name="unnamed">The IDs of the commands just ahead that had nothing to do.</param>
+    /// <param name="unrecorded">The IDs of the commands just ahead that had nothing to do.</param>
     /// <param name="changed">The new row, or null if the command changes nothing.</param>
-    internal bool TryApplyOnTop(in RowView row, Version stamp, bool anyValue, ByteWriter unnamed, out ByteWriter? changed)
+    internal bool TryApplyOnTop(in RowView row, Version stamp, bool skippedRead, ByteWriter unrecorded, out ByteWriter? changed)
     {
         changed = null;
-        if (!TryRunBatched(row, stamp, anyValue, unnamed, out bool changes) || _edit is not null)
+        if (!TryRunBatched(row, stamp, skippedRead, unrecorded, out bool changes) || _edit is not null)
             return false;
         if (!changes)
             return true;
@@ -723,24 +723,24 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     /// <summary>
     /// Like <see cref="TryApplyOnTop"/>, for a large row that this node has just written. The command is applied locally as
-    /// an edit of its own, which <paramref name="follows"/> describes for the other replicas.
+    /// an edit of its own, which <paramref name="previous"/> describes for the other replicas.
     /// </summary>
-    internal bool TryEditOnTop(in RowView row, Version stamp, bool anyValue, ByteWriter unnamed, out PreviousWrite follows, out ApplyResult applied)
+    internal bool TryEditOnTop(in RowView row, Version stamp, bool skippedRead, ByteWriter unrecorded, out PreviousWrite previous, out ApplyResult applied)
     {
-        (follows, applied) = (default, default);
-        if (!TryRunBatched(row, stamp, anyValue, unnamed, out bool changes))
+        (previous, applied) = (default, default);
+        if (!TryRunBatched(row, stamp, skippedRead, unrecorded, out bool changes))
             return false;
         if (!changes)
             return true;
         if (_edit is null)
             return false;
-        _edit.NameChanges(stamp, _changes.Written, out RowView made);
-        follows = LastWriter.Of(Shard, row, made, row.MaxVersion, _edit, _difference);
-        applied = ApplyHere(made, row, author: 0);
+        _edit.AddRequestIds(stamp, _requestIds.Written, out RowView newRow);
+        previous = LastWriter.Describe(Shard, row, newRow, row.MaxVersion, _edit, _difference);
+        applied = ApplyHere(newRow, row, author: 0);
         return applied.Outcome == ApplyOutcome.Applied;
     }
 
-    private bool TryRunBatched(in RowView row, Version stamp, bool anyValue, ByteWriter unnamed, out bool changes)
+    private bool TryRunBatched(in RowView row, Version stamp, bool skippedRead, ByteWriter unrecorded, out bool changes)
     {
         Shard.InDoubt.AssignId(Request);
         Delta.Clear();
@@ -749,12 +749,12 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         changes = TryRunHandler(row, stamp, out bool isRelative);
         // A forwarded command that changes nothing cannot join, because it might go unrecorded and then be retried by
         // its node.
-        if (_fault is not null || (anyValue && !isRelative) || (!changes && Request.Session is null))
+        if (_fault is not null || (skippedRead && !isRelative) || (!changes && Request.Session is null))
             return false;
         if (changes)
-            AppliedRequests.WriteBatched(Shard, Request, row, stamp, unnamed, Reply, _changes);
+            AppliedRequests.WriteBatched(Shard, Request, row, stamp, unrecorded, Reply, _requestIds);
         else
-            AppliedRequests.WriteOwn(Shard, Request, Reply, unnamed);
+            AppliedRequests.WriteOwn(Shard, Request, Reply, unrecorded);
         return true;
     }
 }

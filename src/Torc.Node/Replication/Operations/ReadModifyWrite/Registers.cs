@@ -39,8 +39,8 @@ internal sealed class Registers
         bool drops = DropsExpirations(operation, row);
         expired = drops ? Expirations.Find(row, wallMs) : default;
         if (!drops)
-            return RowWriter.Again(to, stamp, row);
-        Expirations.WriteLeft(to, stamp, row, wallMs);
+            return RowWriter.Rewrite(to, stamp, row);
+        Expirations.WriteUnexpired(to, stamp, row, wallMs);
         return null;
     }
 
@@ -51,14 +51,14 @@ internal sealed class Registers
         operation.Shard.Notify(operation.Request.Keyspace, operation.Request.Key, KeyEvents.Of(expired));
     }
 
-    public void OnChosen(ulong gate, Version version) => (_chosen ??= new (ulong, Version)[CacheSlots])[gate % CacheSlots] = (gate, version);
+    public void OnChosen(ulong gateKey, Version version) => (_chosen ??= new (ulong, Version)[CacheSlots])[gateKey % CacheSlots] = (gateKey, version);
 
     /// <summary>
     /// Returns whether the row is known to be chosen. The empty state of a key that was never written, was garbage
     /// collected or was flushed always is, because it cannot come from an incomplete write.
     /// </summary>
     public bool IsChosen(KeyOperation operation, in RowView row) =>
-        operation.Replicas.Length == 1 || (row.IsDeleted && !row.NamesChanges)
+        operation.Replicas.Length == 1 || (row.IsDeleted && !row.HasRequestIds)
             || _chosen?[operation.GateKey % CacheSlots] == (operation.GateKey, row.MaxVersion);
 
     /// <summary>Returns whether a row on which a quorum agrees may be shown to a client without a rewrite.</summary>
@@ -69,9 +69,9 @@ internal sealed class Registers
     /// Like <see cref="MayShow"/>, for a transaction, which checks by itself whether data expires while it runs. It
     /// cannot check a large row, because commands on that row run at the coordinator.
     /// </summary>
-    public bool MayLend(KeyOperation operation, in RowView row) =>
+    public bool MayShowToTransaction(KeyOperation operation, in RowView row) =>
         MayShow(operation, row)
-        && !(operation.Request.IsLinearizable && row is { Large: not null, HasDeadline: true });
+        && !(operation.Request.IsLinearizable && row is { Large: not null, HasExpiry: true });
 
     /// <summary>
     /// Returns how long a read waits for all replicas before it falls back to a rewrite at quorum, or 0 if some replica
@@ -97,6 +97,6 @@ internal sealed class Registers
     /// expiry sweep does this, for hash fields, so that watchers are notified.
     /// </summary>
     public static bool DropsExpirations(KeyOperation operation, in RowView row) =>
-        (operation.Request.IsLinearizable || (operation.Request.Owner is ExpirySweep && row.HasFieldDeadlines))
-            && Expirations.HaveCome(row, operation.Shard.Now.WallMs);
+        (operation.Request.IsLinearizable || (operation.Request.Owner is ExpirySweep && row.HasFieldExpiries))
+            && Expirations.HasExpiredData(row, operation.Shard.Now.WallMs);
 }

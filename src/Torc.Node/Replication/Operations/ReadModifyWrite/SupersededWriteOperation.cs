@@ -12,9 +12,9 @@ namespace Torc.Node.Replication.Operations.ReadModifyWrite;
 /// applied just before it, and is not written again (<see cref="SupersededWrites"/>).
 /// </remarks>
 /// <param name="shard">The coordinator's shard.</param>
-/// <param name="place">A timestamp of this node that orders the write among earlier and later writes.</param>
+/// <param name="order">A timestamp of this node that orders the write among earlier and later writes.</param>
 /// <param name="joined">Earlier writes that share this write's outcome.</param>
-internal sealed class SupersededWriteOperation(Shard shard, Version place, MergedWrites? joined) : ReadModifyWriteOperation(shard)
+internal sealed class SupersededWriteOperation(Shard shard, Version order, MergedWrites? joined) : ReadModifyWriteOperation(shard)
 {
     protected override bool HasStartedHere => Request.MayBeApplied;
 
@@ -34,7 +34,7 @@ internal sealed class SupersededWriteOperation(Shard shard, Version place, Merge
     protected override void OnAnswering()
     {
         base.OnAnswering();
-        Shard.InDoubt.Superseded.OnCommitted(Request, place, Shard.Now);
+        Shard.InDoubt.Superseded.OnCommitted(Request, order, Shard.Now);
     }
 
     protected override void OnEnded() => joined?.OnLaterEnded(IsAcknowledged);
@@ -44,7 +44,7 @@ internal sealed class SupersededWriteOperation(Shard shard, Version place, Merge
     /// replaced it.
     /// </summary>
     protected override bool IsReplacedBy(in RowView row) => Request.Attempt.IsSupersededLocally
-        ? !RowChanges.TryFind(row.Changes, Request.RequestId, out _)
-        : Request.Attempt.SupersededVersion is { IsNone: false } outranked && !row.NamesChanges
-            && row.BaseVersion > outranked && row.BaseVersion.Actor == Shard.Clock.Actor;
+        ? !RowRequestIds.TryFind(row.RequestIds, Request.RequestId, out _)
+        : Request.Attempt.SupersededVersion is { IsNone: false } superseded && !row.HasRequestIds
+            && row.BaseVersion > superseded && row.BaseVersion.Actor == Shard.Clock.Actor;
 }

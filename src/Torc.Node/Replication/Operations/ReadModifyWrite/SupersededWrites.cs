@@ -16,13 +16,13 @@ internal sealed class SupersededWrites(long lifeMicros)
 
     private readonly Dictionary<ulong, Write> _last = [];
 
-    public void OnCommitted(Request request, Version place, Instant now)
+    public void OnCommitted(Request request, Version order, Instant now)
     {
         if (_last.Count >= CountMax)
-            Forget(now);
+            RemoveExpired(now);
         ref Write last = ref CollectionsMarshal.GetValueRefOrAddDefault(_last, request.GateKey, out _);
-        if (place > last.Stamp)
-            last = new Write(place, request.WriteLevel, now.MonotonicMicros + lifeMicros);
+        if (order > last.Stamp)
+            last = new Write(order, request.WriteLevel, now.MonotonicMicros + lifeMicros);
     }
 
     /// <summary>Returns whether a later write of the key has been committed at the same consistency level.</summary>
@@ -30,7 +30,7 @@ internal sealed class SupersededWrites(long lifeMicros)
         !request.Attempt.SupersededVersion.IsNone && _last.TryGetValue(request.GateKey, out Write last)
             && last.Stamp > request.Attempt.SupersededVersion && last.Level == request.WriteLevel;
 
-    private void Forget(Instant now)
+    private void RemoveExpired(Instant now)
     {
         foreach ((ulong key, Write write) in _last)
         {

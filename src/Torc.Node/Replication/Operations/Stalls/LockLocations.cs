@@ -24,7 +24,7 @@ internal sealed class LockLocations(Shard shard)
     /// <summary>Notes the coordinator of a request, if it is a request for a lock.</summary>
     public void OnRouted(Request request, ushort node)
     {
-        if (request.Kind != CommandKind.Lock || !LockCommands.IsLock(request.Spec) || request.Session is null
+        if (request.Kind != CommandKind.Lock || !HoldCommands.IsHold(request.Spec) || request.Session is null
             || shard.View.Map is not { Level: >= ClusterLevel.StallDetection, Nodes.Count: > 1 })
             return;
         if (_recent.Count >= GenerationLocksMax)
@@ -42,8 +42,8 @@ internal sealed class LockLocations(Shard shard)
     public int Locate(Request request)
     {
         CommandSpec spec = request.Spec;
-        bool endsLock = LockCommands.IsRelease(spec);
-        if (!(endsLock || LockCommands.IsExtend(spec) || RemoteRunCommand.Is(spec)) || request.Session is null)
+        bool endsLock = HoldCommands.IsRelease(spec);
+        if (!(endsLock || HoldCommands.IsExtend(spec) || RemoteRunCommand.Is(spec)) || request.Session is null)
             return Router.None;
         (ulong, ulong) id = IdOf(request);
         if (!_recent.Remove(id, out ushort node) && !_older.Remove(id, out node))
@@ -66,7 +66,7 @@ internal sealed class LockLocations(Shard shard)
     /// </summary>
     public void OnAbandoned(Request request, ushort node)
     {
-        if (LockCommands.IsLock(request.Spec) && shard.View.Map!.Level >= ClusterLevel.StallDetection)
+        if (HoldCommands.IsHold(request.Spec) && shard.View.Map!.Level >= ClusterLevel.StallDetection)
             Release(request, node);
     }
 
@@ -74,13 +74,13 @@ internal sealed class LockLocations(Shard shard)
     private void Release(Request request, ushort node)
     {
         var release = new Request { Kind = CommandKind.Lock, Keyspace = request.Keyspace };
-        release.Arguments.Add(System.Text.Encoding.ASCII.GetBytes(LockCommands.Release));
+        release.Arguments.Add(System.Text.Encoding.ASCII.GetBytes(HoldCommands.Release));
         release.Arguments.Add(request.Key);
-        NumberArgument.Add(release.Arguments, LockCommands.LockIdOf(request));
+        NumberArgument.Add(release.Arguments, HoldCommands.HoldIdOf(request));
         release.RouteByKey(1, shard.View.Map!);
         ForwardMessage.Write(shard.Outbox.Immediate(node), HintMessage.NoOperation, release);
         release.Arguments.Dispose();
     }
 
-    private static (ulong, ulong) IdOf(Request request) => (request.GateKey, LockCommands.LockIdOf(request));
+    private static (ulong, ulong) IdOf(Request request) => (request.GateKey, HoldCommands.HoldIdOf(request));
 }

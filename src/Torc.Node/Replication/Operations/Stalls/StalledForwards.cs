@@ -25,8 +25,8 @@ internal sealed class StalledForwards(Shard shard, RequestRouting routing)
         }
         IEnumerable<ForwardOperation> ordered =
             forwards.Where(static forward => forward.IsRegistered && forward.Subject!.IsOrdered);
-        foreach (IGrouping<ForwardLine, ForwardOperation> line in ordered.GroupBy(static forward => forward.Line))
-            Hedge([.. line]);
+        foreach (IGrouping<ForwardSequence, ForwardOperation> sequence in ordered.GroupBy(static forward => forward.Sequence))
+            Hedge([.. sequence]);
     }
 
     /// <summary>Whether a coordinator that is not stalled could take the request.</summary>
@@ -73,9 +73,9 @@ internal sealed class StalledForwards(Shard shard, RequestRouting routing)
     /// <summary>
     /// Hedges all or none of one connection's in-flight requests on a key, so that they stay in order.
     /// </summary>
-    private void Hedge(ForwardOperation[] line)
+    private void Hedge(ForwardOperation[] sequence)
     {
-        ForwardOperation[] sent = line[..(Array.FindLastIndex(line, static forward => !forward.IsWaiting) + 1)];
+        ForwardOperation[] sent = sequence[..(Array.FindLastIndex(sequence, static forward => !forward.IsWaiting) + 1)];
         if (sent is [{ AgeMs: >= HedgedWrites.DelayMs }, ..] && sent.All(write => IsStuck(write) && write.CanHedge))
             new HedgedWrites(shard, new Queue<ForwardOperation>(sent)).Begin();
     }

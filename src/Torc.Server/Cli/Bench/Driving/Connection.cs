@@ -33,10 +33,10 @@ internal sealed class Connection(int index, Socket socket, IWireProtocol protoco
     internal Queue<Pending> Pending { get; } = new();
 
     /// <summary>Operations that have their replies, but are not complete until the following WAIT returns.</summary>
-    internal List<Pending> Held { get; } = [];
+    internal List<Pending> AwaitingReplicas { get; } = [];
 
     /// <summary>Read-modify-writes whose read has completed. Their writes are sent with the next pipeline.</summary>
-    internal List<Pending> Halves { get; } = [];
+    internal List<Pending> DeferredWrites { get; } = [];
 
     internal bool IsLost { get; set; }
 

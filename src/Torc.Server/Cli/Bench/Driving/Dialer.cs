@@ -66,7 +66,7 @@ internal static class Dialer
     {
         using var network = new NetworkStream(socket, ownsSocket: false);
         var channel = new TlsChannel(network, network);
-        tls.Greet(channel.Ssl, target.Host);
+        tls.Handshake(channel.Ssl, target.Host);
         return channel;
     }
 

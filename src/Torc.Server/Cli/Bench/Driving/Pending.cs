@@ -6,7 +6,7 @@ namespace Torc.Server.Cli.Bench.Driving;
 internal enum PendingKind : byte
 {
     /// <summary>The operation's only request.</summary>
-    Whole,
+    Single,
 
     /// <summary>The read of a read-modify-write: its write follows.</summary>
     FirstHalf,

@@ -13,7 +13,7 @@ internal sealed class Phase(long measureFrom, long measureUntil, long requests)
 
     internal long MeasureFrom { get; } = measureFrom;
 
-    internal bool HasRequests { get; } = requests > 0;
+    internal bool HasRequestLimit { get; } = requests > 0;
 
     internal void Cancel() => _isCancelled = true;
 
@@ -24,9 +24,9 @@ internal sealed class Phase(long measureFrom, long measureUntil, long requests)
     /// </summary>
     internal int Grant(long now, int wanted)
     {
-        if (_isCancelled || (!HasRequests && now >= measureUntil))
+        if (_isCancelled || (!HasRequestLimit && now >= measureUntil))
             return 0;
-        if (!HasRequests || !IsMeasured(now))
+        if (!HasRequestLimit || !IsMeasured(now))
             return wanted;
         long left = Interlocked.Add(ref _left, -wanted) + wanted;
         return (int)Math.Clamp(left, 0, wanted);

@@ -11,20 +11,20 @@ namespace Torc.Server.Cli.Bench.Driving;
 /// <param name="beganAt">The time at which the first operation is due, in <see cref="Stopwatch"/> ticks.</param>
 internal sealed class Schedule(double ratePerSecond, long beganAt)
 {
-    private readonly double _ticksEach = ratePerSecond > 0 ? Stopwatch.Frequency / ratePerSecond : 0;
+    private readonly double _intervalTicks = ratePerSecond > 0 ? Stopwatch.Frequency / ratePerSecond : 0;
     private long _taken;
 
-    internal bool HasRate => _ticksEach > 0;
+    internal bool HasRate => _intervalTicks > 0;
 
-    internal long NextDueAt => beganAt + (long)(_taken * _ticksEach);
+    internal long NextDueAt => beganAt + (long)(_taken * _intervalTicks);
 
-    /// <summary>Returns the number of operations that are due now, up to <paramref name="most"/>.</summary>
-    internal int Due(long now, int most)
+    /// <summary>Returns the number of operations that are due now, up to <paramref name="limit"/>.</summary>
+    internal int Due(long now, int limit)
     {
         if (!HasRate)
-            return most;
-        long due = now < beganAt ? 0 : (long)((now - beganAt) / _ticksEach) + 1 - _taken;
-        return (int)Math.Clamp(due, 0, most);
+            return limit;
+        long due = now < beganAt ? 0 : (long)((now - beganAt) / _intervalTicks) + 1 - _taken;
+        return (int)Math.Clamp(due, 0, limit);
     }
 
     /// <summary>

@@ -16,13 +16,13 @@ internal sealed class SocketWaiter : IDisposable
 
     private const int EventsMax = 256;
 
-    private readonly int _file;
+    private readonly int _epoll;
     private readonly int _timer;
     private readonly byte[] _events = new byte[EventsMax * Epoll.EventBytes];
 
     internal SocketWaiter()
     {
-        _file = Checked(Epoll.Create(Epoll.CloseOnExecute));
+        _epoll = Checked(Epoll.Create(Epoll.CloseOnExecute));
         _timer = Checked(Epoll.CreateTimer(Epoll.ClockMonotonic, Epoll.CloseOnExecute | Epoll.NonBlocking));
         Control(Epoll.Add, _timer, TimerIndex, Epoll.Readable);
     }
@@ -33,7 +33,7 @@ internal sealed class SocketWaiter : IDisposable
     internal void WatchWritable(Socket socket, int index, bool wanted) =>
         Control(Epoll.Modify, (int)socket.Handle, index, wanted ? Epoll.Readable | Epoll.Writable : Epoll.Readable);
 
-    internal void Forget(Socket socket) => Control(Epoll.Remove, (int)socket.Handle, 0, 0);
+    internal void Unwatch(Socket socket) => Control(Epoll.Remove, (int)socket.Handle, 0, 0);
 
     /// <summary>
     /// Writes the indexes of the ready sockets, or <see cref="TimerIndex"/>, to <paramref name="ready"/> and returns
@@ -47,7 +47,7 @@ internal sealed class SocketWaiter : IDisposable
         fixed (byte* events = _events)
         {
             do
-                count = Epoll.Wait(_file, events, Math.Min(EventsMax, ready.Length), nanoseconds == 0 ? 0 : -1);
+                count = Epoll.Wait(_epoll, events, Math.Min(EventsMax, ready.Length), nanoseconds == 0 ? 0 : -1);
             while (count < 0 && Libc.LastError == Libc.Interrupted);
             Checked(count);
             for (int i = 0; i < count; i++)
@@ -61,7 +61,7 @@ internal sealed class SocketWaiter : IDisposable
     public void Dispose()
     {
         _ = Libc.Close(_timer);
-        _ = Libc.Close(_file);
+        _ = Libc.Close(_epoll);
     }
 
     /// <summary>Arms the timer, or disarms it for 0. Either clears an unread expiration.</summary>
@@ -79,7 +79,7 @@ internal sealed class SocketWaiter : IDisposable
     {
         byte* record = stackalloc byte[16];
         Epoll.WriteEvent(record, events, (ulong)(long)index);
-        Checked(Epoll.Control(_file, operation, file, record));
+        Checked(Epoll.Control(_epoll, operation, file, record));
     }
 
     private static int Checked(int result)

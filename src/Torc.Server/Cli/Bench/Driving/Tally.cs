@@ -50,9 +50,9 @@ internal sealed class Tally
 
     internal void CountWarmUp() => Volatile.Write(ref _warmUp, _warmUp + 1);
 
-    internal void CountError(string word)
+    internal void CountError(string errorCode)
     {
-        Errors[word] = Errors.GetValueOrDefault(word) + 1;
+        Errors[errorCode] = Errors.GetValueOrDefault(errorCode) + 1;
         Volatile.Write(ref _failed, _failed + 1);
     }
 
@@ -60,8 +60,8 @@ internal sealed class Tally
     {
         for (int operation = 0; operation < OperationsCount; operation++)
             Latencies[operation].Add(other.Latencies[operation]);
-        foreach ((string word, long count) in other.Errors)
-            Errors[word] = Errors.GetValueOrDefault(word) + count;
+        foreach ((string errorCode, long count) in other.Errors)
+            Errors[errorCode] = Errors.GetValueOrDefault(errorCode) + count;
         Misses += other.Misses;
         FirstBeganAt = Math.Min(FirstBeganAt, other.FirstBeganAt);
         LastAnsweredAt = Math.Max(LastAnsweredAt, other.LastAnsweredAt);

@@ -45,7 +45,7 @@ internal sealed class Worker
         foreach (Connection connection in _connections)
         {
             waiter.Watch(connection.Socket, connection.Index);
-            connection.Protocol.Greet(connection.Output);
+            connection.Protocol.WritePreface(connection.Output);
             Flush(waiter, connection);
         }
         Span<int> ready = stackalloc int[256];
@@ -58,10 +58,10 @@ internal sealed class Worker
             foreach (int index in ready[..count])
             {
                 if (index != SocketWaiter.TimerIndex)
-                    Serve(waiter, _connections[index]);
+                    ReadReplies(waiter, _connections[index]);
             }
             if (_isOver && Stopwatch.GetElapsedTime(_overAt).TotalMilliseconds > DrainMsMax)
-                LoseThoseThatDoNotAnswer(waiter);
+                DropUnresponsive(waiter);
         }
     }
 
@@ -71,11 +71,11 @@ internal sealed class Worker
     /// </summary>
     private long WaitNanoseconds()
     {
-        const long Longest = 100_000_000;
+        const long MaxWaitNs = 100_000_000;
         if (_isOver || !_schedule.HasRate || _busy + _lost == _connections.Length)
-            return Longest;
+            return MaxWaitNs;
         long ticks = _schedule.NextDueAt - Stopwatch.GetTimestamp();
-        return Math.Clamp((long)(ticks * (1e9 / Stopwatch.Frequency)), 0, Longest);
+        return Math.Clamp((long)(ticks * (1e9 / Stopwatch.Frequency)), 0, MaxWaitNs);
     }
 
     private void FillIdle(SocketWaiter waiter)
@@ -92,9 +92,9 @@ internal sealed class Worker
     private void Fill(SocketWaiter waiter, Connection connection)
     {
         long now = Stopwatch.GetTimestamp();
-        SendSecondHalves(connection);
-        int room = Math.Max(0, _options.Pipeline - connection.Pending.Count);
-        int wanted = _isOver ? 0 : _schedule.Due(now, room);
+        SendDeferredWrites(connection);
+        int freeSlots = Math.Max(0, _options.Pipeline - connection.Pending.Count);
+        int wanted = _isOver ? 0 : _schedule.Due(now, freeSlots);
         int granted = wanted == 0 ? 0 : _phase.Grant(now, wanted);
         if (granted < wanted && !_isOver)
         {
@@ -123,19 +123,19 @@ internal sealed class Worker
         connection.Pending.Enqueue(new Pending(PendingKind.Wait, Operation.Update, IsMeasured: false, BeganAt: 0, Key: 0));
     }
 
-    private void SendSecondHalves(Connection connection)
+    private void SendDeferredWrites(Connection connection)
     {
-        foreach (Pending half in connection.Halves)
+        foreach (Pending deferred in connection.DeferredWrites)
         {
-            connection.Protocol.Set(half.Key, _values.Next(), connection.Output);
-            connection.Pending.Enqueue(half with { Kind = PendingKind.SecondHalf });
+            connection.Protocol.Set(deferred.Key, _values.Next(), connection.Output);
+            connection.Pending.Enqueue(deferred with { Kind = PendingKind.SecondHalf });
         }
-        connection.Halves.Clear();
+        connection.DeferredWrites.Clear();
     }
 
     private void Send(Connection connection, WorkloadStep step, bool isMeasured, long beganAt)
     {
-        PendingKind kind = PendingKind.Whole;
+        PendingKind kind = PendingKind.Single;
         switch (step.Operation)
         {
             case Operation.Update or Operation.Insert:
@@ -156,13 +156,13 @@ internal sealed class Worker
             SendWait(connection);
     }
 
-    private void Serve(SocketWaiter waiter, Connection connection)
+    private void ReadReplies(SocketWaiter waiter, Connection connection)
     {
         if (connection.IsLost)
             return;
         if (!connection.Receive())
         {
-            Lose(waiter, connection);
+            DropConnection(waiter, connection);
             return;
         }
         long now = Stopwatch.GetTimestamp();
@@ -174,10 +174,10 @@ internal sealed class Worker
                 break;
             if (reply == WireReply.Broken || connection.Pending.Count == 0)
             {
-                Lose(waiter, connection);
+                DropConnection(waiter, connection);
                 return;
             }
-            Answer(connection, connection.Pending.Dequeue(), reply, number, error, now);
+            HandleReply(connection, connection.Pending.Dequeue(), reply, number, error, now);
             if (connection.Pending.Count == 0)
                 _busy--;
         }
@@ -188,15 +188,15 @@ internal sealed class Worker
             Flush(waiter, connection);
     }
 
-    private void Answer(Connection connection, Pending pending, WireReply reply, long number, string error, long now)
+    private void HandleReply(Connection connection, Pending pending, WireReply reply, long number, string error, long now)
     {
         if (pending.Kind == PendingKind.Wait)
         {
             bool enough = reply == WireReply.Done && number >= _options.WaitReplicas;
-            string word = enough ? "" : reply == WireReply.Failed ? error : TooFewReplicas;
-            foreach (Pending held in connection.Held)
-                Count(held, word, now);
-            connection.Held.Clear();
+            string errorCode = enough ? "" : reply == WireReply.Failed ? error : TooFewReplicas;
+            foreach (Pending waiting in connection.AwaitingReplicas)
+                Count(waiting, errorCode, now);
+            connection.AwaitingReplicas.Clear();
             return;
         }
         if (reply == WireReply.Missing && pending.IsMeasured)
@@ -204,9 +204,9 @@ internal sealed class Worker
         if (reply == WireReply.Failed)
             Count(pending, error, now);
         else if (pending.Kind == PendingKind.FirstHalf)
-            connection.Halves.Add(pending);
+            connection.DeferredWrites.Add(pending);
         else if (_options.WaitReplicas > 0)
-            connection.Held.Add(pending);
+            connection.AwaitingReplicas.Add(pending);
         else
             Count(pending, "", now);
     }
@@ -231,7 +231,7 @@ internal sealed class Worker
             return;
         if (!connection.Send())
         {
-            Lose(waiter, connection);
+            DropConnection(waiter, connection);
             return;
         }
         if (connection.WantsWritable == connection.HasUnsent)
@@ -243,30 +243,30 @@ internal sealed class Worker
     /// <summary>
     /// Abandons a connection and counts its outstanding operations as failed. The other connections continue.
     /// </summary>
-    private void Lose(SocketWaiter waiter, Connection connection)
+    private void DropConnection(SocketWaiter waiter, Connection connection)
     {
         if (connection.Pending.Count > 0)
             _busy--;
         long now = Stopwatch.GetTimestamp();
-        foreach (Pending pending in connection.Pending.Concat(connection.Held).Concat(connection.Halves))
+        foreach (Pending pending in connection.Pending.Concat(connection.AwaitingReplicas).Concat(connection.DeferredWrites))
         {
             if (pending.Kind != PendingKind.Wait)
                 Count(pending, LostConnection, now);
         }
         connection.Pending.Clear();
-        connection.Held.Clear();
-        connection.Halves.Clear();
+        connection.AwaitingReplicas.Clear();
+        connection.DeferredWrites.Clear();
         connection.IsLost = true;
         _lost++;
-        waiter.Forget(connection.Socket);
+        waiter.Unwatch(connection.Socket);
     }
 
-    private void LoseThoseThatDoNotAnswer(SocketWaiter waiter)
+    private void DropUnresponsive(SocketWaiter waiter)
     {
         foreach (Connection connection in _connections)
         {
             if (connection.Pending.Count > 0)
-                Lose(waiter, connection);
+                DropConnection(waiter, connection);
         }
     }
 }

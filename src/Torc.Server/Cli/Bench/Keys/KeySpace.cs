@@ -22,7 +22,7 @@ internal sealed class KeySpace
     /// inserts may still be in flight. An unusually slow insert can still be overtaken by a read, which then counts as
     /// a miss.
     /// </summary>
-    internal long Known => Math.Max(Math.Max(_loaded, 1), Volatile.Read(ref _next) - _inFlightMax);
+    internal long ReadableCount => Math.Max(Math.Max(_loaded, 1), Volatile.Read(ref _next) - _inFlightMax);
 
     /// <summary>Reserves the number of a new key for an insert.</summary>
     internal long Reserve() => Interlocked.Increment(ref _next) - 1;

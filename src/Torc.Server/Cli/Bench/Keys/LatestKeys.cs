@@ -7,12 +7,12 @@ namespace Torc.Server.Cli.Bench.Keys;
 /// </summary>
 internal sealed class LatestKeys(KeySpace keys) : IKeyChooser
 {
-    private readonly ZipfianRanks _ranks = new(keys.Known);
+    private readonly ZipfianRanks _ranks = new(keys.ReadableCount);
 
     public long Next(SeededRandom random)
     {
-        long known = keys.Known;
-        _ranks.GrowTo(known);
-        return known - 1 - _ranks.Next(random);
+        long count = keys.ReadableCount;
+        _ranks.GrowTo(count);
+        return count - 1 - _ranks.Next(random);
     }
 }

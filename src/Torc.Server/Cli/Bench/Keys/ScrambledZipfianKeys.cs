@@ -12,7 +12,7 @@ internal sealed class ScrambledZipfianKeys(KeySpace keys) : IKeyChooser
     private const long RanksCount = 10_000_000_000;
     private readonly ZipfianRanks _ranks = new(RanksCount);
 
-    public long Next(SeededRandom random) => Scramble(_ranks.Next(random), keys.Known);
+    public long Next(SeededRandom random) => Scramble(_ranks.Next(random), keys.ReadableCount);
 
     internal static long Scramble(long rank, long count)
     {

@@ -45,7 +45,7 @@ internal sealed class EtcdWire(string authority) : IWireProtocol
     private bool _isEmptyRange;
     private bool _isRange;
 
-    public void Greet(ArrayBufferWriter<byte> output)
+    public void WritePreface(ArrayBufferWriter<byte> output)
     {
         output.Put(Preface);
         PutFrame(output, SettingsFrame, 0, 0, []);
@@ -101,7 +101,7 @@ internal sealed class EtcdWire(string authority) : IWireProtocol
                 case GoAwayFrame:
                     return WireReply.Broken;
                 case DataFrame:
-                    TakeData(payload, output);
+                    HandleData(payload, output);
                     break;
             }
             if (type == ResetFrame || (type is DataFrame or HeadersFrame && (flags & EndStream) != 0))
@@ -114,7 +114,7 @@ internal sealed class EtcdWire(string authority) : IWireProtocol
     /// Handles a DATA frame, and replenishes the flow-control window. A Range response found no key if, after the gRPC
     /// prefix, it has only the header field and no key-value field (field 2).
     /// </summary>
-    private void TakeData(ReadOnlySpan<byte> payload, ArrayBufferWriter<byte> output)
+    private void HandleData(ReadOnlySpan<byte> payload, ArrayBufferWriter<byte> output)
     {
         if (!_hasMessage && payload.Length >= MessageHeadBytes)
         {

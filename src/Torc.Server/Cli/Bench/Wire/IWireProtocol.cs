@@ -10,7 +10,7 @@ namespace Torc.Server.Cli.Bench.Wire;
 internal interface IWireProtocol
 {
     /// <summary>Writes the connection preface, if the protocol has one. No reply is reported for it.</summary>
-    void Greet(ArrayBufferWriter<byte> output);
+    void WritePreface(ArrayBufferWriter<byte> output);
 
     void Get(long key, ArrayBufferWriter<byte> output);
 

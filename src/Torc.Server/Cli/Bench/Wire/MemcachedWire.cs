@@ -14,7 +14,7 @@ internal sealed class MemcachedWire : IWireProtocol
 
     private static ReadOnlySpan<byte> End => "END\r\n"u8;
 
-    public void Greet(ArrayBufferWriter<byte> output)
+    public void WritePreface(ArrayBufferWriter<byte> output)
     {
     }
 
@@ -56,12 +56,12 @@ internal sealed class MemcachedWire : IWireProtocol
         {
             if (!Utf8Parser.TryParse(line[(line.LastIndexOf((byte)' ') + 1)..], out int bytes, out _) || bytes < 0)
                 return WireReply.Broken;
-            int whole = bytes + LineEnd.Length + End.Length;
-            if (rest.Length < whole)
+            int bodyBytes = bytes + LineEnd.Length + End.Length;
+            if (rest.Length < bodyBytes)
                 return WireReply.NeedMore;
-            if (!rest[(bytes + LineEnd.Length)..whole].SequenceEqual(End))
+            if (!rest[(bytes + LineEnd.Length)..bodyBytes].SequenceEqual(End))
                 return WireReply.Broken;
-            input = rest[whole..];
+            input = rest[bodyBytes..];
             return WireReply.Done;
         }
         input = rest;

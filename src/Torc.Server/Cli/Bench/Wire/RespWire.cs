@@ -10,7 +10,7 @@ namespace Torc.Server.Cli.Bench.Wire;
 /// </summary>
 internal sealed class RespWire : IWireProtocol
 {
-    private static ReadOnlySpan<byte> Fine => "+OK\r\n"u8;
+    private static ReadOnlySpan<byte> OkReply => "+OK\r\n"u8;
 
     private readonly RespReplyReader _reader = new();
     private readonly byte[] _stringHead;
@@ -23,7 +23,7 @@ internal sealed class RespWire : IWireProtocol
         _stringBytes = _stringHead.Length + valueBytes + 2;
     }
 
-    public void Greet(ArrayBufferWriter<byte> output)
+    public void WritePreface(ArrayBufferWriter<byte> output)
     {
     }
 
@@ -70,9 +70,9 @@ internal sealed class RespWire : IWireProtocol
         error = "";
         if (!_isWithinReply)
         {
-            if (input.StartsWith(Fine))
+            if (input.StartsWith(OkReply))
             {
-                input = input[Fine.Length..];
+                input = input[OkReply.Length..];
                 return WireReply.Done;
             }
             if (input.Length >= _stringBytes && input.StartsWith(_stringHead))

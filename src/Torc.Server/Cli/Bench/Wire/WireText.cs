@@ -31,10 +31,10 @@ internal static class WireText
     {
         Span<byte> into = output.GetSpan(KeyBytes)[..KeyBytes];
         "user"u8.CopyTo(into);
-        for (int place = KeyBytes - 1; place >= KeyBytes - NumberDigits; place--)
+        for (int index = KeyBytes - 1; index >= KeyBytes - NumberDigits; index--)
         {
             (key, long digit) = Math.DivRem(key, 10);
-            into[place] = (byte)('0' + digit);
+            into[index] = (byte)('0' + digit);
         }
         output.Advance(KeyBytes);
     }

@@ -14,7 +14,7 @@ internal enum BenchProtocol
 }
 
 /// <summary>
-/// The options of <c>torc bench</c>. <see cref="Check"/> rejects invalid values before anything is sent.
+/// The options of <c>torc bench</c>. <see cref="Validate"/> rejects invalid values before anything is sent.
 /// </summary>
 internal sealed record BenchOptions
 {
@@ -86,18 +86,18 @@ internal sealed record BenchOptions
         Load = false,
     };
 
-    internal BenchOptions Check()
+    internal BenchOptions Validate()
     {
-        Within("connections", Connections, 1, ConnectionsMax);
-        Within("threads", Threads, 1, ThreadsMax);
-        Within("pipeline", Pipeline, 1, PipelineMax);
-        Within("keys", Keys, 1, KeysMax);
-        Within("value-bytes", ValueBytes, 0, ValueBytesMax);
-        Within("requests", Requests, 0, RequestsMax);
-        Within("seconds", Seconds, 0.001, SecondsMax);
-        Within("warm-up", WarmUpSeconds, 0, SecondsMax);
-        Within("rate", Rate, 0, 1e9);
-        Within("wait-replicas", WaitReplicas, 0, 9);
+        CheckRange("connections", Connections, 1, ConnectionsMax);
+        CheckRange("threads", Threads, 1, ThreadsMax);
+        CheckRange("pipeline", Pipeline, 1, PipelineMax);
+        CheckRange("keys", Keys, 1, KeysMax);
+        CheckRange("value-bytes", ValueBytes, 0, ValueBytesMax);
+        CheckRange("requests", Requests, 0, RequestsMax);
+        CheckRange("seconds", Seconds, 0.001, SecondsMax);
+        CheckRange("warm-up", WarmUpSeconds, 0, SecondsMax);
+        CheckRange("rate", Rate, 0, 1e9);
+        CheckRange("wait-replicas", WaitReplicas, 0, 9);
         if (Threads > Connections)
             throw new SettingException($"--threads {Threads} is more than --connections {Connections}. Each thread needs a connection of its own.");
         if (Targets.Count > Connections)
@@ -105,11 +105,11 @@ internal sealed record BenchOptions
                 $"--connections {Connections} is less than the {Targets.Count} targets. "
                     + "Use at least one connection for each.");
         if (Protocol != BenchProtocol.Resp)
-            CheckForeign();
+            CheckNonRespOptions();
         return this;
     }
 
-    private void CheckForeign()
+    private void CheckNonRespOptions()
     {
         string name = Protocol.ToString().ToLowerInvariant();
         if (Workload.Scans > 0)
@@ -126,9 +126,9 @@ internal sealed record BenchOptions
                     + "Use --pipeline 1 and more --connections.");
     }
 
-    private static void Within(string name, double value, double least, double most)
+    private static void CheckRange(string name, double value, double min, double max)
     {
-        if (!(value >= least && value <= most))
-            throw new SettingException(FormattableString.Invariant($"--{name} {value} is not between {least} and {most}."));
+        if (!(value >= min && value <= max))
+            throw new SettingException(FormattableString.Invariant($"--{name} {value} is not between {min} and {max}."));
     }
 }

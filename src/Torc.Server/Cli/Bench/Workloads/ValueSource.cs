@@ -7,7 +7,7 @@ namespace Torc.Server.Cli.Bench.Workloads;
 /// </summary>
 internal sealed class ValueSource
 {
-    private const int PlacesCount = 64 * 1024;
+    private const int OffsetCount = 64 * 1024;
     private readonly byte[] _text;
     private readonly int _length;
     private readonly SeededRandom _random;
@@ -17,11 +17,11 @@ internal sealed class ValueSource
         ReadOnlySpan<byte> alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"u8;
         _length = length;
         _random = random;
-        _text = new byte[PlacesCount + length];
+        _text = new byte[OffsetCount + length];
         random.Fill(_text);
         foreach (ref byte letter in _text.AsSpan())
             letter = alphabet[letter % alphabet.Length];
     }
 
-    internal ReadOnlySpan<byte> Next() => _text.AsSpan(_random.Below(PlacesCount), _length);
+    internal ReadOnlySpan<byte> Next() => _text.AsSpan(_random.Below(OffsetCount), _length);
 }

@@ -6,7 +6,7 @@ namespace Torc.Server.Cli.Bench.Workloads;
 /// A mix of benchmark operations, as percentages that add up to 100. A to F are the core workloads of the Yahoo! Cloud
 /// Serving Benchmark (Cooper et al., SoCC 2010).
 /// </summary>
-internal sealed record Workload(string Name, string Meaning, KeyDistribution Distribution)
+internal sealed record Workload(string Name, string Description, KeyDistribution Distribution)
 {
     internal const string LoadName = "load";
     internal const string MixedName = "mixed";

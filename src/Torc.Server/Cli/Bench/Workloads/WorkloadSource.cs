@@ -36,7 +36,7 @@ internal sealed class WorkloadSource
             return new WorkloadStep(operation, _keys.Reserve());
         long key = _chooser.Next(_random);
         return operation == Operation.Scan
-            ? new WorkloadStep(operation, key, (int)Math.Min(_random.Between(1, ScanKeysMax + 1), _keys.Known - key))
+            ? new WorkloadStep(operation, key, (int)Math.Min(_random.Between(1, ScanKeysMax + 1), _keys.ReadableCount - key))
             : new WorkloadStep(operation, key);
     }
 }

@@ -19,7 +19,7 @@ internal sealed class FileSet(IReadOnlyList<FileSource> files, bool allowsPartia
 
     public bool IsFile => true;
 
-    public void Read(string step, Action<SourceRecord> take, SpoolOptions? spool, CancellationToken cancelled)
+    public void Read(string step, Action<SourceRecord> onRecord, SpoolOptions? spool, CancellationToken cancelled)
     {
         var coverage = new SlotCoverage();
         _versions ??= [.. files.Select(static file => file.ReadVersion())];
@@ -30,37 +30,37 @@ internal sealed class FileSet(IReadOnlyList<FileSource> files, bool allowsPartia
                 throw new MigrationException($"{file.Name} holds only a part of the data that {manifest} lists. Name "
                     + $"the directory or that manifest instead, {PartialAdvice}");
             }
-            file.Read(step, Take, spool, cancelled);
+            file.Read(step, OnRecord, spool, cancelled);
             if (coverage.EndFile() is { } slot)
             {
                 throw new MigrationException($"{file.Name} and an earlier file both have keys in hash slot {slot}. "
                     + "Name one file for each primary of a Redis Cluster, and import other files one at a time");
             }
         }
-        RequireUnchanged(_versions, take);
+        RequireUnchanged(_versions, onRecord);
         if (!files.All(static file => file.IsText))
-            CheckCoverage(coverage, take);
+            CheckCoverage(coverage, onRecord);
 
-        void Take(SourceRecord record)
+        void OnRecord(SourceRecord record)
         {
             if (record is CommandRecord && files.Count > 1)
                 throw new InvalidDataException("an append-only file cannot be imported together with other files");
             coverage.Add(record);
-            take(record);
+            onRecord(record);
         }
     }
 
-    private void RequireUnchanged(string[] versions, Action<SourceRecord> take)
+    private void RequireUnchanged(string[] versions, Action<SourceRecord> onRecord)
     {
         if (files.Where((file, index) => file.ReadVersion() != versions[index]).FirstOrDefault() is not { } changed)
             return;
         string problem = $"{changed.Name} changed during the import, so Torc may lack the latest writes";
         if (!AllowsWrites)
             throw new MigrationException($"{problem}. Stop the server first. For a rehearsal, add --allow-writes");
-        take(new WarningRecord(problem));
+        onRecord(new WarningRecord(problem));
     }
 
-    private void CheckCoverage(SlotCoverage coverage, Action<SourceRecord> take)
+    private void CheckCoverage(SlotCoverage coverage, Action<SourceRecord> onRecord)
     {
         SlotCoverage.Verdict verdict = coverage.Judge();
         if (verdict == SlotCoverage.Verdict.Complete)
@@ -73,6 +73,6 @@ internal sealed class FileSet(IReadOnlyList<FileSource> files, bool allowsPartia
             throw new MigrationException($"{finding}, so this looks like only a part of a Redis Cluster. Name one RDB "
                 + $"file for each primary, as in 'torc import a.rdb b.rdb c.rdb', {PartialAdvice}");
         }
-        take(new WarningRecord($"{finding}. If the source is a Redis Cluster, import a file of every primary"));
+        onRecord(new WarningRecord($"{finding}. If the source is a Redis Cluster, import a file of every primary"));
     }
 }

@@ -28,7 +28,7 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
     internal string ReadVersion() => string.Join(' ', ListFiles().Select(static name => new FileInfo(name))
         .Select(static file => file.Exists ? $"{file.Length}:{file.LastWriteTimeUtc.Ticks}" : ""));
 
-    public void Read(string step, Action<SourceRecord> take, SpoolOptions? spool, CancellationToken cancelled)
+    public void Read(string step, Action<SourceRecord> onRecord, SpoolOptions? spool, CancellationToken cancelled)
     {
         string[] files = ListFiles();
         if (Array.Find(files, static file => !File.Exists(file)) is { } missing)
@@ -45,7 +45,7 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
             ReadFile(file, name, isIncrement: index > 0, spool, record =>
             {
                 cancelled.ThrowIfCancellationRequested();
-                take(record);
+                onRecord(record);
                 if (file.Position > shown)
                     progress.Add(file.Position - shown);
                 shown = file.Position;
@@ -53,7 +53,7 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
         }
     }
 
-    private static void ReadCommands(SourceInput input, string name, Action<SourceRecord> take)
+    private static void ReadCommands(SourceInput input, string name, Action<SourceRecord> onRecord)
     {
         long offset = input.Offset;
         bool isInTransaction = false;
@@ -65,7 +65,7 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
                     continue;
                 isInTransaction |= Ascii.EqualsIgnoreCase(command[0], "MULTI"u8);
                 isInTransaction &= !Ascii.EqualsIgnoreCase(command[0], "EXEC"u8);
-                take(new CommandRecord(command));
+                onRecord(new CommandRecord(command));
             }
             if (isInTransaction)
                 throw new EndOfStreamException();
@@ -95,7 +95,7 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
     private string[] ListFiles() => HasManifest ? AofManifest.FilesOf(path) : [path];
 
     private void ReadFile(
-        FileStream file, string name, bool isIncrement, SpoolOptions? spool, Action<SourceRecord> take)
+        FileStream file, string name, bool isIncrement, SpoolOptions? spool, Action<SourceRecord> onRecord)
     {
         byte[] start = new byte[Math.Min(file.Length, 8)];
         file.ReadExactly(start);
@@ -104,7 +104,7 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
         bool hasSnapshot = !isIncrement && RdbReader.IsRdb(start);
         if (chosen is FileFormat.Csv or FileFormat.Jsonl)
         {
-            TextImport.Read(file, name, chosen.Value, take);
+            TextImport.Read(file, name, chosen.Value, onRecord);
             return;
         }
         if (!hasSnapshot && start is not ([] or [(byte)'*' or (byte)'#', ..]))
@@ -115,9 +115,9 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
         var input = new SourceInput(file);
         if (hasSnapshot)
         {
-            RdbSnapshot.Read(input, name, isFile: true, take, spool);
+            RdbSnapshot.Read(input, name, isFile: true, onRecord, spool);
             SkipTransferMark(input, file.Length - input.Offset, name);
         }
-        ReadCommands(input, name, take);
+        ReadCommands(input, name, onRecord);
     }
 }

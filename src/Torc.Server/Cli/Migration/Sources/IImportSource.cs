@@ -13,7 +13,7 @@ internal interface IImportSource
 
     /// <summary>Reads all records, and shows the progress of this step.</summary>
     /// <param name="step">Names the step, such as "importing".</param>
-    /// <param name="take">
+    /// <param name="onRecord">
     /// Receives each record. If it throws <see cref="InvalidDataException"/>, the source adds its position to the
     /// error.
     /// </param>
@@ -21,5 +21,5 @@ internal interface IImportSource
     /// Allows spooling large collections to temporary files. If null, every value is held in memory.
     /// </param>
     /// <param name="cancelled">Ends the reading with an exception.</param>
-    void Read(string step, Action<SourceRecord> take, SpoolOptions? spool, CancellationToken cancelled);
+    void Read(string step, Action<SourceRecord> onRecord, SpoolOptions? spool, CancellationToken cancelled);
 }

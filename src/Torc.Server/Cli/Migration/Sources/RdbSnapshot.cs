@@ -10,18 +10,18 @@ internal static class RdbSnapshot
     /// <param name="input">The input, positioned at the RDB header.</param>
     /// <param name="name">The name of the file or server, for error messages.</param>
     /// <param name="isFile">If false, an early end is a lost connection, which the caller may retry.</param>
-    /// <param name="take">Receives the records.</param>
+    /// <param name="onRecord">Receives the records.</param>
     /// <param name="spool">
     /// Allows spooling large collections to temporary files. If null, every value is held in memory.
     /// </param>
     internal static int Read(
-        SourceInput input, string name, bool isFile, Action<SourceRecord> take, SpoolOptions? spool = null)
+        SourceInput input, string name, bool isFile, Action<SourceRecord> onRecord, SpoolOptions? spool = null)
     {
         using var reader = new RdbReader(input, spool);
         try
         {
             foreach (SourceRecord record in reader.Read())
-                take(record);
+                onRecord(record);
             return reader.StreamDatabase;
         }
         catch (Exception error) when (error is InvalidDataException || (isFile && error is EndOfStreamException))

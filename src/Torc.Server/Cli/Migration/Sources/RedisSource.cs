@@ -38,7 +38,7 @@ internal sealed class RedisSource : IImportSource
         _address = url.Address;
         _members = [_address];
         _spoolDirectory = spoolDirectory;
-        _access = (tls with { IsAsked = tls.IsAsked || url.UsesTls }).Open() with
+        _access = (tls with { IsEnabled = tls.IsEnabled || url.UsesTls }).Open() with
         {
             User = url.User,
             Password = url.Password.Length > 0
@@ -72,7 +72,7 @@ internal sealed class RedisSource : IImportSource
 
     internal bool ReplicatesRelativeTtls { get; }
 
-    public void Read(string step, Action<SourceRecord> take, SpoolOptions? spool, CancellationToken cancelled)
+    public void Read(string step, Action<SourceRecord> onRecord, SpoolOptions? spool, CancellationToken cancelled)
     {
         using var status = new StatusLine();
         long records = 0;
@@ -81,14 +81,14 @@ internal sealed class RedisSource : IImportSource
         {
             using ReplicationLink link = Attach(share, cancelled);
             link.RequestSnapshot();
-            link.ReadSnapshot(Take, spool, snapshotsAtOnce: 1, cancelled);
+            link.ReadSnapshot(OnRecord, spool, snapshotsAtOnce: 1, cancelled);
         }
         Interlocked.Increment(ref _snapshotsRead);
         RequireStableCluster();
 
-        void Take(SourceRecord record)
+        void OnRecord(SourceRecord record)
         {
-            take(record);
+            onRecord(record);
             records += record is KeyRecord ? 1 : 0;
             if (status.IsDue)
                 status.Show(step, RestoreText.Of(records, "key"));

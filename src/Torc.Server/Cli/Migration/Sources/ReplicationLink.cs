@@ -65,7 +65,7 @@ internal sealed class ReplicationLink : IDisposable
 
     internal void RequestSnapshot()
     {
-        Greet();
+        Handshake();
         Call("REPLCONF", "rdb-only", "1");
         Send("SYNC");
     }
@@ -73,7 +73,7 @@ internal sealed class ReplicationLink : IDisposable
     /// <summary>Returns the stream's ID, and the offset of a snapshot if the primary sends one first.</summary>
     internal (string ReplicationId, long? SnapshotOffset) RequestChanges(string replicationId, long offset)
     {
-        Greet();
+        Handshake();
         string reply = Call("PSYNC", replicationId, replicationId == "?" ? "-1" : $"{offset + 1}");
         _heartbeat = new Timer(_ => SendHeartbeat(), null, HeartbeatMs, HeartbeatMs);
         return reply.Split(' ') switch
@@ -87,7 +87,7 @@ internal sealed class ReplicationLink : IDisposable
 
     /// <summary>Returns the database that is selected after the snapshot.</summary>
     internal int ReadSnapshot(
-        Action<SourceRecord> take, SpoolOptions? collections, int snapshotsAtOnce, CancellationToken cancelled)
+        Action<SourceRecord> onRecord, SpoolOptions? collections, int snapshotsAtOnce, CancellationToken cancelled)
     {
         string header = ReadReply();
         if (header[0] != '$')
@@ -95,16 +95,16 @@ internal sealed class ReplicationLink : IDisposable
         var body = new SnapshotBody(Input, header);
         using SnapshotSpool spool = SnapshotSpool.In(_spoolDirectory, snapshotsAtOnce, body.Next);
         var snapshot = new SourceInput(spool);
-        int database = RdbSnapshot.Read(snapshot, $"the snapshot of {_address}", isFile: false, Take, collections);
+        int database = RdbSnapshot.Read(snapshot, $"the snapshot of {_address}", isFile: false, OnRecord, collections);
         // Once the spool reports its end, its thread no longer reads from the connection.
         return snapshot.Take((ulong)body.Mark.Length).SequenceEqual(body.Mark) && snapshot.Peek() < 0
             ? database
             : throw new IOException($"the snapshot of {_address} has the wrong length");
 
-        void Take(SourceRecord record)
+        void OnRecord(SourceRecord record)
         {
             cancelled.ThrowIfCancellationRequested();
-            take(record);
+            onRecord(record);
         }
     }
 
@@ -129,7 +129,7 @@ internal sealed class ReplicationLink : IDisposable
     /// <summary>
     /// Authenticates and announces the replica's capabilities. Older servers reject unknown options, which is harmless.
     /// </summary>
-    private void Greet()
+    private void Handshake()
     {
         if (_access.Login is { } login && Call(login) is ['-', .. var error])
             throw Refusal(_address, error);

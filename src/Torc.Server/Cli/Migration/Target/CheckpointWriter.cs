@@ -23,7 +23,7 @@ internal enum CommitState
     PartlyFailed,
 
     /// <summary>Some commands failed, but the reply that names them was lost.</summary>
-    FailedUnseen,
+    FailedReplyLost,
 }
 
 /// <param name="State">How the transaction ended.</param>
@@ -102,7 +102,7 @@ internal sealed class CheckpointWriter(IRetryingChannel cluster, int firstSlot, 
         if (replies[^1].Text == next.ToString())
             return new CommitResult(CommitState.Committed);
         if (replies[^1].Text == next.Failed.ToString())
-            return new CommitResult(CommitState.FailedUnseen);
+            return new CommitResult(CommitState.FailedReplyLost);
         if (replies[^1].Text != Stored.ToString())
         {
             throw new MigrationException($"the key {_key}, in which the import records its progress, was changed or "

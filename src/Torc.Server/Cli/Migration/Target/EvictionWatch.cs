@@ -100,9 +100,9 @@ internal sealed class EvictionWatch(TargetCluster target) : IDisposable
         {
             long? importSeconds = (HostClock.MonotonicMicros - _startMicros) / 1_000_000;
             Array.ForEach(moreAddresses, address => _nodes.TryAdd(address, null));
-            Task<Answer>[] questions = [.. _nodes.Select(node => Task.Factory.StartNew(
-                () => Ask(node.Key, node.Value), default, TaskCreationOptions.LongRunning, TaskScheduler.Default))];
-            Answer[] answers = Task.WhenAll(questions).GetAwaiter().GetResult();
+            Task<PollResult>[] polls = [.. _nodes.Select(node => Task.Factory.StartNew(
+                () => PollNode(node.Key, node.Value), default, TaskCreationOptions.LongRunning, TaskScheduler.Default))];
+            PollResult[] answers = Task.WhenAll(polls).GetAwaiter().GetResult();
             Array.ForEach(answers, answer => _nodes[answer.Address] = answer.Connection);
             InfoFields[] processes = [.. answers.Select(static answer => answer.Info).OfType<InfoFields>()
                 .DistinctBy(static info => info["run_id"])];
@@ -117,19 +117,19 @@ internal sealed class EvictionWatch(TargetCluster target) : IDisposable
         }
     }
 
-    private Answer Ask(HostAndPort address, NodeConnection? node)
+    private PollResult PollNode(HostAndPort address, NodeConnection? node)
     {
         try
         {
             node ??= target.Open(address, ReplyMsMax);
-            return new Answer(address, node, new InfoFields(node.Call("INFO", "server", "memory", "stats").Text));
+            return new PollResult(address, node, new InfoFields(node.Call("INFO", "server", "memory", "stats").Text));
         }
         catch (Exception error) when (error is IOException or RefusedException)
         {
             node?.Dispose();
-            return new Answer(address, null, null);
+            return new PollResult(address, null, null);
         }
     }
 
-    private sealed record Answer(HostAndPort Address, NodeConnection? Connection, InfoFields? Info);
+    private sealed record PollResult(HostAndPort Address, NodeConnection? Connection, InfoFields? Info);
 }

@@ -48,7 +48,7 @@ internal sealed class FailoverChannel(TargetCluster cluster) : IRetryingChannel
         try
         {
             RespValue[] replies = (_node ??= cluster.Connect(_failures)).Call(batch);
-            return Array.Find(replies, static reply => reply.IsError && RestoreTarget.MayPass(reply.Text)) is { } error
+            return Array.Find(replies, static reply => reply.IsError && RestoreTarget.IsTransient(reply.Text)) is { } error
                 ? throw new IOException(error.Text)
                 : replies;
         }

@@ -15,7 +15,7 @@ internal sealed class TargetCluster
     private const int ReplyLimitMs = 60_000;
 
     private readonly NodeAccess _access;
-    private readonly RespValue _facts;
+    private readonly RespValue _info;
 
     internal TargetCluster(string address, NodeAccess access)
     {
@@ -23,24 +23,24 @@ internal sealed class TargetCluster
         using NodeConnection node = NodeConnection.Open(address, access);
         try
         {
-            _facts = node.Call("TORC.RESTORE", "TARGET");
+            _info = node.Call("TORC.RESTORE", "TARGET");
         }
         catch (RefusedException error)
         {
-            throw new MigrationException(error.Words.StartsWith("unknown command", StringComparison.Ordinal)
+            throw new MigrationException(error.Reason.StartsWith("unknown command", StringComparison.Ordinal)
                 ? $"the server at {address} is not Torc. Use --node with the address of a Torc node"
-                : $"the node at {address} says: {error.Words}");
+                : $"the node at {address} says: {error.Reason}");
         }
-        if (Figure("on-cluster-port") != 0)
+        if (IntegerField("on-cluster-port") != 0)
             throw new MigrationException($"{address} is the port for cluster clients. Use the node's Redis port");
-        if (Figure("level") < ClusterLevel.Redis8 || _facts["addresses"] is not { } members)
+        if (IntegerField("level") < ClusterLevel.Redis8 || _info["addresses"] is not { } members)
             throw new MigrationException($"this needs cluster level {ClusterLevel.Redis8}. Upgrade all nodes first");
         Addresses = [.. AddressesOf(members).Where(static member => member.Port > 0).Prepend(node.Address).Distinct()];
-        ArgumentBytes = Figure("argument-bytes");
-        Limits = ValueLimits.Of(_facts);
+        ArgumentBytes = IntegerField("argument-bytes");
+        Limits = ValueLimits.Of(_info);
     }
 
-    internal long Id => _facts["cluster"]!.Integer;
+    internal long Id => _info["cluster"]!.Integer;
 
     /// <summary>
     /// The address that the user specified, followed by the members' addresses when this object was created.
@@ -103,7 +103,7 @@ internal sealed class TargetCluster
     }
 
     private static IEnumerable<HostAndPort> AddressesOf(RespValue members) =>
-        members.Items.Chunk(2).Select(static one => new HostAndPort(one[0].Text, (int)one[1].Integer));
+        members.Items.Chunk(2).Select(static pair => new HostAndPort(pair[0].Text, (int)pair[1].Integer));
 
     private RespValue Describe(string[] commands)
     {
@@ -111,5 +111,5 @@ internal sealed class TargetCluster
         return cluster.Require(0, ["TORC.RESTORE", "TARGET", .. commands]);
     }
 
-    private int Figure(string name) => (int)_facts[name]!.Integer;
+    private int IntegerField(string name) => (int)_info[name]!.Integer;
 }

@@ -21,7 +21,7 @@ internal interface IRowReader
 /// </summary>
 internal static class TextImport
 {
-    internal static void Read(Stream file, string name, FileFormat format, Action<SourceRecord> take)
+    internal static void Read(Stream file, string name, FileFormat format, Action<SourceRecord> onRecord)
     {
         // The encoding needs a preamble. Otherwise StreamReader would switch to a lenient decoder on seeing a UTF-8
         // byte order mark.
@@ -31,12 +31,12 @@ internal static class TextImport
         var keys = new HashSet<UInt128>();
         try
         {
-            foreach (TextRow row in rows.Read(text, warning => take(new WarningRecord($"{name}: {warning}"))))
+            foreach (TextRow row in rows.Read(text, warning => onRecord(new WarningRecord($"{name}: {warning}"))))
             {
                 KeyRecord record = row.ToRecord();
                 if (!keys.Add(XxHash128.HashToUInt128(record.Value.Key, seed: record.Database)))
                     throw new InvalidDataException($"an earlier row has the same key, {KeyText.Of(record.Value.Key)}");
-                take(record);
+                onRecord(record);
             }
         }
         catch (InvalidDataException error)

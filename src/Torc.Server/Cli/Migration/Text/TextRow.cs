@@ -31,7 +31,7 @@ internal sealed record TextRow(
     {
         string? key = value.Key.Length > 0 ? TextValue.TryText(value.Key) : null, text = TextValue.TryFormat(value);
         return new TextRow(
-            $"{database}", key, TextValue.NameOf(value.Head.Kind), ExpiryText.Format(value.Head.DeadlineMs), text,
+            $"{database}", key, TextValue.NameOf(value.Head.Kind), ExpiryText.Format(value.Head.ExpiryMs), text,
             key is null ? (value.Key.Length > 0 ? Convert.ToBase64String(value.Key) : "=") : null,
             text is null ? Convert.ToBase64String(RdbValues.Dump(value)) : null);
     }

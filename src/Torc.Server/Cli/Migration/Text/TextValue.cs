@@ -49,7 +49,7 @@ internal static class TextValue
             throw new MigrationException($"key {KeyText.Of(value.Key)} is too large for a row. Export an RDB file");
         if (kind is RowKind.String or RowKind.Json)
             return TryText(value.Bytes);
-        if (!Kinds.Contains(kind) || value.Head.HasFieldDeadlines(value.Bytes))
+        if (!Kinds.Contains(kind) || value.Head.HasFieldExpiries(value.Bytes))
             return null;
         using var text = new ByteWriter();
         using var json = new Utf8JsonWriter(text, Unescaped);

@@ -4,7 +4,7 @@ using System.Text;
 namespace Torc.Server.Cli.Shell.Editing;
 
 /// <summary>Computes the display width of text and cursor positions on a terminal that wraps long lines.</summary>
-internal static class Cells
+internal static class TerminalCells
 {
     /// <summary>The inclusive code point ranges of double-width characters: East Asian scripts and emoji.</summary>
     private static readonly (int First, int Last)[] Wide =
@@ -18,9 +18,9 @@ internal static class Cells
     /// Returns the cursor position after printing text from a start position. If the text fills its last row exactly,
     /// that is the start of the next row.
     /// </summary>
-    internal static (int Row, int Column) After((int Row, int Column) place, string text, int columns)
+    internal static (int Row, int Column) After((int Row, int Column) start, string text, int columns)
     {
-        (int row, int column) = place;
+        (int row, int column) = start;
         foreach (Rune rune in text.EnumerateRunes())
         {
             int width = WidthOf(rune);

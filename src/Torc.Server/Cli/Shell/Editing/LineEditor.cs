@@ -11,7 +11,7 @@ internal enum LineEnd
     Cancelled,
 
     /// <summary>Ctrl-D on an empty line, which ends the input.</summary>
-    Left,
+    EndOfInput,
 }
 
 /// <summary>
@@ -63,7 +63,7 @@ internal sealed class LineEditor(ITerminal terminal, LineHistory history, Func<s
     {
         '\r' or '\n' => LineEnd.Entered,
         CtrlC => LineEnd.Cancelled,
-        CtrlD when _line.Text.Length == 0 => LineEnd.Left,
+        CtrlD when _line.Text.Length == 0 => LineEnd.EndOfInput,
         _ => key.Key == ConsoleKey.Enter ? LineEnd.Entered : null,
     };
 
@@ -190,14 +190,14 @@ internal sealed class LineEditor(ITerminal terminal, LineHistory history, Func<s
     private void Complete()
     {
         string typed = _line.BeforeCursor;
-        IReadOnlyList<string> possible = complete(typed);
-        if (possible.Count == 0)
+        IReadOnlyList<string> candidates = complete(typed);
+        if (candidates.Count == 0)
             return;
-        string common = possible.Aggregate(CommonStart);
-        if (common.Length > typed.Length || possible.Count == 1)
-            _line.ReplaceBeforeCursor(common + (possible.Count == 1 ? " " : ""));
+        string common = candidates.Aggregate(CommonStart);
+        if (common.Length > typed.Length || candidates.Count == 1)
+            _line.ReplaceBeforeCursor(common + (candidates.Count == 1 ? " " : ""));
         else
-            List(possible);
+            List(candidates);
     }
 
     private static string CommonStart(string one, string other)
@@ -208,12 +208,12 @@ internal sealed class LineEditor(ITerminal terminal, LineHistory history, Func<s
         return one[..length];
     }
 
-    private void List(IReadOnlyList<string> possible)
+    private void List(IReadOnlyList<string> candidates)
     {
-        int width = possible.Max(static name => name.Length) + 2;
+        int width = candidates.Max(static name => name.Length) + 2;
         int inRow = Math.Max(1, terminal.Columns / width);
         var text = new StringBuilder("\r\n");
-        foreach (string[] row in possible.Chunk(inRow))
+        foreach (string[] row in candidates.Chunk(inRow))
             text.Append(string.Concat(row.Select(name => name.PadRight(width))).TrimEnd()).Append("\r\n");
         Draw(withHint: false);
         terminal.Write(text.ToString());
@@ -228,13 +228,13 @@ internal sealed class LineEditor(ITerminal terminal, LineHistory history, Func<s
         if (_cursorRow > 0)
             output.Append($"\x1b[{_cursorRow}A");
         output.Append('\r').Append(ClearBelow).Append(_prompt).Append(_line.Text);
-        (int Row, int Column) start = Cells.After((0, 0), _prompt, columns);
-        (int Row, int Column) end = Cells.After(start, _line.Text, columns);
-        (int Row, int Column) cursor = Cells.After(start, _line.BeforeCursor, columns);
+        (int Row, int Column) start = TerminalCells.After((0, 0), _prompt, columns);
+        (int Row, int Column) end = TerminalCells.After(start, _line.Text, columns);
+        (int Row, int Column) cursor = TerminalCells.After(start, _line.BeforeCursor, columns);
         if (end.Column == 0 && end.Row > 0)
             output.Append("\r\n"); // Force the wrap, which a terminal defers until the next character.
         string rest = withHint && _line.IsAtEnd ? hint(_line.Text) : "";
-        if (rest.Length > 0 && end.Column + Cells.WidthOf(rest) < columns)
+        if (rest.Length > 0 && end.Column + TerminalCells.WidthOf(rest) < columns)
             output.Append(Dim).Append(rest).Append(Plain);
         if (end.Row > cursor.Row)
             output.Append($"\x1b[{end.Row - cursor.Row}A");

@@ -11,13 +11,13 @@ namespace Torc.Server.Cli.Shell.Sql;
 /// </summary>
 internal static partial class ErrorText
 {
-    internal const int ColumnsWithoutScreen = 120;
-    private const string Indent = "  ", Cut = "...";
+    internal const int DefaultColumns = 120;
+    private const string Indent = "  ", Ellipsis = "...";
 
-    /// <param name="place">
+    /// <param name="linePrefix">
     /// The text before the line number, such as a file name, or null to omit the line number.
     /// </param>
-    internal static string Of(string error, TypedStatement statement, string? place, int columns)
+    internal static string Of(string error, TypedStatement statement, string? linePrefix, int columns)
     {
         Match parts = Parts().Match(error);
         string message = parts.Success ? $"{parts.Groups["message"]} (SQLSTATE {parts.Groups["code"]})" : error;
@@ -30,32 +30,32 @@ internal static partial class ErrorText
             if (string.IsNullOrWhiteSpace(after))
                 before = before.TrimEnd('\r', '\n');
             line += before.AsSpan().Count('\n');
-            lines.AddRange(Pointed(Shown(before[(before.LastIndexOf('\n') + 1)..]),
-                Shown(after.Split('\n', 2)[0].TrimEnd()), columns - Indent.Length - (2 * Cut.Length)));
+            lines.AddRange(WithCaret(Escape(before[(before.LastIndexOf('\n') + 1)..]),
+                Escape(after.Split('\n', 2)[0].TrimEnd()), columns - Indent.Length - (2 * Ellipsis.Length)));
         }
         if (parts.Groups["hint"].Length > 0)
             lines.Add(TerminalEscaping.Text(parts.Groups["hint"].Value));
-        string head = $"{(place is null ? "" : $"{place}{line}: ")}"
+        string head = $"{(linePrefix is null ? "" : $"{linePrefix}{line}: ")}"
             + $"{(message.StartsWith("ERR ", StringComparison.Ordinal) ? $"ERROR: {message[4..]}" : message)}";
         return string.Join('\n', lines.Prepend(TerminalEscaping.Text(head)));
     }
 
-    private static string Shown(string text) => TerminalEscaping.Text(text.Replace('\t', ' '));
+    private static string Escape(string text) => TerminalEscaping.Text(text.Replace('\t', ' '));
 
     /// <summary>
     /// Returns the source line and the caret line. A long line is trimmed to the text around the error.
     /// </summary>
-    private static string[] Pointed(string before, string after, int room)
+    private static string[] WithCaret(string before, string after, int width)
     {
-        int kept = Fitting(before.EnumerateRunes().Reverse(), Math.Max(room * 2 / 3, room - Cells.WidthOf(after)));
-        int following = Fitting(after.EnumerateRunes(), room - Cells.WidthOf(before[^kept..]));
-        string left = Indent + (kept < before.Length ? Cut : "") + before[^kept..];
-        return [left + after[..following] + (following < after.Length ? Cut : ""), new string(' ', Cells.WidthOf(left)) + "^"];
+        int kept = FittingLength(before.EnumerateRunes().Reverse(), Math.Max(width * 2 / 3, width - TerminalCells.WidthOf(after)));
+        int following = FittingLength(after.EnumerateRunes(), width - TerminalCells.WidthOf(before[^kept..]));
+        string left = Indent + (kept < before.Length ? Ellipsis : "") + before[^kept..];
+        return [left + after[..following] + (following < after.Length ? Ellipsis : ""), new string(' ', TerminalCells.WidthOf(left)) + "^"];
     }
 
     /// <summary>Returns the UTF-16 length of the longest prefix that fits in the given number of columns.</summary>
-    private static int Fitting(IEnumerable<System.Text.Rune> letters, int room) =>
-        letters.TakeWhile(rune => (room -= Cells.WidthOf(rune)) >= 0).Sum(static rune => rune.Utf16SequenceLength);
+    private static int FittingLength(IEnumerable<System.Text.Rune> runes, int width) =>
+        runes.TakeWhile(rune => (width -= TerminalCells.WidthOf(rune)) >= 0).Sum(static rune => rune.Utf16SequenceLength);
 
     [GeneratedRegex(@"^(?<message>.*) \(SQLSTATE (?<code>\w{5})(, position (?<position>\d+))?\)\.? ?(?<hint>.*)$", RegexOptions.Singleline)]
     private static partial Regex Parts();

@@ -12,11 +12,11 @@ namespace Torc.Server.Cli.Shell.Sql;
 /// </summary>
 internal sealed partial class SqlClient : IDisposable
 {
-    private const int LookMs = 100, LooksBeforeProgress = 10;
+    private const int PollMs = 100, PollsBeforeProgress = 10;
     private const string ClearLine = "\r\x1b[K";
 
-    private readonly SessionState _memory;
-    private readonly ServerLink _link, _beside;
+    private readonly SessionState _session;
+    private readonly ServerLink _link, _control;
     private readonly TextWriter? _progress;
     private long _id;
     private int _interrupts;
@@ -25,17 +25,17 @@ internal sealed partial class SqlClient : IDisposable
     internal SqlClient(ShellOptions options, TextWriter? progress)
     {
         var at = new HostAndPort(options.Host, options.Port);
-        _memory = new SessionState(options);
-        _link = new ServerLink(at, _memory, Refuse);
-        _beside = new ServerLink(at, new SessionState(_memory), Refuse);
+        _session = new SessionState(options);
+        _link = new ServerLink(at, _session, Refuse);
+        _control = new ServerLink(at, new SessionState(_session), Refuse);
         _progress = progress;
     }
 
-    internal HostAndPort At => _link.At;
+    internal HostAndPort Address => _link.Address;
 
     internal bool IsConnected => _link.IsConnected;
 
-    internal bool IsInTransaction => _memory.IsInTransaction;
+    internal bool IsInTransaction => _session.IsInTransaction;
 
     /// <summary>Whether Ctrl-C has been pressed since the last statement began.</summary>
     internal bool IsInterrupted => Volatile.Read(ref _interrupts) > 0;
@@ -53,23 +53,23 @@ internal sealed partial class SqlClient : IDisposable
     internal RespValue Run(string statement, params string[] parameters)
     {
         if (!IsConnected)
-            throw new NoConnectionException($"the connection to {At} has ended, and the statement was not sent");
+            throw new NoConnectionException($"the connection to {Address} has ended, and the statement was not sent");
         _interrupts = 0;
         using PosixSignalRegistration interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnInterrupt);
         Task<RespValue> call = Task.Run(() => Call(_link, ["TORC.SQL", statement, .. parameters]));
         Watch(call);
         RespValue reply = call.GetAwaiter().GetResult();
         if (reply["done"]?.Text is "BEGIN" or "START TRANSACTION")
-            _memory.IsInTransaction = true;
+            _session.IsInTransaction = true;
         else if (EndOfTransaction().IsMatch(statement))
-            _memory.IsInTransaction = false;
+            _session.IsInTransaction = false;
         return reply;
     }
 
     public void Dispose()
     {
         _link.Close();
-        _beside.Close();
+        _control.Close();
     }
 
     /// <summary>
@@ -100,16 +100,16 @@ internal sealed partial class SqlClient : IDisposable
 
     private void Watch(Task call)
     {
-        bool isEnding = false, asks = _progress is not null;
-        int looks = 0;
-        while (Task.WaitAny([call], LookMs) < 0)
+        bool isCanceling = false, showsProgress = _progress is not null;
+        int polls = 0;
+        while (Task.WaitAny([call], PollMs) < 0)
         {
-            if (IsInterrupted && !isEnding)
-                isEnding = TryEnd();
-            if (++looks >= LooksBeforeProgress && asks)
-                asks = TryShowProgress();
+            if (IsInterrupted && !isCanceling)
+                isCanceling = TryCancel();
+            if (++polls >= PollsBeforeProgress && showsProgress)
+                showsProgress = TryShowProgress();
         }
-        if (looks >= LooksBeforeProgress)
+        if (polls >= PollsBeforeProgress)
             _progress?.Write(ClearLine);
     }
 
@@ -117,9 +117,9 @@ internal sealed partial class SqlClient : IDisposable
     /// Cancels the running statement. Returns false if it has not started yet. If the user may not run CLIENT UNBLOCK,
     /// cancels the statement by closing the connection.
     /// </summary>
-    private bool TryEnd()
+    private bool TryCancel()
     {
-        if (_id != 0 && Ask("CLIENT", "UNBLOCK", $"{_id}", "ERROR") is { } reply)
+        if (_id != 0 && CallControl("CLIENT", "UNBLOCK", $"{_id}", "ERROR") is { } reply)
             return reply.Integer == 1;
         _link.Close();
         return true;
@@ -127,18 +127,18 @@ internal sealed partial class SqlClient : IDisposable
 
     private bool TryShowProgress()
     {
-        RespValue? running = Ask("TORC.QUERIES");
+        RespValue? running = CallControl("TORC.QUERIES");
         if (running?.Items.FirstOrDefault(query => query["client"]?.Integer == _id) is { } own)
             _progress?.Write($"{ClearLine}{own["elapsed_ms"]?.Integer / 1000.0:F1} s, {own["rows_read"]?.Integer:N0} rows read");
         return running is not null;
     }
 
     /// <summary>Runs a command on the second connection. Returns null on an error reply or an I/O failure.</summary>
-    private RespValue? Ask(params string[] words)
+    private RespValue? CallControl(params string[] words)
     {
         try
         {
-            return Call(_beside, words) is { IsError: false } reply ? reply : null;
+            return Call(_control, words) is { IsError: false } reply ? reply : null;
         }
         catch (IOException)
         {

@@ -11,7 +11,7 @@ internal enum StatementEnd
     Failed,
 
     /// <summary>The user entered <c>\q</c>.</summary>
-    Left,
+    Quit,
 }
 
 /// <summary>Runs SQL statements and backslash commands, and prints their results.</summary>
@@ -40,19 +40,19 @@ internal sealed class SqlRunner(SqlClient client, ReplyStyle style, TextWriter o
     {
         foreach (TypedStatement statement in StatementLines.Of(script))
         {
-            string place = path is null ? "line " : $"{path}:";
+            string linePrefix = path is null ? "line " : $"{path}:";
             StatementEnd end;
             try
             {
-                end = Run(statement, place);
+                end = Run(statement, linePrefix);
             }
             catch (LostReplyException lost)
             {
                 throw new LostReplyException(
-                    $"{place}{statement.Line}: no reply arrived ({lost.Message}); "
+                    $"{linePrefix}{statement.Line}: no reply arrived ({lost.Message}); "
                         + "the statement may have been executed");
             }
-            if (end == StatementEnd.Left)
+            if (end == StatementEnd.Quit)
                 break;
             if (end == StatementEnd.Failed || client.IsInterrupted)
                 return ExitCode.Failed;
@@ -63,32 +63,32 @@ internal sealed class SqlRunner(SqlClient client, ReplyStyle style, TextWriter o
         return ExitCode.Failed;
     }
 
-    /// <param name="place">
+    /// <param name="linePrefix">
     /// The text before the line number in an error message, or null to omit the line number.
     /// </param>
-    internal StatementEnd Run(TypedStatement statement, string? place)
+    internal StatementEnd Run(TypedStatement statement, string? linePrefix)
     {
         if (!statement.Text.StartsWith('\\'))
-            return Show(client.Run(statement.Text), statement, place);
+            return Show(client.Run(statement.Text), statement, linePrefix);
         var command = new TypedStatement("", statement.Line);
         switch (statement.Text.TrimEnd(';').Split(' ', 2, StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             case ["\\q"]:
-                return StatementEnd.Left;
+                return StatementEnd.Quit;
             case ["\\?"]:
                 Write([Help]);
                 return StatementEnd.Done;
             case ["\\dt" or "\\d"]:
-                return Show(client.Run(Tables), command, place);
+                return Show(client.Run(Tables), command, linePrefix);
             case ["\\d", var name]:
                 return Describe(
                     name is ['"', .. var quoted, '"']
                         ? quoted.Replace("\"\"", "\"", StringComparison.Ordinal)
                         : name.ToLowerInvariant(),
-                    command, place);
+                    command, linePrefix);
             default:
                 errors.WriteLine(ErrorText.Of($"ERR there is no command {statement.Text}. Type \\? for a list.",
-                    command, place, int.MaxValue));
+                    command, linePrefix, int.MaxValue));
                 return StatementEnd.Failed;
         }
     }
@@ -97,31 +97,31 @@ internal sealed class SqlRunner(SqlClient client, ReplyStyle style, TextWriter o
     /// Lists a table's columns. A key prefix without an index can be queried as a table but is not in the catalog, so
     /// its columns are taken from an empty query.
     /// </summary>
-    private StatementEnd Describe(string table, TypedStatement command, string? place)
+    private StatementEnd Describe(string table, TypedStatement command, string? linePrefix)
     {
         RespValue reply = client.Run(Columns, table);
         if (reply["rows"] is not { Items.Count: 0 })
-            return Show(reply, command, place);
+            return Show(reply, command, linePrefix);
         reply = client.Run($"SELECT * FROM \"{table.Replace("\"", "\"\"", StringComparison.Ordinal)}\" LIMIT 0");
         if (reply.IsError)
-            return Show(reply, command, place);
+            return Show(reply, command, linePrefix);
         ResultRows found = ResultRows.Of(reply);
         Write(Lines(new ResultRows(["column", "type"], ["text", "text"], [.. found.Names.Select((name, column) => new[] { name, found.Types[column] })])));
         return StatementEnd.Done;
     }
 
-    private StatementEnd Show(RespValue reply, TypedStatement statement, string? place)
+    private StatementEnd Show(RespValue reply, TypedStatement statement, string? linePrefix)
     {
         if (reply.IsError)
         {
-            errors.WriteLine(ErrorText.Of(reply.Text, statement, place, screen?.Columns ?? ErrorText.ColumnsWithoutScreen));
+            errors.WriteLine(ErrorText.Of(reply.Text, statement, linePrefix, screen?.Columns ?? ErrorText.DefaultColumns));
             return StatementEnd.Failed;
         }
         foreach (RespValue notice in reply["notices"]?.Items ?? [])
             errors.WriteLine(TerminalEscaping.Text(notice.Text));
         if (reply["columns"] is { Items.Count: > 0 })
             Write(Lines(ResultRows.Of(reply)));
-        else if (style == ReplyStyle.ByOutput)
+        else if (style == ReplyStyle.Auto)
             Write([TerminalEscaping.Text(reply["done"]?.Text ?? "")]);
         return StatementEnd.Done;
     }

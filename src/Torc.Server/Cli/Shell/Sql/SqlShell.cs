@@ -9,7 +9,7 @@ internal sealed class SqlShell(SqlClient client, SqlRunner runner, ITerminal ter
 {
     private readonly List<string> _typed = [];
     private StatementLines _lines = new();
-    private bool _needsItsLines;
+    private bool _keepsLineBreaks;
 
     private string Prompt => $"sql{(client.IsInTransaction ? "*" : "")}{(_lines.IsEmpty ? ">" : _lines.IsInQuotes ? "'" : "-")} ";
 
@@ -18,18 +18,18 @@ internal sealed class SqlShell(SqlClient client, SqlRunner runner, ITerminal ter
         using PosixSignalRegistration interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, static context => context.Cancel = true);
         // This completion function turns each tab in a pasted statement into a space.
         var editor = new LineEditor(terminal, history, static typed => [typed], static _ => "");
-        Say($"Connected to {client.At}. Type \\? for help.");
+        WriteLine($"Connected to {client.Address}. Type \\? for help.");
         while (true)
         {
             Console.TreatControlCAsInput = true;
             (LineEnd end, string text) = editor.Read(Prompt);
             Console.TreatControlCAsInput = false;
-            if (end == LineEnd.Left || (end == LineEnd.Entered && !Enter(text)))
+            if (end == LineEnd.EndOfInput || (end == LineEnd.Entered && !Enter(text)))
                 return ExitCode.Done;
             if (end != LineEnd.Cancelled)
                 continue;
             _lines = new StatementLines();
-            Remember();
+            AddToHistory();
         }
     }
 
@@ -38,41 +38,41 @@ internal sealed class SqlShell(SqlClient client, SqlRunner runner, ITerminal ter
     {
         if (_lines.IsEmpty && line.Trim().TrimEnd(';') is "exit" or "quit")
             return false;
-        _needsItsLines |= _lines.IsInQuotes || line.Contains("--", StringComparison.Ordinal) || line.TrimStart().StartsWith('\\');
+        _keepsLineBreaks |= _lines.IsInQuotes || line.Contains("--", StringComparison.Ordinal) || line.TrimStart().StartsWith('\\');
         _typed.Add(line);
         List<TypedStatement> statements = _lines.Add(line + "\n");
         if (_lines.IsEmpty)
-            Remember();
-        return statements.Select(Carry).FirstOrDefault(static end => end != StatementEnd.Done) != StatementEnd.Left;
+            AddToHistory();
+        return statements.Select(Execute).FirstOrDefault(static end => end != StatementEnd.Done) != StatementEnd.Quit;
     }
 
     /// <summary>
     /// Saves the typed statement in the history as one line, unless joining its lines would change its meaning.
     /// </summary>
-    private void Remember()
+    private void AddToHistory()
     {
-        string[] kept = _needsItsLines ? [.. _typed] : [string.Join(' ', _typed.Select(static line => line.Trim()))];
+        string[] kept = _keepsLineBreaks ? [.. _typed] : [string.Join(' ', _typed.Select(static line => line.Trim()))];
         foreach (string line in kept.Where(static line => !string.IsNullOrWhiteSpace(line)))
             history.Add(line);
         _typed.Clear();
-        _needsItsLines = false;
+        _keepsLineBreaks = false;
     }
 
-    private StatementEnd Carry(TypedStatement statement)
+    private StatementEnd Execute(TypedStatement statement)
     {
         try
         {
-            return client.IsConnected || statement.Text == "\\q" || Reconnect() ? runner.Run(statement, place: null) : StatementEnd.Failed;
+            return client.IsConnected || statement.Text == "\\q" || Reconnect() ? runner.Run(statement, linePrefix: null) : StatementEnd.Failed;
         }
         catch (LostReplyException lost)
         {
-            Say("The connection was closed before the reply arrived "
+            WriteLine("The connection was closed before the reply arrived "
                 + $"({(client.IsInterrupted ? "Ctrl-C" : lost.Message)}). "
                 + "The statement may have been executed, and any open transaction has ended.");
         }
         catch (NoConnectionException error)
         {
-            Say($"Not sent: {error.Message}");
+            WriteLine($"Not sent: {error.Message}");
         }
         return StatementEnd.Failed;
     }
@@ -84,11 +84,11 @@ internal sealed class SqlShell(SqlClient client, SqlRunner runner, ITerminal ter
     {
         bool wasInTransaction = client.IsInTransaction;
         if (wasInTransaction)
-            Say("Not sent: the connection was lost, so the transaction was rolled back.");
+            WriteLine("Not sent: the connection was lost, so the transaction was rolled back.");
         client.Connect();
-        Say($"Reconnected to {client.At}. Settings changed with SET are back at their defaults.");
+        WriteLine($"Reconnected to {client.Address}. Settings changed with SET are back at their defaults.");
         return !wasInTransaction;
     }
 
-    private void Say(string text) => terminal.Write(TerminalEscaping.Text(text) + "\r\n");
+    private void WriteLine(string text) => terminal.Write(TerminalEscaping.Text(text) + "\r\n");
 }

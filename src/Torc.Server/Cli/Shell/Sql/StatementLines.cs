@@ -10,13 +10,13 @@ internal readonly record struct TypedStatement(string Text, int Line);
 /// <summary>Gathers lines into statements.</summary>
 internal sealed class StatementLines
 {
-    private readonly StringBuilder _begun = new();
+    private readonly StringBuilder _partial = new();
 
-    /// <summary>The text from the start of an unclosed quote or comment. It continues <see cref="_begun"/>.</summary>
+    /// <summary>The text from the start of an unclosed quote or comment. It continues <see cref="_partial"/>.</summary>
     private string _open = "";
     private int _line = 1, _firstLine;
 
-    internal bool IsEmpty => _begun.Length == 0 && !IsInQuotes;
+    internal bool IsEmpty => _partial.Length == 0 && !IsInQuotes;
 
     internal bool IsInQuotes => _open.Length > 0;
 
@@ -36,7 +36,7 @@ internal sealed class StatementLines
                 yield return statement;
         }
         if (!lines.IsEmpty)
-            yield return new TypedStatement(lines._begun + lines._open, lines._begun.Length > 0 ? lines._firstLine : lines._line);
+            yield return new TypedStatement(lines._partial + lines._open, lines._partial.Length > 0 ? lines._firstLine : lines._line);
     }
 
     /// <summary>Adds a line, and returns the statements that it completes.</summary>
@@ -44,27 +44,27 @@ internal sealed class StatementLines
     {
         if (!IsInQuotes && line.TrimStart().StartsWith('\\'))
         {
-            _begun.Append('\n', _begun.Length > 0 ? 1 : 0);
+            _partial.Append('\n', _partial.Length > 0 ? 1 : 0);
             return [new TypedStatement(line.Trim(), _line++)];
         }
         List<TypedStatement> ended = [];
         string text = _open + line;
         for (int from = 0; ;)
         {
-            StatementCut cut = StatementCut.Of(text, from);
-            int start = _begun.Length > 0 ? from : cut.Start;
-            if (_begun.Length == 0)
+            StatementBounds cut = StatementBounds.Of(text, from);
+            int start = _partial.Length > 0 ? from : cut.Start;
+            if (_partial.Length == 0)
                 _firstLine = _line + text.AsSpan(from..start).Count('\n');
             _line += text.AsSpan(from..cut.End).Count('\n');
-            _begun.Append(text.AsSpan(start..cut.End));
-            if (!cut.IsEnded)
+            _partial.Append(text.AsSpan(start..cut.End));
+            if (!cut.IsTerminated)
             {
                 _open = text[cut.End..];
                 return ended;
             }
-            if (_begun.Length > 0)
-                ended.Add(new TypedStatement(_begun.ToString(), _firstLine));
-            _begun.Clear();
+            if (_partial.Length > 0)
+                ended.Add(new TypedStatement(_partial.ToString(), _firstLine));
+            _partial.Clear();
             from = cut.End + 1;
         }
     }

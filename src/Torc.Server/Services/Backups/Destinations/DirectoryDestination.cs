@@ -19,28 +19,28 @@ internal sealed class DirectoryDestination(string root) : IBackupDestination
     private const int PageFilesMax = 20_000;
 
     /// <summary>An unfinished file of this age was left by a process that died.</summary>
-    private static readonly TimeSpan UnfinishedLife = TimeSpan.FromHours(1);
+    private static readonly TimeSpan UnfinishedAgeMax = TimeSpan.FromHours(1);
 
     public string Address { get; } = Path.GetFullPath(root);
 
     public Task<DestinationPage> ListPage(string folder, string after, CancellationToken cancelled) =>
-        TryIfThere(folder, DestinationPage.Empty, path =>
+        TryIfExists(folder, DestinationPage.Empty, path =>
         {
             DestinationFile[] files =
             [
                 .. Directory.EnumerateFiles(path).Select(static file => Path.GetFileName(file))
                     .Where(name => !name.StartsWith('.') && string.CompareOrdinal(name, after) > 0)
                     .Order(StringComparer.Ordinal)
-                    .Select(name => Placed(new FileInfo(Path.Combine(path, name)))).OfType<DestinationFile>()
+                    .Select(name => TryStat(new FileInfo(Path.Combine(path, name)))).OfType<DestinationFile>()
                     .Take(PageFilesMax),
             ];
             return new DestinationPage(files, IsLast: files.Length < PageFilesMax);
         });
 
-    public Task<IReadOnlyList<string>> Folders(string folder, CancellationToken cancelled) => TryIfThere<IReadOnlyList<string>>(folder, [], static path =>
+    public Task<IReadOnlyList<string>> Folders(string folder, CancellationToken cancelled) => TryIfExists<IReadOnlyList<string>>(folder, [], static path =>
         [.. new DirectoryInfo(path).EnumerateDirectories().Select(static inner => inner.Name).Order(StringComparer.Ordinal)]);
 
-    public Task<bool> Read(string name, Stream into, CancellationToken cancelled) => TryIfThere(name, false, path =>
+    public Task<bool> Read(string name, Stream into, CancellationToken cancelled) => TryIfExists(name, false, path =>
     {
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         file.CopyTo(into);
@@ -67,7 +67,7 @@ internal sealed class DirectoryDestination(string root) : IBackupDestination
         return true;
     });
 
-    public Task Delete(string name, CancellationToken cancelled) => TryIfThere(name, true, static path =>
+    public Task Delete(string name, CancellationToken cancelled) => TryIfExists(name, true, static path =>
     {
         File.Delete(path);
         return true;
@@ -78,7 +78,7 @@ internal sealed class DirectoryDestination(string root) : IBackupDestination
     {
         foreach (FileInfo file in Directory.Exists(path) ? new DirectoryInfo(path).EnumerateFiles(UnfinishedPrefix + "*", SearchOption.AllDirectories) : [])
         {
-            if (DateTime.UtcNow - file.LastWriteTimeUtc > UnfinishedLife)
+            if (DateTime.UtcNow - file.LastWriteTimeUtc > UnfinishedAgeMax)
                 file.Delete();
         }
         return true;
@@ -89,7 +89,7 @@ internal sealed class DirectoryDestination(string root) : IBackupDestination
     }
 
     /// <summary>Returns a file's name and size, or null if it was deleted after the listing.</summary>
-    private static DestinationFile? Placed(FileInfo file)
+    private static DestinationFile? TryStat(FileInfo file)
     {
         try
         {
@@ -112,7 +112,7 @@ internal sealed class DirectoryDestination(string root) : IBackupDestination
     /// also returns false on errors. That would lose data, because a node deletes its snapshot of any backup that it
     /// cannot find.
     /// </summary>
-    private Task<T> TryIfThere<T>(string name, T otherwise, Func<string, T> call) => Try(name, path =>
+    private Task<T> TryIfExists<T>(string name, T fallback, Func<string, T> call) => Try(name, path =>
     {
         try
         {
@@ -121,7 +121,7 @@ internal sealed class DirectoryDestination(string root) : IBackupDestination
         catch (IOException error) when (error is FileNotFoundException or DirectoryNotFoundException)
         {
             RequireRoot();
-            return otherwise;
+            return fallback;
         }
     });
 

@@ -8,10 +8,10 @@ internal sealed record RetryPolicy(int RetriesMax)
     /// <summary>
     /// Retries for about two seconds. A node repeats the whole step anyway, and should report an outage early.
     /// </summary>
-    internal static RetryPolicy OfNode { get; } = new(5);
+    internal static RetryPolicy ForNode { get; } = new(5);
 
     /// <summary>Retries for about a minute.</summary>
-    internal static RetryPolicy OfRestore { get; } = new(11);
+    internal static RetryPolicy ForRestore { get; } = new(11);
 
     /// <summary>Called with each failure that is retried, from any thread.</summary>
     internal Action<BackupException>? Retrying { get; init; }

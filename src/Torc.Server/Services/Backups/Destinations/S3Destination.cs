@@ -105,7 +105,7 @@ internal sealed class S3Destination : IBackupDestination
         return [.. folders];
     }
 
-    public Task<bool> Read(string name, Stream into, CancellationToken cancelled) => IfThere(async token =>
+    public Task<bool> Read(string name, Stream into, CancellationToken cancelled) => SendIfExists(async token =>
     {
         using GetObjectResponse response = await _client.GetObjectAsync(_bucket, _prefix + name, token);
         await response.ResponseStream.CopyToAsync(into, token);
@@ -128,7 +128,7 @@ internal sealed class S3Destination : IBackupDestination
 
     /// <summary>Ignores a missing object, for which AWS reports success but Google Cloud Storage reports 404.</summary>
     public Task Delete(string name, CancellationToken cancelled) =>
-        IfThere(token => _client.DeleteObjectAsync(_bucket, _prefix + name, token), cancelled);
+        SendIfExists(token => _client.DeleteObjectAsync(_bucket, _prefix + name, token), cancelled);
 
     public void Dispose()
     {
@@ -190,7 +190,7 @@ internal sealed class S3Destination : IBackupDestination
     /// Sends a request, and returns false if the object does not exist. A 404 without NoSuchKey is an error, because it
     /// is about the bucket or comes from a proxy.
     /// </summary>
-    private Task<bool> IfThere(
+    private Task<bool> SendIfExists(
         Func<CancellationToken, Task> request, CancellationToken cancelled) => Send(async token =>
     {
         try

@@ -39,16 +39,16 @@ internal sealed partial class S3Errors(string address, SettingValues settings)
             .FirstOrDefault(static cause => cause.StatusCode >= HttpStatusCode.MultipleChoices);
         if (reply is not null)
         {
-            string who = reply is Amazon.S3.AmazonS3Exception or AmazonUnmarshallingException
+            string source = reply is Amazon.S3.AmazonS3Exception or AmazonUnmarshallingException
                 ? address
                 : $"the credentials service for {address}";
-            string message = $"{who} returned {Describe(reply)}{RegionAdvice(causes)}";
+            string message = $"{source} returned {Describe(reply)}{RegionAdvice(causes)}";
             return new BackupException(message, error) { IsTransient = IsTransient(reply) };
         }
         string why = error is OperationCanceledException
             ? "the request timed out"
             : Clean(string.Join(": ", causes.Select(static cause => cause.Message.TrimEnd('.')).Distinct()));
-        return new BackupException($"cannot reach {address}: {why}", error) { IsTransient = causes.Any(IsOfNetwork) };
+        return new BackupException($"cannot reach {address}: {why}", error) { IsTransient = causes.Any(IsNetworkError) };
     }
 
     private static IEnumerable<Exception> CausesOf(Exception error)
@@ -69,7 +69,7 @@ internal sealed partial class S3Errors(string address, SettingValues settings)
     /// Whether an exception is a network error. A truncated or corrupt reply counts as one, but a missing credentials
     /// token file does not.
     /// </summary>
-    private static bool IsOfNetwork(Exception cause) => cause
+    private static bool IsNetworkError(Exception cause) => cause
         is HttpRequestException or OperationCanceledException or TimeoutException
         or AmazonUnmarshallingException or System.Net.Sockets.SocketException
         or (IOException and not (FileNotFoundException or DirectoryNotFoundException));

@@ -11,11 +11,11 @@ namespace Torc.Server.Services.Backups.Repository;
 /// <param name="FromMs">The start time, which equals <paramref name="ToMs"/> for a base snapshot.</param>
 internal readonly record struct ArchiveFile(long FromMs, long ToMs)
 {
-    private const string BaseWord = "base";
+    private const string BaseSuffix = "base";
 
     internal bool IsBase => FromMs == ToMs;
 
-    private string Id => $"{Digits(ToMs)}-{(IsBase ? BaseWord : Digits(FromMs))}";
+    private string Id => $"{Digits(ToMs)}-{(IsBase ? BaseSuffix : Digits(FromMs))}";
 
     internal string PathIn(string node) => BackupFolder.FileOf(BackupFolder.ArchiveOf(node), Id);
 
@@ -25,11 +25,11 @@ internal readonly record struct ArchiveFile(long FromMs, long ToMs)
     /// <param name="afterBaseMs">Only the files that end after this time are listed.</param>
     internal static async IAsyncEnumerable<ArchiveFile> List(BackupFolder folder, string node, long afterBaseMs = 0)
     {
-        string after = new ArchiveFile(afterBaseMs, afterBaseMs).Id + BackupFolder.Ending;
+        string after = new ArchiveFile(afterBaseMs, afterBaseMs).Id + BackupFolder.Extension;
         await foreach (DestinationFile file in folder.Files(BackupFolder.ArchiveOf(node), after))
         {
             if (BackupFolder.IdOf(file)?.Split('-') is [string to, string from]
-                && TryRead(to, out long toMs) && TryRead(from == BaseWord ? to : from, out long fromMs))
+                && TryRead(to, out long toMs) && TryRead(from == BaseSuffix ? to : from, out long fromMs))
                 yield return new ArchiveFile(fromMs, toMs);
         }
     }

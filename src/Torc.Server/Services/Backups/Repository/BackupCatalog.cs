@@ -5,25 +5,25 @@ using Torc.Server.Services.Backups.Destinations;
 namespace Torc.Server.Services.Backups.Repository;
 
 /// <summary>A cluster's backups and backup policy, as last read from the destination.</summary>
-/// <param name="Orders">The requests of the backups in progress, oldest first.</param>
+/// <param name="Requests">The requests of the backups in progress, oldest first.</param>
 /// <param name="Backups">The manifests of the finished backups, oldest first.</param>
 /// <param name="Problem">The error for an unreadable or missing file, or empty.</param>
 internal sealed record BackupCatalog(
-    BackupPolicy Policy, IReadOnlyList<BackupRequest> Orders, IReadOnlyList<Manifest> Backups,
+    BackupPolicy Policy, IReadOnlyList<BackupRequest> Requests, IReadOnlyList<Manifest> Backups,
     IReadOnlyDictionary<string, Verification> Verifications, string Problem)
 {
     /// <summary>The maximum delay before the schedule retries after an incomplete or damaged backup.</summary>
     private const long RetryMs = 15 * 60_000;
 
     /// <summary>A backup verifies an uploaded segment again if its last verification is older than this.</summary>
-    internal const long VerifiedLifeMs = 7 * 86_400_000L;
+    internal const long ReverifyAfterMs = 7 * 86_400_000L;
 
     internal static BackupCatalog Empty { get; } = new(BackupPolicy.None, [], [], new Dictionary<string, Verification>(), "");
 
     internal Manifest? LastGood => Backups.LastOrDefault(IsGood);
 
     /// <summary>The start time of the latest verification that found damage, or 0.</summary>
-    internal long DoubtedMs => Verifications.Values.Where(static found => found.Problems.Count > 0)
+    internal long DamageFoundMs => Verifications.Values.Where(static found => found.Problems.Count > 0)
         .Select(static found => found.BegunMs).DefaultIfEmpty().Max();
 
     /// <summary>
@@ -40,7 +40,7 @@ internal sealed record BackupCatalog(
     /// Returns the first backup that is dated in the future, if any. Later backups get even later dates, and the
     /// schedule stalls until the clock reaches them.
     /// </summary>
-    internal Manifest? FirstAhead(long nowMs) => Backups.FirstOrDefault(backup => backup.AskedMs > nowMs + RetryMs);
+    internal Manifest? FirstInFuture(long nowMs) => Backups.FirstOrDefault(backup => backup.AskedMs > nowMs + RetryMs);
 
     /// <summary>
     /// Returns the backups that have outlived the retention. The latest good backup never expires. Neither do the
@@ -63,16 +63,16 @@ internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
     /// </summary>
     private const int PollsPerReadMax = 60;
 
-    private readonly SemaphoreSlim _reading = new(1);
-    private volatile BackupCatalog? _now;
-    private string _bell = "";
+    private readonly SemaphoreSlim _readLock = new(1);
+    private volatile BackupCatalog? _current;
+    private string _marker = "";
     private int _polls;
     private bool _hadPolicy;
 
     internal BackupFolder Folder => folder;
 
     /// <summary>The most recently read catalog, or null before the first successful read.</summary>
-    internal BackupCatalog? Now => _now;
+    internal BackupCatalog? Current => _current;
 
     /// <summary>
     /// Reads the change marker, and rereads the catalog if it has changed. Only one task may call this.
@@ -80,73 +80,73 @@ internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
     internal async Task<BackupCatalog> Poll()
     {
         using var bytes = new MemoryStream();
-        await folder.Place.Read(folder.PathOf(BackupFolder.Bell), bytes, folder.Cancelled);
-        string bell = Encoding.ASCII.GetString(bytes.ToArray());
-        if (bell == _bell && ++_polls < PollsPerReadMax && Now is { } known)
+        await folder.Destination.Read(folder.PathOf(BackupFolder.ChangeMarker), bytes, folder.Cancelled);
+        string marker = Encoding.ASCII.GetString(bytes.ToArray());
+        if (marker == _marker && ++_polls < PollsPerReadMax && Current is { } known)
             return known;
         BackupCatalog read = await Read();
-        (_bell, _polls) = (bell, 0);
+        (_marker, _polls) = (marker, 0);
         return read;
     }
 
-    internal async Task<BackupCatalog> Ring()
+    internal async Task<BackupCatalog> NotifyChanged()
     {
-        await folder.Place.Write(folder.PathOf(BackupFolder.Bell),
+        await folder.Destination.Write(folder.PathOf(BackupFolder.ChangeMarker),
             Encoding.ASCII.GetBytes(RandomNumberGenerator.GetHexString(32, lowercase: true)), folder.Cancelled);
         return await Read();
     }
 
     internal async Task<BackupCatalog> Read()
     {
-        await _reading.WaitAsync(folder.Cancelled);
+        await _readLock.WaitAsync(folder.Cancelled);
         try
         {
             var problems = new List<string>();
             BackupPolicy? policy = await Find<BackupPolicy>(BackupFolder.PolicyFile, problems);
-            policy ??= problems.Count > 0 ? Now?.Policy : null;
+            policy ??= problems.Count > 0 ? Current?.Policy : null;
             if (policy is null && _hadPolicy)
                 problems.Add(
-                    $"the backup schedule is missing from {folder.Place.Address}, so nothing is scheduled or archived; "
+                    $"the backup schedule is missing from {folder.Destination.Address}, so nothing is scheduled or archived; "
                     + "repair the destination, or set the schedule and the archive again");
             _hadPolicy |= policy is not null;
-            List<BackupRequest> orders = await All<BackupRequest>(BackupFolder.Orders, static _ => null, problems);
-            Dictionary<string, Manifest> known = (Now ?? BackupCatalog.Empty).Backups.ToDictionary(static backup => backup.Id);
-            List<Manifest> backups = await All(BackupFolder.Backups, known.GetValueOrDefault, problems);
-            List<Verification> verifications = await All<Verification>(BackupFolder.Verifications, static _ => null, problems);
-            foreach (BackupRequest ended in orders.Where(order => backups.Exists(backup => backup.Id == order.Id)).ToArray())
+            List<BackupRequest> requests = await ReadAll<BackupRequest>(BackupFolder.Requests, static _ => null, problems);
+            Dictionary<string, Manifest> known = (Current ?? BackupCatalog.Empty).Backups.ToDictionary(static backup => backup.Id);
+            List<Manifest> backups = await ReadAll(BackupFolder.Backups, known.GetValueOrDefault, problems);
+            List<Verification> verifications = await ReadAll<Verification>(BackupFolder.Verifications, static _ => null, problems);
+            foreach (BackupRequest ended in requests.Where(request => backups.Exists(backup => backup.Id == request.Id)).ToArray())
             {
-                await folder.Delete(BackupFolder.FileOf(BackupFolder.Orders, ended.Id));
-                orders.Remove(ended);
+                await folder.Delete(BackupFolder.FileOf(BackupFolder.Requests, ended.Id));
+                requests.Remove(ended);
             }
-            return _now = new BackupCatalog(policy ?? BackupPolicy.None, orders, backups,
+            return _current = new BackupCatalog(policy ?? BackupPolicy.None, requests, backups,
                 verifications.ToDictionary(static found => found.Id), problems.FirstOrDefault(""));
         }
         finally
         {
-            _reading.Release();
+            _readLock.Release();
         }
     }
 
     /// <summary>Requests a new backup, with an ID that sorts after those of all existing backups.</summary>
-    internal async Task<BackupRequest> Order(BackupCatalog known, long nowMs, bool isScheduled)
+    internal async Task<BackupRequest> RequestBackup(BackupCatalog known, long nowMs, bool isScheduled)
     {
-        long askedMs = Math.Max(nowMs, known.Backups is [.., Manifest last] ? last.AskedMs + 1 : 0);
-        var order = new BackupRequest(TimeFormat.Id(askedMs), askedMs, isScheduled);
-        await folder.Write(BackupFolder.FileOf(BackupFolder.Orders, order.Id), order);
-        await Ring();
-        return order;
+        long requestedMs = Math.Max(nowMs, known.Backups is [.., Manifest last] ? last.AskedMs + 1 : 0);
+        var request = new BackupRequest(TimeFormat.Id(requestedMs), requestedMs, isScheduled);
+        await folder.Write(BackupFolder.FileOf(BackupFolder.Requests, request.Id), request);
+        await NotifyChanged();
+        return request;
     }
 
     /// <summary>
     /// Records in a request the time at which all nodes cut their logs, unless another node has already done so or has
     /// finished the backup.
     /// </summary>
-    internal async Task SetCut(BackupRequest order, long cutMs)
+    internal async Task SetCut(BackupRequest request, long cutMs)
     {
-        string file = BackupFolder.FileOf(BackupFolder.Orders, order.Id);
+        string file = BackupFolder.FileOf(BackupFolder.Requests, request.Id);
         if (await folder.Find<BackupRequest>(file) is { CutMs: null })
-            await folder.Write(file, order with { CutMs = cutMs });
-        await Ring();
+            await folder.Write(file, request with { CutMs = cutMs });
+        await NotifyChanged();
     }
 
     /// <summary>
@@ -164,15 +164,15 @@ internal sealed class BackupCatalogReader(BackupFolder folder) : IDisposable
         BackupCatalog known = await Read();
         foreach (string id in (await folder.Ids(BackupFolder.Verifications)).Except(known.Backups.Select(static backup => backup.Id)))
         {
-            if (known.Verifications.GetValueOrDefault(id) is not { Problems.Count: > 0 } found || found.BegunMs < nowMs - BackupCatalog.VerifiedLifeMs)
+            if (known.Verifications.GetValueOrDefault(id) is not { Problems.Count: > 0 } found || found.BegunMs < nowMs - BackupCatalog.ReverifyAfterMs)
                 await folder.Delete(BackupFolder.FileOf(BackupFolder.Verifications, id));
         }
-        await Ring();
+        await NotifyChanged();
     }
 
-    public void Dispose() => _reading.Dispose();
+    public void Dispose() => _readLock.Dispose();
 
-    private async Task<List<T>> All<T>(string name, Func<string, T?> known, List<string> problems)
+    private async Task<List<T>> ReadAll<T>(string name, Func<string, T?> known, List<string> problems)
         where T : class
     {
         var all = new List<T>();

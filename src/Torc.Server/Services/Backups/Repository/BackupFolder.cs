@@ -11,10 +11,10 @@ namespace Torc.Server.Services.Backups.Repository;
 /// </summary>
 /// <param name="Cluster">The cluster ID, formatted by <see cref="NameOf(ulong)"/>.</param>
 /// <param name="Cancelled">Cancels all calls.</param>
-internal sealed record BackupFolder(IBackupDestination Place, string Cluster, CancellationToken Cancelled)
+internal sealed record BackupFolder(IBackupDestination Destination, string Cluster, CancellationToken Cancelled)
 {
-    internal const string Bell = "bell", PolicyFile = "policy.json", Orders = "orders", Backups = "backups", Verifications = "verifications", Nodes = "nodes";
-    internal const string Ending = ".json";
+    internal const string ChangeMarker = "bell", PolicyFile = "policy.json", Requests = "orders", Backups = "backups", Verifications = "verifications", Nodes = "nodes";
+    internal const string Extension = ".json";
 
     /// <summary>The concurrency for small files, whose request time is dominated by latency.</summary>
     internal const int ParallelRequestsMax = 16;
@@ -30,9 +30,9 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
     /// </summary>
     internal static string NameOf(Torc.Core.Maps.NodeInfo node) => string.Create(CultureInfo.InvariantCulture, $"node-{node.Id}-{node.Birth:x8}");
 
-    internal static string FileOf(string folder, string id) => $"{folder}/{id}{Ending}";
+    internal static string FileOf(string folder, string id) => $"{folder}/{id}{Extension}";
 
-    internal static string PartsOf(string node) => $"{Nodes}/{node}/parts";
+    internal static string SnapshotsOf(string node) => $"{Nodes}/{node}/parts";
 
     internal static string OutcomesOf(string node) => $"{Nodes}/{node}/outcomes";
 
@@ -42,11 +42,11 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
 
     /// <summary>The reverse of <see cref="FileOf"/>; null for any other file.</summary>
     internal static string? IdOf(DestinationFile file) =>
-        file.Name.EndsWith(Ending, StringComparison.Ordinal) ? file.Name[..^Ending.Length] : null;
+        file.Name.EndsWith(Extension, StringComparison.Ordinal) ? file.Name[..^Extension.Length] : null;
 
     /// <summary>Lists the IDs of the clusters that have written to a destination.</summary>
-    internal static async Task<string[]> Clusters(IBackupDestination place, CancellationToken cancelled) =>
-        [.. (await place.Folders("", cancelled)).Where(static name => name.Length == 2 * sizeof(ulong) && name.All(char.IsAsciiHexDigitLower))];
+    internal static async Task<string[]> Clusters(IBackupDestination destination, CancellationToken cancelled) =>
+        [.. (await destination.Folders("", cancelled)).Where(static name => name.Length == 2 * sizeof(ulong) && name.All(char.IsAsciiHexDigitLower))];
 
     internal string PathOf(string name) => $"{Cluster}/{name}";
 
@@ -85,7 +85,7 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
         return missing;
     }
 
-    internal Task<IReadOnlyList<string>> NodeFolders() => Place.Folders(PathOf(Nodes), Cancelled);
+    internal Task<IReadOnlyList<string>> NodeFolders() => Destination.Folders(PathOf(Nodes), Cancelled);
 
     /// <summary>Lists the IDs of a folder's JSON files (see <see cref="FileOf"/>) in ordinal order.</summary>
     internal async Task<string[]> Ids(string folder) =>
@@ -104,14 +104,14 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
     internal async Task<T> Read<T>(string name)
         where T : class => await Find<T>(name) ?? throw new CorruptFileException($"{PathOf(name)} is missing");
 
-    internal Task Write<T>(string name, T value) => Place.Write(PathOf(name), ChecksummedJson.Encode(value), Cancelled);
+    internal Task Write<T>(string name, T value) => Destination.Write(PathOf(name), ChecksummedJson.Encode(value), Cancelled);
 
-    internal Task Delete(string name) => Place.Delete(PathOf(name), Cancelled);
+    internal Task Delete(string name) => Destination.Delete(PathOf(name), Cancelled);
 
     /// <summary>
     /// Reads all manifests, oldest first. A damaged manifest is reported to the callback and skipped.
     /// </summary>
-    internal async Task<List<Manifest>> Manifests(Action<string> tell)
+    internal async Task<List<Manifest>> Manifests(Action<string> onDamaged)
     {
         var manifests = new List<Manifest>();
         foreach (string id in await Ids(Backups))
@@ -123,7 +123,7 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
             }
             catch (CorruptFileException error)
             {
-                tell(error.Message);
+                onDamaged(error.Message);
             }
         }
         return manifests;
@@ -141,7 +141,7 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
             try
             {
                 if (node.Problem.Length == 0)
-                    nodes.Add(await Read<NodeSnapshot>(FileOf(PartsOf(node.Folder), backup.Id)));
+                    nodes.Add(await Read<NodeSnapshot>(FileOf(SnapshotsOf(node.Folder), backup.Id)));
                 else
                     absent.Add($"node {node.Id}: {node.Problem}");
             }
@@ -160,12 +160,12 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
     internal async Task<ArraySegment<byte>> ReadPiece(string node, SegmentChunk piece, MemoryStream buffer)
     {
         string name = PathOf($"{PiecesOf(node)}/{piece.Name}");
-        bool isThere = await ReadChecked(name, buffer, content =>
+        bool exists = await ReadChecked(name, buffer, content =>
         {
             if (!piece.Matches(content))
                 throw new CorruptFileException($"{name} is damaged");
         });
-        return isThere ? Content(buffer) : throw new CorruptFileException($"{name} is missing");
+        return exists ? Content(buffer) : throw new CorruptFileException($"{name} is missing");
     }
 
     /// <summary>
@@ -179,12 +179,12 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
             node, segment, part => into.WriteAsync(part, Cancelled), buffer, static _ => Task.CompletedTask);
     }
 
-    /// <param name="take">Receives the data in order, and may modify it in place.</param>
+    /// <param name="consume">Receives the data in order, and may modify it in place.</param>
     /// <param name="buffer">Holds one piece at a time.</param>
-    /// <param name="pace">Awaited with the size of each piece before it is read.</param>
+    /// <param name="throttle">Awaited with the size of each piece before it is read.</param>
     internal async Task CopySegment(
-        string node, StoredSegment segment, Func<Memory<byte>, ValueTask> take, MemoryStream buffer,
-        Func<int, Task> pace)
+        string node, StoredSegment segment, Func<Memory<byte>, ValueTask> consume, MemoryStream buffer,
+        Func<int, Task> throttle)
     {
         if (LogFiles.SequenceOf(StoredName.Parse(segment.Name).Name) == 0)
             throw new CorruptFileException($"{node} lists '{segment.Name}', which is not a segment");
@@ -194,8 +194,8 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
             int end = Math.Min(piece.End, segment.Bytes);
             if (piece.Offset > done || end <= done)
                 continue;
-            await pace(piece.Bytes);
-            await take((await ReadPiece(node, piece, buffer)).AsMemory()[(done - piece.Offset)..(end - piece.Offset)]);
+            await throttle(piece.Bytes);
+            await consume((await ReadPiece(node, piece, buffer)).AsMemory()[(done - piece.Offset)..(end - piece.Offset)]);
             done = end;
         }
         if (done < segment.Bytes)
@@ -205,7 +205,7 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
     private async Task<DestinationPage> Page(string folder, string after)
     {
         await BeforePage();
-        return await Place.ListPage(PathOf(folder), after, Cancelled);
+        return await Destination.ListPage(PathOf(folder), after, Cancelled);
     }
 
     /// <summary>
@@ -217,7 +217,7 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
         for (bool isLast = false; ; isLast = true)
         {
             buffer.SetLength(0);
-            if (!await Place.Read(path, buffer, Cancelled))
+            if (!await Destination.Read(path, buffer, Cancelled))
                 return false;
             try
             {

@@ -14,13 +14,13 @@ namespace Torc.Server.Services.Backups.Repository;
 /// </summary>
 internal static class ChecksummedJson
 {
-    private const int Digits = 2 * SHA256.HashSizeInBytes;
+    private const int HashDigits = 2 * SHA256.HashSizeInBytes;
 
-    private static ReadOnlySpan<byte> AnyHead => "{\"format\":"u8;
+    private static ReadOnlySpan<byte> FormatPrefix => "{\"format\":"u8;
 
     private static ReadOnlySpan<byte> Head => "{\"format\":1,\"sha256\":\""u8;
 
-    private static ReadOnlySpan<byte> Neck => "\",\"content\":"u8;
+    private static ReadOnlySpan<byte> ContentPrefix => "\",\"content\":"u8;
 
     private static ReadOnlySpan<byte> Tail => "}\n"u8;
 
@@ -29,17 +29,17 @@ internal static class ChecksummedJson
     internal static byte[] Encode<T>(T value)
     {
         byte[] content = JsonSerializer.SerializeToUtf8Bytes(value, InfoOf<T>());
-        return [.. Head, .. Encoding.ASCII.GetBytes(Checksum(content)), .. Neck, .. content, .. Tail];
+        return [.. Head, .. Encoding.ASCII.GetBytes(Checksum(content)), .. ContentPrefix, .. content, .. Tail];
     }
 
     /// <param name="name">The file name to use in a <see cref="BackupException"/>.</param>
     internal static T Decode<T>(ReadOnlySpan<byte> file, string name)
     {
-        int start = Head.Length + Digits + Neck.Length;
-        if (file.StartsWith(AnyHead) && file.Length > Head.Length && !file.StartsWith(Head[..(AnyHead.Length + 2)]))
+        int start = Head.Length + HashDigits + ContentPrefix.Length;
+        if (file.StartsWith(FormatPrefix) && file.Length > Head.Length && !file.StartsWith(Head[..(FormatPrefix.Length + 2)]))
             throw new CorruptFileException($"{name} has a format that this version of Torc does not support");
-        if (!file.StartsWith(Head) || file.Length < start + Tail.Length || !file[..start].EndsWith(Neck) || !file.EndsWith(Tail)
-            || Encoding.ASCII.GetString(file.Slice(Head.Length, Digits)) != Checksum(file[start..^Tail.Length]))
+        if (!file.StartsWith(Head) || file.Length < start + Tail.Length || !file[..start].EndsWith(ContentPrefix) || !file.EndsWith(Tail)
+            || Encoding.ASCII.GetString(file.Slice(Head.Length, HashDigits)) != Checksum(file[start..^Tail.Length]))
             throw new CorruptFileException($"{name} is damaged");
         try
         {

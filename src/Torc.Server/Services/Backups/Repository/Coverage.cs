@@ -45,8 +45,8 @@ internal static class Coverage
     /// <param name="atMs">The point in time, or when the backup was requested. No log was cut earlier.</param>
     internal static int[] Uncovered(IReadOnlyList<NodeSnapshot> nodes, int partitions, long atMs)
     {
-        Copy[] copies = [.. nodes.Select(static node => new Copy(node.Id, MapOf(node), [.. node.Shards.SelectMany(static shard => shard.Whole)]))];
-        ClusterMap[] maps = [.. copies.Select(static copy => copy.Map).DistinctBy(static map => map.Epoch)];
+        SavedNode[] savedNodes = [.. nodes.Select(static node => new SavedNode(node.Id, MapOf(node), [.. node.Shards.SelectMany(static shard => shard.Whole)]))];
+        ClusterMap[] maps = [.. savedNodes.Select(static saved => saved.Map).DistinctBy(static map => map.Epoch)];
         NodeInfo[] members = [.. maps.SelectMany(static map => map.Nodes).DistinctBy(static member => member.Id)];
         ILookup<ushort, NodeSnapshot> logs = nodes.ToLookup(static node => node.Id);
 
@@ -56,7 +56,7 @@ internal static class Coverage
         {
             NodeInfo[] hintsInDoubt =
                 [.. members.Where(member => !logs[member.Id].Any(node => HasAllHints(node, partition, firstCutMs)))];
-            return !maps.Any(map => IsCovered(map, partition, copies, hintsInDoubt));
+            return !maps.Any(map => IsCovered(map, partition, savedNodes, hintsInDoubt));
         })];
     }
 
@@ -81,40 +81,40 @@ internal static class Coverage
     /// Whether a partition is covered under one cluster map. Nodes can be an epoch apart, so a replica counts only if
     /// its own map had the same replica set.
     /// </summary>
-    private static bool IsCovered(ClusterMap map, int partition, Copy[] copies, NodeInfo[] hintsInDoubt)
+    private static bool IsCovered(ClusterMap map, int partition, SavedNode[] savedNodes, NodeInfo[] hintsInDoubt)
     {
         ushort[] replicas = map.ReplicasOf(partition).ToArray();
-        ReplicaSet lacking = ReplicaSet.FirstOf(replicas.Length);
-        foreach (Copy copy in copies.Where(copy => copy.Whole.Contains(partition)
-            && copy.Map.ReplicasOf(partition).ToArray().Order().SequenceEqual(replicas.Order())))
-            lacking = lacking.Without(Array.IndexOf(replicas, copy.Node));
+        ReplicaSet missing = ReplicaSet.FirstOf(replicas.Length);
+        foreach (SavedNode saved in savedNodes.Where(saved => saved.InSync.Contains(partition)
+            && saved.Map.ReplicasOf(partition).ToArray().Order().SequenceEqual(replicas.Order())))
+            missing = missing.Without(Array.IndexOf(replicas, saved.Node));
 
         // While a partition moves, the coordinator may be a node of the new set.
-        ushort[] coordinators = [.. replicas.Where((_, index) => lacking.Contains(index) || map.IsPending(partition))];
+        ushort[] coordinators = [.. replicas.Where((_, index) => missing.Contains(index) || map.IsPending(partition))];
         if (map.Keyspaces.Any(static keyspace => keyspace.Sloppy))
-            lacking = WithHinted(lacking, map, replicas, hintsInDoubt);
+            missing = WithHinted(missing, map, replicas, hintsInDoubt);
         return !map.Keyspaces.Select(static keyspace => keyspace.Write).Append(ConsistencyLevel.Quorum).Distinct()
-            .Any(level => coordinators.Any(node => LevelRules.Of(map, level, partition, node).IsMetBy(lacking)));
+            .Any(level => coordinators.Any(node => LevelRules.Of(map, level, partition, node).IsMetBy(missing)));
     }
 
     /// <summary>
     /// Adds the replicas for which a missing hint could have stood in. A fallback node stores at most one hint per
     /// write, which counts only in its own data center.
     /// </summary>
-    private static ReplicaSet WithHinted(ReplicaSet lacking, ClusterMap map, ushort[] replicas, NodeInfo[] hintsInDoubt)
+    private static ReplicaSet WithHinted(ReplicaSet missing, ClusterMap map, ushort[] replicas, NodeInfo[] hintsInDoubt)
     {
         foreach (NodeInfo fallback in hintsInDoubt.Where(node => !replicas.Contains(node.Id)))
         {
-            foreach (int replica in ReplicaSet.FirstOf(replicas.Length).Except(lacking))
+            foreach (int replica in ReplicaSet.FirstOf(replicas.Length).Except(missing))
             {
-                if (map.NodeOf(replicas[replica])!.DataCentre != fallback.DataCentre)
+                if (map.NodeOf(replicas[replica])!.DataCenter != fallback.DataCenter)
                     continue;
-                lacking = lacking.With(replica);
+                missing = missing.With(replica);
                 break;
             }
         }
-        return lacking;
+        return missing;
     }
 
-    private sealed record Copy(ushort Node, ClusterMap Map, HashSet<int> Whole);
+    private sealed record SavedNode(ushort Node, ClusterMap Map, HashSet<int> InSync);
 }

@@ -5,8 +5,8 @@ namespace Torc.Server.Services.Backups.Repository;
 
 /// <summary>The state of a shard's log between two turns (batches of requests).</summary>
 /// <param name="Segments">The log's segments, oldest first.</param>
-/// <param name="Whole">The partitions for which this shard had an in-sync replica.</param>
-internal sealed record LogState(int Shard, long EndOffset, LogExtent[] Segments, int[] Whole, ClusterMap Map)
+/// <param name="InSync">The partitions for which this shard had an in-sync replica.</param>
+internal sealed record LogState(int Shard, long EndOffset, LogExtent[] Segments, int[] InSync, ClusterMap Map)
 {
     /// <summary>See <see cref="ShardSnapshot.HintsSettledMs"/>.</summary>
     internal long HintsSettledMs { get; init; }
@@ -23,6 +23,6 @@ internal sealed record LogState(int Shard, long EndOffset, LogExtent[] Segments,
     internal bool IsCausalSince(LogState earlier) =>
         earlier.Map.Level >= ClusterLevel.CausalCuts && ClockBreaks == earlier.ClockBreaks;
 
-    internal ShardSnapshot ToCopy(IReadOnlyList<StoredSegment> segments) =>
-        new(Shard, EndOffset, Whole, segments) { HintsSettledMs = HintsSettledMs };
+    internal ShardSnapshot ToSnapshot(IReadOnlyList<StoredSegment> segments) =>
+        new(Shard, EndOffset, InSync, segments) { HintsSettledMs = HintsSettledMs };
 }

@@ -133,7 +133,7 @@ internal sealed record Manifest(string Id, long AskedMs, long EndedMs, bool IsSc
     internal bool IsComplete => Uncovered.Count == 0;
 
     /// <summary>Explains why the backup is incomplete.</summary>
-    internal string Why => string.Join("; ", Nodes.Where(static node => (node.Problem + node.Damage).Length > 0)
+    internal string IncompleteReason => string.Join("; ", Nodes.Where(static node => (node.Problem + node.Damage).Length > 0)
         .Select(static node => $"node {node.Id}: {node.Problem}{node.Damage}").DefaultIfEmpty(
             "their replicas were catching up or moving"));
 }

@@ -43,8 +43,8 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
         {
             try
             {
-                if (await Find(node, index, wallMs) is { } copy)
-                    nodes.Add(copy);
+                if (await Find(node, index, wallMs) is { } snapshot)
+                    nodes.Add(snapshot);
             }
             catch (CorruptFileException error)
             {
@@ -77,7 +77,7 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
         HashSet<string> absent =
         [
             .. present.Select(Coverage.MapOf)
-                .Where(static map => map is { DataCentreCount: > 1, Level: >= ClusterLevel.Failovers })
+                .Where(static map => map is { DataCenterCount: > 1, Level: >= ClusterLevel.Failovers })
                 .SelectMany(static map => map.Nodes).Select(static member => BackupFolder.NameOf(member))
                 .Except(present.Select(static node => node.Folder)),
         ];
@@ -122,9 +122,9 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
         return null;
     }
 
-    private async Task<NodeSnapshot> Replay(string node, NodeSnapshot copy, List<ArchiveFile> files, long wallMs)
+    private async Task<NodeSnapshot> Replay(string node, NodeSnapshot snapshot, List<ArchiveFile> files, long wallMs)
     {
-        Log[] logs = [.. copy.Shards.Select(static shard => new Log(shard))];
+        Log[] logs = [.. snapshot.Shards.Select(static shard => new Log(shard))];
         int done = 0;
         foreach (ArchiveFile[] batch in files.Chunk(BackupFolder.ParallelRequestsMax))
         {
@@ -136,9 +136,9 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
             {
                 foreach ((Log log, ShardArchiveRange shard) in logs.Zip(increment.Shards))
                     log.Add(shard, wallMs);
-                copy = copy with
+                snapshot = snapshot with
                 {
-                    Map = increment.Maps.LastOrDefault(map => map.AtMs < wallMs)?.Map ?? copy.Map,
+                    Map = increment.Maps.LastOrDefault(map => map.AtMs < wallMs)?.Map ?? snapshot.Map,
                     CutMs = increment.IsCausal ? wallMs : null,
                 };
                 _increments[(node, file)] =
@@ -147,7 +147,7 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
             done += batch.Length;
             onRead?.Invoke(node, done, files.Count);
         }
-        return copy with { TakenMs = wallMs, Shards = [.. logs.Select(log => log.Cut(copy.SegmentBytes))] };
+        return snapshot with { TakenMs = wallMs, Shards = [.. logs.Select(log => log.Cut(snapshot.SegmentBytes))] };
     }
 
     /// <summary>The increments that lead from a base to a point in time; null if there is a gap.</summary>
@@ -191,12 +191,12 @@ internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, i
         private readonly long _startOffset = start.EndOffset;
         private ShardSnapshot _last = start;
 
-        internal void Add(ShardArchiveRange stretch, long wallMs)
+        internal void Add(ShardArchiveRange increment, long wallMs)
         {
-            if (stretch.FromOffset > _last.EndOffset)
-                throw new CorruptFileException($"the archive of shard {_last.Index} lacks the log from {_last.EndOffset} to {stretch.FromOffset}");
-            _segments.AddRange(stretch.Log.Segments);
-            _last = stretch.Log with { EndOffset = Math.Max(_startOffset, TimeMarks.OffsetAt(stretch.Marks, wallMs) ?? stretch.Log.EndOffset) };
+            if (increment.FromOffset > _last.EndOffset)
+                throw new CorruptFileException($"the archive of shard {_last.Index} lacks the log from {_last.EndOffset} to {increment.FromOffset}");
+            _segments.AddRange(increment.Log.Segments);
+            _last = increment.Log with { EndOffset = Math.Max(_startOffset, TimeMarks.OffsetAt(increment.Marks, wallMs) ?? increment.Log.EndOffset) };
         }
 
         /// <summary>

@@ -12,7 +12,7 @@ internal static class TimeFormat
     /// <summary>Returns the ID of a backup that is requested at this time. IDs sort chronologically.</summary>
     internal static string Id(long wallMs) => Format(wallMs, "yyyyMMdd'T'HHmmss.fff'Z'");
 
-    internal static string Moment(long wallMs) => Format(wallMs, "yyyy-MM-dd'T'HH:mm:ss.fff'Z'");
+    internal static string Timestamp(long wallMs) => Format(wallMs, "yyyy-MM-dd'T'HH:mm:ss.fff'Z'");
 
     internal static string Duration(long ms) => Units.Where(unit => ms % unit.Ms == 0).Select(unit => $"{ms / unit.Ms}{unit.Letter}").FirstOrDefault($"{ms}ms");
 

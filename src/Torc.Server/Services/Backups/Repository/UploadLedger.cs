@@ -16,12 +16,12 @@ internal sealed record LedgerEntry(int Shard, long Sequence, List<SegmentChunk> 
     /// Whether the pieces have been compared with the segment file since the node started. That is necessary because
     /// the log may have been truncated or recreated.
     /// </summary>
-    internal bool IsOfThisLog { get; set; }
+    internal bool MatchesFile { get; set; }
 
     internal int SentBytes => Pieces.Count == 0 ? 0 : Pieces[^1].End;
 
     /// <summary>Forgets the piece at an index and all later pieces. It does nothing for -1.</summary>
-    internal void CutAt(int index)
+    internal void TruncateAt(int index)
     {
         if (index < 0)
             return;
@@ -66,14 +66,14 @@ internal sealed class UploadLedger
     internal void Forget(HashSet<SegmentChunk> missing)
     {
         foreach (LedgerEntry entry in _entries.Values)
-            entry.CutAt(entry.Pieces.FindIndex(missing.Contains));
+            entry.TruncateAt(entry.Pieces.FindIndex(missing.Contains));
     }
 
     /// <summary>Forgets the segments that are no longer in a log.</summary>
-    internal void Compare(LogState log)
+    internal void Prune(LogState log)
     {
-        HashSet<long> there = [.. log.Segments.Select(static segment => segment.Sequence)];
-        foreach ((int Shard, long Sequence) key in _entries.Keys.Where(key => key.Shard == log.Shard && !there.Contains(key.Sequence)).ToArray())
+        HashSet<long> existing = [.. log.Segments.Select(static segment => segment.Sequence)];
+        foreach ((int Shard, long Sequence) key in _entries.Keys.Where(key => key.Shard == log.Shard && !existing.Contains(key.Sequence)).ToArray())
             _entries.Remove(key);
     }
 

@@ -11,7 +11,7 @@ namespace Torc.Server.Services.Backups.Scheduling;
 /// </summary>
 internal sealed class ArchiveGapDetector
 {
-    internal const int PollsPerLook = 30;
+    internal const int PollsPerCheck = 30;
 
     private volatile string _problem = "";
     private string[] _suspects = [];
@@ -28,12 +28,12 @@ internal sealed class ArchiveGapDetector
     {
         if (!policy.Archives)
             (_problem, _suspects, _polls) = ("", [], 0);
-        if (!policy.Archives || ++_polls % PollsPerLook != 0)
+        if (!policy.Archives || ++_polls % PollsPerCheck != 0)
             return;
-        IReadOnlyList<string> there = await folder.NodeFolders();
-        NodeInfo[] absent = [.. view.Map!.Nodes.Where(member => view.IsAlive(member.Id) && !there.Contains(BackupFolder.NameOf(member)))];
-        _problem = absent.FirstOrDefault(member => _suspects.Contains(BackupFolder.NameOf(member))) is { } named
-            ? $"node {named.Id} has written nothing to this destination, so the archive lacks its replicas; set the "
+        IReadOnlyList<string> folders = await folder.NodeFolders();
+        NodeInfo[] absent = [.. view.Map!.Nodes.Where(member => view.IsAlive(member.Id) && !folders.Contains(BackupFolder.NameOf(member)))];
+        _problem = absent.FirstOrDefault(member => _suspects.Contains(BackupFolder.NameOf(member))) is { } missing
+            ? $"node {missing.Id} has written nothing to this destination, so the archive lacks its replicas; set the "
                 + $"same {BackupSettings.Destination.Name} on that node"
             : "";
         _suspects = [.. absent.Select(BackupFolder.NameOf)];

@@ -8,13 +8,13 @@ namespace Torc.Server.Services.Backups.Scheduling;
 /// removes expired ones. Every node runs a scheduler, which delays its actions in proportion to the number of live
 /// members with a lower ID. No election is needed, because duplicate actions are harmless.
 /// </summary>
-internal sealed class BackupScheduler(BackupCatalogReader catalogue, Action<Manifest> ended)
+internal sealed class BackupScheduler(BackupCatalogReader reader, Action<Manifest> onFinished)
 {
     /// <summary>The delay, in polls, for each live member with a lower ID.</summary>
-    private const int PollsBehind = 5;
+    private const int PollsPerRank = 5;
 
-    private BackupEvaluator? _judge;
-    private int _duePolls, _expiredPolls, _pollsSinceLook;
+    private BackupEvaluator? _evaluator;
+    private int _duePolls, _expiredPolls, _pollsSinceCheck;
 
     /// <summary>Returns the number of live members with a lower ID.</summary>
     internal static int RankIn(ClusterView view) => view.Map!.Nodes.Count(member => member.Id < view.Self && view.IsAlive(member.Id));
@@ -22,52 +22,52 @@ internal sealed class BackupScheduler(BackupCatalogReader catalogue, Action<Mani
     /// <summary>
     /// Evaluates the backup in progress, or requests one that is due. Called after each successful poll.
     /// </summary>
-    internal async Task Step(BackupCatalog known, ClusterView view, int pollMs, long nowMs)
+    internal async Task Step(BackupCatalog catalog, ClusterView view, int pollMs, long nowMs)
     {
-        int patience = PollsBehind * RankIn(view);
-        if (known.Orders is [BackupRequest order, ..] && ++_pollsSinceLook > patience)
-            await Look(order, view, pollMs, nowMs);
-        _duePolls = view.ClockIsTrusted && IsBackupDue(known, nowMs) ? _duePolls + 1 : 0;
-        if (_duePolls <= patience)
+        int delayPolls = PollsPerRank * RankIn(view);
+        if (catalog.Requests is [BackupRequest request, ..] && ++_pollsSinceCheck > delayPolls)
+            await Evaluate(request, view, pollMs, nowMs);
+        _duePolls = view.ClockIsTrusted && IsBackupDue(catalog, nowMs) ? _duePolls + 1 : 0;
+        if (_duePolls <= delayPolls)
             return;
         _duePolls = 0;
-        known = await catalogue.Read();
-        if (IsBackupDue(known, nowMs))
-            await catalogue.Order(known, nowMs, isScheduled: true);
+        catalog = await reader.Read();
+        if (IsBackupDue(catalog, nowMs))
+            await reader.RequestBackup(catalog, nowMs, isScheduled: true);
     }
 
     /// <summary>
     /// Removes expired backups. It is separate from <see cref="Step"/>, so that it can free space when a full
     /// destination makes that method's writes fail.
     /// </summary>
-    internal async Task RemoveExpired(BackupCatalog known, ClusterView view, long nowMs)
+    internal async Task RemoveExpired(BackupCatalog catalog, ClusterView view, long nowMs)
     {
-        _expiredPolls = view.ClockIsTrusted && known.Expired(nowMs).Any() ? _expiredPolls + 1 : 0;
-        if (_expiredPolls <= PollsBehind * RankIn(view))
+        _expiredPolls = view.ClockIsTrusted && catalog.Expired(nowMs).Any() ? _expiredPolls + 1 : 0;
+        if (_expiredPolls <= PollsPerRank * RankIn(view))
             return;
-        if ((await catalogue.Read()).Expired(nowMs).Select(static backup => backup.Id).ToArray() is [_, ..] expired)
-            await catalogue.Remove(expired, nowMs);
+        if ((await reader.Read()).Expired(nowMs).Select(static backup => backup.Id).ToArray() is [_, ..] expired)
+            await reader.Remove(expired, nowMs);
     }
 
-    private static bool IsBackupDue(BackupCatalog known, long nowMs) => known.Orders.Count == 0 && known.NextMs <= nowMs;
+    private static bool IsBackupDue(BackupCatalog catalog, long nowMs) => catalog.Requests.Count == 0 && catalog.NextMs <= nowMs;
 
-    private async Task Look(BackupRequest order, ClusterView view, int pollMs, long nowMs)
+    private async Task Evaluate(BackupRequest request, ClusterView view, int pollMs, long nowMs)
     {
-        long passedMs = (long)_pollsSinceLook * pollMs;
-        _pollsSinceLook = 0;
-        if (_judge?.Order.Id != order.Id)
-            (_judge, passedMs) = (new BackupEvaluator(catalogue.Folder, order), 0);
-        if (await _judge.Look(view, passedMs, nowMs) is not { } manifest)
+        long elapsedMs = (long)_pollsSinceCheck * pollMs;
+        _pollsSinceCheck = 0;
+        if (_evaluator?.Request.Id != request.Id)
+            (_evaluator, elapsedMs) = (new BackupEvaluator(reader.Folder, request), 0);
+        if (await _evaluator.Evaluate(view, elapsedMs, nowMs) is not { } manifest)
         {
-            if (order.CutMs is null && _judge.ChooseCutMs(view) is { } cutMs)
-                await catalogue.SetCut(order, cutMs);
+            if (request.CutMs is null && _evaluator.ChooseCutMs(view) is { } cutMs)
+                await reader.SetCut(request, cutMs);
             return;
         }
-        if (!(await catalogue.Read()).Orders.Any(open => open.Id == order.Id))
+        if (!(await reader.Read()).Requests.Any(open => open.Id == request.Id))
             return;
-        await catalogue.Folder.Write(BackupFolder.FileOf(BackupFolder.Backups, order.Id), manifest);
-        await catalogue.Ring();
-        _judge = null;
-        ended(manifest);
+        await reader.Folder.Write(BackupFolder.FileOf(BackupFolder.Backups, request.Id), manifest);
+        await reader.NotifyChanged();
+        _evaluator = null;
+        onFinished(manifest);
     }
 }

@@ -15,9 +15,9 @@ namespace Torc.Server.Services.Backups.Uploads;
 /// <param name="start">The state of the logs at the initial snapshot, when the recording of time marks began.</param>
 /// <param name="startMs">The time of that snapshot.</param>
 internal sealed class Archive(
-    string node, NodeLogs logs, SegmentUploader sender, TurnMarks[] marks, LogState[] start, long startMs)
+    string node, NodeLogs logs, SegmentUploader uploader, TurnMarks[] marks, LogState[] start, long startMs)
 {
-    private readonly List<Look> _looks = [];
+    private readonly List<ShardCapture> _captures = [];
     private LogState[] _sent = start;
     private ArchiveFile? _idle, _replaced;
     private bool _wasCausal;
@@ -32,7 +32,7 @@ internal sealed class Archive(
     /// </summary>
     internal long BaseMs { get; set; }
 
-    internal long QuietMs => (HostClock.MonotonicMicros - _sentMicros) / 1_000;
+    internal long MsSinceUpload => (HostClock.MonotonicMicros - _sentMicros) / 1_000;
 
     /// <summary>Whether time marks were dropped because their buffer was full, which ends this run.</summary>
     internal bool IsOverrun { get; private set; }
@@ -42,7 +42,7 @@ internal sealed class Archive(
     {
         if (_toMs > SentMs)
             await Send(folder);
-        _toMs = sender.LatestMs = await NextMs(sender, logs.Clock, folder.Cancelled);
+        _toMs = uploader.LatestMs = await NextMs(uploader, logs.Clock, folder.Cancelled);
         await Send(folder);
     }
 
@@ -50,16 +50,16 @@ internal sealed class Archive(
     /// Waits until the clock has passed every time used so far, and returns its value. The times must increase, because
     /// they become file names.
     /// </summary>
-    internal static async Task<long> NextMs(SegmentUploader sender, CausalClock clock, CancellationToken cancelled)
+    internal static async Task<long> NextMs(SegmentUploader uploader, CausalClock clock, CancellationToken cancelled)
     {
         const int waitMsMax = 1_000;
         for (long now = clock.Read(); ; now = clock.Read())
         {
-            if (now > sender.LatestMs)
+            if (now > uploader.LatestMs)
                 return now;
-            if (sender.LatestMs - now > waitMsMax)
+            if (uploader.LatestMs - now > waitMsMax)
                 throw new BackupException(
-                    $"this node's clock is behind its archive, which ends at {TimeFormat.Moment(sender.LatestMs)}; "
+                    $"this node's clock is behind its archive, which ends at {TimeFormat.Timestamp(uploader.LatestMs)}; "
                     + "turn the archive off to let backups continue");
             await Task.Delay(1, cancelled);
         }
@@ -67,53 +67,53 @@ internal sealed class Archive(
 
     private async Task Send(BackupFolder folder)
     {
-        while (_looks.Count < logs.Count)
-            _looks.Add(await TakeLook(_looks.Count, folder.Cancelled));
+        while (_captures.Count < logs.Count)
+            _captures.Add(await Capture(_captures.Count, folder.Cancelled));
         if (IsOverrun)
             throw new BackupException("the backup destination has accepted no uploads for too long");
         var shards = new List<ShardArchiveRange>();
-        foreach (Look look in _looks)
-            shards.Add(await Send(folder, look));
-        ArchivedMap[] maps = [.. _looks[0].Maps.Select(static taken => new ArchivedMap(taken.AtMs, NodeLogs.Encode(taken.Map)))];
-        bool isIdle = maps.Length == 0 && _looks.Zip(_sent).All(static both =>
-            both.First.Log.EndOffset == both.Second.EndOffset
-            && both.First.Log.Whole.SequenceEqual(both.Second.Whole));
+        foreach (ShardCapture capture in _captures)
+            shards.Add(await Send(folder, capture));
+        ArchivedMap[] maps = [.. _captures[0].Maps.Select(static taken => new ArchivedMap(taken.AtMs, NodeLogs.Encode(taken.Map)))];
+        bool isIdle = maps.Length == 0 && _captures.Zip(_sent).All(static pair =>
+            pair.First.Log.EndOffset == pair.Second.EndOffset
+            && pair.First.Log.InSync.SequenceEqual(pair.Second.InSync));
 
         // An idle node replaces its last increment with a longer one. The shorter file is deleted one step later, so
         // that a concurrent listing cannot miss both.
-        bool isCausal = _looks.TrueForAll(static look => look.IsCausal);
+        bool isCausal = _captures.TrueForAll(static capture => capture.IsCausal);
         ArchiveFile? shorter = isIdle && isCausal == _wasCausal ? _idle : null;
         var file = new ArchiveFile(shorter?.FromMs ?? SentMs, _toMs);
         var increment = new ArchiveRange(file.FromMs, file.ToMs, maps, shards) { IsCausal = isCausal };
         await folder.Write(file.PathIn(node), increment);
         _wasCausal = isCausal;
-        (_sent, SentMs, _sentMicros, _idle) = ([.. _looks.Select(static look => look.Log)], _toMs, HostClock.MonotonicMicros, isIdle ? file : null);
-        _looks.Clear();
+        (_sent, SentMs, _sentMicros, _idle) = ([.. _captures.Select(static capture => capture.Log)], _toMs, HostClock.MonotonicMicros, isIdle ? file : null);
+        _captures.Clear();
         foreach (LogState log in _sent)
-            logs.Held.HoldFrom(log.Shard, log.EndOffset / logs.SegmentBytes);
-        (ArchiveFile? needless, _replaced) = (_replaced, shorter);
-        if (needless is { } old)
+            logs.Retained.RetainFrom(log.Shard, log.EndOffset / logs.SegmentBytes);
+        (ArchiveFile? obsolete, _replaced) = (_replaced, shorter);
+        if (obsolete is { } old)
             await folder.Delete(old.PathIn(node));
     }
 
-    private async Task<ShardArchiveRange> Send(BackupFolder folder, Look look)
+    private async Task<ShardArchiveRange> Send(BackupFolder folder, ShardCapture capture)
     {
-        (LogState log, LogState before) = (look.Log, _sent[look.Log.Shard]);
+        (LogState log, LogState before) = (capture.Log, _sent[capture.Log.Shard]);
         await logs.WhenWritten(log, folder.Cancelled);
-        foreach (LogExtent segment in logs.Since(before.EndOffset, log).Skip(look.Segments.Count))
+        foreach (LogExtent segment in logs.Since(before.EndOffset, log).Skip(capture.Segments.Count))
         {
-            look.Segments.Add(await sender.SendTail(folder, log.Shard, segment, before.EndOffset - (segment.Sequence * logs.SegmentBytes)));
-            logs.Held.HoldFrom(log.Shard, segment.Sequence);
+            capture.Segments.Add(await uploader.SendTail(folder, log.Shard, segment, before.EndOffset - (segment.Sequence * logs.SegmentBytes)));
+            logs.Retained.RetainFrom(log.Shard, segment.Sequence);
         }
-        ShardSnapshot gained = log.ToCopy(look.Segments) with { Whole = [.. log.Whole.Intersect(before.Whole)] };
-        return new ShardArchiveRange(before.EndOffset, look.Marks, gained);
+        ShardSnapshot appended = log.ToSnapshot(capture.Segments) with { Whole = [.. log.InSync.Intersect(before.InSync)] };
+        return new ShardArchiveRange(before.EndOffset, capture.Marks, appended);
     }
 
-    private async Task<Look> TakeLook(int index, CancellationToken cancelled)
+    private async Task<ShardCapture> Capture(int index, CancellationToken cancelled)
     {
         (IEnumerable<TimeMark> Marks, List<(long, ClusterMap)> Maps) taken = ([], []);
         bool isCausal = false;
-        LogState log = await logs.Look(index, (_, state) =>
+        LogState log = await logs.Capture(index, (_, state) =>
         {
             long end = state.EndOffset;
             taken = marks[index].Take(_toMs, ref end);
@@ -122,12 +122,12 @@ internal sealed class Archive(
             isCausal = state.IsCausalSince(_sent[index]) && marks[index].LastMs <= logs.Clock.Read();
             return state with { EndOffset = end };
         }, cancelled);
-        logs.Held.ThrowIfLost();
-        return new Look(log, TimeMarks.Encode(taken.Marks), taken.Maps, isCausal);
+        logs.Retained.ThrowIfLost();
+        return new ShardCapture(log, TimeMarks.Encode(taken.Marks), taken.Maps, isCausal);
     }
 
     /// <summary>One shard's part of the increment that is being uploaded.</summary>
-    private sealed record Look(LogState Log, byte[] Marks, List<(long AtMs, ClusterMap Map)> Maps, bool IsCausal)
+    private sealed record ShardCapture(LogState Log, byte[] Marks, List<(long AtMs, ClusterMap Map)> Maps, bool IsCausal)
     {
         /// <summary>The segments that have been uploaded so far.</summary>
         internal List<StoredSegment> Segments { get; } = [];

@@ -63,7 +63,7 @@ internal sealed class BackupCut(string backupId, NodeLogs logs)
             states[before.Shard] = await Cut(before, cutMs, folder.Cancelled);
             isCausal &= states[before.Shard].IsCausalSince(before) && !Marks[before.Shard].IsOverrun;
         }
-        logs.Held.ThrowIfLost();
+        logs.Retained.ThrowIfLost();
         return _result = new CutLogs(states, isCausal ? cutMs : null);
     }
 
@@ -74,9 +74,9 @@ internal sealed class BackupCut(string backupId, NodeLogs logs)
         long deadline = HostClock.MonotonicMicros + WaitMicrosMax;
         while (true)
         {
-            BackupRequest? order = await folder.Find<BackupRequest>(BackupFolder.FileOf(BackupFolder.Orders, backupId));
-            if (order is not { CutMs: null } || HostClock.MonotonicMicros > deadline)
-                return order?.CutMs;
+            BackupRequest? request = await folder.Find<BackupRequest>(BackupFolder.FileOf(BackupFolder.Requests, backupId));
+            if (request is not { CutMs: null } || HostClock.MonotonicMicros > deadline)
+                return request?.CutMs;
             await whileWaiting();
             await Task.Delay(PollMs, folder.Cancelled);
         }
@@ -84,7 +84,7 @@ internal sealed class BackupCut(string backupId, NodeLogs logs)
 
     private async Task<LogState> Cut(LogState before, long cutMs, CancellationToken cancelled)
     {
-        LogState log = await logs.Look(before.Shard, (_, now) =>
+        LogState log = await logs.Capture(before.Shard, (_, now) =>
         {
             long end = now.EndOffset;
             List<(long AtMs, ClusterMap Map)> maps = Marks[now.Shard].Take(cutMs - 1, ref end).Maps;
@@ -92,7 +92,7 @@ internal sealed class BackupCut(string backupId, NodeLogs logs)
         }, cancelled);
         return log with
         {
-            Whole = [.. log.Whole.Intersect(before.Whole)],
+            InSync = [.. log.InSync.Intersect(before.InSync)],
             Segments = NodeLogs.Union(logs.Needed(before), logs.Since(before.EndOffset, log)),
         };
     }

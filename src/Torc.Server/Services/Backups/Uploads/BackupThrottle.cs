@@ -18,7 +18,7 @@ internal sealed class BackupThrottle(Func<long> bytesPerSecondMax, Func<bool> is
     private const long CatchUpMicros = 50_000;
 
     private readonly Lock _gate = new();
-    private long _freeMicros;
+    private long _nextFreeMicros;
 
     /// <summary>
     /// Waits as long as the given number of bytes takes at the current rate. A rate change takes effect during the
@@ -34,7 +34,7 @@ internal sealed class BackupThrottle(Func<long> bytesPerSecondMax, Func<bool> is
             long rate = Math.Min(bytesPerSecondMax(), mayYield && isBusy() ? BusyBytesPerSecondAndProcessor * Environment.ProcessorCount : long.MaxValue);
             long step = Math.Min(bytes, rate / StepsPerSecond), now = HostClock.MonotonicMicros, due;
             lock (_gate)
-                due = _freeMicros = Math.Max(_freeMicros, now - CatchUpMicros) + (step * MicrosPerSecond / rate);
+                due = _nextFreeMicros = Math.Max(_nextFreeMicros, now - CatchUpMicros) + (step * MicrosPerSecond / rate);
             await Task.Delay(TimeSpan.FromMicroseconds(Math.Max(0, due - now)), cancelled);
             bytes -= step;
         }

@@ -15,7 +15,7 @@ namespace Torc.Server.Services.Backups.Uploads;
 /// Gives backups access to the logs of a running node. It captures a log's state by briefly taking the shard's lock
 /// between two turns (batches of requests).
 /// </summary>
-internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segmentBytes)
+internal sealed class NodeLogs(NodeHost host, RetainedSegments retained, int segmentBytes)
 {
     private const int PollMs = 5, PollsMax = 6_000, LockWaitMs = 50;
 
@@ -26,7 +26,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
 
     internal int SegmentBytes => segmentBytes;
 
-    internal RetainedSegments Held => held;
+    internal RetainedSegments Retained => retained;
 
     internal CausalClock Clock => host.Parts.Clock;
 
@@ -39,11 +39,11 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
 
     /// <summary>Captures one shard's log, including compacted segments that survive only as hard links.</summary>
     /// <param name="underLock">Runs while the shard is locked, and returns the state to use.</param>
-    internal async Task<LogState> Look(
+    internal async Task<LogState> Capture(
         int index, Func<ShardHost, LogState, LogState>? underLock, CancellationToken cancelled)
     {
         LogState? state = null;
-        await Until(() => (state = TryLook(host.Shards[index], underLock)) is not null, "apply the cluster map",
+        await Until(() => (state = TryCapture(host.Shards[index], underLock)) is not null, "apply the cluster map",
             cancelled);
         return WithLinkedSegments(state!);
     }
@@ -52,11 +52,11 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
     /// Captures all shards at one instant and under one cluster map. Otherwise a transaction could commit between two
     /// captures, and appear in the log of only one of its shards.
     /// </summary>
-    internal async Task<LogState[]> LookAtAll(
+    internal async Task<LogState[]> CaptureAll(
         Func<ShardHost, LogState, LogState> underLock, CancellationToken cancelled)
     {
         var states = new LogState[Count];
-        await Until(() => TryLookAtAll(states, underLock), "end its turn and apply the cluster map", cancelled);
+        await Until(() => TryCaptureAll(states, underLock), "end its turn and apply the cluster map", cancelled);
         return Array.ConvertAll(states, WithLinkedSegments);
     }
 
@@ -106,30 +106,30 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
     /// </summary>
     internal static LogExtent[] Union(LogExtent[] first, LogExtent[] second) =>
     [
-        .. first.Concat(second).GroupBy(static segment => segment.Sequence).OrderBy(static same => same.Key)
-            .Select(static same => same.MaxBy(static segment => segment.UsedBytes) with { IsReplaced = false }),
+        .. first.Concat(second).GroupBy(static segment => segment.Sequence).OrderBy(static versions => versions.Key)
+            .Select(static versions => versions.MaxBy(static segment => segment.UsedBytes) with { IsReplaced = false }),
     ];
 
-    private static async Task Until(Func<bool> isSo, string what, CancellationToken cancelled)
+    private static async Task Until(Func<bool> condition, string action, CancellationToken cancelled)
     {
-        for (int polls = 0; !isSo(); polls++)
+        for (int polls = 0; !condition(); polls++)
         {
             if (polls == PollsMax)
-                throw new BackupException($"timed out waiting for a shard to {what}");
+                throw new BackupException($"timed out waiting for a shard to {action}");
             await Task.Delay(PollMs, cancelled);
         }
     }
 
     private LogState WithLinkedSegments(LogState state)
     {
-        IEnumerable<LogExtent> all = state.Segments.UnionBy(held.Linked(state.Shard), static one => one.Sequence);
-        return state with { Segments = [.. all.OrderBy(static one => one.Sequence)] };
+        IEnumerable<LogExtent> all = state.Segments.UnionBy(retained.Linked(state.Shard), static segment => segment.Sequence);
+        return state with { Segments = [.. all.OrderBy(static segment => segment.Sequence)] };
     }
 
     /// <summary>
     /// Gives up if a shard is in a long turn, because the shards that are already locked cannot serve requests.
     /// </summary>
-    private bool TryLookAtAll(LogState[] states, Func<ShardHost, LogState, LogState> underLock)
+    private bool TryCaptureAll(LogState[] states, Func<ShardHost, LogState, LogState> underLock)
     {
         int locked = 0;
         try
@@ -137,7 +137,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
             while (locked < Count && host.Shards[locked].Gate.TryEnter(LockWaitMs))
             {
                 ShardHost shard = host.Shards[locked++];
-                if (TryLook(shard, underLock) is not { } state)
+                if (TryCapture(shard, underLock) is not { } state)
                     return false;
                 states[shard.Index] = state;
             }
@@ -153,17 +153,17 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
     /// <summary>
     /// Captures a shard's log, or returns null if the shard has not applied the node's current cluster map.
     /// </summary>
-    private LogState? TryLook(ShardHost shard, Func<ShardHost, LogState, LogState>? underLock)
+    private LogState? TryCapture(ShardHost shard, Func<ShardHost, LogState, LogState>? underLock)
     {
         lock (shard.Gate)
         {
             ClusterView view = host.View;
             if (view.Map is not { } map || host.Parts.Node.Shards[shard.Index].MapEpoch != map.Epoch)
                 return null;
-            int[] whole = [.. Enumerable.Range(0, map.PartitionCount).Where(partition =>
-                partition % Count == shard.Index && shard.CompletePartitions[partition]
+            int[] inSync = [.. Enumerable.Range(0, map.PartitionCount).Where(partition =>
+                partition % Count == shard.Index && shard.InSyncPartitions[partition]
                 && map.IsReplica(partition, view.Self))];
-            var state = new LogState(shard.Index, shard.Store.AppendedOffset, shard.Store.ListSegments(), whole, map)
+            var state = new LogState(shard.Index, shard.Store.AppendedOffset, shard.Store.ListSegments(), inSync, map)
             {
                 HintsSettledMs = HintsSettledMs(shard.Index),
                 ClockBreaks = Clock.Breaks,

@@ -21,17 +21,17 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
 {
     private readonly Lock _gate = new();
     private readonly Log[] _logs = [.. shardPaths.Select(path => new Log(path, Path.Combine(folder, Path.GetFileName(path))))];
-    private volatile string _lostFor = "";
+    private volatile string _lossReason = "";
     private long _bytes;
 
     internal long Bytes => Interlocked.Read(ref _bytes);
 
-    internal bool IsLost => _lostFor.Length > 0;
+    internal bool IsLost => _lossReason.Length > 0;
 
     /// <summary>
     /// Whether the links use more than half of their limit, so that uploads should not slow down for clients.
     /// </summary>
-    internal bool IsPressing => Bytes > 0 && 2 * Bytes > bytesMax(Bytes);
+    internal bool IsUnderPressure => Bytes > 0 && 2 * Bytes > bytesMax(Bytes);
 
     /// <summary>Deletes the links that were left before a restart.</summary>
     internal static void RemoveAll(string folder)
@@ -52,7 +52,7 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
             Log log = _logs[shard];
             long sequence = SequenceOf(name);
             log.Names.Remove(sequence);
-            if (IsLost || !log.Wants(sequence))
+            if (IsLost || !log.Needs(sequence))
                 return true;
             try
             {
@@ -60,19 +60,19 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
             }
             catch (Exception error) when (error is IOException or UnauthorizedAccessException or DiskFailedException)
             {
-                Lose(error.Message);
+                DropAll(error.Message);
             }
             return IsLost;
         }
     }
 
     /// <summary>Retains the segments from this sequence number on, for the archive.</summary>
-    internal void HoldFrom(int shard, long sequence) => Change(shard, log => log.From = sequence);
+    internal void RetainFrom(int shard, long sequence) => Change(shard, log => log.From = sequence);
 
     /// <summary>
     /// Retains the given segments for a snapshot. Null retains all, until the snapshot knows which it needs.
     /// </summary>
-    internal void Hold(int shard, IEnumerable<long>? sequences) => Change(shard, log => log.Snapshot = sequences?.ToHashSet());
+    internal void Retain(int shard, IEnumerable<long>? sequences) => Change(shard, log => log.Snapshot = sequences?.ToHashSet());
 
     internal void Release(int shard, long sequence) => Change(shard, log => log.Snapshot?.Remove(sequence));
 
@@ -101,16 +101,16 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
     /// Drops the links if they exceed the limit. Call it periodically, because the disk can fill up or the limit can be
     /// lowered.
     /// </summary>
-    internal void Look()
+    internal void EnforceLimit()
     {
         lock (_gate)
-            LoseIfOver(Bytes);
+            DropIfOverLimit(Bytes);
     }
 
     internal void ThrowIfLost()
     {
         if (IsLost)
-            throw new BackupException($"segments were removed before they were uploaded: {_lostFor}");
+            throw new BackupException($"segments were removed before they were uploaded: {_lossReason}");
     }
 
     /// <summary>Releases all segments, and clears the lost state.</summary>
@@ -118,7 +118,7 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
     {
         lock (_gate)
         {
-            Lose("");
+            DropAll("");
             foreach (Log log in _logs)
                 (log.From, log.Snapshot) = (long.MaxValue, []);
         }
@@ -138,7 +138,7 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
 
     private void Link(Log log, long sequence, string name, int usedBytes)
     {
-        if (LoseIfOver(Bytes + segmentBytes))
+        if (DropIfOverLimit(Bytes + segmentBytes))
             return;
         string link = Path.Combine(Directory.CreateDirectory(log.LinkPath).FullName, name);
         if (Libc.Link(Path.Combine(log.Path, name), link) != 0)
@@ -147,17 +147,17 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
         Interlocked.Add(ref _bytes, segmentBytes);
     }
 
-    private bool LoseIfOver(long bytes)
+    private bool DropIfOverLimit(long bytes)
     {
-        if (bytes > 0 && bytesMax(Bytes) is long most && bytes > most)
-            Lose($"keeping them would need more than {most} bytes (the smaller of {BackupSettings.HeldBytesMax.Name} "
+        if (bytes > 0 && bytesMax(Bytes) is long limit && bytes > limit)
+            DropAll($"keeping them would need more than {limit} bytes (the smaller of {BackupSettings.HeldBytesMax.Name} "
                 + "and half of the free disk space)");
         return IsLost;
     }
 
-    private void Lose(string why)
+    private void DropAll(string why)
     {
-        _lostFor = why;
+        _lossReason = why;
         foreach (Log log in _logs)
             Unlink(log, static _ => true);
     }
@@ -168,13 +168,13 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
         {
             Log log = _logs[shard];
             change(log);
-            Unlink(log, sequence => !log.Wants(sequence));
+            Unlink(log, sequence => !log.Needs(sequence));
         }
     }
 
-    private void Unlink(Log log, Func<long, bool> goes)
+    private void Unlink(Log log, Func<long, bool> shouldRemove)
     {
-        foreach (long sequence in log.Links.Keys.Where(goes).ToArray())
+        foreach (long sequence in log.Links.Keys.Where(shouldRemove).ToArray())
         {
             log.Links.Remove(sequence, out (string Path, int) link);
             Interlocked.Add(ref _bytes, -segmentBytes);
@@ -193,6 +193,6 @@ internal sealed class RetainedSegments(IReadOnlyList<string> shardPaths, string 
         /// <summary>Paths in the log's directory, as last listed.</summary>
         internal Dictionary<long, string> Names { get; } = [];
 
-        internal bool Wants(long sequence) => sequence >= From || Snapshot is null || Snapshot.Contains(sequence);
+        internal bool Needs(long sequence) => sequence >= From || Snapshot is null || Snapshot.Contains(sequence);
     }
 }

@@ -9,7 +9,7 @@ namespace Torc.Server.Services.Backups.Uploads;
 /// Reads log segments back from the destination as a restore does, and verifies every record. It keeps a buffer for one
 /// piece (an uploaded range of a segment) until it is disposed.
 /// </summary>
-internal sealed class SegmentCheck(BackupFolder folder, KeyRing keys, BackupThrottle pace) : IDisposable
+internal sealed class SegmentCheck(BackupFolder folder, KeyRing keys, BackupThrottle throttle) : IDisposable
 {
     private readonly MemoryStream _piece = new();
 
@@ -32,7 +32,7 @@ internal sealed class SegmentCheck(BackupFolder folder, KeyRing keys, BackupThro
         var verifier = new SegmentVerifier(segment.Sequence, segment.Bytes);
         int done = 0;
         await folder.CopySegment(
-            node, segment, Verify, _piece, bytes => pace.Take(bytes, mayYield: true, folder.Cancelled));
+            node, segment, Verify, _piece, bytes => throttle.Take(bytes, mayYield: true, folder.Cancelled));
         return canRead && verifier.Damage is int offset ? $"{name.Name} is damaged at offset {offset}" : null;
 
         ValueTask Verify(Memory<byte> part)

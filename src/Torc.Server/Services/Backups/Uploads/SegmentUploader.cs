@@ -11,7 +11,7 @@ namespace Torc.Server.Services.Backups.Uploads;
 /// Not thread-safe.
 /// </summary>
 /// <param name="node">The node's folder.</param>
-internal sealed class SegmentUploader(string node, RetainedSegments held, UploadLedger ledger, BackupThrottle pace)
+internal sealed class SegmentUploader(string node, RetainedSegments retained, UploadLedger ledger, BackupThrottle throttle)
 {
     private const int PieceBytesMax = 4 << 20;
 
@@ -43,7 +43,7 @@ internal sealed class SegmentUploader(string node, RetainedSegments held, Upload
     {
         LedgerEntry entry = ledger.Of(shard, segment.Sequence);
         if (entry.Pieces.Count > PiecesMax + (segment.UsedBytes / PieceBytesMax))
-            entry.CutAt(entry.Pieces.FindIndex(static piece => piece.Bytes < PieceBytesMax));
+            entry.TruncateAt(entry.Pieces.FindIndex(static piece => piece.Bytes < PieceBytesMax));
         return Send(folder, entry, segment, from: 0, mayYield: true);
     }
 
@@ -52,7 +52,7 @@ internal sealed class SegmentUploader(string node, RetainedSegments held, Upload
         Send(folder, ledger.Of(shard, segment.Sequence), segment, from, mayYield: false);
 
     /// <summary>Releases the buffer, and saves the ledger.</summary>
-    internal void Rest()
+    internal void EndUpload()
     {
         _buffer = [];
         Save();
@@ -60,22 +60,22 @@ internal sealed class SegmentUploader(string node, RetainedSegments held, Upload
 
     private async Task<StoredSegment> Send(BackupFolder folder, LedgerEntry entry, LogExtent segment, long from, bool mayYield)
     {
-        (string name, SafeFileHandle file) = held.Open(entry.Shard, segment.Sequence);
+        (string name, SafeFileHandle file) = retained.Open(entry.Shard, segment.Sequence);
         using (file)
         {
-            if (!entry.IsOfThisLog)
-                await Compare(entry, file, segment, folder.Cancelled);
+            if (!entry.MatchesFile)
+                await ValidateEntry(entry, file, segment, folder.Cancelled);
             while (entry.SentBytes < segment.UsedBytes)
             {
                 int bytes = Math.Min(PieceBytesMax, segment.UsedBytes - entry.SentBytes);
                 ArraySegment<byte> content = Read(file, entry.SentBytes, bytes);
                 var piece = new SegmentChunk($"{ArchiveFile.Digits(LatestMs)}-{ChecksummedJson.Checksum(content)}", entry.SentBytes, bytes);
-                await folder.Place.Write(folder.PathOf($"{BackupFolder.PiecesOf(node)}/{piece.Name}"), content, folder.Cancelled);
+                await folder.Destination.Write(folder.PathOf($"{BackupFolder.PiecesOf(node)}/{piece.Name}"), content, folder.Cancelled);
                 entry.Pieces.Add(piece);
                 Interlocked.Add(ref _sentBytes, bytes);
                 if (HostClock.MonotonicMicros - _savedMicros > SaveIntervalMicros)
                     Save();
-                await pace.Take(bytes, mayYield, folder.Cancelled);
+                await throttle.Take(bytes, mayYield, folder.Cancelled);
             }
         }
         return new StoredSegment(name, segment.Sequence, segment.UsedBytes,
@@ -86,16 +86,16 @@ internal sealed class SegmentUploader(string node, RetainedSegments held, Upload
     /// Drops the ledger's pieces if they do not match the segment file. Checking the last piece is enough, because each
     /// record's checksum covers the identity of its log and its offset.
     /// </summary>
-    private async Task Compare(LedgerEntry entry, SafeFileHandle file, LogExtent segment, CancellationToken cancelled)
+    private async Task ValidateEntry(LedgerEntry entry, SafeFileHandle file, LogExtent segment, CancellationToken cancelled)
     {
-        entry.CutAt(entry.Pieces.FindIndex(piece => piece.End > segment.UsedBytes));
+        entry.TruncateAt(entry.Pieces.FindIndex(piece => piece.End > segment.UsedBytes));
         if (entry.Pieces is [.., SegmentChunk last])
         {
-            await pace.Take(last.Bytes, mayYield: true, cancelled);
+            await throttle.Take(last.Bytes, mayYield: true, cancelled);
             if (!last.Name.EndsWith(ChecksummedJson.Checksum(Read(file, last.Offset, last.Bytes)), StringComparison.Ordinal))
-                entry.CutAt(0);
+                entry.TruncateAt(0);
         }
-        entry.IsOfThisLog = true;
+        entry.MatchesFile = true;
     }
 
     private ArraySegment<byte> Read(SafeFileHandle file, int offset, int bytes)
@@ -107,7 +107,7 @@ internal sealed class SegmentUploader(string node, RetainedSegments held, Upload
             int read = RandomAccess.Read(file, _buffer.AsSpan(done, bytes - done), offset + done);
             done += read > 0 ? read : throw new BackupException("a segment file is shorter than its records");
         }
-        held.ThrowIfLost();
+        retained.ThrowIfLost();
         return new ArraySegment<byte>(_buffer, 0, bytes);
     }
 

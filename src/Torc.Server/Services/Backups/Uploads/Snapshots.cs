@@ -15,7 +15,7 @@ internal sealed record SnapshotProgress(long Bytes, long DoneBytes, long SentByt
 /// the list of each log's segments between two batches of requests. <see cref="RetainedSegments"/> keeps the segments
 /// until they are uploaded, so neither writes nor compaction have to wait. Not thread-safe.
 /// </summary>
-internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledger, BackupThrottle pace, KeyRing keys, Func<int> archiveIntervalMs)
+internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledger, BackupThrottle throttle, KeyRing keys, Func<int> archiveIntervalMs)
 {
     private readonly TurnMarks[] _archiveMarks = new TurnMarks[logs.Count];
     private volatile Archive? _archive;
@@ -23,7 +23,7 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
 
     internal string Node { get; } = BackupFolder.NameOf(self);
 
-    internal SegmentUploader Sender { get; } = new(BackupFolder.NameOf(self), logs.Held, ledger, pace);
+    internal SegmentUploader Uploader { get; } = new(BackupFolder.NameOf(self), logs.Retained, ledger, throttle);
 
     /// <summary>The running archive, or null if the node is not archiving.</summary>
     internal Archive? Archive => _archive;
@@ -32,14 +32,14 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
 
     /// <summary>Uploads an archive increment if one is due.</summary>
     internal Task KeepArchiving(BackupFolder folder) =>
-        Archive is { } archive && archive.QuietMs >= archiveIntervalMs()
+        Archive is { } archive && archive.MsSinceUpload >= archiveIntervalMs()
         ? archive.CatchUp(folder) : Task.CompletedTask;
 
     internal void EndArchive()
     {
         _archive = null;
         logs.StopMarks(_archiveMarks);
-        logs.Held.Reset();
+        logs.Retained.Reset();
     }
 
     /// <summary>
@@ -47,43 +47,43 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
     /// archive can be replayed.
     /// </summary>
     /// <param name="archives">Whether to start an archive from this snapshot, if none is running.</param>
-    /// <param name="doubtedMs">
+    /// <param name="verifyCutoffMs">
     /// Segments that have not been verified since this time are read back. Null skips verification.
     /// </param>
     /// <param name="cut">
     /// Set for a backup, whose logs are cut at a cluster-wide time instead of the base's time.
     /// </param>
-    internal async Task<NodeSnapshot> Take(BackupFolder folder, bool archives, long? doubtedMs, BackupCut? cut = null)
+    internal async Task<NodeSnapshot> Take(BackupFolder folder, bool archives, long? verifyCutoffMs, BackupCut? cut = null)
     {
         _progress = new SnapshotProgress(0, 0, 0, "");
         await Prepare(folder, archives);
-        using SegmentCheck? check = doubtedMs is null ? null : new SegmentCheck(folder, keys, pace);
+        using SegmentCheck? check = verifyCutoffMs is null ? null : new SegmentCheck(folder, keys, throttle);
         try
         {
-            (LogState[] states, long takenMs, CutLogs part) = await LookAndCut(folder, archives, cut);
-            LogState[] both = [.. states.Zip(part.States, Union)];
-            foreach (LogState state in both)
-                logs.Held.Hold(state.Shard, state.Segments.Select(static segment => segment.Sequence));
-            long bytes = both.SelectMany(logs.Needed).Sum(static segment => (long)segment.UsedBytes);
+            (LogState[] states, long takenMs, CutLogs cutLogs) = await CaptureAndCut(folder, archives, cut);
+            LogState[] merged = [.. states.Zip(cutLogs.States, Union)];
+            foreach (LogState state in merged)
+                logs.Retained.Retain(state.Shard, state.Segments.Select(static segment => segment.Sequence));
+            long bytes = merged.SelectMany(logs.Needed).Sum(static segment => (long)segment.UsedBytes);
             _progress = _progress with { Bytes = bytes };
-            long verifiedSinceMs = Math.Max(doubtedMs ?? 0, takenMs - BackupCatalog.VerifiedLifeMs);
+            long verifiedSinceMs = Math.Max(verifyCutoffMs ?? 0, takenMs - BackupCatalog.ReverifyAfterMs);
             var sent = new List<SentLog>();
-            foreach (LogState state in both)
+            foreach (LogState state in merged)
                 sent.Add(await Send(folder, state, check, verifiedSinceMs));
             if (Archive is { } archive)
             {
                 await folder.Write(new ArchiveFile(takenMs, takenMs).PathIn(Node), Describe(states, sent, takenMs));
                 archive.BaseMs = takenMs;
             }
-            return Describe(part.States, sent, takenMs) with { CutMs = part.CutMs };
+            return Describe(cutLogs.States, sent, takenMs) with { CutMs = cutLogs.CutMs };
         }
         finally
         {
             for (int shard = 0; shard < logs.Count; shard++)
-                logs.Held.Hold(shard, []);
+                logs.Retained.Retain(shard, []);
             if (Archive is null)
                 EndArchive();
-            Sender.Rest();
+            Uploader.EndUpload();
         }
     }
 
@@ -98,17 +98,17 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
         if (Archive is { } archive)
             await archive.CatchUp(folder);
         else if (archives)
-            Sender.LatestMs = Math.Max(Sender.LatestMs, (await ArchiveIndex.Read(folder, Node)).LatestMs);
+            Uploader.LatestMs = Math.Max(Uploader.LatestMs, (await ArchiveIndex.Read(folder, Node)).LatestMs);
         else
-            Sender.LatestMs = 0;
+            Uploader.LatestMs = 0;
     }
 
-    private async Task<(LogState[] States, long TakenMs, CutLogs Part)> LookAndCut(
+    private async Task<(LogState[] States, long TakenMs, CutLogs Part)> CaptureAndCut(
         BackupFolder folder, bool archives, BackupCut? cut)
     {
         try
         {
-            (LogState[] states, long takenMs) = await Look(archives, cut, folder.Cancelled);
+            (LogState[] states, long takenMs) = await Capture(archives, cut, folder.Cancelled);
             return cut is null || states[0].Map.Level < ClusterLevel.CausalCuts
                 ? (states, takenMs, new CutLogs(states, CutMs: null))
                 : (states, takenMs, await cut.Take(folder, states, () => KeepArchiving(folder)));
@@ -121,15 +121,15 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
     }
 
     /// <summary>Captures all shards under one cluster map, and leaves all segments retained.</summary>
-    private async Task<(LogState[] States, long TakenMs)> Look(
+    private async Task<(LogState[] States, long TakenMs)> Capture(
         bool archives, BackupCut? cut, CancellationToken cancelled)
     {
-        bool begins = archives && Archive is null;
+        bool startsArchive = archives && Archive is null;
         for (int index = 0; index < logs.Count; index++)
-            logs.Held.Hold(index, null);
-        LogState[] states = await logs.LookAtAll((shard, found) =>
+            logs.Retained.Retain(index, null);
+        LogState[] states = await logs.CaptureAll((shard, found) =>
         {
-            if (begins)
+            if (startsArchive)
                 NodeLogs.StartMarks(shard, found, _archiveMarks);
             if (cut is not null)
                 NodeLogs.StartMarks(shard, found, cut.Marks);
@@ -137,13 +137,13 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
         }, cancelled);
         foreach (LogState state in states)
         {
-            if (begins)
-                logs.Held.HoldFrom(state.Shard, state.EndOffset / logs.SegmentBytes);
-            ledger.Compare(state);
+            if (startsArchive)
+                logs.Retained.RetainFrom(state.Shard, state.EndOffset / logs.SegmentBytes);
+            ledger.Prune(state);
         }
-        long takenMs = Sender.LatestMs = await Archive.NextMs(Sender, logs.Clock, cancelled);
-        if (begins)
-            _archive = new Archive(Node, logs, Sender, _archiveMarks, states, takenMs);
+        long takenMs = Uploader.LatestMs = await Archive.NextMs(Uploader, logs.Clock, cancelled);
+        if (startsArchive)
+            _archive = new Archive(Node, logs, Uploader, _archiveMarks, states, takenMs);
         return (states, takenMs);
     }
 
@@ -157,7 +157,7 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
     {
         IEnumerable<ShardSnapshot> shards = states.Zip(sent, (state, log) =>
         {
-            ShardSnapshot shard = state.ToCopy([.. logs.Needed(state).Select(log.PrefixOf)]);
+            ShardSnapshot shard = state.ToSnapshot([.. logs.Needed(state).Select(log.PrefixOf)]);
             return log.IsDamaged ? shard.AsDamaged() : shard;
         });
         return new NodeSnapshot(Node, self.Id, takenMs, logs.SegmentBytes, NodeLogs.Encode(states[0].Map), [.. shards]);
@@ -167,17 +167,17 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
     /// Uploads and verifies one shard's log. A damaged segment marks the whole shard as damaged, because the partitions
     /// of the lost records are unknown.
     /// </summary>
-    private async Task<SentLog> Send(BackupFolder folder, LogState state, SegmentCheck? check, long doubtedMs)
+    private async Task<SentLog> Send(BackupFolder folder, LogState state, SegmentCheck? check, long verifyCutoffMs)
     {
         await logs.WhenWritten(state, folder.Cancelled);
         var segments = new List<StoredSegment>();
         bool isDamaged = false;
         foreach (LogExtent extent in logs.Needed(state))
         {
-            long sentBefore = Sender.SentBytes;
-            StoredSegment segment = await Sender.Send(folder, state.Shard, extent);
+            long sentBefore = Uploader.SentBytes;
+            StoredSegment segment = await Uploader.Send(folder, state.Shard, extent);
             LedgerEntry entry = ledger.Of(state.Shard, extent.Sequence);
-            if (check is not null && (entry.VerifiedBytes < segment.Bytes || entry.VerifiedMs <= doubtedMs))
+            if (check is not null && (entry.VerifiedBytes < segment.Bytes || entry.VerifiedMs <= verifyCutoffMs))
             {
                 (segment, string? damage) = await Verify(folder, check, entry, extent, segment);
                 isDamaged |= damage is not null;
@@ -185,8 +185,8 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
                     _progress = _progress with { Damage = $"shard {state.Shard}: {damage}" };
             }
             segments.Add(segment);
-            logs.Held.Release(state.Shard, extent.Sequence);
-            _progress = _progress with { DoneBytes = _progress.DoneBytes + segment.Bytes, SentBytes = _progress.SentBytes + Sender.SentBytes - sentBefore };
+            logs.Retained.Release(state.Shard, extent.Sequence);
+            _progress = _progress with { DoneBytes = _progress.DoneBytes + segment.Bytes, SentBytes = _progress.SentBytes + Uploader.SentBytes - sentBefore };
             await KeepArchiving(folder);
         }
         return new SentLog(segments.ToDictionary(static segment => segment.Sequence), isDamaged);
@@ -203,8 +203,8 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
         }
         catch (CorruptFileException)
         {
-            entry.CutAt(0);
-            segment = await Sender.Send(folder, entry.Shard, extent);
+            entry.TruncateAt(0);
+            segment = await Uploader.Send(folder, entry.Shard, extent);
             damage = await check.FindDamage(Node, segment);
         }
         (entry.VerifiedBytes, entry.VerifiedMs) = (damage is null ? segment.Bytes : 0, HostClock.Now.WallMs);

@@ -12,7 +12,7 @@ namespace Torc.Server.Services.Backups.Uploads;
 /// </summary>
 internal sealed class TurnMarks(ClusterMap map) : ITurnObserver
 {
-    private const int ListMarks = 4_096;
+    private const int MarksPerList = 4_096;
 
     /// <summary>Limits the marks to 64 MiB, which is enough for over an hour on a shard that is never idle.</summary>
     private const int ListsMax = 1_024;
@@ -27,14 +27,14 @@ internal sealed class TurnMarks(ClusterMap map) : ITurnObserver
     /// <summary>The time of the newest mark.</summary>
     internal long LastMs { get; private set; }
 
-    public void Note(long timeMs, long before, long after, ClusterMap? now)
+    public void OnTurn(long timeMs, long before, long after, ClusterMap? now)
     {
         if (now is not null && now != _map && !IsOverrun)
             _maps.Add((timeMs, _map = now));
         if (timeMs <= LastMs || before == after)
             return;
         LastMs = timeMs;
-        if (_lists.Count == 0 || _lists[^1].Count == ListMarks)
+        if (_lists.Count == 0 || _lists[^1].Count == MarksPerList)
         {
             if (IsOverrun |= _lists.Count == ListsMax)
                 return;
@@ -60,7 +60,7 @@ internal sealed class TurnMarks(ClusterMap map) : ITurnObserver
         }
         later.Reverse();
         (IEnumerable<TimeMark> Marks, List<(long, ClusterMap)> Maps) taken = (_lists.SelectMany(static list => list), _maps);
-        _lists = [.. later.Chunk(ListMarks).Select(static marks => marks.ToList())];
+        _lists = [.. later.Chunk(MarksPerList).Select(static marks => marks.ToList())];
         _maps = [];
         return taken;
     }

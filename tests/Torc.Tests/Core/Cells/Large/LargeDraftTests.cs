@@ -37,21 +37,21 @@ public sealed class LargeDraftTests
                     continue;
                 }
                 draft.View(Stamp, out _);
-                row.Whole.SequenceEqual(Encode(model)).ShouldBeTrue($"the draft of round {round}");
-                draft.Take(Change(row, model, random));
+                row.Flattened.SequenceEqual(Encode(model)).ShouldBeTrue($"the draft of round {round}");
+                draft.AddEdit(Change(row, model, random));
             }
             using var patch = new ByteWriter();
             draft.WritePatch(patch);
 
             draft.End();
-            row.Whole.SequenceEqual(before).ShouldBeTrue($"the undo of round {round}");
+            row.Flattened.SequenceEqual(before).ShouldBeTrue($"the undo of round {round}");
             row.Apply(row.Patch(Stamp, 0, patch.Written).Difference);
-            row.Whole.SequenceEqual(Encode(model)).ShouldBeTrue($"the patch of round {round}");
+            row.Flattened.SequenceEqual(Encode(model)).ShouldBeTrue($"the patch of round {round}");
         }
     }
 
     [Fact]
-    public void A_queue_run_keeps_the_expiry_time_and_leaves_the_last_element()
+    public void Consecutive_pops_in_a_draft_keep_the_expiry_time_and_stop_before_the_last_element()
     {
         const long DeadlineMs = 5_000;
         RowView.TryDecode(Stamp, Encode([[1], [2], [3]], DeadlineMs), out RowView first).ShouldBeTrue();
@@ -65,7 +65,7 @@ public sealed class LargeDraftTests
         run.TryPop(out _).ShouldBeFalse();
 
         draft.View(Stamp, out _);
-        row.Whole.ToArray().ShouldBe(Encode([[3]], DeadlineMs));
+        row.Flattened.ToArray().ShouldBe(Encode([[3]], DeadlineMs));
     }
 
     [Fact]

@@ -10,7 +10,7 @@ namespace Torc.Tests.Core.Cells.Streams;
 /// <summary>Applies random changes to packed streams, and compares them with a plain list as the model.</summary>
 public sealed class StreamEditTests
 {
-    private sealed record Twin(StreamId Id, string Fields);
+    private sealed record ModelEntry(StreamId Id, string Fields);
 
     private static readonly string[] Names = ["a", "b", "temperature", ""];
 
@@ -18,27 +18,27 @@ public sealed class StreamEditTests
     [InlineData(1, 4)]
     [InlineData(2, 40)]
     [InlineData(3, 3_000)]
-    public void What_is_packed_is_what_a_plain_list_holds(int seed, int valueBytesMax)
+    public void A_packed_stream_matches_the_model(int seed, int valueBytesMax)
     {
         var random = new SeededRandom((ulong)seed);
         for (int round = 0; round < 12; round++)
         {
             byte[] packed = [];
-            var twins = new List<Twin>();
+            var model = new List<ModelEntry>();
             long added = 0;
             for (int change = 0; change < 150; change++)
             {
-                packed = Change(packed, twins, random, valueBytesMax, ref added);
+                packed = Change(packed, model, random, valueBytesMax, ref added);
                 var stream = new StreamView(packed);
                 string where = $"round {round}, change {change}";
-                stream.Count.ShouldBe(twins.Count, where);
+                stream.Count.ShouldBe(model.Count, where);
                 stream.Added.ShouldBe(added, where);
-                stream.FirstId.ShouldBe(twins.Count == 0 ? StreamId.Zero : twins[0].Id, where);
-                StreamId from = Near(twins, random), to = Near(twins, random);
-                Read(stream.Entries(from, to)).ShouldBe(twins.Where(twin => twin.Id >= from && twin.Id <= to), where);
-                Read(stream.Backwards(from, to)).ShouldBe(twins.Where(twin => twin.Id >= from && twin.Id <= to).Reverse(), where);
-                stream.HasAfter(from).ShouldBe(twins.Exists(twin => twin.Id > from), where);
-                new StreamFinder(stream).TryFind(from, out _).ShouldBe(twins.Exists(twin => twin.Id == from), where);
+                stream.FirstId.ShouldBe(model.Count == 0 ? StreamId.Zero : model[0].Id, where);
+                StreamId from = RandomNearbyId(model, random), to = RandomNearbyId(model, random);
+                Read(stream.Entries(from, to)).ShouldBe(model.Where(entry => entry.Id >= from && entry.Id <= to), where);
+                Read(stream.Backwards(from, to)).ShouldBe(model.Where(entry => entry.Id >= from && entry.Id <= to).Reverse(), where);
+                stream.HasAfter(from).ShouldBe(model.Exists(entry => entry.Id > from), where);
+                new StreamFinder(stream).TryFind(from, out _).ShouldBe(model.Exists(entry => entry.Id == from), where);
             }
         }
     }
@@ -59,7 +59,7 @@ public sealed class StreamEditTests
             + "0100" + "00" + "020177" + "00");
 
         using StreamGroup group = StreamGroup.Create(new StreamId(300, 1), 1);
-        group.Give(new StreamId(300, 1), group.AddConsumer("c"u8, 5), 6, 1);
+        group.Assign(new StreamId(300, 1), group.AddConsumer("c"u8, 5), 6, 1);
         var edit = new StreamEdit(new StreamView([]));
         edit.SetGroup("g"u8, group);
         Convert.ToHexString(Pack(edit, [])).ShouldBe(
@@ -68,7 +68,7 @@ public sealed class StreamEditTests
     }
 
     [Fact]
-    public void Entries_share_the_names_of_their_block_and_a_rough_cut_takes_whole_blocks()
+    public void Entries_of_a_block_share_field_names_and_approximate_trimming_removes_whole_blocks()
     {
         byte[] packed = [];
         for (uint i = 1; i <= 250; i++)
@@ -87,7 +87,7 @@ public sealed class StreamEditTests
     }
 
     [Fact]
-    public void An_entry_that_is_cut_at_once_leaves_an_empty_stream_that_knows_its_last_id()
+    public void Adding_and_trimming_in_one_edit_leaves_an_empty_stream_with_the_new_last_ID()
     {
         NewStreamFields fields = FieldsOf(("a", "1"));
         byte[] packed = Add([], new StreamId(1, 1), ("a", "1"));
@@ -105,7 +105,7 @@ public sealed class StreamEditTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void Bytes_that_are_no_stream_are_an_error(int seed)
+    public void Corrupt_streams_fail_safely(int seed)
     {
         var random = new SeededRandom((ulong)seed);
         byte[] packed = [];
@@ -113,25 +113,25 @@ public sealed class StreamEditTests
             packed = Add(packed, new StreamId(i, i), (Names[i % 3], "value"));
         using StreamGroup group = StreamGroup.Create(new StreamId(3, 3), 3);
         for (uint i = 1; i <= 3; i++)
-            group.Give(new StreamId(i, i), group.AddConsumer(Encoding.ASCII.GetBytes($"consumer {i}"), 1), 2, 3);
+            group.Assign(new StreamId(i, i), group.AddConsumer(Encoding.ASCII.GetBytes($"consumer {i}"), 1), 2, 3);
         var edit = new StreamEdit(new StreamView(packed));
         edit.SetGroup("group"u8, group);
         packed = Pack(edit, packed);
 
-        UseAll(packed).ShouldBeTrue();
+        TryExercise(packed).ShouldBeTrue();
         for (int length = 1; length < packed.Length; length++)
-            UseAll(packed[..length]).ShouldBeFalse($"{length} bytes");
+            TryExercise(packed[..length]).ShouldBeFalse($"{length} bytes");
         for (int round = 0; round < 3_000; round++)
         {
             byte[] changed = [.. packed];
             for (int flips = 1 + random.Below(3); flips > 0; flips--)
                 changed[random.Below(random.Chance(0.5) ? 40 : changed.Length)] = (byte)random.Below(256);
-            UseAll(changed);
+            TryExercise(changed);
         }
     }
 
     /// <summary>Reads the whole stream and makes some edits. Returns false if the bytes were rejected.</summary>
-    private static bool UseAll(byte[] packed)
+    private static bool TryExercise(byte[] packed)
     {
         try
         {
@@ -144,7 +144,7 @@ public sealed class StreamEditTests
                 using StreamGroup group = groups.Open();
                 _ = new StreamProgress(stream).LagOf(group);
                 foreach (int consumer in group.ConsumersByName())
-                    group.Give(new StreamId(1, 1), consumer, 1, 1);
+                    group.Assign(new StreamId(1, 1), consumer, 1, 1);
             }
             var edit = new StreamEdit(stream);
             edit.Remove([new StreamId(50, 50), new StreamId(7, 7)]);
@@ -159,43 +159,43 @@ public sealed class StreamEditTests
         }
     }
 
-    private static byte[] Change(byte[] packed, List<Twin> twins, SeededRandom random, int valueBytesMax, ref long added)
+    private static byte[] Change(byte[] packed, List<ModelEntry> model, SeededRandom random, int valueBytesMax, ref long added)
     {
         var stream = new StreamView(packed);
         var edit = new StreamEdit(stream);
-        int drawn = random.Below(10);
-        if (drawn < 2 && twins.Count > 0)
+        int choice = random.Below(10);
+        if (choice < 2 && model.Count > 0)
         {
-            StreamId[] ids = [.. Enumerable.Range(0, 1 + random.Below(6)).Select(_ => Near(twins, random))];
-            edit.Remove(ids).ShouldBe(twins.RemoveAll(twin => ids.Contains(twin.Id)));
+            StreamId[] ids = [.. Enumerable.Range(0, 1 + random.Below(6)).Select(_ => RandomNearbyId(model, random))];
+            edit.Remove(ids).ShouldBe(model.RemoveAll(entry => ids.Contains(entry.Id)));
             return Pack(edit, packed);
         }
-        if (drawn < 9)
+        if (choice < 9)
         {
             (string, string)[] fields = [.. Enumerable.Range(0, 1 + random.Below(2)).Select(_ => (
                 Names[random.Below(2) * random.Below(Names.Length)],
                 new string('v', random.Below(valueBytesMax))))];
             StreamId id = random.Chance(0.5) ? stream.LastId.Next : new StreamId(stream.LastId.Ms + 1 + (ulong)random.Below(300), (ulong)random.Below(3));
             edit.Add(id, FieldsOf(fields));
-            twins.Add(new Twin(id, Text(fields)));
+            model.Add(new ModelEntry(id, Text(fields)));
             added++;
         }
-        if (drawn > 6)
+        if (choice > 6)
         {
-            StreamTrim trim = random.Chance(0.5) ? new StreamTrim(random.Below(60), default, false, 0) : new StreamTrim(null, Near(twins, random), false, 0);
-            int gone = trim.CountMax is { } countMax ? Math.Max(twins.Count - (int)countMax, 0) : twins.Count(twin => twin.Id < trim.From);
-            edit.Trim(trim).ShouldBe(gone);
-            twins.RemoveRange(0, gone);
+            StreamTrim trim = random.Chance(0.5) ? new StreamTrim(random.Below(60), default, false, 0) : new StreamTrim(null, RandomNearbyId(model, random), false, 0);
+            int removed = trim.CountMax is { } countMax ? Math.Max(model.Count - (int)countMax, 0) : model.Count(entry => entry.Id < trim.From);
+            edit.Trim(trim).ShouldBe(removed);
+            model.RemoveRange(0, removed);
         }
         return Pack(edit, packed);
     }
 
     /// <summary>Returns the ID of a random entry, an ID adjacent to it, or the minimum or maximum ID.</summary>
-    private static StreamId Near(List<Twin> twins, SeededRandom random)
+    private static StreamId RandomNearbyId(List<ModelEntry> model, SeededRandom random)
     {
-        if (twins.Count == 0 || random.Chance(0.1))
+        if (model.Count == 0 || random.Chance(0.1))
             return random.Chance(0.5) ? StreamId.Zero : StreamId.Max;
-        StreamId id = twins[random.Below(twins.Count)].Id;
+        StreamId id = model[random.Below(model.Count)].Id;
         return random.Below(4) switch { 0 => id.Next, 1 => id.Previous, _ => id };
     }
 
@@ -224,19 +224,19 @@ public sealed class StreamEditTests
         return to.Written.ToArray();
     }
 
-    private static List<Twin> Read(StreamEntries entries)
+    private static List<ModelEntry> Read(StreamEntries entries)
     {
-        var found = new List<Twin>();
+        var found = new List<ModelEntry>();
         while (entries.MoveNext())
-            found.Add(new Twin(entries.Id, Text(entries.Fields)));
+            found.Add(new ModelEntry(entries.Id, Text(entries.Fields)));
         return found;
     }
 
-    private static List<Twin> Read(StreamEntriesBackwards entries)
+    private static List<ModelEntry> Read(StreamEntriesBackwards entries)
     {
-        var found = new List<Twin>();
+        var found = new List<ModelEntry>();
         while (entries.MoveNext())
-            found.Add(new Twin(entries.Id, Text(entries.Fields)));
+            found.Add(new ModelEntry(entries.Id, Text(entries.Fields)));
         return found;
     }
 

@@ -9,7 +9,7 @@ namespace Torc.Tests.Core.Cells.Streams;
 /// </summary>
 public sealed class StreamGroupTests
 {
-    private sealed class Twin
+    private sealed class GroupModel
     {
         public StreamId LastId;
         public readonly HashSet<string> Consumers = [];
@@ -20,93 +20,93 @@ public sealed class StreamGroupTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void What_is_packed_is_what_plain_dictionaries_hold(int seed)
+    public void Packed_consumer_groups_match_the_model(int seed)
     {
         var random = new SeededRandom((ulong)seed);
-        var twins = new SortedDictionary<string, Twin>(StringComparer.Ordinal);
+        var models = new SortedDictionary<string, GroupModel>(StringComparer.Ordinal);
         byte[] packed = [];
         for (int change = 0; change < 2_000; change++)
         {
-            packed = Change(packed, twins, $"g{random.Below(5)}", random);
+            packed = Change(packed, models, $"g{random.Below(5)}", random);
             StreamGroups groups = new StreamView(packed).GroupList;
-            groups.Count.ShouldBe(twins.Count);
-            foreach ((string name, Twin twin) in twins)
+            groups.Count.ShouldBe(models.Count);
+            foreach ((string name, GroupModel model) in models)
             {
                 groups.MoveNext().ShouldBeTrue();
                 Encoding.ASCII.GetString(groups.Name).ShouldBe(name);
                 using StreamGroup group = groups.Open();
-                ShouldHold(group, twin, $"change {change}");
+                ShouldHold(group, model, $"change {change}");
             }
         }
     }
 
-    private static byte[] Change(byte[] packed, SortedDictionary<string, Twin> twins, string name, SeededRandom random)
+    private static byte[] Change(byte[] packed, SortedDictionary<string, GroupModel> models, string name, SeededRandom random)
     {
         var edit = new StreamEdit(new StreamView(packed));
         byte[] bytes = Encoding.ASCII.GetBytes(name);
         StreamGroups groups = new StreamView(packed).GroupList;
-        groups.MoveTo(bytes).ShouldBe(twins.ContainsKey(name));
+        groups.MoveTo(bytes).ShouldBe(models.ContainsKey(name));
         StreamGroup? group = null;
-        if (twins.TryGetValue(name, out Twin? twin) && random.Chance(0.02))
+        if (models.TryGetValue(name, out GroupModel? model) && random.Chance(0.02))
         {
-            twins.Remove(name);
+            models.Remove(name);
         }
         else
         {
-            group = twin is null ? StreamGroup.Create(StreamId.Zero, StreamGroup.ReadUnknown) : groups.Open();
-            twins[name] = twin ??= new Twin();
+            group = model is null ? StreamGroup.Create(StreamId.Zero, StreamGroup.ReadUnknown) : groups.Open();
+            models[name] = model ??= new GroupModel();
             if (random.Chance(0.3))
-                group.MakeRoom([.. Enumerable.Range(0, random.Below(6)).Select(_ => new StreamId((ulong)random.Below(12), (ulong)random.Below(3)))]);
+                group.ReserveSlots([.. Enumerable.Range(0, random.Below(6)).Select(_ => new StreamId((ulong)random.Below(12), (ulong)random.Below(3)))]);
             for (int i = random.Below(5); i >= 0; i--)
-                Change(group, twin, random);
+                Change(group, model, random);
         }
         edit.SetGroup(bytes, group);
         using (group)
             return StreamEditTests.Pack(edit, packed);
     }
 
-    private static void Change(StreamGroup group, Twin twin, SeededRandom random)
+    private static void Change(StreamGroup group, GroupModel model, SeededRandom random)
     {
         string name = $"c{random.Below(6)}";
         var id = new StreamId((ulong)random.Below(12), (ulong)random.Below(3));
-        int consumer = group.FindConsumer(Encoding.ASCII.GetBytes(name)), place = group.FindPending(id);
-        (consumer >= 0).ShouldBe(twin.Consumers.Contains(name));
-        (place >= 0).ShouldBe(twin.Pending.ContainsKey(id));
+        int consumer = group.FindConsumer(Encoding.ASCII.GetBytes(name)), index = group.FindPending(id);
+        (consumer >= 0).ShouldBe(model.Consumers.Contains(name));
+        (index >= 0).ShouldBe(model.Pending.ContainsKey(id));
         if (consumer >= 0 && random.Chance(0.05))
         {
             group.RemoveConsumer(consumer);
-            twin.Consumers.Remove(name);
-            foreach (StreamId gone in twin.Pending.Where(pending => pending.Value.Consumer == name).Select(static pending => pending.Key).ToArray())
-                twin.Pending.Remove(gone);
+            model.Consumers.Remove(name);
+            foreach (StreamId gone in model.Pending.Where(pending => pending.Value.Consumer == name).Select(static pending => pending.Key).ToArray())
+                model.Pending.Remove(gone);
         }
-        else if (place >= 0 && random.Chance(0.5))
+        else if (index >= 0 && random.Chance(0.5))
         {
-            group.RemovePending(place);
-            twin.Pending.Remove(id);
+            group.RemovePending(index);
+            model.Pending.Remove(id);
         }
         else
         {
             consumer = consumer < 0 ? group.AddConsumer(Encoding.ASCII.GetBytes(name), random.Below(100)) : consumer;
-            twin.Consumers.Add(name);
+            model.Consumers.Add(name);
             long deliveredMs = random.Below(1_000), deliveries = random.Below(9);
-            group.Give(id, consumer, deliveredMs, deliveries);
-            twin.Pending[id] = (name, deliveredMs, deliveries);
-            group.LastId = twin.LastId = id;
+            group.Assign(id, consumer, deliveredMs, deliveries);
+            model.Pending[id] = (name, deliveredMs, deliveries);
+            group.LastId = model.LastId = id;
         }
     }
 
-    private static void ShouldHold(StreamGroup group, Twin twin, string where)
+    private static void ShouldHold(StreamGroup group, GroupModel model, string where)
     {
-        group.LastId.ShouldBe(twin.LastId, where);
-        group.PendingCount.ShouldBe(twin.Pending.Count, where);
-        string[] names = [.. group.ConsumersByName().Select(place => Encoding.ASCII.GetString(group.NameOf(place)))];
-        names.ShouldBe(twin.Consumers.Order(StringComparer.Ordinal), ignoreOrder: false, where);
-        for (int place = 0; place < group.Consumers.Length; place++)
-            group.Consumers[place].Pending.ShouldBe(
-                twin.Pending.Values.Count(
-                pending => pending.Consumer == Encoding.ASCII.GetString(group.NameOf(place))),
+        group.LastId.ShouldBe(model.LastId, where);
+        group.PendingCount.ShouldBe(model.Pending.Count, where);
+        string[] names = [.. group.ConsumersByName().Select(index => Encoding.ASCII.GetString(group.NameOf(index)))];
+        names.ShouldBe(model.Consumers.Order(StringComparer.Ordinal), ignoreOrder: false, where);
+        for (int index = 0; index < group.Consumers.Length; index++)
+            group.Consumers[index].Pending.ShouldBe(
+                model.Pending.Values.Count(
+                pending => pending.Consumer == Encoding.ASCII.GetString(group.NameOf(index))),
                 where);
         group.Pending.ToArray().Select(entry => (entry.Id, (Encoding.ASCII.GetString(group.NameOf(entry.Consumer)), entry.DeliveredMs, entry.Deliveries)))
-            .ShouldBe(twin.Pending.Select(static pending => (pending.Key, pending.Value)), where);
+            .ShouldBe(model.Pending.Select(static pending => (pending.Key, pending.Value)), where);
     }
 }

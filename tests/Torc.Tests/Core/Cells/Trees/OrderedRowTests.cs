@@ -12,7 +12,7 @@ public sealed class OrderedRowTests
     /// appends new members at the end, and clears that flag.
     /// </summary>
     [Fact]
-    public void A_row_in_name_order_does_not_take_an_edit_that_ends_the_order()
+    public void A_row_ordered_by_name_rejects_an_in_place_edit_that_breaks_the_order()
     {
         using ByteWriter unordered = new(), ordered = new(), stored = new(), header = new();
         ElementWriter.Header(unordered, 1);
@@ -27,6 +27,6 @@ public sealed class OrderedRowTests
         edit.InsertElement(row.ContentLength, "second"u8);
         edit.End(new Version(2, 1), 0, header.Written);
 
-        row.Fits(new Version(2, 1), edit.Difference).ShouldBeFalse();
+        row.CanApply(new Version(2, 1), edit.Difference).ShouldBeFalse();
     }
 }

@@ -16,7 +16,7 @@ public sealed class PagedStreamTests : INodeSource
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Patches_and_undone_drafts_leave_the_same_bytes_as_in_one_piece(int seed)
+    public void A_paged_stream_matches_a_contiguous_one_after_patches_and_rollbacks(int seed)
     {
         var random = new SeededRandom((ulong)seed);
         var cache = new NodeCache(new TreeShape(LeafBytesMax: 96, ChildrenMax: 4));
@@ -50,7 +50,7 @@ public sealed class PagedStreamTests : INodeSource
             // A replica that stores the stream contiguously sends byte ranges that ignore block boundaries.
             patch.Clear();
             var writer = new PatchWriter(patch);
-            writer.Differing(0, ContentOf(before), ContentOf(after.Written));
+            writer.WriteDiff(0, ContentOf(before), ContentOf(after.Written));
             writer.Header().Write(after.Written[..new StreamHeader(after.Written).Bytes]);
         }
         paged.TryApply(new ValuePatch(patch.Written)).ShouldBeTrue();
@@ -78,10 +78,10 @@ public sealed class PagedStreamTests : INodeSource
         for (int left = random.Below(12); left > 0; left--)
         {
             var id = new StreamId((ulong)random.Below(300), 0);
-            if (group.FindPending(id) is >= 0 and int place)
-                group.RemovePending(place);
+            if (group.FindPending(id) is >= 0 and int index)
+                group.RemovePending(index);
             else
-                group.Give(id, consumer: 0, deliveredMs: random.Below(1 << 30), deliveries: 1);
+                group.Assign(id, consumer: 0, deliveredMs: random.Below(1 << 30), deliveries: 1);
         }
         if (random.Chance(0.8))
             edit.SetGroup(name, random.Chance(0.03) ? null : group);

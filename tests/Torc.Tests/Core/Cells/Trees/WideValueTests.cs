@@ -20,14 +20,14 @@ public sealed class WideValueTests
     [Fact]
     public void Edits_beyond_4_gb_reach_a_replica_and_are_replayed_from_the_journal()
     {
-        byte[] stub = StubOfLongList();
-        LargeRow coordinator = Open(stub), replica = Open(stub);
+        byte[] manifest = ManifestOfLongList();
+        LargeRow coordinator = Open(manifest), replica = Open(manifest);
         coordinator.Length.ShouldBeGreaterThan(1L << 32);
 
         Replicate(coordinator.Push(new Version(2, 1), 0, atHead: false, "last"u8), new Version(2, 1), replica);
         Replicate(
             coordinator.Replace(new Version(3, 1), 0, Count - 9, 1, [3, .. "mid"u8], 1), new Version(3, 1), replica);
-        Replicate(coordinator.Keep(new Version(4, 1), 0, Count - 10, 11), new Version(4, 1), replica);
+        Replicate(coordinator.Trim(new Version(4, 1), 0, Count - 10, 11), new Version(4, 1), replica);
 
         foreach (LargeRow row in (LargeRow[])[coordinator, replica, Open(replica.Encoded.ToArray())])
         {
@@ -41,15 +41,15 @@ public sealed class WideValueTests
     }
 
     [Fact]
-    public void A_draft_beyond_4_gb_becomes_a_patch_and_leaves_the_row_alone()
+    public void Uncommitted_edits_beyond_4_gb_become_a_patch_and_leave_the_row_unchanged()
     {
-        LargeRow row = Open(StubOfLongList());
+        LargeRow row = Open(ManifestOfLongList());
         uint before = row.Checksum;
         var draft = new LargeDraft(row);
         for (int push = 0; push < 3; push++)
         {
             draft.View(new Version(1, 1), out _);
-            draft.Take(row.Push(new Version(1, 1), 0, atHead: false, [(byte)push]));
+            draft.AddEdit(row.Push(new Version(1, 1), 0, atHead: false, [(byte)push]));
         }
         using var patch = new ByteWriter();
         draft.WritePatch(patch);
@@ -66,7 +66,7 @@ public sealed class WideValueTests
     [InlineData(1, false)]
     public void An_edit_beyond_4_gb_counts_as_growth_only_if_it_adds_bytes(int removed, bool grows)
     {
-        LargeRow row = Open(StubOfLongList());
+        LargeRow row = Open(ManifestOfLongList());
         row.View(new Version(1, 1), out RowView before);
 
         row.Replace(new Version(2, 1), 0, Count - 1, removed, [3, .. "new"u8], 1)
@@ -80,14 +80,14 @@ public sealed class WideValueTests
         byte[] difference = edit.Difference.ToArray();
         long length = edit.Length;
         edit.Row.Apply(difference);
-        replica.TryEdit(version, difference, out RowView made).ShouldBeTrue();
-        made.Large!.Length.ShouldBe(length);
+        replica.TryEdit(version, difference, out RowView edited).ShouldBeTrue();
+        edited.Large!.Length.ShouldBe(length);
         replica.Apply(difference);
     }
 
-    private LargeRow Open(byte[] stub)
+    private LargeRow Open(byte[] manifest)
     {
-        RowView.TryDecode(new Version(1, 1), stub, out RowView view).ShouldBeTrue();
+        RowView.TryDecode(new Version(1, 1), manifest, out RowView view).ShouldBeTrue();
         var row = (LargeRow)view.Large!;
         row.Open(new NodeCache(new TreeShape(LeafBytesMax: 6 << 10, ChildrenMax: 64)), _source);
         while (!row.IsLoaded)
@@ -95,7 +95,7 @@ public sealed class WideValueTests
         return row;
     }
 
-    private byte[] StubOfLongList()
+    private byte[] ManifestOfLongList()
     {
         using var bytes = new ByteWriter();
         ElementWriter.Bytes(bytes, new byte[ElementBytes]);
@@ -108,13 +108,13 @@ public sealed class WideValueTests
             NodeCodec.WriteBranch(bytes, level, children);
             node = NodeCodec.Summarize(children) with { UnreadId = _source.Add(bytes.Written.ToArray()) };
         }
-        using ByteWriter header = new(), summary = new(), stub = new();
+        using ByteWriter header = new(), summary = new(), manifest = new();
         ElementWriter.Header(header, Count);
         RowWriter.Value(summary, new Version(1, 1), RowKind.List, header.Written, 0);
         var roots =
             new TreeRoots(new TreeRoot(new NodeAddress(node.Id, 3), node.Length, node.Count, node.Sum), default);
-        new ChunkManifest().With(header.Written.ToArray(), roots, 0).WriteStub(stub, summary.Written, node.Length);
-        return stub.Written.ToArray();
+        new ChunkManifest().With(header.Written.ToArray(), roots, 0).WriteManifest(manifest, summary.Written, node.Length);
+        return manifest.Written.ToArray();
     }
 
     private sealed class MemorySource : INodeSource

@@ -29,13 +29,13 @@ public sealed class EveryCommandTests
     ]))).ShouldBeNull();
 
     [Fact]
-    public void Each_is_allowed_by_its_name_and_by_all() =>
+    public void Every_command_is_allowed_by_a_rule_for_its_name_and_by_the_category_all() =>
         Commands.Where(spec => spec.Name != "torc.request"
             && (IsDenied(Reply("only-" + spec.Name, spec)) || IsDenied(Reply("all", spec))))
             .Select(static spec => spec.Name).ShouldBeEmpty();
 
     [Fact]
-    public void Each_is_denied_by_its_name_and_by_nothing_allowed()
+    public void Every_command_is_denied_by_a_rule_for_its_name_and_to_a_user_without_commands()
     {
         foreach (CommandSpec spec in Commands.Where(static spec => !BeforeLogin.Contains(spec.Name)))
         {
@@ -46,7 +46,7 @@ public sealed class EveryCommandTests
     }
 
     [Fact]
-    public void Each_with_a_key_is_denied_it()
+    public void Every_command_with_a_key_checks_key_permissions()
     {
         string[] withKeys = [.. Commands.Where(static spec => HasKey(spec) && spec.Name != "cluster|keyslot").Select(static spec => spec.Name)];
 
@@ -55,18 +55,18 @@ public sealed class EveryCommandTests
     }
 
     [Fact]
-    public void Each_with_a_channel_is_denied_it() =>
+    public void Every_command_with_a_channel_checks_channel_permissions() =>
         DeniedTo("no-channels", "-NOPERM No permissions to access a channel").ShouldBe(WithChannels, ignoreOrder: true);
 
     [Fact]
-    public void Each_asks_for_a_login() =>
+    public void Every_command_except_the_login_commands_requires_authentication() =>
         Commands.Where(spec => Reply(null, spec) != "-NOAUTH Authentication required.")
             .Select(static spec => spec.Name).ShouldBe(BeforeLogin, ignoreOrder: true);
 
     [Fact]
-    public void Each_is_in_a_category_that_rules_can_name()
+    public void Every_command_belongs_to_a_known_ACL_category()
     {
-        string[] known = _cluster[0].CallTogether("AUTH all x", "ACL CAT").Split(' ');
+        string[] known = _cluster[0].CallPipelined("AUTH all x", "ACL CAT").Split(' ');
         Commands.Where(spec => spec.Categories.Count == 0 || !spec.Categories.All(known.Contains)).Select(static spec => spec.Name).ShouldBeEmpty();
     }
 
@@ -89,14 +89,14 @@ public sealed class EveryCommandTests
         _cluster.Elapse(20);
         if (user is not null)
             node.Call("AUTH", user, "any").ShouldBe("+OK");
-        return node.Call(Call(spec));
+        return node.Call(BuildCall(spec));
     }
 
     /// <summary>
     /// Builds a call with the required number of arguments, using the protected name wherever a key or channel could
     /// be.
     /// </summary>
-    private static string[] Call(CommandSpec spec)
+    private static string[] BuildCall(CommandSpec spec)
     {
         if (spec.Name == "torc.request")
             return [spec.Name, "id", "INCR", Secret];

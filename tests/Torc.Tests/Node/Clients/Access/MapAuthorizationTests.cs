@@ -61,7 +61,7 @@ public sealed class MapAuthorizationTests
         cluster[Stale].Node.View.Map!.Epoch.ShouldBeLessThan(epoch);
 
         cluster[Stale].Call(ChangePolicy.Split(' ')).ShouldBeEmpty();
-        cluster.PassOnWishes(Stale);
+        cluster.SubmitClusterRequests(Stale);
         cluster.Loop.Heal(0, Stale);
         cluster.Loop.Heal(1, Stale);
 
@@ -78,7 +78,7 @@ public sealed class MapAuthorizationTests
 
         _cluster.Await(Stale).ShouldStartWith("-NOPERM the user of this connection is disabled");
 
-        _cluster.PassOnWishes(Stale);
+        _cluster.SubmitClusterRequests(Stale);
         _cluster.Loop.Elapse(100);
         Map.Keyspaces[1].Policy.ShouldBe(KeyspacePolicy.Lww);
         Map.HasFences.ShouldBeFalse();
@@ -92,7 +92,7 @@ public sealed class MapAuthorizationTests
         ulong epoch = RevokeWithoutStaleNode("ACL DELUSER ada");
 
         _cluster[Stale].Send(command.Split(' ')).ShouldContain("request");
-        _cluster.PassOnWishes(Stale);
+        _cluster.SubmitClusterRequests(Stale);
         _cluster.Loop.RestartLinks(Stale);
         _cluster.Loop.Elapse(1_000);
 
@@ -135,7 +135,7 @@ public sealed class MapAuthorizationTests
     {
         ulong epoch = cluster[0].Node.View.Map!.Epoch;
         cluster[node].Call(command.Split(' ')).ShouldBeEmpty();
-        cluster.PassOnWishes(node);
+        cluster.SubmitClusterRequests(node);
         for (int ticks = 0; cluster[0].Node.View.Map!.Epoch == epoch; ticks++)
         {
             ticks.ShouldBeLessThan(100);

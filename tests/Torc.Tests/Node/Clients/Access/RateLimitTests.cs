@@ -20,7 +20,7 @@ public sealed class RateLimitTests
     private readonly ScriptedHost _host = new(password: null);
     private readonly LoopCluster _cluster;
 
-    public RateLimitTests() => _cluster = new LoopCluster(3, surroundings: _host);
+    public RateLimitTests() => _cluster = new LoopCluster(3, nodeHost: _host);
 
     private LoopNode Client => _cluster[0];
 
@@ -30,9 +30,9 @@ public sealed class RateLimitTests
         LogIn("commands-per-second=10");
         Admitted(15).ShouldBe(10);
         Client.Reconnect();
-        Client.CallTogether("AUTH ada x", "INCR n").ShouldBe("+OK -THROTTLED user 'ada' has exceeded its limit of 10 "
+        Client.CallPipelined("AUTH ada x", "INCR n").ShouldBe("+OK -THROTTLED user 'ada' has exceeded its limit of 10 "
             + "commands per second on this node; try again in 1 ms");
-        _cluster[1].CallTogether("AUTH ada x", "GET n").ShouldBe("+OK $2 10");
+        _cluster[1].CallPipelined("AUTH ada x", "GET n").ShouldBe("+OK $2 10");
 
         _cluster.Elapse(400);
         Admitted(15).ShouldBe(4);
@@ -66,8 +66,8 @@ public sealed class RateLimitTests
         string[] transaction = ["MULTI", .. Enumerable.Repeat("INCR n", 18), "EXEC"];
         LogIn("commands-per-second=10");
 
-        Client.CallTogether(transaction).ShouldEndWith(":17 :18");
-        string refusal = Client.CallTogether(transaction).Split("+QUEUED -")[1];
+        Client.CallPipelined(transaction).ShouldEndWith(":17 :18");
+        string refusal = Client.CallPipelined(transaction).Split("+QUEUED -")[1];
 
         refusal.ShouldMatch("^EXECABORT Transaction discarded because of: THROTTLED .* 1001 ms$");
         SqlState.OfStoreError(refusal).ShouldBe(SqlState.Throttled);
@@ -86,17 +86,17 @@ public sealed class RateLimitTests
     }
 
     [Fact]
-    public void The_internal_connection_of_a_transfer_is_charged_but_never_refused()
+    public void The_internal_connection_of_a_data_transfer_is_charged_but_never_throttled()
     {
         Exhaust();
         Client.Session.Login.TryServeCommandOf(Client.Session.Login.Identity).ShouldBeTrue();
 
         Admitted(20).ShouldBe(20);
-        Client.CallTogether("MULTI", "DEL n", "EXEC").ShouldEndWith("*1 :1");
+        Client.CallPipelined("MULTI", "DEL n", "EXEC").ShouldEndWith("*1 :1");
 
         _cluster.Elapse(2_000);
         Client.Reconnect();
-        Client.CallTogether("AUTH ada x", "GET n").ShouldContain(Throttled);
+        Client.CallPipelined("AUTH ada x", "GET n").ShouldContain(Throttled);
     }
 
     [Fact]
@@ -110,7 +110,7 @@ public sealed class RateLimitTests
     [Theory]
     [InlineData(ClusterLevel.RateLimits, true)]
     [InlineData(ClusterLevel.RateLimits - 1, false)]
-    public void A_restore_uses_the_rules_only_if_its_target_has_them(int level, bool hasRules)
+    public void A_restore_includes_rate_limit_rules_only_if_the_target_supports_them(int level, bool hasRules)
     {
         SetUser("commands-per-second=5");
         using var saved = new SavedCluster(Client.Node.View.Map!, []);
@@ -128,7 +128,7 @@ public sealed class RateLimitTests
         Client.Call("WATCH", "n").ShouldStartWith(Throttled);
         _cluster.Elapse(1_000);
 
-        Client.CallTogether("MULTI", "INCR n", "EXEC").ShouldNotContain("THROTTLED");
+        Client.CallPipelined("MULTI", "INCR n", "EXEC").ShouldNotContain("THROTTLED");
         _cluster[1].Call("GET", "n").ShouldBe("$1 1");
     }
 
@@ -139,8 +139,8 @@ public sealed class RateLimitTests
         Exhaust();
 
         foreach (string command in refused)
-            Client.CallTogether(command).ShouldStartWith(Throttled, customMessage: command);
-        Client.CallTogether(
+            Client.CallPipelined(command).ShouldStartWith(Throttled, customMessage: command);
+        Client.CallPipelined(
                 "SELECT 1", "PING", "MULTI", "DISCARD", "UNWATCH", "TORC.CONSISTENCY READ ONE", "CLIENT TRACKING OFF",
                 "SUBSCRIBE c", "UNSUBSCRIBE", "RESET", "AUTH ada x", "AUTH default x", "GET n")
             .ShouldMatch(@"^[^-]*\$1 1$");
@@ -162,15 +162,15 @@ public sealed class RateLimitTests
     [InlineData("GET n")]
     [InlineData("PING")]
     [InlineData("NOSUCHCOMMAND")]
-    public void A_flood_over_the_limit_waits_in_the_socket(string command)
+    public void A_flood_over_the_limit_is_slowed_by_not_reading_the_socket(string command)
     {
         Exhaust();
         long before = Client.Session.CommandsAccepted;
 
-        Client.CallTogether([.. Enumerable.Repeat(command, 3 * Throttle.ExcessPerSecond)]);
+        Client.CallPipelined([.. Enumerable.Repeat(command, 3 * Throttle.ExcessPerSecond)]);
         (Client.Session.CommandsAccepted - before).ShouldBe(Throttle.ExcessPerSecond);
         _cluster.Elapse(500);
-        Client.CallTogether();
+        Client.CallPipelined();
         (Client.Session.CommandsAccepted - before).ShouldBe((3 * Throttle.ExcessPerSecond / 2) + 1);
     }
 
@@ -205,12 +205,12 @@ public sealed class RateLimitTests
         Client.Call("ACL", "SETUSER", "ada", rule).ShouldStartWith($"-ERR Error in ACL SETUSER modifier '{rule}'");
 
     [Fact]
-    public void Limits_stay_out_of_the_map_while_older_nodes_may_read_it() =>
-        new LoopCluster(1, levelMax: ClusterLevel.RateLimits - 1)[0].CallTogether("ACL SETUSER a bytes-per-second=1")
+    public void Rate_limits_require_cluster_level_9() =>
+        new LoopCluster(1, levelMax: ClusterLevel.RateLimits - 1)[0].CallPipelined("ACL SETUSER a bytes-per-second=1")
             .ShouldStartWith("-ERR rate limits require cluster level 9");
 
     [Fact]
-    public void Concurrent_event_loops_lose_no_charge()
+    public void A_token_bucket_counts_every_charge_from_concurrent_threads()
     {
         var bucket = new TokenBucket(debtSecondsMax: 60);
         var now = new Instant(0, 0);
@@ -221,7 +221,7 @@ public sealed class RateLimitTests
     }
 
     private int Admitted(int commands) =>
-        Client.CallTogether([.. Enumerable.Repeat("INCR n", commands)]).Count(static letter => letter == ':');
+        Client.CallPipelined([.. Enumerable.Repeat("INCR n", commands)]).Count(static letter => letter == ':');
 
     private void Exhaust()
     {
@@ -237,8 +237,8 @@ public sealed class RateLimitTests
 
     private void SetUser(string rules)
     {
-        Client.CallTogether($"ACL SETUSER ada {rules}").ShouldBeEmpty();
-        var request = new ClusterRequest(_host.ChangesAsked.Count, _host.ChangesAsked[^1]);
+        Client.CallPipelined($"ACL SETUSER ada {rules}").ShouldBeEmpty();
+        var request = new ClusterRequest(_host.RequestedChanges.Count, _host.RequestedChanges[^1]);
         Client.ControlTurn((control, outbox) => control.Ask(request, _cluster.Now, outbox));
         _cluster.Elapse(2_000);
         Client.TakeOutput().ShouldBe("+OK");

@@ -24,7 +24,7 @@ public sealed class UserFileTests
         Access.UseFile(new MemoryUserFile(start + Users.ReplaceLineEndings(lineEnd))).ShouldBeNull();
 
         _cluster[0].Reconnect();
-        _cluster[0].CallTogether("GET shop:1", "AUTH shop pw").ShouldBe("-NOAUTH Authentication required. +OK");
+        _cluster[0].CallPipelined("GET shop:1", "AUTH shop pw").ShouldBe("-NOAUTH Authentication required. +OK");
     }
 
     [Theory]

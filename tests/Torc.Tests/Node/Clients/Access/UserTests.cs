@@ -10,22 +10,22 @@ public sealed class UserTests
 {
     private const string NoKey = "-NOPERM No permissions to access a key";
     private const string WrongPassword = "-WRONGPASS invalid username-password pair or user is disabled.";
-    private readonly ScriptedHost _process = new(password: null);
+    private readonly ScriptedHost _host = new(password: null);
     private readonly LoopCluster _cluster;
-    private int _asked;
+    private int _submittedCount;
 
-    public UserTests() => _cluster = new LoopCluster(3, surroundings: _process);
+    public UserTests() => _cluster = new LoopCluster(3, nodeHost: _host);
 
     [Fact]
-    public void A_user_is_known_on_every_node_once_it_is_answered_and_after_a_restart()
+    public void A_new_user_is_known_on_every_node_after_the_reply_and_after_a_restart()
     {
         Change(0, "ACL SETUSER ada on >one >two ~ada:* +@string").ShouldBe("+OK");
         _cluster.Kill(2);
         _cluster.StartAt(2, _cluster.AddressOf(2));
 
-        _cluster[1].CallTogether("AUTH ada three", "AUTH ada two", "SET ada:1 v", "GET bob:1", "DEL ada:1")
+        _cluster[1].CallPipelined("AUTH ada three", "AUTH ada two", "SET ada:1 v", "GET bob:1", "DEL ada:1")
             .ShouldBe($"{WrongPassword} +OK +OK {NoKey} -NOPERM User ada has no permissions to run the 'del' command");
-        _cluster[2].CallTogether("AUTH ada one", "GET bob:1").ShouldBe($"+OK {NoKey}", "even before it reaches a peer");
+        _cluster[2].CallPipelined("AUTH ada one", "GET bob:1").ShouldBe($"+OK {NoKey}", "even before it reaches a peer");
     }
 
     [Fact]
@@ -34,27 +34,27 @@ public sealed class UserTests
         Change(0, "ACL SETUSER ada alldbs +vadd +@bloom -@cuckoo +cf.add").ShouldBe("+OK");
 
         _cluster[1].Call("ACL", "LIST").ShouldContain("-@all +vadd +@bloom -@cuckoo +cf.add");
-        _cluster[1].CallTogether("ACL SETUSER ada db=1").ShouldContain("cannot restrict a user to some databases");
-        _cluster[1].CallTogether("ACL SETUSER ada -vad").ShouldContain("Unknown command");
+        _cluster[1].CallPipelined("ACL SETUSER ada db=1").ShouldContain("cannot restrict a user to some databases");
+        _cluster[1].CallPipelined("ACL SETUSER ada -vad").ShouldContain("Unknown command");
     }
 
     [Fact]
-    public void A_script_that_runs_before_its_rows_have_arrived_logs_no_denial()
+    public void A_speculative_script_run_on_keys_that_are_not_fetched_yet_logs_no_denial()
     {
         const string Script = "return redis.call('GET', redis.call('GET', ARGV[1]) or 'forbidden')";
         Change(0, "ACL SETUSER ada on >one ~app:* +@all").ShouldBe("+OK");
-        _cluster[0].CallTogether("AUTH ada one", "SET app:target v").ShouldBe("+OK +OK");
+        _cluster[0].CallPipelined("AUTH ada one", "SET app:target v").ShouldBe("+OK +OK");
         for (int key = 0; key < 20; key++)
         {
             _cluster[0].Call("SET", $"app:pointer{key}", "app:target").ShouldBe("+OK");
-            _cluster[0].CallPatiently("EVAL", Script, "1", "app:target", $"app:pointer{key}").ShouldBe("$1 v");
+            _cluster[0].CallAndWait("EVAL", Script, "1", "app:target", $"app:pointer{key}").ShouldBe("$1 v");
         }
 
         _cluster[0].Call("ACL", "LOG").ShouldBe("*0");
     }
 
     [Fact]
-    public void A_node_that_was_away_learns_of_a_change()
+    public void A_node_that_was_down_learns_of_a_user_change()
     {
         _cluster.Kill(2);
         Change(0, "ACL SETUSER ada on >one").ShouldBe("+OK");
@@ -64,10 +64,10 @@ public sealed class UserTests
     }
 
     [Fact]
-    public void Changes_through_all_nodes_at_once_lose_nothing()
+    public void Concurrent_user_changes_through_all_nodes_are_all_applied()
     {
         for (int node = 0; node < 3; node++)
-            Ask(node, $"ACL SETUSER ada on ~{node}:*");
+            Submit(node, $"ACL SETUSER ada on ~{node}:*");
         _cluster.Elapse(3_000);
 
         Enumerable.Range(0, 3).Select(node => _cluster[node].TakeOutput()).ShouldAllBe(static reply => reply == "+OK");
@@ -77,7 +77,7 @@ public sealed class UserTests
     }
 
     [Fact]
-    public void Without_a_majority_of_the_voters_users_go_on_and_do_not_change()
+    public void Without_a_voter_majority_users_can_log_in_but_cannot_be_changed()
     {
         Change(0, "ACL SETUSER ada on >one").ShouldBe("+OK");
         _cluster.Kill(1);
@@ -87,7 +87,7 @@ public sealed class UserTests
     }
 
     [Fact]
-    public void Who_came_to_a_wiped_node_before_it_knew_the_users_does_not_stay()
+    public void A_client_that_logged_in_before_a_wiped_node_learned_the_users_is_disconnected()
     {
         Change(0, "ACL SETUSER default >closed").ShouldBe("+OK");
         _cluster.Kill(2);
@@ -98,11 +98,11 @@ public sealed class UserTests
         _cluster[2].Call("GET", "k").ShouldBeEmpty();
         _cluster[2].IsClosing.ShouldBeTrue();
         _cluster[2].Reconnect();
-        _cluster[2].CallTogether("GET k", "AUTH closed").ShouldBe("-NOAUTH Authentication required. +OK");
+        _cluster[2].CallPipelined("GET k", "AUTH closed").ShouldBe("-NOAUTH Authentication required. +OK");
     }
 
     [Fact]
-    public void A_user_who_is_made_again_is_another_one()
+    public void Deleting_a_user_closes_its_connections_also_after_it_was_recreated()
     {
         LogIn(1, "~* +@all");
         Change(0, "ACL DELUSER ada nobody").ShouldBe(":1");
@@ -114,23 +114,23 @@ public sealed class UserTests
     }
 
     [Fact]
-    public void A_subscriber_who_loses_the_right_hears_nothing_more()
+    public void A_subscriber_that_loses_channel_access_is_disconnected()
     {
         LogIn(1, "&news &sport +@pubsub");
         _cluster[1].Call("SUBSCRIBE", "news").ShouldEndWith(":1");
         Change(0, "ACL SETUSER ada resetchannels &news").ShouldBe("+OK");
-        _process.Killed.ShouldBeEmpty();
+        _host.Killed.ShouldBeEmpty();
 
         Change(0, "ACL SETUSER ada resetchannels &sport").ShouldBe("+OK");
         _cluster[1].TakeOutput();
         _cluster[0].Call("PUBLISH", "news", "secret").ShouldBe(":0");
         _cluster.Run();
         _cluster[1].TakeOutput().ShouldBeEmpty();
-        _process.Killed.ShouldBe([1]);
+        _host.Killed.ShouldBe([1]);
     }
 
     [Fact]
-    public void A_blocked_client_who_loses_the_right_takes_nothing()
+    public void A_blocked_client_that_loses_key_access_pops_nothing()
     {
         LogIn(1, "~jobs +@list");
         _cluster[1].Call("BLPOP", "jobs", "0").ShouldBeEmpty();
@@ -143,11 +143,11 @@ public sealed class UserTests
     }
 
     [Fact]
-    public void A_transaction_is_judged_when_it_is_gathered_and_when_it_runs()
+    public void A_transaction_is_authorized_both_when_it_is_queued_and_when_it_runs()
     {
         LogIn(1, "~a ~b +@all");
-        _cluster[1].CallTogether("MULTI", "SET c 1", "EXEC").ShouldBe($"+OK {NoKey} -EXECABORT Transaction discarded because of previous errors.");
-        _cluster[1].CallTogether("MULTI", "SET a 1", "SET b 1").ShouldBe("+OK +QUEUED +QUEUED");
+        _cluster[1].CallPipelined("MULTI", "SET c 1", "EXEC").ShouldBe($"+OK {NoKey} -EXECABORT Transaction discarded because of previous errors.");
+        _cluster[1].CallPipelined("MULTI", "SET a 1", "SET b 1").ShouldBe("+OK +QUEUED +QUEUED");
         Change(0, "ACL SETUSER ada resetkeys ~a").ShouldBe("+OK");
 
         _cluster[1].Call("EXEC").ShouldStartWith("*2 +OK -NOPERM ACLs rules changed");
@@ -179,36 +179,36 @@ public sealed class UserTests
     [InlineData("DELEX inbox", ":0")]
     [InlineData("BITFIELD report GET u8 0", "*1 :0")]
     [InlineData("BITFIELD report GET u8 0 SET u8 0 1", NoKey)]
-    public void Options_hide_no_key_and_no_use_of_it(string command, string reply)
+    public void Command_options_cannot_bypass_key_permissions(string command, string reply)
     {
         LogIn(1, "~STREAMS ~COUNT %W~inbox %R~report +@all");
-        _cluster[1].CallTogether(command).ShouldBe(reply);
+        _cluster[1].CallPipelined(command).ShouldBe(reply);
     }
 
     [Fact]
-    public void Nobody_is_told_the_answer_to_the_named_request_of_another_user()
+    public void A_request_ID_never_returns_the_stored_reply_of_another_user()
     {
         LogIn(1, "%W~jobs +@all");
-        _cluster[0].CallTogether("RPUSH jobs secret other", "TORC.REQUEST 1 LPOP jobs").ShouldBe(":2 $6 secret");
-        _cluster[1].CallTogether("TORC.REQUEST 1 RPUSH jobs mine", "TORC.REQUEST 1 RPUSH jobs mine").ShouldBe(":2 :2");
+        _cluster[0].CallPipelined("RPUSH jobs secret other", "TORC.REQUEST 1 LPOP jobs").ShouldBe(":2 $6 secret");
+        _cluster[1].CallPipelined("TORC.REQUEST 1 RPUSH jobs mine", "TORC.REQUEST 1 RPUSH jobs mine").ShouldBe(":2 :2");
     }
 
     [Fact]
-    public void The_password_of_a_node_counts_until_rules_give_others()
+    public void Requirepass_applies_until_ACL_rules_set_passwords_for_the_default_user()
     {
         _cluster[0].Call("CONFIG", "SET", "requirepass", "old").ShouldBe("+OK");
         Change(0, "ACL SETUSER default -flushall").ShouldBe("+OK");
-        _cluster[0].CallTogether("CONFIG SET requirepass first", "AUTH old", "AUTH first").ShouldBe($"+OK {WrongPassword} +OK");
+        _cluster[0].CallPipelined("CONFIG SET requirepass first", "AUTH old", "AUTH first").ShouldBe($"+OK {WrongPassword} +OK");
 
         Change(0, "ACL SETUSER default >second").ShouldBe("+OK");
-        _cluster[0].CallTogether("AUTH first", "AUTH second").ShouldBe("+OK +OK");
+        _cluster[0].CallPipelined("AUTH first", "AUTH second").ShouldBe("+OK +OK");
         Change(0, "ACL SETUSER default <first").ShouldBe("+OK");
         _cluster[0].Call("AUTH", "first").ShouldBe(WrongPassword);
         _cluster[0].Call("CONFIG", "SET", "requirepass", "third").ShouldEndWith("change them with ACL SETUSER default");
     }
 
     [Fact]
-    public void A_file_counts_until_the_cluster_has_users_and_is_loaded_whole_or_not_at_all()
+    public void An_ACL_file_applies_until_the_cluster_has_users_and_is_loaded_atomically()
     {
         var file = new MemoryUserFile("\uFEFF# ours\r\nuser ada on >one ~* +@all -replicaof (%R~shared:* +get)\r\n");
         _cluster[0].Node.Access.UseFile(file).ShouldBeNull();
@@ -224,12 +224,12 @@ public sealed class UserTests
         Change(0, "ACL LOAD").ShouldBe("+OK");
 
         _cluster[0].IsClosing.ShouldBeFalse();
-        _cluster[1].CallTogether("ACL USERS", "AUTH ada one").ShouldBe("*3 $3 ada $3 bob $7 default +OK");
+        _cluster[1].CallPipelined("ACL USERS", "AUTH ada one").ShouldBe("*3 $3 ada $3 bob $7 default +OK");
         _cluster[2].Call("ACL", "LIST").ShouldContain(" ~* resetchannels +@all -replicaof (%R~shared:* resetchannels -@all +get)");
     }
 
     [Fact]
-    public void A_node_that_is_rescued_mends_the_users_of_the_others()
+    public void A_node_in_rescue_mode_can_fix_the_users_of_a_locked_out_cluster()
     {
         Change(0, "ACL SETUSER default -@all").ShouldBe("+OK");
         _cluster[1].Call("PING").ShouldStartWith("-NOPERM");
@@ -238,17 +238,17 @@ public sealed class UserTests
         _cluster[2].Call("CONFIG", "SET", "requirepass", "rescue").ShouldBe("+OK");
 
         Change(2, "ACL SETUSER default +@all >new").ShouldBe("+OK");
-        _cluster[1].CallTogether("PING", "AUTH rescue", "AUTH new").ShouldBe($"+PONG {WrongPassword} +OK");
+        _cluster[1].CallPipelined("PING", "AUTH rescue", "AUTH new").ShouldBe($"+PONG {WrongPassword} +OK");
     }
 
     [Fact]
-    public void The_audit_has_who_did_what_and_no_secret()
+    public void The_audit_log_records_users_and_commands_but_no_secrets()
     {
         var records = new List<AuditRecord>();
         _cluster[0].Node.Access.Audit = records.Add;
         _cluster[0].Reconnect();
         Change(0, "ACL SETUSER ada on >hunter2 ~mine +@all -flushall").ShouldBe("+OK");
-        _cluster[0].CallTogether(
+        _cluster[0].CallPipelined(
             "ACL SETUSER ada hunter2", "AUTH ada hunter3", "AUTH hunter2 ada", "AUTH ada hunter2",
             "SET mine hunter2", "SET other hunter2", "FLUSHALL", "MULTI", "FLUSHDB", "DISCARD");
 
@@ -268,7 +268,7 @@ public sealed class UserTests
     }
 
     [Fact]
-    public void Users_are_stored_in_bytes_that_stay()
+    public void The_encoding_of_users_is_frozen()
     {
         Change(0, "ACL SETUSER a (~k +get)").ShouldBe("+OK");
         ClusterMap map = _cluster[1].Node.View.Map!;
@@ -281,7 +281,7 @@ public sealed class UserTests
     [Fact]
     public void A_stored_rule_for_a_command_of_a_later_version_is_kept()
     {
-        User user = User.Stored("ada", 1, ["on", "~*", "+@all", "-json.set", "-@json"], _cluster.Commands)!;
+        User user = User.FromStoredRules("ada", 1, ["on", "~*", "+@all", "-json.set", "-@json"], _cluster.Commands)!;
         user.Line.ShouldBe("user ada on ~* resetchannels +@all -json.set -@json");
     }
 
@@ -293,8 +293,8 @@ public sealed class UserTests
 
     private string Change(int node, string command)
     {
-        Ask(node, command);
-        for (int waits = 0; waits < 300 && !_cluster[node].IsAtRest; waits++)
+        Submit(node, command);
+        for (int waits = 0; waits < 300 && !_cluster[node].IsIdle; waits++)
             _cluster.Elapse(50);
         return _cluster[node].TakeOutput();
     }
@@ -302,10 +302,10 @@ public sealed class UserTests
     /// <summary>
     /// Sends the command, and submits its cluster map change to the node's control plane, as the real server would.
     /// </summary>
-    private void Ask(int node, string command)
+    private void Submit(int node, string command)
     {
-        _cluster[node].CallTogether(command).ShouldBeEmpty();
-        OperatorRequest wish = _process.ChangesAsked[_asked++];
-        _cluster[node].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(_asked, wish), _cluster.Now, outbox));
+        _cluster[node].CallPipelined(command).ShouldBeEmpty();
+        OperatorRequest request = _host.RequestedChanges[_submittedCount++];
+        _cluster[node].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(_submittedCount, request), _cluster.Now, outbox));
     }
 }

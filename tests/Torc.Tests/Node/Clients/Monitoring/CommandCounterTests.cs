@@ -5,7 +5,7 @@ namespace Torc.Tests.Node.Clients.Monitoring;
 public sealed class CommandCounterTests
 {
     [Fact]
-    public void The_counts_of_more_threads_than_stripes_add_up_and_are_all_reset()
+    public void A_striped_counter_sums_and_resets_correctly_with_more_threads_than_stripes()
     {
         const int threads = 40, rounds = 1_000;
         var counter = new CommandCounter("get");

@@ -8,19 +8,19 @@ public sealed class LatencyMonitorTests
     private const long SecondMs = 1_000;
 
     [Fact]
-    public void Nothing_is_kept_while_it_is_off_or_below_the_threshold()
+    public void Nothing_is_recorded_while_the_monitor_is_off_or_below_its_threshold()
     {
         var monitor = new LatencyMonitor();
         monitor.Observe(LatencyEvent.Command, 5_000_000, SecondMs);
-        monitor.FromMs = 10;
+        monitor.ThresholdMs = 10;
         monitor.Observe(LatencyEvent.Command, 9_999, SecondMs);
         monitor.Seen.ShouldBeEmpty();
     }
 
     [Fact]
-    public void A_second_has_one_sample_and_the_newest_seconds_are_kept()
+    public void The_monitor_keeps_the_worst_sample_of_each_recent_second()
     {
-        var monitor = new LatencyMonitor { FromMs = 10 };
+        var monitor = new LatencyMonitor { ThresholdMs = 10 };
         monitor.Observe(LatencyEvent.LogSync, 900_000, 0);
         for (int second = 1; second <= LatencyMonitor.SamplesMax + 5; second++)
         {
@@ -40,7 +40,7 @@ public sealed class LatencyMonitorTests
     }
 
     [Fact]
-    public void A_command_that_takes_long_is_noted_and_one_that_does_not_is_not()
+    public void Only_slow_commands_are_recorded()
     {
         var cluster = new LoopCluster(nodes: 3, options: new NodeOptions { LatencyMonitorFromMs = 100 });
         cluster[0].Call("SET", "key", "value").ShouldBe("+OK");
@@ -59,8 +59,8 @@ public sealed class LatencyMonitorTests
     [Fact]
     public void Every_event_is_found_by_its_name()
     {
-        foreach (LatencyEvent happened in Enum.GetValues<LatencyEvent>())
-            LatencyMonitor.Find(LatencyMonitor.NameOf(happened).ToUpperInvariant()).ShouldBe(happened);
+        foreach (LatencyEvent latencyEvent in Enum.GetValues<LatencyEvent>())
+            LatencyMonitor.Find(LatencyMonitor.NameOf(latencyEvent).ToUpperInvariant()).ShouldBe(latencyEvent);
         LatencyMonitor.Find("fork").ShouldBeNull();
     }
 }

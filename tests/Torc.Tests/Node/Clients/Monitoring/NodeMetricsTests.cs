@@ -5,7 +5,7 @@ namespace Torc.Tests.Node.Clients.Monitoring;
 public sealed class NodeMetricsTests
 {
     [Fact]
-    public void Each_error_is_counted_once_and_a_refused_command_is_no_call()
+    public void Each_error_is_counted_once_and_a_rejected_command_is_not_counted_as_a_call()
     {
         LoopNode node = new LoopCluster(nodes: 1)[0];
         node.Call("SET", "a", "word");
@@ -24,7 +24,7 @@ public sealed class NodeMetricsTests
     }
 
     [Fact]
-    public void Hits_and_misses_are_those_of_reads_and_of_writes_that_answer_the_old_value()
+    public void Hits_and_misses_count_reads_and_writes_that_return_the_old_value()
     {
         LoopNode node = new LoopCluster(nodes: 1)[0];
         foreach (string command in new[]
@@ -33,13 +33,13 @@ public sealed class NodeMetricsTests
             "SETNX a 4", "INCR a", "RENAME a b", "GETDEL b", "GETDEL b", "DEL b"
         })
             node.Call(command.Split(' '));
-        KeysOf(node).ShouldBe((8, 3));
+        HitsAndMisses(node).ShouldBe((8, 3));
         node.Call("NOPE").ShouldStartWith("-ERR");
         node.Call("INFO", "stats").ShouldContain("total_error_replies:1 ");
 
         node.Call("CONFIG", "RESETSTAT").ShouldBe("+OK");
 
-        KeysOf(node).ShouldBe((0, 0));
+        HitsAndMisses(node).ShouldBe((0, 0));
         string info = node.Call("INFO", "stats", "errorstats", "latencystats");
         info.ShouldContain("keyspace_hits:0 ");
         info.ShouldContain("total_error_replies:0 ");
@@ -48,7 +48,7 @@ public sealed class NodeMetricsTests
     }
 
     [Fact]
-    public void Keys_whose_time_has_come_are_counted()
+    public void Expired_keys_are_counted_once_across_the_cluster()
     {
         var cluster = new LoopCluster(nodes: 3);
         for (int key = 0; key < 10; key++)
@@ -71,7 +71,7 @@ public sealed class NodeMetricsTests
         new CommandCounter("y").Percentile(0.5).ShouldBe(0);
     }
 
-    private static (long, long) KeysOf(LoopNode node) => (node.Node.Keys.Hits, node.Node.Keys.Misses);
+    private static (long, long) HitsAndMisses(LoopNode node) => (node.Node.Keys.Hits, node.Node.Keys.Misses);
 
     private static CommandCounter Counter(LoopNode node, string name) => node.Node.Metrics.Commands.Single(command => command.Name == name);
 }

@@ -4,12 +4,12 @@ namespace Torc.Tests.Node.Clients.Monitoring;
 
 public sealed class SlowLogTests
 {
-    private static readonly NodeOptions All = new() { SlowLogFromMicros = 0, SlowLogLengthMax = 3 };
+    private static readonly NodeOptions LogEverything = new() { SlowLogFromMicros = 0, SlowLogLengthMax = 3 };
 
     [Fact]
     public void The_newest_commands_are_kept_with_their_client()
     {
-        LoopNode node = NodeThatKeeps(All);
+        LoopNode node = NodeWith(LogEverything);
         node.Call("CLIENT", "SETNAME", "me").ShouldBe("+OK");
         node.Call("SET", "a", "1").ShouldBe("+OK");
         node.Call("GET", "a").ShouldBe("$1 1");
@@ -26,7 +26,7 @@ public sealed class SlowLogTests
     }
 
     [Fact]
-    public void Only_those_that_took_long_are_kept()
+    public void Fast_commands_are_not_logged()
     {
         var cluster = new LoopCluster(nodes: 1, options: new NodeOptions());
         cluster[0].Call("SET", "a", "1");
@@ -50,9 +50,9 @@ public sealed class SlowLogTests
     [InlineData("HELLO AUTH root secret-1")]
     [InlineData("HELLO 2 root secret-1")]
     [InlineData("ACL SETUSER >secret-1 nothing")]
-    public void Secrets_are_not_kept(string command)
+    public void Secrets_are_redacted(string command)
     {
-        LoopNode node = NodeThatKeeps(All);
+        LoopNode node = NodeWith(LogEverything);
         node.Call(command.Split(' '));
         string entry = node.Call("SLOWLOG", "GET", "1");
         entry.ShouldContain(command.Split(' ')[0]);
@@ -61,9 +61,9 @@ public sealed class SlowLogTests
     }
 
     [Fact]
-    public void Long_and_many_arguments_are_cut()
+    public void Long_arguments_and_long_argument_lists_are_truncated()
     {
-        LoopNode node = NodeThatKeeps(All);
+        LoopNode node = NodeWith(LogEverything);
         node.Call("ECHO", new string('x', 130));
         node.Call("SLOWLOG", "GET", "1").ShouldContain($"${128 + 18} {new string('x', 128)}... (2 more bytes)");
         node.Call(["DEL", .. Enumerable.Range(0, 40).Select(static key => $"key{key}")]);
@@ -72,5 +72,5 @@ public sealed class SlowLogTests
         entry.ShouldContain("key29 $23 ... (10 more arguments)");
     }
 
-    private static LoopNode NodeThatKeeps(NodeOptions options) => new LoopCluster(nodes: 1, options: options)[0];
+    private static LoopNode NodeWith(NodeOptions options) => new LoopCluster(nodes: 1, options: options)[0];
 }

@@ -10,7 +10,7 @@ public sealed class BrokerTests
     private readonly LoopCluster _cluster = new(3);
 
     [Fact]
-    public void A_message_reaches_subscribers_of_every_node_and_is_sent_to_no_other()
+    public void A_message_is_sent_to_exactly_the_nodes_that_have_subscribers()
     {
         Subscribe(0, "SUBSCRIBE", "news").ShouldBe("*3 $9 subscribe $4 news :1");
         Subscribe(1, "PSUBSCRIBE", "n*");
@@ -41,7 +41,7 @@ public sealed class BrokerTests
     }
 
     [Fact]
-    public void Without_an_answer_from_any_peer_a_subscription_waits_for_a_second()
+    public void A_subscription_is_confirmed_after_one_second_if_no_peer_replies()
     {
         _cluster.Cut(1, 0);
         _cluster.Paused = 2;
@@ -53,7 +53,7 @@ public sealed class BrokerTests
     }
 
     [Fact]
-    public void After_a_node_is_gone_the_others_go_on_and_when_it_is_back_it_hears_again()
+    public void Delivery_continues_while_a_node_is_down_and_includes_it_again_when_it_returns()
     {
         Subscribe(0, "SUBSCRIBE", "news");
         Subscribe(1, "SUBSCRIBE", "news");
@@ -73,7 +73,7 @@ public sealed class BrokerTests
     [InlineData("UNSUBSCRIBE")]
     [InlineData("RESET")]
     [InlineData("")]
-    public void What_ends_is_forgotten_at_every_node(string command)
+    public void An_ended_subscription_is_removed_on_every_node(string command)
     {
         Subscribe(0, "SUBSCRIBE", "news");
         if (command.Length > 0)
@@ -88,12 +88,12 @@ public sealed class BrokerTests
     }
 
     [Fact]
-    public void A_message_leaves_when_what_its_connection_wrote_before_is_acknowledged()
+    public void A_message_is_published_only_after_earlier_writes_of_its_connection_are_acknowledged()
     {
         Subscribe(0, "SUBSCRIBE", "changed");
         _cluster.Cut(0, 2);
         _cluster.Cut(1, 2);
-        _cluster[2].CallTogether("SET k v", "PUBLISH changed k", "SET k w").ShouldBe("");
+        _cluster[2].CallPipelined("SET k v", "PUBLISH changed k", "SET k w").ShouldBe("");
         _cluster[0].TakeOutput().ShouldBe("");
         _cluster.Heal(0, 2);
         _cluster.Heal(1, 2);
@@ -103,7 +103,7 @@ public sealed class BrokerTests
     }
 
     [Fact]
-    public void Members_that_do_not_know_of_subscribers_are_told_nothing()
+    public void Pub_sub_requires_cluster_level_5()
     {
         var older = new LoopCluster(
             2, levelMax: ClusterLevel.Publications - 1,
@@ -114,11 +114,11 @@ public sealed class BrokerTests
     }
 
     [Fact]
-    public void Cluster_clients_subscribe_to_a_shard_channel_at_the_master_of_its_slot_until_that_moves()
+    public void Cluster_clients_must_use_the_slot_master_for_a_shard_channel_and_are_unsubscribed_if_it_moves()
     {
         string channel = Enumerable.Range(0, 100).Select(static i => $"channel{i}")
             .First(name => _cluster[0].ReplicasOf(name)[0] == 0 && _cluster[0].ReplicasOf(name)[1] == 1);
-        _cluster[1].Reconnect(isOfCluster: true);
+        _cluster[1].Reconnect(isClusterClient: true);
         _cluster[1].Call("CLUSTER", "SLOTS").ShouldNotBeEmpty();
         _cluster.Elapse(10_000);
         _cluster[1].Call("SSUBSCRIBE", channel).ShouldStartWith("-MOVED ");

@@ -7,7 +7,7 @@ namespace Torc.Tests.Node.Clients.PubSub;
 /// <summary>
 /// Clients of four nodes subscribe and publish at random, and the deliveries are compared with a simple model.
 /// </summary>
-public sealed class BrokerTwinTests
+public sealed class BrokerModelTests
 {
     private const int Nodes = 4;
     private static readonly string[] Channels = ["a", "b", "ab", "abc"];
@@ -17,7 +17,7 @@ public sealed class BrokerTwinTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Everybody_hears_what_they_are_subscribed_to(int seed)
+    public void Each_client_receives_exactly_the_messages_that_it_subscribed_to(int seed)
     {
         var random = new SeededRandom((ulong)seed);
         var cluster = new LoopCluster(Nodes);
@@ -55,13 +55,13 @@ public sealed class BrokerTwinTests
                     string payload = step.ToString(CultureInfo.InvariantCulture);
                     int[] expected = [.. Enumerable.Range(0, Nodes).Select(other =>
                         (channels[other].Contains(channel) ? 1 : 0)
-                        + patterns[other].Count(one => Matches(one, channel)))];
+                        + patterns[other].Count(subscribed => Matches(subscribed, channel)))];
                     cluster[node].Receive(Command("PUBLISH", channel, payload));
                     cluster.Run();
-                    string[] heard = [.. Enumerable.Range(0, Nodes).Select(other => cluster[other].TakeOutput())];
-                    heard[node].ShouldStartWith($":{expected.Sum()}", customMessage: context);
-                    heard.Select(text => text.Split(" message ").Length + text.Split(" pmessage ").Length - 2).ShouldBe(expected, context);
-                    heard.Sum(text => text.Split($" ${payload.Length} {payload}").Length - 1).ShouldBe(expected.Sum(), context);
+                    string[] received = [.. Enumerable.Range(0, Nodes).Select(other => cluster[other].TakeOutput())];
+                    received[node].ShouldStartWith($":{expected.Sum()}", customMessage: context);
+                    received.Select(text => text.Split(" message ").Length + text.Split(" pmessage ").Length - 2).ShouldBe(expected, context);
+                    received.Sum(text => text.Split($" ${payload.Length} {payload}").Length - 1).ShouldBe(expected.Sum(), context);
                     break;
             }
             cluster.Run();
@@ -72,7 +72,7 @@ public sealed class BrokerTwinTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void What_one_connection_publishes_arrives_once_and_in_its_order(int seed)
+    public void Messages_from_one_connection_arrive_once_and_in_order(int seed)
     {
         const int messages = 300;
         var random = new SeededRandom((ulong)seed);
@@ -82,7 +82,7 @@ public sealed class BrokerTwinTests
             cluster[node].Call("HELLO", "3");
             cluster[node].Call(["SUBSCRIBE", .. Channels]).ShouldNotBeEmpty();
         }
-        var heard = new string[Nodes];
+        var received = new string[Nodes];
         for (int step = 0; step < messages; step++)
         {
             for (int node = 0; node < Nodes; node++)
@@ -91,16 +91,16 @@ public sealed class BrokerTwinTests
                 cluster[node].Receive(Command("PUBLISH", channel, $"<{node} {step}>"));
                 if (random.Below(3) == 0)
                     cluster.RunOnce();
-                heard[node] += cluster[node].TakeOutput();
+                received[node] += cluster[node].TakeOutput();
             }
         }
         cluster.Run();
         for (int node = 0; node < Nodes; node++)
         {
-            heard[node] += cluster[node].TakeOutput();
+            received[node] += cluster[node].TakeOutput();
             for (int from = 0; from < Nodes; from++)
             {
-                int[] numbers = [.. heard[node].Split($"<{from} ").Skip(1)
+                int[] numbers = [.. received[node].Split($"<{from} ").Skip(1)
                     .Select(static rest => int.Parse(rest[..rest.IndexOf('>')], CultureInfo.InvariantCulture))];
                 numbers.ShouldBe(Enumerable.Range(0, messages), $"seed {seed}: from {from} at {node}");
             }

@@ -47,10 +47,10 @@ public sealed class ExpiredEventTests
             cluster.Elapse(200);
 
             string[] words = cluster[0].TakeOutput().Split(' ');
-            IEnumerable<string> heard = words.Index()
+            IEnumerable<string> received = words.Index()
                 .Where(static word => word.Item.StartsWith("__keyspace@", StringComparison.Ordinal))
                 .Select(channel => words[channel.Index + 2]);
-            string.Join(' ', heard).ShouldBe(events, commands);
+            string.Join(' ', received).ShouldBe(events, commands);
         }
     }
 

@@ -52,9 +52,9 @@ public sealed class KeyEventTests
     [InlineData("XADD k 1 f v|XDELEX k IDS 1 1|XDELEX k IDS 1 1|MOVE k 1", "xadd xdel move_from")]
     [InlineData("SADD k a|SET k v|SET k w|APPEND k x", "overwritten type_changed overwritten", "Koc")]
     [InlineData("SET k v|SADD x a|RENAME x k", "overwritten type_changed", "Koc")]
-    public void Changes_are_told_once_at_another_node(string commands, string events, string letters = "KA")
+    public void A_subscriber_on_another_node_receives_each_event_once(string commands, string events, string letters = "KA")
     {
-        Ask(_cluster[0], letters);
+        SetNotifications(_cluster[0], letters);
         _cluster[0].Call("SUBSCRIBE", "__keyspace@0__:k").ShouldNotBeEmpty();
         int writer = 1;
         foreach (string command in commands.Split('|'))
@@ -63,7 +63,7 @@ public sealed class KeyEventTests
             _cluster.Run();
             writer = 3 - writer;
         }
-        Heard(_cluster[0].TakeOutput()).ShouldBe(events);
+        Payloads(_cluster[0].TakeOutput()).ShouldBe(events);
     }
 
     [Fact]
@@ -71,19 +71,19 @@ public sealed class KeyEventTests
     {
         _cluster[1].Call("HSETEX", "k", "PX", "100", "FIELDS", "2", "a", "1", "b", "2").ShouldBe(":1");
         _cluster[1].Call("HSETEX", "k", "PX", "4000", "FIELDS", "1", "c", "3").ShouldBe(":1");
-        Ask(_cluster[0], "KA");
+        SetNotifications(_cluster[0], "KA");
         _cluster[0].Call("SUBSCRIBE", "__keyspace@0__:k").ShouldNotBeEmpty();
         _cluster.Elapse(3_000);
-        Heard(_cluster[0].TakeOutput()).ShouldBe("hexpired");
+        Payloads(_cluster[0].TakeOutput()).ShouldBe("hexpired");
         _cluster.Elapse(4_000);
-        Heard(_cluster[0].TakeOutput()).ShouldBe("hexpired del");
+        Payloads(_cluster[0].TakeOutput()).ShouldBe("hexpired del");
         Enumerable.Range(0, 3).Sum(node => _cluster[node].Node.Keys.ExpiredFields).ShouldBe(3);
     }
 
     [Fact]
-    public void Keys_that_expire_are_told_by_their_event()
+    public void An_expired_key_publishes_a_keyevent_notification()
     {
-        Ask(_cluster[1], "Ex");
+        SetNotifications(_cluster[1], "Ex");
         _cluster[0].Call("PSUBSCRIBE", "__key*").ShouldNotBeEmpty();
         _cluster[2].Call("SET", "k", "v", "PX", "50").ShouldBe("+OK");
         _cluster.Elapse(3_000);
@@ -91,20 +91,20 @@ public sealed class KeyEventTests
     }
 
     [Fact]
-    public void Nothing_is_told_unless_it_is_asked_for()
+    public void Events_are_published_only_while_notifications_are_enabled()
     {
         _cluster[0].Call("SUBSCRIBE", "__keyspace@0__:k", "__keyevent@0__:set").ShouldNotBeEmpty();
         _cluster[1].Call("SET", "k", "v").ShouldBe("+OK");
         _cluster.Elapse(40);
-        Ask(_cluster[2], "KEA");
+        SetNotifications(_cluster[2], "KEA");
         _cluster.Elapse(40);
         _cluster[1].Call("SET", "k", "v").ShouldBe("+OK");
         _cluster.Elapse(40);
-        Ask(_cluster[2], "");
+        SetNotifications(_cluster[2], "");
         _cluster.Elapse(40);
         _cluster[1].Call("SET", "k", "v").ShouldBe("+OK");
         _cluster.Elapse(40);
-        Heard(_cluster[0].TakeOutput()).ShouldBe("set k");
+        Payloads(_cluster[0].TakeOutput()).ShouldBe("set k");
     }
 
     /// <summary>
@@ -130,14 +130,14 @@ public sealed class KeyEventTests
     [InlineData("g$lshzxetd", "A")]
     [InlineData("Ex", "xE")]
     [InlineData("KE$n", "$nKE")]
-    public void Letters_are_shown_in_the_order_of_Redis(string given, string shown)
+    public void Notification_flags_are_listed_in_the_same_order_as_in_Redis(string given, string shown)
     {
         KeyEventLetters.TryParse(given, out KeyEventKinds kinds).ShouldBeTrue();
         KeyEventLetters.Show(kinds).ShouldBe(shown);
         KeyEventLetters.TryParse(given + "q", out _).ShouldBeFalse();
     }
 
-    private void Ask(LoopNode node, string letters)
+    private void SetNotifications(LoopNode node, string letters)
     {
         KeyEventLetters.TryParse(letters, out KeyEventKinds kinds).ShouldBeTrue();
         node.Node.Configure(_cluster.Options with { KeyEvents = kinds }, RespLimits.Default);
@@ -145,7 +145,7 @@ public sealed class KeyEventTests
     }
 
     /// <summary>Returns the payloads of the received messages, separated by spaces.</summary>
-    private static string Heard(string output) =>
+    private static string Payloads(string output) =>
         string.Join(' ', output.Split('*', StringSplitOptions.RemoveEmptyEntries)
             .Select(static message => message.Trim().Split(' ')[^1])
             .Where(static word => !word.StartsWith('$')));

@@ -25,24 +25,24 @@ public sealed partial class MonitorTests
     public void Commands_are_shown_once_and_without_secrets(string commands, string shown)
     {
         _cluster[0].Call("MONITOR").ShouldBe("+OK");
-        Client(commands.Split('|'));
+        RunAndCollect(commands.Split('|'));
         string.Join('|', _shown).ShouldBe(shown);
     }
 
     [Fact]
     public void Nothing_is_written_when_nobody_monitors()
     {
-        Client("SET k v");
+        RunAndCollect("SET k v");
         _cluster[0].Call("MONITOR").ShouldBe("+OK");
         _cluster[0].Call("RESET").ShouldBe("+RESET");
-        _cluster[0].Node.Broker.Monitors.AreThere.ShouldBeFalse();
-        Client("SET k v");
+        _cluster[0].Node.Broker.Monitors.IsActive.ShouldBeFalse();
+        RunAndCollect("SET k v");
         _shown.ShouldBeEmpty();
     }
 
     [Fact]
-    public void A_connection_is_no_monitor_within_a_transaction() =>
-        _cluster[0].CallTogether("MULTI", "MONITOR", "EXEC").ShouldBe(
+    public void MONITOR_is_refused_inside_MULTI() =>
+        _cluster[0].CallPipelined("MULTI", "MONITOR", "EXEC").ShouldBe(
             "+OK -ERR MONITOR isn't allowed for DENY BLOCKING client "
             + "-EXECABORT Transaction discarded because of previous errors.");
 
@@ -50,7 +50,7 @@ public sealed partial class MonitorTests
     /// Runs commands and collects their MONITOR lines. A monitoring connection also sees its own commands, interleaved
     /// with their replies.
     /// </summary>
-    private void Client(params string[] commands)
+    private void RunAndCollect(params string[] commands)
     {
         foreach (string command in commands)
         {

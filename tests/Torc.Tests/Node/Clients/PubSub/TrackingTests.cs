@@ -8,7 +8,7 @@ namespace Torc.Tests.Node.Clients.PubSub;
 /// </summary>
 public sealed class TrackingTests
 {
-    private const string Null = ">2 $10 invalidate _";
+    private const string InvalidateAll = ">2 $10 invalidate _";
     private readonly LoopCluster _cluster = new(3);
 
     [Theory]
@@ -29,7 +29,7 @@ public sealed class TrackingTests
     [InlineData("MULTI|SET a 1|SET k w|EXEC")]
     [InlineData("MOVE k 3")]
     [InlineData("SELECT 3|SET k w")]
-    public void Whatever_changes_a_key_is_told_at_another_node(string commands)
+    public void Any_write_on_another_node_invalidates_a_tracked_key(string commands)
     {
         _cluster[1].Call("SET", "k", "v").ShouldBe("+OK");
         _cluster.Elapse(40);
@@ -44,7 +44,7 @@ public sealed class TrackingTests
     }
 
     [Fact]
-    public void A_key_that_expires_is_told()
+    public void Expiry_invalidates_a_tracked_key()
     {
         _cluster[1].Call("SET", "k", "v", "PX", "500").ShouldBe("+OK");
         Track(0);
@@ -56,15 +56,15 @@ public sealed class TrackingTests
     [Theory]
     [InlineData("FLUSHDB")]
     [InlineData("FLUSHALL")]
-    public void After_a_flush_everything_is_forgotten_once(string flush)
+    public void A_flush_invalidates_everything_once(string flush)
     {
         Track(0);
         Track(1, "BCAST");
         _cluster[0].Call("GET", "k").ShouldBe("_");
         _cluster[2].Call(flush).ShouldBe("+OK");
         _cluster.Elapse(400);
-        _cluster[0].TakeOutput().ShouldBe(Null);
-        _cluster[1].TakeOutput().ShouldBe(Null);
+        _cluster[0].TakeOutput().ShouldBe(InvalidateAll);
+        _cluster[1].TakeOutput().ShouldBe(InvalidateAll);
     }
 
     [Fact]
@@ -83,13 +83,13 @@ public sealed class TrackingTests
     /// tracking client read the key.
     /// </summary>
     [Fact]
-    public void A_write_that_timed_out_is_told_when_it_comes_to_other_copies()
+    public void A_write_that_timed_out_causes_an_invalidation_when_it_reaches_other_replicas()
     {
         _cluster[1].Call("SET", "k", "v").ShouldBe("+OK");
         Track(0);
         CutOff(2, isCut: true);
         _cluster[2].Call("SET", "k", "w").ShouldBe("");
-        _cluster[0].CallPatiently("GET", "k").ShouldBe("$1 v");
+        _cluster[0].CallAndWait("GET", "k").ShouldBe("$1 v");
         _cluster.Elapse(10_000);
         _cluster[2].TakeOutput().ShouldStartWith("-TIMEOUT");
         foreach (int other in (int[])[0, 1])
@@ -98,16 +98,16 @@ public sealed class TrackingTests
             _cluster.Lose(other, 2);
         }
         CutOff(2, isCut: false);
-        string told = _cluster[0].TakeOutput();
-        for (int seconds = 0; seconds < 120 && _cluster[1].CallPatiently("GET", "k") != "$1 w"; seconds++)
+        string pushes = _cluster[0].TakeOutput();
+        for (int seconds = 0; seconds < 120 && _cluster[1].CallAndWait("GET", "k") != "$1 w"; seconds++)
             _cluster.Elapse(1_000);
-        _cluster[1].CallPatiently("GET", "k").ShouldBe("$1 w");
+        _cluster[1].CallAndWait("GET", "k").ShouldBe("$1 w");
         _cluster.Elapse(400);
-        (told + _cluster[0].TakeOutput()).ShouldContain(">2 $10 invalidate *1 $1 k");
+        (pushes + _cluster[0].TakeOutput()).ShouldContain(">2 $10 invalidate *1 $1 k");
     }
 
     [Fact]
-    public void When_messages_may_be_lost_everything_is_forgotten()
+    public void Everything_is_invalidated_when_messages_between_nodes_may_have_been_lost()
     {
         Track(0);
         _cluster[0].Call("GET", "k").ShouldBe("_");
@@ -116,12 +116,12 @@ public sealed class TrackingTests
 
         _cluster.Kill(2);
         _cluster.Elapse(400);
-        _cluster[0].TakeOutput().ShouldBe(Null);
-        _cluster[0].CallPatiently("GET", "k").ShouldBe("_");
+        _cluster[0].TakeOutput().ShouldBe(InvalidateAll);
+        _cluster[0].CallAndWait("GET", "k").ShouldBe("_");
 
         _cluster.RestartLinks(2);
         _cluster.Elapse(400);
-        _cluster[0].TakeOutput().ShouldBe(Null, "the node may have stored writes before it learned of the client");
+        _cluster[0].TakeOutput().ShouldBe(InvalidateAll, "the node may have stored writes before it learned of the client");
         _cluster[0].Call("GET", "k").ShouldBe("_");
         _cluster[2].Call("SET", "k", "v").ShouldBe("+OK");
         _cluster.Run();
@@ -129,19 +129,19 @@ public sealed class TrackingTests
     }
 
     [Fact]
-    public void Prefixes_are_told_of_all_changes_at_every_node()
+    public void BCAST_invalidates_keys_with_matching_prefixes_written_on_any_node()
     {
         Track(0, "BCAST", "PREFIX", "user:", "PREFIX", "order:");
         _cluster[1].Call("SET", "user:1", "ada").ShouldBe("+OK");
         _cluster[2].Call("SET", "other", "x").ShouldBe("+OK");
         _cluster.Run();
-        string told = _cluster[0].TakeOutput();
-        told.ShouldContain(">2 $10 invalidate *1 $6 user:1");
-        told.ShouldNotContain("other");
+        string pushes = _cluster[0].TakeOutput();
+        pushes.ShouldContain(">2 $10 invalidate *1 $6 user:1");
+        pushes.ShouldNotContain("other");
     }
 
     [Fact]
-    public void Nodes_without_tracking_clients_are_told_nothing()
+    public void Nodes_without_tracking_clients_receive_no_invalidations()
     {
         Track(0);
         _cluster[2].Call("SET", "k", "v").ShouldBe("+OK");
@@ -158,13 +158,13 @@ public sealed class TrackingTests
     }
 
     [Fact]
-    public void Beyond_the_limit_of_the_table_keys_are_told_to_have_changed()
+    public void Keys_are_evicted_from_the_tracking_table_at_its_limit()
     {
         var cluster = new LoopCluster(1, options: new NodeOptions { TrackedKeysMax = 10 });
         cluster[0].Call("HELLO", "3").ShouldNotBeEmpty();
         cluster[0].Call("CLIENT", "TRACKING", "ON").ShouldBe("+OK");
         for (int key = 0; key < 25; key++)
-            cluster[0].CallTogether($"GET k{key}");
+            cluster[0].CallPipelined($"GET k{key}");
         cluster.Elapse(40);
         cluster[0].Node.Broker.Tracked.ShouldBe(new(Clients: 1, Keys: 10, Items: 10, Prefixes: 0));
     }

@@ -9,7 +9,7 @@ namespace Torc.Tests.Node.Clients.PubSub;
 /// arrival order. At the same time, keys change, messages are delayed and nodes lose their connections. Once the
 /// cluster is idle, no cache may hold a stale value.
 /// </summary>
-public sealed class TrackingTwinTests
+public sealed class TrackingCacheTests
 {
     private const int Nodes = 5; // A key has three replicas, so two nodes depend on invalidations from their peers.
     private static readonly string[] Keys = ["a", "b", "c", "d"];
@@ -21,7 +21,7 @@ public sealed class TrackingTwinTests
     [InlineData(4, true)]
     [InlineData(5, true)]
     [InlineData(6, true)]
-    public void Nobody_keeps_an_old_value(int seed, bool isBroadcast)
+    public void No_client_caches_a_stale_value(int seed, bool isBroadcast)
     {
         var random = new SeededRandom((ulong)seed);
         var cluster = new LoopCluster(Nodes);
@@ -90,22 +90,22 @@ public sealed class TrackingTwinTests
         {
             cluster.Elapse(1_000);
             foreach (Reader reader in readers)
-                reader.Take();
+                reader.ReadOutput();
         }
         readers.ShouldAllBe(static reader => reader.Waiting == 0);
     }
 
     private sealed class Reader(LoopNode node)
     {
-        private readonly Dictionary<string, string> _kept = [];
+        private readonly Dictionary<string, string> _cache = [];
         // For each pending reply, the key to cache it under, or null if the command is not a read.
-        private readonly Queue<string?> _asked = new();
+        private readonly Queue<string?> _pending = new();
 
         private string _last = "";
 
         public LoopNode Node => node;
 
-        public int Waiting => _asked.Count;
+        public int Waiting => _pending.Count;
 
         public int Compared { get; private set; }
 
@@ -113,11 +113,11 @@ public sealed class TrackingTwinTests
         {
             using var bytes = new ByteWriter();
             bytes.Command(command);
-            _asked.Enqueue(key);
+            _pending.Enqueue(key);
             node.Receive(bytes.Written);
         }
 
-        public void Take()
+        public void ReadOutput()
         {
             ReadOnlySpan<byte> output = node.TakeOutputBytes();
             var reader = new RespReplyReader();
@@ -125,36 +125,36 @@ public sealed class TrackingTwinTests
             {
                 reader.Read(ref output, out RespValue? value, out _).ShouldBe(ReplyOutcome.Reply);
                 if (value!.Kind != RespKind.Push)
-                    Keep(_asked.Dequeue(), value);
+                    CacheReply(_pending.Dequeue(), value);
                 else if (value.Items[1].Kind == RespKind.Null)
-                    _kept.Clear();
+                    _cache.Clear();
                 else
-                    value.Items[1].Items.ToList().ForEach(key => _kept.Remove(key.Text));
+                    value.Items[1].Items.ToList().ForEach(key => _cache.Remove(key.Text));
             }
         }
 
         public void Compare(LoopCluster cluster, string context)
         {
-            foreach ((string key, string kept) in _kept.ToArray())
+            foreach ((string key, string cached) in _cache.ToArray())
             {
                 Send("", "GET", key);
                 for (int waited = 0; waited < 20 && Waiting > 0; waited++)
                 {
                     cluster.Elapse(100);
-                    Take();
+                    ReadOutput();
                 }
-                kept.ShouldBe(_last, $"{context}, {key} at node {node.Index}");
+                cached.ShouldBe(_last, $"{context}, {key} at node {node.Index}");
                 Compared++;
             }
         }
 
-        private void Keep(string? key, RespValue value)
+        private void CacheReply(string? key, RespValue value)
         {
             if (key is null || value.Kind == RespKind.Error)
                 return;
             _last = value.Kind == RespKind.Null ? "(null)" : value.Text;
             if (key.Length > 0)
-                _kept[key] = _last;
+                _cache[key] = _last;
         }
     }
 }

@@ -16,7 +16,7 @@ public sealed class PartitionSurveyTests
     [InlineData(3)]
     public void Keys_are_found_and_flushed_when_nodes_have_different_shard_counts(int shards)
     {
-        var cluster = new LoopCluster(2, Partitions, copies: 1) { ShardCount = shards };
+        var cluster = new LoopCluster(2, Partitions, replicas: 1) { ShardCount = shards };
         cluster.Kill(1);
         cluster.RestartEmpty(1, wiped: false, starts: 2);
         cluster.Elapse(1_000);
@@ -56,7 +56,7 @@ public sealed class PartitionSurveyTests
         var cluster = new LoopCluster(3, Partitions);
         cluster.Cut(2, 0);
 
-        cluster[0].CallPatiently("FLUSHDB").ShouldBe("+OK");
+        cluster[0].CallAndWait("FLUSHDB").ShouldBe("+OK");
 
         FlushedPartitions(cluster[0]).ShouldBe(Partitions);
     }

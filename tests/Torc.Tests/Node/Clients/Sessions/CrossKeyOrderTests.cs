@@ -59,7 +59,7 @@ public sealed class CrossKeyOrderTests
     [InlineData(PipelineOrder.Bulk, 7, false)]
     [InlineData(PipelineOrder.Bulk, 8, true)]
     [InlineData(PipelineOrder.Strict, 8, false)]
-    public void Only_a_bulk_load_overlaps(PipelineOrder order, int calls, bool overlaps)
+    public void Only_a_bulk_load_of_eight_or_more_calls_of_one_command_may_be_reordered(PipelineOrder order, int calls, bool overlaps)
     {
         var race = new Race(nodes: 5, shards: 2, order);
         int missing = Enumerable.Range(0, Rounds).Count(round =>
@@ -98,13 +98,13 @@ public sealed class CrossKeyOrderTests
     [InlineData("EXISTS", PipelineOrder.Key)]
     public void A_multi_key_read_sees_all_of_an_MSET_or_none(string read, PipelineOrder order)
     {
-        string[] whole = read == "MGET" ? ["*2 $-1 $-1", "*2 $1 1 $1 1"] : [":0", ":2"];
+        string[] atomicReplies = read == "MGET" ? ["*2 $-1 $-1", "*2 $1 1 $1 1"] : [":0", ":2"];
         var race = new Race(nodes: 4, shards: 2, order);
         int torn = Enumerable.Range(0, Rounds).Count(round =>
         {
             race.Prepare();
             race.Start($"MSET a{round} 1 b{round} 1");
-            return race.Repeat($"{read} a{round} b{round}", until: whole[1]).Except(whole).Any();
+            return race.Repeat($"{read} a{round} b{round}", until: atomicReplies[1]).Except(atomicReplies).Any();
         });
 
         (torn > 0).ShouldBe(order == PipelineOrder.Key, $"{torn} torn reads");
@@ -128,15 +128,15 @@ public sealed class CrossKeyOrderTests
         /// <summary>Finishes the previous round, runs the setup commands, and chooses new link speeds.</summary>
         public void Prepare(params string[] commands)
         {
-            for (_cluster.Run(); !_cluster[0].IsAtRest;)
+            for (_cluster.Run(); !_cluster[0].IsIdle;)
                 _cluster.Elapse(20);
             _cluster[0].TakeOutput().ShouldNotContain("-");
-            _cluster[0].CallTogether(commands).ShouldNotContain("-");
+            _cluster[0].CallPipelined(commands).ShouldNotContain("-");
             _speeds = [.. Enumerable.Range(0, nodes * nodes).Select(_ => _random.Chance(0.3) ? 0.02 : 1)];
             _steps = 0;
         }
 
-        public void Start(params string[] pipeline) => _cluster[0].SendTogether(pipeline);
+        public void Start(params string[] pipeline) => _cluster[0].SendPipelined(pipeline);
 
         /// <summary>Repeats the observer's command until it gets the given reply, and returns all replies.</summary>
         public List<string> Repeat(string command, string until)
@@ -155,7 +155,7 @@ public sealed class CrossKeyOrderTests
                 (++_steps).ShouldBeLessThan(StepsMax, $"{command} is stuck");
                 int link = _random.Below(nodes * nodes);
                 if (_random.Chance(_speeds[link]))
-                    _cluster.Carry(link / nodes, link % nodes);
+                    _cluster.Deliver(link / nodes, link % nodes);
                 if (_steps % StepsPerTick == 0)
                     _cluster.Elapse(20);
             }

@@ -6,7 +6,7 @@ namespace Torc.Tests.Node.Clients.Sessions;
 public sealed class KeyFilterTests
 {
     [Fact]
-    public void A_repeated_key_is_never_new_and_most_pipelines_have_no_false_match()
+    public void The_filter_has_no_false_negatives_and_few_false_positives()
     {
         const int pipelines = 2_000, depth = 16;
         var random = new SeededRandom(1);

@@ -32,7 +32,7 @@ public sealed class KeyOrderTests
     }
 
     [Fact]
-    public void A_request_waits_for_one_that_went_to_a_node_that_has_left()
+    public void A_request_waits_for_an_earlier_request_that_was_forwarded_to_a_node_that_has_left()
     {
         Request first = Queued(CommandKind.Write, "other");
         _order.AdmitStandalone(first, Self).ShouldBeTrue();
@@ -48,7 +48,7 @@ public sealed class KeyOrderTests
     }
 
     [Fact]
-    public void A_request_waits_for_a_forwarded_one_while_keys_are_not_tracked()
+    public void A_request_waits_for_a_forwarded_request_even_on_the_standalone_fast_path()
     {
         Request answered = Queued(CommandKind.Write, "other");
         _order.AdmitStandalone(answered, Self).ShouldBeTrue();

@@ -17,7 +17,7 @@ public sealed class PauseTests
     [InlineData("PUBLISH c m", ":0")]
     [InlineData("EVAL redis.call('set',KEYS[1],'v') 1 k", "$-1")]
     [InlineData("EVALSHA ffffffffffffffffffffffffffffffffffffffff 0", "-NOSCRIPT No matching script. Please use EVAL.")]
-    public void What_may_write_waits_for_the_end_of_a_pause_of_writes(string command, string reply)
+    public void Commands_that_may_write_wait_until_a_write_pause_ends(string command, string reply)
     {
         Node.Call("CLIENT", "PAUSE", "1000", "WRITE").ShouldBe("+OK");
         Node.Call(command.Split(' ')).ShouldBe("");
@@ -37,7 +37,7 @@ public sealed class PauseTests
         "-ERR Write commands are not allowed from read-only scripts. "
         + "script: e3f339259617803606c81fee266b41d94531e207, on @user_script:1.")]
     [InlineData("EVAL #!lua\tflags=no-writes\nreturn(2) 0", ":2")]
-    public void What_does_not_write_goes_on(string command, string reply)
+    public void Commands_that_cannot_write_run_during_a_write_pause(string command, string reply)
     {
         Node.Call("CLIENT", "PAUSE", "1000", "WRITE").ShouldBe("+OK");
         Node.Call([.. command.Split(' ').Select(static word => word.Replace('\t', ' '))]).ShouldBe(reply);
@@ -46,13 +46,13 @@ public sealed class PauseTests
     [Theory]
     [InlineData("no-writes", ":1")]
     [InlineData("allow-oom", "")]
-    public void Of_a_function_its_flags_tell_whether_it_may_write(string flag, string reply)
+    public void The_flags_of_a_function_decide_whether_a_write_pause_delays_it(string flag, string reply)
     {
         Node.Call(
             "FUNCTION", "LOAD",
             $"#!lua name=l\nredis.register_function{{function_name='f', callback=function() return 1 end, "
             + $"flags={{'{flag}'}}}}").ShouldBe("$1 l");
-        Node.CallTogether("CLIENT PAUSE 1000 WRITE", "FCALL f 0").ShouldBe($"+OK {reply}".TrimEnd());
+        Node.CallPipelined("CLIENT PAUSE 1000 WRITE", "FCALL f 0").ShouldBe($"+OK {reply}".TrimEnd());
     }
 
     /// <summary>
@@ -60,26 +60,26 @@ public sealed class PauseTests
     /// paused.
     /// </summary>
     [Fact]
-    public void None_overtakes_one_that_is_held()
+    public void No_command_overtakes_a_paused_command()
     {
-        Node.CallTogether("PUBLISH c m", "CLIENT PAUSE 1000 WRITE", "SET k v", "GET k").ShouldBe(":0 +OK");
+        Node.CallPipelined("PUBLISH c m", "CLIENT PAUSE 1000 WRITE", "SET k v", "GET k").ShouldBe(":0 +OK");
         _cluster.Elapse(1_100);
         Node.TakeOutput().ShouldBe("+OK $1 v");
     }
 
     [Fact]
-    public void A_pause_of_all_commands_holds_even_its_own_end()
+    public void A_pause_of_all_commands_also_delays_CLIENT_UNPAUSE()
     {
         Node.Call("CLIENT", "PAUSE", "1000").ShouldBe("+OK");
-        Node.CallTogether("CLIENT UNPAUSE", "PING").ShouldBe("");
+        Node.CallPipelined("CLIENT UNPAUSE", "PING").ShouldBe("");
         _cluster.Elapse(1_100);
         Node.TakeOutput().ShouldBe("+OK +PONG");
     }
 
     [Fact]
-    public void A_pause_of_all_commands_lasts_as_long_as_one_of_writes_that_it_meets()
+    public void Overlapping_pauses_use_the_stricter_mode_and_the_later_end()
     {
-        Node.CallTogether("CLIENT PAUSE 1000 WRITE", "CLIENT PAUSE 100 ALL", "PING").ShouldBe("+OK +OK");
+        Node.CallPipelined("CLIENT PAUSE 1000 WRITE", "CLIENT PAUSE 100 ALL", "PING").ShouldBe("+OK +OK");
         _cluster.Elapse(900);
         Node.TakeOutput().ShouldBe("");
         _cluster.Elapse(200);
@@ -87,9 +87,9 @@ public sealed class PauseTests
     }
 
     [Fact]
-    public void Unpause_lets_what_waits_go_on_in_its_order()
+    public void UNPAUSE_resumes_waiting_commands_in_order()
     {
-        Node.CallTogether("CLIENT PAUSE 100000 WRITE", "SET k 1", "INCR k", "GET k").ShouldBe("+OK");
+        Node.CallPipelined("CLIENT PAUSE 100000 WRITE", "SET k 1", "INCR k", "GET k").ShouldBe("+OK");
         Session other = Other();
         Ask(other, "CLIENT UNPAUSE").ShouldBe("+OK\r\n");
         _cluster.Elapse(40);
@@ -97,9 +97,9 @@ public sealed class PauseTests
     }
 
     [Fact]
-    public void A_held_blocking_command_can_be_unblocked_as_soon_as_the_pause_has_ended()
+    public void A_paused_blocking_command_can_be_unblocked_as_soon_as_the_pause_has_ended()
     {
-        Node.CallTogether("CLIENT PAUSE 100000 WRITE", "BLPOP k 0").ShouldBe("+OK");
+        Node.CallPipelined("CLIENT PAUSE 100000 WRITE", "BLPOP k 0").ShouldBe("+OK");
         Node.Session.IsAboutToBlock.ShouldBeFalse();
         Ask(Other(), "CLIENT UNPAUSE").ShouldBe("+OK\r\n");
         Node.Session.IsAboutToBlock.ShouldBeTrue();
@@ -108,11 +108,11 @@ public sealed class PauseTests
     }
 
     [Fact]
-    public void A_transaction_that_pauses_is_finished_and_one_that_writes_waits()
+    public void A_transaction_that_starts_a_pause_completes_but_a_later_one_that_writes_waits()
     {
-        Node.CallTogether("MULTI", "SET a 1", "CLIENT PAUSE 1000 WRITE", "SET b 2", "EXEC").ShouldBe("+OK +QUEUED +QUEUED +QUEUED *3 +OK +OK +OK");
-        Node.CallTogether("MULTI", "GET b", "EXEC").ShouldBe("+OK +QUEUED *1 $1 2");
-        Node.CallTogether("MULTI", "GET b", "SET b 3", "EXEC").ShouldBe("+OK +QUEUED");
+        Node.CallPipelined("MULTI", "SET a 1", "CLIENT PAUSE 1000 WRITE", "SET b 2", "EXEC").ShouldBe("+OK +QUEUED +QUEUED +QUEUED *3 +OK +OK +OK");
+        Node.CallPipelined("MULTI", "GET b", "EXEC").ShouldBe("+OK +QUEUED *1 $1 2");
+        Node.CallPipelined("MULTI", "GET b", "SET b 3", "EXEC").ShouldBe("+OK +QUEUED");
         _cluster.Elapse(1_100);
         Node.TakeOutput().ShouldBe("+QUEUED *2 $1 2 +OK");
     }
@@ -122,12 +122,12 @@ public sealed class PauseTests
     /// there are commands to resume.
     /// </summary>
     [Fact]
-    public void A_client_that_leaves_is_not_waited_for()
+    public void The_paused_command_of_a_disconnected_client_is_dropped()
     {
-        Node.CallTogether("CLIENT PAUSE 1000 WRITE", "SET k v").ShouldBe("+OK");
+        Node.CallPipelined("CLIENT PAUSE 1000 WRITE", "SET k v").ShouldBe("+OK");
         Node.Reconnect();
         _cluster.Elapse(1_100);
-        Node.Node.Pause.IsOver(_cluster.Now).ShouldBeFalse();
+        Node.Node.Pause.ShouldResume(_cluster.Now).ShouldBeFalse();
         Node.Call("GET", "k").ShouldBe("$-1");
     }
 
@@ -135,11 +135,11 @@ public sealed class PauseTests
     [InlineData("ACL SETUSER ada -set")]
     [InlineData("ACL SETUSER ada resetkeys")]
     [InlineData("ACL DELUSER ada")]
-    public void A_held_command_is_authorized_again_when_the_pause_ends(string revocation)
+    public void A_paused_command_is_authorized_again_when_the_pause_ends(string revocation)
     {
         var cluster = new IndexedCluster(3);
         cluster.Ask(0, "ACL SETUSER ada on >secret ~* +@all").ShouldBe("+OK");
-        cluster[1].CallTogether("AUTH ada secret", "CLIENT PAUSE 10000 WRITE", "SET k v").ShouldBe("+OK +OK");
+        cluster[1].CallPipelined("AUTH ada secret", "CLIENT PAUSE 10000 WRITE", "SET k v").ShouldBe("+OK +OK");
         cluster.Ask(0, revocation).ShouldBeOneOf("+OK", ":1");
         cluster.Loop.Elapse(10_100);
         cluster[1].TakeOutput().ShouldStartWith("-NOPERM");

@@ -45,19 +45,19 @@ public sealed class PipelineGroupTests
     {
         var cluster = new LoopCluster(nodes);
 
-        cluster[0].CallTogether("EVAL return(redis.error_reply('TIMEOUT_LOCK')) 1 k", "PING", "SET a 1")
+        cluster[0].CallPipelined("EVAL return(redis.error_reply('TIMEOUT_LOCK')) 1 k", "PING", "SET a 1")
             .ShouldEndWith("+PONG +OK");
     }
 
     [Fact]
-    public void A_request_ID_counts_for_a_write_that_waited_behind_a_series()
+    public void A_request_ID_deduplicates_a_write_that_waited_behind_pipelined_reads()
     {
         var cluster = new LoopCluster(3);
         cluster[0].Call("TORC.CONSISTENCY", "WRITE", "ONE").ShouldBe("+OK");
-        cluster[0].CallTogether("GET a", "GET b", "TORC.REQUEST id SET k 1").ShouldEndWith("+OK");
+        cluster[0].CallPipelined("GET a", "GET b", "TORC.REQUEST id SET k 1").ShouldEndWith("+OK");
         cluster[1].Call("INCR", "k").ShouldBe(":2");
 
-        cluster[0].CallTogether("GET a", "GET b", "TORC.REQUEST id SET k 1").ShouldEndWith("+OK");
+        cluster[0].CallPipelined("GET a", "GET b", "TORC.REQUEST id SET k 1").ShouldEndWith("+OK");
 
         cluster[1].Call("GET", "k").ShouldBe("$1 2");
     }
@@ -72,7 +72,7 @@ public sealed class PipelineGroupTests
         var oneByOne = new LoopCluster(nodes, shards: shards);
         for (int round = 0; round < 40; round++)
         {
-            string[] commands = [.. Enumerable.Range(0, 1 + random.Below(30)).SelectMany(_ => Draw(random))];
+            string[] commands = [.. Enumerable.Range(0, 1 + random.Below(30)).SelectMany(_ => RandomCommands(random))];
             using var bytes = new ByteWriter();
             Array.ForEach(commands, command => bytes.Command(command.Split(' ')));
             foreach (byte[] piece in bytes.Written.ToArray().Chunk(1 + random.Below(bytes.Length)))
@@ -82,7 +82,7 @@ public sealed class PipelineGroupTests
             }
             pipelined.Run();
 
-            IEnumerable<string> expected = commands.Select(command => oneByOne[0].CallTogether(command));
+            IEnumerable<string> expected = commands.Select(command => oneByOne[0].CallPipelined(command));
             pipelined[0].TakeOutput().ShouldBe(
                 string.Join(' ', expected.Where(static reply => reply.Length > 0)),
                 $"seed {seed}, round {round}: {string.Join('|', commands)}");
@@ -90,15 +90,15 @@ public sealed class PipelineGroupTests
     }
 
     [Fact]
-    public void A_short_pipeline_is_one_batch_and_a_lone_command_is_none()
+    public void A_short_pipeline_commits_as_one_batch_and_a_lone_command_uses_no_batch()
     {
         var cluster = new LoopCluster(3, shards: 1);
         Prepares prepares = PreparesAt(cluster[1]);
 
-        cluster[0].CallTogether("SET a 1").ShouldBe("+OK");
+        cluster[0].CallPipelined("SET a 1").ShouldBe("+OK");
         prepares.Modes.ShouldBeEmpty();
 
-        cluster[0].CallTogether("INCR a", "EXPIRE a 100", "HSET h f v", "GET a").ShouldBe(":2 :1 :1 $1 2");
+        cluster[0].CallPipelined("INCR a", "EXPIRE a 100", "HSET h f v", "GET a").ShouldBe(":2 :1 :1 $1 2");
         prepares.Modes.ShouldHaveSingleItem().ShouldNotBe(PrepareMode.Validate);
     }
 
@@ -113,7 +113,7 @@ public sealed class PipelineGroupTests
         cluster[0].Call("SET", "a", "1");
         Prepares prepares = PreparesAt(cluster[1]);
 
-        cluster[0].CallTogether(pipeline.Split('|')).ShouldNotStartWith("-");
+        cluster[0].CallPipelined(pipeline.Split('|')).ShouldNotStartWith("-");
 
         prepares.Modes.ShouldBe(Enumerable.Repeat(PrepareMode.Validate, rounds));
     }
@@ -125,9 +125,9 @@ public sealed class PipelineGroupTests
         Prepares prepares = PreparesAt(cluster[1]);
         for (int call = 0; call < 200; call += 2)
         {
-            cluster[0].SendTogether([.. Enumerable.Repeat("INCR n", call == 0 ? 8 : 2)]);
+            cluster[0].SendPipelined([.. Enumerable.Repeat("INCR n", call == 0 ? 8 : 2)]);
             if (call % 20 == 0)
-                cluster.Carry(0, 2);
+                cluster.Deliver(0, 2);
         }
         cluster.Run();
 
@@ -145,7 +145,7 @@ public sealed class PipelineGroupTests
         cluster.Elapse(5_000);
         LoopNode node = cluster[replicas[0]];
 
-        string replies = node.CallTogether("SET a 1", "INCR a", "SET a 2");
+        string replies = node.CallPipelined("SET a 1", "INCR a", "SET a 2");
 
         replies.ShouldMatch(@"^\+OK -UNAVAILABLE [^+]* \+OK$");
     }
@@ -153,13 +153,13 @@ public sealed class PipelineGroupTests
     [Theory]
     [InlineData("SET a 1")]
     [InlineData("SET a 1|INCR b")]
-    public void Commands_that_were_received_behind_an_unknown_outcome_are_refused(string first)
+    public void Commands_pipelined_after_a_timed_out_write_are_refused(string first)
     {
         var cluster = new LoopCluster(3, shards: 1);
         cluster.Cut(1, 0);
         cluster.Cut(2, 0);
-        cluster[0].SendTogether(first.Split('|'));
-        cluster[0].SendTogether("DEL lock", "SELECT 1", "MULTI", "SET c 1", "EXEC", "PUBLISH news x", "PING");
+        cluster[0].SendPipelined(first.Split('|'));
+        cluster[0].SendPipelined("DEL lock", "SELECT 1", "MULTI", "SET c 1", "EXEC", "PUBLISH news x", "PING");
         cluster.Elapse(10_000);
 
         string[] replies = Encoding.ASCII.GetString(cluster[0].TakeOutputBytes()).Split("\r\n")[..^1];
@@ -171,7 +171,7 @@ public sealed class PipelineGroupTests
         cluster.Heal(1, 0);
         cluster.Heal(2, 0);
         cluster.Elapse(10_000);
-        cluster[0].CallTogether("GET c", "SET c 2").ShouldBe("$-1 +OK");
+        cluster[0].CallPipelined("GET c", "SET c 2").ShouldBe("$-1 +OK");
     }
 
     [Theory]
@@ -181,13 +181,13 @@ public sealed class PipelineGroupTests
     {
         var cluster = new LoopCluster(nodes, shards: 4);
         LoopNode node = cluster[0];
-        node.CallTogether("SET a 1", "HSET b f v", "SET c 1", "SET d 1");
+        node.CallPipelined("SET a 1", "HSET b f v", "SET c 1", "SET d 1");
         cluster.Elapse(5_000);
 
-        node.CallTogether("GET a", "HGET b f", "TYPE c", "GET missing", "MGET d missing", "GETDEL missing");
+        node.CallPipelined("GET a", "HGET b f", "TYPE c", "GET missing", "MGET d missing", "GETDEL missing");
 
         (node.Node.Keys.Hits, node.Node.Keys.Misses).ShouldBe((4, 3));
-        node.CallTogether("OBJECT IDLETIME a", "OBJECT IDLETIME b", "OBJECT IDLETIME c", "OBJECT IDLETIME d")
+        node.CallPipelined("OBJECT IDLETIME a", "OBJECT IDLETIME b", "OBJECT IDLETIME c", "OBJECT IDLETIME d")
             .ShouldBe(":0 :0 :5 :0");
     }
 
@@ -198,7 +198,7 @@ public sealed class PipelineGroupTests
         cluster[0].Call("SET", "b", "1");
         Prepares prepares = PreparesAt(cluster[1]);
 
-        cluster[0].CallPatiently("MGET", "cold", "missing", "b").ShouldBe("*3 $1 b $-1 $1 1");
+        cluster[0].CallAndWait("MGET", "cold", "missing", "b").ShouldBe("*3 $1 b $-1 $1 1");
 
         prepares.Modes.ShouldBe([PrepareMode.Validate]);
         prepares.Promises.ShouldBe(0);
@@ -211,7 +211,7 @@ public sealed class PipelineGroupTests
     {
         const string script = "return {redis.call('GET', KEYS[1]), redis.call('GET', redis.call('GET', 'cold'))}";
         LoopNode node = WithColdKey(nodes: 1)[0];
-        node.CallTogether("SET a 1", "SET b 1");
+        node.CallPipelined("SET a 1", "SET b 1");
         node.HeldReads = [];
         node.Send("EVAL", script, "1", "a").ShouldBeEmpty();
 
@@ -220,7 +220,7 @@ public sealed class PipelineGroupTests
             node.Read(held.Shard, held.Read);
 
         node.TakeOutput().ShouldBe(seen);
-        node.CallTogether("MGET a b").ShouldBe("*2 $1 2 $1 2");
+        node.CallPipelined("MGET a b").ShouldBe("*2 $1 2 $1 2");
     }
 
     [Theory]
@@ -230,13 +230,13 @@ public sealed class PipelineGroupTests
     {
         var cluster = new LoopCluster(nodes);
         string large = new('x', 100_000);
-        cluster[0].CallTogether($"SET k1 {large}", $"SET k2 {large}", "RPUSH k3 x").ShouldBe("+OK +OK :1");
+        cluster[0].CallPipelined($"SET k1 {large}", $"SET k2 {large}", "RPUSH k3 x").ShouldBe("+OK +OK :1");
         cluster.Kill(1);
         cluster.Elapse(5_000);
         string[] names = [.. Enumerable.Range(0, keys).Select(static key => $"k{key}")];
 
-        cluster[0].CallPatiently(["EXISTS", .. names]).ShouldBe(":3");
-        cluster[0].CallPatiently(["MGET", .. names[..5]]).ShouldBe($"*5 $-1 $100000 {large} $100000 {large} $-1 $-1");
+        cluster[0].CallAndWait(["EXISTS", .. names]).ShouldBe(":3");
+        cluster[0].CallAndWait(["MGET", .. names[..5]]).ShouldBe($"*5 $-1 $100000 {large} $100000 {large} $-1 $-1");
     }
 
     [Fact]
@@ -246,7 +246,7 @@ public sealed class PipelineGroupTests
         cluster[0].Call("SET", "config", "c");
         Prepares prepares = PreparesAt(cluster[1]);
         for (int node = 0; node < 3; node++)
-            cluster[node].SendTogether("GET config", $"INCR counter{node}");
+            cluster[node].SendPipelined("GET config", $"INCR counter{node}");
         cluster.Run();
 
         Enumerable.Range(0, 3).Select(node => cluster[node].TakeOutput()).ShouldAllBe(static got => got == "$1 c :1");
@@ -259,7 +259,7 @@ public sealed class PipelineGroupTests
     [InlineData("GET a|GET b|INCR nN", "MSET a 1 b 1")]
     [InlineData("SET a N", "MGET a b")]
     [InlineData("INCR a|INCR b", "MGET a b")]
-    public void A_stream_of_commands_from_other_nodes_starves_no_command_on_their_keys(string stream, string command)
+    public void Continuous_commands_from_other_nodes_do_not_starve_a_command_on_the_same_keys(string stream, string command)
     {
         const int nodes = 4, stepsMax = 20_000;
         var cluster = new LoopCluster(nodes, shards: 1);
@@ -269,43 +269,43 @@ public sealed class PipelineGroupTests
             step.ShouldBeLessThan(stepsMax, $"only {answered} calls were answered");
             for (int node = 1; node < nodes; node++)
             {
-                if (cluster[node].IsAtRest)
-                    cluster[node].SendTogether(stream.Replace(" N", $" {node}").Replace("nN", $"n{node}").Split('|'));
+                if (cluster[node].IsIdle)
+                    cluster[node].SendPipelined(stream.Replace(" N", $" {node}").Replace("nN", $"n{node}").Split('|'));
             }
-            if (cluster[0].IsAtRest)
+            if (cluster[0].IsIdle)
             {
                 string reply = cluster[0].TakeOutput();
                 reply.ShouldNotStartWith("-");
                 answered += reply.Length > 0 ? 1 : 0;
-                cluster[0].SendTogether(command);
+                cluster[0].SendPipelined(command);
             }
             int link = random.Below(nodes * nodes);
-            if (!Enumerable.Range(link, nodes * nodes).Any(next => cluster.Carry(next / nodes % nodes, next % nodes)))
+            if (!Enumerable.Range(link, nodes * nodes).Any(next => cluster.Deliver(next / nodes % nodes, next % nodes)))
                 cluster.Elapse(20);
         }
     }
 
     [Fact]
-    public void A_connection_overrides_the_order_of_its_database()
+    public void A_connection_can_override_the_pipeline_order_of_its_database()
     {
         var cluster = new IndexedCluster(3);
         LoopNode node = cluster[0];
         cluster.Ask(0, "TORC.CLUSTER KEYSPACE 0 PIPELINE-ORDER key").ShouldNotStartWith("-");
-        cluster.PassOnWishes(0);
+        cluster.SubmitClusterRequests(0);
         cluster.Loop.Elapse(2_000);
 
         cluster[1].Call("TORC.CONSISTENCY", "GET").ShouldEndWith("pipeline-order $3 key");
-        node.CallTogether("TORC.CONSISTENCY PIPELINE-ORDER STRICT", "TORC.CONSISTENCY GET").ShouldEndWith("$6 strict");
-        node.CallTogether("TORC.CONSISTENCY PIPELINE-ORDER some").ShouldStartWith("-ERR unknown pipeline order 'some'");
-        node.CallTogether("RESET", "SELECT 1", "TORC.CONSISTENCY GET").ShouldEndWith("$4 bulk");
+        node.CallPipelined("TORC.CONSISTENCY PIPELINE-ORDER STRICT", "TORC.CONSISTENCY GET").ShouldEndWith("$6 strict");
+        node.CallPipelined("TORC.CONSISTENCY PIPELINE-ORDER some").ShouldStartWith("-ERR unknown pipeline order 'some'");
+        node.CallPipelined("RESET", "SELECT 1", "TORC.CONSISTENCY GET").ShouldEndWith("$4 bulk");
     }
 
     [Fact]
-    public void A_database_keeps_the_default_order_until_all_nodes_know_the_others()
+    public void Changing_the_pipeline_order_of_a_database_requires_cluster_level_8()
     {
         var cluster = new LoopCluster(3, levelMax: ClusterLevel.PipelineOrders - 1);
 
-        cluster[0].CallPatiently("TORC.CLUSTER", "PLAN", "KEYSPACE", "0", "PIPELINE-ORDER", "key")
+        cluster[0].CallAndWait("TORC.CLUSTER", "PLAN", "KEYSPACE", "0", "PIPELINE-ORDER", "key")
             .ShouldContain("requires cluster level 8");
     }
 
@@ -323,7 +323,7 @@ public sealed class PipelineGroupTests
         cluster[0].Call("SET", "cold", "b").ShouldBe("+OK");
         for (int key = 0; key < 60; key++)
         {
-            cluster[0].CallPatiently("SET", $"filler{key}", new string('f', 1_500)).ShouldBe("+OK");
+            cluster[0].CallAndWait("SET", $"filler{key}", new string('f', 1_500)).ShouldBe("+OK");
             cluster.Elapse(20);
         }
         var record = new RecordKey(0, (ushort)cluster[0].PartitionOf("cold"), "cold"u8);
@@ -331,7 +331,7 @@ public sealed class PipelineGroupTests
         return cluster;
     }
 
-    private static string[] Draw(SeededRandom random)
+    private static string[] RandomCommands(SeededRandom random)
     {
         string template = Templates[random.Below(Templates.Length)];
         int calls = random.Chance(0.1) ? 1 + random.Below(12) : 1;

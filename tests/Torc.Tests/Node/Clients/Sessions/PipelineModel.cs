@@ -13,7 +13,7 @@ internal sealed class PipelineModel
     private const int Keys = 5;
     private readonly SortedDictionary<string, string> _rows = new(StringComparer.Ordinal);
 
-    public static string Draw(SeededRandom random)
+    public static string RandomCommand(SeededRandom random)
     {
         string key = $"k{random.Below(Keys)}", other = $"k{random.Below(Keys)}";
         int value = random.Below(100);
@@ -36,7 +36,7 @@ internal sealed class PipelineModel
         };
     }
 
-    public string Answer(string command)
+    public string Execute(string command)
     {
         string[] words = command.Split(' ');
         switch (words[0])
@@ -78,24 +78,24 @@ internal sealed class PipelineModel
     /// <summary>
     /// Formats a real reply like those of the model. Arrays are sorted, because the order of KEYS is unspecified.
     /// </summary>
-    public static string Show(RespValue reply) => reply.Kind switch
+    public static string Format(RespValue reply) => reply.Kind switch
     {
         RespKind.Null => "nil",
         RespKind.Integer => Number(reply.Integer),
-        RespKind.Array => $"[{string.Join(',', reply.Items.Select(Show).Order(StringComparer.Ordinal))}]",
+        RespKind.Array => $"[{string.Join(',', reply.Items.Select(Format).Order(StringComparer.Ordinal))}]",
         _ => reply.Text,
     };
 
     private string Move(string[] words)
     {
         string from = words[1], to = words[2];
-        bool copies = words[0] == "COPY";
+        bool isCopy = words[0] == "COPY";
         if (!_rows.TryGetValue(from, out string? value))
-            return copies ? "0" : "ERR no such key";
+            return isCopy ? "0" : "ERR no such key";
         bool overwrites = words[0] == "RENAME" || words.Length > 3;
         if (!overwrites && _rows.ContainsKey(to))
             return "0";
-        if (!copies)
+        if (!isCopy)
             _rows.Remove(from);
         _rows[to] = value;
         return words[0] == "RENAME" ? "OK" : "1";

@@ -33,15 +33,15 @@ public class PipelineOrderTests
 
     [Theory]
     [MemberData(nameof(Pipelines))]
-    public void A_pipeline_takes_effect_in_its_order(string pipeline, string replies)
+    public void A_pipeline_takes_effect_in_order(string pipeline, string replies)
     {
         foreach (int nodes in (int[])[1, 3])
-            new LoopCluster(nodes)[0].CallTogether(pipeline.Split('|')).ShouldBe(replies, $"{nodes} nodes");
+            new LoopCluster(nodes)[0].CallPipelined(pipeline.Split('|')).ShouldBe(replies, $"{nodes} nodes");
     }
 
     [Theory]
     [MemberData(nameof(Pipelines))]
-    public void However_its_bytes_arrive(string pipeline, string replies)
+    public void A_pipeline_takes_effect_in_order_when_it_arrives_byte_by_byte(string pipeline, string replies)
     {
         byte[] bytes = Bytes(pipeline.Split('|'));
         foreach (int nodes in (int[])[1, 3])
@@ -51,7 +51,7 @@ public class PipelineOrderTests
                 cluster[0].Receive([each]);
             cluster.Run();
             cluster[0].TakeOutput().ShouldBe(replies, $"{nodes} nodes, byte by byte, and then the network");
-            cluster[0].CallTogether("SELECT 0", "FLUSHALL");
+            cluster[0].CallPipelined("SELECT 0", "FLUSHALL");
             foreach (byte each in bytes)
             {
                 cluster[0].Receive([each]);
@@ -71,13 +71,13 @@ public class PipelineOrderTests
         node.HoldsOwnFrames = true;
         node.Send(mset).ShouldBeEmpty();
         while (node.Node.Shards.All(static shard => shard.Locks.IsEmpty))
-            node.CarryOwnFrame().ShouldBeTrue();
+            node.DeliverOneOwnFrame().ShouldBeTrue();
         string locked = keys.First(key => !node.Node.Shards[node.ShardOf(key)].Locks.IsEmpty);
         node.Reconnect();
 
-        node.CallTogether($"GET {locked}", $"APPEND {locked} er").ShouldBeEmpty();
+        node.CallPipelined($"GET {locked}", $"APPEND {locked} er").ShouldBeEmpty();
         node.HoldsOwnFrames = false;
-        node.CarryOwnFrame().ShouldBeTrue();
+        node.DeliverOneOwnFrame().ShouldBeTrue();
 
         node.TakeOutput().ShouldBe("$3 old :5");
     }
@@ -102,11 +102,11 @@ public class PipelineOrderTests
         }
         cluster.Loop.WallMs += 10_000;
 
-        cluster.Await(0, cluster[0].CallTogether("GET k", "SET k new")).ShouldBe("$-1 +OK");
+        cluster.Await(0, cluster[0].CallPipelined("GET k", "SET k new")).ShouldBe("$-1 +OK");
     }
 
     [Fact]
-    public void Commands_of_more_keys_than_may_be_under_way_at_once_keep_their_place_too()
+    public void Commands_with_more_keys_than_the_in_flight_limit_also_stay_in_order()
     {
         const int keys = 600;
         string all = string.Join(' ', Enumerable.Range(0, keys).Select(key => $"k{key}"));
@@ -115,7 +115,7 @@ public class PipelineOrderTests
         {
             LoopNode node = new LoopCluster(nodes)[0];
             string last = $"k{keys - 1}";
-            node.CallTogether(
+            node.CallPipelined(
                 $"SET {last} older", $"MSET {pairs}", $"GET {last}", $"APPEND {last} er", $"EXISTS {all}",
                 $"DEL {all}", $"SET {last} new", $"EXISTS {all}", $"GET {last}")
                 .ShouldBe($"+OK +OK $3 old :5 :{keys} :{keys} +OK :1 $3 new", $"{nodes} nodes");
@@ -127,7 +127,7 @@ public class PipelineOrderTests
     [InlineData(1, 2)]
     [InlineData(3, 3)]
     [InlineData(3, 4)]
-    public void Random_pipelines_answer_as_a_dictionary_does(int nodes, ulong seed)
+    public void Random_pipelines_match_the_model(int nodes, ulong seed)
     {
         const int rounds = 120;
         var random = new SeededRandom(seed);
@@ -135,8 +135,8 @@ public class PipelineOrderTests
         var model = new PipelineModel();
         for (int round = 0; round < rounds; round++)
         {
-            string[] commands = [.. Enumerable.Range(0, 1 + random.Below(25)).Select(_ => PipelineModel.Draw(random))];
-            string[] expected = [.. commands.Select(model.Answer)];
+            string[] commands = [.. Enumerable.Range(0, 1 + random.Below(25)).Select(_ => PipelineModel.RandomCommand(random))];
+            string[] expected = [.. commands.Select(model.Execute)];
             byte[] bytes = Bytes(commands);
             for (int sent = 0; sent < bytes.Length;)
             {
@@ -147,8 +147,8 @@ public class PipelineOrderTests
                     cluster.Run();
             }
             cluster.Run();
-            string[] answered = [.. Replies(cluster[0].TakeOutputBytes()).Select(PipelineModel.Show)];
-            answered.ShouldBe(expected, $"seed {seed}, round {round}: {string.Join(" | ", commands)}");
+            string[] actual = [.. Replies(cluster[0].TakeOutputBytes()).Select(PipelineModel.Format)];
+            actual.ShouldBe(expected, $"seed {seed}, round {round}: {string.Join(" | ", commands)}");
         }
     }
 
@@ -160,7 +160,7 @@ public class PipelineOrderTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Random_pipelines_answer_as_a_dictionary_does_while_a_link_is_slow(ulong seed)
+    public void Random_pipelines_match_the_model_while_a_link_is_slow(ulong seed)
     {
         const int rounds = 120;
         var random = new SeededRandom(seed);
@@ -168,8 +168,8 @@ public class PipelineOrderTests
         var model = new PipelineModel();
         for (int round = 0; round < rounds; round++)
         {
-            string[] commands = [.. Enumerable.Range(0, 1 + random.Below(25)).Select(_ => PipelineModel.Draw(random))];
-            string[] expected = [.. commands.Select(model.Answer)];
+            string[] commands = [.. Enumerable.Range(0, 1 + random.Below(25)).Select(_ => PipelineModel.RandomCommand(random))];
+            string[] expected = [.. commands.Select(model.Execute)];
             LoopNode node = cluster[random.Below(3)];
             int from = random.Below(3), to = (from + 1 + random.Below(2)) % 3;
             cluster.Cut(from, to);
@@ -179,8 +179,8 @@ public class PipelineOrderTests
             cluster.Elapse(20 * random.Below(6));
             cluster.Heal(from, to);
             cluster.Run();
-            string[] answered = [.. Replies(node.TakeOutputBytes()).Select(PipelineModel.Show)];
-            answered.ShouldBe(expected, $"seed {seed}, round {round}, {from} to {to} slow: {string.Join(" | ", commands)}");
+            string[] actual = [.. Replies(node.TakeOutputBytes()).Select(PipelineModel.Format)];
+            actual.ShouldBe(expected, $"seed {seed}, round {round}, {from} to {to} slow: {string.Join(" | ", commands)}");
         }
     }
 
@@ -191,7 +191,7 @@ public class PipelineOrderTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_write_that_was_outranked_does_not_overtake_the_one_behind_it(bool secondOutranksToo)
+    public void A_superseded_write_does_not_overtake_the_next_write_of_its_pipeline(bool secondIsNewest)
     {
         var cluster = new LoopCluster(3, order: PipelineOrder.Key);
         cluster[2].Call("TORC.CONSISTENCY", "WRITE", "ONE").ShouldBe("+OK");
@@ -206,7 +206,7 @@ public class PipelineOrderTests
 
         cluster.Cut(1, 0);
         cluster[0].Send("SET", "a", "1");
-        cluster.WallMs += secondOutranksToo ? 1 : 0;
+        cluster.WallMs += secondIsNewest ? 1 : 0;
         cluster[0].Send("SET", "a", "2");
         cluster.RunOnce();
         cluster.Cut(2, 0);
@@ -217,9 +217,9 @@ public class PipelineOrderTests
         cluster.Run();
 
         // The value "ahead" is on only one replica, so a quorum read may miss it.
-        string[] either = secondOutranksToo ? ["$1 2"] : ["$1 2", "$5 ahead"];
+        string[] allowed = secondIsNewest ? ["$1 2"] : ["$1 2", "$5 ahead"];
         foreach (int node in (int[])[0, 1, 2])
-            either.ShouldContain(cluster[node].CallPatiently("GET", "a"), $"node {node}");
+            allowed.ShouldContain(cluster[node].CallAndWait("GET", "a"), $"node {node}");
     }
 
     /// <summary>
@@ -228,7 +228,7 @@ public class PipelineOrderTests
     /// retried.
     /// </summary>
     [Fact]
-    public void A_write_that_is_outranked_after_the_one_behind_it_does_not_undo_that()
+    public void A_write_that_is_superseded_late_does_not_undo_the_next_write_of_its_pipeline()
     {
         var cluster = new LoopCluster(3, order: PipelineOrder.Key);
         cluster[0].Call("TORC.CONSISTENCY", "WRITE", "ALL").ShouldBe("+OK");
@@ -249,7 +249,7 @@ public class PipelineOrderTests
 
         cluster[0].TakeOutput().ShouldBe("+OK +OK");
         foreach (int node in (int[])[0, 1, 2])
-            cluster[node].CallPatiently("GET", "a").ShouldBe("$1 2", $"node {node}");
+            cluster[node].CallAndWait("GET", "a").ShouldBe("$1 2", $"node {node}");
     }
 
     /// <summary>
@@ -258,7 +258,7 @@ public class PipelineOrderTests
     /// write.
     /// </summary>
     [Fact]
-    public void A_write_that_the_one_behind_it_outranked_is_not_made_above_that()
+    public void A_write_superseded_by_the_next_write_of_its_pipeline_is_not_retried_over_it()
     {
         var cluster = new LoopCluster(3, order: PipelineOrder.Key);
         cluster.Cut(0, 2);
@@ -266,7 +266,7 @@ public class PipelineOrderTests
         cluster[0].Send("SET", "a", "1").ShouldBeEmpty();
         cluster.Lose(0, 1);
         cluster[0].Call("SET", "a", "2").ShouldBeEmpty();
-        cluster[2].CallPatiently("GET", "a").ShouldBe("$1 2");
+        cluster[2].CallAndWait("GET", "a").ShouldBe("$1 2");
         cluster.Heal(0, 2);
         cluster.Run();
         cluster[1].Call("SET", "a", "other").ShouldBe("+OK");
@@ -275,18 +275,18 @@ public class PipelineOrderTests
 
         cluster[0].TakeOutput().ShouldEndWith("+OK");
         foreach (int node in (int[])[0, 1, 2])
-            cluster[node].CallPatiently("GET", "a").ShouldBe("$5 other", $"node {node}");
+            cluster[node].CallAndWait("GET", "a").ShouldBe("$5 other", $"node {node}");
     }
 
     [Fact]
-    public void Nothing_is_taken_while_a_command_that_stands_alone_waits_or_runs()
+    public void No_command_is_read_while_an_exclusive_command_waits_or_runs()
     {
         var cluster = new LoopCluster(3, order: PipelineOrder.Key);
         LoopNode node = cluster[0];
         foreach (int other in (int[])[1, 2])
             cluster.Cut(other, 0);
         // The SET is in flight, RENAME waits for it, and the later commands are not even parsed.
-        node.CallTogether("SET a 1", "RENAME a b", "ECHO behind", "NOSUCHCOMMAND").ShouldBe("");
+        node.CallPipelined("SET a 1", "RENAME a b", "ECHO behind", "NOSUCHCOMMAND").ShouldBe("");
         node.CommandsReceived.ShouldBe(2);
         foreach (int other in (int[])[1, 2])
             cluster.Heal(other, 0);
@@ -295,52 +295,52 @@ public class PipelineOrderTests
     }
 
     [Fact]
-    public void Replies_that_are_not_wanted_change_nothing_in_the_order()
+    public void CLIENT_REPLY_OFF_and_SKIP_do_not_affect_the_order()
     {
         foreach (int nodes in (int[])[1, 3])
         {
             LoopNode node = new LoopCluster(nodes)[0];
-            node.CallTogether(
+            node.CallPipelined(
                 "SET a 1", "CLIENT REPLY OFF", "RENAME a b", "SET a 2", "DBSIZE", "FLUSHDB", "SET a 3", "COPY a c",
                 "CLIENT REPLY ON", "MGET a b c", "DBSIZE")
                 .ShouldBe("+OK +OK *3 $1 3 $-1 $1 3 :2", $"{nodes} nodes");
-            node.CallTogether("CLIENT REPLY SKIP", "RENAME a d", "INCR d", "CLIENT REPLY SKIP", "FLUSHALL", "DBSIZE").ShouldBe(":4 :0", $"{nodes} nodes");
+            node.CallPipelined("CLIENT REPLY SKIP", "RENAME a d", "INCR d", "CLIENT REPLY SKIP", "FLUSHALL", "DBSIZE").ShouldBe(":4 :0", $"{nodes} nodes");
         }
     }
 
     [Fact]
-    public void A_client_that_leaves_takes_what_had_not_begun_with_it()
+    public void A_disconnect_drops_the_commands_that_have_not_started()
     {
         var cluster = new LoopCluster(3, order: PipelineOrder.Key);
         foreach (int other in (int[])[1, 2])
             cluster.Cut(other, 0);
-        cluster[0].CallTogether("SET a 1", "RENAME a b", "SET c 1").ShouldBe("");
+        cluster[0].CallPipelined("SET a 1", "RENAME a b", "SET c 1").ShouldBe("");
         cluster[0].Reconnect();
         foreach (int other in (int[])[1, 2])
             cluster.Heal(other, 0);
         cluster.Run();
-        cluster[0].CallTogether("MGET a b c", "DBSIZE").ShouldBe("*3 $1 1 $-1 $-1 :1");
+        cluster[0].CallPipelined("MGET a b c", "DBSIZE").ShouldBe("*3 $1 1 $-1 $-1 :1");
     }
 
     [Fact]
-    public void A_client_that_leaves_in_the_middle_of_a_plan_leaves_the_rest_undone()
+    public void A_disconnect_during_a_multi_step_command_drops_the_commands_after_it()
     {
         var cluster = new LoopCluster(3, order: PipelineOrder.Key);
         cluster[0].Call("SET", "a", "1");
         foreach (int other in (int[])[1, 2])
             cluster.Cut(other, 0);
-        cluster[0].CallTogether("RENAME a b", "SET c 1").ShouldBe("");
+        cluster[0].CallPipelined("RENAME a b", "SET c 1").ShouldBe("");
         cluster[0].Reconnect();
         cluster[0].Send("PING").ShouldBe("+PONG");
         foreach (int other in (int[])[1, 2])
             cluster.Heal(other, 0);
         cluster.Run();
         // The RENAME had reached the replicas, so it completes. The command behind it had not started.
-        cluster[0].CallTogether("GET c", "RENAME b a", "GET a", "DBSIZE").ShouldBe("$-1 +OK $1 1 :1");
+        cluster[0].CallPipelined("GET c", "RENAME b a", "GET a", "DBSIZE").ShouldBe("$-1 +OK $1 1 :1");
     }
 
     [Fact]
-    public void A_plan_that_fails_lets_the_pipeline_go_on()
+    public void A_pipeline_continues_after_a_multi_step_command_fails()
     {
         var cluster = new LoopCluster(3);
         cluster[0].Call("SET", "a", "1");
@@ -349,7 +349,7 @@ public class PipelineOrderTests
             cluster.Cut(0, other);
             cluster.Cut(other, 0);
         }
-        cluster[0].CallTogether("RENAME a b", "ECHO between", "COPY a c", "ECHO behind").ShouldBe("");
+        cluster[0].CallPipelined("RENAME a b", "ECHO between", "COPY a c", "ECHO behind").ShouldBe("");
         cluster.Elapse(30_000);
         string[] replies = cluster[0].TakeOutput().Split(['-', '$'], StringSplitOptions.RemoveEmptyEntries);
         replies.Length.ShouldBe(4, string.Join('/', replies));
@@ -364,7 +364,7 @@ public class PipelineOrderTests
         }
         cluster.Elapse(30_000);
         replies[0].ShouldStartWith("TIMEOUT", customMessage: "its messages were only delayed, so it has committed");
-        cluster[0].CallTogether("RENAME b a", "SET b 2", "MGET b a").ShouldBe("+OK +OK *2 $1 2 $1 1");
+        cluster[0].CallPipelined("RENAME b a", "SET b 2", "MGET b a").ShouldBe("+OK +OK *2 $1 2 $1 1");
     }
 
     /// <summary>
@@ -375,7 +375,7 @@ public class PipelineOrderTests
     [InlineData("GET a", "DEL a", "$1 1 :1")]
     [InlineData("GET a", "APPEND a x", "$1 1 :2")]
     [InlineData("MGET a", "MSET a 2", "*1 $1 1 +OK")]
-    public void A_read_that_takes_long_does_not_see_the_change_behind_it(string read, string change, string replies)
+    public void A_slow_read_does_not_see_a_later_write_of_its_pipeline(string read, string write, string replies)
     {
         foreach (int slow in (int[])[1, 2])
         {
@@ -383,7 +383,7 @@ public class PipelineOrderTests
             cluster[0].Call("SET", "a", "1").ShouldBe("+OK");
             cluster.Elapse(100);
             cluster.Cut(slow, 0);
-            string received = cluster[0].CallTogether(read, change);
+            string received = cluster[0].CallPipelined(read, write);
             cluster.Elapse(200);
             cluster.Heal(slow, 0);
             cluster.Run();
@@ -398,7 +398,7 @@ public class PipelineOrderTests
     [Theory]
     [InlineData("SET a 2", "$1 1 +OK")]
     [InlineData("DEL a", "$1 1 :1")]
-    public void A_read_that_asks_twice_does_not_see_the_change_behind_it(string change, string replies)
+    public void A_read_with_two_round_trips_does_not_see_a_later_write_of_its_pipeline(string write, string replies)
     {
         var cluster = new LoopCluster(3, order: PipelineOrder.Key);
         cluster[0].Call("SET", "a", "0").ShouldBe("+OK");
@@ -407,7 +407,7 @@ public class PipelineOrderTests
         cluster.Lose(1, 0);
         cluster.Heal(1, 0);
         cluster.Elapse(40);
-        cluster[0].CallTogether("GET a", change).ShouldBe(replies);
+        cluster[0].CallPipelined("GET a", write).ShouldBe(replies);
     }
 
     /// <summary>
@@ -416,11 +416,11 @@ public class PipelineOrderTests
     /// value.
     /// </summary>
     [Fact]
-    public void A_read_sees_the_write_before_it_also_when_that_was_outranked()
+    public void A_read_sees_the_preceding_write_even_if_that_write_was_superseded()
     {
         var cluster = new LoopCluster(4, order: PipelineOrder.Key);
         string key = Enumerable.Range(0, 100).Select(static i => $"key{i}").First(name => !cluster[3].ReplicasOf(name).Contains((ushort)3));
-        int coordinator = Router.Coordinator(cluster[3].Node.View, CommandKind.Write, cluster[3].PartitionOf(key), selfComplete: false, isLocal: false);
+        int coordinator = Router.Coordinator(cluster[3].Node.View, CommandKind.Write, cluster[3].PartitionOf(key), isSelfInSync: false, isLocal: false);
         int ahead = cluster[3].ReplicasOf(key).First(node => node != coordinator);
         cluster.Cut(ahead, coordinator);
         for (int i = 0; i < 100; i++)
@@ -430,7 +430,7 @@ public class PipelineOrderTests
 
         foreach (int other in (int[])[0, 1, 2])
             cluster.Cut(coordinator, other);
-        cluster[coordinator].CallTogether($"SET {key} 1", $"GET {key}").ShouldBe("");
+        cluster[coordinator].CallPipelined($"SET {key} 1", $"GET {key}").ShouldBe("");
         cluster[3].Call("SET", key, "2").ShouldBe("");
         foreach (int other in (int[])[0, 1, 2])
             cluster.Heal(coordinator, other);
@@ -448,23 +448,23 @@ public class PipelineOrderTests
     [InlineData("SET KEY 2", "SET KEY 3", "^-UNAVAILABLE .* \\+OK$", "3")]
     [InlineData("INCR KEY", "INCR KEY", "^-UNAVAILABLE .* :2$", "2")]
     [InlineData("GET KEY", "GET KEY", "^\\$1 1 \\$1 1$", "1")]
-    public void A_request_that_its_coordinator_refused_is_not_run_after_the_one_behind_it(string first, string second, string replies, string left)
+    public void A_refused_request_is_not_retried_after_the_next_request_has_run(string first, string second, string replies, string finalValue)
     {
         var cluster = new LoopCluster(4, order: PipelineOrder.Key);
         string key = Enumerable.Range(0, 100).Select(static i => $"key{i}").First(name => !cluster[3].ReplicasOf(name).Contains((ushort)3));
         cluster[3].Call("SET", key, "1").ShouldBe("+OK");
         int coordinator = Router.Coordinator(
             cluster[3].Node.View, first[0] == 'I' ? CommandKind.ReadModifyWrite : CommandKind.Read,
-            cluster[3].PartitionOf(key), selfComplete: false, isLocal: false);
-        SetComplete(cluster, coordinator, key, false);
+            cluster[3].PartitionOf(key), isSelfInSync: false, isLocal: false);
+        SetInSync(cluster, coordinator, key, false);
         string[] sent = [cluster[3].Send(first.Replace("KEY", key, StringComparison.Ordinal).Split(' ')),
             cluster[3].Send(second.Replace("KEY", key, StringComparison.Ordinal).Split(' '))];
         sent.ShouldBe(["", ""]);
         cluster.RunOnce();
-        SetComplete(cluster, coordinator, key, true);
+        SetInSync(cluster, coordinator, key, true);
         cluster.Run();
         cluster[3].TakeOutput().ShouldMatch(replies);
-        cluster[3].Call("GET", key).ShouldBe($"$1 {left}");
+        cluster[3].Call("GET", key).ShouldBe($"$1 {finalValue}");
     }
 
     /// <summary>
@@ -472,20 +472,20 @@ public class PipelineOrderTests
     /// reach another replica in their original order.
     /// </summary>
     [Fact]
-    public void Requests_that_were_all_refused_go_elsewhere_in_their_order()
+    public void Requests_that_were_all_refused_are_rerouted_in_order()
     {
         var cluster = new LoopCluster(4, order: PipelineOrder.Key);
         string key = Enumerable.Range(0, 100).Select(static i => $"key{i}").First(name => !cluster[3].ReplicasOf(name).Contains((ushort)3));
-        int nearest = Router.Coordinator(cluster[3].Node.View, CommandKind.Write, cluster[3].PartitionOf(key), selfComplete: false, isLocal: false);
-        SetComplete(cluster, nearest, key, false);
-        cluster[3].CallTogether(
+        int nearest = Router.Coordinator(cluster[3].Node.View, CommandKind.Write, cluster[3].PartitionOf(key), isSelfInSync: false, isLocal: false);
+        SetInSync(cluster, nearest, key, false);
+        cluster[3].CallPipelined(
             $"SET {key} 1", $"GET {key}", $"SET {key} 2", $"SET {key} 3", $"GET {key}",
             $"INCR {key}", $"INCR {key}", $"GET {key}", $"DEL {key}", $"GET {key}")
             .ShouldBe("+OK $1 1 +OK +OK $1 3 :4 :5 $1 5 :1 $-1");
     }
 
-    private static void SetComplete(LoopCluster cluster, int node, string key, bool complete) =>
-        cluster[node].ShardTurn(cluster[node].ShardOf(key), shard => shard.SetInSync((ushort)cluster[node].PartitionOf(key), complete));
+    private static void SetInSync(LoopCluster cluster, int node, string key, bool inSync) =>
+        cluster[node].ShardTurn(cluster[node].ShardOf(key), shard => shard.SetInSync((ushort)cluster[node].PartitionOf(key), inSync));
 
     private static byte[] Bytes(params ReadOnlySpan<string> commands)
     {

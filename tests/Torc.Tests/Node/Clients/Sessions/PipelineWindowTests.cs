@@ -19,7 +19,7 @@ public sealed class PipelineWindowTests
     [Fact]
     public void Pipelines_share_the_budget_until_they_close()
     {
-        Session[] sessions = [Stuck(500), Stuck(7), Stuck(500), Stuck(500)];
+        Session[] sessions = [OpenStalledSession(500), OpenStalledSession(7), OpenStalledSession(500), OpenStalledSession(500)];
 
         sessions.Select(static session => session.Outstanding).ShouldBe([500, 7, Budget / 2, Budget / 3]);
         Pipelines.Waits.ShouldBe(2);
@@ -31,38 +31,38 @@ public sealed class PipelineWindowTests
     [InlineData(400, 0, 200)]
     [InlineData(1_000, 0, 8 * Budget / 2)]
     [InlineData(400, 1_000, Budget / 2)]
-    public void The_budget_is_the_recently_completed_work(int completed, int elapsedMs, int share)
+    public void The_budget_follows_the_number_of_recently_completed_commands(int completed, int elapsedMs, int share)
     {
-        _cluster[0].CallTogether([.. Enumerable.Range(0, completed).Select(static key => $"SET {key} v")]);
+        _cluster[0].CallPipelined([.. Enumerable.Range(0, completed).Select(static key => $"SET {key} v")]);
         _cluster.Elapse(elapsedMs);
-        Stuck(8);
+        OpenStalledSession(8);
 
-        Stuck(1_000).Outstanding.ShouldBe(share);
+        OpenStalledSession(1_000).Outstanding.ShouldBe(share);
     }
 
     [Theory]
     [InlineData(20, 24)]
     [InlineData(80, 12)]
-    public void Only_the_configured_maximum_makes_shares_inefficiently_small(int connections, int share)
+    public void A_share_falls_below_its_minimum_only_to_respect_the_configured_maximum(int connections, int share)
     {
         for (int other = 1; other < connections; other++)
-            Stuck(8);
+            OpenStalledSession(8);
 
-        Stuck(100).Outstanding.ShouldBe(share);
+        OpenStalledSession(100).Outstanding.ShouldBe(share);
     }
 
     [Fact]
     public void Large_commands_count_several_times()
     {
-        Stuck(8);
+        OpenStalledSession(8);
 
-        Stuck(100, valueBytes: 5_000).Outstanding.ShouldBe(Budget / 2 / 3);
+        OpenStalledSession(100, valueBytes: 5_000).Outstanding.ShouldBe(Budget / 2 / 3);
     }
 
     [Fact]
     public void Blocked_pipelines_take_no_share()
     {
-        _cluster[0].CallTogether([.. Enumerable.Repeat("BLPOP list 0", 20)]).ShouldBeEmpty();
+        _cluster[0].CallPipelined([.. Enumerable.Repeat("BLPOP list 0", 20)]).ShouldBeEmpty();
 
         _cluster[0].Session.Outstanding.ShouldBe(20);
         Pipelines.Connections.ShouldBe(0);
@@ -72,13 +72,13 @@ public sealed class PipelineWindowTests
     public void A_small_window_completes_bulk_loads_and_ordered_pipelines()
     {
         for (int other = 0; other < Budget; other++)
-            Stuck(8);
+            OpenStalledSession(8);
         int[] numbers = [.. Enumerable.Range(100, 50)];
 
-        _cluster[0].CallTogether([.. numbers.Select(static n => $"SET k{n} {n}")])
+        _cluster[0].CallPipelined([.. numbers.Select(static n => $"SET k{n} {n}")])
             .ShouldBe(string.Join(' ', numbers.Select(static _ => "+OK")));
         _cluster[0].Call("INFO", "writestats").ShouldMatch("plain[=:]50");
-        _cluster[0].CallTogether([.. numbers.SelectMany(static n => new[] { $"GET k{n}", $"INCR k{n}" })])
+        _cluster[0].CallPipelined([.. numbers.SelectMany(static n => new[] { $"GET k{n}", $"INCR k{n}" })])
             .ShouldBe(string.Join(' ', numbers.Select(static n => $"$3 {n} :{n + 1}")));
 
         Pipelines.Waits.ShouldBeGreaterThan(0);
@@ -86,7 +86,7 @@ public sealed class PipelineWindowTests
     }
 
     /// <summary>Opens a connection whose commands never reach a shard.</summary>
-    private Session Stuck(int commands, int valueBytes = 1)
+    private Session OpenStalledSession(int commands, int valueBytes = 1)
     {
         Session session = _cluster[0].Node.OpenSession(99, "", "");
         var input = new ReadOnlySequence<byte>(Encoding.ASCII.GetBytes(string.Concat(

@@ -9,35 +9,35 @@ public sealed class PushOrderTests
     private const string Message = ">3 $7 message $1 c $1 m";
     private readonly LoopCluster _cluster = new(3);
 
-    public PushOrderTests() => _cluster[0].CallTogether("HELLO 3", "SUBSCRIBE c");
+    public PushOrderTests() => _cluster[0].CallPipelined("HELLO 3", "SUBSCRIBE c");
 
     [Theory]
     [InlineData("PUBLISH c m", ":1")]
     [InlineData("MULTI;PUBLISH c m;EXEC", "+OK +QUEUED *1 :1")]
     [InlineData("EVAL return(redis.call('publish','c','m')) 0", ":1")]
     public void A_message_follows_the_reply_to_its_own_publication(string commands, string replies) =>
-        _cluster[0].CallTogether(commands.Split(';')).ShouldBe($"{replies} {Message}");
+        _cluster[0].CallPipelined(commands.Split(';')).ShouldBe($"{replies} {Message}");
 
     [Fact]
     public void An_invalidation_follows_the_reply_to_its_own_write()
     {
-        _cluster[0].CallTogether("CLIENT TRACKING ON", "GET k").ShouldBe("+OK _");
+        _cluster[0].CallPipelined("CLIENT TRACKING ON", "GET k").ShouldBe("+OK _");
 
-        _cluster[0].CallTogether("SET k v").ShouldBe("+OK >2 $10 invalidate *1 $1 k");
+        _cluster[0].CallPipelined("SET k v").ShouldBe("+OK >2 $10 invalidate *1 $1 k");
     }
 
     [Fact]
     public void Messages_follow_the_replies_to_a_pipeline_of_publications() =>
-        _cluster[0].CallTogether("PUBLISH c m", "PUBLISH c m").ShouldBe($":1 :1 {Message} {Message}");
+        _cluster[0].CallPipelined("PUBLISH c m", "PUBLISH c m").ShouldBe($":1 :1 {Message} {Message}");
 
     [Theory]
     [InlineData("GET other", "_")]
     [InlineData("SET other v", "+OK")]
     public void A_push_waits_for_a_write_that_is_not_first_in_its_pipeline(string first, string reply)
     {
-        _cluster[0].CallTogether("CLIENT TRACKING ON", "GET k").ShouldBe("+OK _");
+        _cluster[0].CallPipelined("CLIENT TRACKING ON", "GET k").ShouldBe("+OK _");
 
-        _cluster[0].CallTogether(first, "SET k v").ShouldBe($"{reply} +OK >2 $10 invalidate *1 $1 k");
+        _cluster[0].CallPipelined(first, "SET k v").ShouldBe($"{reply} +OK >2 $10 invalidate *1 $1 k");
     }
 
     [Fact]
@@ -57,8 +57,8 @@ public sealed class PushOrderTests
     [Fact]
     public void A_blocked_command_does_not_delay_messages()
     {
-        _cluster[0].CallTogether("BLPOP empty 0").ShouldBe("");
-        _cluster[1].CallTogether("PUBLISH c m").ShouldBe(":1");
+        _cluster[0].CallPipelined("BLPOP empty 0").ShouldBe("");
+        _cluster[1].CallPipelined("PUBLISH c m").ShouldBe(":1");
 
         _cluster[0].TakeOutput().ShouldBe(Message);
     }

@@ -23,21 +23,21 @@ public sealed class ReroutedPipelineTests
         cluster.Elapse(200);
 
         node.TakeOutput().ShouldBe(replies);
-        node.CallPatiently("GET", Key).ShouldBe(value);
+        node.CallAndWait("GET", Key).ShouldBe(value);
     }
 
     [Fact]
-    public void A_write_that_arrives_when_the_copy_is_complete_again_does_not_overtake()
+    public void A_write_that_arrives_when_the_replica_is_in_sync_again_does_not_overtake()
     {
         (LoopCluster cluster, LoopNode node) = WithKeyOnDisk();
         SendAndFailRead(node, "SET key 1");
-        SetComplete(node, true);
+        SetInSync(node, true);
 
         node.Send("SET", Key, "2").ShouldBeEmpty();
         cluster.Elapse(200);
 
         node.TakeOutput().ShouldBe("+OK +OK");
-        node.CallPatiently("GET", Key).ShouldBe("$1 2");
+        node.CallAndWait("GET", Key).ShouldBe("$1 2");
     }
 
     [Fact]
@@ -46,11 +46,11 @@ public sealed class ReroutedPipelineTests
         var cluster = new LoopCluster(4, partitions: 1, shards: 1, order: PipelineOrder.Key);
         ushort[] replicas = cluster[0].ReplicasOf(Key);
         LoopNode client = cluster[Enumerable.Range(0, 4).Single(node => !replicas.Contains((ushort)node))];
-        int nearest = Router.Coordinator(client.Node.View, CommandKind.Write, 0, selfComplete: false, isLocal: false);
-        SetComplete(cluster[nearest], false);
+        int nearest = Router.Coordinator(client.Node.View, CommandKind.Write, 0, isSelfInSync: false, isLocal: false);
+        SetInSync(cluster[nearest], false);
         client.Send("SET", Key, "1").ShouldBeEmpty();
-        cluster.Carry(client.Index, nearest).ShouldBeTrue();
-        SetComplete(cluster[nearest], true);
+        cluster.Deliver(client.Index, nearest).ShouldBeTrue();
+        SetInSync(cluster[nearest], true);
         int[] others = [.. replicas.Select(static node => (int)node).Where(node => node != nearest)];
         Array.ForEach(others, other => cluster.Cut(client.Index, other));
         cluster.Run();
@@ -74,10 +74,10 @@ public sealed class ReroutedPipelineTests
             ReservedSegments = 0,
         });
         LoopNode node = cluster[cluster[0].ReplicasOf(Key)[0]];
-        node.CallPatiently("SET", Key, "0").ShouldBe("+OK");
+        node.CallAndWait("SET", Key, "0").ShouldBe("+OK");
         for (int filler = 0; filler < 60; filler++)
         {
-            node.CallPatiently("SET", $"filler{filler}", new string('x', 1_500)).ShouldBe("+OK");
+            node.CallAndWait("SET", $"filler{filler}", new string('x', 1_500)).ShouldBe("+OK");
             cluster.Elapse(20);
         }
         return (cluster, node);
@@ -95,7 +95,7 @@ public sealed class ReroutedPipelineTests
         node.HeldReads = null;
         node.Disks[0].FailNextReads(ColdRead.AttemptsMax);
         node.Read(0, held.ShouldHaveSingleItem().Read);
-        node.Node.IsCompleteHere(0).ShouldBeFalse();
+        node.Node.IsInSyncHere(0).ShouldBeFalse();
     }
 
     /// <summary>Delivers all messages before any disk read finishes.</summary>
@@ -114,6 +114,6 @@ public sealed class ReroutedPipelineTests
         }
     }
 
-    private static void SetComplete(LoopNode node, bool isComplete) =>
-        node.ShardTurn(0, shard => shard.SetInSync(0, isComplete));
+    private static void SetInSync(LoopNode node, bool isInSync) =>
+        node.ShardTurn(0, shard => shard.SetInSync(0, isInSync));
 }

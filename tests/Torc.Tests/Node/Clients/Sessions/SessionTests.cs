@@ -18,19 +18,19 @@ public class SessionTests
     private static readonly Instant Now = new(1_000_000, 1_800_000_000_000);
 
     [Fact]
-    public void Commands_are_the_same_in_whatever_pieces_they_come()
+    public void Commands_parse_the_same_however_the_input_is_split()
     {
         byte[] input = Encoding.ASCII.GetBytes(
             "*2\r\n$4\r\nECHO\r\n$3\r\none\r\nECHO two\r\n*1\r\n$4\r\nPING\r\n*2\r\n$4\r\nECHO\r\n$12\r\nthis is four\r\nPIN");
-        string whole = Answers(new ReadOnlySequence<byte>(input));
-        whole.ShouldBe("$3\r\none\r\n$3\r\ntwo\r\n+PONG\r\n$12\r\nthis is four\r\n");
-        Answers(Pieces.EachByte(input)).ShouldBe(whole);
+        string expected = Answers(new ReadOnlySequence<byte>(input));
+        expected.ShouldBe("$3\r\none\r\n$3\r\ntwo\r\n+PONG\r\n$12\r\nthis is four\r\n");
+        Answers(Pieces.EachByte(input)).ShouldBe(expected);
         for (int split = 0; split <= input.Length; split++)
-            Answers(Pieces.Cut(input, split)).ShouldBe(whole, $"cut at byte {split}");
+            Answers(Pieces.Cut(input, split)).ShouldBe(expected, $"cut at byte {split}");
     }
 
     [Fact]
-    public void What_follows_a_broken_command_is_not_run()
+    public void Nothing_runs_after_a_protocol_error()
     {
         string answers = Answers(Pieces.Cut("PING\r\n*1\r\n!PING\r\n"u8.ToArray(), 9));
         answers.ShouldStartWith("+PONG\r\n-ERR Protocol error");
@@ -41,7 +41,7 @@ public class SessionTests
     /// As in Redis while it loads, PING fails too, so that health checks see that the node is not ready.
     /// </summary>
     [Fact]
-    public void While_the_first_nodes_of_a_cluster_meet_a_ping_hears_LOADING_too_and_the_connection_stays()
+    public void Before_the_cluster_has_formed_commands_get_LOADING_and_the_connection_stays_open()
     {
         var self = new NodeInfo(0, "n:1", "n", 1, 1, "dc", "rack", 1, 5);
         var settings = new FormationSettings(["n:1", "n:2", "n:3"], 16, 3, [new KeyspaceSettings(0, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum)]);
@@ -58,7 +58,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void Commands_wait_while_replies_of_unknown_or_great_size_are_to_come()
+    public void Fewer_commands_are_admitted_while_pending_replies_are_large_or_of_unknown_size()
     {
         Session session = new LoopCluster(nodes: 1)[0].Node.OpenSession(7, "client", "here");
         var reads = new ReadOnlySequence<byte>(Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat("GET a\r\n", 1_000))));
@@ -81,7 +81,7 @@ public class SessionTests
     /// next command, so late replies to the others must not affect it.
     /// </summary>
     [Fact]
-    public void Parts_of_a_plan_that_failed_early_may_be_answered_late()
+    public void Late_replies_to_the_subrequests_of_a_failed_command_are_ignored()
     {
         const int late = 3;
         Session session = new LoopCluster(nodes: 1)[0].Node.OpenSession(7, "client", "here");
@@ -102,7 +102,7 @@ public class SessionTests
     }
 
     [Fact]
-    public void Replies_that_wait_for_others_are_counted()
+    public void Replies_that_wait_for_earlier_replies_count_as_buffered_bytes()
     {
         Session session = new LoopCluster(nodes: 1)[0].Node.OpenSession(7, "client", "here");
         session.PipelineOrder = PipelineOrder.Key;
@@ -121,30 +121,30 @@ public class SessionTests
     /// Reads of one key that start together share one quorum read, so all their replies become ready at once.
     /// </summary>
     [Fact]
-    public void Replies_that_are_too_large_together_are_errors_from_the_limit_on()
+    public void Pipelined_replies_beyond_the_total_size_limit_become_errors()
     {
         const int valueBytes = 1_000, reads = 20;
         var cluster = new LoopCluster(nodes: 3, options: new NodeOptions { ReplyBytesMax = 10 * valueBytes });
         const string key = "key";
         string value = new('x', valueBytes);
         cluster[0].Call("SET", key, value).ShouldBe("+OK");
-        string[] replies = cluster[0].CallTogether([.. Enumerable.Repeat($"GET {key}", reads)]).Split(" -BUSY");
-        int whole = replies[0].Split(' ').Count(word => word == value);
-        whole.ShouldBeInRange(10, 11);
-        replies.Length.ShouldBe(1 + reads - whole);
-        cluster[0].CallTogether($"MGET {key} {key}").ShouldBe($"*2 ${valueBytes} {value} ${valueBytes} {value}");
+        string[] replies = cluster[0].CallPipelined([.. Enumerable.Repeat($"GET {key}", reads)]).Split(" -BUSY");
+        int successful = replies[0].Split(' ').Count(word => word == value);
+        successful.ShouldBeInRange(10, 11);
+        replies.Length.ShouldBe(1 + reads - successful);
+        cluster[0].CallPipelined($"MGET {key} {key}").ShouldBe($"*2 ${valueBytes} {value} ${valueBytes} {value}");
     }
 
     [Fact]
-    public void A_command_of_many_keys_whose_reply_is_too_large_is_an_error()
+    public void A_multi_key_command_fails_if_its_reply_is_too_large()
     {
         var cluster = new LoopCluster(nodes: 1, options: new NodeOptions { ReplyBytesMax = 10_000 });
         string value = new('x', 1_000);
         for (int key = 0; key < 600; key++)
             cluster[0].Call("SET", $"key{key}", value).ShouldBe("+OK");
         string keys = string.Join(' ', Enumerable.Range(0, 600).Select(static key => $"key{key}"));
-        cluster[0].CallTogether($"MGET {keys}", "ECHO behind").ShouldMatch("^-ERR the reply is over the limit of 10000 bytes.* \\$6 behind$");
-        cluster[0].CallTogether("MGET key1 key2").ShouldStartWith("*2 ");
+        cluster[0].CallPipelined($"MGET {keys}", "ECHO behind").ShouldMatch("^-ERR the reply is over the limit of 10000 bytes.* \\$6 behind$");
+        cluster[0].CallPipelined("MGET key1 key2").ShouldStartWith("*2 ");
     }
 
     [Fact]
@@ -152,24 +152,24 @@ public class SessionTests
     {
         var cluster = new LoopCluster(nodes: 1);
         string value = new('x', 1_000);
-        cluster[0].CallTogether($"MSET a {value} b {value}", $"XADD s 1-1 f {value}", $"XADD t 1-1 f {value}");
+        cluster[0].CallPipelined($"MSET a {value} b {value}", $"XADD s 1-1 f {value}", $"XADD t 1-1 f {value}");
         cluster[0].Node.ReplyMemoryBytes = 1_500;
 
-        cluster[0].CallTogether("MGET a b").ShouldStartWith("-ERR the reply is over the limit of 1500 bytes");
-        cluster[0].CallTogether("XREAD STREAMS s t 0 0").ShouldStartWith("-ERR the reply is over the limit of 1500");
-        cluster[0].CallTogether("MGET a missing").ShouldStartWith("*2 ");
+        cluster[0].CallPipelined("MGET a b").ShouldStartWith("-ERR the reply is over the limit of 1500 bytes");
+        cluster[0].CallPipelined("XREAD STREAMS s t 0 0").ShouldStartWith("-ERR the reply is over the limit of 1500");
+        cluster[0].CallPipelined("MGET a missing").ShouldStartWith("*2 ");
     }
 
     [Fact]
-    public void Entries_that_a_group_has_delivered_are_not_dropped_for_the_size_of_the_reply()
+    public void XREADGROUP_never_drops_delivered_entries_because_of_the_reply_size_limit()
     {
         var cluster = new LoopCluster(nodes: 1);
         string value = new('x', 1_000);
-        cluster[0].CallTogether(
+        cluster[0].CallPipelined(
             $"XADD s 1-1 f {value}", $"XADD t 1-1 f {value}", "XGROUP CREATE s g 0", "XGROUP CREATE t g 0");
         cluster[0].Node.ReplyMemoryBytes = 1_500;
 
-        cluster[0].CallTogether("XREADGROUP GROUP g c NOACK STREAMS s t > >").Split(value).Length.ShouldBe(3);
+        cluster[0].CallPipelined("XREADGROUP GROUP g c NOACK STREAMS s t > >").Split(value).Length.ShouldBe(3);
     }
 
     /// <summary>
@@ -181,7 +181,7 @@ public class SessionTests
     [InlineData(2, 1)]
     public void A_write_overlaps_the_read_before_it_only_when_there_is_one_node(int nodes, int dispatched)
     {
-        Session session = new LoopCluster(nodes, copies: 1)[0].Node.OpenSession(7, "client", "here");
+        Session session = new LoopCluster(nodes, replicas: 1)[0].Node.OpenSession(7, "client", "here");
         Receive(session, "GET a\r\nSET a 1\r\n");
         TakeDispatched(session).Count.ShouldBe(dispatched);
     }

@@ -6,7 +6,7 @@ public sealed class BlockingTests
     private readonly LoopCluster _cluster = new(3);
 
     [Fact]
-    public void Who_came_first_is_served_first()
+    public void Blocked_clients_are_served_in_arrival_order()
     {
         _cluster[2].Call("BLPOP", "q", "0").ShouldBeEmpty();
         _cluster.Elapse(50);
@@ -23,7 +23,7 @@ public sealed class BlockingTests
     /// elements.
     /// </summary>
     [Fact]
-    public void What_is_left_of_a_key_goes_to_who_waits_next()
+    public void The_remaining_elements_of_a_key_go_to_the_next_blocked_client()
     {
         _cluster[1].Call("BLMPOP", "0", "2", "{t}a", "{t}b", "LEFT").ShouldBeEmpty();
         _cluster.Elapse(50);
@@ -42,7 +42,7 @@ public sealed class BlockingTests
     /// A blocked client's wait is renewed periodically, which must not move it to the back of the queue.
     /// </summary>
     [Fact]
-    public void A_long_wait_keeps_its_place()
+    public void A_client_that_is_blocked_for_long_keeps_its_position_in_the_queue()
     {
         _cluster[1].Call("BLPOP", "q", "0").ShouldBeEmpty();
         _cluster.Elapse(700);
@@ -55,7 +55,7 @@ public sealed class BlockingTests
     }
 
     [Fact]
-    public void A_wait_ends_in_time()
+    public void A_blocking_pop_times_out_on_time()
     {
         _cluster[1].Call("BLPOP", "q", "2.5").ShouldBeEmpty();
         _cluster.Elapse(2_400);
@@ -68,7 +68,7 @@ public sealed class BlockingTests
 
     /// <summary>XREAD stays blocked, because a new stream with that name can still serve it.</summary>
     [Fact]
-    public void Who_reads_for_a_group_is_told_when_its_stream_is_gone()
+    public void A_blocked_XREADGROUP_fails_when_its_stream_is_deleted()
     {
         _cluster[0].Call("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM").ShouldBe("+OK");
         _cluster[1].Call("XREADGROUP", "GROUP", "g", "c", "BLOCK", "0", "STREAMS", "s", ">").ShouldBeEmpty();
@@ -82,7 +82,7 @@ public sealed class BlockingTests
     }
 
     [Fact]
-    public void A_client_that_is_gone_takes_nothing()
+    public void A_disconnected_client_pops_nothing()
     {
         _cluster[1].Call("BLPOP", "q", "0").ShouldBeEmpty();
         _cluster[1].Reconnect();
@@ -92,20 +92,20 @@ public sealed class BlockingTests
     }
 
     [Fact]
-    public void The_wait_goes_on_where_the_coordinator_died()
+    public void A_blocked_client_is_still_served_after_the_coordinator_of_its_key_fails()
     {
         int coordinator = _cluster[0].ReplicasOf("q")[0], client = (coordinator + 1) % 3, other = (coordinator + 2) % 3;
         _cluster[client].Call("BLPOP", "q", "0").ShouldBeEmpty();
         _cluster.Kill(coordinator);
         _cluster.Elapse(5_000);
-        _cluster[other].CallPatiently("RPUSH", "q", "a").ShouldBe(":1");
+        _cluster[other].CallAndWait("RPUSH", "q", "a").ShouldBe(":1");
         _cluster.Elapse(2_000);
         _cluster[client].TakeOutput().ShouldEndWith("a");
     }
 
     /// <summary>As in Redis, blocked clients are served only after the transaction has finished.</summary>
     [Fact]
-    public void An_element_that_came_and_went_in_one_unit_was_never_there()
+    public void An_element_pushed_and_deleted_in_one_transaction_wakes_no_client()
     {
         _cluster[1].Call("BLPOP", "q", "0").ShouldBeEmpty();
         _cluster[0].Call("MULTI").ShouldBe("+OK");
@@ -119,7 +119,7 @@ public sealed class BlockingTests
 
     /// <summary>The first BLMOVE pushes to the key on which the second is blocked.</summary>
     [Fact]
-    public void Elements_may_go_round()
+    public void A_blocking_move_wakes_the_next_one_in_a_chain()
     {
         _cluster[1].Call("BLMOVE", "a", "b", "LEFT", "RIGHT", "0").ShouldBeEmpty();
         _cluster[2].Call("BLMOVE", "b", "c", "LEFT", "RIGHT", "0").ShouldBeEmpty();

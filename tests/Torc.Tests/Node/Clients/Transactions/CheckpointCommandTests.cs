@@ -5,12 +5,12 @@ namespace Torc.Tests.Node.Clients.Transactions;
 /// <summary>TORC.CHECKPOINT, which EXEC skips after a command of the transaction has failed.</summary>
 public sealed class CheckpointCommandTests
 {
-    private readonly LoopNode _node = new LoopCluster(1, copies: 1)[0];
+    private readonly LoopNode _node = new LoopCluster(1, replicas: 1)[0];
 
     [Fact]
     public void Only_the_checkpoints_after_an_error_are_skipped()
     {
-        _node.CallTogether(
+        _node.CallPipelined(
             "MULTI", "TORC.CHECKPOINT a x", "TORC.CHECKPOINT a y", "INCR a", "TORC.CHECKPOINT a z", "SET b 1",
             "TORC.CHECKPOINT b 2", "EXEC");
 
@@ -34,7 +34,7 @@ public sealed class CheckpointCommandTests
         for (int count = 1; count <= commands; count++)
             _node.Call(command, command, $"{count}");
         long start = HostClock.ThreadCpuNanos;
-        _node.CallPatiently("EXEC");
+        _node.CallAndWait("EXEC");
         long nanos = HostClock.ThreadCpuNanos - start;
         _node.Call("GET", command).ShouldBe($"$5 {commands}");
         return nanos;

@@ -12,7 +12,7 @@ public sealed class ExternalCommandTests
     [InlineData("SCAN 0")]
     [InlineData("RANDOMKEY")]
     [InlineData("INFO keyspace")]
-    public void A_refused_transaction_applies_nothing_before_the_command(string command)
+    public void A_refused_transaction_also_discards_the_writes_before_a_database_wide_command(string command)
     {
         LoopNode client = Replication.Eviction.Caches.Open("noeviction")[0];
         string value = new('v', 20_000);
@@ -29,9 +29,9 @@ public sealed class ExternalCommandTests
         LoopNode client = new LoopCluster(nodes, shards: 1)[0];
         Exec(client, "SET k 0", "SELECT 1", "SET k 1", "SELECT 99", "GET k")
             .ShouldMatch(@"^\*5 \+OK \+OK \+OK -ERR .* \$1 1$");
-        client.CallTogether("GET k", "WATCH k", "SET k 2").ShouldBe("$1 1 +OK +OK");
+        client.CallPipelined("GET k", "WATCH k", "SET k 2").ShouldBe("$1 1 +OK +OK");
         Exec(client, "SELECT 0", "DEL k").ShouldBe("*-1");
-        client.CallTogether("GET k", "SELECT 0", "GET k").ShouldBe("$1 2 +OK $1 0");
+        client.CallPipelined("GET k", "SELECT 0", "GET k").ShouldBe("$1 2 +OK $1 0");
     }
 
     [Theory]
@@ -39,7 +39,7 @@ public sealed class ExternalCommandTests
     public void Key_listings_see_the_earlier_commands_only(int nodes)
     {
         LoopNode client = new LoopCluster(nodes, shards: 1)[0];
-        client.CallTogether("SET a 1", "SET b 1");
+        client.CallPipelined("SET a 1", "SET b 1");
         Exec(client, "DBSIZE", "DEL a", "RANDOMKEY", "DEL b", "RANDOMKEY", "SET c 1", "RANDOMKEY", "SET d 1")
             .ShouldBe("*8 :2 :1 $1 b :1 $-1 +OK $1 c +OK");
         Exec(client, "DEL c d", "SET e 1", "KEYS *", "SCAN 0 COUNT 99", "DBSIZE", "SET f 1", "DBSIZE")
@@ -48,7 +48,7 @@ public sealed class ExternalCommandTests
 
     [Theory]
     [MemberData(nameof(Sizes))]
-    public void A_large_row_counts_until_it_is_deleted(int nodes)
+    public void DBSIZE_in_a_transaction_counts_a_large_list_until_it_is_emptied(int nodes)
     {
         LoopNode client = new LoopCluster(nodes, shards: 1)[0];
         client.Call(["RPUSH", "l", .. Enumerable.Repeat(new string('v', 100), 1_000)]).ShouldBe(":1000");
@@ -61,7 +61,7 @@ public sealed class ExternalCommandTests
     public void A_script_inside_multi_can_list_keys_and_channels(int nodes)
     {
         LoopNode client = new LoopCluster(nodes, shards: 1)[0];
-        client.CallTogether("SET k1 1", "SET k2 1");
+        client.CallPipelined("SET k1 1", "SET k2 1");
         Exec(
             client,
             "INCR n",
@@ -76,7 +76,7 @@ public sealed class ExternalCommandTests
     public void A_script_inside_multi_can_flush(int nodes)
     {
         LoopNode client = new LoopCluster(nodes, shards: 1)[0];
-        client.CallTogether("SET a 1", "SET b 1", "WATCH a");
+        client.CallPipelined("SET a 1", "SET b 1", "WATCH a");
         string eval = Eval("{redis.call('dbsize'),redis.call('flushdb'),redis.call('incr','c'),redis.call('dbsize')}");
         Exec(client, "INCR a", eval, "INCR b").ShouldBe("*3 :2 *4 :2 +OK :1 :1 :1");
         client.Call("MGET", "a", "b", "c").ShouldBe("*3 $-1 $1 1 $1 1");
@@ -88,9 +88,9 @@ public sealed class ExternalCommandTests
     {
         var cluster = new LoopCluster(nodes, shards: 1);
         LoopNode listener = cluster[nodes - 1];
-        listener.CallTogether("HELLO 3", "SUBSCRIBE c", "PSUBSCRIBE c* d*", "SSUBSCRIBE c");
+        listener.CallPipelined("HELLO 3", "SUBSCRIBE c", "PSUBSCRIBE c* d*", "SSUBSCRIBE c");
         Publish(cluster[0]).ShouldContain("*3 :2 :1 :0");
-        listener.CallTogether("PUNSUBSCRIBE c*", "SUNSUBSCRIBE c");
+        listener.CallPipelined("PUNSUBSCRIBE c*", "SUNSUBSCRIBE c");
         Publish(cluster[0]).ShouldContain("*3 :1 :0 :0");
         if (nodes == 1)
             listener.Reconnect();
@@ -110,7 +110,7 @@ public sealed class ExternalCommandTests
 
     private static string Exec(LoopNode client, params string[] commands)
     {
-        client.CallTogether(["MULTI", .. commands]).ShouldNotContain("-");
-        return client.CallPatiently("EXEC");
+        client.CallPipelined(["MULTI", .. commands]).ShouldNotContain("-");
+        return client.CallAndWait("EXEC");
     }
 }

@@ -17,7 +17,7 @@ public sealed class FailedPartTests
         LoopCluster cluster = Caches.Open("noeviction");
         string value = new('v', 20_000);
         IEnumerable<string> tooMuch = Enumerable.Range(0, 40).Select(key => $"SET big{key} {value}");
-        cluster[0].CallTogether(["MULTI", "SET a 1", Query, .. tooMuch, Query, "DEL a"]);
+        cluster[0].CallPipelined(["MULTI", "SET a 1", Query, .. tooMuch, Query, "DEL a"]);
 
         string reply = Caches.Ask(cluster, 0, "EXEC");
 
@@ -32,7 +32,7 @@ public sealed class FailedPartTests
         var cluster = new LoopCluster(3, shards: 1);
         cluster.Kill(1);
         cluster.Kill(2);
-        cluster[0].CallTogether("MULTI", "FLUSHDB", "PING");
+        cluster[0].CallPipelined("MULTI", "FLUSHDB", "PING");
         Caches.Ask(cluster, 0, "EXEC").ShouldMatch($@"^\*2 -(UNAVAILABLE|TIMEOUT) .* {NotRun}");
     }
 
@@ -40,12 +40,12 @@ public sealed class FailedPartTests
     public void An_invalid_flush_fails_alone()
     {
         var cluster = new LoopCluster(1, shards: 1);
-        cluster[0].CallTogether("MULTI", "FLUSHDB NOW", "INCR a");
-        cluster[0].CallPatiently("EXEC").ShouldBe("*2 -ERR syntax error :1");
+        cluster[0].CallPipelined("MULTI", "FLUSHDB NOW", "INCR a");
+        cluster[0].CallAndWait("EXEC").ShouldBe("*2 -ERR syntax error :1");
     }
 
     [Fact]
-    public void A_script_that_has_flushed_does_not_report_a_refusal()
+    public void A_script_that_fails_after_a_flush_does_not_claim_that_nothing_was_applied()
     {
         const string Script =
             "redis.call('FLUSHDB') for i = 1, 40 do redis.call('SET', 'big' .. i, string.rep('v', 20000)) end";

@@ -13,7 +13,7 @@ public sealed class GatheredCommandTests
     private readonly ScriptedHost _host = new(password: null);
     private readonly LoopCluster _cluster;
 
-    public GatheredCommandTests() => _cluster = new LoopCluster(3, shards: 1, surroundings: _host);
+    public GatheredCommandTests() => _cluster = new LoopCluster(3, shards: 1, nodeHost: _host);
 
     [Theory]
     [InlineData("MSET a 0 b 0", "+OK", "+OK +OK")]
@@ -22,7 +22,7 @@ public sealed class GatheredCommandTests
     {
         _cluster[0].Session.PipelineOrder = PipelineOrder.Key; // so that the later commands wait for the SET
         Send("SET x 1", first, "MSET a 1 b 1");
-        _cluster[0].Node.Pause.Begin(_cluster.Now.MonotonicMicros + 500_000, isOfAll: false);
+        _cluster[0].Node.Pause.Begin(_cluster.Now.MonotonicMicros + 500_000, pausesAll: false);
 
         _cluster.Elapse(400);
         _cluster[0].TakeOutput().ShouldBe(during);
@@ -57,7 +57,7 @@ public sealed class GatheredCommandTests
     [Theory]
     [InlineData("~a*", "~b*", @"^\*-1 \*2 \$1 b \$1 x$")]
     [InlineData("~*", "resetkeys ~a*", @"^\*-1 -NOPERM ")]
-    public void A_call_behind_a_blocked_one_needs_the_permissions_of_its_own_start(
+    public void A_command_behind_a_blocked_command_is_authorized_when_it_starts(
         string before, string change, string replies)
     {
         ChangeUser($"on >secret {before} +@all");
@@ -76,8 +76,8 @@ public sealed class GatheredCommandTests
     /// <summary>Hands the change to node 1's control plane, as the server does.</summary>
     private void ChangeUser(string rules)
     {
-        _cluster[1].CallTogether($"ACL SETUSER ada {rules}").ShouldBeEmpty();
-        var request = new ClusterRequest(_host.ChangesAsked.Count, _host.ChangesAsked[^1]);
+        _cluster[1].CallPipelined($"ACL SETUSER ada {rules}").ShouldBeEmpty();
+        var request = new ClusterRequest(_host.RequestedChanges.Count, _host.RequestedChanges[^1]);
         _cluster[1].ControlTurn((control, outbox) => control.Ask(request, _cluster.Now, outbox));
     }
 

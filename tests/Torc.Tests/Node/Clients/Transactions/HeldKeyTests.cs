@@ -19,26 +19,26 @@ public sealed class HeldKeyTests
     [InlineData("LMOVE a b LEFT LEFT", "$1 x")]
     [InlineData("BLMOVE a b LEFT LEFT 0", "$1 x")]
     [InlineData("MULTI|LPOP a|EXEC", "+OK +QUEUED *1 $1 x")]
-    public void It_waits_for_the_release_without_queuing_for_a_hold(string commands, string replies)
+    public void A_transaction_waits_for_the_release_without_queuing_for_a_hold(string commands, string replies)
     {
         _cluster[0].Call("RPUSH", "a", "x").ShouldBe(":1");
-        ulong gateKey = RunLockCommand(LockCommands.Lock);
+        ulong gateKey = RunHoldCommand(HoldCommands.Hold);
 
-        string output = _cluster[0].CallTogether(commands.Split('|'));
+        string output = _cluster[0].CallPipelined(commands.Split('|'));
 
         output.ShouldNotContain("x");
         _cluster[0].Node.Shards[0].Gate.WaitersOf(gateKey).ShouldHaveSingleItem()
             .Request.Kind.ShouldBe(CommandKind.Read);
-        RunLockCommand(LockCommands.Release);
+        RunHoldCommand(HoldCommands.Release);
         _cluster.Run();
         $"{output} {_cluster[0].TakeOutput()}".Trim().ShouldBe(replies);
     }
 
     [Fact]
-    public void It_runs_when_an_abandoned_hold_expires()
+    public void A_transaction_runs_when_an_abandoned_hold_expires()
     {
         _cluster[0].Call("RPUSH", "a", "x").ShouldBe(":1");
-        RunLockCommand(LockCommands.Lock);
+        RunHoldCommand(HoldCommands.Hold);
         _cluster[0].Call("LMOVE", "a", "b", "LEFT", "LEFT").ShouldBeEmpty();
 
         _cluster.Elapse(3_000);
@@ -47,37 +47,37 @@ public sealed class HeldKeyTests
     }
 
     [Fact]
-    public void The_wait_of_an_earlier_call_does_not_use_up_the_time_for_locks()
+    public void Blocking_in_an_earlier_call_does_not_count_toward_the_hold_timeout()
     {
         _cluster[0].Call("RPUSH", "a", "x").ShouldBe(":1");
-        _cluster[0].CallTogether("BLPOP empty 11", "BLPOP a 0").ShouldBeEmpty();
+        _cluster[0].CallPipelined("BLPOP empty 11", "BLPOP a 0").ShouldBeEmpty();
         _cluster.Elapse(10_500);
-        RunLockCommand(LockCommands.Lock);
+        RunHoldCommand(HoldCommands.Hold);
         for (int halfSeconds = 0; halfSeconds < 18; halfSeconds++)
         {
             _cluster.Elapse(500);
-            RunLockCommand(LockCommands.Extend);
+            RunHoldCommand(HoldCommands.Extend);
         }
         _cluster[0].TakeOutput().ShouldBe("*-1");
 
-        RunLockCommand(LockCommands.Release);
+        RunHoldCommand(HoldCommands.Release);
         _cluster.Elapse(100);
 
         _cluster[0].TakeOutput().ShouldBe("*2 $1 a $1 x");
     }
 
     [Fact]
-    public void Its_notifications_wait_until_the_attempt_that_committed_is_in_the_log()
+    public void Notifications_wait_until_the_committed_attempt_is_in_the_log()
     {
         KeyEventLetters.TryParse("Kl", out KeyEventKinds kinds).ShouldBeTrue();
         _cluster = new LoopCluster(1, shards: 1, options: new NodeOptions { KeyEvents = kinds });
         LoopNode node = _cluster[0];
         node.Call("RPUSH", "a", "x").ShouldBe(":1");
         node.Call("SUBSCRIBE", "__keyspace@0__:b").ShouldEndWith(":1");
-        RunLockCommand(LockCommands.Lock);
+        RunHoldCommand(HoldCommands.Hold);
         node.HeldLogReplies = [];
         node.ReceiveFromOther("LMOVE a b LEFT LEFT\r\n"u8);
-        RunLockCommand(LockCommands.Release);
+        RunHoldCommand(HoldCommands.Release);
         node.HeldLogReplies.Count.ShouldBe(2, "one for each attempt");
 
         node.HeldLogReplies.Dequeue().Invoke();
@@ -89,12 +89,12 @@ public sealed class HeldKeyTests
         node.TakeOutput().ShouldEndWith("lpush");
     }
 
-    private ulong RunLockCommand(string command) => RunLockCommand(_cluster[0], command, "a");
+    private ulong RunHoldCommand(string command) => RunHoldCommand(_cluster[0], command, "a");
 
     /// <summary>
     /// Takes, extends or releases a hold as another client's transaction would. Returns the ID of the key's queue.
     /// </summary>
-    internal static ulong RunLockCommand(LoopNode node, string command, string key)
+    internal static ulong RunHoldCommand(LoopNode node, string command, string key)
     {
         var request = new Request
         {

@@ -36,7 +36,7 @@ public sealed class HoldOrderTests
                     $"MULTI\r\n{string.Concat(chosen.Select(static key => $"INCR k{key}\r\n"))}EXEC\r\n"));
             }
             for (int frames = 0; frames < 200; frames++)
-                cluster.Carry(random.Below(Nodes), random.Below(Nodes));
+                cluster.Deliver(random.Below(Nodes), random.Below(Nodes));
             cluster.Elapse(ElapsedMsMax);
             for (int node = 0; node < Nodes; node++)
                 cluster[node].TakeOutput().ShouldContain($"*{keysPerTransaction} :", Case.Sensitive, $"round {round}");
@@ -49,17 +49,17 @@ public sealed class HoldOrderTests
     /// The holder might run on an earlier release that orders holds differently, and be waiting for the first key.
     /// </summary>
     [Fact]
-    public void A_transaction_releases_its_keys_while_the_holder_of_its_next_key_stands_still()
+    public void A_transaction_releases_its_keys_if_the_holder_of_its_next_key_stalls()
     {
         var cluster = new LoopCluster(1, shards: 1);
         string[] keys = [.. ((string[])["a", "b"]).OrderBy(cluster[0].PartitionOf)];
         LoopNode node = cluster[0];
-        HeldKeyTests.RunLockCommand(node, LockCommands.Lock, keys[1]);
-        node.CallTogether("MULTI", "CLIENT GETNAME", $"INCR {keys[0]}", $"INCR {keys[1]}", "EXEC");
-        LockOperation? HolderOfFirst() => node.Node.Shards[0].Gate.HolderOf(GateOf(keys[0])) as LockOperation;
+        HeldKeyTests.RunHoldCommand(node, HoldCommands.Hold, keys[1]);
+        node.CallPipelined("MULTI", "CLIENT GETNAME", $"INCR {keys[0]}", $"INCR {keys[1]}", "EXEC");
+        HoldOperation? HolderOfFirst() => node.Node.Shards[0].Gate.HolderOf(GateOf(keys[0])) as HoldOperation;
         for (int ticks = 0; HolderOfFirst() is null && ticks < 200; ticks++)
         {
-            HeldKeyTests.RunLockCommand(node, LockCommands.Extend, keys[1]);
+            HeldKeyTests.RunHoldCommand(node, HoldCommands.Extend, keys[1]);
             cluster.Elapse(20);
         }
         ulong firstHold = HolderOfFirst()!.LockId;

@@ -25,10 +25,10 @@ internal static class Interleavings
             if (isSerial)
                 Await(cluster);
             for (int frames = random.Below(HeadStartFramesMax); frames > 0; frames--)
-                CarryOne(cluster, random);
+                DeliverOneFrame(cluster, random);
             Send(cluster[round == 1 ? 0 : 1], round == 1 ? first : second, prefix);
             for (int frames = 0; frames < 5 * HeadStartFramesMax; frames++)
-                CarryOne(cluster, random);
+                DeliverOneFrame(cluster, random);
             Await(cluster);
             string replies = $"{cluster[0].TakeOutput()} | {cluster[1].TakeOutput()}"
                 .Replace(prefix, "@", StringComparison.Ordinal);
@@ -38,10 +38,10 @@ internal static class Interleavings
         }
     }
 
-    private static void CarryOne(LoopCluster cluster, SeededRandom random)
+    private static void DeliverOneFrame(LoopCluster cluster, SeededRandom random)
     {
         int from = random.Below(3);
-        cluster.Carry(from, (from + 1 + random.Below(2)) % 3);
+        cluster.Deliver(from, (from + 1 + random.Below(2)) % 3);
     }
 
     private static void Send(LoopNode node, string commands, string prefix) => node.Receive(
@@ -52,7 +52,7 @@ internal static class Interleavings
     private static void Await(LoopCluster cluster)
     {
         cluster.Run();
-        for (int ticks = 0; !(cluster[0].IsAtRest && cluster[1].IsAtRest); ticks++)
+        for (int ticks = 0; !(cluster[0].IsIdle && cluster[1].IsIdle); ticks++)
         {
             ticks.ShouldBeLessThan(TicksMax);
             cluster.Elapse(20);

@@ -23,7 +23,7 @@ public sealed class LargeListMoveTests
         LoopCluster small = LargeCollectionTests.Make(nodes, mode, rows: null);
         for (int round = 0; round < 150; round++)
         {
-            string[] commands = [.. Enumerable.Range(0, 1 + random.Below(4)).SelectMany(_ => Draw(random, round))];
+            string[] commands = [.. Enumerable.Range(0, 1 + random.Below(4)).SelectMany(_ => RandomCommands(random, round))];
             if (random.Below(3) == 0)
                 commands = ["MULTI", .. commands, "EXEC"];
             string[] reads = [.. Keys.SelectMany(static key => (string[])[$"LRANGE {key} 0 -1", $"PEXPIRETIME {key}"])];
@@ -39,12 +39,12 @@ public sealed class LargeListMoveTests
         KeyEventLetters.TryParse("El", out KeyEventKinds kinds).ShouldBeTrue();
         var storage = new StorageOptions { SegmentBytes = 1 << 18, LargeRows = new LargeCollections(rowBytesMin: 300) };
         var cluster = new LoopCluster(3, shards: 1, options: new NodeOptions { KeyEvents = kinds }, storage: storage);
-        cluster[0].CallTogether(Fill("a", 0), Fill("b", 0));
+        cluster[0].CallPipelined(Fill("a", 0), Fill("b", 0));
         cluster.Elapse(200);
         cluster[1].Call("PSUBSCRIBE", "__keyevent@0__:*");
         cluster.Elapse(200);
 
-        cluster[0].CallTogether("LMOVE a b LEFT RIGHT", "LMOVE a b LEFT RIGHT", "RPOPLPUSH b a");
+        cluster[0].CallPipelined("LMOVE a b LEFT RIGHT", "LMOVE a b LEFT RIGHT", "RPOPLPUSH b a");
         cluster.Elapse(200);
 
         string[] words = cluster[1].TakeOutput().Split(' ');
@@ -57,7 +57,7 @@ public sealed class LargeListMoveTests
     /// <summary>Some replies wait for a new log segment, which takes a timer tick.</summary>
     private static string Run(LoopCluster cluster, string[] commands)
     {
-        string replies = cluster[0].CallTogether(commands);
+        string replies = cluster[0].CallPipelined(commands);
         cluster.Elapse(200);
         return $"{replies} {cluster[0].TakeOutput()}".Trim();
     }
@@ -65,7 +65,7 @@ public sealed class LargeListMoveTests
     private static string Fill(string key, int round) =>
         $"RPUSH {key} {string.Join(' ', Enumerable.Range(0, 30).Select(n => $"{key}-{round}-{n}".PadRight(20, 'x')))}";
 
-    private static IEnumerable<string> Draw(SeededRandom random, int round)
+    private static IEnumerable<string> RandomCommands(SeededRandom random, int round)
     {
         string from = Keys[random.Below(Keys.Length)], to = Keys[random.Below(Keys.Length)];
         return random.Below(12) switch

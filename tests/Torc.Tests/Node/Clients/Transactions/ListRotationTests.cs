@@ -14,7 +14,7 @@ public sealed class ListRotationTests
     [InlineData("BLMOVE k k LEFT RIGHT 0")]
     [InlineData("BLMOVE k k LEFT LEFT 0")]
     public void A_list_of_one_element_keeps_its_expiry_time(string command) =>
-        new LoopCluster(1)[0].CallTogether("RPUSH k a", "EXPIRE k 100", command, "TTL k").ShouldBe(":1 :1 $1 a :100");
+        new LoopCluster(1)[0].CallPipelined("RPUSH k a", "EXPIRE k 100", command, "TTL k").ShouldBe(":1 :1 $1 a :100");
 
     [Theory]
     [InlineData("RPOPLPUSH k k", "lpush", "rpop")]
@@ -22,7 +22,7 @@ public sealed class ListRotationTests
     [InlineData("LMOVE k k LEFT RIGHT", "rpush", "lpop")]
     [InlineData("BLMOVE k k LEFT LEFT 0", "lpush", "lpop")]
     [InlineData("LMOVE k k RIGHT RIGHT", "rpush", "rpop")]
-    public void Subscribers_hear_of_the_push_and_then_the_pop(string command, string push, string pop)
+    public void Subscribers_are_notified_of_the_push_and_then_the_pop(string command, string push, string pop)
     {
         KeyEventLetters.TryParse("Kl", out KeyEventKinds kinds).ShouldBeTrue();
         var cluster = new LoopCluster(3, options: new NodeOptions { KeyEvents = kinds });
@@ -30,7 +30,7 @@ public sealed class ListRotationTests
         cluster[1].Call("SUBSCRIBE", "__keyspace@0__:k");
         cluster.Elapse(200);
 
-        cluster[0].CallTogether(command);
+        cluster[0].CallPipelined(command);
         cluster.Elapse(200);
 
         cluster[1].TakeOutput().Split(' ').Where(static word => word is [_, 'p', ..]).ShouldBe([push, pop]);
@@ -59,7 +59,7 @@ public sealed class ListRotationTests
             string[] commands = [.. Enumerable.Repeat(command, 1 + random.Below(40))];
             string[] moved = [.. commands.Select(_ => Move(model, fromHead, toHead))];
 
-            node.CallTogether(commands).ShouldBe(Bulks(moved), $"round {round}");
+            node.CallPipelined(commands).ShouldBe(Bulks(moved), $"round {round}");
             node.Call("LRANGE", "k", "0", "-1").ShouldBe($"*100 {Bulks(model)}", $"round {round}");
         }
     }

@@ -4,7 +4,7 @@ namespace Torc.Tests.Node.Clients.Transactions;
 public sealed class LongScriptTests
 {
     [Fact]
-    public void Others_have_their_turn_between_the_commands_of_a_script()
+    public void A_long_script_yields_to_other_clients_between_its_commands()
     {
         Pauses("redis.call('INCR', KEYS[1])", 6_000).ShouldBeGreaterThanOrEqualTo(10, "many commands");
         Pauses("redis.call('APPEND', KEYS[1], string.rep('x', 2000))", 60).ShouldBeGreaterThanOrEqualTo(5, "commands on a large value");

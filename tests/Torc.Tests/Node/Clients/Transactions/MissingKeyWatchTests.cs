@@ -12,7 +12,7 @@ public sealed class MissingKeyWatchTests
 
     [Theory]
     [MemberData(nameof(Sizes))]
-    public void A_key_that_existed_in_between_aborts(int nodes)
+    public void Exec_aborts_if_the_key_existed_in_between(int nodes)
     {
         var cluster = new LoopCluster(nodes);
         string[] changes = ["SET k 1;DEL k", "RPUSH k 1;LPOP k", "SET k 1 PX 20", "SET k 1;FLUSHDB", "INCR k;MOVE k 1"];
@@ -20,7 +20,7 @@ public sealed class MissingKeyWatchTests
         {
             Watch(cluster, nodes);
             foreach (string command in change.Split(';'))
-                cluster[0].CallTogether(command);
+                cluster[0].CallPipelined(command);
             cluster.Elapse(500);
             ExecEverywhere(cluster, nodes).ShouldAllBe(reply => reply == Aborted, change);
             Watch(cluster, nodes);
@@ -36,8 +36,8 @@ public sealed class MissingKeyWatchTests
         cluster[0].Call("SET", "k", "1", "PX", "5").ShouldBe("+OK");
         cluster.WallMs += 10;
         Watch(cluster, nodes);
-        cluster[0].CallTogether("SET {k}2 1", "DEL {k}2", "DEL k", "LPOP k").ShouldBe("+OK :1 :0 $-1");
-        cluster[0].CallTogether("SELECT 1", "SET k 1", "DEL k", "SELECT 0").ShouldBe("+OK +OK :1 +OK");
+        cluster[0].CallPipelined("SET {k}2 1", "DEL {k}2", "DEL k", "LPOP k").ShouldBe("+OK :1 :0 $-1");
+        cluster[0].CallPipelined("SELECT 1", "SET k 1", "DEL k", "SELECT 0").ShouldBe("+OK +OK :1 +OK");
         cluster.Elapse(1_000); // deletes the expired row
         ExecEverywhere(cluster, nodes).ShouldAllBe(reply => reply == Committed);
     }
@@ -48,9 +48,9 @@ public sealed class MissingKeyWatchTests
     public void A_flush_without_the_key_does_not_abort(int nodes)
     {
         var cluster = new LoopCluster(nodes);
-        cluster[0].CallTogether("SET {k}2 1", "SELECT 1", "SET k 1", "DEL k", "SELECT 0");
+        cluster[0].CallPipelined("SET {k}2 1", "SELECT 1", "SET k 1", "DEL k", "SELECT 0");
         Watch(cluster, nodes);
-        cluster[0].CallPatiently("FLUSHALL").ShouldBe("+OK");
+        cluster[0].CallAndWait("FLUSHALL").ShouldBe("+OK");
         ExecEverywhere(cluster, nodes).ShouldAllBe(reply => reply == Committed);
     }
 
@@ -62,7 +62,7 @@ public sealed class MissingKeyWatchTests
     {
         var cluster = new LoopCluster(nodes, options: new NodeOptions { TombstoneAgeMs = 1_000 });
         Watch(cluster, nodes);
-        cluster[0].CallTogether($"SET {key} 1", $"DEL {key}").ShouldBe("+OK :1");
+        cluster[0].CallPipelined($"SET {key} 1", $"DEL {key}").ShouldBe("+OK :1");
         cluster.Elapse(20_000);
         cluster.Events.Count(static each => each.Kind == NodeEventKind.TombstonesCollected).ShouldBe(3);
         ExecEverywhere(cluster, nodes).ShouldAllBe(reply => reply == expected);
@@ -73,12 +73,12 @@ public sealed class MissingKeyWatchTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void An_evicted_key_aborts(int nodes)
+    public void Exec_aborts_if_the_key_was_created_and_evicted(int nodes)
     {
         LoopCluster cluster = Caches.Open("allkeys-random", nodes);
         Watch(cluster, nodes);
-        cluster[0].CallPatiently("SET", "k", Caches.Value).ShouldBe("+OK");
-        cluster.Write("other", 3 * Caches.Fitting);
+        cluster[0].CallAndWait("SET", "k", Caches.Value).ShouldBe("+OK");
+        cluster.Write("other", 3 * Caches.KeyCapacity);
         cluster[0].Call("EXISTS", "k").ShouldBe(":0");
         ExecEverywhere(cluster, nodes).ShouldAllBe(reply => reply == Aborted);
     }
@@ -86,14 +86,14 @@ public sealed class MissingKeyWatchTests
     [Theory]
     [InlineData("DEL k")]
     [InlineData("FLUSHDB")]
-    public void A_write_that_the_node_missed_aborts(string removal)
+    public void Exec_aborts_after_a_write_that_the_watching_node_missed(string removal)
     {
         var cluster = new LoopCluster(3, sloppy: false);
         Watch(cluster, nodes: 1);
         cluster.Kill(0);
         cluster.Elapse(3_000);
         cluster[1].Call("SET", "k", "1").ShouldBe("+OK");
-        cluster[1].CallTogether(removal).ShouldBeOneOf(":1", "+OK");
+        cluster[1].CallPipelined(removal).ShouldBeOneOf(":1", "+OK");
         cluster.RestartLinks(0);
         cluster.Elapse(3_000);
         ExecEverywhere(cluster, nodes: 1).ShouldBe([Aborted]);
@@ -109,9 +109,9 @@ public sealed class MissingKeyWatchTests
     public void The_node_forgets_a_watch_that_has_ended(string commands)
     {
         LoopNode client = new LoopCluster(1)[0];
-        client.CallTogether("SET live 1", "WATCH k live k");
+        client.CallPipelined("SET live 1", "WATCH k live k");
         client.Node.WatchedWrites.Count.ShouldBe(1);
-        client.CallTogether(commands.Split(';'));
+        client.CallPipelined(commands.Split(';'));
         client.Node.WatchedWrites.Count.ShouldBe(0);
     }
 
@@ -119,7 +119,7 @@ public sealed class MissingKeyWatchTests
     public void The_node_forgets_the_watch_of_a_client_that_leaves_during_exec()
     {
         LoopNode client = new LoopCluster(3)[0];
-        client.CallTogether("WATCH k", "MULTI", "INCR k");
+        client.CallPipelined("WATCH k", "MULTI", "INCR k");
         client.Send("EXEC").ShouldBeEmpty();
         client.Reconnect();
         client.Node.WatchedWrites.Count.ShouldBe(0);
@@ -134,6 +134,6 @@ public sealed class MissingKeyWatchTests
     private static string[] ExecEverywhere(LoopCluster cluster, int nodes) =>
     [
         .. Enumerable.Range(0, nodes)
-            .Select(node => $"{cluster[node].CallTogether("MULTI", "EXISTS k")} {cluster[node].CallPatiently("EXEC")}"),
+            .Select(node => $"{cluster[node].CallPipelined("MULTI", "EXISTS k")} {cluster[node].CallAndWait("EXEC")}"),
     ];
 }

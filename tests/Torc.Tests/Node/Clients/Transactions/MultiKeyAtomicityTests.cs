@@ -24,13 +24,13 @@ public sealed class MultiKeyAtomicityTests
     {
         var cluster = new LoopCluster(nodes, shards: shards);
         LoopNode client = cluster[0];
-        client.CallTogether("TS.CREATE a", "TS.CREATE b", "TS.CREATE sums");
-        client.CallPatiently("TS.CREATERULE a sums AGGREGATION sum 10".Split(' ')).ShouldBe("+OK");
+        client.CallPipelined("TS.CREATE a", "TS.CREATE b", "TS.CREATE sums");
+        client.CallAndWait("TS.CREATERULE a sums AGGREGATION sum 10".Split(' ')).ShouldBe("+OK");
 
-        client.CallPatiently("TS.MADD a 1 2 missing 1 1 b 1 x a 2 3 b 2 1 a 11 1".Split(' '))
+        client.CallAndWait("TS.MADD a 1 2 missing 1 1 b 1 x a 2 3 b 2 1 a 11 1".Split(' '))
             .ShouldMatch(@"^\*6 :1 -ERR .* -ERR .* :2 :2 :11$");
 
-        client.CallPatiently("TS.GET", "sums").ShouldMatch(@"^\*2 :0 .*5$");
+        client.CallAndWait("TS.GET", "sums").ShouldMatch(@"^\*2 :0 .*5$");
     }
 
     [Theory]
@@ -40,11 +40,11 @@ public sealed class MultiKeyAtomicityTests
     public void An_invalid_ID_for_one_stream_delivers_nothing_from_the_others(string ids, string error)
     {
         LoopNode client = new LoopCluster(3)[0];
-        client.CallTogether("XADD a 1 f v", "XADD b 1 f v", "XGROUP CREATE a g 0", "XGROUP CREATE b g 0");
+        client.CallPipelined("XADD a 1 f v", "XADD b 1 f v", "XGROUP CREATE a g 0", "XGROUP CREATE b g 0");
 
-        client.CallTogether($"XREADGROUP GROUP g c STREAMS a b {ids}").ShouldStartWith(error);
+        client.CallPipelined($"XREADGROUP GROUP g c STREAMS a b {ids}").ShouldStartWith(error);
 
-        client.CallTogether("XPENDING a g - + 9", "XPENDING b g - + 9").ShouldBe("*0 *0");
+        client.CallPipelined("XPENDING a g - + 9", "XPENDING b g - + 9").ShouldBe("*0 *0");
     }
 
     [Fact]

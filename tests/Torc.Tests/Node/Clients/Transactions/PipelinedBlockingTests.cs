@@ -16,8 +16,8 @@ public sealed class PipelinedBlockingTests
         cluster[0].Call("RPUSH", "q", "a", "b", "c").ShouldBe(":3");
         Send(cluster[0], command, command, command);
 
-        cluster.Carry(0, 1).ShouldBeTrue();
-        cluster.Carry(1, 0).ShouldBeTrue();
+        cluster.Deliver(0, 1).ShouldBeTrue();
+        cluster.Deliver(1, 0).ShouldBeTrue();
 
         cluster[0].TakeOutput().ShouldBe(replies);
     }
@@ -86,7 +86,7 @@ public sealed class PipelinedBlockingTests
     }
 
     [Fact]
-    public void The_wait_of_one_call_does_not_make_the_next_ones_slow()
+    public void Blocking_in_one_call_does_not_put_later_calls_in_the_slow_log()
     {
         var cluster = new LoopCluster(1, shards: 1);
         cluster[0].Call("RPUSH", "queue", "a", "b").ShouldBe(":2");
@@ -111,7 +111,7 @@ public sealed class PipelinedBlockingTests
     }
 
     [Fact]
-    public void Calls_that_wait_for_a_group_take_nothing_after_their_client_has_gone()
+    public void Queued_calls_pop_nothing_after_their_client_has_disconnected()
     {
         var cluster = new LoopCluster(3, shards: 1);
         cluster[0].Call("RPUSH", "q", "a", "b", "c").ShouldBe(":3");

@@ -54,13 +54,13 @@ public sealed class RefusedWatchTests
     [InlineData("MULTI|DISCARD", Committed)]
     public void A_watch_without_permission_aborts_exec_until_the_keys_are_unwatched(string between, string expected)
     {
-        var cluster = new LoopCluster(1, surroundings: new ScriptedHost(password: "pw"));
+        var cluster = new LoopCluster(1, nodeHost: new ScriptedHost(password: "pw"));
         cluster[0].Call("WATCH", "k").ShouldStartWith("-NOAUTH");
         cluster[0].Call("AUTH", "pw").ShouldBe("+OK");
-        cluster[0].CallTogether(between.Split('|'));
+        cluster[0].CallPipelined(between.Split('|'));
 
         Transact(cluster).ShouldStartWith(expected);
     }
 
-    private static string Transact(LoopCluster cluster) => cluster[0].CallTogether("MULTI", "SET x 1", "EXEC");
+    private static string Transact(LoopCluster cluster) => cluster[0].CallPipelined("MULTI", "SET x 1", "EXEC");
 }

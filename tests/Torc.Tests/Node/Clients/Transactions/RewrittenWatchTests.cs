@@ -24,21 +24,21 @@ public sealed class RewrittenWatchTests
     [InlineData($"INCRBY a 0|{Read}", "*-1")]
     public void Exec_aborts_only_if_another_client_has_written_the_key(string other, string reply)
     {
-        foreach (int[] cast in Stage.Casts(3))
+        foreach (int[] roles in StagedCluster.RoleAssignments(3))
         {
-            var stage = new Stage(cast);
+            var stage = new StagedCluster(roles);
             stage.Delay(static (_, to, kind) => to == 2 && kind is Kind.Write or Kind.Read);
-            stage[0].CallTogether("SET a 1");
+            stage[0].CallPipelined("SET a 1");
             stage.LoseDelayed();
             stage.Delay(static (_, to, kind) => to == 2 && kind == Kind.Read);
-            stage[0].CallPatiently("WATCH", "a").ShouldEndWith("+OK");
+            stage[0].CallAndWait("WATCH", "a").ShouldEndWith("+OK");
             stage.LoseDelayed();
             stage.Heal();
 
-            (stage[2].CallTogether(other.Split('|')) + stage.Await(2, 200)).ShouldNotContain("-E");
+            (stage[2].CallPipelined(other.Split('|')) + stage.Await(2, 200)).ShouldNotContain("-E");
             stage.Cluster.Elapse(int.CreateChecked(stage.Cluster.Options.UpdateLifetimeMs));
 
-            stage[0].CallTogether("MULTI", "INCR a", "EXEC").ShouldBe($"+OK +QUEUED {reply}");
+            stage[0].CallPipelined("MULTI", "INCR a", "EXEC").ShouldBe($"+OK +QUEUED {reply}");
         }
     }
 
@@ -52,7 +52,7 @@ public sealed class RewrittenWatchTests
         RewriteMarks.LastChangeOf(rewritten, requestIds.Written).ShouldBe(changed);
         RewriteMarks.LastChangeOf(rewritten.Following, requestIds.Written).ShouldBe(rewritten.Following);
         ReadOnlySpan<byte> bytes = requestIds.Written;
-        RowChanges.TryRead(ref bytes, out RowChange mark).ShouldBeTrue();
-        (mark.Name.Node, mark.Answer.Length, bytes.Length).ShouldBe(((ushort)0xFFFD, 32, 0));
+        RowRequestIds.TryRead(ref bytes, out RowRequestEntry mark).ShouldBeTrue();
+        (mark.Id.Node, mark.Reply.Length, bytes.Length).ShouldBe(((ushort)0xFFFD, 32, 0));
     }
 }

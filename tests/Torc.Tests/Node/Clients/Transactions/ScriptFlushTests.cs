@@ -16,7 +16,7 @@ public sealed class ScriptFlushTests
         LoopNode client = new LoopCluster(nodes)[0];
         client.Call("MSET", "a", "1", "b", "2").ShouldBe("+OK");
 
-        client.CallPatiently("EVAL", "local v = redis.call('mget','a','b') redis.call('flushdb') return v", "0")
+        client.CallAndWait("EVAL", "local v = redis.call('mget','a','b') redis.call('flushdb') return v", "0")
             .ShouldBe("*2 $1 1 $1 2");
     }
 
@@ -34,7 +34,7 @@ public sealed class ScriptFlushTests
         LoopNode client = new LoopCluster(nodes)[0];
         client.Call("SET", "flag", "1").ShouldBe("+OK");
 
-        client.CallPatiently("EVAL", script, "1", "flag").ShouldBe(":1");
+        client.CallAndWait("EVAL", script, "1", "flag").ShouldBe(":1");
     }
 
     /// <summary>Another client writes at every point in the run, through a coordinator of its own.</summary>
@@ -48,7 +48,7 @@ public sealed class ScriptFlushTests
         for (int frames = 0; frames < 24; frames++)
         {
             var cluster = new LoopCluster(3, shards: 1);
-            cluster[0].CallTogether("SET a 1", "SELECT 3", "SET canary 1", "SELECT 0").ShouldBe("+OK +OK +OK +OK");
+            cluster[0].CallPipelined("SET a 1", "SELECT 3", "SET canary 1", "SELECT 0").ShouldBe("+OK +OK +OK +OK");
             string reply = cluster[0].Send("EVAL", script, "1", "a");
             for (int frame = 0; frame < frames; frame++)
                 cluster.RunOnce();
@@ -56,7 +56,7 @@ public sealed class ScriptFlushTests
             cluster.Elapse(1_000);
             reply = (reply + cluster[0].TakeOutput()).Split(' ')[0];
             other += cluster[1].TakeOutput();
-            outcomes.Add($"{reply} {other} {cluster[2].CallTogether("GET a", "SELECT 3", "EXISTS canary")}");
+            outcomes.Add($"{reply} {other} {cluster[2].CallPipelined("GET a", "SELECT 3", "EXISTS canary")}");
         }
 
         string[] serial = [":1 :10 $2 10 +OK :0", ":0 :11 $2 11 +OK :1"];
@@ -68,11 +68,11 @@ public sealed class ScriptFlushTests
     [Fact]
     public void A_repeated_transaction_does_not_resume_the_script_of_an_abandoned_run()
     {
-        foreach (Stage stage in Stage.Casts(3).Select(WithIncompleteWrite))
+        foreach (StagedCluster stage in StagedCluster.RoleAssignments(3).Select(WithIncompleteWrite))
         {
             string script = $"redis.call('get','b') {FlushOther} return redis.call('incr','a')".Replace(" ", "\t");
 
-            stage[1].CallTogether("MULTI", "DBSIZE", $"EVAL {script} 2 a b", "EXEC").ShouldEndWith("*2 :3 :1");
+            stage[1].CallPipelined("MULTI", "DBSIZE", $"EVAL {script} 2 a b", "EXEC").ShouldEndWith("*2 :3 :1");
         }
     }
 
@@ -86,9 +86,9 @@ public sealed class ScriptFlushTests
             redis.call('select', 0)
             redis.call('set', 'b', value or 'lost')
             """;
-        foreach (Stage stage in Stage.Casts(3).Select(WithIncompleteWrite))
+        foreach (StagedCluster stage in StagedCluster.RoleAssignments(3).Select(WithIncompleteWrite))
         {
-            stage[1].CallPatiently("EVAL", script, "1", "b").ShouldBe("$-1");
+            stage[1].CallAndWait("EVAL", script, "1", "b").ShouldBe("$-1");
 
             stage.Call(2, "GET b").ShouldBe("$4 kept");
         }
@@ -98,14 +98,14 @@ public sealed class ScriptFlushTests
     public void A_flush_waits_until_the_write_that_it_depends_on_is_on_a_quorum()
     {
         int flushes = 0;
-        foreach (Stage stage in Stage.Casts(3).Select(WithIncompleteWrite))
+        foreach (StagedCluster stage in StagedCluster.RoleAssignments(3).Select(WithIncompleteWrite))
         {
             // The script ends at a limit, so that no commit follows its flush.
             string script = $"if redis.call('get','b') == '1' then {FlushOther} string.rep('x', 2^30) end";
-            stage[1].CallPatiently("EVAL", script, "1", "b");
+            stage[1].CallAndWait("EVAL", script, "1", "b");
             stage.Kill(0);
 
-            if (stage[2].CallTogether("SELECT 3", "EXISTS canary", "SELECT 0") != "+OK :0 +OK")
+            if (stage[2].CallPipelined("SELECT 3", "EXISTS canary", "SELECT 0") != "+OK :0 +OK")
                 continue;
             flushes++;
             stage.Call(2, "GET b").ShouldBe("$1 1");
@@ -117,10 +117,10 @@ public sealed class ScriptFlushTests
     /// Creates a cluster in which only node 0 has the write of b. Node 1's client uses a write level at which
     /// transactions lock their keys before they run.
     /// </summary>
-    private static Stage WithIncompleteWrite(int[] cast)
+    private static StagedCluster WithIncompleteWrite(int[] roles)
     {
-        var stage = new Stage(cast);
-        stage[1].CallTogether("SELECT 3", "SET canary kept", "SELECT 0", "TORC.CONSISTENCY WRITE EACH_QUORUM")
+        var stage = new StagedCluster(roles);
+        stage[1].CallPipelined("SELECT 3", "SET canary kept", "SELECT 0", "TORC.CONSISTENCY WRITE EACH_QUORUM")
             .ShouldBe("+OK +OK +OK +OK");
         stage.Delay(static (from, _, kind) => from == 0 && kind == Kind.Write);
         stage.Call(0, "SET b 1").ShouldBeEmpty();

@@ -38,7 +38,7 @@ public sealed class ScriptLimitTests
     [Fact]
     public void Measured_cpu_time_ends_a_script_whose_steps_are_slow()
     {
-        var cluster = new LoopCluster(3, surroundings: new TestHost { NanosPerReading = 1_000_000_000 });
+        var cluster = new LoopCluster(3, nodeHost: new TestHost { NanosPerReading = 1_000_000_000 });
         cluster.Ask(0, "EVAL", "redis.call('SET', KEYS[1], 1) for i = 1, 2e6 do end", "1", "key")
             .ShouldContain("more than 5000 ms of CPU time (script-time-max-ms)");
         cluster.Ask(0, "EXISTS", "key").ShouldBe(":0");
@@ -78,7 +78,7 @@ public sealed class ScriptLimitTests
     }
 
     [Fact]
-    public void The_kept_replies_about_all_keys_count_as_memory()
+    public void Retained_KEYS_replies_count_toward_the_memory_limit()
     {
         var cluster = new LoopCluster(1, options: With(new ScriptLimits { MemoryBytesMax = 1 << 20 }));
         cluster.Ask(0, "SET", new string('k', 20_000), "v").ShouldBe("+OK");
@@ -143,8 +143,8 @@ public sealed class ScriptLimitTests
     /// </summary>
     private static (LoopCluster Cluster, LoopNode Node) StartSlow(int replicas)
     {
-        NodeOptions shortSlices = With(new ScriptLimits { StepsInSlice = 1_000 });
-        var cluster = new LoopCluster(3, copies: replicas, options: shortSlices);
+        NodeOptions shortSlices = With(new ScriptLimits { StepsPerSlice = 1_000 });
+        var cluster = new LoopCluster(3, replicas: replicas, options: shortSlices);
         LoopNode node = cluster[(cluster[0].ReplicasOf("")[0] + 1) % 3];
         cluster.Ask(0, "SET", KeyOf(node), "1").ShouldBe("+OK");
         node.Send("EVAL", Slow, "2", KeyOf(node), $"{{{KeyOf(node)}}}copy").ShouldBeEmpty();

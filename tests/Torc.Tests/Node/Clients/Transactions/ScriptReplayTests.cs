@@ -10,7 +10,7 @@ public sealed class ScriptReplayTests
     public void A_second_run_gets_the_reply_to_its_own_command(string first, string second, string reply)
     {
         var cluster = new LoopCluster(3, shards: 1);
-        cluster[0].CallTogether("SET k 1", "SET u 1");
+        cluster[0].CallPipelined("SET k 1", "SET u 1");
         string micros = cluster[0].Call("TIME").Split(' ')[^1];
         string script = $"if redis.call('TIME')[2] == ARGV[1] then redis.call({first}) return redis.call('GET', 'u') "
             + $"end return redis.call({second})";

@@ -15,12 +15,12 @@ public sealed class SplitWatchTests
         Interleavings.ShouldBeSerializable("SET @k 0|WATCH @k", commands, "INCR @k");
 
     [Fact]
-    public void The_queues_own_writes_do_not_abort_it()
+    public void Writes_in_the_same_MULTI_block_do_not_abort_exec()
     {
         var cluster = new LoopCluster(3, shards: 1);
-        cluster[0].CallTogether("WATCH k", "MULTI", Query, "INCR k", Query, "INCR k", Query);
-        cluster[0].CallPatiently("EXEC").ShouldBe("*5 *0 :1 *0 :2 *0");
-        cluster[0].CallTogether("WATCH k", "MULTI", Query, "FLUSHDB", "INCR k");
-        cluster[0].CallPatiently("EXEC").ShouldBe("*3 *0 +OK :1");
+        cluster[0].CallPipelined("WATCH k", "MULTI", Query, "INCR k", Query, "INCR k", Query);
+        cluster[0].CallAndWait("EXEC").ShouldBe("*5 *0 :1 *0 :2 *0");
+        cluster[0].CallPipelined("WATCH k", "MULTI", Query, "FLUSHDB", "INCR k");
+        cluster[0].CallAndWait("EXEC").ShouldBe("*3 *0 +OK :1");
     }
 }

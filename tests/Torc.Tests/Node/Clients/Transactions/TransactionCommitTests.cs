@@ -12,7 +12,7 @@ public sealed class TransactionCommitTests
     [InlineData(0, 2)]
     [InlineData(1, 1)]
     [InlineData(1, 2)]
-    public void It_is_made_whole_and_once(int dying, int keysInEach)
+    public void A_transaction_commits_atomically_and_once_if_a_coordinator_dies(int dying, int keysInEach)
     {
         for (int steps = 0; steps < StepsMax; steps++)
         {
@@ -29,7 +29,7 @@ public sealed class TransactionCommitTests
             cluster.Elapse(5_000);
 
             cluster[2].TakeOutput().ShouldBe($"*{keys.Length}{string.Concat(keys.Select(static _ => " :1"))}", $"after {steps} steps");
-            keys.ShouldAllBe(key => cluster[2].CallPatiently("GET", key) == "$1 1");
+            keys.ShouldAllBe(key => cluster[2].CallAndWait("GET", key) == "$1 1");
         }
     }
 

@@ -58,7 +58,7 @@ public sealed class TransactionMemoryTests
     [InlineData("RPUSH")]
     [InlineData("XADD", "*", "field")]
     [InlineData("JSON.SET", "$")]
-    public void Neither_do_they_load_small_collections(string command, params string[] arguments)
+    public void Commands_that_need_no_values_do_not_load_small_collections(string command, params string[] arguments)
     {
         var cluster = new LoopCluster(3, partitions: 64, shards: 1);
         foreach (string key in Keys)
@@ -75,7 +75,7 @@ public sealed class TransactionMemoryTests
     }
 
     [Fact]
-    public void A_check_that_completes_an_incomplete_write_keeps_its_value()
+    public void Exists_preserves_the_value_when_it_repairs_an_incomplete_write()
     {
         LoopCluster cluster = Filled(3);
         cluster.Ask(0, "TORC.CONSISTENCY", "READ", "ALL", "WRITE", "ONE").ShouldBe("+OK");
@@ -94,7 +94,7 @@ public sealed class TransactionMemoryTests
     [Theory]
     [InlineData("")]
     [InlineData("{tag}")]
-    public void Such_a_command_stops_fetching_values_at_the_limit(string tag)
+    public void A_command_over_the_limit_stops_fetching_values(string tag)
     {
         LoopCluster cluster = Filled(6, tag);
         long sent = cluster.BytesSent;
@@ -105,7 +105,7 @@ public sealed class TransactionMemoryTests
     }
 
     [Fact]
-    public void A_command_waits_for_room_without_holding_its_keys()
+    public void A_command_waits_for_memory_without_holding_its_keys()
     {
         LoopCluster cluster = Filled(3);
         TransactionMemory memory = cluster[0].Node.TransactionMemory;
@@ -125,7 +125,7 @@ public sealed class TransactionMemoryTests
     }
 
     [Fact]
-    public void A_command_runs_in_the_end_if_no_room_can_be_made()
+    public void A_command_eventually_runs_if_no_memory_can_be_freed()
     {
         LoopCluster cluster = Filled(3);
         cluster[0].Node.TransactionMemory.RoomBytes = 0;

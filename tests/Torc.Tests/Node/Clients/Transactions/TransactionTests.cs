@@ -15,7 +15,7 @@ public sealed class TransactionTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Nobody_sees_half_of_a_unit(int seed)
+    public void No_client_sees_a_partial_transaction(int seed)
     {
         var cluster = new LoopCluster(3);
         var random = new SeededRandom((ulong)seed);
@@ -59,7 +59,7 @@ public sealed class TransactionTests
     }
 
     [Fact]
-    public void A_client_that_leaves_within_a_unit_keeps_nobody_waiting()
+    public void A_client_that_disconnects_during_a_transaction_leaves_no_keys_locked()
     {
         var cluster = new LoopCluster(3);
         for (int steps = 0; steps < 12; steps++)
@@ -82,7 +82,7 @@ public sealed class TransactionTests
     /// The lock at the first key's coordinator can expire while the write of the second key is still in flight.
     /// </summary>
     [Fact]
-    public void A_unit_that_takes_longer_than_keys_are_held_is_made_whole()
+    public void A_transaction_that_outlasts_its_locks_still_commits_atomically()
     {
         var cluster = new LoopCluster(3);
         string[] keys = [.. Enumerable.Range(0, 2).Select(node =>
@@ -104,7 +104,7 @@ public sealed class TransactionTests
     }
 
     [Fact]
-    public void A_node_that_knows_no_cluster_yet_refuses_transactions()
+    public void A_node_that_has_not_joined_a_cluster_refuses_transactions()
     {
         var cluster = new LoopCluster(3);
         LoopNode joiner = cluster[cluster.AddJoiner(birth: 7)];
@@ -117,7 +117,7 @@ public sealed class TransactionTests
     }
 
     [Fact]
-    public void A_watched_key_that_another_client_changed_ends_the_transaction()
+    public void Exec_aborts_if_another_client_changed_a_watched_key()
     {
         var cluster = new LoopCluster(3);
         cluster[1].Call("SET", "k", "1").ShouldBe("+OK");
@@ -140,7 +140,7 @@ public sealed class TransactionTests
     [InlineData(4)]
     [InlineData(6)]
     [InlineData(8)]
-    public void A_unit_that_reads_sees_one_moment(int steps)
+    public void A_read_only_transaction_sees_a_consistent_snapshot(int steps)
     {
         var cluster = new LoopCluster(3, shards: 1);
         string tag = Enumerable.Range(0, 100).Select(static tag => $"{{{tag}}}")
@@ -156,12 +156,12 @@ public sealed class TransactionTests
         cluster.Cut(0, 2);
         cluster.Cut(2, 0);
 
-        string made = cluster[1].CallTogether("MULTI", $"SET {tag}a 2", $"SET {tag}b 2", "EXEC");
+        string writeReply = cluster[1].CallPipelined("MULTI", $"SET {tag}a 2", $"SET {tag}b 2", "EXEC");
         cluster.Heal(0, 2);
         cluster.Heal(2, 0);
         cluster.Elapse(3_000);
 
-        made.ShouldEndWith("*2 +OK +OK");
+        writeReply.ShouldEndWith("*2 +OK +OK");
         (early + cluster[0].TakeOutput()).ShouldBeOneOf("*2 $1 1 $1 1", "*2 $1 2 $1 2");
     }
 
@@ -184,8 +184,8 @@ public sealed class TransactionTests
         cluster.Heal(0, 2);
         cluster.Elapse(3_000);
         cluster[1].Call("MSET", keys[0], "1", keys[1], "1").ShouldBe("+OK");
-        cluster[0].CallTogether("MULTI", "PING", "EXEC").ShouldStartWith("+OK +QUEUED -EXECABORT");
-        cluster[0].CallTogether("MULTI", "PING", "EXEC").ShouldBe("+OK +QUEUED *1 +PONG");
+        cluster[0].CallPipelined("MULTI", "PING", "EXEC").ShouldStartWith("+OK +QUEUED -EXECABORT");
+        cluster[0].CallPipelined("MULTI", "PING", "EXEC").ShouldBe("+OK +QUEUED *1 +PONG");
     }
 
     /// <summary>
@@ -196,7 +196,7 @@ public sealed class TransactionTests
     [InlineData(1, 1)]
     [InlineData(3, 1)]
     [InlineData(3, 2)]
-    public void Units_that_come_to_need_more_keys_never_wait_for_each_other(int shards, int seed)
+    public void Scripts_that_use_undeclared_keys_do_not_deadlock(int shards, int seed)
     {
         const int Keys = 6, Rounds = 150;
         const string Script = "for i = 1, #KEYS do redis.call('incr', KEYS[i]) end for i = 1, #ARGV do redis.call('incr', ARGV[i]) end return 'done'";
@@ -207,9 +207,9 @@ public sealed class TransactionTests
         {
             for (int node = 0; node < 3; node++)
             {
-                int named = 1 + random.Below(2), found = random.Below(4);
-                string[] keys = [.. Enumerable.Range(0, named + found).Select(_ => $"key{random.Below(Keys)}")];
-                cluster[node].Send(["EVAL", Script, $"{named}", .. keys]).ShouldBeEmpty();
+                int declared = 1 + random.Below(2), undeclared = random.Below(4);
+                string[] keys = [.. Enumerable.Range(0, declared + undeclared).Select(_ => $"key{random.Below(Keys)}")];
+                cluster[node].Send(["EVAL", Script, $"{declared}", .. keys]).ShouldBeEmpty();
                 changes += keys.Length;
                 for (int step = random.Below(6); step > 0; step--)
                     cluster.RunOnce();

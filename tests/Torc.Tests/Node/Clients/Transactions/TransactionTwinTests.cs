@@ -7,7 +7,7 @@ namespace Torc.Tests.Node.Clients.Transactions;
 /// Checks that commands between MULTI and EXEC give the same replies and leave the same data as when they are sent one
 /// by one.
 /// </summary>
-public sealed class TransactionTwinTests
+public sealed class TransactionEquivalenceTests
 {
     private const int Rounds = 12, CommandsMax = 12;
 
@@ -30,7 +30,7 @@ public sealed class TransactionTwinTests
         "XADD k 1-* e n", "XLEN k", "XRANGE k - +", "XTRIM k MAXLEN 1", "EVAL redis.call('incr',KEYS[1]);return{redis.call('get',KEYS[1]),KEYS[2]} 2 k l",
     ];
 
-    private static readonly string[] Readings =
+    private static readonly string[] ReadCommands =
     [
         "GET k", "LRANGE k 0 -1", "SMEMBERS k", "HGETALL k", "ZRANGE k 0 -1 WITHSCORES", "XRANGE k - +",
         "PEXPIRETIME k"
@@ -40,29 +40,29 @@ public sealed class TransactionTwinTests
     [InlineData(1, "{t}")]
     [InlineData(2, "")]
     [InlineData(3, "")]
-    public void One_unit_does_what_its_commands_do_one_by_one(int seed, string tag)
+    public void A_transaction_matches_its_commands_sent_one_by_one(int seed, string tag)
     {
         var random = new SeededRandom((ulong)seed);
-        LoopCluster units = new(3), singles = new(3);
+        LoopCluster transactional = new(3), sequential = new(3);
         for (int round = 0; round < Rounds; round++)
         {
             int node = random.Below(3);
-            string[][] commands = [.. Enumerable.Range(0, 1 + random.Below(CommandsMax)).Select(_ => Draw(random, tag))];
+            string[][] commands = [.. Enumerable.Range(0, 1 + random.Below(CommandsMax)).Select(_ => RandomCommand(random, tag))];
             string script = string.Join("; ", commands.Select(static command => string.Join(' ', command)));
-            units[node].Call("MULTI").ShouldBe("+OK");
+            transactional[node].Call("MULTI").ShouldBe("+OK");
             foreach (string[] command in commands)
-                units[node].Call(command).ShouldBe("+QUEUED", $"seed {seed}, round {round}: {script}");
+                transactional[node].Call(command).ShouldBe("+QUEUED", $"seed {seed}, round {round}: {script}");
 
-            string together = units[node].Call("EXEC");
-            string[] replies = [.. commands.Select(command => singles[node].Call(command))];
+            string execReply = transactional[node].Call("EXEC");
+            string[] replies = [.. commands.Select(command => sequential[node].Call(command))];
 
-            together.ShouldBe(string.Join(' ', [$"*{replies.Length}", .. replies]), $"seed {seed}, round {round}: {script}");
+            execReply.ShouldBe(string.Join(' ', [$"*{replies.Length}", .. replies]), $"seed {seed}, round {round}: {script}");
             foreach (string key in Keys(tag))
             {
-                foreach (string reading in Readings)
+                foreach (string read in ReadCommands)
                 {
-                    string[] words = [.. reading.Split(' ').Select(word => word == "k" ? key : word)];
-                    units[0].Call(words).ShouldBe(singles[0].Call(words), $"{key} after seed {seed}, round {round}: {script}");
+                    string[] words = [.. read.Split(' ').Select(word => word == "k" ? key : word)];
+                    transactional[0].Call(words).ShouldBe(sequential[0].Call(words), $"{key} after seed {seed}, round {round}: {script}");
                 }
             }
         }
@@ -70,7 +70,7 @@ public sealed class TransactionTwinTests
 
     private static string[] Keys(string tag) => [.. Enumerable.Range(0, 4).Select(key => string.Create(CultureInfo.InvariantCulture, $"{tag}key{key}"))];
 
-    private static string[] Draw(SeededRandom random, string tag)
+    private static string[] RandomCommand(SeededRandom random, string tag)
     {
         string[] keys = Keys(tag);
         int first = random.Below(keys.Length);

@@ -12,41 +12,41 @@ namespace Torc.Tests.Node.Cluster.Control;
 /// </summary>
 public class ChangeDriverTests
 {
-    private const int CopiesMax = 2;
-    private readonly World _world = new();
+    private const int MovesPerNodeMax = 2;
+    private readonly FakeNodeReports _reports = new();
 
-    private static ClusterMap Four => OfLevel(ClusterLevel.Newest);
+    private static ClusterMap FourNodes => MapAtLevel(ClusterLevel.Newest);
 
-    private static ClusterMap OfLevel(byte level, int nodes = 4) => Planner.Create(
+    private static ClusterMap MapAtLevel(byte level, int nodes = 4) => Planner.Create(
         [.. Enumerable.Range(0, nodes).Select(id => new NodeInfo((ushort)id, $"10.0.0.{id}:7379", $"10.0.0.{id}", 6379, 8379, "", "", 1, (ulong)id + 1))],
         16, 3, [new KeyspaceSettings(0, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum)], out _, level);
 
-    private static ClusterMap LeavingThree => ChangePlanner.Plan(Four, new ChangeRequest.Leave([3])).First!;
+    private static ClusterMap NodeThreeLeaving => ChangePlanner.Plan(FourNodes, new ChangeRequest.Leave([3])).First!;
 
     [Fact]
-    public void The_first_voter_that_lives_drives()
+    public void The_first_live_voter_is_the_driver()
     {
-        ClusterMap map = Four;
-        ChangeDriver.IsDriver(map, 0, _world).ShouldBeTrue();
-        ChangeDriver.IsDriver(map, 1, _world).ShouldBeFalse();
-        _world.Dead.Add(0);
-        ChangeDriver.IsDriver(map, 1, _world).ShouldBeTrue();
+        ClusterMap map = FourNodes;
+        ChangeDriver.IsDriver(map, 0, _reports).ShouldBeTrue();
+        ChangeDriver.IsDriver(map, 1, _reports).ShouldBeFalse();
+        _reports.Dead.Add(0);
+        ChangeDriver.IsDriver(map, 1, _reports).ShouldBeTrue();
         map.Voters.ShouldNotContain((ushort)3);
-        _world.Dead.Add(1);
-        _world.Dead.Add(2);
-        ChangeDriver.IsDriver(map, 3, _world).ShouldBeFalse("node 3 is not a voter");
+        _reports.Dead.Add(1);
+        _reports.Dead.Add(2);
+        ChangeDriver.IsDriver(map, 3, _reports).ShouldBeFalse("node 3 is not a voter");
     }
 
     [Fact]
     public void After_a_failover_a_wiped_node_is_readmitted_only_when_it_has_the_map()
     {
-        ClusterMapDraft draft = ClusterMapDraft.After(Four);
+        ClusterMapDraft draft = ClusterMapDraft.After(FourNodes);
         draft.Failovers = draft.Failovers.Add(new Failover(1, "west", 3, []));
         ClusterMap map = draft.ToMap();
-        _world.Births[3] = 99;
+        _reports.Births[3] = 99;
         Next(map).ShouldBeNull();
 
-        _world.Epoch = map.Epoch;
+        _reports.Epoch = map.Epoch;
 
         Next(map).ShouldNotBeNull().HasMember(3, 99).ShouldBeTrue();
     }
@@ -54,43 +54,43 @@ public class ChangeDriverTests
     [Fact]
     public void Voters_that_leave_do_not_decide_their_own_removal()
     {
-        ClusterMap map = ChangePlanner.Plan(OfLevel(ClusterLevel.Newest, nodes: 6), new ChangeRequest.Leave([4, 5])).First!, before = map;
+        ClusterMap map = ChangePlanner.Plan(MapAtLevel(ClusterLevel.Newest, nodes: 6), new ChangeRequest.Leave([4, 5])).First!, before = map;
         for (; map.Nodes.Count == 6; map = Next(map).ShouldNotBeNull())
         {
             // Make the leaving nodes voters once their data has moved. A node without replicas leaves without a move,
             // so no earlier map has replaced it as a voter.
             bool haveMoved = Enumerable.Range(0, map.PartitionCount).All(partition => map.MoveOf(partition) is null);
-            before = map = haveMoved && before.Voters is not [0, 4, 5] ? ChangeSteps.Vote(map, [0, 4, 5]) : map;
-            _world.Epoch = map.Epoch;
+            before = map = haveMoved && before.Voters is not [0, 4, 5] ? ChangeSteps.SetVoters(map, [0, 4, 5]) : map;
+            _reports.Epoch = map.Epoch;
         }
         before.Voters.ShouldAllBe(static voter => voter < 4);
     }
 
     [Fact]
-    public void Nor_do_they_when_they_hold_nothing()
+    public void A_voter_without_replicas_does_not_decide_its_own_removal()
     {
-        ClusterMap map = Planner.Create(Four.Nodes, 1, 1, Four.Keyspaces, out _);
+        ClusterMap map = Planner.Create(FourNodes.Nodes, 1, 1, FourNodes.Keyspaces, out _);
         ushort idle = map.Nodes.First(node => !map.IsReplica(0, node.Id)).Id;
-        ClusterMap first = ChangePlanner.Plan(ChangeSteps.Vote(map, [idle]), new ChangeRequest.Leave([idle])).First!;
+        ClusterMap first = ChangePlanner.Plan(ChangeSteps.SetVoters(map, [idle]), new ChangeRequest.Leave([idle])).First!;
 
         first.NodeOf(idle).ShouldNotBeNull();
         first.Voters.ShouldNotContain(idle);
-        _world.Epoch = first.Epoch;
+        _reports.Epoch = first.Epoch;
         Next(first).ShouldNotBeNull().NodeOf(idle).ShouldBeNull();
     }
 
     [Fact]
-    public void A_change_is_carried_out_some_copies_at_a_time()
+    public void A_change_moves_a_limited_number_of_replicas_at_a_time()
     {
-        ClusterMap map = LeavingThree;
+        ClusterMap map = NodeThreeLeaving;
         var begun = new List<int>();
         while (map.Nodes.Count == 4)
         {
-            _world.Epoch = map.Epoch;
+            _reports.Epoch = map.Epoch;
             ClusterMap next = Next(map).ShouldNotBeNull();
             next.Epoch.ShouldBe(map.Epoch + 1);
             for (ushort node = 0; node < 3; node++)
-                Enumerable.Range(0, next.PartitionCount).Count(partition => next.IsNewcomer(partition, node)).ShouldBeLessThanOrEqualTo(CopiesMax);
+                Enumerable.Range(0, next.PartitionCount).Count(partition => next.IsNewcomer(partition, node)).ShouldBeLessThanOrEqualTo(MovesPerNodeMax);
             begun.AddRange(Enumerable.Range(0, next.PartitionCount).Where(partition => map.PendingOf(partition).IsEmpty && !next.PendingOf(partition).IsEmpty));
             map = next;
         }
@@ -102,70 +102,70 @@ public class ChangeDriverTests
     }
 
     [Fact]
-    public void A_newcomer_that_is_not_whole_is_waited_for()
+    public void A_move_waits_until_the_new_replica_is_in_sync()
     {
-        ClusterMap begun = Next(LeavingThree)!;
-        _world.Epoch = begun.Epoch;
-        _world.IsWhole = false;
+        ClusterMap begun = Next(NodeThreeLeaving)!;
+        _reports.Epoch = begun.Epoch;
+        _reports.HasSynced = false;
         ClusterMap? next = Next(begun);
         next.ShouldBeNull();
     }
 
     [Fact]
-    public void A_move_begins_when_its_newcomers_answer_and_a_majority_of_the_new_set_lives()
+    public void A_move_begins_when_its_new_replicas_respond_and_a_majority_of_the_new_set_is_alive()
     {
-        ClusterMap map = LeavingThree;
-        _world.Silent.Add(0);
+        ClusterMap map = NodeThreeLeaving;
+        _reports.Silent.Add(0);
         ClusterMap begun = Next(map)!;
         Enumerable.Range(0, 16).ShouldNotContain(partition => begun.IsNewcomer(partition, 0));
-        _world.Silent.Clear();
-        _world.Dead.Add(0);
-        _world.Dead.Add(1);
+        _reports.Silent.Clear();
+        _reports.Dead.Add(0);
+        _reports.Dead.Add(1);
         Next(map).ShouldBeNull("each new replica set would have only one live node");
         map.IsChanging.ShouldBeTrue();
     }
 
     [Fact]
-    public void A_move_whose_new_set_lost_its_majority_is_put_off_until_it_has_one()
+    public void A_move_is_postponed_while_its_new_replica_set_has_no_live_majority()
     {
         ClusterMap begun = ChangeDriver.Next(
-            ChangePlanner.Plan(OfLevel(ClusterLevel.Newest, nodes: 6), new ChangeRequest.Leave([5])).First!,
-            _world, 16, mayPutOff: false)!;
-        _world.Epoch = begun.Epoch;
-        _world.IsWhole = false;
+            ChangePlanner.Plan(MapAtLevel(ClusterLevel.Newest, nodes: 6), new ChangeRequest.Leave([5])).First!,
+            _reports, 16, mayPostpone: false)!;
+        _reports.Epoch = begun.Epoch;
+        _reports.HasSynced = false;
         int moved = Enumerable.Range(0, 16).First(begun.IsPending);
         ushort[] set = begun.PendingOf(moved).ToArray();
-        _world.Dead.Add(set[0]);
+        _reports.Dead.Add(set[0]);
         Next(begun).ShouldBeNull("two of three are enough");
-        _world.Dead.Add(set[1]);
-        ChangeDriver.Next(begun, _world, CopiesMax, mayPutOff: false).ShouldBeNull("the outage may be brief");
-        ClusterMap putOff = Next(begun)!;
-        putOff.IsPending(moved).ShouldBeFalse();
-        putOff.MoveOf(moved)!.Stage.ShouldBe(MoveStage.Planned);
-        putOff.EpochOf(moved).ShouldBe(putOff.Epoch, "requests that also needed the new replica set must restart");
-        Next(putOff)?.IsPending(moved).ShouldBeFalse();
-        _world.Dead.Clear();
-        Next(putOff)!.IsPending(moved).ShouldBeTrue();
+        _reports.Dead.Add(set[1]);
+        ChangeDriver.Next(begun, _reports, MovesPerNodeMax, mayPostpone: false).ShouldBeNull("the outage may be brief");
+        ClusterMap postponed = Next(begun)!;
+        postponed.IsPending(moved).ShouldBeFalse();
+        postponed.MoveOf(moved)!.Stage.ShouldBe(MoveStage.Planned);
+        postponed.EpochOf(moved).ShouldBe(postponed.Epoch, "requests that also needed the new replica set must restart");
+        Next(postponed)?.IsPending(moved).ShouldBeFalse();
+        _reports.Dead.Clear();
+        Next(postponed)!.IsPending(moved).ShouldBeTrue();
     }
 
     [Fact]
-    public void Who_is_cut_off_from_the_other_voters_puts_nothing_off()
+    public void A_driver_that_is_cut_off_from_the_other_voters_postpones_no_move()
     {
-        ClusterMap begun = Next(LeavingThree)!;
-        _world.IsWhole = false;
-        _world.Dead.Add(1);
-        _world.Dead.Add(2);
-        ChangeDriver.IsStuck(begun, _world).ShouldBeFalse();
+        ClusterMap begun = Next(NodeThreeLeaving)!;
+        _reports.HasSynced = false;
+        _reports.Dead.Add(1);
+        _reports.Dead.Add(2);
+        ChangeDriver.IsStuck(begun, _reports).ShouldBeFalse();
     }
 
     [Fact]
-    public void More_nodes_vote_once_all_who_are_to_live()
+    public void Voters_are_added_once_all_the_candidates_are_alive()
     {
-        ClusterMap alone = ChangeSteps.RecoverVoters(Four, [0, 1]);
+        ClusterMap alone = ChangeSteps.RecoverVoters(FourNodes, [0, 1]);
         alone.Voters.Count.ShouldBe(1);
-        _world.Dead.Add(0);
+        _reports.Dead.Add(0);
         Next(alone).ShouldBeNull();
-        _world.Dead.Clear();
+        _reports.Dead.Clear();
         ClusterMap more = Next(alone)!;
         more.Voters.Count.ShouldBe(3);
         Next(more).ShouldBeNull();
@@ -174,66 +174,66 @@ public class ChangeDriverTests
     [Fact]
     public void A_node_that_leaves_delivers_its_hints_first_unless_it_is_dead()
     {
-        ClusterMap map = LeavingThree;
+        ClusterMap map = NodeThreeLeaving;
         while (map.Nodes.Any(node => map.MoveOf(0) is not null) || Enumerable.Range(0, 16).Any(partition => map.MoveOf(partition) is not null))
         {
-            _world.Epoch = map.Epoch;
+            _reports.Epoch = map.Epoch;
             map = Next(map)!;
         }
-        _world.Epoch = map.Epoch;
-        _world.KeepingHints.Add(3);
+        _reports.Epoch = map.Epoch;
+        _reports.KeepingHints.Add(3);
         Next(map).ShouldBeNull();
-        _world.Dead.Add(3);
+        _reports.Dead.Add(3);
         Next(map)!.IsRemoved(3).ShouldBeTrue();
-        _world.Dead.Clear();
-        _world.KeepingHints.Clear();
+        _reports.Dead.Clear();
+        _reports.KeepingHints.Clear();
         Next(map)!.IsRemoved(3).ShouldBeTrue();
     }
 
     [Fact]
-    public void A_member_with_another_birth_is_taken_in_again_before_all_else()
+    public void A_wiped_member_is_readmitted_before_any_other_step()
     {
-        _world.Births[2] = 77;
-        Next(LeavingThree)!.NodeOf(2)!.Birth.ShouldBe(77UL);
-        _world.Dead.Add(2);
-        Next(Four).ShouldBeNull();
+        _reports.Births[2] = 77;
+        Next(NodeThreeLeaving)!.NodeOf(2)!.Birth.ShouldBe(77UL);
+        _reports.Dead.Add(2);
+        Next(FourNodes).ShouldBeNull();
     }
 
     [Fact]
-    public void The_level_rises_when_the_last_member_has_told_that_it_agrees()
+    public void The_cluster_level_rises_when_every_member_has_reported_support_for_it()
     {
-        ClusterMap old = OfLevel(ClusterLevel.Oldest);
-        _world.Levels[1] = ClusterLevel.Oldest;
+        ClusterMap old = MapAtLevel(ClusterLevel.Oldest);
+        _reports.Levels[1] = ClusterLevel.Oldest;
         Next(old).ShouldBeNull("node 1 runs the previous version");
-        _world.Levels[1] = 0;
+        _reports.Levels[1] = 0;
         Next(old).ShouldBeNull("node 1 has not reported its level");
-        _world.Levels[1] = ClusterLevel.Newest;
+        _reports.Levels[1] = ClusterLevel.Newest;
         ClusterMap raised = Next(old)!;
         (raised.Level, raised.Epoch).ShouldBe((ClusterLevel.Newest, old.Epoch + 1));
         raised.EpochOf(0).ShouldBe(old.EpochOf(0), "no request has to restart");
-        _world.Levels[2] = ClusterLevel.Oldest;
+        _reports.Levels[2] = ClusterLevel.Oldest;
         Next(raised).ShouldBeNull("the level never goes down");
     }
 
     [Fact]
-    public void A_dead_member_that_is_to_go_does_not_hold_the_level()
+    public void A_dead_member_that_is_being_removed_does_not_hold_back_the_cluster_level()
     {
-        ClusterMap removing = ChangePlanner.Plan(OfLevel(ClusterLevel.Oldest), new ChangeRequest.Remove([3])).First!;
+        ClusterMap removing = ChangePlanner.Plan(MapAtLevel(ClusterLevel.Oldest), new ChangeRequest.Remove([3])).First!;
         removing.NodeOf(3)!.State.ShouldBe(NodeState.Leaving, "maps at that level have no Gone state");
-        _world.Levels[3] = 0;
+        _reports.Levels[3] = 0;
         Next(removing)!.Level.ShouldBe(ClusterLevel.Oldest);
-        _world.Dead.Add(3);
+        _reports.Dead.Add(3);
         Next(removing)!.Level.ShouldBe(ClusterLevel.Newest);
     }
 
-    private ClusterMap? Next(ClusterMap map) => ChangeDriver.Next(map, _world, CopiesMax, ChangeDriver.IsStuck(map, _world));
+    private ClusterMap? Next(ClusterMap map) => ChangeDriver.Next(map, _reports, MovesPerNodeMax, ChangeDriver.IsStuck(map, _reports));
 
     /// <summary>The status that the nodes report to the driver. By default, all are alive and in sync.</summary>
-    private sealed class World : ChangeDriver.IReports
+    private sealed class FakeNodeReports : ChangeDriver.IReports
     {
         public ulong Epoch { get; set; } = 1;
 
-        public bool IsWhole { get; set; } = true;
+        public bool HasSynced { get; set; } = true;
 
         public HashSet<ushort> Dead { get; } = [];
 
@@ -258,7 +258,7 @@ public class ChangeDriverTests
 
         public ulong MapEpochOf(ushort node) => Silent.Contains(node) ? 0 : Epoch;
 
-        public bool IsComplete(ushort node, int partition) => IsWhole;
+        public bool IsInSync(ushort node, int partition) => HasSynced;
 
         public bool IsBehind(ushort node, int partition) => false;
     }

@@ -18,9 +18,9 @@ public class ClusterChangeTests
     private long _requests;
 
     [Fact]
-    public void A_change_asked_of_one_node_is_decided_and_comes_into_use_on_all()
+    public void A_change_requested_on_one_node_is_decided_and_takes_effect_on_all()
     {
-        Ask(1, new ChangeRequest.Keyspaces([Strong]));
+        Submit(1, new ChangeRequest.Keyspaces([Strong]));
         _cluster.Elapse(2_000);
         ReportOf(1).State.ShouldBe(ClusterRequestState.Decided);
         for (int node = 0; node < 3; node++)
@@ -34,7 +34,7 @@ public class ClusterChangeTests
     public void Requests_to_several_nodes_at_once_are_decided_one_after_another()
     {
         for (int node = 0; node < 3; node++)
-            Ask(node, new ChangeRequest.Keyspaces([Strong with { Id = (byte)node }]));
+            Submit(node, new ChangeRequest.Keyspaces([Strong with { Id = (byte)node }]));
         _cluster.Elapse(10_000);
         for (int node = 0; node < 3; node++)
         {
@@ -46,11 +46,11 @@ public class ClusterChangeTests
     }
 
     [Fact]
-    public void Without_a_majority_of_the_voters_the_map_stays_and_the_operator_is_told()
+    public void A_change_is_refused_without_a_majority_of_the_voters()
     {
         _cluster.Kill(0);
         _cluster.Kill(2);
-        Ask(1, new ChangeRequest.Keyspaces([Strong]));
+        Submit(1, new ChangeRequest.Keyspaces([Strong]));
         _cluster.Elapse(60_000);
         ReportOf(1).State.ShouldBe(ClusterRequestState.Refused);
         ReportOf(1).Text.ShouldContain("No majority of the voters (nodes 0, 1, 2)");
@@ -58,10 +58,10 @@ public class ClusterChangeTests
     }
 
     [Fact]
-    public void A_node_that_was_away_takes_the_newer_map_when_it_is_back()
+    public void A_node_that_was_down_adopts_the_newer_map_when_it_returns()
     {
         _cluster.Kill(2);
-        Ask(0, new ChangeRequest.Keyspaces([Strong]));
+        Submit(0, new ChangeRequest.Keyspaces([Strong]));
         _cluster.Elapse(5_000);
         ReportOf(0).State.ShouldBe(ClusterRequestState.Decided);
         MapOf(2).Epoch.ShouldBe(1UL);
@@ -71,7 +71,7 @@ public class ClusterChangeTests
     }
 
     [Fact]
-    public void A_voter_that_lost_its_disk_is_taken_in_again_under_its_new_birth()
+    public void A_wiped_voter_is_readmitted_and_can_vote_again()
     {
         _cluster.Kill(2);
         _cluster.RestartEmpty(2, wiped: true);
@@ -82,44 +82,44 @@ public class ClusterChangeTests
             MapOf(node).Epoch.ShouldBe(2UL);
         }
         _cluster.Kill(0);
-        Ask(2, new ChangeRequest.Keyspaces([Strong]));
+        Submit(2, new ChangeRequest.Keyspaces([Strong]));
         _cluster.Elapse(10_000);
         ReportOf(2).State.ShouldBe(ClusterRequestState.Decided);
     }
 
     [Fact]
-    public void Voters_that_are_gone_for_ever_are_left_behind_on_the_operators_word()
+    public void An_operator_can_drop_permanently_lost_voters()
     {
         _cluster.Kill(0);
         _cluster.Kill(2);
         _cluster.Elapse(30_000);
-        Ask(1, new OperatorRequest.RecoverVoters([0, 1]));
+        Submit(1, new OperatorRequest.RecoverVoters([0, 1]));
         ReportOf(1).Text.ShouldBe("Node 1 is up.");
-        Ask(1, new OperatorRequest.RecoverVoters([0]));
+        Submit(1, new OperatorRequest.RecoverVoters([0]));
         ReportOf(1).Text.ShouldContain("are a majority");
-        Ask(1, new OperatorRequest.RecoverVoters([0, 2]));
+        Submit(1, new OperatorRequest.RecoverVoters([0, 2]));
         ReportOf(1).State.ShouldBe(ClusterRequestState.Decided);
         MapOf(1).Voters.ShouldBe([1]);
-        _cluster.Events.ShouldContain(happened => happened.Kind == NodeEventKind.VotersRecovered);
+        _cluster.Events.ShouldContain(nodeEvent => nodeEvent.Kind == NodeEventKind.VotersRecovered);
 
-        Ask(1, new ChangeRequest.Keyspaces([Strong]));
+        Submit(1, new ChangeRequest.Keyspaces([Strong]));
         _cluster.Elapse(2_000);
         ReportOf(1).State.ShouldBe(ClusterRequestState.Decided);
     }
 
     [Fact]
-    public void Who_was_left_behind_can_be_taken_out_and_the_rest_serves()
+    public void Dropped_voters_can_be_removed_and_the_remaining_node_serves_requests()
     {
         _cluster[1].Call("SET", "a", "1").ShouldBe("+OK");
         _cluster.Kill(0);
         _cluster.Kill(2);
         _cluster.Elapse(30_000);
-        Ask(1, new OperatorRequest.RecoverVoters([0, 2]));
+        Submit(1, new OperatorRequest.RecoverVoters([0, 2]));
         _cluster.Elapse(2_000);
-        Ask(1, new ChangeRequest.Keyspaces([Strong]));
+        Submit(1, new ChangeRequest.Keyspaces([Strong]));
         _cluster.Elapse(2_000);
         MapOf(1).Voters.ShouldBe([1], "a later change must not make a dead node a voter");
-        Ask(1, new ChangeRequest.Remove([0, 2]));
+        Submit(1, new ChangeRequest.Remove([0, 2]));
         _cluster.Elapse(10_000);
         ReportOf(1).State.ShouldBe(ClusterRequestState.Decided, ReportOf(1).Text);
         (MapOf(1).Nodes.Count, MapOf(1).IsChanging).ShouldBe((1, false));
@@ -133,7 +133,7 @@ public class ClusterChangeTests
         _cluster.Kill(2);
         _cluster.Elapse(10_000);
         _cluster[0].Call("TORC.CLUSTER", "PLAN", "LEAVE", "1").ShouldContain("Node 2 is down. Any data that must move to or from it will wait");
-        Ask(0, new ChangeRequest.Leave([1]));
+        Submit(0, new ChangeRequest.Leave([1]));
         _cluster.Elapse(10_000);
         ReportOf(0).State.ShouldBe(ClusterRequestState.Decided, ReportOf(0).Text);
         MapOf(0).IsChanging.ShouldBeTrue();
@@ -146,23 +146,23 @@ public class ClusterChangeTests
     }
 
     [Fact]
-    public void A_voter_that_is_back_without_its_disk_has_no_vote_and_can_be_left_behind()
+    public void A_wiped_voter_cannot_vote_before_readmission_and_can_be_dropped()
     {
         _cluster.Kill(2);
         _cluster.RestartEmpty(2, wiped: true);
         _cluster.Kill(0);
         _cluster.Elapse(30_000);
         MapOf(1).Epoch.ShouldBe(1UL, "one voter of three decides nothing");
-        Ask(1, new OperatorRequest.RecoverVoters([0, 2]));
+        Submit(1, new OperatorRequest.RecoverVoters([0, 2]));
         ReportOf(1).State.ShouldBe(ClusterRequestState.Decided, ReportOf(1).Text);
         _cluster.Elapse(10_000);
         MapOf(1).NodeOf(2)!.Birth.ShouldBe(999UL, "the wiped node is readmitted");
     }
 
     [Fact]
-    public void Voters_that_are_up_are_not_left_behind()
+    public void Voter_recovery_refuses_to_drop_live_voters()
     {
-        Ask(1, new OperatorRequest.RecoverVoters([0, 2]));
+        Submit(1, new OperatorRequest.RecoverVoters([0, 2]));
         ReportOf(1).Text.ShouldBe("Node 0 is up.");
         MapOf(1).Epoch.ShouldBe(1UL);
     }
@@ -171,23 +171,23 @@ public class ClusterChangeTests
     /// During topology discovery, cluster clients try the next node after a LOADING error, but give up on other errors.
     /// </summary>
     [Fact]
-    public void A_node_that_left_sends_cluster_clients_on_to_another()
+    public void A_node_that_has_left_answers_topology_commands_with_LOADING()
     {
-        Ask(2, new ChangeRequest.Leave([2]));
+        Submit(2, new ChangeRequest.Leave([2]));
         _cluster.Elapse(10_000);
         _cluster[2].Node.View.Membership.ShouldBe(MembershipState.Removed);
-        foreach (bool isOfCluster in (bool[])[false, true])
+        foreach (bool isClusterClient in (bool[])[false, true])
         {
-            _cluster[2].Reconnect(isOfCluster);
-            foreach (string picture in (string[])["SLOTS", "SHARDS", "NODES"])
-                _cluster[2].Call("CLUSTER", picture).ShouldStartWith("-LOADING ", Case.Sensitive, picture);
+            _cluster[2].Reconnect(isClusterClient);
+            foreach (string subcommand in (string[])["SLOTS", "SHARDS", "NODES"])
+                _cluster[2].Call("CLUSTER", subcommand).ShouldStartWith("-LOADING ", Case.Sensitive, subcommand);
         }
     }
 
     [Fact]
-    public void A_node_that_leaves_says_at_once_that_it_was_removed()
+    public void A_node_that_has_left_reports_that_it_was_removed()
     {
-        Ask(2, new ChangeRequest.Leave([2]));
+        Submit(2, new ChangeRequest.Leave([2]));
         _cluster.Elapse(10_000);
         MapOf(0).NodeOf(2).ShouldBeNull();
         _cluster[2].Node.View.Membership.ShouldBe(MembershipState.Removed);
@@ -202,7 +202,7 @@ public class ClusterChangeTests
             ["TORC.CLUSTER", "CANCEL"], ["TORC.CLUSTER", "PLAN", "LEAVE", "1"],
             ["TORC.CLUSTER", "WEIGHT", "0", "50"], ["TORC.REPAIR", "START"]])
             _cluster[2].Call(command).ShouldStartWith("-UNAVAILABLE this node was removed from the cluster");
-        Ask(2, new OperatorRequest.Cancel());
+        Submit(2, new OperatorRequest.Cancel());
         ReportOf(2).State.ShouldBe(ClusterRequestState.Refused);
         ReportOf(2).Text.ShouldContain("was removed from the cluster");
     }
@@ -214,17 +214,17 @@ public class ClusterChangeTests
         + "[PIPELINE-ORDER order]")]
     [InlineData("KEYSPACE 0 WRITE ONE WRITE ONE", "-ERR WRITE is given twice; expected KEYSPACE keyspace [READ level] [WRITE level] "
         + "[PIPELINE-ORDER order]")]
-    public void What_is_asked_wrongly_is_refused_before_anything_is_decided(string words, string refusal)
+    public void Invalid_arguments_are_refused_before_anything_is_decided(string arguments, string refusal)
     {
-        _cluster[0].Call(["TORC.CLUSTER", .. words.Split(' ')]).ShouldBe(refusal);
-        _cluster[0].Call(["TORC.CLUSTER", "PLAN", .. words.Split(' ')]).ShouldBe(refusal);
+        _cluster[0].Call(["TORC.CLUSTER", .. arguments.Split(' ')]).ShouldBe(refusal);
+        _cluster[0].Call(["TORC.CLUSTER", "PLAN", .. arguments.Split(' ')]).ShouldBe(refusal);
     }
 
     [Fact]
-    public void What_cannot_be_planned_is_refused_in_words()
+    public void A_change_that_cannot_be_planned_is_refused_with_an_explanation()
     {
-        Ask(0, new ChangeRequest.Leave([7]));
-        Ask(0, new OperatorRequest.Cancel());
+        Submit(0, new ChangeRequest.Leave([7]));
+        Submit(0, new OperatorRequest.Cancel());
         _cluster.Elapse(1_000);
         _cluster[0].Node.Control.Requests.Select(report =>
             report.Text).ShouldBe(["Node 7 is not a member of the cluster.", "No cluster change is in progress."]);
@@ -234,8 +234,8 @@ public class ClusterChangeTests
 
     private ClusterRequestReport ReportOf(int node) => _cluster[node].Node.Control.Requests[^1];
 
-    private void Ask(int node, ChangeRequest change) => Ask(node, new OperatorRequest.Change(change));
+    private void Submit(int node, ChangeRequest change) => Submit(node, new OperatorRequest.Change(change));
 
-    private void Ask(int node, OperatorRequest wish) =>
-        _cluster[node].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(++_requests, wish), _cluster.Now, outbox));
+    private void Submit(int node, OperatorRequest request) =>
+        _cluster[node].ControlTurn((control, outbox) => control.Ask(new ClusterRequest(++_requests, request), _cluster.Now, outbox));
 }

@@ -12,14 +12,14 @@ public sealed class HeartbeatTurnTests
     private const ushort Nodes = 14, Voters = 5, Member = 9;
 
     private static readonly NodeOptions Options = new() { FullMeshNodesMax = 3, HeartbeatPeersMax = 1 };
-    private readonly LoopCluster _cluster = new(Nodes, partitions: 16, shards: 1, copies: 1, options: Options);
+    private readonly LoopCluster _cluster = new(Nodes, partitions: 16, shards: 1, replicas: 1, options: Options);
 
     private static IEnumerable<int> Others => Enumerable.Range(Voters, Nodes - Voters).Except([Member]);
 
     private ClusterView View => _cluster[Member].Node.View;
 
     [Fact]
-    public void Temporary_links_take_turns_and_their_peers_stay_up()
+    public void Temporary_links_get_heartbeats_in_rotation_and_their_peers_stay_up()
     {
         for (int round = 0; round < Nodes; round++)
         {
@@ -29,7 +29,7 @@ public sealed class HeartbeatTurnTests
         }
 
         Others.ShouldAllBe(other => _cluster.AreLinked(Member, other));
-        _cluster.Events.ShouldNotContain(static happened => happened.Kind == NodeEventKind.PeerDown);
+        _cluster.Events.ShouldNotContain(static nodeEvent => nodeEvent.Kind == NodeEventKind.PeerDown);
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class HeartbeatTurnTests
     }
 
     [Fact]
-    public void A_new_status_does_not_wait_for_its_turn()
+    public void A_status_change_is_sent_without_waiting_for_the_rotation()
     {
         var request = new ClusterRequest(1, new OperatorRequest.SwapKeyspaces(0, 1));
         _cluster[0].ControlTurn((control, outbox) => control.Ask(request, _cluster.Now, outbox));

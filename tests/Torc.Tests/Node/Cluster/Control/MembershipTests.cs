@@ -14,7 +14,7 @@ namespace Torc.Tests.Node.Cluster.Control;
 public class MembershipTests
 {
     [Fact]
-    public void A_removed_node_says_so_and_is_heard_no_more()
+    public void A_removed_node_reports_its_removal_and_loses_its_links()
     {
         var cluster = new LoopCluster(nodes: 4, partitions: 8, shards: 2);
         cluster[3].Call("SET", "k", "v").ShouldBe("+OK");
@@ -22,7 +22,7 @@ public class MembershipTests
         cluster.Elapse(4_000);
 
         cluster[3].Node.View.Membership.ShouldBe(MembershipState.Removed);
-        cluster.Events.ShouldContain(happened => happened.Kind == NodeEventKind.Removed && happened.Node == 3);
+        cluster.Events.ShouldContain(nodeEvent => nodeEvent.Kind == NodeEventKind.Removed && nodeEvent.Node == 3);
         cluster[3].Call("GET", "k").ShouldStartWith("-UNAVAILABLE this node was removed from the cluster");
         cluster[3].Call("PING").ShouldBe("+PONG");
         cluster[3].Call("CLUSTER", "INFO").ShouldContain("cluster_state");
@@ -38,7 +38,7 @@ public class MembershipTests
     }
 
     [Fact]
-    public void A_node_whose_place_another_process_took_says_so_once_and_talks_to_nobody()
+    public void A_node_replaced_by_another_process_reports_it_once_and_stops_dialing()
     {
         var cluster = new LoopCluster(nodes: 3, partitions: 8, shards: 2);
         cluster[0].Call("SET", "k", "v").ShouldBe("+OK");
@@ -46,7 +46,7 @@ public class MembershipTests
             cluster[2].ControlTurn((control, outbox) => control.OnReplaced($"says node {peer}", cluster.Now, outbox));
         cluster.Elapse(4_000);
 
-        cluster.Events.Count(static happened => happened.Kind == NodeEventKind.Replaced).ShouldBe(1);
+        cluster.Events.Count(static nodeEvent => nodeEvent.Kind == NodeEventKind.Replaced).ShouldBe(1);
         cluster[2].Call("GET", "k").ShouldStartWith("-UNAVAILABLE another process runs with a copy of this node's data directory");
         cluster[2].Call("PING").ShouldBe("+PONG");
         cluster[2].Node.Control.Targets.ShouldBeEmpty();
@@ -55,7 +55,7 @@ public class MembershipTests
     }
 
     [Fact]
-    public void A_member_that_is_missed_is_dialled_by_those_of_higher_ids_too()
+    public void A_missing_member_is_also_dialed_by_nodes_with_higher_ids()
     {
         // The member may return with a map so old that all its peers have left. It would then have no address to dial.
         var cluster = new LoopCluster(nodes: 3, partitions: 8, shards: 1);
@@ -70,13 +70,13 @@ public class MembershipTests
     }
 
     [Fact]
-    public void What_was_asked_of_a_node_and_is_not_decided_when_it_is_removed_is_not_left_open()
+    public void A_pending_operator_request_is_refused_when_its_node_is_removed()
     {
         var cluster = new LoopCluster(nodes: 4, partitions: 8, shards: 1);
         ClusterMap without = Without(MapOf(cluster, 0), 3);
         for (int node = 0; node < 3; node++)
             cluster.Kill(node);
-        Ask(cluster, 3);
+        RequestChange(cluster, 3);
         cluster[3].Node.Control.Requests[^1].State.ShouldBe(ClusterRequestState.Deciding);
         Decide(cluster, 3, without);
         cluster[3].Node.Control.Requests[^1].State.ShouldBe(ClusterRequestState.Refused);
@@ -84,11 +84,11 @@ public class MembershipTests
     }
 
     [Fact]
-    public void What_is_asked_of_a_node_that_is_taking_over_a_map_waits_for_it()
+    public void An_operator_request_waits_while_the_node_is_saving_a_newer_map()
     {
         var cluster = new LoopCluster(nodes: 4, partitions: 8, shards: 1);
-        ClusterMap newer = BeginToTakeOver(cluster, 1);
-        Ask(cluster, 1);
+        ClusterMap newer = BeginSavingNewerMap(cluster, 1);
+        RequestChange(cluster, 1);
         cluster.Elapse(1_000);
         cluster[1].Node.Control.Requests[^1].State.ShouldBe(ClusterRequestState.Deciding);
 
@@ -99,18 +99,18 @@ public class MembershipTests
     }
 
     [Fact]
-    public void A_node_that_cannot_take_over_a_map_says_so_to_who_asked_it_for_a_change()
+    public void An_operator_request_is_refused_if_saving_a_newer_map_takes_too_long()
     {
         var cluster = new LoopCluster(nodes: 4, partitions: 8, shards: 1);
-        BeginToTakeOver(cluster, 1);
-        Ask(cluster, 1);
+        BeginSavingNewerMap(cluster, 1);
+        RequestChange(cluster, 1);
         cluster.Elapse(6_000);
         cluster[1].Node.Control.Requests[^1].State.ShouldBe(ClusterRequestState.Refused);
         cluster[1].Node.Control.Requests[^1].Text.ShouldStartWith("This node is saving a newer cluster map");
     }
 
     [Fact]
-    public void A_node_that_was_away_when_it_was_removed_is_told_when_it_knocks()
+    public void A_node_that_was_removed_while_down_learns_of_it_when_it_reconnects()
     {
         var cluster = new LoopCluster(nodes: 4, partitions: 8, shards: 1);
         cluster.Kill(3);
@@ -129,7 +129,7 @@ public class MembershipTests
     }
 
     [Fact]
-    public void A_first_node_that_was_removed_and_wiped_finds_the_others_and_is_told_how_to_join()
+    public void A_removed_and_wiped_founding_node_finds_the_cluster_and_reports_how_to_join()
     {
         var cluster = new LoopCluster(nodes: 4, partitions: 8, shards: 1);
         cluster.Kill(3);
@@ -143,13 +143,13 @@ public class MembershipTests
         cluster.Elapse(1_000);
         cluster[3].Node.View.Membership.ShouldBe(MembershipState.Forming);
         cluster[3].Node.Control.FormationProblem.ShouldContain("--seeds");
-        cluster.Events.ShouldContain(happened =>
-            happened.Kind == NodeEventKind.PeerRefused
-            && happened.Detail!.Contains("was removed", StringComparison.Ordinal));
+        cluster.Events.ShouldContain(nodeEvent =>
+            nodeEvent.Kind == NodeEventKind.PeerRefused
+            && nodeEvent.Detail!.Contains("was removed", StringComparison.Ordinal));
     }
 
     [Fact]
-    public void A_node_with_seeds_waits_until_a_map_lists_it_and_has_the_id_that_it_has_there()
+    public void A_node_with_seeds_waits_until_a_map_lists_it_and_takes_its_id_from_that_map()
     {
         var cluster = new LoopCluster(nodes: 3, partitions: 8, shards: 2);
         cluster[0].Call("SET", "k", "v").ShouldBe("+OK");
@@ -194,7 +194,7 @@ public class MembershipTests
     }
 
     [Fact]
-    public void A_node_of_another_number_of_partitions_is_told_which_to_start_with()
+    public void A_joiner_with_the_wrong_partition_count_reports_the_count_to_use()
     {
         var cluster = new LoopCluster(nodes: 1, partitions: 8, shards: 1);
         int joiner = cluster.AddJoiner(birth: 4711, partitions: 16);
@@ -207,7 +207,7 @@ public class MembershipTests
     }
 
     [Fact]
-    public void Newer_maps_that_arrive_under_load_lose_nothing()
+    public void Map_changes_under_load_lose_no_writes()
     {
         var cluster = new LoopCluster(nodes: 3, partitions: 8, shards: 2);
         var random = new Torc.Base.SeededRandom(2026);
@@ -260,10 +260,10 @@ public class MembershipTests
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {
             ushort[] replicas = draft.Replicas[partition];
-            int place = Array.IndexOf(replicas, removed);
-            if (place < 0)
+            int index = Array.IndexOf(replicas, removed);
+            if (index < 0)
                 continue;
-            replicas[place] = draft.Nodes.First(node => !replicas.Contains(node.Id)).Id;
+            replicas[index] = draft.Nodes.First(node => !replicas.Contains(node.Id)).Id;
             draft.PartitionEpochs[partition] = draft.Epoch;
         }
         return draft.ToMap();
@@ -281,7 +281,7 @@ public class MembershipTests
     /// <summary>
     /// Makes a node start saving a newer map. The save does not complete until the test calls <see cref="Decide"/>.
     /// </summary>
-    private static ClusterMap BeginToTakeOver(LoopCluster cluster, int node)
+    private static ClusterMap BeginSavingNewerMap(LoopCluster cluster, int node)
     {
         ClusterMap map = Without(MapOf(cluster, node), 3);
         using var newer = new ByteWriter();
@@ -292,7 +292,7 @@ public class MembershipTests
         return map;
     }
 
-    private static void Ask(LoopCluster cluster, int node) => cluster[node].ControlTurn(
+    private static void RequestChange(LoopCluster cluster, int node) => cluster[node].ControlTurn(
         (control, outbox) => control.Ask(new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.ReplicationFactor(2))), cluster.Now, outbox));
 
     private static void Decide(LoopCluster cluster, int node, ClusterMap map) =>

@@ -10,7 +10,7 @@ public class MovedNodeTests
     private readonly LoopCluster _cluster = new(nodes: 3, partitions: 4, shards: 1);
 
     [Fact]
-    public void A_node_that_moved_dials_the_others_and_the_map_says_where_it_is()
+    public void A_moved_node_dials_the_others_and_the_map_gets_its_new_address()
     {
         _cluster.Kill(2);
         _cluster.StartAt(2, "10.9.8.7:7000");
@@ -44,7 +44,7 @@ public class MovedNodeTests
     }
 
     [Fact]
-    public void Two_nodes_move_at_once_and_may_change_places()
+    public void Two_nodes_can_swap_addresses()
     {
         string first = _cluster.AddressOf(1), second = _cluster.AddressOf(2);
         _cluster.Kill(1);
@@ -79,7 +79,7 @@ public class MovedNodeTests
     }
 
     [Fact]
-    public void A_cluster_of_one_just_moves()
+    public void A_single_node_cluster_can_change_its_address()
     {
         var alone = new LoopCluster(nodes: 1, partitions: 4, shards: 1);
         alone.StartAt(0, "10.9.8.7:7000");
@@ -93,7 +93,7 @@ public class MovedNodeTests
     /// that were acknowledged in between. The birth (the ID of the data directory) shows which disk is in use.
     /// </summary>
     [Fact]
-    public void A_node_that_had_a_successor_counts_no_copy_that_it_finds()
+    public void A_node_that_returns_to_its_old_disk_treats_its_log_as_rolled_back()
     {
         ClusterMap old = MapOf(2);
         _cluster.Kill(2);

@@ -17,7 +17,7 @@ public sealed class PartialMeshTests
     private const ushort Near = 5, Far = 6, Third = 7;
 
     private static readonly NodeOptions Options = new() { FullMeshNodesMax = 3, LinkIdleMs = 500 };
-    private readonly LoopCluster _cluster = new(nodes: 8, shards: 1, copies: 1, options: Options);
+    private readonly LoopCluster _cluster = new(nodes: 8, shards: 1, replicas: 1, options: Options);
 
     public PartialMeshTests() => _cluster.Elapse(1_000);
 
@@ -28,14 +28,14 @@ public sealed class PartialMeshTests
     {
         Enumerable.Range(0, 8).Where(node => _cluster.AreLinked(Near, node)).ShouldBe([0, 1, 2, 3, 4]);
         View.Peers.ShouldAllBe(peer => peer.IsUp && peer.IsAlive && peer.MapEpoch == 1);
-        _cluster.Events.ShouldNotContain(static happened => happened.Kind == NodeEventKind.PeerDown);
+        _cluster.Events.ShouldNotContain(static nodeEvent => nodeEvent.Kind == NodeEventKind.PeerDown);
         Dialed().ShouldBeEmpty();
     }
 
     [Fact]
     public void A_cluster_at_an_older_level_stays_a_full_mesh()
     {
-        var older = new LoopCluster(8, copies: 1, options: Options, levelMax: ClusterLevel.LinksOnDemand - 1);
+        var older = new LoopCluster(8, replicas: 1, options: Options, levelMax: ClusterLevel.LinksOnDemand - 1);
         older.Elapse(1_000);
 
         older.AreLinked(Near, Far).ShouldBeTrue();
@@ -56,7 +56,7 @@ public sealed class PartialMeshTests
     }
 
     [Fact]
-    public void A_node_without_voters_dials_everyone_and_its_peers_testify_that_it_is_alive()
+    public void A_node_without_links_to_voters_dials_all_peers_and_they_report_it_alive()
     {
         for (ushort voter = 0; voter < 5; voter++)
             _cluster.EndLink(Near, voter);
@@ -94,8 +94,8 @@ public sealed class PartialMeshTests
     [Fact]
     public void A_subscription_just_before_the_idle_deadline_keeps_the_link()
     {
-        var ahead = new LoopCluster(8, shards: 1, copies: 1, options: Options with { LinkIdleMs = 3_200 });
-        var cluster = new LoopCluster(8, shards: 1, copies: 1, options: Options with { LinkIdleMs = 3_200 });
+        var ahead = new LoopCluster(8, shards: 1, replicas: 1, options: Options with { LinkIdleMs = 3_200 });
+        var cluster = new LoopCluster(8, shards: 1, replicas: 1, options: Options with { LinkIdleMs = 3_200 });
         ahead.Elapse(20);
         for (int ticks = 0; ahead.AreLinked(Near, Far); ticks++)
         {
@@ -138,13 +138,13 @@ public sealed class PartialMeshTests
             cluster[publisher].Call("PUBLISH", "news", "hello").ShouldBe(":1");
         }
 
-        static LoopCluster Create() => new(7, shards: 1, copies: 1, options: Options with { LinkIdleMs = 3_200 });
+        static LoopCluster Create() => new(7, shards: 1, replicas: 1, options: Options with { LinkIdleMs = 3_200 });
     }
 
     [Fact]
     public void A_declined_offer_to_close_does_not_delay_a_subscription()
     {
-        var cluster = new LoopCluster(7, shards: 1, copies: 1, options: Options with { LinkIdleMs = 3_200 });
+        var cluster = new LoopCluster(7, shards: 1, replicas: 1, options: Options with { LinkIdleMs = 3_200 });
         cluster[Near].Call("SUBSCRIBE", "news");
         cluster.Elapse(2_000);
 
@@ -154,16 +154,16 @@ public sealed class PartialMeshTests
     [Fact]
     public void An_unlinked_peer_ranks_behind_the_linked_peers_of_its_data_center()
     {
-        var cluster = new LoopCluster(12, partitions: 16, shards: 1, dataCentres: 2, copies: 1, options: Options);
+        var cluster = new LoopCluster(12, partitions: 16, shards: 1, dataCenters: 2, replicas: 1, options: Options);
         cluster.Elapse(1_000);
         ClusterView view = cluster[8].Node.View;
         PeerState linked = view.PeerOf(0)! with { LatencyMicros = 500 };
         PeerState[] ranked =
         [
             linked,
-            view.Peers.First(static peer => peer is { IsRelayed: true, Node.DataCentre: "dc0" }),
+            view.Peers.First(static peer => peer is { IsRelayed: true, Node.DataCenter: "dc0" }),
             linked with { LatencyMicros = 80_000 },
-            view.Peers.First(static peer => peer is { IsRelayed: true, Node.DataCentre: "dc1" }),
+            view.Peers.First(static peer => peer is { IsRelayed: true, Node.DataCenter: "dc1" }),
             linked with { HasSlowDisk = true },
         ];
 
@@ -171,12 +171,12 @@ public sealed class PartialMeshTests
     }
 
     [Fact]
-    public void A_link_may_take_as_long_to_open_as_a_peer_may_be_silent()
+    public void A_link_may_take_up_to_the_silence_timeout_to_open()
     {
         _cluster[Near].Call("SUBSCRIBE", "news");
         _cluster.Elapse(Options.PeerSilenceMs - 100);
         Connect(Far);
-        _cluster.Events.ShouldNotContain(static happened => happened.Kind == NodeEventKind.PeerDown);
+        _cluster.Events.ShouldNotContain(static nodeEvent => nodeEvent.Kind == NodeEventKind.PeerDown);
 
         _cluster.Elapse(200);
         View.IsUp(Far).ShouldBeTrue();
@@ -186,7 +186,7 @@ public sealed class PartialMeshTests
     [Fact]
     public void A_node_that_needs_all_links_dials_in_batches()
     {
-        var cluster = new LoopCluster(40, partitions: 64, shards: 1, copies: 1, options: Options);
+        var cluster = new LoopCluster(40, partitions: 64, shards: 1, replicas: 1, options: Options);
         cluster.Elapse(1_000);
         cluster[Near].Call("SUBSCRIBE", "news");
 
@@ -199,7 +199,7 @@ public sealed class PartialMeshTests
     [Fact]
     public void A_read_goes_to_a_linked_replica_if_there_is_one()
     {
-        var cluster = new LoopCluster(12, partitions: 64, shards: 1, copies: 2, options: Options);
+        var cluster = new LoopCluster(12, partitions: 64, shards: 1, replicas: 2, options: Options);
         cluster.Elapse(1_000);
         ClusterView view = cluster[Near].Node.View;
         int choices = 0;
@@ -207,7 +207,7 @@ public sealed class PartialMeshTests
         for (int partition = 0; partition < view.Map!.PartitionCount; partition++)
         {
             ushort[] replicas = view.Map.ReplicasOf(partition).ToArray();
-            int chosen = Router.Coordinator(view, CommandKind.Read, partition, selfComplete: true, isLocal: false);
+            int chosen = Router.Coordinator(view, CommandKind.Read, partition, isSelfInSync: true, isLocal: false);
             chosen.ShouldBeOneOf(replicas[0], replicas[1]);
             if (replicas.Contains(Near) || cluster.AreLinked(Near, replicas[0]) == cluster.AreLinked(Near, replicas[1]))
                 continue;
@@ -245,7 +245,7 @@ public sealed class PartialMeshTests
         _cluster[Near].Receive(0, frame.Seal().ToArray());
         _cluster.Elapse(100);
 
-        _cluster.Events.Count(static happened => happened.Kind == NodeEventKind.PeerRefused).ShouldBe(1);
+        _cluster.Events.Count(static nodeEvent => nodeEvent.Kind == NodeEventKind.PeerRefused).ShouldBe(1);
         View.Peers.ShouldAllBe(peer => peer.IsUp);
     }
 

@@ -24,12 +24,12 @@ public sealed class PartitionAdoptionTests
         cluster.Elapse(3_000);
 
         cluster[1].Node.PartitionCount.ShouldBe(expected);
-        cluster[1].Node.AllPartitions.Count(partition => cluster[1].Node.IsCompleteHere(partition)).ShouldBe(expected);
+        cluster[1].Node.AllPartitions.Count(partition => cluster[1].Node.IsInSyncHere(partition)).ShouldBe(expected);
         cluster[1].LiveRecords().ShouldBe(1);
     }
 
     [Fact]
-    public void A_wiped_first_node_with_another_count_is_told_what_to_do()
+    public void A_wiped_first_node_with_another_count_reports_the_remedy()
     {
         var cluster = new LoopCluster(2, partitions: null) { PartitionsSetting = 256 };
 
@@ -43,7 +43,7 @@ public sealed class PartitionAdoptionTests
     }
 
     [Fact]
-    public void A_wiped_first_node_that_sets_the_default_count_is_told_why_it_is_refused()
+    public void A_wiped_first_node_that_sets_the_default_count_is_refused_with_a_reason()
     {
         var cluster = new LoopCluster(2, partitions: null);
 

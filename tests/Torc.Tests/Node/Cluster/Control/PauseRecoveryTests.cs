@@ -29,7 +29,7 @@ public sealed class PauseRecoveryTests
         {
             MayServe(loop, 2).ShouldBeFalse();
             loop.Heal(0, 2);
-            loop.Carry(0, 2).ShouldBeTrue();
+            loop.Deliver(0, 2).ShouldBeTrue();
             loop.Cut(0, 2);
             loop.Elapse(TickMs);
         }

@@ -15,7 +15,7 @@ public sealed class RemovalWhenFullTests
 {
     private const ushort Dead = 3;
     private const int WritesMax = 5_000;
-    private const int PatienceMs = 90_000;
+    private const int TimeoutMs = 90_000;
     private const int SegmentBytes = 1 << 14;
     private const int CapacityBytes = 1 << 18;
 
@@ -56,7 +56,7 @@ public sealed class RemovalWhenFullTests
 
         ShouldAcceptWrites(cluster, written, keyBytes);
         int[] remaining = [.. Enumerable.Range(0, nodes).Except([Dead])];
-        Until(cluster, () => remaining.All(node => RecordsOn(cluster, node) <= 1), "the collection");
+        WaitUntil(cluster, () => remaining.All(node => RecordsOn(cluster, node) <= 1), "the collection");
         cluster[0].Call("DBSIZE").ShouldBe(":1");
     }
 
@@ -71,22 +71,22 @@ public sealed class RemovalWhenFullTests
     }
 
     [Fact]
-    public void A_change_that_lacks_memory_for_live_keys_says_so_and_finishes_when_they_are_deleted()
+    public void A_change_that_lacks_memory_reports_it_and_finishes_when_keys_are_deleted()
     {
         var cluster = new LoopCluster(4, partitions: 4, shards: 1, storage: InMemory);
         string value = new('v', 1_000);
         int keys = 0;
-        while (cluster[0].CallPatiently("SET", $"key{keys}", value) == "+OK")
+        while (cluster[0].CallAndWait("SET", $"key{keys}", value) == "+OK")
             (++keys).ShouldBeLessThan(WritesMax);
         cluster.Kill(Dead);
-        Ask(cluster, new OperatorRequest.Change(new ChangeRequest.Remove([Dead])));
+        Submit(cluster, new OperatorRequest.Change(new ChangeRequest.Remove([Dead])));
         cluster.Elapse(8_000);
         ChangeWaits.Of(cluster[0].Node.View)
             .ShouldContain(static wait => wait.Contains("out of memory or disk space", StringComparison.Ordinal));
 
         for (int key = 0; key < keys; key++)
-            Until(cluster, () => cluster[0].CallPatiently("DEL", $"key{key}").StartsWith(':'), "a delete");
-        Until(cluster, () => MapOf(cluster).IsRemoved(Dead), "the removal");
+            WaitUntil(cluster, () => cluster[0].CallAndWait("DEL", $"key{key}").StartsWith(':'), "a delete");
+        WaitUntil(cluster, () => MapOf(cluster).IsRemoved(Dead), "the removal");
     }
 
     [Fact]
@@ -102,60 +102,60 @@ public sealed class RemovalWhenFullTests
             cluster[0].Call("SET", $"key{key}", "old").ShouldBe("+OK");
         cluster.Kill(Dead);
         for (int key = 0; key < keys; key++)
-            cluster[0].CallPatiently("DEL", $"key{key}").ShouldBe(":1");
-        Ask(cluster, new OperatorRequest.Change(new ChangeRequest.Remove([Dead])));
-        Until(cluster, () => Enumerable.Range(0, Dead).All(node => RecordsOn(cluster, node) == 0), "the collection");
+            cluster[0].CallAndWait("DEL", $"key{key}").ShouldBe(":1");
+        Submit(cluster, new OperatorRequest.Change(new ChangeRequest.Remove([Dead])));
+        WaitUntil(cluster, () => Enumerable.Range(0, Dead).All(node => RecordsOn(cluster, node) == 0), "the collection");
 
-        Ask(cluster, new OperatorRequest.Cancel());
-        Until(cluster, () => !MapOf(cluster).IsChanging, "the cancel");
+        Submit(cluster, new OperatorRequest.Cancel());
+        WaitUntil(cluster, () => !MapOf(cluster).IsChanging, "the cancel");
         cluster[Dead].LiveRecords().ShouldBeGreaterThan(0);
         cluster.RestartLinks(Dead);
         cluster.Run();
         for (int key = 0; key < keys; key++)
         {
             for (int node = 0; node <= Dead; node++)
-                cluster[node].CallPatiently("GET", $"key{key}").ShouldNotContain("old");
+                cluster[node].CallAndWait("GET", $"key{key}").ShouldNotContain("old");
         }
-        Until(cluster, () => Enumerable.Range(0, Dead + 1).All(node => RecordsOn(cluster, node) == 0), "the catch-up");
+        WaitUntil(cluster, () => Enumerable.Range(0, Dead + 1).All(node => RecordsOn(cluster, node) == 0), "the catch-up");
     }
 
     /// <summary>
     /// A replica that runs the older version would forget on restart that it must reject the removed node's writes.
     /// </summary>
     [Theory]
-    [InlineData(ClusterLevel.FloorsWithoutGone - 1, false)]
-    [InlineData(ClusterLevel.FloorsWithoutGone, true)]
-    public void A_floor_without_a_gone_node_needs_its_cluster_level(byte level, bool rises)
+    [InlineData(ClusterLevel.WatermarksWithoutGone - 1, false)]
+    [InlineData(ClusterLevel.WatermarksWithoutGone, true)]
+    public void The_GC_watermark_ignores_a_removed_node_only_at_the_required_cluster_level(byte level, bool rises)
     {
         var options = new NodeOptions { TombstoneAgeMs = 1_000, MovesPerNodeMax = 0 };
         var cluster = new LoopCluster(4, partitions: 4, shards: 1, options: options, levelMax: level);
         cluster.Kill(Dead);
-        cluster[0].CallPatiently("SET", "key", "value").ShouldBe("+OK");
-        cluster[0].CallPatiently("DEL", "key").ShouldBe(":1");
-        Ask(cluster, new OperatorRequest.Change(new ChangeRequest.Remove([Dead])));
+        cluster[0].CallAndWait("SET", "key", "value").ShouldBe("+OK");
+        cluster[0].CallAndWait("DEL", "key").ShouldBe(":1");
+        Submit(cluster, new OperatorRequest.Change(new ChangeRequest.Remove([Dead])));
         cluster.Elapse(30_000);
-        cluster.Events.Exists(static one => one.Kind == NodeEventKind.FloorRaised).ShouldBe(rises);
+        cluster.Events.Exists(static nodeEvent => nodeEvent.Kind == NodeEventKind.FloorRaised).ShouldBe(rises);
     }
 
     /// <summary>The removed node coordinated the write, so hints are its only remaining copies.</summary>
     [Fact]
-    public void A_floor_without_a_gone_node_waits_for_late_hints()
+    public void The_GC_watermark_waits_for_late_hints_during_a_removal()
     {
         var options = new NodeOptions { TombstoneAgeMs = 1_000, MovesPerNodeMax = 0, HintRetryMs = 10_000 };
         var cluster = new LoopCluster(5, shards: 1, options: options);
         (string key, int[] remaining, int[] others) = KeyOfTheDeadNode(cluster);
-        cluster[Dead].CallTogether($"SET {{{key}}}deleted v", $"DEL {{{key}}}deleted").ShouldBe("+OK :1");
+        cluster[Dead].CallPipelined($"SET {{{key}}}deleted v", $"DEL {{{key}}}deleted").ShouldBe("+OK :1");
         Array.ForEach(remaining, cluster.Kill);
-        cluster[Dead].CallPatiently("SET", key, "hinted").ShouldBe("+OK");
+        cluster[Dead].CallAndWait("SET", key, "hinted").ShouldBe("+OK");
         cluster.Kill(Dead);
         Array.ForEach(remaining, cluster.RestartLinks);
         cluster.Kill(Dead);
         LoseMessages(cluster, others, remaining);
 
-        Ask(cluster, new OperatorRequest.Change(new ChangeRequest.Remove([Dead])));
-        Until(cluster, () => cluster.Events.Exists(static one => one.Kind == NodeEventKind.FloorRaised), "a floor");
+        Submit(cluster, new OperatorRequest.Change(new ChangeRequest.Remove([Dead])));
+        WaitUntil(cluster, () => cluster.Events.Exists(static nodeEvent => nodeEvent.Kind == NodeEventKind.FloorRaised), "a floor");
 
-        cluster[0].CallPatiently("GET", key).ShouldBe("$6 hinted");
+        cluster[0].CallAndWait("GET", key).ShouldBe("$6 hinted");
     }
 
     /// <summary>A key of the dead node, its other replicas, and the nodes that keep hints for it.</summary>
@@ -207,22 +207,22 @@ public sealed class RemovalWhenFullTests
 
     private void RemoveDeadNode(LoopCluster cluster)
     {
-        Ask(cluster, new OperatorRequest.Change(new ChangeRequest.Remove([Dead])));
-        Until(cluster, () => MapOf(cluster).IsRemoved(Dead), "the removal");
-        Until(cluster, () => cluster[0].Node.View.Peers.All(static peer => !peer.HasFullDisk), "free space");
+        Submit(cluster, new OperatorRequest.Change(new ChangeRequest.Remove([Dead])));
+        WaitUntil(cluster, () => MapOf(cluster).IsRemoved(Dead), "the removal");
+        WaitUntil(cluster, () => cluster[0].Node.View.Peers.All(static peer => !peer.HasFullDisk), "free space");
     }
 
     private static void ShouldAcceptWrites(LoopCluster cluster, int written, int keyBytes)
     {
         for (int key = 0; key < 20; key++)
             TryWrite(cluster, written + key, keyBytes).ShouldBeTrue();
-        cluster[0].CallPatiently("GET", "kept").ShouldBe("$5 value");
+        cluster[0].CallAndWait("GET", "kept").ShouldBe("$5 value");
     }
 
     private static bool TryWrite(LoopCluster cluster, int number, int keyBytes)
     {
         string reply = cluster[0].Call("SET", $"{number}".PadRight(keyBytes, 'k'), "v", "PX", "100");
-        Until(cluster, () => (reply += cluster[0].TakeOutput()).Length > 0, "a reply");
+        WaitUntil(cluster, () => (reply += cluster[0].TakeOutput()).Length > 0, "a reply");
         return reply == "+OK";
     }
 
@@ -231,15 +231,15 @@ public sealed class RemovalWhenFullTests
 
     private static ClusterMap MapOf(LoopCluster cluster) => cluster[0].Node.View.Map!;
 
-    private static void Until(LoopCluster cluster, Func<bool> condition, string what)
+    private static void WaitUntil(LoopCluster cluster, Func<bool> condition, string what)
     {
         for (int elapsedMs = 0; !condition(); elapsedMs += 100)
         {
-            elapsedMs.ShouldBeLessThan(PatienceMs, $"waiting for {what}");
+            elapsedMs.ShouldBeLessThan(TimeoutMs, $"waiting for {what}");
             cluster.Elapse(100);
         }
     }
 
-    private void Ask(LoopCluster cluster, OperatorRequest wish) => cluster[0].ControlTurn(
-        (control, outbox) => control.Ask(new ClusterRequest(++_requests, wish), cluster.Now, outbox));
+    private void Submit(LoopCluster cluster, OperatorRequest request) => cluster[0].ControlTurn(
+        (control, outbox) => control.Ask(new ClusterRequest(++_requests, request), cluster.Now, outbox));
 }

@@ -7,7 +7,7 @@ namespace Torc.Tests.Node.Cluster.Peers;
 public class ForwardMessageTests
 {
     [Fact]
-    public void The_key_is_read_as_soon_as_it_is_whole()
+    public void The_key_can_be_read_as_soon_as_all_its_bytes_have_arrived()
     {
         var request = new Request { Keyspace = 3 };
         request.Arguments.Add("INCRBY"u8);

@@ -12,13 +12,13 @@ public sealed class KnownRunsTests
     private const ulong Birth = 3;
 
     [Fact]
-    public void A_run_that_comes_back_after_a_later_one_was_heard_has_to_give_way()
+    public void A_run_that_reappears_after_a_later_run_was_seen_counts_as_replaced()
     {
-        KnownRuns known = Heard(0x9_0001, 0x1_0002);
+        KnownRuns known = AfterSeeing(0x9_0001, 0x1_0002);
         known.Current.ShouldBe(0x1_0002ul);
         known.HasReplaced(Birth, 0x9_0001).ShouldBeTrue();
         known.HasReplaced(Birth, 0x1_0002).ShouldBeFalse();
-        KnownRuns.Hear(known, Birth, 0x9_0001).ShouldBe(known);
+        KnownRuns.Observe(known, Birth, 0x9_0001).ShouldBe(known);
     }
 
     /// <summary>
@@ -26,19 +26,19 @@ public sealed class KnownRunsTests
     /// count does not prove that the process is a duplicate.
     /// </summary>
     [Fact]
-    public void A_run_that_was_never_heard_is_heard_whatever_its_number()
+    public void An_unknown_run_is_accepted_whatever_its_start_count()
     {
-        KnownRuns known = Heard(0x1_0007, 0x1_0003);
+        KnownRuns known = AfterSeeing(0x1_0007, 0x1_0003);
         known.Current.ShouldBe(0x1_0003ul);
         known.HasReplaced(Birth, 0x2_0002).ShouldBeFalse();
     }
 
     /// <summary>Peers may see two duplicate processes with equal start counts in different orders.</summary>
     [Fact]
-    public void Whoever_is_met_first_all_choose_the_same_of_two_twins()
+    public void All_peers_choose_the_same_of_two_duplicates_in_either_order()
     {
         const ulong lower = 0x1_0005, higher = 0x2_0005;
-        KnownRuns first = Heard(lower, higher, lower), second = Heard(higher, lower, higher);
+        KnownRuns first = AfterSeeing(lower, higher, lower), second = AfterSeeing(higher, lower, higher);
         first.Current.ShouldBe(higher);
         second.Current.ShouldBe(higher);
         first.HasReplaced(Birth, lower).ShouldBeTrue();
@@ -47,21 +47,21 @@ public sealed class KnownRunsTests
     }
 
     [Fact]
-    public void Another_data_directory_has_other_runs()
+    public void A_new_data_directory_resets_the_known_runs()
     {
-        KnownRuns known = KnownRuns.Hear(Heard(1, 2), birth: 4, run: 1);
+        KnownRuns known = KnownRuns.Observe(AfterSeeing(1, 2), birth: 4, run: 1);
         known.HasReplaced(Birth, 1).ShouldBeFalse();
         known.Current.ShouldBe(1ul);
         known.Earlier.ShouldBeEmpty();
     }
 
     [Fact]
-    public void Not_more_runs_are_remembered_than_is_said()
+    public void The_number_of_remembered_runs_is_limited()
     {
-        KnownRuns known = Heard([.. Enumerable.Range(1, 3 * KnownRuns.CountMax).Select(static run => (ulong)run)]);
+        KnownRuns known = AfterSeeing([.. Enumerable.Range(1, 3 * KnownRuns.CountMax).Select(static run => (ulong)run)]);
         known.Earlier.Length.ShouldBe(KnownRuns.CountMax);
         known.Earlier[^1].ShouldBe(known.Current - 1);
     }
 
-    private static KnownRuns Heard(params ulong[] runs) => runs.Aggregate((KnownRuns?)null, static (known, run) => KnownRuns.Hear(known, Birth, run))!;
+    private static KnownRuns AfterSeeing(params ulong[] runs) => runs.Aggregate((KnownRuns?)null, static (known, run) => KnownRuns.Observe(known, Birth, run))!;
 }

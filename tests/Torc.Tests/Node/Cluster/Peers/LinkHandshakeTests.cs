@@ -20,42 +20,42 @@ public sealed class LinkHandshakeTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Both_sides_learn_who_the_other_is_wherever_the_bytes_are_split(bool withSecret)
+    public void Both_sides_identify_the_peer_however_the_bytes_are_split(bool withSecret)
     {
         ClusterSecret? secret = withSecret ? Secret : null;
         for (int piece = 1; piece <= LinkHandshake.BytesMax; piece++)
         {
-            Side dialler = Dialler(secret), acceptor = Acceptor(secret);
-            Converse(dialler, acceptor, piece);
-            dialler.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
+            Side dialer = Dialer(secret), acceptor = Acceptor(secret);
+            Exchange(dialer, acceptor, piece);
+            dialer.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
             acceptor.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
-            dialler.Machine.Peer!.Node.ShouldBe((ushort)1);
+            dialer.Machine.Peer!.Node.ShouldBe((ushort)1);
             acceptor.Machine.Peer!.Node.ShouldBe((ushort)0);
             acceptor.Machine.Peer.Incarnation.ShouldBe(70ul);
         }
     }
 
     [Fact]
-    public void What_follows_the_handshake_is_left_for_the_frames()
+    public void Bytes_after_the_handshake_are_left_unconsumed()
     {
-        Side dialler = Dialler(Secret), acceptor = Acceptor(Secret);
-        acceptor.Take(dialler.Sent());
-        dialler.Take(acceptor.Sent());
-        acceptor.Take([.. dialler.Sent(), 1, 2, 3]);
+        Side dialer = Dialer(Secret), acceptor = Acceptor(Secret);
+        acceptor.Receive(dialer.TakeOutput());
+        dialer.Receive(acceptor.TakeOutput());
+        acceptor.Receive([.. dialer.TakeOutput(), 1, 2, 3]);
         acceptor.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
-        acceptor.Left.ShouldBe(3);
+        acceptor.UnconsumedBytes.ShouldBe(3);
     }
 
     [Fact]
-    public void A_wrong_secret_is_refused_by_the_acceptor_which_proves_nothing_then()
+    public void The_acceptor_refuses_a_wrong_secret_and_sends_no_proof()
     {
-        Side dialler = Dialler(new ClusterSecret("guess")), acceptor = Acceptor(Secret);
-        int toDialler = Converse(dialler, acceptor, int.MaxValue);
+        Side dialer = Dialer(new ClusterSecret("guess")), acceptor = Acceptor(Secret);
+        int toDialer = Exchange(dialer, acceptor, int.MaxValue);
         acceptor.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
         acceptor.Machine.Problem.ShouldBe("node 0 has a different cluster secret");
-        toDialler.ShouldBe(Encoded(Greeting(1)).Length, "a greeting and no proof");
-        dialler.Outcome.ShouldBe(LinkHandshakeOutcome.NeedMore);
-        dialler.Machine.ProblemWhenClosed.ShouldContain("node 1 closed the connection instead of proving the cluster secret");
+        toDialer.ShouldBe(Encoded(Greeting(1)).Length, "a greeting and no proof");
+        dialer.Outcome.ShouldBe(LinkHandshakeOutcome.NeedMore);
+        dialer.Machine.ProblemWhenClosed.ShouldContain("node 1 closed the connection instead of proving the cluster secret");
     }
 
     /// <summary>
@@ -64,73 +64,73 @@ public sealed class LinkHandshakeTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void An_acceptor_with_two_secrets_takes_either_and_proves_the_same(bool dialsWithOld)
+    public void An_acceptor_with_two_secrets_accepts_either_and_proves_the_one_that_was_used(bool dialsWithOld)
     {
         var old = new ClusterSecret("the secret of last year");
-        Side dialler = Dialler(dialsWithOld ? old : Secret);
+        Side dialer = Dialer(dialsWithOld ? old : Secret);
         var acceptor = new Side(new LinkHandshake(Greeting(1), Secret, null, Policy(3)) { AlsoAccepted = [old] });
-        Converse(dialler, acceptor, int.MaxValue);
-        dialler.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
+        Exchange(dialer, acceptor, int.MaxValue);
+        dialer.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
         acceptor.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
-        dialler.Machine.IsSecretInDoubt.ShouldBeFalse();
+        dialer.Machine.IsSecretInDoubt.ShouldBeFalse();
     }
 
     [Fact]
-    public void A_dialler_with_two_secrets_learns_that_it_proved_the_wrong_one_and_takes_no_proof_of_the_other()
+    public void A_dialer_with_two_secrets_detects_a_rejection_and_accepts_only_the_secret_that_it_proved()
     {
         var old = new ClusterSecret("the secret of last year");
-        var dialler = new Side(new LinkHandshake(Greeting(0), Secret, 1, Policy(3)) { AlsoAccepted = [old] });
+        var dialer = new Side(new LinkHandshake(Greeting(0), Secret, 1, Policy(3)) { AlsoAccepted = [old] });
         Side acceptor = Acceptor(old);
-        Converse(dialler, acceptor, int.MaxValue);
+        Exchange(dialer, acceptor, int.MaxValue);
         acceptor.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
-        dialler.Machine.IsSecretInDoubt.ShouldBeTrue();
+        dialer.Machine.IsSecretInDoubt.ShouldBeTrue();
 
-        dialler = new Side(new LinkHandshake(Greeting(0), Secret, 1, Policy(3)) { AlsoAccepted = [old] });
-        byte[] greeting = dialler.Sent(), answer = Encoded(Greeting(1, hasSecret: true)), proof = new byte[ClusterSecret.ProofBytes];
-        dialler.Take(answer);
-        old.Prove(byDialler: false, greeting, answer, proof);
-        dialler.Take(proof);
-        dialler.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
+        dialer = new Side(new LinkHandshake(Greeting(0), Secret, 1, Policy(3)) { AlsoAccepted = [old] });
+        byte[] greeting = dialer.TakeOutput(), answer = Encoded(Greeting(1, hasSecret: true)), proof = new byte[ClusterSecret.ProofBytes];
+        dialer.Receive(answer);
+        old.Prove(byDialer: false, greeting, answer, proof);
+        dialer.Receive(proof);
+        dialer.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
     }
 
     [Fact]
     public void An_acceptor_that_does_not_know_the_secret_is_refused()
     {
-        Side dialler = Dialler(Secret), acceptor = Acceptor(Secret);
-        acceptor.Take(dialler.Sent());
-        dialler.Take(acceptor.Sent());
-        dialler.Take(new byte[ClusterSecret.ProofBytes]);
-        dialler.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
-        dialler.Machine.Problem.ShouldBe("node 1 has a different cluster secret");
+        Side dialer = Dialer(Secret), acceptor = Acceptor(Secret);
+        acceptor.Receive(dialer.TakeOutput());
+        dialer.Receive(acceptor.TakeOutput());
+        dialer.Receive(new byte[ClusterSecret.ProofBytes]);
+        dialer.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
+        dialer.Machine.Problem.ShouldBe("node 1 has a different cluster secret");
     }
 
     [Theory]
     [InlineData(true, "node 1 has no cluster secret, and this node has one", "node 0 requires a cluster secret, but this node has none")]
     [InlineData(false, "node 1 requires a cluster secret, but this node has none", "node 0 has no cluster secret, and this node has one")]
-    public void A_secret_on_one_side_only_is_refused_by_both(bool diallerHasIt, string atDialler, string atAcceptor)
+    public void A_secret_on_one_side_only_is_refused_by_both(bool dialerHasSecret, string atDialer, string atAcceptor)
     {
-        Side dialler = Dialler(diallerHasIt ? Secret : null), acceptor = Acceptor(diallerHasIt ? null : Secret);
-        acceptor.Take(dialler.Sent());
-        dialler.Take(acceptor.Sent());
-        dialler.Machine.Problem.ShouldBe(atDialler);
+        Side dialer = Dialer(dialerHasSecret ? Secret : null), acceptor = Acceptor(dialerHasSecret ? null : Secret);
+        acceptor.Receive(dialer.TakeOutput());
+        dialer.Receive(acceptor.TakeOutput());
+        dialer.Machine.Problem.ShouldBe(atDialer);
         acceptor.Machine.Problem.ShouldBe(atAcceptor);
-        dialler.Sent().ShouldBeEmpty();
-        acceptor.Sent().ShouldBeEmpty();
+        dialer.TakeOutput().ShouldBeEmpty();
+        acceptor.TakeOutput().ShouldBeEmpty();
     }
 
     /// <summary>
     /// An attacker without the secret greets as another node, and sends the dialer's own proof back to it.
     /// </summary>
     [Fact]
-    public void A_proof_that_is_reflected_proves_nothing()
+    public void A_reflected_proof_is_refused()
     {
-        Side dialler = Dialler(Secret);
-        dialler.Sent();
-        dialler.Take(Encoded(Greeting(1, hasSecret: true)));
-        byte[] proof = dialler.Sent();
+        Side dialer = Dialer(Secret);
+        dialer.TakeOutput();
+        dialer.Receive(Encoded(Greeting(1, hasSecret: true)));
+        byte[] proof = dialer.TakeOutput();
         proof.Length.ShouldBe(ClusterSecret.ProofBytes);
-        dialler.Take(proof);
-        dialler.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
+        dialer.Receive(proof);
+        dialer.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
     }
 
     /// <summary>
@@ -138,62 +138,62 @@ public sealed class LinkHandshakeTests
     /// each connection to the other.
     /// </summary>
     [Fact]
-    public void A_proof_made_for_the_other_role_proves_nothing()
+    public void A_proof_is_bound_to_its_role_and_to_both_greetings()
     {
         PeerGreeting first = Greeting(0, hasSecret: true), second = Greeting(1, hasSecret: true);
-        var byDialler = new byte[ClusterSecret.ProofBytes];
-        Secret.Prove(byDialler: true, Encoded(first), Encoded(second), byDialler);
-        Secret.Verify(byDialler: true, Encoded(first), Encoded(second), byDialler).ShouldBeTrue();
-        Secret.Verify(byDialler: false, Encoded(first), Encoded(second), byDialler).ShouldBeFalse();
-        Secret.Verify(byDialler: true, Encoded(second), Encoded(first), byDialler).ShouldBeFalse();
-        Secret.Verify(byDialler: true, Encoded(first with { SettingsDigest = 8 }), Encoded(second), byDialler).ShouldBeFalse();
+        var dialerProof = new byte[ClusterSecret.ProofBytes];
+        Secret.Prove(byDialer: true, Encoded(first), Encoded(second), dialerProof);
+        Secret.Verify(byDialer: true, Encoded(first), Encoded(second), dialerProof).ShouldBeTrue();
+        Secret.Verify(byDialer: false, Encoded(first), Encoded(second), dialerProof).ShouldBeFalse();
+        Secret.Verify(byDialer: true, Encoded(second), Encoded(first), dialerProof).ShouldBeFalse();
+        Secret.Verify(byDialer: true, Encoded(first with { SettingsDigest = 8 }), Encoded(second), dialerProof).ShouldBeFalse();
         PeerGreeting newer = first with { NewestLevel = ClusterLevel.Newest + 1 };
-        Secret.Verify(byDialler: true, Encoded(newer), Encoded(second), byDialler).ShouldBeFalse();
-        Secret.Verify(byDialler: true, Encoded(first), Encoded(second with { Nonce = 12345 }), byDialler).ShouldBeFalse();
+        Secret.Verify(byDialer: true, Encoded(newer), Encoded(second), dialerProof).ShouldBeFalse();
+        Secret.Verify(byDialer: true, Encoded(first), Encoded(second with { Nonce = 12345 }), dialerProof).ShouldBeFalse();
     }
 
     [Fact]
-    public void A_conversation_that_is_replayed_is_refused()
+    public void A_replayed_handshake_is_refused()
     {
-        Side dialler = Dialler(Secret), acceptor = Acceptor(Secret);
-        byte[] greeting = dialler.Sent();
-        acceptor.Take(greeting);
-        dialler.Take(acceptor.Sent());
-        byte[] proof = dialler.Sent();
-        acceptor.Take(proof);
+        Side dialer = Dialer(Secret), acceptor = Acceptor(Secret);
+        byte[] greeting = dialer.TakeOutput();
+        acceptor.Receive(greeting);
+        dialer.Receive(acceptor.TakeOutput());
+        byte[] proof = dialer.TakeOutput();
+        acceptor.Receive(proof);
         acceptor.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
 
         Side again = Acceptor(Secret);
-        again.Take([.. greeting, .. proof]);
+        again.Receive([.. greeting, .. proof]);
         again.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
-        again.Sent().Length.ShouldBe(Encoded(Greeting(1)).Length, "a greeting and no proof");
+        again.TakeOutput().Length.ShouldBe(Encoded(Greeting(1)).Length, "a greeting and no proof");
     }
 
     [Fact]
-    public void Garbage_is_refused_at_its_first_bytes_and_another_version_by_name()
+    public void Garbage_and_other_protocol_versions_are_refused_at_the_first_bytes()
     {
         Side acceptor = Acceptor(Secret);
-        acceptor.Take("GET"u8.ToArray());
+        acceptor.Receive("GET"u8.ToArray());
         acceptor.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
         acceptor.Machine.Problem.ShouldBe("not a greeting of a Torc node");
 
         Side other = Acceptor(Secret);
-        other.Take([.. "TORCPEER"u8, 1, 0]);
+        other.Receive([.. "TORCPEER"u8, 1, 0]);
         other.Machine.Problem.ShouldBe($"peer protocol version 1; this node speaks {PeerGreeting.ProtocolVersion}");
     }
 
     [Fact]
-    public void Changed_or_truncated_bytes_never_end_in_a_link()
+    public void Corrupt_or_truncated_bytes_never_complete_a_handshake()
     {
         var random = new SeededRandom(4711);
         for (int round = 0; round < 2_000; round++)
         {
-            Side dialler = Dialler(Secret), acceptor = Acceptor(Secret);
-            byte[] greeting = dialler.Sent();
-            dialler.Take(Encoded(Greeting(1, hasSecret: true)));
-            byte[] bytes = [.. greeting, .. dialler.Sent()];
+            Side dialer = Dialer(Secret), acceptor = Acceptor(Secret);
+            byte[] greeting = dialer.TakeOutput();
+            dialer.Receive(Encoded(Greeting(1, hasSecret: true)));
+            byte[] bytes = [.. greeting, .. dialer.TakeOutput()];
             bytes = random.Chance(0.3) ? bytes[..random.Below(bytes.Length)] : Flip(bytes, random);
-            acceptor.Take(bytes);
+            acceptor.Receive(bytes);
             acceptor.Outcome.ShouldNotBe(LinkHandshakeOutcome.Done);
         }
     }
@@ -207,14 +207,14 @@ public sealed class LinkHandshakeTests
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public void A_log_that_went_back_is_noticed_by_both_sides(bool withSecret, bool returnerDials)
+    public void Both_sides_detect_a_log_rollback(bool withSecret, bool returnerDials)
     {
         ClusterSecret? secret = withSecret ? Secret : null;
-        (Side returner, Side peer) = Meet(Returning(0, recovered: 99), secret, returnerDials);
+        (Side returner, Side peer) = Reconnect(Returning(0, recovered: 99), secret, returnerDials);
         returner.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
         returner.Machine.OwnLogRolledBack.ShouldBeTrue();
         peer.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
-        peer.Machine.IsAboutLogs.ShouldBeTrue();
+        peer.Machine.IsLogRefusal.ShouldBeTrue();
         peer.Machine.OwnLogRolledBack.ShouldBeFalse();
         if (withSecret)
             returner.Machine.Problem.ShouldBe("the log of this node ended at 99 when it started, but it had reported 100 to node 1");
@@ -224,10 +224,10 @@ public sealed class LinkHandshakeTests
     [InlineData(100, 5, false)] // it recovered as much as it had reported
     [InlineData(99, 4, false)] // still the same run that reported the offset
     [InlineData(99, 5, true)] // it already knows of the rollback
-    public void A_log_that_did_not_go_back_opens_links(long recovered, ulong incarnation, bool doubts)
+    public void A_link_opens_unless_there_is_an_undetected_log_rollback(long recovered, ulong incarnation, bool distrustsLog)
     {
-        PeerGreeting greeting = Returning(0, recovered) with { Incarnation = incarnation, DistrustsLog = doubts };
-        (Side returner, Side peer) = Meet(greeting, Secret, returnerDials: true);
+        PeerGreeting greeting = Returning(0, recovered) with { Incarnation = incarnation, DistrustsLog = distrustsLog };
+        (Side returner, Side peer) = Reconnect(greeting, Secret, returnerDials: true);
         returner.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
         peer.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
     }
@@ -241,7 +241,7 @@ public sealed class LinkHandshakeTests
     [InlineData(4, 99, true)]
     [InlineData(6, 99, true)] // the log has no trace of run 4
     [InlineData(6, 100, false)] // run 4 is older than all listed runs, and its data was recovered
-    public void A_log_that_went_back_before_an_earlier_run_is_noticed(ulong firstKnown, long foundBySecond, bool isRefused)
+    public void A_log_rollback_before_an_earlier_run_is_detected(ulong firstKnown, long foundBySecond, bool isRefused)
     {
         long foundByFirst = firstKnown == 4 ? 0 : foundBySecond;
         PeerGreeting greeting = Returning(0, recovered: 0) with
@@ -249,14 +249,14 @@ public sealed class LinkHandshakeTests
             Incarnation = 8,
             Runs = new LogRuns(new LogRun(firstKnown, foundByFirst), new LogRun(7, foundBySecond), new LogRun(8, 1_000)),
         };
-        (Side returner, Side peer) = Meet(greeting, Secret, returnerDials: true);
+        (Side returner, Side peer) = Reconnect(greeting, Secret, returnerDials: true);
         returner.Outcome.ShouldBe(isRefused ? LinkHandshakeOutcome.Refused : LinkHandshakeOutcome.Done);
         peer.Outcome.ShouldBe(returner.Outcome);
     }
 
     [Fact]
-    public void A_data_directory_that_was_made_anew_went_nowhere() =>
-        Meet(Returning(0, recovered: 0) with { Birth = 9 }, null, returnerDials: true).Peer.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
+    public void A_new_data_directory_is_not_a_log_rollback() =>
+        Reconnect(Returning(0, recovered: 0) with { Birth = 9 }, null, returnerDials: true).Peer.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
 
     /// <summary>Two processes run on copies of one data directory. The peer has seen run 5, and then run 6.</summary>
     [Theory]
@@ -264,19 +264,19 @@ public sealed class LinkHandshakeTests
     [InlineData(true, 5, true)]
     [InlineData(true, 6, false)]
     [InlineData(true, 7, false)] // it was started after both
-    public void A_process_whose_place_was_taken_is_refused_and_hears_why(bool withSecret, ulong incarnation, bool isRefused)
+    public void A_replaced_process_is_refused_and_learns_why(bool withSecret, ulong incarnation, bool isRefused)
     {
         ClusterSecret? secret = withSecret ? Secret : null;
         LinkPolicy heardTwo = Policy(3) with { Runs = ImmutableDictionary<ushort, KnownRuns>.Empty.Add(0, new KnownRuns(3, 6, [5])) };
         PeerGreeting greeting = Greeting(0) with { Birth = 3, Incarnation = incarnation, DistrustsLog = true };
-        var twin = new Side(new LinkHandshake(greeting, secret, 1, Policy(3)));
+        var duplicate = new Side(new LinkHandshake(greeting, secret, 1, Policy(3)));
         var peer = new Side(new LinkHandshake(Greeting(1), secret, null, heardTwo));
-        Converse(twin, peer, int.MaxValue);
-        twin.Outcome.ShouldBe(isRefused ? LinkHandshakeOutcome.Refused : LinkHandshakeOutcome.Done);
-        peer.Outcome.ShouldBe(twin.Outcome);
-        twin.Machine.IsReplaced.ShouldBe(isRefused);
+        Exchange(duplicate, peer, int.MaxValue);
+        duplicate.Outcome.ShouldBe(isRefused ? LinkHandshakeOutcome.Refused : LinkHandshakeOutcome.Done);
+        peer.Outcome.ShouldBe(duplicate.Outcome);
+        duplicate.Machine.IsReplaced.ShouldBe(isRefused);
         peer.Machine.IsReplaced.ShouldBeFalse();
-        twin.Machine.OwnLogRolledBack.ShouldBeFalse();
+        duplicate.Machine.OwnLogRolledBack.ShouldBeFalse();
     }
 
     /// <summary>
@@ -284,30 +284,30 @@ public sealed class LinkHandshakeTests
     /// process learns the reason when it dials in turn.
     /// </summary>
     [Fact]
-    public void A_process_whose_place_was_taken_is_refused_by_who_dials_it()
+    public void A_replaced_process_is_refused_by_a_peer_that_dials_it()
     {
         LinkPolicy heardTwo = Policy(3) with { Runs = ImmutableDictionary<ushort, KnownRuns>.Empty.Add(0, new KnownRuns(3, 6, [5])) };
-        var twin = new Side(new LinkHandshake(Greeting(0) with { Birth = 3, Incarnation = 5 }, Secret, null, Policy(3)));
+        var duplicate = new Side(new LinkHandshake(Greeting(0) with { Birth = 3, Incarnation = 5 }, Secret, null, Policy(3)));
         var peer = new Side(new LinkHandshake(Greeting(1), Secret, 0, heardTwo));
-        Converse(peer, twin, int.MaxValue);
+        Exchange(peer, duplicate, int.MaxValue);
         peer.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
         peer.Machine.Problem.ShouldContain("two processes run with copies of the data directory of node 0");
     }
 
     /// <summary>An attacker without the secret must not be able to make a node distrust its own data.</summary>
     [Fact]
-    public void Hearsay_about_a_log_is_not_believed_before_the_proof()
+    public void A_reported_log_rollback_is_ignored_until_the_peer_proves_the_secret()
     {
         var returner = new Side(new LinkHandshake(Returning(0, recovered: 99), Secret, 1, Policy(3)));
-        returner.Sent();
-        returner.Take(Encoded(Greeting(1, hasSecret: true) with { LogOfPeer = new LogPosition(3, 4, 100) }));
-        returner.Take(new byte[ClusterSecret.ProofBytes]);
+        returner.TakeOutput();
+        returner.Receive(Encoded(Greeting(1, hasSecret: true) with { LogOfPeer = new LogPosition(3, 4, 100) }));
+        returner.Receive(new byte[ClusterSecret.ProofBytes]);
         returner.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
         returner.Machine.OwnLogRolledBack.ShouldBeFalse();
     }
 
     [Fact]
-    public void The_secret_does_not_show() => Secret.ToString().ShouldNotContain("horse");
+    public void ToString_does_not_reveal_the_secret() => Secret.ToString().ShouldNotContain("horse");
 
     private static byte[] Flip(byte[] bytes, SeededRandom random)
     {
@@ -318,28 +318,28 @@ public sealed class LinkHandshakeTests
     /// <summary>
     /// Exchanges bytes until neither side has more to send. Returns the number of bytes sent to the dialer.
     /// </summary>
-    private static int Converse(Side dialler, Side acceptor, int pieceMax)
+    private static int Exchange(Side dialer, Side acceptor, int pieceMax)
     {
-        int toDialler = 0;
+        int toDialer = 0;
         bool moved = true;
         while (moved)
         {
-            byte[] there = dialler.Sent(), back = acceptor.Sent();
+            byte[] there = dialer.TakeOutput(), back = acceptor.TakeOutput();
             moved = there.Length + back.Length > 0;
-            toDialler += back.Length;
+            toDialer += back.Length;
             foreach (byte[] piece in there.Chunk(pieceMax))
-                acceptor.Take(piece);
+                acceptor.Receive(piece);
             foreach (byte[] piece in back.Chunk(pieceMax))
-                dialler.Take(piece);
+                dialer.Receive(piece);
         }
-        return toDialler;
+        return toDialer;
     }
 
     /// <summary>A later version may append fields to the greeting, and support more cluster levels.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_longer_greeting_of_a_later_version_is_taken_and_proved_as_it_was_sent(bool withSecret)
+    public void A_longer_greeting_from_a_later_version_is_accepted_and_fully_covered_by_the_proof(bool withSecret)
     {
         PeerGreeting later = Greeting(1, hasSecret: withSecret) with
         {
@@ -348,19 +348,19 @@ public sealed class LinkHandshakeTests
             FailoverId = 5,
         };
         byte[] longer = Longer(later, added: 100);
-        Side dialler = Dialler(withSecret ? Secret : null);
-        byte[] sent = dialler.Sent();
+        Side dialer = Dialer(withSecret ? Secret : null);
+        byte[] sent = dialer.TakeOutput();
         foreach (byte[] piece in longer.Chunk(7))
-            dialler.Take(piece);
-        dialler.Machine.Peer!.ShouldBe(later);
+            dialer.Receive(piece);
+        dialer.Machine.Peer!.ShouldBe(later);
         if (withSecret)
         {
-            Secret.Verify(byDialler: true, sent, longer, dialler.Sent()).ShouldBeTrue();
+            Secret.Verify(byDialer: true, sent, longer, dialer.TakeOutput()).ShouldBeTrue();
             var proof = new byte[ClusterSecret.ProofBytes];
-            Secret.Prove(byDialler: false, sent, longer, proof);
-            dialler.Take(proof);
+            Secret.Prove(byDialer: false, sent, longer, proof);
+            dialer.Receive(proof);
         }
-        dialler.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
+        dialer.Outcome.ShouldBe(LinkHandshakeOutcome.Done);
     }
 
     private static byte[] Longer(PeerGreeting greeting, int added)
@@ -385,21 +385,21 @@ public sealed class LinkHandshakeTests
     /// Runs a handshake between a restarted node and node 1, which remembers that the node's run 4 reported log offset
     /// 100.
     /// </summary>
-    private (Side Returner, Side Peer) Meet(PeerGreeting returning, ClusterSecret? secret, bool returnerDials)
+    private (Side Returner, Side Peer) Reconnect(PeerGreeting returning, ClusterSecret? secret, bool returnerDials)
     {
         LinkPolicy remembers = Policy(3) with { Logs = ImmutableDictionary<ushort, LogPosition>.Empty.Add(returning.Node, new LogPosition(3, 4, 100)) };
         var returner = new Side(new LinkHandshake(returning, secret, returnerDials ? 1 : null, Policy(3)));
         var peer = new Side(new LinkHandshake(Greeting(1), secret, returnerDials ? null : returning.Node, remembers));
         if (returnerDials)
-            Converse(returner, peer, int.MaxValue);
+            Exchange(returner, peer, int.MaxValue);
         else
-            Converse(peer, returner, int.MaxValue);
+            Exchange(peer, returner, int.MaxValue);
         return (returner, peer);
     }
 
     private static LinkPolicy Policy(int firstNodes) => new(new NodeInfo(0, "", "", 0, 0, "", "", 1, 1), MembershipState.Forming, null, firstNodes);
 
-    private Side Dialler(ClusterSecret? secret) => new(new LinkHandshake(Greeting(0), secret, 1, Policy(3)));
+    private Side Dialer(ClusterSecret? secret) => new(new LinkHandshake(Greeting(0), secret, 1, Policy(3)));
 
     private Side Acceptor(ClusterSecret? secret) => new(new LinkHandshake(Greeting(1), secret, null, Policy(3)));
 
@@ -419,22 +419,22 @@ public sealed class LinkHandshakeTests
 
         public LinkHandshakeOutcome Outcome { get; private set; }
 
-        public int Left { get; private set; }
+        public int UnconsumedBytes { get; private set; }
 
-        public byte[] Sent()
+        public byte[] TakeOutput()
         {
             byte[] sent = _output.Written.ToArray();
             _output.Clear();
             return sent;
         }
 
-        public void Take(byte[] bytes)
+        public void Receive(byte[] bytes)
         {
             if (Outcome != LinkHandshakeOutcome.NeedMore)
                 return;
             ReadOnlySpan<byte> input = bytes;
             Outcome = Machine.Step(ref input, _output);
-            Left = input.Length;
+            UnconsumedBytes = input.Length;
         }
     }
 }

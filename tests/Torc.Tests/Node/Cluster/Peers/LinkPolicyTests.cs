@@ -25,11 +25,11 @@ public class LinkPolicyTests
     [InlineData(7, 107, true, null)] // a member that only a newer map lists
     [InlineData(7, 107, false, "the peer claims to be node 7, which is impossible")]
     [InlineData(0, 100, true, "the peer claims to be node 0, which is impossible")]
-    public void A_member_takes_members(int node, int birth, bool isMember, string? problem) =>
+    public void A_member_accepts_links_from_other_members(int node, int birth, bool isMember, string? problem) =>
         ShouldBe(Member().FindProblem(Own(), Peer(node, birth, isMember ? Map.ClusterId : 0)), problem);
 
     [Fact]
-    public void A_member_refuses_those_of_another_cluster() =>
+    public void A_member_refuses_nodes_of_another_cluster() =>
         ShouldBe(Member().FindProblem(Own(), Peer(5, 105, 4711)), "node 5 belongs to a different cluster");
 
     /// <summary>
@@ -37,7 +37,7 @@ public class LinkPolicyTests
     /// mistaken for that member returning without its data.
     /// </summary>
     [Fact]
-    public void A_node_without_data_is_taken_for_a_member_only_by_a_cluster_of_its_name()
+    public void An_empty_node_is_accepted_as_a_member_only_if_the_cluster_name_matches()
     {
         FormationSettings settings = new(["a:1", "b:1"], 8, 3, []);
         ulong own = (settings with { Name = "one" }).Digest(), other = (settings with { Name = "another" }).Digest();
@@ -54,14 +54,14 @@ public class LinkPolicyTests
     [InlineData(10, 11, 10,
         "node 5 supports cluster levels 10 to 11 and this node 2 to 9; their versions are too far apart")]
     [InlineData(2, 10, 10, "the cluster is at level 10 but this node supports at most level 9")]
-    public void Versions_work_together_that_know_the_level_of_the_cluster(int oldest, int newest, int ofCluster, string? problem)
+    public void Versions_are_compatible_if_both_support_the_cluster_level(int oldest, int newest, int clusterLevel, string? problem)
     {
-        PeerGreeting peer = Peer(5, 105, Map.ClusterId) with { OldestLevel = (byte)oldest, NewestLevel = (byte)newest, LevelOfCluster = (byte)ofCluster };
+        PeerGreeting peer = Peer(5, 105, Map.ClusterId) with { OldestLevel = (byte)oldest, NewestLevel = (byte)newest, LevelOfCluster = (byte)clusterLevel };
         ShouldBe(Member().FindProblem(Own(), peer), problem);
     }
 
     [Fact]
-    public void A_node_goes_along_with_its_cluster_whatever_level_it_was_told() =>
+    public void A_node_advertises_the_level_of_its_cluster_even_above_its_configured_maximum() =>
         (Member() with { LevelMax = ClusterLevel.Oldest }).Greet(1, 7, 1, default).NewestLevel.ShouldBe(Map.Level);
 
     [Theory]
@@ -83,7 +83,7 @@ public class LinkPolicyTests
     /// even though the dialer expected a different node.
     /// </summary>
     [Fact]
-    public void A_removed_node_that_answers_for_another_is_a_guest()
+    public void A_removed_node_at_the_address_of_a_member_is_a_guest()
     {
         var handshake = new LinkHandshake(Own(), null, expected: 5, Member());
         using var bytes = new ByteWriter();
@@ -113,9 +113,9 @@ public class LinkPolicyTests
     [Fact]
     public void Ids_may_have_gaps()
     {
-        Map.PlaceOf(1023).ShouldBe(2);
-        Map.PlaceOf(4).ShouldBe(-1);
-        Map.PlaceOf(NodeInfo.NoId).ShouldBe(-1);
+        Map.IndexOf(1023).ShouldBe(2);
+        Map.IndexOf(4).ShouldBe(-1);
+        Map.IndexOf(NodeInfo.NoId).ShouldBe(-1);
         Map.NextNodeId().ShouldBe(1024);
         var peers = Map.Nodes.Select(node => new PeerState(node, IsUp: node.Id != 5, [], 10, 0)).ToList();
         var view = new ClusterView(0, Map, [.. peers], clockIsTrusted: true, MembershipState.Member);
@@ -128,8 +128,8 @@ public class LinkPolicyTests
         view.IsFenced(5).ShouldBeFalse();
         for (int partition = 0; partition < Map.PartitionCount; partition++)
         {
-            Router.Coordinator(view, CommandKind.Read, partition, selfComplete: false, isLocal: false).ShouldBe(1023);
-            Router.Coordinator(view, CommandKind.Read, partition, selfComplete: false, isLocal: false, [1023]).ShouldBe(-1);
+            Router.Coordinator(view, CommandKind.Read, partition, isSelfInSync: false, isLocal: false).ShouldBe(1023);
+            Router.Coordinator(view, CommandKind.Read, partition, isSelfInSync: false, isLocal: false, [1023]).ShouldBe(-1);
         }
     }
 

@@ -16,7 +16,7 @@ public class PeerFrameTests
     private const long MemoryGrowthBytesMax = 64L << 20;
 
     [Fact]
-    public void Every_kind_of_message_survives_a_frame()
+    public void Every_kind_of_message_round_trips_through_a_frame()
     {
         byte[] frame = PeerMessages.OfEveryKind();
         PeerFrame.TryReadHeader(frame, out int length, out uint checksum).ShouldBeTrue();
@@ -50,7 +50,7 @@ public class PeerFrameTests
     }
 
     [Fact]
-    public void A_frame_cut_anywhere_yields_no_message_it_does_not_hold()
+    public void A_truncated_frame_yields_only_complete_messages()
     {
         byte[] messages = PeerMessages.OfEveryKind().AsSpan(PeerFrame.HeaderBytes).ToArray();
         for (int cut = 0; cut < messages.Length; cut++)
@@ -86,7 +86,7 @@ public class PeerFrameTests
     }
 
     [Fact]
-    public void A_greeting_survives_and_says_why_it_is_refused()
+    public void A_greeting_round_trips_and_an_invalid_one_is_refused_with_a_reason()
     {
         using var writer = new ByteWriter();
         var greeting = new PeerGreeting(3, 4711, 0xABCDEF, 99, new UInt128(0x1122334455667788, 0x99AABBCCDDEEFF00), HasSecret: true);
@@ -107,7 +107,7 @@ public class PeerFrameTests
     }
 
     [Fact]
-    public void A_greeting_tells_of_earlier_runs_and_of_the_port_for_cluster_clients()
+    public void A_greeting_carries_the_restart_history_and_the_cluster_client_port()
     {
         using var writer = new ByteWriter();
         LogRun[] runs = [.. Enumerable.Range(1, LogRuns.CountMax).Select(static run => new LogRun((ulong)run, run * 100))];
@@ -133,7 +133,7 @@ public class PeerFrameTests
 
     /// <summary>The first release with this protocol version sent such greetings.</summary>
     [Fact]
-    public void A_greeting_that_says_nothing_of_earlier_runs_is_taken()
+    public void A_greeting_without_a_restart_history_is_accepted()
     {
         using var writer = new ByteWriter();
         var greeting = new PeerGreeting(3, 4711, 0xABCDEF, 9) { Runs = new LogRuns(new LogRun(9, 1234)) };
@@ -147,7 +147,7 @@ public class PeerFrameTests
     }
 
     [Fact]
-    public void Large_turns_are_split_into_frames()
+    public void Large_output_is_split_into_several_frames()
     {
         var buffer = new PeerBuffer();
         byte[] reply = new byte[300_000];

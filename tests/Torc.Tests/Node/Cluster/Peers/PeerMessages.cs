@@ -32,24 +32,24 @@ internal static class PeerMessages
         PassedWriteMessage.Write(buffer, Partition, 3, body.Written);
         ProposalMessage.WriteTo(buffer, Partition, 17, 0, "key"u8, view, new ProposalBase(new Version(5, 1), true, 3));
         ProposalRefusal.Write(buffer, Partition, 14, 0, "key"u8, version);
-        new WriteReply(2, WriteStatus.Superseded, Complete: true, version).Write(buffer, Partition);
+        new WriteReply(2, WriteStatus.Superseded, IsInSync: true, version).Write(buffer, Partition);
         ReadMessage.Write(buffer, Partition, 3, 15, wantsData: true, "key"u8);
-        ReadReply.Write(buffer, Partition, 4, complete: true, withData: true, view);
-        ReadReply.Write(buffer, Partition, 5, complete: false, withData: true, RowView.Absent);
-        ReadReply.WriteFailure(buffer, Partition, 6, ReadStatus.Damaged, complete: false);
+        ReadReply.Write(buffer, Partition, 4, isInSync: true, withData: true, view);
+        ReadReply.Write(buffer, Partition, 5, isInSync: false, withData: true, RowView.Absent);
+        ReadReply.WriteFailure(buffer, Partition, 6, ReadStatus.Damaged, isInSync: false);
         HintMessage.Write(buffer, Partition, 12, target: 4, 0, "key"u8, version, row.Written);
         new HintReply(13, 4, WriteStatus.Refused, version).Write(buffer, Partition);
         new ScanMessage(7, 2, 99, 100).Write(buffer, Partition);
         using var entries = new ByteWriter();
         ScanReply.WriteEntry(entries, StableHash.Hash64("key"u8), "key"u8, view);
-        ScanReply.Write(buffer, Partition, 8, ReadStatus.Answered, complete: true, 1000, version, 1, entries.Written);
+        ScanReply.Write(buffer, Partition, 8, ReadStatus.Answered, isInSync: true, 1000, version, 1, entries.Written);
         new ListMessage(9, 254, 0, 0, 5).Write(buffer, Partition);
         using var listing = new RangeListing();
         listing.Add(StableHash.Hash64("key"u8), "key"u8, version, 42).ShouldBeTrue();
-        listing.Encode(ListReply.Begin(buffer, Partition, 10, ReadStatus.Answered, complete: true, 0));
+        listing.Encode(ListReply.Begin(buffer, Partition, 10, ReadStatus.Answered, isInSync: true, 0));
         buffer.End();
         new TreeRootsMessage(14, WantsWatermarks: true).Write(buffer, Partition);
-        TreeRootsReply.Begin(buffer, Partition, new TreeRootsMessage(14, WantsWatermarks: true), complete: true, new ReplicaWatermark(1, 2, 3));
+        TreeRootsReply.Begin(buffer, Partition, new TreeRootsMessage(14, WantsWatermarks: true), isInSync: true, new ReplicaWatermark(1, 2, 3));
         buffer.End();
         new WatermarkMessage(15, WatermarkStep.Hold, 99).Write(buffer, Partition);
         new WatermarkReply(15, WatermarkStep.Hold, WatermarkAnswer.NotYet).Write(buffer, Partition);
@@ -65,14 +65,14 @@ internal static class PeerMessages
             HasFullDisk = true,
             IsStopping = true,
             Level = 3,
-            IncompleteBits = [1, 2, 3],
+            CatchingUpBits = [1, 2, 3],
             BehindBits = [4],
         }.Write(buffer, PeerMessageKind.Heartbeat);
         new JoinRequest(9, new NodeInfo(NodeInfo.NoId, "10.0.0.9:7379", "host", 6379, 8379, "dc1", "rack1", 100, 77)).Write(buffer);
         new JoinAnswer(JoinStatus.Refused, NodeInfo.NoId, "why").Write(buffer);
-        InterestMessage.Add(InterestMessage.Begin(buffer, 16, begins: true), TopicKind.Pattern, "n*"u8, 3);
+        InterestMessage.Add(InterestMessage.Begin(buffer, 16, isReset: true), TopicKind.Pattern, "n*"u8, 3);
         buffer.End();
-        new InterestHeard(16).Write(buffer);
+        new InterestAck(16).Write(buffer);
         PublicationMessage.Write(buffer, TopicKind.Channel, "news"u8, "hello"u8);
         return buffer.Seal().ToArray();
     }
@@ -106,7 +106,7 @@ internal static class PeerMessages
         PeerMessageKind.JoinAnswer => JoinAnswer.TryRead(message.Body, out _),
         PeerMessageKind.Greeting => Greeting.TryDecode(message.Body, out _),
         PeerMessageKind.Interest => TopicsDecode(InterestMessage.Read(message.Body)),
-        PeerMessageKind.InterestHeard => InterestHeard.TryRead(message.Body, out _),
+        PeerMessageKind.InterestHeard => InterestAck.TryRead(message.Body, out _),
         PeerMessageKind.Publication => PublicationMessage.TryRead(message.Body, out _),
         _ => false,
     };

@@ -81,7 +81,7 @@ public sealed class CaptureReplayTests
         var random = new SeededRandom((ulong)seed);
         Start(nodes, size);
         for (int step = 0; size != "small" && step < 60; step++)
-            RunOnBoth([.. Enumerable.Range(0, 12).Select(_ => Draw(random, grows: true))], Form.Pipelined);
+            RunOnBoth([.. Enumerable.Range(0, 12).Select(_ => RandomWrite(random, grows: true))], Form.Pipelined);
         for (int node = 0; size == "paged" && node < nodes; node++)
             _client.Cluster.MakeCold(node, random.Fork($"disk {node}"), missChance: 0.3);
         bool wasPaged = false;
@@ -91,7 +91,7 @@ public sealed class CaptureReplayTests
             _client.Node = random.Below(nodes);
             _client.Run($"TORC.CONSISTENCY WRITE {(random.Chance(0.3) ? "ALL" : "QUORUM")}").ShouldBe("OK");
             RunOnBoth(example, (Form)((index + seed) % 4));
-            RunOnBoth([.. Enumerable.Range(0, 3).Select(_ => Draw(random, grows: false))], (Form)random.Below(4));
+            RunOnBoth([.. Enumerable.Range(0, 3).Select(_ => RandomWrite(random, grows: false))], (Form)random.Below(4));
             if (random.Chance(0.05))
                 LetExpire(random);
             if (random.Chance(0.05))
@@ -125,16 +125,16 @@ public sealed class CaptureReplayTests
         _client.Cluster.AddFeed("f", "", FeedValues.Both);
     }
 
-    private string Draw(SeededRandom random, bool grows)
+    private string RandomWrite(SeededRandom random, bool grows)
     {
         string command = random.Below(20) switch
         {
-            0 => LargeCollectionTests.DrawOfString(random),
-            < 3 => PagedCommandTests.DrawOfSeries(random, ++_number),
-            < 6 => LargeCollectionTests.DrawOfStream(random, ++_number),
-            _ => LargeCollectionTests.Draw(random, grows),
+            0 => LargeCollectionTests.RandomStringCommand(random),
+            < 3 => PagedCommandTests.RandomSeriesCommand(random, ++_number),
+            < 6 => LargeCollectionTests.RandomStreamCommand(random, ++_number),
+            _ => LargeCollectionTests.RandomCommand(random, grows),
         };
-        return SpecOf(command).IsWrite ? command : Draw(random, grows);
+        return SpecOf(command).IsWrite ? command : RandomWrite(random, grows);
     }
 
     /// <summary>

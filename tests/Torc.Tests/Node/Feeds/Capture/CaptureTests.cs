@@ -154,7 +154,7 @@ public sealed class CaptureTests
     [InlineData(1, "linearizable", "GET k; HLEN k2")]
     [InlineData(3, "linearizable", "GET k; HLEN k2")]
     [InlineData(3, "linearizable", "MULTI; GET k; HLEN k2; EXEC")]
-    public void Expiry_is_reported_once_with_the_value_whoever_finds_it(int nodes, string policy, string commands)
+    public void Expiry_is_reported_once_with_the_old_value_however_it_is_detected(int nodes, string policy, string commands)
     {
         var client = new FeedClient(new IndexedCluster(nodes));
         client.Run($"TORC.CLUSTER POLICY 0 {policy}").ShouldBe("OK");
@@ -223,7 +223,7 @@ public sealed class CaptureTests
         cluster.ChangeFeeds(map => FeedSteps.Add(map, feed));
         cluster[3].Node.View.Map!.Feeds.Find("f").ShouldBeNull();
         string[] values = [.. Enumerable.Range(1, 10).Select(static value => $"{value}")];
-        cluster[3].SendTogether([.. values.Select(value => command == "SET" ? $"SET {key} {value}" : $"INCR {key}")]);
+        cluster[3].SendPipelined([.. values.Select(value => command == "SET" ? $"SET {key} {value}" : $"INCR {key}")]);
         cluster.Run();
         for (int node = 0; node < 3; node++)
             cluster.Heal(node, 3);

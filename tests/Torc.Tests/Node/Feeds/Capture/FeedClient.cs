@@ -69,10 +69,10 @@ internal sealed class FeedClient(IndexedCluster cluster)
     public List<RespValue> AwaitReplies()
     {
         Cluster.Run();
-        for (int waitedMs = 0; !cluster[Node].IsAtRest; waitedMs += 50)
+        for (int waitedMs = 0; !cluster[Node].IsIdle; waitedMs += 50)
         {
             waitedMs.ShouldBeLessThan(30_000);
-            cluster.PassOnWishes(Node);
+            cluster.SubmitClusterRequests(Node);
             Cluster.Elapse(50);
         }
         List<RespValue> replies = [];

@@ -19,12 +19,12 @@ internal sealed class ReplayedKeys
         string name = entry["key"]!;
         Key key = _keys.GetValueOrDefault(name) ?? (_keys[name] = new Key());
         (entry["truncated"] is not null).ShouldBe(entry["type"] == BloomType || key.Type == BloomType, $"{entry}");
-        bool isWhole = entry["reset"] is not null || entry["new"] is not null || entry["type"] == "none";
+        bool replacesValue = entry["reset"] is not null || entry["new"] is not null || entry["type"] == "none";
         Elements old = entry["old"] is { } value ? [("", value)] : entry.With("old:");
         HashSet<string> gone = [.. entry.With("del:").Select(static element => element.Name)];
         if (key.Type != "list")
             gone.UnionWith(entry.With("new:").Select(static element => element.Name));
-        bool IsGone(string element) => isWhole || gone.Contains(key.Type == "stream" ? element.Split(':')[0] : element);
+        bool IsGone(string element) => replacesValue || gone.Contains(key.Type == "stream" ? element.Split(':')[0] : element);
 
         if (!Sorted(old).SequenceEqual(Sorted(key.Elements.FindAll(element => IsGone(element.Name)))))
             Assert.Fail($"wrong old values in {entry}");

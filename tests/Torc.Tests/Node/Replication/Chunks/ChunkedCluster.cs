@@ -17,21 +17,21 @@ internal static class ChunkedCluster
 
     /// <summary>Creates a cluster. Collections are paged only if the test passes paging options.</summary>
     public static LoopCluster Of(
-        int nodes, StorageMode mode = StorageMode.Log, long residentBytes = 1 << 26, int dataCentres = 1,
+        int nodes, StorageMode mode = StorageMode.Log, long residentBytes = 1 << 26, int dataCenters = 1,
         PagingOptions? paging = null) => new(
-        nodes, partitions: 1, shards: 1, dataCentres: dataCentres,
+        nodes, partitions: 1, shards: 1, dataCenters: dataCenters,
         options: new NodeOptions { ChunkBytes = 4 << 10, Paging = paging ?? new() { RowBytesMin = int.MaxValue } },
         storage: new StorageOptions { SegmentBytes = 2 * RecordBytes, Mode = mode, ResidentBytesMax = residentBytes, LargeRows = new LargeCollections() });
 
     public static ShardStore StoreOf(this LoopCluster cluster, int node) => cluster[node].Node.Shards[0].Store;
 
-    public static long PartsOf(this LoopCluster cluster, int node) => cluster.StoreOf(node).Counts(KeyspaceSettings.PartsId, 0).Records;
+    public static long ChunksOf(this LoopCluster cluster, int node) => cluster.StoreOf(node).Counts(KeyspaceSettings.ChunksId, 0).Records;
 
     /// <summary>Sends a command, and lets time pass until it is answered.</summary>
     public static string Ask(this LoopCluster cluster, int node, params string[] command)
     {
         string reply = cluster[node].Call(command);
-        for (int waited = 0; !cluster[node].IsAtRest && waited < 20_000; waited += 20)
+        for (int waited = 0; !cluster[node].IsIdle && waited < 20_000; waited += 20)
             cluster.Elapse(20);
         return reply + cluster[node].TakeOutput();
     }

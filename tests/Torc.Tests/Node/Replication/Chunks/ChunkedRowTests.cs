@@ -14,67 +14,67 @@ public sealed class ChunkedRowTests
     [InlineData(1, StorageMode.Log)]
     [InlineData(1, StorageMode.Memory)]
     [InlineData(3, StorageMode.Log)]
-    public void A_collection_grows_beyond_a_record_and_its_parts_go_with_it(int nodes, StorageMode mode)
+    public void A_collection_grows_beyond_a_record_and_its_chunks_are_deleted_with_it(int nodes, StorageMode mode)
     {
         LoopCluster cluster = ChunkedCluster.Of(nodes, mode);
         cluster.FillHash("h", 30);
         cluster.Ask(nodes - 1, "HMGET", "h", "field0", "field29999").ShouldBe("*2 $6 value0 $10 value29999");
-        cluster.PartsOf(nodes - 1).ShouldBeGreaterThan(100);
+        cluster.ChunksOf(nodes - 1).ShouldBeGreaterThan(100);
 
         cluster.Ask(0, "DEL", "h").ShouldBe(":1");
         cluster.Elapse(8_000);
 
-        cluster.PartsOf(nodes - 1).ShouldBe(0);
+        cluster.ChunksOf(nodes - 1).ShouldBe(0);
     }
 
     [Theory]
     [InlineData("FLUSHALL")]
     [InlineData("PEXPIRE", "h", "100")]
     [InlineData("SET", "h", "short")]
-    public void Parts_of_an_earlier_run_go_too(params string[] command)
+    public void Chunks_written_before_a_restart_are_also_deleted(params string[] command)
     {
         LoopCluster cluster = ChunkedCluster.Of(1);
         cluster.FillHash("h", 10);
         cluster.Restart();
         cluster.Elapse(10_000);
-        cluster.PartsOf(0).ShouldBeGreaterThan(30);
+        cluster.ChunksOf(0).ShouldBeGreaterThan(30);
 
         cluster.Ask(0, command).ShouldNotStartWith("-");
         cluster.Elapse(10_000);
 
-        cluster.PartsOf(0).ShouldBe(0);
+        cluster.ChunksOf(0).ShouldBe(0);
     }
 
     /// <summary>
     /// Exercises checkpoints, journals and chunk cleanup for every data type, with a restart every 250 commands.
     /// </summary>
     [Fact]
-    public void What_is_loaded_is_what_was_stored()
+    public void Chunked_rows_match_unchunked_rows_across_restarts()
     {
         var random = new SeededRandom(11);
-        LoopCluster parted = LargeCollectionTests.Make(1, StorageMode.Log, new LargeCollections(rowBytesMin: 300)),
-            whole = LargeCollectionTests.Make(1, StorageMode.Memory, null);
+        LoopCluster chunked = LargeCollectionTests.Make(1, StorageMode.Log, new LargeCollections(rowBytesMin: 300)),
+            unchunked = LargeCollectionTests.Make(1, StorageMode.Memory, null);
         for (int step = 1; step <= 6_000; step++)
         {
-            string drawn = (step % 4) switch
+            string command = (step % 4) switch
             {
-                0 => LargeCollectionTests.DrawOfString(random),
-                1 => LargeCollectionTests.DrawOfStream(random, step),
-                _ => LargeCollectionTests.Draw(random, step / 1_500 % 2 == 0)
+                0 => LargeCollectionTests.RandomStringCommand(random),
+                1 => LargeCollectionTests.RandomStreamCommand(random, step),
+                _ => LargeCollectionTests.RandomCommand(random, step / 1_500 % 2 == 0)
             };
-            if (!drawn.StartsWith("TTL", StringComparison.Ordinal))
-                parted.Ask(0, drawn.Split(' ')).ShouldBe(whole.Ask(0, drawn.Split(' ')), $"step {step}: {drawn}");
+            if (!command.StartsWith("TTL", StringComparison.Ordinal))
+                chunked.Ask(0, command.Split(' ')).ShouldBe(unchunked.Ask(0, command.Split(' ')), $"step {step}: {command}");
             if (step % 250 == 0)
-                parted.Restart();
+                chunked.Restart();
             else if (step % 110 == 0)
-                parted.Elapse(3_000);
+                chunked.Elapse(3_000);
         }
-        parted.PartsOf(0).ShouldBePositive();
+        chunked.ChunksOf(0).ShouldBePositive();
     }
 
     /// <summary>Simulates a power loss at many disk writes, while a list grows through several checkpoints.</summary>
     [Fact]
-    public void A_crash_leaves_all_that_was_synced()
+    public void A_crash_loses_no_synced_element()
     {
         LoopCluster cluster = ChunkedCluster.Of(1);
         var random = new SeededRandom(3);
@@ -99,7 +99,7 @@ public sealed class ChunkedRowTests
     }
 
     [Fact]
-    public void A_script_that_has_to_fetch_one_writes_only_what_it_changed()
+    public void A_script_that_fetches_a_chunked_row_writes_only_its_changes()
     {
         LoopCluster cluster = ChunkedCluster.Of(3);
         cluster.FillHash("h", 10);
@@ -113,7 +113,7 @@ public sealed class ChunkedRowTests
     }
 
     [Fact]
-    public void Collections_beyond_the_memory_stay_on_disk_until_they_are_used()
+    public void Collections_that_exceed_memory_stay_on_disk_until_they_are_used()
     {
         LoopCluster cluster = ChunkedCluster.Of(1, residentBytes: 2 << 20);
         for (int key = 0; key < 8; key++)
@@ -131,10 +131,10 @@ public sealed class ChunkedRowTests
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
-    public void A_copy_that_was_away_fetches_what_differs(int place)
+    public void A_replica_that_was_down_fetches_only_the_differences(int replicaIndex)
     {
         LoopCluster cluster = ChunkedCluster.Of(3);
-        int away = cluster[0].ReplicasOf("h")[place], other = (away + 1) % 3;
+        int away = cluster[0].ReplicasOf("h")[replicaIndex], other = (away + 1) % 3;
         cluster.FillHash("h", 40);
         cluster.Elapse(4_000);
         cluster.Kill(away);
@@ -152,7 +152,7 @@ public sealed class ChunkedRowTests
     }
 
     [Fact]
-    public void A_wiped_copy_gets_a_collection_that_keeps_changing()
+    public void A_wiped_replica_catches_up_on_a_collection_that_keeps_changing()
     {
         LoopCluster cluster = ChunkedCluster.Of(3);
         cluster.FillHash("h", 20);
@@ -172,7 +172,7 @@ public sealed class ChunkedRowTests
     }
 
     [Fact]
-    public void Parts_that_cannot_be_read_are_damage_until_they_can()
+    public void Unreadable_chunks_give_DAMAGED_until_the_disk_recovers()
     {
         LoopCluster cluster = ChunkedCluster.Of(1, residentBytes: 1);
         cluster.FillHash("h", 40);

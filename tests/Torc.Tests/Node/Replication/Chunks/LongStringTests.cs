@@ -13,7 +13,7 @@ public sealed class LongStringTests
     [Theory]
     [InlineData(1, StorageMode.Memory)]
     [InlineData(5, StorageMode.Log)]
-    public void One_is_written_changed_and_read_through_any_node(int nodes, StorageMode mode)
+    public void A_long_string_is_written_modified_and_read_through_any_node(int nodes, StorageMode mode)
     {
         LoopCluster cluster = ChunkedCluster.Of(nodes, mode);
         for (int node = 0; node < nodes; node++)
@@ -28,7 +28,7 @@ public sealed class LongStringTests
     [Theory]
     [InlineData("")]
     [InlineData("journal")]
-    public void A_GET_sends_one_short_slice_in_each_turn(string appended)
+    public void A_GET_delivers_its_reply_in_small_slices(string appended)
     {
         LoopCluster cluster = ChunkedCluster.Of(3);
         cluster.Ask(0, "SET", "k", Value).ShouldBe("+OK");
@@ -40,22 +40,22 @@ public sealed class LongStringTests
     }
 
     [Fact]
-    public void A_GET_has_few_chunks_in_flight_when_all_nodes_are_near()
+    public void A_GET_has_few_chunks_in_flight_when_latency_is_low()
     {
         LoopCluster cluster = WithValueOnDisk(out string value);
         Queue<(int Shard, ColdRead Read)> reads = cluster[0].HeldReads = new();
 
         cluster[0].Call("GET", "k").ShouldBeEmpty();
-        int most = 0;
+        int inFlightMax = 0;
         for (; reads.Count > 0; cluster[0].Read(0, reads.Dequeue().Read))
-            most = Math.Max(most, reads.Count);
+            inFlightMax = Math.Max(inFlightMax, reads.Count);
 
-        most.ShouldBeInRange(2, 4);
+        inFlightMax.ShouldBeInRange(2, 4);
         cluster[0].TakeOutput().ShouldBe($"${value.Length} {value}");
     }
 
     [Fact]
-    public void Chunks_that_are_read_from_disk_in_any_order_make_the_value()
+    public void Chunks_read_from_disk_out_of_order_are_reassembled_correctly()
     {
         LoopCluster cluster = WithValueOnDisk(out string value);
         Queue<(int Shard, ColdRead Read)> reads = cluster[0].HeldReads = new();
@@ -93,7 +93,7 @@ public sealed class LongStringTests
     }
 
     [Fact]
-    public void The_kin_of_SET_keep_their_options()
+    public void SET_variants_honor_their_options()
     {
         LoopCluster cluster = ChunkedCluster.Of(3);
         cluster.Ask(0, "SET", "k", Value, "XX").ShouldBe("$-1");
@@ -107,19 +107,19 @@ public sealed class LongStringTests
     }
 
     [Fact]
-    public void A_GET_shows_nothing_of_the_writes_behind_it()
+    public void A_GET_does_not_see_later_writes_of_its_pipeline()
     {
         LoopCluster cluster = ChunkedCluster.Of(3);
         cluster.Ask(0, "SET", "k", Value).ShouldBe("+OK");
 
-        string replies = cluster[1].CallTogether("GET k", "SETRANGE k 0 !", "GET k", "SET k short", "GET k");
+        string replies = cluster[1].CallPipelined("GET k", "SETRANGE k 0 !", "GET k", "SET k short", "GET k");
         cluster.Elapse(1_000);
 
         $"{replies} {cluster[1].TakeOutput()}".Trim().ShouldBe($"${Length} {Value} :{Length} ${Length} !{Value[1..]} +OK $5 short");
     }
 
     [Fact]
-    public void Zeros_in_front_of_a_far_bit_are_neither_sent_nor_logged()
+    public void The_zero_padding_before_a_high_bit_offset_is_neither_sent_nor_logged()
     {
         LoopCluster cluster = ChunkedCluster.Of(3);
         long sent = cluster.BytesSent;
@@ -135,9 +135,9 @@ public sealed class LongStringTests
     }
 
     [Fact]
-    public void Changes_at_a_level_of_one_data_centre_reach_the_other()
+    public void Writes_at_LOCAL_QUORUM_reach_the_other_data_center()
     {
-        LoopCluster cluster = ChunkedCluster.Of(6, dataCentres: 2);
+        LoopCluster cluster = ChunkedCluster.Of(6, dataCenters: 2);
         cluster.Ask(0, "TORC.CONSISTENCY", "WRITE", "LOCAL_QUORUM").ShouldBe("+OK");
         cluster.Ask(0, "SET", "k", Value).ShouldBe("+OK");
         cluster.Ask(0, "EXPIRE", "k", "100").ShouldBe(":1");
@@ -148,7 +148,7 @@ public sealed class LongStringTests
     }
 
     [Fact]
-    public void One_that_is_refused_half_way_gives_its_memory_back()
+    public void A_write_that_is_refused_halfway_frees_its_memory()
     {
         LoopCluster cluster = ChunkedCluster.Of(1, StorageMode.Memory, residentBytes: 1 << 20);
         cluster.Ask(0, "SET", "k", ChunkedCluster.Text(2 * Length)).ShouldStartWith("-OOM");
@@ -157,21 +157,21 @@ public sealed class LongStringTests
     }
 
     [Fact]
-    public void A_transaction_with_a_value_near_the_length_of_a_record_is_made_whole()
+    public void A_transaction_with_a_value_near_the_maximum_record_size_commits_atomically()
     {
         LoopCluster cluster = ChunkedCluster.Of(3);
-        int made = 0;
+        int committed = 0;
         for (int length = ChunkedCluster.RecordBytes - 600; length < ChunkedCluster.RecordBytes; length += 16)
         {
-            cluster[0].CallTogether("MULTI", $"SET s {Value[..length]}", "INCR n");
-            cluster.Ask(0, "EXEC").ShouldBe($"*2 +OK :{++made}");
-            cluster.Ask(0, "INCRBY", "n", "0").ShouldBe($":{made}");
+            cluster[0].CallPipelined("MULTI", $"SET s {Value[..length]}", "INCR n");
+            cluster.Ask(0, "EXEC").ShouldBe($"*2 +OK :{++committed}");
+            cluster.Ask(0, "INCRBY", "n", "0").ShouldBe($":{committed}");
         }
-        cluster.Ask(0, "STRLEN", "s").ShouldBe($":{ChunkedCluster.RecordBytes - 600 + (16 * (made - 1))}");
+        cluster.Ask(0, "STRLEN", "s").ShouldBe($":{ChunkedCluster.RecordBytes - 600 + (16 * (committed - 1))}");
     }
 
     [Fact]
-    public void What_cannot_take_one_says_so_and_changes_nothing()
+    public void Commands_that_cannot_handle_a_long_string_fail_and_change_nothing()
     {
         LoopCluster cluster = ChunkedCluster.Of(1);
         cluster.Ask(0, "SET", "k", Value).ShouldBe("+OK");
@@ -187,7 +187,7 @@ public sealed class LongStringTests
     }
 
     [Fact]
-    public void At_rest_no_part_is_in_memory()
+    public void The_chunks_of_an_idle_string_are_only_on_disk()
     {
         LoopCluster cluster = ChunkedCluster.Of(1);
         string value = Value[..(ChunkedCluster.RecordBytes * 3 / 2)];
@@ -195,7 +195,7 @@ public sealed class LongStringTests
         cluster.Elapse(3_000);
 
         cluster.Ask(0, "GET", "k").ShouldBe($"${value.Length} {value}");
-        cluster.StoreOf(0).Statistics.ColdReadsTotal.ShouldBeGreaterThanOrEqualTo(cluster.PartsOf(0));
+        cluster.StoreOf(0).Statistics.ColdReadsTotal.ShouldBeGreaterThanOrEqualTo(cluster.ChunksOf(0));
     }
 
     private static LoopCluster WithValueOnDisk(out string value)

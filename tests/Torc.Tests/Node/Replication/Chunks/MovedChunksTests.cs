@@ -15,7 +15,7 @@ public sealed class MovedChunksTests
     [Theory]
     [InlineData(1)]
     [InlineData(4)]
-    public void A_hash_is_renamed_copied_and_moved_with_its_deadline(int nodes)
+    public void A_hash_is_renamed_copied_and_moved_with_its_expiry_time(int nodes)
     {
         LoopCluster cluster = ChunkedCluster.Of(nodes);
         cluster.FillHash("first", Thousands);
@@ -38,7 +38,7 @@ public sealed class MovedChunksTests
     }
 
     [Fact]
-    public void A_renamed_string_outlives_a_crash()
+    public void A_renamed_string_survives_a_crash()
     {
         LoopCluster cluster = ChunkedCluster.Of(1);
         cluster.Ask(0, "SET", "old", Text).ShouldBe("+OK");
@@ -52,15 +52,15 @@ public sealed class MovedChunksTests
     }
 
     [Fact]
-    public void What_others_add_while_the_parts_travel_is_renamed_too()
+    public void A_rename_includes_fields_that_are_added_while_it_copies_the_chunks()
     {
         LoopCluster cluster = ChunkedCluster.Of(3);
         cluster.FillHash("old", Thousands);
         cluster.Elapse(10_000);
-        long parts = cluster.PartsOf(0);
+        long chunks = cluster.ChunksOf(0);
 
         cluster[1].Send("RENAME", "old", "new");
-        while (cluster.PartsOf(0) == parts)
+        while (cluster.ChunksOf(0) == chunks)
             cluster.RunOnce().ShouldBeTrue();
         cluster.Ask(2, "HSET", "old", "late", "1").ShouldBe(":1");
         cluster.Elapse(1_000);
@@ -71,7 +71,7 @@ public sealed class MovedChunksTests
     }
 
     [Fact]
-    public void A_value_that_does_not_fit_twice_keeps_its_name()
+    public void A_rename_fails_if_there_is_no_memory_for_a_second_copy()
     {
         LoopCluster cluster = ChunkedCluster.Of(1, StorageMode.Memory, residentBytes: 4 << 20);
         cluster.Ask(0, "SET", "old", Text).ShouldBe("+OK");
@@ -88,7 +88,7 @@ public sealed class MovedChunksTests
     [Theory]
     [InlineData(1)]
     [InlineData(4)]
-    public void What_is_made_of_several_keys_is_stored_in_parts(int nodes)
+    public void A_large_result_computed_from_several_keys_is_stored_in_chunks(int nodes)
     {
         LoopCluster cluster = ChunkedCluster.Of(nodes);
         foreach (int[] members in Enumerable.Range(0, Fields).Chunk(500))

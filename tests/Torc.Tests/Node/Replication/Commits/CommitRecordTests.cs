@@ -10,11 +10,11 @@ namespace Torc.Tests.Node.Replication.Commits;
 /// </summary>
 public sealed class CommitRecordTests
 {
-    private readonly Stage _stage = new([0, 1, 2]);
+    private readonly StagedCluster _stage = new([0, 1, 2]);
 
-    private ushort Home => (ushort)_stage[0].PartitionOf("a");
+    private ushort RecordPartition => (ushort)_stage[0].PartitionOf("a");
 
-    private ulong Epoch => _stage[0].Node.View.Map!.EpochOf(Home);
+    private ulong Epoch => _stage[0].Node.View.Map!.EpochOf(RecordPartition);
 
     [Theory]
     [InlineData(false)]
@@ -48,7 +48,7 @@ public sealed class CommitRecordTests
     }
 
     [Fact]
-    public void A_new_run_of_a_node_uses_new_records()
+    public void A_restarted_node_uses_new_commit_records()
     {
         byte[] before = CommitRecords.AcceptedNameOf(NextId());
 
@@ -63,11 +63,11 @@ public sealed class CommitRecordTests
     public void A_peer_commits_early_unless_the_coordinator_has_asked_it_for_a_catch_up(bool hasAsked, string reply)
     {
         if (hasAsked)
-            _stage.ShardOf(1).Commits.CatchUps.Add(Home, node: 0);
+            _stage.ShardOf(1).Commits.CatchUps.Add(RecordPartition, node: 0);
         _stage.Delay(static (_, to, kind) => to == 2 || kind == PeerMessageKind.Ballot);
 
         _stage.Call(0, "MSET a 1 b 1").ShouldBe(reply);
     }
 
-    private BatchId NextId() => _stage.ShardOf(0).Commits.Ids.Next(Home, needsRecord: true);
+    private BatchId NextId() => _stage.ShardOf(0).Commits.Ids.Next(RecordPartition, needsRecord: true);
 }

@@ -16,7 +16,7 @@ internal static class EnvelopeSchedules
     /// <summary>
     /// The peers commit along with their votes, but the home receives no vote, and times out before the origin.
     /// </summary>
-    public static bool RunsUndecidedEnvelopeAgain(Stage stage)
+    public static bool RunsUndecidedEnvelopeAgain(StagedCluster stage)
     {
         stage[1].Node.Configure(stage.Cluster.Options with { OperationTimeoutMs = 20_000 }, RespLimits.Default);
         stage.Delay(static (_, to, kind) => to == 0 && kind != Kind.Envelope);
@@ -27,7 +27,7 @@ internal static class EnvelopeSchedules
     /// The envelope arrives after the record of its cancellation has expired. The home allows so much clock skew that
     /// it does not reject the envelope as too old.
     /// </summary>
-    public static bool RunsEnvelopeAfterItsCancellationExpired(Stage stage)
+    public static bool RunsEnvelopeAfterItsCancellationExpired(StagedCluster stage)
     {
         const int DelayMs = RequestRecord.LifetimeMs + 10_000;
         stage.Delay(static (_, _, kind) => kind == Kind.Envelope);
@@ -38,7 +38,7 @@ internal static class EnvelopeSchedules
     }
 
     /// <summary>A script exceeds the limit of its origin, but not that of the home.</summary>
-    public static bool AppliesLimitsOfHome(Stage stage)
+    public static bool AppliesLimitsOfHome(StagedCluster stage)
     {
         var strict = new CommandOptions { Scripts = new ScriptLimits { StepsMax = 100 } };
         stage[1].Node.Configure(stage.Cluster.Options with { Families = strict }, RespLimits.Default);
@@ -46,7 +46,7 @@ internal static class EnvelopeSchedules
         return stage[1].Call("EVAL", "for i = 1, 2000 do end return 1", "1", "a") == ":1";
     }
 
-    private static string Increment(Stage stage)
+    private static string Increment(StagedCluster stage)
     {
         stage.Cluster.RouteTo("a", isBusy: true, "a");
         return stage.Exec(1, "INCR a");

@@ -20,7 +20,7 @@ public sealed class InterruptedCommitTests
 
     [Theory]
     [MemberData(nameof(Layouts))]
-    public void When_its_node_dies_all_keys_change_or_none(int nodes, int shards, string level)
+    public void All_keys_change_or_none_if_the_coordinator_dies(int nodes, int shards, string level)
     {
         HashSet<string> outcomes = [];
         foreach ((LoopCluster cluster, string reply) in Interruptions(nodes, shards, level))
@@ -36,7 +36,7 @@ public sealed class InterruptedCommitTests
 
     [Theory]
     [MemberData(nameof(Layouts))]
-    public void When_its_node_freezes_others_continue_and_it_is_applied_once(int nodes, int shards, string level)
+    public void If_the_coordinator_freezes_others_continue_and_the_transaction_applies_once(int nodes, int shards, string level)
     {
         foreach ((LoopCluster cluster, string reply) in Interruptions(nodes, shards, level))
         {
@@ -77,10 +77,10 @@ public sealed class InterruptedCommitTests
             cluster[0].Call("TORC.CONSISTENCY", "WRITE", level).ShouldBe("+OK");
             cluster[0].Send(command ?? ["EVAL", IncrementAll, "4", .. Keys]).ShouldBeEmpty();
             var random = new SeededRandom(1);
-            for (int carried = 0, tries = 0; carried < frames; tries++)
+            for (int delivered = 0, tries = 0; delivered < frames; tries++)
             {
                 tries.ShouldBeLessThan(100_000, "the transaction is stuck");
-                carried += cluster.Carry(random.Below(nodes), random.Below(nodes)) ? 1 : 0;
+                delivered += cluster.Deliver(random.Below(nodes), random.Below(nodes)) ? 1 : 0;
             }
             reply = cluster[0].TakeOutput();
             yield return (cluster, reply);

@@ -7,9 +7,9 @@ namespace Torc.Tests.Node.Replication.Commits;
 public sealed class LargeBatchTests
 {
     [Fact]
-    public void The_coordinator_tells_its_peers_of_a_commit_before_it_applies_its_own_part()
+    public void The_coordinator_sends_the_commit_to_its_peers_before_applying_it_locally()
     {
-        var stage = new Stage([0, 1, 2]);
+        var stage = new StagedCluster([0, 1, 2]);
         var observer = new ResolveObserver(stage.ShardOf(0));
         stage[0].Interceptor = observer;
         string value = new('v', 3_000);

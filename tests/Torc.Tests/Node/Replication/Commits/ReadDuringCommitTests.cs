@@ -24,7 +24,7 @@ public sealed class ReadDuringCommitTests
             read = read.Length > 0 ? cluster[2].Send("GET", "a") : cluster[2].TakeOutput();
             read.ShouldNotStartWith("-");
             int from = 1 + random.Below(2);
-            if (!cluster.Carry(from, 3 - from) && !cluster.Carry(3 - from, from))
+            if (!cluster.Deliver(from, 3 - from) && !cluster.Deliver(3 - from, from))
                 cluster.Elapse(cluster.Options.TickIntervalMs);
         }
     }

@@ -16,20 +16,20 @@ namespace Torc.Tests.Node.Replication.Commits;
 /// A cluster in which a test delays chosen messages between shards, while heartbeats flow. Keys have five replicas
 /// on five nodes, and three otherwise. Keys a, b and c start at 0. Nodes are addressed by their role in the schedule.
 /// </summary>
-internal sealed class Stage
+internal sealed class StagedCluster
 {
     private readonly List<(int From, int To, PeerMessageKind Kind, Action<Shard> Deliver)> _delayed = [];
     private readonly int[] _nodes;
     private readonly Defect _defect;
     private Func<int, int, PeerMessageKind, bool> _isDelayed = static (_, _, _) => false;
 
-    public Stage(int[] nodes, Defect defect = Defect.None, bool hasDisks = false, int sites = 1)
+    public StagedCluster(int[] nodes, Defect defect = Defect.None, bool hasDisks = false, int sites = 1)
     {
         _nodes = nodes;
         _defect = defect;
         StorageOptions? storage = hasDisks ? new() { SegmentBytes = 1 << 18, Durability = Durability.Always } : null;
         Cluster = new LoopCluster(
-            nodes.Length, partitions: 4, shards: 1, storage: storage, dataCentres: sites,
+            nodes.Length, partitions: 4, shards: 1, storage: storage, dataCenters: sites,
             factor: nodes.Length == 5 ? 5 : 3);
         // Wait until the catch-ups at startup are old enough that peers may commit along with their votes.
         Cluster.Elapse(int.CreateChecked(Cluster.Options.UpdateLifetimeMs));
@@ -47,7 +47,7 @@ internal sealed class Stage
     /// Returns assignments of nodes to roles in which every node gets every role, because a key's coordinator and a
     /// read's peers depend on node IDs.
     /// </summary>
-    public static IEnumerable<int[]> Casts(int nodes) =>
+    public static IEnumerable<int[]> RoleAssignments(int nodes) =>
         from first in Enumerable.Range(0, nodes)
         from step in (int[])[1, nodes - 1]
         select Enumerable.Range(0, nodes).Select(role => (first + (role * step)) % nodes).ToArray();
@@ -58,22 +58,22 @@ internal sealed class Stage
     public string Call(int role, string command)
     {
         this[role].Reconnect();
-        return this[role].CallTogether(command);
+        return this[role].CallPipelined(command);
     }
 
     /// <summary>Sends a transaction on a new connection. Returns "" if it has to wait.</summary>
     public string Exec(int role, params string[] commands)
     {
         this[role].Reconnect();
-        this[role].CallTogether(["MULTI", .. commands]);
-        return this[role].CallTogether("EXEC");
+        this[role].CallPipelined(["MULTI", .. commands]);
+        return this[role].CallPipelined("EXEC");
     }
 
     /// <summary>Delays the messages that match by sender, receiver and kind, and delivers all others.</summary>
     public void Delay(Func<int, int, PeerMessageKind, bool> isDelayed)
     {
         _isDelayed = isDelayed;
-        while (_delayed.FindIndex(one => !isDelayed(one.From, one.To, one.Kind)) is >= 0 and int index)
+        while (_delayed.FindIndex(pending => !isDelayed(pending.From, pending.To, pending.Kind)) is >= 0 and int index)
         {
             (_, int to, _, Action<Shard> deliver) = _delayed[index];
             _delayed.RemoveAt(index);
@@ -101,14 +101,14 @@ internal sealed class Stage
         this[from].ShardTurn(0, shard => PromiseMessage.Write(
             shard.Outbox.Immediate((ushort)_nodes[to]), (ushort)this[from].PartitionOf(key), HintMessage.NoOperation,
             keyspace: 0, wantsData: false, Encoding.UTF8.GetBytes(key), shard.Clock.Stamp(shard.Now, default),
-            RequestId.None, mindsFlush: false));
+            RequestId.None, checksFlush: false));
         Cluster.Run();
     }
 
     public void Kill(int role)
     {
         Cluster.Kill(_nodes[role]);
-        _delayed.RemoveAll(one => one.From == role || one.To == role);
+        _delayed.RemoveAll(pending => pending.From == role || pending.To == role);
     }
 
     /// <summary>
@@ -118,7 +118,7 @@ internal sealed class Stage
     public void Wipe(int role, bool keepsSent = false)
     {
         Cluster.Kill(_nodes[role]);
-        _delayed.RemoveAll(one => one.To == role || (one.From == role && !keepsSent));
+        _delayed.RemoveAll(pending => pending.To == role || (pending.From == role && !keepsSent));
         Cluster.RestartEmpty(_nodes[role], wiped: false, starts: 2);
         Intercept(role);
     }
@@ -152,7 +152,7 @@ internal sealed class Stage
             this[role].ShardTurn(0, shard => defect.OnStarted(shard, this[role].Disks[0]));
     }
 
-    private sealed class Interceptor(Stage stage, int role, FrameTampering? defect) : FrameTampering
+    private sealed class Interceptor(StagedCluster stage, int role, FrameTampering? defect) : FrameTampering
     {
         public override void Sent(ReadOnlySpan<byte> frames) => defect?.Sent(frames);
 

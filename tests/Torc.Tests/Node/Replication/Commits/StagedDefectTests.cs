@@ -23,7 +23,7 @@ public sealed class StagedDefectTests
     /// </summary>
     private const int TimeoutMs = 3_000;
 
-    private static readonly Dictionary<Defect, (int Nodes, Func<Stage, bool> HasAnomaly)> Schedules = new()
+    private static readonly Dictionary<Defect, (int Nodes, Func<StagedCluster, bool> HasAnomaly)> Schedules = new()
     {
         [Defect.PrepareIgnoresPromise] = (5, LosesUpdateBelowPromise),
         [Defect.HeldBaseUnchecked] = (5, LosesWriteAfterPromiseExpired),
@@ -47,7 +47,7 @@ public sealed class StagedDefectTests
         [Defect.CoordinatorAbortsAlone] = (3, RunsTwice),
         [Defect.RecordReusedEarly] = (3, DiscardsCommitAfterReuse),
         [Defect.NonVoterConfirms] = (3, DiscardsCommitAfterReuse),
-        [Defect.FinishedBatchKept] = (3, KeepsOutlivedLock),
+        [Defect.FinishedBatchKept] = (3, KeepsStaleLock),
         [Defect.RecoveryNeedsSyncedReplicas] = (3, DeadlocksWithCatchUp),
         [Defect.HeldReadNotRewritten] = (3, ReadsHeldWriteThatIsLost),
         [Defect.RestartedVoterCounts] = (5, CountsWipedReplicaAfterRestart),
@@ -75,14 +75,14 @@ public sealed class StagedDefectTests
     [MemberData(nameof(Defects))]
     public void An_anomaly_occurs_only_with_its_defect(Defect defect)
     {
-        (int nodes, Func<Stage, bool> hasAnomaly) = Schedules[defect];
+        (int nodes, Func<StagedCluster, bool> hasAnomaly) = Schedules[defect];
         bool hasDisks = defect is Defect.LocksNotLogged or Defect.RestartedVoterCounts or Defect.EarlyCommitBeforeSync;
 
-        Stage.Casts(nodes).Where(cast => hasAnomaly(new Stage(cast, Defect.None, hasDisks))).ShouldBeEmpty();
-        Stage.Casts(nodes).Any(cast => hasAnomaly(new Stage(cast, defect, hasDisks))).ShouldBeTrue();
+        StagedCluster.RoleAssignments(nodes).Where(roles => hasAnomaly(new StagedCluster(roles, Defect.None, hasDisks))).ShouldBeEmpty();
+        StagedCluster.RoleAssignments(nodes).Any(roles => hasAnomaly(new StagedCluster(roles, defect, hasDisks))).ShouldBeTrue();
     }
 
-    private static bool LosesUpdateBelowPromise(Stage stage)
+    private static bool LosesUpdateBelowPromise(StagedCluster stage)
     {
         stage.Delay(static (from, to, kind) => from == 0 || to == 0 || kind is Kind.Write or Kind.Edit);
         stage.Exec(0, "INCR a", "INCR b");
@@ -94,11 +94,11 @@ public sealed class StagedDefectTests
     }
 
     /// <summary>A write that the hold has missed spreads once its promise has expired, and a client reads it.</summary>
-    private static bool LosesWriteAfterPromiseExpired(Stage stage)
+    private static bool LosesWriteAfterPromiseExpired(StagedCluster stage)
     {
         WriteOnlyAtFirstNode(stage);
         stage.Delay(static (from, to, kind) => from == 0 || to == 0 || kind == Kind.Prepare);
-        stage[1].CallTogether("TORC.CONSISTENCY WRITE EACH_QUORUM", "MULTI", "INCRBY b 5", "EXEC"); // takes a hold
+        stage[1].CallPipelined("TORC.CONSISTENCY WRITE EACH_QUORUM", "MULTI", "INCRBY b 5", "EXEC"); // takes a hold
         foreach (long laterMicros in (long[])[TimeSpan.MicrosecondsPerHour, TimeSpan.MicrosecondsPerDay])
         {
             for (int role = 1; role < 5; role++)
@@ -110,7 +110,7 @@ public sealed class StagedDefectTests
         return isSeen && stage[1].TakeOutput() == "*1 :5";
     }
 
-    private static bool ReadsWriteThatIsLost(Stage stage)
+    private static bool ReadsWriteThatIsLost(StagedCluster stage)
     {
         WriteOnlyAtFirstNode(stage);
         stage.Delay(static (_, _, kind) => kind is not (Kind.Prepare or Kind.Vote));
@@ -124,19 +124,19 @@ public sealed class StagedDefectTests
     /// Like <see cref="ReadsWriteThatIsLost"/>, but with holds. The hold's quorum includes node 0, the only replica
     /// with the write.
     /// </summary>
-    private static bool ReadsHeldWriteThatIsLost(Stage stage)
+    private static bool ReadsHeldWriteThatIsLost(StagedCluster stage)
     {
         WriteOnlyAtFirstNode(stage);
         stage.Delay(static (_, _, kind) => kind is Kind.Write or Kind.TreeRoots or Kind.TreeRootsReply);
-        stage[1].CallTogether("TORC.CONSISTENCY WRITE EACH_QUORUM", "MULTI", "GET b", "INCR c");
-        string seen = stage[1].CallTogether("EXEC");
+        stage[1].CallPipelined("TORC.CONSISTENCY WRITE EACH_QUORUM", "MULTI", "GET b", "INCR c");
+        string seen = stage[1].CallPipelined("EXEC");
         stage.Kill(0);
         stage.Heal();
         return seen == $"*2 {One} :1" && stage.Call(1, "GET b") == Zero;
     }
 
     /// <summary>Key a becomes 1 before b does, yet a transaction sees only b changed.</summary>
-    private static bool ReadsImpossibleState(Stage stage, string lastCommand, string writeOfA)
+    private static bool ReadsImpossibleState(StagedCluster stage, string lastCommand, string writeOfA)
     {
         WriteOnlyAtFirstNode(stage);
         stage.Delay(static (from, to, kind) => from == 0 && !(to == 1 && kind == Kind.Prepare));
@@ -146,7 +146,7 @@ public sealed class StagedDefectTests
         return isOrdered && stage[0].TakeOutput().StartsWith($"*3 {Zero} {One}", StringComparison.Ordinal);
     }
 
-    private static void WriteOnlyAtFirstNode(Stage stage)
+    private static void WriteOnlyAtFirstNode(StagedCluster stage)
     {
         stage.Delay(static (from, _, _) => from == 0);
         stage.Call(0, "SET b 1").ShouldBeEmpty();
@@ -154,14 +154,14 @@ public sealed class StagedDefectTests
     }
 
     /// <summary>Node 0 has acknowledged a batch, node 1 has only prepared it, and node 2 knows nothing.</summary>
-    private static Stage AfterUnappliedCommit(Stage stage)
+    private static StagedCluster AfterUnappliedCommit(StagedCluster stage)
     {
         stage.Delay(static (from, to, kind) => from == 0 && (to == 2 || kind == Kind.Resolve));
         stage.Call(0, SetBoth).ShouldBe(Ok);
         return stage;
     }
 
-    private static bool LosesUnappliedCommit(Stage stage)
+    private static bool LosesUnappliedCommit(StagedCluster stage)
     {
         AfterUnappliedCommit(stage).Cluster.Elapse(20);
         string reply = stage.Call(2, "INCR a");
@@ -169,7 +169,7 @@ public sealed class StagedDefectTests
         return reply + stage[2].TakeOutput() == ":1";
     }
 
-    private static bool LosesCommitInRestart(Stage stage)
+    private static bool LosesCommitInRestart(StagedCluster stage)
     {
         stage.Delay(static (_, _, kind) => kind is not (Kind.Prepare or Kind.Vote or Kind.Ballot or Kind.BallotReply));
         stage.Call(0, "MSET d 1 e 1").ShouldBe(Ok);
@@ -179,7 +179,7 @@ public sealed class StagedDefectTests
         return stage[1].LiveRecords() < stage[0].LiveRecords();
     }
 
-    private static bool ReadsThroughWipedReplica(Stage stage)
+    private static bool ReadsThroughWipedReplica(StagedCluster stage)
     {
         stage.Delay(static (_, to, _) => to == 2);
         stage.Call(0, "MSET d 1 e 1").ShouldBe(Ok);
@@ -190,7 +190,7 @@ public sealed class StagedDefectTests
         return stage.Exec(2, "GET d", "GET e") == "*2 $-1 $-1";
     }
 
-    private static bool CatchesUpWithoutCommit(Stage stage)
+    private static bool CatchesUpWithoutCommit(StagedCluster stage)
     {
         AfterUnappliedCommit(stage).Wipe(0);
         stage.Delay(static (_, _, kind) => kind == Kind.Ballot);
@@ -201,7 +201,7 @@ public sealed class StagedDefectTests
     /// <summary>
     /// Node 1 answers, and then asks node 2 for a catch-up before the same request has reached node 2.
     /// </summary>
-    private static bool CountsWipedReplica(Stage stage, Kind request)
+    private static bool CountsWipedReplica(StagedCluster stage, Kind request)
     {
         CatchUpAfterAnswer(stage, request);
         stage.Delay((_, to, kind) => kind == request && to > 2);
@@ -211,7 +211,7 @@ public sealed class StagedDefectTests
     /// <summary>
     /// Like <see cref="CountsWipedReplica"/>, but node 2 restarts before it votes, so it cannot report the catch-up.
     /// </summary>
-    private static bool CountsWipedReplicaAfterRestart(Stage stage)
+    private static bool CountsWipedReplicaAfterRestart(StagedCluster stage)
     {
         CatchUpAfterAnswer(stage, Kind.Prepare);
         stage.Restart(2);
@@ -220,7 +220,7 @@ public sealed class StagedDefectTests
         return stage[0].TakeOutput() == Ok;
     }
 
-    private static void CatchUpAfterAnswer(Stage stage, Kind request)
+    private static void CatchUpAfterAnswer(StagedCluster stage, Kind request)
     {
         stage.Delay((_, to, kind) => kind == request && to > 1);
         stage.Call(0, SetBoth).ShouldBeEmpty();
@@ -228,7 +228,7 @@ public sealed class StagedDefectTests
         stage.ShardOf(2).Commits.CatchUps.Add((ushort)stage[2].PartitionOf("a"), (ushort)stage[1].Index);
     }
 
-    private static bool LocksForOldEpoch(Stage stage)
+    private static bool LocksForOldEpoch(StagedCluster stage)
     {
         stage.Delay(static (from, _, _) => from == 0);
         stage.Call(0, SetBoth).ShouldBeEmpty();
@@ -241,7 +241,7 @@ public sealed class StagedDefectTests
     /// Writes while a partition moves from node 1 to node 3 and node 2 is silent. Returns the reply, or null if node 3
     /// is already a replica.
     /// </summary>
-    private static string? DuringMove(Stage stage, bool isNewcomerLate)
+    private static string? DuringMove(StagedCluster stage, bool isNewcomerLate)
     {
         if (!TryBeginMove(stage))
             return null;
@@ -251,7 +251,7 @@ public sealed class StagedDefectTests
     }
 
     /// <summary>Nodes 0 and 1 prepare a batch. Of the new replicas 0, 2 and 3, that is only one.</summary>
-    private static bool CommitsWithoutNewReplicas(Stage stage)
+    private static bool CommitsWithoutNewReplicas(StagedCluster stage)
     {
         if (!TryBeginMove(stage))
             return false;
@@ -262,7 +262,7 @@ public sealed class StagedDefectTests
         return Read(stage, 2, "a") == One;
     }
 
-    private static bool TryBeginMove(Stage stage)
+    private static bool TryBeginMove(StagedCluster stage)
     {
         if (stage[0].ReplicasOf("a").Contains((ushort)stage[3].Index))
             return false;
@@ -273,7 +273,7 @@ public sealed class StagedDefectTests
     }
 
     /// <summary>Node 0 loses its lock and accepts an INCR, before its prepare request reaches node 1.</summary>
-    private static bool CommitsForWipedCoordinator(Stage stage)
+    private static bool CommitsForWipedCoordinator(StagedCluster stage)
     {
         stage.Delay(static (_, _, kind) => kind == Kind.Prepare);
         stage.Exec(0, "INCR a", "INCR b").ShouldBeEmpty();
@@ -289,7 +289,7 @@ public sealed class StagedDefectTests
     /// Node 0 crashes before it has synced the prepared batch, so only node 1 has the batch while the other two accept
     /// an INCR.
     /// </summary>
-    private static bool CommitsForUnsyncedCoordinator(Stage stage)
+    private static bool CommitsForUnsyncedCoordinator(StagedCluster stage)
     {
         stage.Cluster.Elapse(20);
         stage[0].HangDisks();
@@ -308,7 +308,7 @@ public sealed class StagedDefectTests
     /// <summary>
     /// Node 0 commits one batch and restarts. Only node 1 prepares its next batch, and the others accept an INCR.
     /// </summary>
-    private static bool AdoptsCommitOfEarlierRun(Stage stage)
+    private static bool AdoptsCommitOfEarlierRun(StagedCluster stage)
     {
         stage.Call(0, "MSET c 1 d 1").ShouldBe(Ok);
         stage.Wipe(0);
@@ -323,7 +323,7 @@ public sealed class StagedDefectTests
     }
 
     /// <summary>A transaction has incremented a and b, and another client has incremented a.</summary>
-    private static bool LosesOneOfTwoIncrements(Stage stage)
+    private static bool LosesOneOfTwoIncrements(StagedCluster stage)
     {
         stage.Cluster.Elapse(TimeoutMs);
         return Read(stage, 1, "b") == One && Read(stage, 1, "a") == One;
@@ -333,7 +333,7 @@ public sealed class StagedDefectTests
     /// Only node 0 has accepted the commit. Node 1 gets promises from the others and proposes an abort. Repair brings
     /// them the commit before either proposal arrives.
     /// </summary>
-    private static bool CommitsWithCopiedAccepts(Stage stage)
+    private static bool CommitsWithCopiedAccepts(StagedCluster stage)
     {
         stage.Delay(static (from, to, kind) =>
             kind == Kind.BallotReply || (kind == Kind.Ballot && (from == 0 || to == 0)));
@@ -358,7 +358,7 @@ public sealed class StagedDefectTests
     /// Nodes 1 and 2 promise a recovery, node 1 is wiped and accepts the commit, and then the recovery aborts. The test
     /// sends the recovery's ballots itself, because a node that holds a lock would delay the catch-up.
     /// </summary>
-    private static bool CommitsBelowForgottenPromise(Stage stage)
+    private static bool CommitsBelowForgottenPromise(StagedCluster stage)
     {
         ushort home = (ushort)stage[0].PartitionOf("a");
         BatchId unused = stage.ShardOf(0).Commits.Ids.Next(home, needsRecord: true);
@@ -385,7 +385,7 @@ public sealed class StagedDefectTests
     /// Nodes 0, 1 and 2 prepare a batch, and nodes 0, 1 and 3 accept its commit. Node 1 is wiped while node 2 is cut
     /// off, and node 2 then recovers with nodes 1 and 4.
     /// </summary>
-    private static bool AbortsForgottenCommit(Stage stage)
+    private static bool AbortsForgottenCommit(StagedCluster stage)
     {
         stage.Delay(static (_, to, kind) =>
             (to, kind) is (_, Kind.Resolve) or (3 or 4, Kind.Prepare) or (2 or 4, Kind.Ballot));
@@ -403,7 +403,7 @@ public sealed class StagedDefectTests
     }
 
     /// <summary>Node 0 misses a delete and the collection of its tombstone, as a replica of a cache may.</summary>
-    private static bool RevivesDeletedValue(Stage stage)
+    private static bool RevivesDeletedValue(StagedCluster stage)
     {
         stage.Delay(static (_, to, _) => to == 0);
         stage.Call(1, "DEL a").ShouldBe(":1");
@@ -430,7 +430,7 @@ public sealed class StagedDefectTests
     /// Node 2 accepts a proposal of 9, but its answer is lost. The fallback builds on the write that only node 0 has,
     /// and returns 10. Of two values with the same version, a merge keeps the bytewise greater one.
     /// </summary>
-    private static bool ReadsAbandonedProposal(Stage stage)
+    private static bool ReadsAbandonedProposal(StagedCluster stage)
     {
         WriteOnlyAtFirstNode(stage);
         stage.LoseDelayed();
@@ -450,7 +450,7 @@ public sealed class StagedDefectTests
     /// Both peers accept a proposal of node 1, but their answers are lost. Node 0 runs the transaction, if there is
     /// one, and dies. Returns the reply to the retry of node 1, which should be 1.
     /// </summary>
-    private static string RetryIncrement(Stage stage, params string[] transaction)
+    private static string RetryIncrement(StagedCluster stage, params string[] transaction)
     {
         stage.Delay(static (_, to, kind) => to == 1 && kind is Kind.WriteReply or Kind.Prepare or Kind.TreeRootsReply);
         stage.Call(1, "INCR a").ShouldBeEmpty();
@@ -467,7 +467,7 @@ public sealed class StagedDefectTests
         return reply;
     }
 
-    private static bool CommitsAbortedBatch(Stage stage)
+    private static bool CommitsAbortedBatch(StagedCluster stage)
     {
         stage.Delay(static (from, to, kind) => kind == Kind.Ballot && (from == 0 || to == 0));
         stage.Call(0, SetBoth).ShouldBeEmpty();
@@ -478,7 +478,7 @@ public sealed class StagedDefectTests
         return stage[0].TakeOutput() == Ok && IsLostWithFirstNode(stage);
     }
 
-    private static bool AbortsCommittedBatch(Stage stage)
+    private static bool AbortsCommittedBatch(StagedCluster stage)
     {
         stage.Delay(static (_, to, kind) => kind == Kind.Resolve || (kind == Kind.Ballot && to > 2));
         stage.Call(0, SetBoth).ShouldBe(Ok);
@@ -489,7 +489,7 @@ public sealed class StagedDefectTests
     }
 
     /// <summary>Only node 0 has accepted the commit. Node 1 recovers with its help, and then node 2 without.</summary>
-    private static bool RecoveriesDisagree(Stage stage)
+    private static bool RecoveriesDisagree(StagedCluster stage)
     {
         stage.Delay(static (from, to, kind) => kind == Kind.Ballot && !(from == 1 && to <= 2));
         stage.Call(0, SetBoth).ShouldBeEmpty();
@@ -497,13 +497,13 @@ public sealed class StagedDefectTests
         stage.Cluster.Elapse(200);
         stage.ShardOf(1).Locks.IsEmpty.ShouldBeTrue();
         stage[1].Reconnect();
-        stage[1].CallTogether("TORC.CONSISTENCY READ ONE", "GET b").ShouldBe($"{Ok} {One}");
+        stage[1].CallPipelined("TORC.CONSISTENCY READ ONE", "GET b").ShouldBe($"{Ok} {One}");
         stage.Kill(1);
         return IsLostWithFirstNode(stage);
     }
 
     /// <summary>The peers commit early and recover the batch, while the coordinator waits for their votes.</summary>
-    private static bool RunsTwice(Stage stage)
+    private static bool RunsTwice(StagedCluster stage)
     {
         stage.Delay(static (_, to, kind) => to == 0 && kind != Kind.BallotReply);
         stage.Exec(0, "INCR a", "INCR b").ShouldBeEmpty();
@@ -514,7 +514,7 @@ public sealed class StagedDefectTests
         return stage[0].TakeOutput() != "*2 :1 :1";
     }
 
-    private static bool DiscardsCommitAfterReuse(Stage stage)
+    private static bool DiscardsCommitAfterReuse(StagedCluster stage)
     {
         stage.Delay(static (_, to, kind) => (to, kind) is (2, Kind.Prepare) or (1, Kind.Resolve));
         stage.Call(0, SetBoth).ShouldBe(Ok);
@@ -523,7 +523,7 @@ public sealed class StagedDefectTests
         return IsLostWithFirstNode(stage);
     }
 
-    private static bool KeepsOutlivedLock(Stage stage)
+    private static bool KeepsStaleLock(StagedCluster stage)
     {
         stage.Delay(static (_, to, kind) => to == 2 && kind == Kind.Resolve);
         stage.Call(0, SetBoth).ShouldBe(Ok);
@@ -533,7 +533,7 @@ public sealed class StagedDefectTests
         return StaysLocked(stage, 2);
     }
 
-    private static bool DeadlocksWithCatchUp(Stage stage)
+    private static bool DeadlocksWithCatchUp(StagedCluster stage)
     {
         stage.Delay(static (_, _, kind) => kind != Kind.Prepare);
         stage.Call(0, SetBoth).ShouldBeEmpty();
@@ -542,7 +542,7 @@ public sealed class StagedDefectTests
         return StaysLocked(stage, 1);
     }
 
-    private static bool StaysLocked(Stage stage, int role)
+    private static bool StaysLocked(StagedCluster stage, int role)
     {
         stage.LoseDelayed();
         stage.Delay(static (_, _, kind) => kind is not (Kind.Ballot or Kind.BallotReply));
@@ -550,7 +550,7 @@ public sealed class StagedDefectTests
         return !stage.ShardOf(role).Locks.IsEmpty;
     }
 
-    private static bool IsLostWithFirstNode(Stage stage)
+    private static bool IsLostWithFirstNode(StagedCluster stage)
     {
         stage.Kill(0);
         stage.Heal();
@@ -558,7 +558,7 @@ public sealed class StagedDefectTests
         return Read(stage, 2, "b") == Zero;
     }
 
-    private static string Read(Stage stage, int role, string key)
+    private static string Read(StagedCluster stage, int role, string key)
     {
         string found = stage.Call(role, $"GET {key}");
         found.ShouldBeOneOf(Zero, One);

@@ -13,7 +13,7 @@ internal static class Caches
     public const int MemoryBytes = 256 << 10;
 
     /// <summary>The approximate number of keys with <see cref="Value"/> that fit in memory.</summary>
-    public const int Fitting = MemoryBytes / 460;
+    public const int KeyCapacity = MemoryBytes / 460;
 
     public const int WritesPerTick = 4;
     public const string OutOfMemory = "-OOM command not allowed when used memory > 'maxmemory'.";
@@ -35,19 +35,19 @@ internal static class Caches
         var cluster = new LoopCluster(
             nodes, partitions: 4, shards: 1,
             options: (options ?? new NodeOptions()) with { Eviction = Policy(policy) },
-            storage: storage, levelMax: levelMax, copies: Math.Min(nodes, 3));
+            storage: storage, levelMax: levelMax, replicas: Math.Min(nodes, 3));
         for (int node = 0; node < nodes; node++)
-            cluster[node].Limit(MemoryBytes);
+            cluster[node].SetMemoryLimit(MemoryBytes);
         cluster.Elapse(20);
         return cluster;
     }
 
-    public static void Limit(this LoopNode node, long bytes) => node.Store().Eviction.BytesMax = bytes;
+    public static void SetMemoryLimit(this LoopNode node, long bytes) => node.FirstShard().Eviction.BytesMax = bytes;
 
-    public static void Choose(this LoopNode node, string policy) =>
+    public static void SetPolicy(this LoopNode node, string policy) =>
         node.Node.Configure(node.Node.Options with { Eviction = Policy(policy) }, RespLimits.Default);
 
-    public static Shard Store(this LoopNode node) => node.Node.Shards[0];
+    public static Shard FirstShard(this LoopNode node) => node.Node.Shards[0];
 
     /// <summary>
     /// Writes numbered keys while time passes. Asserts that no write is refused, and that node 0 stays within 5% of its
@@ -57,11 +57,11 @@ internal static class Caches
     {
         for (int number = 0; number < count; number++)
         {
-            cluster[0].CallPatiently(["SET", prefix + number, Value, .. options]).ShouldBe("+OK", prefix + number);
+            cluster[0].CallAndWait(["SET", prefix + number, Value, .. options]).ShouldBe("+OK", prefix + number);
             if (number % WritesPerTick == 0)
                 cluster.Elapse(20);
         }
-        cluster[0].Store().Eviction.UsedBytes.ShouldBeLessThan(cluster[0].Store().Eviction.BytesMax * 21 / 20);
+        cluster[0].FirstShard().Eviction.UsedBytes.ShouldBeLessThan(cluster[0].FirstShard().Eviction.BytesMax * 21 / 20);
     }
 
     /// <summary>Sends a command, and lets time pass until it is answered.</summary>
@@ -82,5 +82,5 @@ internal static class Caches
     /// eviction.
     /// </summary>
     public static int Count(this LoopNode node, string prefix, int count) =>
-        Enumerable.Range(0, count).Count(number => node.CallPatiently("EXISTS", prefix + number) == ":1");
+        Enumerable.Range(0, count).Count(number => node.CallAndWait("EXISTS", prefix + number) == ":1");
 }

@@ -22,17 +22,17 @@ public sealed class HeapShareTests
             field.ShouldBeLessThan(2 * HeapBytes / Value.Length);
             string key = $"hash{field % 10}";
             reply = inScript
-                ? cluster[0].CallPatiently(
+                ? cluster[0].CallAndWait(
                     "EVAL", "redis.call('SET', KEYS[2], 1) return redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])", "2",
                     key, "other", $"f{field}", Value)
-                : cluster[0].CallPatiently("HSET", key, $"f{field}", Value);
+                : cluster[0].CallAndWait("HSET", key, $"f{field}", Value);
         }
 
         reply.ShouldStartWith("-OOM");
-        cluster[0].CallPatiently("SET", "string", Value).ShouldBe("+OK");
-        cluster[0].CallPatiently("HDEL", "hash0", "f0").ShouldBe(":1");
-        cluster[0].CallPatiently("DEL", "hash1").ShouldBe(":1");
-        cluster[0].CallPatiently("HSET", "hash0", "new", Value).ShouldBe(":1");
+        cluster[0].CallAndWait("SET", "string", Value).ShouldBe("+OK");
+        cluster[0].CallAndWait("HDEL", "hash0", "f0").ShouldBe(":1");
+        cluster[0].CallAndWait("DEL", "hash1").ShouldBe(":1");
+        cluster[0].CallAndWait("HSET", "hash0", "new", Value).ShouldBe(":1");
     }
 
     [Fact]
@@ -43,8 +43,8 @@ public sealed class HeapShareTests
 
         for (int field = 0; field < 1_000; field++)
         {
-            cluster[0].CallPatiently("HSET", $"hash{field / 20}", $"f{field}", Value).ShouldBe(":1");
-            cluster[0].Store().Eviction.LargeBytes.ShouldBeLessThan(HeapBytes);
+            cluster[0].CallAndWait("HSET", $"hash{field / 20}", $"f{field}", Value).ShouldBe(":1");
+            cluster[0].FirstShard().Eviction.LargeBytes.ShouldBeLessThan(HeapBytes);
             cluster.Elapse(20);
         }
 
@@ -61,11 +61,11 @@ public sealed class HeapShareTests
 
         for (int key = 0; key < 100; key++)
         {
-            cluster[0].CallPatiently("HSET", $"hash{key}", "a", new string('v', 4_000), "b", "1").ShouldBe(":2");
-            cluster[0].CallPatiently("HINCRBY", $"hash{key}", "b", "1").ShouldBe(":2");
+            cluster[0].CallAndWait("HSET", $"hash{key}", "a", new string('v', 4_000), "b", "1").ShouldBe(":2");
+            cluster[0].CallAndWait("HINCRBY", $"hash{key}", "b", "1").ShouldBe(":2");
         }
 
-        cluster[0].Store().Eviction.LargeBytes.ShouldBeInRange(HeapBytes / 2, HeapBytes);
+        cluster[0].FirstShard().Eviction.LargeBytes.ShouldBeInRange(HeapBytes / 2, HeapBytes);
         cluster[0].Count("hash", 100).ShouldBe(100);
     }
 
@@ -74,8 +74,8 @@ public sealed class HeapShareTests
         LoopCluster cluster = Open(policy, nodes, mode);
         for (int node = 0; node < nodes; node++)
         {
-            cluster[node].Limit(16 << 20);
-            cluster[node].Store().Eviction.LargeBytesMax = HeapBytes;
+            cluster[node].SetMemoryLimit(16 << 20);
+            cluster[node].FirstShard().Eviction.LargeBytesMax = HeapBytes;
         }
         cluster.Elapse(20);
         return cluster;

@@ -12,7 +12,7 @@ namespace Torc.Tests.Node.Replication.Eviction;
 /// </summary>
 public sealed class ReplicatedEvictionTests
 {
-    private static readonly string[] Lasting = ["EX", "100000"];
+    private static readonly string[] LongTtl = ["EX", "100000"];
 
     [Theory]
     [InlineData("allkeys-lru", StorageMode.Memory, 3, false)]
@@ -27,10 +27,10 @@ public sealed class ReplicatedEvictionTests
             cluster.Kill(2);
         for (int round = 0; round < 12; round++)
         {
-            cluster.Write($"round{round}-", Fitting, Lasting);
-            cluster[0].Store().Store.Cache.Tombstones.ShouldBeLessThan(Fitting);
+            cluster.Write($"round{round}-", KeyCapacity, LongTtl);
+            cluster[0].FirstShard().Store.Cache.Tombstones.ShouldBeLessThan(KeyCapacity);
         }
-        cluster[0].LiveRecords().ShouldBeGreaterThan(Fitting / 2);
+        cluster[0].LiveRecords().ShouldBeGreaterThan(KeyCapacity / 2);
         if (isOneDown)
             cluster.RestartLinks(2);
         cluster.Elapse(10_000);
@@ -42,11 +42,11 @@ public sealed class ReplicatedEvictionTests
     /// Collecting the tombstones needs more log space than is preallocated, and no later write triggers another round.
     /// </summary>
     [Fact]
-    public void Tombstones_that_a_full_log_kept_get_another_floor()
+    public void Tombstone_collection_is_retried_after_it_ran_out_of_log_space()
     {
         LoopCluster cluster = Open("allkeys-lru", nodes: 3, StorageMode.Log);
         for (int node = 0; node < 3; node++)
-            cluster[node].Limit(8 << 20);
+            cluster[node].SetMemoryLimit(8 << 20);
         cluster.Elapse(20);
         for (int number = 0; number < 100; number++)
         {
@@ -56,7 +56,7 @@ public sealed class ReplicatedEvictionTests
         }
         cluster.Elapse(15_000);
         for (int node = 0; node < 3; node++)
-            cluster[node].Store().Store.Cache.Tombstones.ShouldBe(0);
+            cluster[node].FirstShard().Store.Cache.Tombstones.ShouldBe(0);
     }
 
     /// <summary>
@@ -69,19 +69,19 @@ public sealed class ReplicatedEvictionTests
     [InlineData("volatile-lru", 2, "GET", "$-1")]
     [InlineData("allkeys-lru", 2, "INCR", ":1")]
     [InlineData("allkeys-lru", 0, "INCR", ":1")]
-    public void A_replica_that_was_left_out_brings_nothing_back(string policy, int asked, string command, string answer)
+    public void A_replica_that_missed_a_collection_does_not_resurrect_keys(string policy, int clientNode, string command, string answer)
     {
         const int keys = 12;
         LoopCluster cluster = Open(policy, nodes: 3);
         for (int number = 0; number < keys; number++)
-            cluster[2].CallPatiently("INCRBY", $"key{number}", "5").ShouldBe(":5");
+            cluster[2].CallAndWait("INCRBY", $"key{number}", "5").ShouldBe(":5");
         cluster.Kill(2);
         cluster.Elapse(100);
-        cluster.Write("key", keys, Lasting);
-        cluster[0].CallPatiently("SET", "plain", "stays").ShouldBe("+OK");
-        cluster.Write("more", 8 * Fitting, Lasting);
+        cluster.Write("key", keys, LongTtl);
+        cluster[0].CallAndWait("SET", "plain", "stays").ShouldBe("+OK");
+        cluster.Write("more", 8 * KeyCapacity, LongTtl);
         cluster[0].Count("key", keys).ShouldBe(0);
-        cluster[0].Store().Tombstones.Collected.ShouldBeGreaterThan(4 * Fitting);
+        cluster[0].FirstShard().Tombstones.Collected.ShouldBeGreaterThan(4 * KeyCapacity);
 
         cluster.Kill(1);
         cluster.Link(0, 2);
@@ -90,7 +90,7 @@ public sealed class ReplicatedEvictionTests
         var written = new HashSet<int>();
         for (int attempt = 0; attempt < 3 * keys; attempt++)
         {
-            string reply = Ask(cluster, asked, command, $"key{attempt % keys}");
+            string reply = Ask(cluster, clientNode, command, $"key{attempt % keys}");
             if (reply[0] != '-' && (command == "GET" || written.Add(attempt % keys)))
                 reply.ShouldBe(answer);
         }
@@ -99,50 +99,50 @@ public sealed class ReplicatedEvictionTests
         ShouldAgree(cluster);
         if (command == "GET")
             cluster[2].Count("key", keys).ShouldBe(0);
-        if (Policy(policy).NeedsDeadline)
-            cluster[2].CallPatiently("GET", "plain").ShouldBe("$5 stays");
+        if (Policy(policy).NeedsExpiry)
+            cluster[2].CallAndWait("GET", "plain").ShouldBe("$5 stays");
     }
 
     [Fact]
-    public void Below_the_level_that_knows_how_nobody_is_left_out()
+    public void At_an_older_cluster_level_collection_waits_for_all_replicas()
     {
-        LoopCluster cluster = Open("allkeys-lru", nodes: 3, levelMax: ClusterLevel.FloorsOfMajorities - 1);
-        cluster.Write("before", 3 * Fitting);
+        LoopCluster cluster = Open("allkeys-lru", nodes: 3, levelMax: ClusterLevel.MajorityWatermarks - 1);
+        cluster.Write("before", 3 * KeyCapacity);
         cluster.Kill(2);
         cluster.Elapse(1_000);
-        long collected = cluster[0].Store().Tombstones.Collected;
-        collected.ShouldBeGreaterThan(Fitting);
-        cluster.Write("after", 2 * Fitting);
-        cluster[0].Store().Tombstones.Collected.ShouldBe(collected);
+        long collected = cluster[0].FirstShard().Tombstones.Collected;
+        collected.ShouldBeGreaterThan(KeyCapacity);
+        cluster.Write("after", 2 * KeyCapacity);
+        cluster[0].FirstShard().Tombstones.Collected.ShouldBe(collected);
     }
 
     /// <summary>
     /// An isolated replica evicts keys whose TTL has been removed on the other replicas. The newer writes must survive.
     /// </summary>
     [Fact]
-    public void A_replica_that_is_behind_evicts_only_what_it_has_seen()
+    public void A_stale_replica_evicts_only_the_versions_that_it_has_seen()
     {
         LoopCluster cluster = Open("volatile-random", nodes: 3);
-        cluster[2].Limit(2 * MemoryBytes);
-        cluster.Write("key", Fitting * 3 / 4, Lasting);
+        cluster[2].SetMemoryLimit(2 * MemoryBytes);
+        cluster.Write("key", KeyCapacity * 3 / 4, LongTtl);
         cluster.Kill(2);
         cluster.Elapse(100);
-        cluster[0].CallPatiently("PERSIST", "key0").ShouldBe(":1");
-        cluster[0].CallPatiently("SET", "key1", "newer").ShouldBe("+OK");
-        cluster[2].CallPatiently("TORC.CONSISTENCY", "READ", "ONE", "WRITE", "ONE").ShouldBe("+OK");
-        cluster[2].Limit(MemoryBytes);
-        for (int number = 0; number < Fitting / 2; number++)
+        cluster[0].CallAndWait("PERSIST", "key0").ShouldBe(":1");
+        cluster[0].CallAndWait("SET", "key1", "newer").ShouldBe("+OK");
+        cluster[2].CallAndWait("TORC.CONSISTENCY", "READ", "ONE", "WRITE", "ONE").ShouldBe("+OK");
+        cluster[2].SetMemoryLimit(MemoryBytes);
+        for (int number = 0; number < KeyCapacity / 2; number++)
         {
-            cluster[2].CallPatiently(["SET", $"alone{number}", Value, .. Lasting]).ShouldBe("+OK");
+            cluster[2].CallAndWait(["SET", $"alone{number}", Value, .. LongTtl]).ShouldBe("+OK");
             cluster.Elapse(20);
         }
         cluster[2].Count("key", 3).ShouldBe(0);
 
-        cluster[0].Limit(2 * MemoryBytes);
-        cluster[1].Limit(2 * MemoryBytes);
+        cluster[0].SetMemoryLimit(2 * MemoryBytes);
+        cluster[1].SetMemoryLimit(2 * MemoryBytes);
         cluster.RestartLinks(2);
         cluster.Elapse(10_000);
-        cluster[0].CallPatiently("MGET", "key0", "key1", "key2").ShouldBe($"*3 $400 {Value} $5 newer $-1");
+        cluster[0].CallAndWait("MGET", "key0", "key1", "key2").ShouldBe($"*3 $400 {Value} $5 newer $-1");
         ShouldAgree(cluster);
     }
 
@@ -153,64 +153,64 @@ public sealed class ReplicatedEvictionTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public void Counters_and_transactions_stay_right_while_nodes_come_and_go(ulong seed)
+    public void Counters_and_transactions_stay_correct_while_nodes_fail_and_return(ulong seed)
     {
         var random = new SeededRandom(seed);
         LoopCluster cluster = Open("allkeys-random", nodes: 3);
         var counters = new long?[150];
-        int away = -1, begunAnew = 0;
-        for (int step = 0; step < 12 * Fitting; step++)
+        int downNode = -1, resets = 0;
+        for (int step = 0; step < 12 * KeyCapacity; step++)
         {
             if (step % 1_000 == 500)
-                away = Switch(cluster, away, random);
-            int node = (away + 1 + random.Below(away < 0 ? 3 : 2)) % 3, counter = random.Below(counters.Length);
+                downNode = ToggleOutage(cluster, downNode, random);
+            int node = (downNode + 1 + random.Below(downNode < 0 ? 3 : 2)) % 3, counter = random.Below(counters.Length);
             Ask(cluster, node, "SET", $"filler{step}", Value).ShouldNotBe(OutOfMemory);
             cluster.Elapse(step % WritesPerTick == 0 ? 20 : 0);
-            int more = random.Below(3);
-            string reply = more == 2 ? Ask(cluster, node, "EVAL", "redis.call('incr',KEYS[1]) return redis.call('incr',KEYS[1])", "1", $"counter{counter}")
-                : Ask(cluster, node, more == 1 ? "INCR" : "GET", $"counter{counter}");
+            int increments = random.Below(3);
+            string reply = increments == 2 ? Ask(cluster, node, "EVAL", "redis.call('incr',KEYS[1]) return redis.call('incr',KEYS[1])", "1", $"counter{counter}")
+                : Ask(cluster, node, increments == 1 ? "INCR" : "GET", $"counter{counter}");
             long? found = reply[0] == '-' ? null
                 : reply == "$-1" ? 0
                 : long.Parse(reply.Split(' ', ':')[^1], System.Globalization.CultureInfo.InvariantCulture);
-            if (found is not null && counters[counter] is { } before && found != before + more)
+            if (found is not null && counters[counter] is { } before && found != before + increments)
             {
-                found.ShouldBe(more, $"step {step}: counter{counter} was {before}");
-                begunAnew++;
+                found.ShouldBe(increments, $"step {step}: counter{counter} was {before}");
+                resets++;
             }
             counters[counter] = found;
         }
-        begunAnew.ShouldBeGreaterThan(20);
-        if (away >= 0)
-            cluster.RestartLinks(away);
+        resets.ShouldBeGreaterThan(20);
+        if (downNode >= 0)
+            cluster.RestartLinks(downNode);
         cluster.Elapse(10_000);
         ShouldAgree(cluster);
     }
 
-    private static int Switch(LoopCluster cluster, int away, SeededRandom random)
+    private static int ToggleOutage(LoopCluster cluster, int downNode, SeededRandom random)
     {
-        if (away >= 0)
+        if (downNode >= 0)
         {
-            cluster.RestartLinks(away);
+            cluster.RestartLinks(downNode);
             return -1;
         }
-        away = random.Below(3);
-        cluster.Kill(away);
-        return away;
+        downNode = random.Below(3);
+        cluster.Kill(downNode);
+        return downNode;
     }
 
     private static void ShouldAgree(LoopCluster cluster)
     {
-        Values[] copies = [new(), new(), new()];
+        Values[] replicas = [new(), new(), new()];
         for (ushort partition = 0; partition < cluster.Partitions; partition++)
         {
-            for (int node = 0; node < copies.Length; node++)
+            for (int node = 0; node < replicas.Length; node++)
             {
-                cluster[node].Node.IsCompleteHere(partition).ShouldBeTrue();
-                copies[node].Read(cluster[node], partition);
+                cluster[node].Node.IsInSyncHere(partition).ShouldBeTrue();
+                replicas[node].Read(cluster[node], partition);
             }
         }
-        copies[1].Versions.ShouldBe(copies[0].Versions);
-        copies[2].Versions.ShouldBe(copies[0].Versions);
+        replicas[1].Versions.ShouldBe(replicas[0].Versions);
+        replicas[2].Versions.ShouldBe(replicas[0].Versions);
     }
 
     /// <summary>
@@ -227,7 +227,7 @@ public sealed class ReplicatedEvictionTests
             ColdRead? finished = null;
             do
             {
-                node.Store().Store.Scan(0, partition, from, 64, finished, this, out ulong end, out finished);
+                node.FirstShard().Store.Scan(0, partition, from, 64, finished, this, out ulong end, out finished);
                 finished?.Run(node.Disks[0]);
                 from = finished is null ? end : from;
             } while (from != 0 || finished is not null);

@@ -14,9 +14,9 @@ public sealed class ShrinkingCollectionTests
         LoopCluster cluster = Caches.Open("noeviction");
         int added = 0;
         while (!Ask(string.Format(null, grow, added, Caches.Value)).StartsWith("-OOM", StringComparison.Ordinal))
-            (++added).ShouldBeLessThan(10 * Caches.Fitting);
+            (++added).ShouldBeLessThan(10 * Caches.KeyCapacity);
         // Lower the store's limit, as the server does when the rest of the process uses more memory.
-        cluster[0].Limit(Caches.MemoryBytes * 3 / 4);
+        cluster[0].SetMemoryLimit(Caches.MemoryBytes * 3 / 4);
         cluster.Elapse(100);
 
         Ask(shrink).ShouldNotStartWith("-");

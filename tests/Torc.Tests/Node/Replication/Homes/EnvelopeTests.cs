@@ -44,7 +44,7 @@ public sealed class EnvelopeTests
         var cluster = new HomeCluster();
         cluster.Run(cluster.Home, $"RPUSH {Key} a");
 
-        cluster.Outsider.CallTogether($"BLPOP {Key} 0", $"BLPOP {Key} 0", $"BLPOP {Key} 0")
+        cluster.Outsider.CallPipelined($"BLPOP {Key} 0", $"BLPOP {Key} 0", $"BLPOP {Key} 0")
             .ShouldBe($"*2 $4 {Key} $1 a");
         cluster.Outcomes.ShouldContain(EnvelopeOutcome.Committed);
         cluster.Run(cluster.Replica, $"RPUSH {Key} b c d").ShouldBe(":3");
@@ -125,7 +125,7 @@ public sealed class EnvelopeTests
     {
         HomeCluster cluster = WithUser("~* +@all", new NodeOptions { PeerStallMs = 2_000 });
         cluster.Loop.Cut(cluster.Outsider.Index, cluster.Home.Index);
-        cluster.Outsider.SendTogether(Increment(Key));
+        cluster.Outsider.SendPipelined(Increment(Key));
         cluster.Send(cluster.Home, change);
         cluster.Loop.Elapse(1_000);
 
@@ -171,12 +171,12 @@ public sealed class EnvelopeTests
     }
 
     [Fact]
-    public void A_client_that_disconnects_at_any_point_leaves_its_transaction_whole_and_its_node_working()
+    public void A_disconnect_at_any_point_leaves_the_transaction_atomic_and_the_node_working()
     {
         var cluster = new HomeCluster();
         for (int hops = 0; hops < 8; hops++)
         {
-            cluster.Outsider.SendTogether("MULTI", $"INCR {Key}", "PUBLISH news text", "INCR {q}other", "EXEC");
+            cluster.Outsider.SendPipelined("MULTI", $"INCR {Key}", "PUBLISH news text", "INCR {q}other", "EXEC");
             for (int hop = 0; hop < hops; hop++)
                 cluster.Loop.Hop();
 
@@ -205,13 +205,13 @@ public sealed class EnvelopeTests
     }
 
     [Fact]
-    public void Level_7_sends_no_envelopes_or_routes()
+    public void Cluster_level_7_sends_no_envelopes_or_routes()
     {
         var cluster = new HomeCluster(level: ClusterLevel.AtomicCommits);
         for (int round = 0; round < 5; round++)
         {
             foreach (LoopNode node in cluster.Nodes)
-                node.SendTogether(Increment(Key), $"INCR {Key}");
+                node.SendPipelined(Increment(Key), $"INCR {Key}");
             foreach (LoopNode node in cluster.Nodes)
                 cluster.Run(node).ShouldNotContain("-");
         }
@@ -231,7 +231,7 @@ public sealed class EnvelopeTests
             for (int round = 0; round < rounds; round++)
             {
                 foreach (LoopNode node in cluster.Nodes)
-                    node.SendTogether("MULTI", $"INCR {keys[node.Index]}", $"INCR {keys[node.Index + 1]}", "EXEC");
+                    node.SendPipelined("MULTI", $"INCR {keys[node.Index]}", $"INCR {keys[node.Index + 1]}", "EXEC");
                 foreach (LoopNode node in cluster.Nodes)
                     cluster.Run(node).ShouldNotContain("-");
                 cluster.Loop.Elapse(20);
@@ -242,8 +242,8 @@ public sealed class EnvelopeTests
         cluster.Messages.Clear();
         Compete(rounds: 3 * RouteTable.LifetimeMs / 20);
 
-        cluster.Messages.Where(static one => one.Kind == PeerMessageKind.Envelope)
-            .Select(static one => (one.To, one.Partition)).Distinct().ShouldHaveSingleItem();
+        cluster.Messages.Where(static message => message.Kind == PeerMessageKind.Envelope)
+            .Select(static message => (message.To, message.Partition)).Distinct().ShouldHaveSingleItem();
         cluster.Outcomes.Count(static outcome => outcome == EnvelopeOutcome.Committed).ShouldBeGreaterThan(2 * 140);
         cluster.Run(cluster.Home, "MGET a b c").ShouldBe("*3 $3 340 $3 340 $3 340");
         cluster.Loop.Elapse(RouteTable.LifetimeMs + 100);

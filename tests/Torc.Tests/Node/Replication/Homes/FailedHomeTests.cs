@@ -32,7 +32,7 @@ public sealed class FailedHomeTests
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public void After_any_number_of_frames_jobs_move_once_and_the_queue_pauses_briefly(
+    public void After_a_fault_at_any_point_jobs_move_once_and_the_queue_pauses_only_briefly(
         Fault fault, int nodes, int shards, string prefix)
     {
         string[] keys = [prefix + "waiting", prefix + "active"];
@@ -46,15 +46,15 @@ public sealed class FailedHomeTests
             LoopNode origin = nodes > 3 ? cluster.Outsider : cluster.Replica, other = cluster.LastReplica;
             cluster.Run(origin, $"RPUSH {keys[0]} a b c d");
             cluster.Loop.RouteTo(Tag, isBusy: true, keys);
-            origin.SendTogether(move, move);
-            CarryAtRandom(cluster.Loop, nodes, frames);
-            isAnswered = origin.IsAtRest;
+            origin.SendPipelined(move, move);
+            DeliverAtRandom(cluster.Loop, nodes, frames);
+            isAnswered = origin.IsIdle;
 
             Inject(cluster, fault, origin);
 
             cluster.AwaitReplies(origin).ShouldBeLessThanOrEqualTo(PauseMsMax, $"after {frames} frames");
             origin.TakeOutput().ShouldBe("$1 a $1 b", $"after {frames} frames");
-            other.SendTogether(move);
+            other.SendPipelined(move);
             cluster.AwaitReplies(other).ShouldBeLessThanOrEqualTo(PauseMsMax, $"after {frames} frames");
             other.TakeOutput().ShouldBe("$1 c");
             Heal(cluster, fault);
@@ -72,7 +72,7 @@ public sealed class FailedHomeTests
     public void A_home_that_wakes_up_does_not_run_a_cancelled_envelope(int delayMs, bool isRecordReused)
     {
         var cluster = new HomeCluster();
-        cluster.Outsider.SendTogether(Increment(Key));
+        cluster.Outsider.SendPipelined(Increment(Key));
         cluster.Loop.Hop();
         (int from, int to, _, ushort partition, byte[] envelope) =
             cluster.Messages.Last(static message => message.Kind == PeerMessageKind.Envelope);
@@ -140,13 +140,13 @@ public sealed class FailedHomeTests
         origin.Node.Shards[origin.ShardOf(key)].Homes.Counts.Recovered.ShouldBePositive();
     }
 
-    private static void CarryAtRandom(LoopCluster cluster, int nodes, int frames)
+    private static void DeliverAtRandom(LoopCluster cluster, int nodes, int frames)
     {
         var random = new SeededRandom(1);
-        for (int carried = 0, tries = 0; carried < frames; tries++)
+        for (int delivered = 0, tries = 0; delivered < frames; tries++)
         {
             tries.ShouldBeLessThan(100_000, "the transaction is stuck");
-            carried += cluster.Carry(random.Below(nodes), random.Below(nodes)) ? 1 : 0;
+            delivered += cluster.Deliver(random.Below(nodes), random.Below(nodes)) ? 1 : 0;
         }
     }
 

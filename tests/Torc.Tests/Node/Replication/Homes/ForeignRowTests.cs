@@ -22,7 +22,7 @@ public sealed class ForeignRowTests
     [Theory]
     [InlineData(0, false)]
     [InlineData(1, true)]
-    public void A_shard_reads_another_without_messages_unless_that_one_is_busy(int busyOneIn, bool fetches)
+    public void A_shard_reads_rows_of_another_shard_directly_unless_that_shard_is_busy(int busyOneIn, bool fetches)
     {
         var cluster = new HomeCluster(nodes: 3, shards: 4);
         cluster.Home.Node.ShardLocks = new SimulatedShardLocks(new SeededRandom(1), busyOneIn);

@@ -75,7 +75,7 @@ internal sealed class HomeCluster
         get
         {
             (_, _, _, ushort partition, byte[] body) =
-                Messages.Last(static one => one.Kind == PeerMessageKind.Envelope);
+                Messages.Last(static message => message.Kind == PeerMessageKind.Envelope);
             var from = new ByteReader(body);
             return EnvelopeHeader.Read(partition, ref from).Record;
         }
@@ -114,9 +114,9 @@ internal sealed class HomeCluster
     /// </summary>
     public void Send(LoopNode node, params string[] commands)
     {
-        List<OperatorRequest> changes = ((TestHost)Loop.Surroundings).ChangesAsked;
+        List<OperatorRequest> changes = ((TestHost)Loop.NodeHost).RequestedChanges;
         int before = changes.Count;
-        node.SendTogether(commands);
+        node.SendPipelined(commands);
         if (changes.Count > before)
             node.ControlTurn((control, outbox) => control.Ask(new(changes.Count, changes[^1]), Loop.Now, outbox));
     }
@@ -124,9 +124,9 @@ internal sealed class HomeCluster
     /// <summary>Sends a command, and counts the one-way message delays until its reply.</summary>
     public int HopsOf(LoopNode node, string command)
     {
-        node.SendTogether(command);
+        node.SendPipelined(command);
         int hops = 0;
-        for (; !node.IsAtRest && hops < HopsMax; hops++)
+        for (; !node.IsIdle && hops < HopsMax; hops++)
             Loop.Hop();
         return hops;
     }
@@ -138,7 +138,7 @@ internal sealed class HomeCluster
     {
         Loop.Run();
         int waitedMs = 0;
-        for (; !node.IsAtRest; waitedMs += TickMs)
+        for (; !node.IsIdle; waitedMs += TickMs)
         {
             waitedMs.ShouldBeLessThan(WaitMsMax);
             Loop.Elapse(TickMs);

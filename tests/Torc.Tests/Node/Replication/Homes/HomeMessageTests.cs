@@ -65,7 +65,7 @@ public sealed class HomeMessageTests
     {
         var cluster = new HomeCluster { LosesResults = true };
         foreach (LoopNode node in cluster.Nodes)
-            node.SendTogether("MULTI", Increment("{q}n"), "PUBLISH a b", "LMPOP 1 {q}list LEFT", "EXEC");
+            node.SendPipelined("MULTI", Increment("{q}n"), "PUBLISH a b", "LMPOP 1 {q}list LEFT", "EXEC");
         cluster.Loop.Elapse(100);
         (int from, int to, _, ushort partition, byte[] body) = cluster.Messages.First(message => message.Kind == kind);
         LoopNode receiver = cluster.Loop[to];
@@ -77,8 +77,8 @@ public sealed class HomeMessageTests
             cluster.Loop.Run();
         }
 
-        cluster.Loop.Events.ShouldContain(happened =>
-            happened.Kind == NodeEventKind.PeerRefused && happened.Detail == $"malformed {kind}");
+        cluster.Loop.Events.ShouldContain(nodeEvent =>
+            nodeEvent.Kind == NodeEventKind.PeerRefused && nodeEvent.Detail == $"malformed {kind}");
         cluster.Loop.Elapse(1_000);
         cluster.Loop[from].TakeOutput();
         cluster.Run(cluster.Loop[from], Increment("{q}other")).ShouldBe(":1");

@@ -12,7 +12,7 @@ namespace Torc.Tests.Node.Replication.Homes;
 /// Checks that random transactions get the same replies as on a single node when they are sent in envelopes to their
 /// home, the shard that runs all transactions on a set of busy keys.
 /// </summary>
-public sealed class HomeTwinTests
+public sealed class HomeEquivalenceTests
 {
     private const int Steps = 350;
 
@@ -55,7 +55,7 @@ public sealed class HomeTwinTests
             LargeRows = new LargeCollections(rowBytesMin: 100),
         };
         var cluster = new HomeCluster(nodes, shards, storage: storage) { LosesResults = losesResults };
-        var twin = new HomeCluster(nodes: 1, shards: 1, storage: storage);
+        var reference = new HomeCluster(nodes: 1, shards: 1, storage: storage);
         string tag = seed % 3 == 0 ? "" : Tag;
         string[] keys = [.. from type in "SLHZTP" from number in "012" select $"{tag}{type}{number}"];
         for (int step = 0; step < Steps; step++)
@@ -67,12 +67,12 @@ public sealed class HomeTwinTests
                 cluster.Loop.RouteTo(random.Chance(0.7) ? Tag : $"other{random.Below(9)}", isBusy: true, keys);
             string[] settings = [$"HELLO {2 + random.Below(2)}", $"SELECT {(random.Chance(0.7) ? 0 : 1)}"];
             cluster.Run(node, settings);
-            twin.Run(twin.Loop[0], settings);
-            string[] pipeline = Draw(random, tag);
+            reference.Run(reference.Loop[0], settings);
+            string[] pipeline = RandomPipeline(random, tag);
 
             string replies = cluster.Run(node, pipeline);
 
-            replies.ShouldBe(twin.Run(twin.Loop[0], pipeline), $"step {step}: {string.Join(" | ", pipeline)}");
+            replies.ShouldBe(reference.Run(reference.Loop[0], pipeline), $"step {step}: {string.Join(" | ", pipeline)}");
             replies.ShouldNotContain("-TIMEOUT");
         }
 
@@ -106,10 +106,10 @@ public sealed class HomeTwinTests
         cluster.Loop.Ask(0, $"LRANGE {Tag} 0 -1").Items.Select(static item => item.Text)
             .ShouldBe(pushed.OrderByDescending(static push => push.Position).Select(static push => push.Element));
         cluster.Messages.ShouldContain(
-            one => one.Kind == PeerMessageKind.Envelope && one.From == cluster.Outsider.Index);
+            message => message.Kind == PeerMessageKind.Envelope && message.From == cluster.Outsider.Index);
     }
 
-    private static string[] Draw(SeededRandom random, string tag)
+    private static string[] RandomPipeline(SeededRandom random, string tag)
     {
         return random.Below(20) switch
         {

@@ -69,7 +69,7 @@ public sealed class RequestRecordTests
         cluster.Loop.RouteTo(Tag, isBusy: true, Key);
         cluster.Run(cluster.Replica, Increment(Key)).ShouldBe(":1");
 
-        cluster.Loop.Write("filler", 3 * Caches.Fitting, "EX", "1000");
+        cluster.Loop.Write("filler", 3 * Caches.KeyCapacity, "EX", "1000");
 
         foreach (LoopNode node in cluster.Nodes)
             RowOf(node, cluster.LastRecord).ShouldBe((cluster.LastRecord.Id, true));
@@ -80,11 +80,11 @@ public sealed class RequestRecordTests
     {
         var cluster = new HomeCluster(shards: 1, storage: Durable);
         List<string> restored = [];
-        cluster.Outsider.SendTogether("MSET {q}a 1 {q}b 1");
+        cluster.Outsider.SendPipelined("MSET {q}a 1 {q}b 1");
         do
         {
             using Torc.Commands.Restore.Reading.SavedCluster saved =
-                cluster.Loop.Open([.. cluster.Nodes.Select(node => cluster.Loop.Take(node.Index))]);
+                cluster.Loop.Open([.. cluster.Nodes.Select(node => cluster.Loop.BackUpLog(node.Index))]);
             restored.Add(string.Concat(
                 Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id => saved.Strings((byte)id))));
         }

@@ -34,9 +34,9 @@ public sealed class RoundTripTests
         {
             foreach (string[] commands in Transactions)
             {
-                node.SendTogether(commands);
+                node.SendPipelined(commands);
                 int hops = 0;
-                for (; !node.IsAtRest && hops < 20; hops++)
+                for (; !node.IsIdle && hops < 20; hops++)
                     cluster.Loop.Hop();
 
                 hops.ShouldBe(node.ReplicasOf(Tag).Contains((ushort)node.Index) ? 2 : 4, commands[0]);
@@ -56,7 +56,7 @@ public sealed class RoundTripTests
         List<int> waitsMs = [];
         for (int call = 1; call <= 20; call++)
         {
-            cluster.Home.SendTogether(InBatch);
+            cluster.Home.SendPipelined(InBatch);
             waitsMs.Add(cluster.AwaitReplies(cluster.Home));
             cluster.Home.TakeOutput().ShouldBe($":{call}");
         }
@@ -72,7 +72,7 @@ public sealed class RoundTripTests
         cluster.AllowEarlyCommits();
         cluster.Home.HangDisks();
 
-        cluster.Home.SendTogether(InBatch);
+        cluster.Home.SendPipelined(InBatch);
 
         cluster.AwaitReplies(cluster.Home).ShouldBeInRange(20, 100);
         cluster.Home.TakeOutput().ShouldBe(":1");

@@ -83,7 +83,7 @@ public sealed class UntaggedKeyTests
     }
 
     [Fact]
-    public void Keys_without_a_common_prefix_are_reported_by_examples_under_the_number_of_their_database()
+    public void Keys_without_a_common_prefix_are_reported_with_examples_and_their_database_number()
     {
         LoopCluster cluster = ClusterAfter("SWAPDB 0 5");
         for (int node = 0; node < 3; node++)
@@ -97,7 +97,7 @@ public sealed class UntaggedKeyTests
     }
 
     [Fact]
-    public void Below_level_8_a_node_keeps_its_report_to_itself()
+    public void Below_cluster_level_8_a_report_is_not_sent_to_other_nodes()
     {
         var cluster = new LoopCluster(3, levelMax: ClusterLevel.Homes - 1);
         for (int elapsed = 0; elapsed < SustainedMs; elapsed += 20)
@@ -133,11 +133,11 @@ public sealed class UntaggedKeyTests
     private static LoopCluster ClusterAfter(params string[] changes)
     {
         var host = new ScriptedHost(password: null);
-        var cluster = new LoopCluster(3, surroundings: host);
+        var cluster = new LoopCluster(3, nodeHost: host);
         foreach (string change in changes)
         {
-            cluster[0].CallTogether(change).ShouldBeEmpty();
-            var request = new ClusterRequest(host.ChangesAsked.Count, host.ChangesAsked[^1]);
+            cluster[0].CallPipelined(change).ShouldBeEmpty();
+            var request = new ClusterRequest(host.RequestedChanges.Count, host.RequestedChanges[^1]);
             cluster[0].ControlTurn((control, outbox) => control.Ask(request, cluster.Now, outbox));
             cluster.Elapse(1_000);
             cluster[0].Reconnect();

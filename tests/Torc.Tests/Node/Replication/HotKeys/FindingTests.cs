@@ -9,10 +9,10 @@ namespace Torc.Tests.Node.Replication.HotKeys;
 /// <summary>
 /// Tests that hot keys are detected among many other keys, and shown only to users who may read them.
 /// </summary>
-public sealed class FindingTests
+public sealed class HotKeyDetectionTests
 {
     [Fact]
-    public void Keys_stand_out_by_requests_and_by_bytes_and_fade()
+    public void Keys_are_ranked_by_requests_and_by_bytes_and_their_counts_decay()
     {
         var cluster = new LoopCluster(1, shards: 1);
         LoopNode node = cluster[0];
@@ -21,41 +21,41 @@ public sealed class FindingTests
         for (int tick = 0; tick < 300; tick++, cluster.Elapse(20))
         {
             // Send 25,000 requests per second, in a periodic pattern that would bias sampling at fixed intervals.
-            node.SendAll(Enumerable.Range(0, 500).Select(place =>
-                place % 4 == 0 ? "GET read"
-                : place % 10 == 1 ? "INCR written"
-                : place % 50 == 3 ? "GET large"
+            node.SendAll(Enumerable.Range(0, 500).Select(index =>
+                index % 4 == 0 ? "GET read"
+                : index % 10 == 1 ? "INCR written"
+                : index % 50 == 3 ? "GET large"
                 : $"GET cold{random.Below(1_000_000)}"));
             node.TakeOutputBytes();
         }
 
-        IReadOnlyList<HotKey> top = node.Node.HotKeys.Now(3, HotKeyOrder.Requests);
+        IReadOnlyList<HotKey> top = node.Node.HotKeys.Top(3, HotKeyOrder.Requests);
         top.Select(NameOf).ShouldBe(["read", "written", "large"]);
         top[0].Reads.Requests.ShouldBe(6_250, tolerance: 1_000);
         top[1].Writes.Requests.ShouldBe(2_500, tolerance: 500);
         (top[0].Writes.Requests + top[1].Reads.Requests).ShouldBe(0);
-        NameOf(node.Node.HotKeys.Now(1, HotKeyOrder.Bytes)[0]).ShouldBe("large");
+        NameOf(node.Node.HotKeys.Top(1, HotKeyOrder.Bytes)[0]).ShouldBe("large");
         cluster.Elapse(30_000);
-        node.Node.HotKeys.Now(3, HotKeyOrder.Requests).ShouldBeEmpty();
+        node.Node.HotKeys.Top(3, HotKeyOrder.Requests).ShouldBeEmpty();
     }
 
     [Fact]
-    public void Time_is_counted_where_it_is_spent_and_requests_where_their_client_is()
+    public void CPU_time_is_counted_on_every_replica_but_requests_only_on_the_receiving_node()
     {
-        var cluster = new LoopCluster(3, surroundings: new TestHost { NanosPerReading = 1_000 });
-        cluster[0].CallTogether("SET k v".Times(10));
+        var cluster = new LoopCluster(3, nodeHost: new TestHost { NanosPerReading = 1_000 });
+        cluster[0].CallPipelined("SET k v".Times(10));
 
-        cluster[1].Node.HotKeys.Now(1, HotKeyOrder.Requests).ShouldBeEmpty();
-        HotKey atReplica = cluster[1].Node.HotKeys.Now(1, HotKeyOrder.Processor).ShouldHaveSingleItem();
-        (atReplica.Writes.ProcessorMicros / cluster[0].Node.HotKeys.Now(1, HotKeyOrder.Requests)[0].Writes.Requests).ShouldBe(1, tolerance: 0.001);
+        cluster[1].Node.HotKeys.Top(1, HotKeyOrder.Requests).ShouldBeEmpty();
+        HotKey atReplica = cluster[1].Node.HotKeys.Top(1, HotKeyOrder.Processor).ShouldHaveSingleItem();
+        (atReplica.Writes.ProcessorMicros / cluster[0].Node.HotKeys.Top(1, HotKeyOrder.Requests)[0].Writes.Requests).ShouldBe(1, tolerance: 0.001);
     }
 
     [Fact]
-    public void The_keys_of_the_cluster_add_up_and_a_node_that_is_down_is_named()
+    public void Cluster_wide_counts_are_summed_and_unreachable_nodes_are_listed()
     {
         var cluster = new LoopCluster(3);
-        cluster[0].CallTogether(["SELECT 2", .. "GET here".Times(40), .. "GET all".Times(25)]);
-        cluster[1].CallTogether(["SELECT 2", .. "SET all v".Times(25)]);
+        cluster[0].CallPipelined(["SELECT 2", .. "GET here".Times(40), .. "GET all".Times(25)]);
+        cluster[1].CallPipelined(["SELECT 2", .. "SET all v".Times(25)]);
         cluster.Kill(2);
 
         RespValue answer = cluster.Ask(0, "TORC.HOTKEYS");
@@ -68,32 +68,32 @@ public sealed class FindingTests
     }
 
     [Fact]
-    public void Names_are_shown_to_who_may_read_the_key()
+    public void Key_names_are_shown_only_to_users_who_may_read_the_key()
     {
         var cluster = new LoopCluster(1);
-        string cut = "ada:" + new string('x', 200);
+        string longKey = "ada:" + new string('x', 200);
         cluster[0].Node.Access.UseFile(new MemoryUserFile(
             "user default on nopass ~* +@all\nuser ada on nopass ~ada:* %W~bob:* +hotkeys +torc.hotkeys\n"
             + "user eve on nopass ~*x +hotkeys")).ShouldBeNull();
-        cluster[0].CallTogether([.. "GET bob:1".Times(30), .. "GET ada:1".Times(20), $"GET {cut}"]);
+        cluster[0].CallPipelined([.. "GET bob:1".Times(30), .. "GET ada:1".Times(20), $"GET {longKey}"]);
 
         cluster[0].Call("AUTH", "ada", "any");
-        Names(cluster.Ask(0, "HOTKEYS GET")).ShouldBe(["ada:1", cut[..128]]);
+        Names(cluster.Ask(0, "HOTKEYS GET")).ShouldBe(["ada:1", longKey[..128]]);
         cluster.Ask(0, "TORC.HOTKEYS")["keys"]!.Items.Select(static key => key["key"]!.IsNull).ShouldBe([true, false, false]);
         cluster[0].Call("AUTH", "eve", "any");
         Names(cluster.Ask(0, "HOTKEYS GET")).ShouldBeEmpty("a truncated name cannot be matched against a suffix");
     }
 
     [Fact]
-    public void From_START_to_STOP_every_request_is_added_up()
+    public void Every_request_between_START_and_STOP_is_counted()
     {
-        var cluster = new LoopCluster(1, surroundings: new TestHost { NanosPerReading = 2_000 });
+        var cluster = new LoopCluster(1, nodeHost: new TestHost { NanosPerReading = 2_000 });
         LoopNode node = cluster[0];
         node.Call("GET", "before");
-        node.CallTogether("HOTKEYS STOP", "HOTKEYS START METRICS 2 CPU NET COUNT 2").ShouldBe("$-1 +OK");
-        node.CallTogether([.. "GET a".Times(1_000), .. "SET b v".Times(10), "GET c"]);
+        node.CallPipelined("HOTKEYS STOP", "HOTKEYS START METRICS 2 CPU NET COUNT 2").ShouldBe("$-1 +OK");
+        node.CallPipelined([.. "GET a".Times(1_000), .. "SET b v".Times(10), "GET c"]);
         cluster.Elapse(100);
-        node.CallTogether("HOTKEYS START METRICS 1 CPU", "HOTKEYS RESET", "HOTKEYS STOP", "GET after")
+        node.CallPipelined("HOTKEYS START METRICS 1 CPU", "HOTKEYS RESET", "HOTKEYS STOP", "GET after")
             .ShouldBe("-ERR hotkey tracking session already in progress -ERR hotkey tracking session in progress, stop tracking first +OK $-1");
 
         node.Call("HOTKEYS", "GET").ShouldBe(
@@ -107,10 +107,10 @@ public sealed class FindingTests
     }
 
     [Fact]
-    public void START_keeps_to_its_slots_and_its_duration()
+    public void START_honors_SLOTS_and_DURATION()
     {
         var cluster = new LoopCluster(1);
-        cluster[0].CallTogether("HOTKEYS START METRICS 1 NET DURATION 1 SLOTS 3 15495 8 7", "GET a", "GET b");
+        cluster[0].CallPipelined("HOTKEYS START METRICS 1 NET DURATION 1 SLOTS 3 15495 8 7", "GET a", "GET b");
         cluster.Elapse(1_100);
         cluster[0].Call("GET", "a");
 
@@ -136,11 +136,11 @@ public sealed class FindingTests
     [InlineData("HOTKEYS START METRICS 1 CPU SLOTS 1 16384", "Invalid or out of range slot")]
     [InlineData("TORC.HOTKEYS BY colour", "syntax error")]
     [InlineData("TORC.HOTKEYS COUNT", "syntax error")]
-    public void Wrong_arguments_are_refused(string command, string error) => new LoopCluster(1)[0].CallTogether(command).ShouldStartWith("-ERR " + error);
+    public void Wrong_arguments_are_refused(string command, string error) => new LoopCluster(1)[0].CallPipelined(command).ShouldStartWith("-ERR " + error);
 
     private static string NameOf(HotKey key) => Encoding.UTF8.GetString(key.Name);
 
     private static IEnumerable<string> Names(RespValue report) =>
-        report.Items[0]["by-net-bytes"]!.Items.Where(static (_, place) => place % 2 == 0)
+        report.Items[0]["by-net-bytes"]!.Items.Where(static (_, index) => index % 2 == 0)
         .Select(static name => name.Text);
 }

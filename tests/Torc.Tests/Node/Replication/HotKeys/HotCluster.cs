@@ -26,11 +26,11 @@ internal static class HotCluster
     public static LoopNode FirstReplica(this LoopCluster cluster) => cluster[cluster[0].ReplicasOf(Key)[0]];
 
     /// <summary>Runs commands until they have made their key hot.</summary>
-    public static void Heat(this LoopCluster cluster, LoopNode node, params string[] commands)
+    public static void MakeHot(this LoopCluster cluster, LoopNode node, params string[] commands)
     {
-        node.CallTogether(commands);
+        node.CallPipelined(commands);
         cluster.Elapse(20);
-        node.CallTogether(commands);
+        node.CallPipelined(commands);
         node.Node.HotKeys.Coalescing.Keys.ShouldBe(1);
     }
 

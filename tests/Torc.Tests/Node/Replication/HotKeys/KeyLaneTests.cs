@@ -15,12 +15,12 @@ public sealed class KeyLaneTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Increments_are_one_change_and_each_has_its_own_reply(bool isReplica)
+    public void Increments_are_coalesced_into_one_write_but_get_their_own_replies(bool isReplica)
     {
-        LoopNode node = Heated(isReplica, "INCR k");
+        LoopNode node = NodeWithHotKey(isReplica, "INCR k");
         long sent = _cluster.BytesSent;
 
-        node.CallTogether([.. "INCR k".Times(200), "DECRBY k 500", "GET k", "INCRBY k 7", "DECR k"])
+        node.CallPipelined([.. "INCR k".Times(200), "DECRBY k 500", "GET k", "INCRBY k 7", "DECR k"])
             .ShouldBe(string.Join(' ', [.. Enumerable.Range(3, 200).Select(static number => $":{number}"), ":-298 $4 -298 :-291 :-292"]));
 
         (_cluster.BytesSent - sent).ShouldBeLessThan(1_000);
@@ -30,9 +30,9 @@ public sealed class KeyLaneTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Of_many_writes_the_last_one_travels_and_reads_between_see_theirs(bool isReplica)
+    public void Only_the_last_of_many_writes_is_sent_but_reads_see_the_intermediate_values(bool isReplica)
     {
-        LoopNode node = Heated(isReplica, "SET k 0");
+        LoopNode node = NodeWithHotKey(isReplica, "SET k 0");
         long sent = _cluster.BytesSent;
         int[] values = [.. Enumerable.Range(10, 50)];
 
@@ -41,11 +41,11 @@ public sealed class KeyLaneTests
         _cluster.CountHops().ShouldBeLessThan(6);
         node.TakeOutput().ShouldBe(string.Concat(values.Select(static value => $"+OK $2 {value} ")) + "+OK");
         (_cluster.BytesSent - sent).ShouldBeLessThan(1_000);
-        _cluster.FirstReplica().CallTogether("GET k", "TTL k").ShouldBe("$4 last :-1");
+        _cluster.FirstReplica().CallPipelined("GET k", "TTL k").ShouldBe("$4 last :-1");
     }
 
     [Fact]
-    public void A_pipeline_that_waits_for_itself_makes_its_key_hot_at_any_rate()
+    public void A_pipeline_whose_commands_queue_on_one_key_makes_it_hot_at_any_rate()
     {
         LoopCluster cluster = HotCluster.Make(new());
         LoopNode node = cluster.NodeOf(isReplica: false);
@@ -60,7 +60,7 @@ public sealed class KeyLaneTests
     [Theory]
     [InlineData(true, 1)]
     [InlineData(false, 0)]
-    public void Short_pipelines_that_often_wait_for_themselves_make_their_key_hot(bool isOften, int hotKeys)
+    public void Short_pipelines_that_often_queue_on_one_key_make_it_hot(bool isOften, int hotKeys)
     {
         var options = new HotKeyOptions();
         LoopCluster cluster = HotCluster.Make(options);
@@ -69,8 +69,8 @@ public sealed class KeyLaneTests
         for (int round = 0; round < options.DelayedRequestsMin; round++)
         {
             node.Node.HotKeys.Coalescing.Keys.ShouldBe(0);
-            node.CallTogether("SET k v", "GET k").ShouldBe("+OK $1 v");
-            node.CallTogether($"SET cold{round} v", $"GET cold{round}").ShouldBe("+OK $1 v");
+            node.CallPipelined("SET k v", "GET k").ShouldBe("+OK $1 v");
+            node.CallPipelined($"SET cold{round} v", $"GET cold{round}").ShouldBe("+OK $1 v");
             if (!isOften && round % 4 == 0)
                 cluster.Elapse(options.WindowMs / 2);
         }
@@ -81,21 +81,21 @@ public sealed class KeyLaneTests
     [Fact]
     public void Only_the_increment_that_would_overflow_fails()
     {
-        LoopNode node = Heated(isReplica: false, "INCR k");
+        LoopNode node = NodeWithHotKey(isReplica: false, "INCR k");
         node.Call("SET", "k", $"{long.MaxValue - 1}");
 
-        node.CallTogether("INCR k", "INCR k", "GET k", "DECRBY k 5")
+        node.CallPipelined("INCR k", "INCR k", "GET k", "DECRBY k 5")
             .ShouldBe($":{long.MaxValue} -ERR increment or decrement would overflow $19 {long.MaxValue} :{long.MaxValue - 5}");
     }
 
     [Fact]
-    public void A_sum_whose_coordinator_dies_counts_once()
+    public void Coalesced_increments_apply_once_if_their_coordinator_dies()
     {
         for (int hops = 0; hops < 5; hops++)
         {
             LoopCluster cluster = HotCluster.Make();
             LoopNode node = cluster.NodeOf(isReplica: false);
-            cluster.Heat(node, "INCR k");
+            cluster.MakeHot(node, "INCR k");
             node.SendAll("INCR k".Times(3));
             for (int hop = 0; hop < hops; hop++)
                 cluster.RunOnce();
@@ -108,9 +108,9 @@ public sealed class KeyLaneTests
     }
 
     [Fact]
-    public void Writes_share_an_unknown_outcome_and_no_read_shows_a_write_behind_it()
+    public void Coalesced_writes_and_the_reads_between_them_share_an_unknown_outcome()
     {
-        LoopNode node = Heated(isReplica: false, "SET k 0");
+        LoopNode node = NodeWithHotKey(isReplica: false, "SET k 0");
         node.SendAll("SET k 1", "GET k", "SET k 2");
         _cluster.Kill(_cluster.FirstReplica().Index);
         _cluster.Elapse(100);
@@ -119,14 +119,14 @@ public sealed class KeyLaneTests
     }
 
     [Fact]
-    public void Subscribers_hear_of_each_change()
+    public void Subscribers_are_notified_of_each_coalesced_write()
     {
-        LoopNode node = Heated(isReplica: false, "INCR k"), subscriber = _cluster.FirstReplica();
+        LoopNode node = NodeWithHotKey(isReplica: false, "INCR k"), subscriber = _cluster.FirstReplica();
         subscriber.Node.Configure(subscriber.Node.Options with { KeyEvents = KeyEventKinds.ToKeys | KeyEventKinds.String }, subscriber.Node.Limits);
         subscriber.Call("SUBSCRIBE", "__keyspace@0__:k");
         _cluster.Elapse(100);
 
-        node.CallTogether("INCR k", "INCR k", "SET k 1", "SET k 2");
+        node.CallPipelined("INCR k", "INCR k", "SET k 1", "SET k 2");
 
         subscriber.TakeReplies().Select(static message => message.Items[2].Text).ShouldBe(["incrby", "incrby", "set", "set"]);
     }
@@ -143,7 +143,7 @@ public sealed class KeyLaneTests
     {
         var random = new SeededRandom(seed);
         LoopCluster cluster = HotCluster.Make(HotCluster.Eager with { CoolingMs = 30, KeysMax = 1 });
-        LoopNode twin = new LoopCluster(1)[0];
+        LoopNode reference = new LoopCluster(1)[0];
         for (int round = 0; round < 80; round++)
         {
             LoopNode node = cluster[random.Below(5)];
@@ -152,23 +152,23 @@ public sealed class KeyLaneTests
             cluster.Cut(from, to);
             for (int piece = 0; piece < 6; piece++)
             {
-                string[] some = [.. Enumerable.Range(0, random.Below(12)).Select(_ => Draw(random))];
-                commands.AddRange(some);
-                node.SendAll(some);
+                string[] batch = [.. Enumerable.Range(0, random.Below(12)).Select(_ => RandomCommand(random))];
+                commands.AddRange(batch);
+                node.SendAll(batch);
                 for (int hops = random.Below(4); hops > 0; hops--)
                     cluster.RunOnce();
                 cluster.Elapse(20 * random.Below(2));
             }
             cluster.Heal(from, to);
-            for (int ticks = 0; ticks < 100 && !node.IsAtRest; ticks++)
+            for (int ticks = 0; ticks < 100 && !node.IsIdle; ticks++)
                 cluster.Elapse(20);
-            node.TakeOutput().ShouldBe(twin.CallTogether([.. commands]), $"round {round}: {string.Join(" | ", commands)}");
+            node.TakeOutput().ShouldBe(reference.CallPipelined([.. commands]), $"round {round}: {string.Join(" | ", commands)}");
         }
         Enumerable.Range(0, 5).Select(node => cluster[node].Node.HotKeys.Coalescing)
-            .ShouldAllBe(static spared => spared.Reads > 0 && spared.Writes + spared.Increments > 0);
+            .ShouldAllBe(static coalesced => coalesced.Reads > 0 && coalesced.Writes + coalesced.Increments > 0);
     }
 
-    private static string Draw(SeededRandom random)
+    private static string RandomCommand(SeededRandom random)
     {
         string key = random.Chance(0.8) ? "k" : "other";
         int value = random.Below(100);
@@ -188,10 +188,10 @@ public sealed class KeyLaneTests
         };
     }
 
-    private LoopNode Heated(bool isReplica, string command)
+    private LoopNode NodeWithHotKey(bool isReplica, string command)
     {
         LoopNode node = _cluster.NodeOf(isReplica);
-        _cluster.Heat(node, command);
+        _cluster.MakeHot(node, command);
         return node;
     }
 }

@@ -16,7 +16,7 @@ public sealed class RefusedWriteTests
     [InlineData(StorageMode.Log)]
     public void Every_write_of_a_refused_group_is_refused(StorageMode mode)
     {
-        LoopCluster cluster = Heated(mode);
+        LoopCluster cluster = FullClusterWithHotKey(mode);
 
         for (int node = 0; node < 3; node++)
         {
@@ -28,7 +28,7 @@ public sealed class RefusedWriteTests
     [Fact]
     public void Every_increment_of_a_refused_group_is_refused()
     {
-        LoopCluster cluster = Heated(StorageMode.Log);
+        LoopCluster cluster = FullClusterWithHotKey(StorageMode.Log);
 
         Codes(cluster.Pipeline(0, "INCR k|INCRBY k 5|DECR k|GET k")).ShouldBe([.. "-DISKFULL".Times(3), "$1"]);
     }
@@ -36,7 +36,7 @@ public sealed class RefusedWriteTests
     [Fact]
     public void A_write_that_does_not_fit_is_refused_although_a_shorter_one_replaces_it()
     {
-        LoopCluster cluster = Heated(StorageMode.Memory);
+        LoopCluster cluster = FullClusterWithHotKey(StorageMode.Memory);
 
         Codes(cluster.Pipeline(0, $"SET k {Large}|GET k|SET k 1|GET k")).ShouldBe(["-OOM", "$1", "+OK", "$1"]);
     }
@@ -52,7 +52,7 @@ public sealed class RefusedWriteTests
         cluster.Ask(coordinator, "SET", "filler", new string('f', 400_000)).ShouldBe("+OK");
         cluster.Ask(coordinator, "RPUSH", "list", Large, "b", "c", "d").ShouldBe(":4");
         for (int node = 0; node < 3; node++)
-            cluster[node].Limit(cluster.StoreOf(node).Cache.UsedBytes * 8 / 7 + 1_000);
+            cluster[node].SetMemoryLimit(cluster.StoreOf(node).Cache.UsedBytes * 8 / 7 + 1_000);
         cluster.Elapse(20);
 
         string replies = cluster.Pipeline(coordinator, $"RPOP list|RPOP list|RPUSH list {new string('x', 4_000)}");
@@ -60,11 +60,11 @@ public sealed class RefusedWriteTests
         Codes(replies).ShouldBe(["$1", "$1", "-OOM"]);
     }
 
-    private static LoopCluster Heated(StorageMode mode)
+    private static LoopCluster FullClusterWithHotKey(StorageMode mode)
     {
         LoopCluster cluster = FullCluster.Open(3, mode, shards: 1, new NodeOptions { HotKeys = HotCluster.Eager });
         for (int node = 0; node < 3; node++)
-            cluster.Heat(cluster[node], "SET k 0");
+            cluster.MakeHot(cluster[node], "SET k 0");
         cluster.Fill();
         if (mode == StorageMode.Log)
         {

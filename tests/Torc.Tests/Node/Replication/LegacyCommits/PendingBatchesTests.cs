@@ -14,7 +14,7 @@ namespace Torc.Tests.Node.Replication.LegacyCommits;
 /// </summary>
 public sealed class PendingBatchesTests
 {
-    private readonly LoopCluster _cluster = new(nodes: 2, copies: 2);
+    private readonly LoopCluster _cluster = new(nodes: 2, replicas: 2);
 
     /// <summary>
     /// The two replicas have different pending batches that share a key. The older batch had ended, but its replica
@@ -22,31 +22,31 @@ public sealed class PendingBatchesTests
     /// would stay locked forever.
     /// </summary>
     [Fact]
-    public void A_copy_with_an_older_set_does_not_hold_up_a_newer_one()
+    public void An_older_pending_batch_on_one_replica_does_not_block_a_newer_one()
     {
         _cluster[0].Call("MSET", "{t}a", "0", "{t}b", "0", "{t}c", "0").ShouldBe("+OK");
 
-        Take(node: 1, number: 1, "{t}a", "{t}b").ShouldBe(ApplyOutcome.Applied);
-        Take(node: 0, number: 2, "{t}b", "{t}c").ShouldBe(ApplyOutcome.Applied);
+        AddPendingBatch(node: 1, number: 1, "{t}a", "{t}b").ShouldBe(ApplyOutcome.Applied);
+        AddPendingBatch(node: 0, number: 2, "{t}b", "{t}c").ShouldBe(ApplyOutcome.Applied);
         _cluster.Elapse(20_000);
 
         foreach (int node in new[] { 0, 1 })
-            _cluster[node].CallPatiently("MGET", "{t}a", "{t}b", "{t}c").ShouldBeOneOf("*3 $1 0 $1 2 $1 2", "*3 $1 0 $1 0 $1 0");
-        _cluster[0].CallPatiently("INCR", "{t}b").ShouldBeOneOf(":1", ":3");
+            _cluster[node].CallAndWait("MGET", "{t}a", "{t}b", "{t}c").ShouldBeOneOf("*3 $1 0 $1 2 $1 2", "*3 $1 0 $1 0 $1 0");
+        _cluster[0].CallAndWait("INCR", "{t}b").ShouldBeOneOf(":1", ":3");
     }
 
-    private ApplyOutcome Take(int node, int number, params string[] keys)
+    private ApplyOutcome AddPendingBatch(int node, int number, params string[] keys)
     {
         ushort partition = (ushort)_cluster[0].PartitionOf(keys[0]);
         Shard shard = _cluster[node].Node.Shards[_cluster[node].Node.ShardOf(partition)];
-        BatchEntry[] parts = [.. keys.Select(key => Part(key, shard.Clock.Stamp(_cluster.Now, Version.None), number))];
+        BatchEntry[] entries = [.. keys.Select(key => Entry(key, shard.Clock.Stamp(_cluster.Now, Version.None), number))];
         _cluster.Elapse(10);
-        return shard.Batches.Take(
-            new WriteBatch(new RequestId(9, (ulong)_cluster.WallMs << 16), partition, parts),
-            (ushort)node, isHere: false, finished: null).Outcome;
+        return shard.LegacyBatches.Accept(
+            new LegacyBatch(new RequestId(9, (ulong)_cluster.WallMs << 16), partition, entries),
+            (ushort)node, isLocal: false, finished: null).Outcome;
     }
 
-    private static BatchEntry Part(string key, Version stamp, int value)
+    private static BatchEntry Entry(string key, Version stamp, int value)
     {
         using var row = new ByteWriter();
         RowWriter.String(row, stamp, Encoding.ASCII.GetBytes($"{value}"), 0);

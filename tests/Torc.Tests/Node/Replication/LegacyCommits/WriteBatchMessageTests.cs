@@ -10,51 +10,51 @@ namespace Torc.Tests.Node.Replication.LegacyCommits;
 public sealed class WriteBatchMessageTests
 {
     private const ushort Partition = 3;
-    private static readonly RequestId Name = new(2, 77 << 16);
+    private static readonly RequestId Id = new(2, 77 << 16);
 
     [Fact]
-    public void A_set_arrives_as_it_was_sent()
+    public void A_batch_round_trips()
     {
-        WriteBatchMessage.TryRead(Message(BatchStep.Store), out WriteBatchMessage read).ShouldBeTrue();
+        LegacyBatchMessage.TryRead(Message(BatchStep.Store), out LegacyBatchMessage read).ShouldBeTrue();
 
-        (read.Operation, read.Step, read.Name).ShouldBe((9UL, BatchStep.Store, Name));
+        (read.Operation, read.Step, read.BatchId).ShouldBe((9UL, BatchStep.Store, Id));
         read.Batch!.Entries
-            .Select(static part => (part.Keyspace, Text(part.Key), part.Stamp, Text(part.View().Value)))
+            .Select(static entry => (entry.Keyspace, Text(entry.Key), entry.Stamp, Text(entry.View().Value)))
             .ShouldBe([(0, "a", At(80), "one"), (1, "b", At(81), "")]);
-        WriteBatchMessage.TryRead(Message(BatchStep.End), out read).ShouldBeTrue();
-        (read.Name, read.Batch).ShouldBe((Name, null));
+        LegacyBatchMessage.TryRead(Message(BatchStep.End), out read).ShouldBeTrue();
+        (read.BatchId, read.Batch).ShouldBe((Id, null));
     }
 
     [Theory]
     [InlineData((byte)BatchStep.Store)]
     [InlineData((byte)BatchStep.Apply)]
-    public void What_is_cut_or_too_long_is_no_set(byte step)
+    public void A_truncated_or_overlong_message_is_rejected(byte step)
     {
         byte[] body = Message((BatchStep)step).Body.ToArray();
         for (int length = 0; length < body.Length; length++)
-            WriteBatchMessage.TryRead(new PeerMessage(PeerMessageKind.ChangeSet, Partition, 1, body.AsSpan(0, length)), out _).ShouldBeFalse();
-        WriteBatchMessage.TryRead(new PeerMessage(PeerMessageKind.ChangeSet, Partition, 1, [.. body, 0]), out _).ShouldBeFalse();
+            LegacyBatchMessage.TryRead(new PeerMessage(PeerMessageKind.ChangeSet, Partition, 1, body.AsSpan(0, length)), out _).ShouldBeFalse();
+        LegacyBatchMessage.TryRead(new PeerMessage(PeerMessageKind.ChangeSet, Partition, 1, [.. body, 0]), out _).ShouldBeFalse();
     }
 
     /// <summary>A corrupt message must be either rejected or decoded into entries that are safe to use.</summary>
     [Fact]
-    public void Turned_bits_do_no_harm()
+    public void Flipped_bits_never_produce_an_invalid_batch()
     {
         byte[] body = Message(BatchStep.ApplyFull).Body.ToArray();
         var random = new SeededRandom(5);
-        int taken = 0;
+        int accepted = 0;
         for (int round = 0; round < 20_000; round++)
         {
-            byte[] turned = [.. body];
+            byte[] corrupted = [.. body];
             for (int bit = random.Below(4); bit >= 0; bit--)
-                turned[random.Below(turned.Length)] ^= (byte)(1 << random.Below(8));
-            if (!WriteBatchMessage.TryRead(new PeerMessage(PeerMessageKind.ChangeSet, Partition, 1, turned), out WriteBatchMessage read))
+                corrupted[random.Below(corrupted.Length)] ^= (byte)(1 << random.Below(8));
+            if (!LegacyBatchMessage.TryRead(new PeerMessage(PeerMessageKind.ChangeSet, Partition, 1, corrupted), out LegacyBatchMessage read))
                 continue;
-            taken++;
-            foreach (BatchEntry part in read.Batch?.Entries ?? [])
-                part.View().MaxVersion.ShouldBe(part.Stamp);
+            accepted++;
+            foreach (BatchEntry entry in read.Batch?.Entries ?? [])
+                entry.View().MaxVersion.ShouldBe(entry.Stamp);
         }
-        taken.ShouldBeGreaterThan(0);
+        accepted.ShouldBeGreaterThan(0);
     }
 
     private static PeerMessage Message(BatchStep step)
@@ -63,13 +63,13 @@ public sealed class WriteBatchMessageTests
         RowWriter.String(first, At(80), "one"u8, 0);
         using var second = new ByteWriter();
         RowWriter.Tombstone(second, At(81));
-        var set = new WriteBatch(Name, Partition,
+        var batch = new LegacyBatch(Id, Partition,
         [
             new BatchEntry(0, [(byte)'a'], At(80), first.Written.ToArray()),
             new BatchEntry(1, [(byte)'b'], At(81), second.Written.ToArray())
         ]);
         var to = new PeerBuffer();
-        WriteBatchMessage.Write(to, 9, step, set);
+        LegacyBatchMessage.Write(to, 9, step, batch);
         var reader = new PeerMessageReader(to.Seal()[PeerFrame.HeaderBytes..]);
         reader.TryRead(out PeerMessage message).ShouldBeTrue();
         return message;

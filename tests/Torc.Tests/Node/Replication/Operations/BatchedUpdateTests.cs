@@ -25,7 +25,7 @@ public sealed class BatchedUpdateTests
     [InlineData("INCR k")]
     [InlineData("RPUSH k x")]
     [InlineData("APPEND k x")]
-    public void Take_few_round_trips(string command)
+    public void Queued_updates_take_few_round_trips(string command)
     {
         SendEverywhere(Enumerable.Repeat(command, PerNode));
         CountRounds().ShouldBeLessThan(PerNode / 3);
@@ -36,7 +36,7 @@ public sealed class BatchedUpdateTests
     [Theory]
     [InlineData("ZADD", "ZINCRBY big 1 m7", "ZSCORE big m7")]
     [InlineData("HSET", "HINCRBY big m7 1", "HGET big m7")]
-    public void Take_few_round_trips_in_a_large_collection_too(string add, string command, string read)
+    public void Queued_updates_of_a_large_collection_take_few_round_trips(string add, string command, string read)
     {
         const int Members = 1_000;
         string[] members = [.. Enumerable.Range(0, Members).SelectMany(i => add == "ZADD" ? (string[])["0", $"m{i}"] : [$"m{i}", "0"])];
@@ -52,10 +52,10 @@ public sealed class BatchedUpdateTests
     }
 
     [Fact]
-    public void See_what_is_in_front_of_them()
+    public void Each_update_sees_the_effects_of_earlier_updates_in_its_batch()
     {
         string[] commands = ["SETNX k 0", "INCR k", "GETSET k 40", "INCR k", "SETNX k 9", "APPEND k 1", "GETDEL k", "INCR k"];
-        _cluster[0].CallTogether(commands).ShouldBe(":1 :1 $1 1 :41 :0 :3 $3 411 :1");
+        _cluster[0].CallPipelined(commands).ShouldBe(":1 :1 $1 1 :41 :0 :3 $3 411 :1");
 
         SendEverywhere(["SADD s a b", "SADD s b c", "SREM s a"]);
         _cluster.Run();
@@ -68,51 +68,51 @@ public sealed class BatchedUpdateTests
     /// SET changes nothing. The APPEND that was batched with it must still be applied.
     /// </summary>
     [Fact]
-    public void Are_not_forgotten_when_the_first_one_has_nothing_to_do_after_all()
+    public void Batched_updates_still_run_if_the_first_becomes_a_no_op()
     {
         var storage = new StorageOptions { SegmentBytes = 1 << 14 };
         var cluster = new LoopCluster(
             3, partitions: 1, shards: 1, options: LoopCluster.TwoRounds, storage: storage, order: PipelineOrder.Key);
-        int here = cluster[0].ReplicasOf("k")[0];
-        cluster[here].Call("SET", "k", "5", "PX", "50").ShouldBe("+OK");
+        int coordinator = cluster[0].ReplicasOf("k")[0];
+        cluster[coordinator].Call("SET", "k", "5", "PX", "50").ShouldBe("+OK");
         cluster.Run();
-        foreach (int other in Enumerable.Range(0, 3).Except([here]))
-            cluster.Cut(other, here);
-        cluster[here].Send("SET", "k", new string('x', 1_000), "XX").ShouldBeEmpty();
-        cluster[here].Send("APPEND", "k", "y").ShouldBeEmpty();
+        foreach (int other in Enumerable.Range(0, 3).Except([coordinator]))
+            cluster.Cut(other, coordinator);
+        cluster[coordinator].Send("SET", "k", new string('x', 1_000), "XX").ShouldBeEmpty();
+        cluster[coordinator].Send("APPEND", "k", "y").ShouldBeEmpty();
         cluster.Run();
         for (int key = 0; key < 100; key++)
-            cluster[here].Send("SET", $"other{key}", new string('x', 1_000));
-        foreach (int other in Enumerable.Range(0, 3).Except([here]))
-            cluster.Heal(other, here);
+            cluster[coordinator].Send("SET", $"other{key}", new string('x', 1_000));
+        foreach (int other in Enumerable.Range(0, 3).Except([coordinator]))
+            cluster.Heal(other, coordinator);
         cluster.Run();
         cluster.WallMs += 100;
         cluster.Elapse(1_000);
 
-        cluster[here].TakeOutput().ShouldStartWith("$-1 :1 +OK");
-        cluster[here].CallPatiently("GET", "k").ShouldBe("$1 y");
+        cluster[coordinator].TakeOutput().ShouldStartWith("$-1 :1 +OK");
+        cluster[coordinator].CallAndWait("GET", "k").ShouldBe("$1 y");
     }
 
     /// <summary>All three commands share one write. No acknowledgment arrives, so each command is retried.</summary>
     [Theory]
     [InlineData(0)]
     [InlineData(100)]
-    public void What_found_nothing_to_do_does_not_find_what_its_client_sent_behind_it(int fillers)
+    public void A_retried_no_op_does_not_see_the_later_commands_of_its_pipeline(int fillers)
     {
-        (int here, int second, int third) = MakeSet(fillers);
-        _cluster[here].Receive(Commands(["EXPIRE k 100 NX", "SREM k m", "SADD k m n"]));
-        _cluster.Carry(here, second).ShouldBeTrue();
-        _cluster.Carry(second, here).ShouldBeTrue();
-        _cluster.Cut(second, here);
-        _cluster.Cut(third, here);
+        (int coordinator, int second, int third) = MakeSet(fillers);
+        _cluster[coordinator].Receive(Commands(["EXPIRE k 100 NX", "SREM k m", "SADD k m n"]));
+        _cluster.Deliver(coordinator, second).ShouldBeTrue();
+        _cluster.Deliver(second, coordinator).ShouldBeTrue();
+        _cluster.Cut(second, coordinator);
+        _cluster.Cut(third, coordinator);
         _cluster.Run();
-        _cluster.Kill(here);
-        _cluster.Heal(second, here);
-        _cluster.Heal(third, here);
-        _cluster.RestartLinks(here);
+        _cluster.Kill(coordinator);
+        _cluster.Heal(second, coordinator);
+        _cluster.Heal(third, coordinator);
+        _cluster.RestartLinks(coordinator);
         _cluster.Elapse(1_000);
 
-        _cluster[here].TakeOutput().ShouldBe(":1 :0 :2");
+        _cluster[coordinator].TakeOutput().ShouldBe(":1 :0 :2");
     }
 
     /// <summary>
@@ -122,18 +122,18 @@ public sealed class BatchedUpdateTests
     [Theory]
     [InlineData(0)]
     [InlineData(100)]
-    public void Nor_does_it_when_another_coordinator_runs_it_again(int fillers)
+    public void A_no_op_retried_at_another_coordinator_does_not_see_later_commands(int fillers)
     {
-        (int here, int second, _) = MakeSet(fillers);
-        _cluster.Cut(here, second);
+        (int coordinator, int second, _) = MakeSet(fillers);
+        _cluster.Cut(coordinator, second);
         _cluster[second].Send("SREM", "k", "m").ShouldBeEmpty();
         _cluster.Elapse(100);
-        _cluster[here].Send("SADD", "k", "a").ShouldBeEmpty();
+        _cluster[coordinator].Send("SADD", "k", "a").ShouldBeEmpty();
         _cluster[second].Send("SADD", "k", "m", "n").ShouldBeEmpty();
-        _cluster.Carry(second, here).ShouldBeTrue();
+        _cluster.Deliver(second, coordinator).ShouldBeTrue();
         _cluster.Elapse(100);
-        _cluster[here].TakeOutput().ShouldBe(":1");
-        _cluster.Kill(here);
+        _cluster[coordinator].TakeOutput().ShouldBe(":1");
+        _cluster.Kill(coordinator);
         _cluster.Elapse(1_000);
 
         _cluster[second].TakeOutput().ShouldBe(":0 :2");
@@ -143,19 +143,19 @@ public sealed class BatchedUpdateTests
     [Theory]
     [InlineData(0)]
     [InlineData(100)]
-    public void A_retry_does_not_follow_its_clients_next_command_after_a_write_back(int fillers)
+    public void A_retry_is_not_reordered_after_the_next_command_following_a_write_back(int fillers)
     {
-        (int here, int second, int third) = MakeSet(fillers);
-        _cluster.Cut(here, third);
-        _cluster[here].Call("SADD", "k", "a").ShouldBe(":1");
-        _cluster.Lose(here, third);
-        _cluster.Heal(here, third);
-        _cluster.Cut(here, second);
+        (int coordinator, int second, int third) = MakeSet(fillers);
+        _cluster.Cut(coordinator, third);
+        _cluster[coordinator].Call("SADD", "k", "a").ShouldBe(":1");
+        _cluster.Lose(coordinator, third);
+        _cluster.Heal(coordinator, third);
+        _cluster.Cut(coordinator, second);
         _cluster[second].Send("SREM", "k", "m").ShouldBeEmpty();
         _cluster.Elapse(100);
         _cluster[second].Send("SADD", "k", "m", "n").ShouldBeEmpty();
         _cluster.Elapse(60);
-        _cluster.Kill(here);
+        _cluster.Kill(coordinator);
         _cluster.Elapse(1_000);
 
         _cluster[second].TakeOutput().ShouldBe(":0 :2");
@@ -169,27 +169,27 @@ public sealed class BatchedUpdateTests
     [Theory]
     [InlineData(0)]
     [InlineData(100)]
-    public void One_of_the_coordinators_own_client_is_made_once(int fillers)
+    public void A_batched_update_from_a_client_of_the_coordinator_is_applied_once(int fillers)
     {
         ushort[] replicas = _cluster[0].ReplicasOf("k");
-        (int away, int here, int other) = (replicas[0], replicas[1], replicas[2]);
+        (int away, int coordinator, int other) = (replicas[0], replicas[1], replicas[2]);
         _cluster[away].Call(["RPUSH", "k", "first", .. Enumerable.Range(0, fillers).Select(static i => $"filler number {i}")]);
         _cluster.Kill(away);
         _cluster.Elapse(100);
         _cluster[other].Send("RPUSH", "k", "a").ShouldBeEmpty();
-        _cluster.Carry(other, here).ShouldBeTrue();
-        _cluster[here].Send("RPUSH", "k", "b").ShouldBeEmpty();
-        _cluster.Carry(here, other).ShouldBeTrue();
-        _cluster.Carry(other, here).ShouldBeTrue();
-        _cluster.Cut(other, here);
+        _cluster.Deliver(other, coordinator).ShouldBeTrue();
+        _cluster[coordinator].Send("RPUSH", "k", "b").ShouldBeEmpty();
+        _cluster.Deliver(coordinator, other).ShouldBeTrue();
+        _cluster.Deliver(other, coordinator).ShouldBeTrue();
+        _cluster.Cut(other, coordinator);
         _cluster.RestartLinks(away);
         _cluster.Elapse(100);
-        _cluster[here].Reconnect();
-        _cluster[here].CallPatiently("RPUSH", "k", "c").ShouldBe($":{fillers + 4}");
+        _cluster[coordinator].Reconnect();
+        _cluster[coordinator].CallAndWait("RPUSH", "k", "c").ShouldBe($":{fillers + 4}");
         _cluster.Kill(other);
         _cluster.Elapse(1_000);
 
-        _cluster[here].CallPatiently("LRANGE", "k", "-3", "-1").ShouldBe("*3 $1 a $1 b $1 c");
+        _cluster[coordinator].CallAndWait("LRANGE", "k", "-3", "-1").ShouldBe("*3 $1 a $1 b $1 c");
     }
 
     /// <summary>Creates a set at key k, and returns the key's replicas.</summary>

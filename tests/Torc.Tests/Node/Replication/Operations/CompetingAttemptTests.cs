@@ -24,7 +24,7 @@ public sealed class CompetingAttemptTests
         StoreOnlyAt(0, "52", "TORC.REQUEST", "a", "INCR", _key);
         _cluster[2].Call("SET", _key, "60").ShouldBe("+OK");
         _cluster.EndLink(0, 1);
-        _cluster[1].CallPatiently("TORC.REQUEST", "a", "INCR", _key).ShouldBe(":61");
+        _cluster[1].CallAndWait("TORC.REQUEST", "a", "INCR", _key).ShouldBe(":61");
 
         Relink(0, 1);
         _cluster.Heal(0, 2);
@@ -36,7 +36,7 @@ public sealed class CompetingAttemptTests
 
     /// <summary>Node 0 remembers the first attempt, and only node 1 has the second.</summary>
     [Fact]
-    public void Two_attempts_with_the_same_reply_are_no_quorum()
+    public void Two_attempts_with_the_same_reply_do_not_add_up_to_a_quorum()
     {
         Start("old");
         StoreOnlyAt(0, "old!", "TORC.REQUEST", "a", "APPEND", _key, "!");
@@ -65,10 +65,10 @@ public sealed class CompetingAttemptTests
         Start("51");
         StoreOnlyAt(0, "52", "INCR", _key);
         _cluster.Heal(0, 2);
-        _cluster.Carry(0, 2);
+        _cluster.Deliver(0, 2);
         _cluster.Lose(2, 0);
         _cluster.Cut(2, 1);
-        _cluster[2].CallPatiently("GET", _key).ShouldBe("$2 52");
+        _cluster[2].CallAndWait("GET", _key).ShouldBe("$2 52");
         _cluster.Lose(2, 1);
         _cluster.Heal(2, 1);
         _cluster.Cut(1, 0);
@@ -94,19 +94,19 @@ public sealed class CompetingAttemptTests
     {
         Start("51", keepsHints: false);
         _cluster.Cut(0, 1);
-        _cluster[0].CallPatiently("TORC.REQUEST", "a", "INCR", _key).ShouldBe(":52");
+        _cluster[0].CallAndWait("TORC.REQUEST", "a", "INCR", _key).ShouldBe(":52");
         _cluster.Lose(0, 1);
         _cluster.Heal(0, 1);
         _cluster.Kill(2);
         ValueAt(1).ShouldBe("51");
-        _cluster[0].CallPatiently("SET", _key, "60").ShouldBe("+OK");
+        _cluster[0].CallAndWait("SET", _key, "60").ShouldBe("+OK");
         _cluster.Elapse((int)_cluster.Options.UpdateLifetimeMs + 1_000);
-        _cluster[0].CallPatiently("INCR", _key).ShouldBe(":61");
+        _cluster[0].CallAndWait("INCR", _key).ShouldBe(":61");
         _cluster.RestartLinks(2);
         _cluster.Elapse(1_000);
-        _cluster[0].CallPatiently("INCR", _key).ShouldBe(":62");
+        _cluster[0].CallAndWait("INCR", _key).ShouldBe(":62");
 
-        _cluster[retriedAt].CallPatiently("TORC.REQUEST", "a", "INCR", _key).ShouldBe(":52");
+        _cluster[retriedAt].CallAndWait("TORC.REQUEST", "a", "INCR", _key).ShouldBe(":52");
 
         _cluster[1].Call("GET", _key).ShouldBe("$2 62");
     }
@@ -116,9 +116,9 @@ public sealed class CompetingAttemptTests
     {
         using var changes = new ByteWriter();
         var attempt = new Torc.Core.Clocks.Version(0x0102_0304_0506_0708, 9);
-        RowChanges.Write(changes, new RowChange(new RequestId(1, 2), writtenMs: 0, ":1\r\n"u8), attempt);
+        RowRequestIds.Write(changes, new RowRequestEntry(new RequestId(1, 2), writtenMs: 0, ":1\r\n"u8), attempt);
 
-        RowChanges.TryFind(changes.Written, new RequestId(1, 2), out ReadOnlySpan<byte> recorded).ShouldBeTrue();
+        RowRequestIds.TryFind(changes.Written, new RequestId(1, 2), out ReadOnlySpan<byte> recorded).ShouldBeTrue();
 
         Convert.ToHexString(recorded).ShouldBe("00" + "0807060504030201" + "142EDFF1" + "3A310D0A");
     }
@@ -126,9 +126,9 @@ public sealed class CompetingAttemptTests
     [Fact]
     public void A_retry_gets_the_first_reply_if_its_coordinator_leaves_during_the_outcome_check()
     {
-        foreach (int[] cast in Stage.Casts(4))
+        foreach (int[] roles in StagedCluster.RoleAssignments(4))
         {
-            var stage = new Stage(cast);
+            var stage = new StagedCluster(roles);
             stage.Delay(static (_, _, kind) => kind == PeerMessageKind.TreeRoots);
             stage.BeginLeave(0);
             stage.Call(1, "TORC.REQUEST x INCR a").ShouldBe(":1");
@@ -167,8 +167,8 @@ public sealed class CompetingAttemptTests
         for (int rounds = 0; ValueAt(node) != value; rounds++)
         {
             rounds.ShouldBeLessThan(10);
-            Array.ForEach(peers, peer => _cluster.Carry(node, peer));
-            Array.ForEach(peers, peer => _cluster.Carry(peer, node));
+            Array.ForEach(peers, peer => _cluster.Deliver(node, peer));
+            Array.ForEach(peers, peer => _cluster.Deliver(peer, node));
         }
         Array.ForEach(peers, peer => _cluster.Cut(node, peer));
     }

@@ -18,14 +18,14 @@ public class ContendedWriteTests
     public void Every_write_is_acknowledged_and_those_of_one_connection_keep_their_order(int nodes)
     {
         // A superseded write continues as a read-modify-write, so no write needs more than one new timestamp.
-        var cluster = new LoopCluster(nodes, partitions: 1, shards: 1, copies: nodes, options: new NodeOptions { RestampsMax = 1 });
+        var cluster = new LoopCluster(nodes, partitions: 1, shards: 1, replicas: nodes, options: new NodeOptions { RestampsMax = 1 });
         for (ulong seed = 1; seed <= Seeds; seed++)
         {
             Writer[] writers = [.. Enumerable.Range(0, nodes).Select(node => new Writer(cluster[node], $"key{seed}"))];
             Contend(cluster, writers, new SeededRandom(seed));
             foreach (Writer writer in writers)
                 writer.Check($"seed {seed}");
-            string last = cluster[0].CallPatiently("GET", $"key{seed}").Split(' ')[1];
+            string last = cluster[0].CallAndWait("GET", $"key{seed}").Split(' ')[1];
             writers.Select(static writer => writer.LastValue).ShouldContain(last, $"seed {seed}");
         }
     }
@@ -42,9 +42,9 @@ public class ContendedWriteTests
             else if (choice < 23)
                 cluster.WallMs++;
             else
-                cluster.Carry(from, to);
+                cluster.Deliver(from, to);
         }
-        for (int tick = 0; tick < 40 && !writers.All(static writer => writer.IsAtRest); tick++)
+        for (int tick = 0; tick < 40 && !writers.All(static writer => writer.IsIdle); tick++)
             cluster.Elapse(20);
     }
 
@@ -57,7 +57,7 @@ public class ContendedWriteTests
 
         public int Index => node.Index;
 
-        public bool IsAtRest => node.IsAtRest;
+        public bool IsIdle => node.IsIdle;
 
         public string LastValue => $"{Index}:{_count}";
 

@@ -13,7 +13,7 @@ namespace Torc.Tests.Node.Replication.Operations;
 /// A SET that another client's SET replaces leaves no trace, so its retry can take effect a second time before its
 /// reply (docs/internals/read-modify-write.md). The check allows that only if several clients send SET.
 /// </remarks>
-public sealed class DelayedMeetingTests(ITestOutputHelper output)
+public sealed class DelayedWriteRaceTests(ITestOutputHelper output)
 {
     private const int Nodes = 3, KeysPerSeed = 100, CommandsPerKey = 12, StepsMax = 100_000;
     private static readonly ulong Seeds = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? 400UL : 40UL;
@@ -33,7 +33,7 @@ public sealed class DelayedMeetingTests(ITestOutputHelper output)
             var random = new SeededRandom(seed);
             for (int key = 0; key < KeysPerSeed; key++)
             {
-                List<Operation> history = new Meeting(cluster, random, $"key{key}", writers).Run();
+                List<Operation> history = new KeyRace(cluster, random, $"key{key}", writers).Run();
                 unknown += history.Count(static operation => operation.Outcome == OperationOutcome.Unknown);
                 Operation[] repeats = writers == 1 ? [] : [.. history.Where(IsWrite).Select(RepeatOf)];
                 if (OrderSearch.Run([.. history, .. repeats], long.MaxValue, 1_000_000) != OrderVerdict.Ordered)
@@ -63,7 +63,7 @@ public sealed class DelayedMeetingTests(ITestOutputHelper output)
         return repeat;
     }
 
-    private sealed class Meeting(LoopCluster cluster, SeededRandom random, string key, int writers)
+    private sealed class KeyRace(LoopCluster cluster, SeededRandom random, string key, int writers)
     {
         private static readonly (int From, int To)[] Links = [(0, 1), (0, 2), (1, 0), (1, 2), (2, 0), (2, 1)];
         private static readonly double[] Speeds = [0.02, 0.2, 1, 1];
@@ -83,7 +83,7 @@ public sealed class DelayedMeetingTests(ITestOutputHelper output)
                 if (_pending[node] is null && _history.Count < CommandsPerKey && random.Chance(0.2))
                     Send(node, (node + firstWriter) % Nodes < writers ? random.Below(3) : 1 + random.Below(2));
                 if (random.Chance(speeds[link]))
-                    cluster.Carry(Links[link].From, Links[link].To);
+                    cluster.Deliver(Links[link].From, Links[link].To);
                 if (random.Chance(0.03))
                     speeds[link] = Speeds[random.Below(Speeds.Length)];
                 if (random.Chance(0.01))

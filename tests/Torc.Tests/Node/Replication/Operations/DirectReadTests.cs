@@ -10,11 +10,11 @@ namespace Torc.Tests.Node.Replication.Operations;
 public sealed class DirectReadTests
 {
     [Fact]
-    public void A_read_counts_once_even_if_it_is_repeated()
+    public void A_repeated_read_counts_once_in_the_hit_statistics()
     {
         var cluster = new HomeCluster();
         cluster.Run(cluster.Outsider, "GET {q}").ShouldBe("$-1");
-        cluster.Replica.SendTogether("SET {q} 1");
+        cluster.Replica.SendPipelined("SET {q} 1");
         cluster.Loop.Lose(cluster.Replica.Index, cluster.Home.Index);
         cluster.AwaitReplies(cluster.Replica);
         cluster.Replica.TakeOutput().ShouldBe("+OK");

@@ -17,7 +17,7 @@ public sealed class EditedRowTests
     }
 
     [Fact]
-    public void All_copies_get_what_differs()
+    public void Replicas_receive_only_the_difference()
     {
         long before = _cluster.BytesSent;
         _cluster[0].Call("HSET", _key, "field:50", "another one").ShouldBe(":0");
@@ -27,7 +27,7 @@ public sealed class EditedRowTests
     }
 
     [Fact]
-    public void A_copy_that_missed_the_last_change_gets_the_whole_row()
+    public void A_replica_that_missed_the_last_update_gets_the_whole_row()
     {
         _cluster.Cut(0, 2);
         _cluster[0].Call("HSET", _key, "field:50", "another one").ShouldBe(":0");

@@ -13,11 +13,11 @@ public sealed class FullDiskReadTests
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
-    public void A_key_that_a_quorum_holds_is_read_although_a_full_replica_lacks_it_and_has_promised(int behind)
+    public void A_read_succeeds_although_a_stale_replica_with_a_full_disk_cannot_be_repaired(int staleNode)
     {
         LoopCluster cluster = FullCluster.Open(3, StorageMode.Log, shards: 1);
         string value = new('v', 1_000);
-        int writer = (behind + 1) % 3, written = 0;
+        int writer = (staleNode + 1) % 3, written = 0;
         void FillDiskOf(int node)
         {
             cluster[node].StopDiskGrowth();
@@ -27,9 +27,9 @@ public sealed class FullDiskReadTests
                 written.ShouldBeLessThan(5_000);
             }
         }
-        FillDiskOf(behind);
+        FillDiskOf(staleNode);
         cluster.Pipeline(writer, $"SET k {value}").ShouldBe("+OK");
-        cluster[(behind + 2) % 3].StopDiskGrowth();
+        cluster[(staleNode + 2) % 3].StopDiskGrowth();
         FillDiskOf(writer);
         cluster.Elapse(1_000);
 

@@ -31,12 +31,12 @@ public sealed class InDoubtRequestTests
     /// first.
     /// </summary>
     [Fact]
-    public void One_that_waits_for_a_set_of_changes_is_made_once()
+    public void An_update_whose_retry_waits_for_a_write_batch_is_applied_once()
     {
         _cluster = NewCluster(ClusterLevel.Collections);
         PushUnansweredAtSecond();
-        SendUnit(_first);
-        while (_cluster[_second].Node.Shards.All(static shard => shard.Batches.IsEmpty))
+        SendTransaction(_first);
+        while (_cluster[_second].Node.Shards.All(static shard => shard.LegacyBatches.IsEmpty))
             _cluster.RunOnce().ShouldBeTrue();
         _cluster.Kill(_first);
         _cluster[_second].Send("RPUSH", Key, "d").ShouldBeEmpty();
@@ -47,21 +47,21 @@ public sealed class InDoubtRequestTests
         _cluster.Elapse(1_000);
 
         _cluster[_second].TakeOutput().ShouldBe(":5");
-        _cluster[_second].CallPatiently("LRANGE", Key, "0", "-1").ShouldBe("*5 $1 a $1 a $1 b $1 c $1 d");
+        _cluster[_second].CallAndWait("LRANGE", Key, "0", "-1").ShouldBe("*5 $1 a $1 a $1 b $1 c $1 d");
     }
 
     [Fact]
-    public void One_that_holds_its_key_while_a_set_of_its_node_is_made_elsewhere_is_made_once()
+    public void A_pending_update_is_applied_once_if_a_transaction_from_its_node_commits_elsewhere()
     {
         _cluster = NewCluster(ClusterLevel.Collections);
         PushUnansweredAtSecond();
-        SendUnit(_second);
+        SendTransaction(_second);
         _cluster.Elapse(300);
         _cluster[_second].TakeOutput().ShouldBe("*2 :4 :1");
         _cluster.Kill(_third);
         _cluster.Elapse(1_000);
 
-        _cluster[_second].CallPatiently("LRANGE", Key, "0", "-1").ShouldBe("*4 $1 a $1 a $1 b $1 c");
+        _cluster[_second].CallAndWait("LRANGE", Key, "0", "-1").ShouldBe("*4 $1 a $1 a $1 b $1 c");
     }
 
     /// <summary>
@@ -69,7 +69,7 @@ public sealed class InDoubtRequestTests
     /// cannot list the later one as pending, because that one did not exist yet.
     /// </summary>
     [Fact]
-    public void One_behind_a_late_change_that_its_client_named_is_made_once()
+    public void An_update_behind_a_delayed_TORC_REQUEST_is_applied_once()
     {
         _cluster[_third].Call("RPUSH", Key, "a").ShouldBe(":1");
         _cluster.Cut(_third, _first);
@@ -86,7 +86,7 @@ public sealed class InDoubtRequestTests
         _cluster.Heal(_second, _first);
         _cluster.Elapse(300);
 
-        _cluster[_third].CallPatiently("LRANGE", Key, "0", "-1").ShouldBe("*3 $1 a $1 b $1 c");
+        _cluster[_third].CallAndWait("LRANGE", Key, "0", "-1").ShouldBe("*3 $1 a $1 b $1 c");
     }
 
     /// <summary>
@@ -106,9 +106,9 @@ public sealed class InDoubtRequestTests
         _cluster.Elapse(100);
     }
 
-    private void SendUnit(int node)
+    private void SendTransaction(int node)
     {
-        _cluster[node].CallTogether("MULTI", $"RPUSH {Key} c", $"RPUSH {OtherKey} c").ShouldBe("+OK +QUEUED +QUEUED");
+        _cluster[node].CallPipelined("MULTI", $"RPUSH {Key} c", $"RPUSH {OtherKey} c").ShouldBe("+OK +QUEUED +QUEUED");
         _cluster[node].Send("EXEC").ShouldBeEmpty();
     }
 }

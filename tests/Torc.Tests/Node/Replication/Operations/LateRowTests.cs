@@ -6,7 +6,7 @@ public sealed class LateRowTests
     [Theory]
     [InlineData("GET k", "$5 newer")]
     [InlineData("APPEND k !", ":6")]
-    public void The_row_of_a_replica_that_was_taken_for_down_is_merged_when_it_counts(string command, string reply)
+    public void A_late_row_is_merged_if_its_replica_counts_toward_the_quorum(string command, string reply)
     {
         var cluster = new LoopCluster(3);
         string key = Enumerable.Range(0, 100).Select(static number => $"k{number}").First(key => cluster[0].ReplicasOf(key)[0] == 0);
@@ -18,7 +18,7 @@ public sealed class LateRowTests
         cluster[0].Send([.. command.Split(' ').Select(word => word == "k" ? key : word)]).ShouldBe("");
         cluster.Elapse(100); // both peers are asked for their digests
         cluster.Heal(1, 0);
-        while (cluster.Carry(1, 0))
+        while (cluster.Deliver(1, 0))
         {
         }
 

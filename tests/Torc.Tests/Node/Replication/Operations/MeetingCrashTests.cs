@@ -8,7 +8,7 @@ namespace Torc.Tests.Node.Replication.Operations;
 /// No other SET competes, so the SET must be acknowledged, and the replies must agree with the final value.
 /// <c>TORC_NIGHTLY=1</c> runs more seeds.
 /// </summary>
-public sealed class MeetingCrashTests
+public sealed class WriteRaceCrashTests
 {
     private const int Victim = 2, RacesPerSeed = 200, StepsMax = 100_000;
     private static readonly ulong Seeds = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? 400UL : 10UL;
@@ -39,15 +39,15 @@ public sealed class MeetingCrashTests
 
     private static string? Race(LoopCluster cluster, SeededRandom random, string key)
     {
-        cluster[random.Below(2)].CallPatiently("SET", key, "10").ShouldBe("+OK");
+        cluster[random.Below(2)].CallAndWait("SET", key, "10").ShouldBe("+OK");
         int old = random.Chance(0.8) ? 10 : 11;
         if (old == 11)
-            cluster[random.Below(2)].CallPatiently("INCR", key).ShouldBe(":11");
+            cluster[random.Below(2)].CallAndWait("INCR", key).ShouldBe(":11");
         cluster.Elapse(20);
 
         (string set, string increment) = SendBoth(cluster, random, key);
         cluster.Elapse(100);
-        string value = cluster[random.Below(2)].CallPatiently("GET", key);
+        string value = cluster[random.Below(2)].CallAndWait("GET", key);
 
         bool isRight = set == "+OK" && (increment.StartsWith("-TIMEOUT", StringComparison.Ordinal)
             ? value is "$2 20" or "$2 21"
@@ -69,7 +69,7 @@ public sealed class MeetingCrashTests
                 cluster.Kill(Victim);
             int link = random.Below(Links.Length);
             if (random.Chance(speeds[link]) && cluster.AreLinked(Links[link].From, Links[link].To))
-                cluster.Carry(Links[link].From, Links[link].To);
+                cluster.Deliver(Links[link].From, Links[link].To);
             if (random.Chance(0.03))
                 speeds[link] = Speeds[random.Below(Speeds.Length)];
             if (random.Chance(0.01))

@@ -11,7 +11,7 @@ public sealed class MovedReplicaTests
     [InlineData(false)]
     public void A_blocked_client_follows_the_only_replica_of_its_key(bool isAtFormerReplica)
     {
-        var cluster = new LoopCluster(4, copies: 1);
+        var cluster = new LoopCluster(4, replicas: 1);
         int from = cluster[0].ReplicasOf("k")[0], partition = cluster[0].PartitionOf("k");
         int[] others = [.. Enumerable.Range(0, 4).Except([from])];
         int to = others[0], client = isAtFormerReplica ? from : others[1];
@@ -24,7 +24,7 @@ public sealed class MovedReplicaTests
         cluster.Elapse(5_000);
         cluster[client].Node.View.Map!.IsChanging.ShouldBeFalse();
 
-        cluster[to].CallPatiently("RPUSH", "k", "job").ShouldBe(":1");
+        cluster[to].CallAndWait("RPUSH", "k", "job").ShouldBe(":1");
         cluster.Elapse(100);
 
         cluster[client].TakeOutput().ShouldBe("*2 $1 k $3 job");

@@ -91,7 +91,7 @@ public sealed class NonReplicaRowTests
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
-    public void A_stale_replica_does_not_decide_an_edit_and_gets_the_row(int replica)
+    public void A_stale_replica_does_not_affect_the_result_of_an_edit_and_gets_the_row(int replica)
     {
         HomeCluster cluster = With(Row.LargeHash);
         int stale = cluster.Home.ReplicasOf(Key)[replica];
@@ -114,7 +114,7 @@ public sealed class NonReplicaRowTests
         for (int hops = 1; hops < 4; hops++)
         {
             HomeCluster cluster = With(row);
-            cluster.Outsider.SendTogether("HINCRBY {q} n 1");
+            cluster.Outsider.SendPipelined("HINCRBY {q} n 1");
             for (int hop = 0; hop < hops; hop++)
                 cluster.Loop.Hop();
             cluster.Loop.Kill(cluster.Home.Index);
@@ -129,12 +129,12 @@ public sealed class NonReplicaRowTests
     public void An_accepted_edit_stands_if_a_plain_write_replaces_its_base_at_the_coordinator()
     {
         HomeCluster cluster = With(Row.LargeHash);
-        cluster.Outsider.SendTogether("HINCRBY {q} n 1");
+        cluster.Outsider.SendPipelined("HINCRBY {q} n 1");
         cluster.Loop.Hop();
         cluster.Loop.WallMs++;
-        cluster.Replica.SendTogether("SET {q} theirs");
-        cluster.Loop.Carry(cluster.Replica.Index, cluster.Home.Index);
-        cluster.Loop.Carry(cluster.Home.Index, cluster.LastReplica.Index);
+        cluster.Replica.SendPipelined("SET {q} theirs");
+        cluster.Loop.Deliver(cluster.Replica.Index, cluster.Home.Index);
+        cluster.Loop.Deliver(cluster.Home.Index, cluster.LastReplica.Index);
 
         cluster.AwaitReplies(cluster.Outsider);
 
@@ -154,7 +154,7 @@ public sealed class NonReplicaRowTests
         cluster.Loop.ShardOf(cluster.Home.Index).Paging.Cache.EndTurn(bytesMax: 0);
         long faults = cluster.Loop.ShardOf(cluster.Home.Index).Paging.Faults;
         cluster.Home.HeldReads = new();
-        cluster.Outsider.SendTogether("HDEL {q} f700");
+        cluster.Outsider.SendPipelined("HDEL {q} f700");
         cluster.Loop.Elapse(delayMs);
 
         FinishReads(cluster.Home);
@@ -174,7 +174,7 @@ public sealed class NonReplicaRowTests
         LoopNode peer = cluster.Replica;
         cluster.Run(peer, "TORC.CONSISTENCY READ ONE");
         peer.HeldReads = new();
-        cluster.Outsider.SendTogether("INCR {q}");
+        cluster.Outsider.SendPipelined("INCR {q}");
         cluster.Loop.Hop();
         cluster.Loop.Hop();
         if (dies)

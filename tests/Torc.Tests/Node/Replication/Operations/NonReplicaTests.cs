@@ -45,14 +45,14 @@ public sealed class NonReplicaTests
     [InlineData("ONE", 0)]
     [InlineData("QUORUM", 2)]
     [InlineData("ALL", 4)]
-    public void A_read_asks_as_many_of_five_replicas_as_its_level_needs(string level, int witnesses)
+    public void A_read_asks_as_many_of_five_replicas_as_its_level_needs(string level, int digestReads)
     {
-        var cluster = new HomeCluster(new LoopCluster(6, copies: 5));
+        var cluster = new HomeCluster(new LoopCluster(6, replicas: 5));
         cluster.Run(cluster.Outsider, $"TORC.CONSISTENCY READ {level}").ShouldBe("+OK");
         cluster.Messages.Clear();
 
         cluster.HopsOf(cluster.Outsider, "GET {q}").ShouldBe(2);
-        cluster.Count(PeerMessageKind.Read).ShouldBe(witnesses);
+        cluster.Count(PeerMessageKind.Read).ShouldBe(digestReads);
     }
 
     [Theory]
@@ -84,12 +84,12 @@ public sealed class NonReplicaTests
     public void A_proposal_that_loses_to_a_plain_write_runs_again_on_that_write()
     {
         var cluster = new HomeCluster();
-        cluster.Outsider.SendTogether("SETNX {q} mine");
+        cluster.Outsider.SendPipelined("SETNX {q} mine");
         cluster.Loop.Hop();
         cluster.Loop.WallMs++;
-        cluster.Replica.SendTogether("SET {q} theirs");
-        cluster.Loop.Carry(cluster.Replica.Index, cluster.LastReplica.Index);
-        cluster.Loop.Carry(cluster.Replica.Index, cluster.Home.Index);
+        cluster.Replica.SendPipelined("SET {q} theirs");
+        cluster.Loop.Deliver(cluster.Replica.Index, cluster.LastReplica.Index);
+        cluster.Loop.Deliver(cluster.Replica.Index, cluster.Home.Index);
 
         cluster.AwaitReplies(cluster.Outsider);
 
@@ -100,14 +100,14 @@ public sealed class NonReplicaTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_read_outlasts_any_one_replica_that_dies_or_freezes(bool dies)
+    public void A_read_succeeds_if_any_one_replica_dies_or_freezes(bool dies)
     {
         for (int replica = 0; replica < 3; replica++)
         {
             var cluster = new HomeCluster();
             cluster.Run(cluster.Home, "SET {q} 1");
             int victim = cluster.Home.ReplicasOf(Key)[replica];
-            cluster.Outsider.SendTogether("GET {q}");
+            cluster.Outsider.SendPipelined("GET {q}");
             if (dies)
                 cluster.Loop.Kill(victim);
             else
@@ -124,7 +124,7 @@ public sealed class NonReplicaTests
         for (int hops = 0; hops < 4; hops++)
         {
             var cluster = new HomeCluster();
-            cluster.Outsider.SendTogether("INCR {q}");
+            cluster.Outsider.SendPipelined("INCR {q}");
             for (int hop = 0; hop < hops; hop++)
                 cluster.Loop.Hop();
             cluster.Loop.Kill(cluster.Home.Index);
@@ -142,7 +142,7 @@ public sealed class NonReplicaTests
     {
         var cluster = new HomeCluster();
         cluster.Loop.Cut(cluster.Outsider.Index, cluster.Home.Index);
-        cluster.Outsider.SendTogether("INCR {q}");
+        cluster.Outsider.SendPipelined("INCR {q}");
         cluster.Outsider.LinkDown((ushort)cluster.Home.Index);
         cluster.AwaitReplies(cluster.Outsider);
         cluster.Outsider.TakeOutput().ShouldBe(":1");
@@ -158,7 +158,7 @@ public sealed class NonReplicaTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_reply_skips_the_coordinators_log_unless_a_refusal_waits_for_that_log(bool refuses)
+    public void A_reply_does_not_wait_for_the_log_of_the_coordinator_unless_an_earlier_refusal_does(bool refuses)
     {
         var cluster = new HomeCluster(storage: HomeCluster.Durable);
         cluster.Run(cluster.Outsider, "TORC.CONSISTENCY PIPELINE-ORDER key");
@@ -167,10 +167,10 @@ public sealed class NonReplicaTests
         cluster.Messages.Clear();
         cluster.Home.HangDisks();
         if (refuses)
-            cluster.Outsider.SendTogether($"SETNX {Key}big {new string('x', HomeCluster.Durable.RecordBytesMax - 20)}");
+            cluster.Outsider.SendPipelined($"SETNX {Key}big {new string('x', HomeCluster.Durable.RecordBytesMax - 20)}");
         cluster.Loop.Run();
 
-        cluster.Outsider.SendTogether("INCR {q}");
+        cluster.Outsider.SendPipelined("INCR {q}");
         cluster.Loop.Run();
 
         cluster.Count(PeerMessageKind.WriteReply).ShouldBe(2);
@@ -190,7 +190,7 @@ public sealed class NonReplicaTests
         ushort[] replicas = cluster.Home.ReplicasOf(Key);
         LoopNode writer = cluster.Loop[replicas[(replica + 1) % replicas.Length]];
         cluster.Run(writer, "SET {q} 1");
-        writer.SendTogether("SET {q} 2");
+        writer.SendPipelined("SET {q} 2");
         cluster.Loop.Lose(writer.Index, replicas[replica]);
         cluster.Loop.Elapse(20);
         writer.TakeOutput().ShouldBe("+OK");

@@ -44,7 +44,7 @@ public sealed class OneRoundTests
     [InlineData(3, ClusterLevel.Newest, "ALL")]
     public void Other_configurations_use_the_usual_coordinator(int replicas, byte level, string consistency)
     {
-        _cluster = new LoopCluster(replicas, copies: replicas, levelMax: level);
+        _cluster = new LoopCluster(replicas, replicas: replicas, levelMax: level);
         Call(1, $"TORC.CONSISTENCY WRITE {consistency}").ShouldBe("+OK");
         _cluster.Cut(1, 0);
         Call(1, "INCR k").ShouldBeEmpty();
@@ -104,7 +104,7 @@ public sealed class OneRoundTests
     {
         CallMissedBy(1, "SET k 7");
         _cluster.Paused = 2;
-        _cluster[1].CallPatiently("INCR", Key).ShouldBe(":8");
+        _cluster[1].CallAndWait("INCR", Key).ShouldBe(":8");
     }
 
     /// <summary>Node 2 accepts, but the SET reaches both other nodes first and erases the request ID.</summary>
@@ -114,8 +114,8 @@ public sealed class OneRoundTests
         _cluster[0].ClockErrorMs = 5;
         Send(1, "SET k mine NX");
         Send(0, "SET k plain");
-        _cluster.Carry(1, 2).ShouldBeTrue();
-        _cluster.Carry(0, 1).ShouldBeTrue();
+        _cluster.Deliver(1, 2).ShouldBeTrue();
+        _cluster.Deliver(0, 1).ShouldBeTrue();
         _cluster.Run();
         _cluster[1].TakeOutput().ShouldBe("+OK");
         Call(2, "GET k").ShouldBe("$5 plain");
@@ -183,7 +183,7 @@ public sealed class OneRoundTests
     }
 
     [Fact]
-    public void A_version_that_tombstone_collection_has_closed_is_refused()
+    public void A_proposal_older_than_a_pending_GC_watermark_is_refused()
     {
         Send(1, "INCR k");
         int partition = _cluster[2].PartitionOf(Key);
@@ -210,7 +210,7 @@ public sealed class OneRoundTests
     }
 
     [Fact]
-    public void With_durability_always_two_peers_spare_the_wait_for_the_local_sync()
+    public void With_durability_always_a_reply_skips_the_local_sync_if_both_peers_have_the_row()
     {
         var storage = new StorageOptions { SegmentBytes = 1 << 16, Durability = Durability.Always };
         _cluster = new LoopCluster(3, storage: storage);
@@ -218,7 +218,7 @@ public sealed class OneRoundTests
         _cluster[1].LastReplyBarrier.ShouldBe(0);
 
         _cluster.Paused = 0;
-        _cluster[1].CallPatiently("INCR", Key).ShouldBe(":2");
+        _cluster[1].CallAndWait("INCR", Key).ShouldBe(":2");
         _cluster[1].LastReplyBarrier.ShouldBeGreaterThan(0);
     }
 
@@ -231,7 +231,7 @@ public sealed class OneRoundTests
         {
             if (sent < commands.Length && random.Chance(0.25))
                 replies.Add(Send(sent % 3, commands[sent++], $"race{seed}"));
-            _cluster.Carry(random.Below(3), random.Below(3));
+            _cluster.Deliver(random.Below(3), random.Below(3));
         }
         _cluster.Elapse(100);
         replies.AddRange(Enumerable.Range(0, 3).Select(node => _cluster[node].TakeOutput()));
@@ -249,8 +249,8 @@ public sealed class OneRoundTests
 
     private void RoundTrip(int from, int to)
     {
-        _cluster.Carry(from, to).ShouldBeTrue();
-        _cluster.Carry(to, from).ShouldBeTrue();
+        _cluster.Deliver(from, to).ShouldBeTrue();
+        _cluster.Deliver(to, from).ShouldBeTrue();
     }
 
     private string Send(int node, string command, string? key = null) => _cluster[node].Send(Words(command, key));

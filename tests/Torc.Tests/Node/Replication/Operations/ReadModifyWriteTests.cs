@@ -17,7 +17,7 @@ public sealed class ReadModifyWriteTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public void A_write_that_meets_a_change_through_another_node_is_not_lost(int lastWriter)
+    public void A_write_that_races_with_an_update_on_another_node_is_not_lost(int lastWriter)
     {
         _cluster[lastWriter].Call("SET", _key, "5").ShouldBe("+OK");
         _cluster[0].Send("INCR", _key).ShouldBe("");
@@ -36,7 +36,7 @@ public sealed class ReadModifyWriteTests
             (reply == $":{value}").ShouldBe(value == Next(written), reply);
 
             _cluster[0].Send("INCR", _key);
-            for (int carried = 0; carried < moves; carried++)
+            for (int step = 0; step < moves; step++)
                 _cluster.RunOnce();
         }
     }
@@ -46,7 +46,7 @@ public sealed class ReadModifyWriteTests
     /// to reject older writes, and its refusal arrives first.
     /// </summary>
     [Fact]
-    public void A_write_that_a_change_counted_on_is_not_made_again_above_it()
+    public void A_write_that_an_update_has_built_on_is_not_applied_again()
     {
         _cluster[1].Call("SET", _key, "5").ShouldBe("+OK");
         _cluster[0].ClockErrorMs = 5;
@@ -68,7 +68,7 @@ public sealed class ReadModifyWriteTests
     }
 
     [Fact]
-    public void Coordinators_that_take_each_other_for_dead_give_no_number_twice()
+    public void Partitioned_coordinators_never_return_the_same_counter_value()
     {
         _cluster[0].Call("SET", _key, "0").ShouldBe("+OK");
         var numbers = new List<string>();
@@ -83,9 +83,9 @@ public sealed class ReadModifyWriteTests
             numbers.Add(_cluster[0].TakeOutput());
             numbers.Add(_cluster[1].TakeOutput());
         }
-        string[] told = [.. numbers.Where(static reply => reply.StartsWith(':'))];
-        told.Distinct().Count().ShouldBe(told.Length, string.Join(' ', numbers));
-        told.Length.ShouldBe(numbers.Count, "no client may get TIMEOUT: " + string.Join(' ', numbers));
+        string[] successes = [.. numbers.Where(static reply => reply.StartsWith(':'))];
+        successes.Distinct().Count().ShouldBe(successes.Length, string.Join(' ', numbers));
+        successes.Length.ShouldBe(numbers.Count, "no client may get TIMEOUT: " + string.Join(' ', numbers));
         _cluster[2].Call("GET", _key).ShouldEndWith(numbers.Count.ToString(CultureInfo.InvariantCulture));
     }
 
@@ -97,7 +97,7 @@ public sealed class ReadModifyWriteTests
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(5)]
-    public void A_change_whose_coordinator_dies_is_made_once_and_answered(int steps)
+    public void An_update_whose_coordinator_dies_is_applied_once_and_answered(int steps)
     {
         _cluster[2].Call("SET", _key, "7").ShouldBe("+OK");
         _cluster[1].Send("INCR", _key);
@@ -112,7 +112,7 @@ public sealed class ReadModifyWriteTests
     }
 
     [Fact]
-    public void A_lock_is_won_by_one_although_its_coordinator_died_while_it_told_so()
+    public void SET_NX_has_one_winner_although_its_coordinator_dies_before_replying()
     {
         _cluster[1].Send("SET", _key, "one", "NX");
         while (_cluster[2].LiveRecords() == 0)
@@ -126,22 +126,22 @@ public sealed class ReadModifyWriteTests
 
     /// <summary>The update's coordinator dies after one replica has promised it to reject older writes.</summary>
     [Fact]
-    public void Reads_and_writes_go_on_after_a_change_that_was_left_half_done()
+    public void Reads_and_writes_continue_after_an_abandoned_update()
     {
         _cluster.Cut(0, 2);
         _cluster[1].Call("SET", _key, "1").ShouldBe("+OK");
         _cluster[0].Send("INCR", _key);
         _cluster.RunOnce();
         _cluster.Kill(0);
-        _cluster[2].CallPatiently("GET", _key).ShouldEndWith("1");
-        _cluster[2].CallPatiently("SET", _key, "2").ShouldBe("+OK");
-        _cluster[1].CallPatiently("GET", _key).ShouldEndWith("2");
+        _cluster[2].CallAndWait("GET", _key).ShouldEndWith("1");
+        _cluster[2].CallAndWait("SET", _key, "2").ShouldBe("+OK");
+        _cluster[1].CallAndWait("GET", _key).ShouldEndWith("2");
     }
 
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void A_change_that_its_client_named_is_made_once(int nodes)
+    public void An_update_with_a_client_request_ID_is_applied_once(int nodes)
     {
         var cluster = new LoopCluster(nodes);
         LoopNode first = cluster[0], last = cluster[nodes - 1];
@@ -170,7 +170,7 @@ public sealed class ReadModifyWriteTests
     [InlineData("-ERR TORC.REQUEST requires a command that writes exactly one key", "TORC.REQUEST", "a", "DEL", "k", "l")]
     [InlineData("-ERR TORC.REQUEST requires a command that writes exactly one key", "TORC.REQUEST", "a", "TORC.REQUEST", "b", "INCR", "k")]
     [InlineData("-ERR unknown command 'nothing', with args beginning with:", "TORC.REQUEST", "a", "nothing")]
-    public void What_cannot_be_named_is_refused(string error, params string[] command)
+    public void TORC_REQUEST_refuses_invalid_and_unsupported_commands(string error, params string[] command)
     {
         _cluster[0].Call(command).ShouldBe(error);
         _cluster[0].Call("PING").ShouldBe("+PONG");

@@ -11,20 +11,20 @@ namespace Torc.Tests.Node.Replication.Operations;
 /// Tests that a read-modify-write takes effect once, even if several coordinators attempt it or a client resends it.
 /// Rows record the request IDs of recent updates for this purpose.
 /// </summary>
-public sealed class RepeatedChangeTests
+public sealed class RetriedUpdateTests
 {
     private readonly LoopCluster _cluster = new(3, options: LoopCluster.TwoRounds);
     private readonly string _key;
 
     /// <summary>Chooses a key whose updates node 0 coordinates while it is up.</summary>
-    public RepeatedChangeTests() =>
+    public RetriedUpdateTests() =>
         _key = Enumerable.Range(0, 100).Select(static i => $"key{i}").First(name => _cluster[0].ReplicasOf(name).SequenceEqual(new ushort[] { 0, 1, 2 }));
 
     /// <summary>
     /// The first attempt of the INCR reaches only its coordinator's replica, where a plain SET then replaces it.
     /// </summary>
     [Fact]
-    public void A_half_done_change_that_a_plain_write_replaced_does_not_count()
+    public void An_uncommitted_update_that_a_plain_write_replaced_runs_again()
     {
         _cluster[0].Call("SET", _key, "0").ShouldBe("+OK");
         _cluster.Cut(0, 1);
@@ -38,13 +38,13 @@ public sealed class RepeatedChangeTests
         string value = _cluster[2].Call("GET", _key);
         _cluster.Heal(0, 2);
         _cluster.Elapse(200);
-        string told = _cluster[0].TakeOutput();
+        string replies = _cluster[0].TakeOutput();
         _cluster.Heal(0, 1);
         _cluster.Heal(1, 0);
         _cluster.Elapse(5_000);
-        told += _cluster[0].TakeOutput();
+        replies += _cluster[0].TakeOutput();
         (second, set, value).ShouldBe((":1", "+OK", "$3 100"));
-        told.ShouldBe(":101", "only one replica had the first attempt");
+        replies.ShouldBe(":101", "only one replica had the first attempt");
         _cluster[2].Call("GET", _key).ShouldBe("$3 101");
     }
 
@@ -57,7 +57,7 @@ public sealed class RepeatedChangeTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void A_late_run_finds_a_change_made_that_a_plain_write_replaced_on_one_copy_only(int turns)
+    public void A_late_attempt_finds_its_update_although_a_write_replaced_it_on_one_replica(int ticks)
     {
         var cluster = new LoopCluster(
             3, options: LoopCluster.TwoRounds with { ForwardTimeoutMs = 200, RepairIntervalMs = 600_000 });
@@ -65,7 +65,7 @@ public sealed class RepeatedChangeTests
         cluster.Cut(1, 0);
         cluster.Cut(0, 1);
         cluster[1].Send("DEL", _key).ShouldBeEmpty();
-        cluster.Elapse(400 + (20 * turns));
+        cluster.Elapse(400 + (20 * ticks));
         cluster[1].TakeOutput().ShouldBe(":1");
         cluster[0].Call("SET", _key, "new").ShouldBe("+OK");
         cluster.Lose(0, 1);
@@ -74,7 +74,7 @@ public sealed class RepeatedChangeTests
         cluster.Heal(0, 1);
         cluster.Elapse(5_000);
 
-        cluster[2].CallPatiently("GET", _key).ShouldBe("$3 new");
+        cluster[2].CallAndWait("GET", _key).ShouldBe("$3 new");
     }
 
     /// <summary>Node 1 never gets the SET, only the row that a later APPEND builds on it.</summary>
@@ -99,14 +99,14 @@ public sealed class RepeatedChangeTests
         cluster.Heal(0, 1);
         cluster.Elapse(5_000);
 
-        cluster[2].CallPatiently("GET", _key).ShouldBe("$10 new-second");
+        cluster[2].CallAndWait("GET", _key).ShouldBe("$10 new-second");
     }
 
     /// <summary>
     /// Nodes 1 and 2 commit the DEL. Its first coordinator receives it late, and has long considered node 1 dead.
     /// </summary>
     [Fact]
-    public void A_late_run_does_not_make_again_what_a_copy_that_it_is_cut_off_from_has_made()
+    public void A_late_attempt_does_not_repeat_an_update_that_an_unreachable_replica_committed()
     {
         var cluster = new LoopCluster(4, options: new NodeOptions { ForwardTimeoutMs = 200, RepairIntervalMs = 600_000 });
         string key = KeyOfFirstThree(cluster);
@@ -130,7 +130,7 @@ public sealed class RepeatedChangeTests
     /// replicas.
     /// </summary>
     [Fact]
-    public void A_late_run_does_not_make_again_what_was_flushed()
+    public void A_late_attempt_does_not_repeat_a_flushed_update()
     {
         var cluster = new LoopCluster(
             3, options: LoopCluster.TwoRounds with { ForwardTimeoutMs = 200, RepairIntervalMs = 600_000 });
@@ -143,19 +143,19 @@ public sealed class RepeatedChangeTests
         cluster.Elapse(400);
         cluster[1].TakeOutput().ShouldBe(":4");
         cluster.EndLink(2, 0);
-        cluster[2].CallPatiently("FLUSHDB").ShouldBe("+OK");
-        cluster[2].CallPatiently("SET", _key, "new").ShouldBe("+OK");
+        cluster[2].CallAndWait("FLUSHDB").ShouldBe("+OK");
+        cluster[2].CallAndWait("SET", _key, "new").ShouldBe("+OK");
 
         cluster.Heal(0, 1);
         cluster.Heal(1, 0);
         cluster.Elapse(400);
 
-        cluster[2].CallPatiently("GET", _key).ShouldBe("$3 new");
+        cluster[2].CallAndWait("GET", _key).ShouldBe("$3 new");
     }
 
     /// <summary>When memory is full, tombstones are collected while their deletes may still be retried.</summary>
     [Fact]
-    public void A_delete_is_made_once_though_its_tombstone_was_collected()
+    public void A_delete_is_applied_once_although_its_tombstone_was_collected()
     {
         var cluster = new LoopCluster(3, options: LoopCluster.TwoRounds with { TombstoneAgeMs = 1_000 });
         cluster[0].Call("SET", _key, "old").ShouldBe("+OK");
@@ -174,7 +174,7 @@ public sealed class RepeatedChangeTests
     /// the restart.
     /// </summary>
     [Fact]
-    public void A_change_after_a_restart_is_not_taken_for_one_before_it()
+    public void An_update_after_a_restart_is_not_mistaken_for_an_earlier_one()
     {
         const int aheadMs = 1_000;
         var cluster = new LoopCluster(4);
@@ -198,7 +198,7 @@ public sealed class RepeatedChangeTests
     /// committed the INCR.
     /// </summary>
     [Fact]
-    public void A_change_that_was_made_elsewhere_does_not_join_the_one_in_front_of_it()
+    public void An_update_that_committed_elsewhere_is_not_batched_with_the_one_ahead_of_it()
     {
         _cluster[2].Call("SET", _key, "0").ShouldBe("+OK");
         _cluster.Cut(0, 1);
@@ -220,19 +220,19 @@ public sealed class RepeatedChangeTests
     [InlineData(10_000, false)]
     [InlineData(30_000, false)]
     [InlineData(30_000, true)]
-    public void What_a_client_named_is_made_once_within_a_minute(int waits, bool expires)
+    public void A_client_request_ID_prevents_a_repeat_within_a_minute(int waitMs, bool expires)
     {
         if (expires)
         {
             _cluster[0].Call("TORC.REQUEST", "a", "SET", _key, "me", "NX", "PX", "1000").ShouldBe("+OK");
-            _cluster.Elapse(waits);
+            _cluster.Elapse(waitMs);
             _cluster[0].Call("TORC.REQUEST", "a", "SET", _key, "me", "NX", "PX", "1000").ShouldBe("+OK");
             _cluster[0].Call("GET", _key).ShouldBe("$-1", "the key was set only once, and has expired");
             return;
         }
         _cluster[0].Call("TORC.REQUEST", "a", "INCR", _key).ShouldBe(":1");
         _cluster[0].Call("SET", _key, "5").ShouldBe("+OK");
-        _cluster.Elapse(waits);
+        _cluster.Elapse(waitMs);
         _cluster[0].Call("TORC.REQUEST", "a", "INCR", _key).ShouldBe(":1");
     }
 
@@ -244,7 +244,7 @@ public sealed class RepeatedChangeTests
     [InlineData(4)]
     [InlineData(5)]
     [InlineData(6)]
-    public void A_name_of_a_client_leaves_the_others_in_the_row(int steps)
+    public void A_client_request_ID_does_not_displace_other_request_IDs_from_the_row(int steps)
     {
         _cluster[2].Call("SET", _key, "0").ShouldBe("+OK");
         _cluster[0].Call("INCR", _key).ShouldBe(":1");
@@ -265,31 +265,31 @@ public sealed class RepeatedChangeTests
     [Theory]
     [InlineData(false, 1)]
     [InlineData(true, 2)]
-    public void What_a_node_gave_away_before_it_ended_stays_named(bool ends, int named)
+    public void A_row_keeps_the_request_IDs_that_a_node_issued_before_it_restarted(bool restarts, int expectedIds)
     {
         _cluster[1].Call("APPEND", _key, "0").ShouldBe(":1");
         _cluster.Elapse(120_000);
         _cluster[1].Call("APPEND", _key, "1").ShouldBe(":2");
-        if (ends)
+        if (restarts)
         {
             _cluster.Kill(1);
             _cluster.Elapse(3_000);
             _cluster.RestartEmpty(1, wiped: false);
             _cluster.Elapse(500);
         }
-        _cluster[1].CallPatiently("APPEND", _key, "2").ShouldBe(":3");
-        CountOfNames().ShouldBe(named);
+        _cluster[1].CallAndWait("APPEND", _key, "2").ShouldBe(":3");
+        CountRequestIds().ShouldBe(expectedIds);
     }
 
-    private int CountOfNames()
+    private int CountRequestIds()
     {
         int count = 0;
         _cluster[0].ShardTurn(_cluster[0].ShardOf(_key), shard =>
         {
             var key = new RecordKey(0, (ushort)_cluster[0].PartitionOf(_key), Encoding.UTF8.GetBytes(_key));
             shard.Rows.Read(key, null, shard.Outbox, out RowView row, out _).ShouldBe(FindOutcome.Found);
-            ReadOnlySpan<byte> changes = row.Changes;
-            while (RowChanges.TryRead(ref changes, out _))
+            ReadOnlySpan<byte> changes = row.RequestIds;
+            while (RowRequestIds.TryRead(ref changes, out _))
                 count++;
         });
         return count;
@@ -299,7 +299,7 @@ public sealed class RepeatedChangeTests
     [Theory]
     [InlineData(50)]
     [InlineData(200)]
-    public void However_many_are_under_way_each_is_made_once(int count)
+    public void Each_of_many_updates_in_flight_is_applied_once(int count)
     {
         _cluster[0].Call("SET", _key, "0").ShouldBe("+OK");
         using var bytes = new ByteWriter();
@@ -310,20 +310,20 @@ public sealed class RepeatedChangeTests
         _cluster.RunOnce();
         _cluster.EndLink(1, 0);
         _cluster.Elapse(500);
-        string told = _cluster[1].TakeOutput();
-        string between = _cluster[2].CallPatiently("GET", _key);
+        string replies = _cluster[1].TakeOutput();
+        string between = _cluster[2].CallAndWait("GET", _key);
         _cluster.Heal(0, 2);
         _cluster.Elapse(3_000);
         _cluster.Link(0, 1);
         _cluster.Link(1, 0);
         _cluster.Elapse(5_000);
-        told.Split(' ').Distinct().Count().ShouldBe(count);
+        replies.Split(' ').Distinct().Count().ShouldBe(count);
         between.ShouldEndWith($" {count}");
         _cluster[2].Call("GET", _key).ShouldBe(between, "the first coordinator must see that they were applied");
     }
 
     [Fact]
-    public void An_answer_is_told_in_the_protocol_of_who_asks()
+    public void A_recorded_reply_is_returned_in_the_RESP_version_of_the_retry()
     {
         _cluster[0].Call("HELLO", "3");
         string first = _cluster[0].Call("TORC.REQUEST", "a", "GETSET", _key, "v");
@@ -332,7 +332,7 @@ public sealed class RepeatedChangeTests
     }
 
     [Fact]
-    public void What_changed_nothing_changes_nothing_when_it_is_sent_again()
+    public void A_request_that_changed_nothing_changes_nothing_when_it_is_resent()
     {
         _cluster[0].Call("SET", _key, "other").ShouldBe("+OK");
         string first = _cluster[0].Call("TORC.REQUEST", "a", "SETNX", _key, "v");

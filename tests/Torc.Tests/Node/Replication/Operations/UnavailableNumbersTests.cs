@@ -30,11 +30,11 @@ public sealed class UnavailableNumbersTests
     [InlineData("INCR")]
     public void Each_quorum_reports_the_data_center_that_lacks_replicas(string command)
     {
-        var cluster = new LoopCluster(6, dataCentres: 2);
+        var cluster = new LoopCluster(6, dataCenters: 2);
         cluster.Kill(1);
         cluster.Kill(3);
         cluster[0].Call("TORC.CONSISTENCY", "READ", "EACH_QUORUM", "WRITE", "EACH_QUORUM").ShouldBe("+OK");
-        string dataCenter = cluster[0].Node.View.Map!.NodeOf(5)!.DataCentre;
+        string dataCenter = cluster[0].Node.View.Map!.NodeOf(5)!.DataCenter;
         cluster[0].Call(command, "k")
             .ShouldContain($"needs 2 of 3 replicas in data center {dataCenter}, but only 1 is up and in sync");
     }
@@ -42,7 +42,7 @@ public sealed class UnavailableNumbersTests
     [Theory]
     [InlineData(2, "QUORUM", "2 of 3 replicas, but only 1 is")]
     [InlineData(1, "ALL", "3 of 3 replicas, but only 2 are")]
-    public void A_blocking_read_is_called_a_read(int nodesDown, string level, string numbers)
+    public void The_error_of_a_blocking_read_describes_it_as_a_read(int nodesDown, string level, string numbers)
     {
         var cluster = new LoopCluster(3);
         for (int node = 1; node <= nodesDown; node++)
@@ -53,7 +53,7 @@ public sealed class UnavailableNumbersTests
     }
 
     [Fact]
-    public void A_forwarded_read_that_times_out_is_called_a_read()
+    public void The_timeout_of_a_forwarded_read_describes_it_as_a_read()
     {
         var cluster = new LoopCluster(4);
         string key = Keys.First(name => !cluster[0].ReplicasOf(name).Contains((ushort)0));

@@ -32,7 +32,7 @@ public sealed class ColdRecordTests
         {
             // A hash is sorted before it is paged. If two replicas sort it at the same time, it is paged only when a
             // command loads it.
-            ColdAndWhole(cluster, node).Length.ShouldBeLessThan(nodes);
+            UnpagedKeysOnDisk(cluster, node).Length.ShouldBeLessThan(nodes);
             cluster.ShardOf(node).Paging.Conversions.ShouldBeGreaterThan(Keys.Length / 3);
         }
         ReadAll(cluster, read);
@@ -58,7 +58,7 @@ public sealed class ColdRecordTests
             cluster[0].Read(next.Shard, next.Read);
         cluster.Elapse(10_000);
 
-        ColdAndWhole(cluster, 0).ShouldBeEmpty();
+        UnpagedKeysOnDisk(cluster, 0).ShouldBeEmpty();
         cluster.StoredNodes(0).ShouldBePositive();
     }
 
@@ -85,15 +85,15 @@ public sealed class ColdRecordTests
         cluster.Elapse(1_000);
 
         ReadAll(cluster, read);
-        Keys[..20].Except(ColdAndWhole(cluster, 0)).ShouldBeEmpty();
+        Keys[..20].Except(UnpagedKeysOnDisk(cluster, 0)).ShouldBeEmpty();
         ReadAll(cluster, read);
         ReadAll(cluster, read);
         cluster.Elapse(10_000);
 
-        ColdAndWhole(cluster, 0).ShouldBeEmpty();
+        UnpagedKeysOnDisk(cluster, 0).ShouldBeEmpty();
     }
 
-    private static string[] ColdAndWhole(LoopCluster cluster, int node) => [.. Keys.Where(key =>
+    private static string[] UnpagedKeysOnDisk(LoopCluster cluster, int node) => [.. Keys.Where(key =>
         cluster.StoreOf(node).Find(new RecordKey(0, 0, Encoding.UTF8.GetBytes(key)), null, out _, out _)
             == FindOutcome.Cold && cluster.RowOf(node, key)?.IsPaged != true)];
 

@@ -62,7 +62,7 @@ public sealed class CommandMemoryTests
     }
 
     [Fact]
-    public void A_command_that_a_script_only_tries_does_not_fail_it()
+    public void An_oversized_command_in_a_speculative_run_of_a_script_does_not_fail_the_script()
     {
         const string script =
             "if redis.call('LLEN', 'l') == 0 then redis.call('LRANGE', 'l', 0, -1) end return redis.call('INCR', 'n')";
@@ -92,12 +92,12 @@ public sealed class CommandMemoryTests
     [InlineData(1, "LRANGE l 0 1999")]
     [InlineData(3, "LRANGE l 0 1999")]
     [InlineData(1, "SORT l ALPHA LIMIT 0 2000")]
-    public void A_large_command_waits_until_the_process_has_room(int nodes, string command)
+    public void A_large_command_waits_until_the_process_has_free_memory(int nodes, string command)
     {
         LoopCluster cluster = WithLists(nodes, Paging, elements: 3_000, "l");
         TransactionMemory memory = WithoutRoom(cluster);
 
-        cluster[0].SendTogether(command);
+        cluster[0].SendPipelined(command);
         cluster.Elapse(300);
 
         cluster[0].TakeOutput().ShouldBeEmpty();
@@ -108,7 +108,7 @@ public sealed class CommandMemoryTests
     }
 
     [Fact]
-    public void Without_room_a_small_command_runs_at_once_and_a_large_one_after_its_wait()
+    public void Without_free_memory_a_small_command_runs_at_once_and_a_large_one_after_a_delay()
     {
         LoopCluster cluster = WithLists(1, Paging, elements: 3_000, "l");
         TransactionMemory memory = WithoutRoom(cluster);

@@ -64,13 +64,13 @@ public sealed class OrderLevelTests
         shard.Eviction.BytesMax = 1 << 20;
         cluster.Elapse(100);
 
-        shard.Chunks.Owners.Count(static owner => owner.Runs<OrderCommand>()).ShouldBe(1);
+        shard.Chunks.Owners.Count(static owner => owner.IsRunning<OrderCommand>()).ShouldBe(1);
     }
 
     private static LoopCluster WithHash(int dataCenters)
     {
         var cluster = new LoopCluster(
-            nodes: 3, partitions: 1, shards: 1, dataCentres: dataCenters, copies: 3 / dataCenters,
+            nodes: 3, partitions: 1, shards: 1, dataCenters: dataCenters, replicas: 3 / dataCenters,
             storage: new StorageOptions { SegmentBytes = 1 << 18, LargeRows = new LargeCollections() });
         cluster.FillHash("h", 20);
         cluster.Elapse(1_000);

@@ -9,7 +9,7 @@ namespace Torc.Tests.Node.Replication.Paging;
 public sealed class PagedBrakeTests
 {
     [Fact]
-    public void Writes_stop_allocating_within_a_turn_when_the_process_exceeds_its_limit()
+    public void Writes_pause_in_the_middle_of_a_pipeline_when_the_process_exceeds_its_limit()
     {
         const int writes = 40;
         LoopCluster cluster = PagedCluster.Of(1, PagedCluster.Tiny with { MemoryBytesMax = 8 << 20 });
@@ -20,7 +20,7 @@ public sealed class PagedBrakeTests
         RowMemory memory = cluster.ShardOf(0).Paging.Memory;
         cluster[0].Node.MemoryBrake = static _ => true;
 
-        cluster[0].SendTogether([.. Enumerable.Range(0, writes).Select(static field => $"HSET h new{field} value")]);
+        cluster[0].SendPipelined([.. Enumerable.Range(0, writes).Select(static field => $"HSET h new{field} value")]);
         cluster.Elapse(200);
 
         memory.IsFull.ShouldBeTrue();

@@ -70,7 +70,7 @@ internal static class PagedCluster
     {
         var name = new RecordKey(0, (ushort)cluster[node].PartitionOf(key), System.Text.Encoding.UTF8.GetBytes(key));
         var source = new NodeSource(cluster.ShardOf(node), name);
-        var unvisited = new Stack<NodeAddress>(cluster.RowOf(node, key)?.Parts?.Trees?.Nodes ?? []);
+        var unvisited = new Stack<NodeAddress>(cluster.RowOf(node, key)?.Manifest?.Trees?.Nodes ?? []);
         HashSet<NodeAddress> reached = [];
         while (unvisited.TryPop(out NodeAddress next))
         {

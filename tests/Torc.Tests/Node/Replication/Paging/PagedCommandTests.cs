@@ -21,7 +21,7 @@ public sealed class PagedCommandTests
     [InlineData(3, "streams", 5)]
     [InlineData(1, "series", 6)]
     [InlineData(3, "series", 7)]
-    public void Replies_are_the_same_under_faults_and_crashes_and_no_node_leaks(int nodes, string types, int seed)
+    public void Replies_match_under_page_faults_and_crashes_and_no_tree_node_leaks(int nodes, string types, int seed)
     {
         var random = new SeededRandom((ulong)seed);
         LoopCluster paged = PagedCluster.Of(nodes), model = LargeCollectionTests.Make(1, StorageMode.Memory, null);
@@ -36,7 +36,7 @@ public sealed class PagedCommandTests
                 paged.MakeCold(crashed, random.Fork("disk"), missChance: 0.3);
             }
             string[] commands =
-                [.. Enumerable.Range(0, random.Chance(0.1) ? 4 : 1).Select(_ => Draw(types, random, step))];
+                [.. Enumerable.Range(0, random.Chance(0.1) ? 4 : 1).Select(_ => RandomCommand(types, random, step))];
             Run(paged, random.Below(nodes), commands)
                 .ShouldBe(Run(model, 0, commands), $"step {step}: {string.Join(" | ", commands)}");
             if (step % 10 == 0)
@@ -70,14 +70,14 @@ public sealed class PagedCommandTests
         : command.StartsWith("DUMP") ? reply.Split(' ')[0]
         : string.Join(' ', reply.Split(' ').Order(StringComparer.Ordinal));
 
-    private static string Draw(string types, SeededRandom random, int step) => types switch
+    private static string RandomCommand(string types, SeededRandom random, int step) => types switch
     {
-        "streams" => LargeCollectionTests.DrawOfStream(random, step),
-        "series" => DrawOfSeries(random, step),
-        _ => LargeCollectionTests.Draw(random, grows: step / 600 % 3 < 2),
+        "streams" => LargeCollectionTests.RandomStreamCommand(random, step),
+        "series" => RandomSeriesCommand(random, step),
+        _ => LargeCollectionTests.RandomCommand(random, grows: step / 600 % 3 < 2),
     };
 
-    internal static string DrawOfSeries(SeededRandom random, int step)
+    internal static string RandomSeriesCommand(SeededRandom random, int step)
     {
         int time = random.Below((step + 1) * 10);
         return random.Below(12) switch

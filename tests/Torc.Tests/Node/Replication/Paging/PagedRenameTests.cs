@@ -34,7 +34,7 @@ public sealed class PagedRenameTests
 
         for (int read = 0; read < ReadsMax && reply == ""; read++)
         {
-            if (read % 10 == 0 && _cluster[1].IsAtRest)
+            if (read % 10 == 0 && _cluster[1].IsIdle)
                 pushes += " " + _cluster[1].Send("RPUSHX", "l", ChunkedCluster.Text(pushedBytes, (ulong)read));
             ReadOnce(0, 1, 2);
             _cluster.Elapse(MsPerRead);
@@ -58,7 +58,7 @@ public sealed class PagedRenameTests
     {
         Start(residentBytes: 1 << 26);
         int slow = _cluster[0].ReplicasOf("other")[2], client = (slow + 1) % 3, writer = (slow + 2) % 3, pushes = 0;
-        ChunkId chunk = _cluster.RowOf(client, "l")!.Parts!.Journal[^1];
+        ChunkId chunk = _cluster.RowOf(client, "l")!.Manifest!.Journal[^1];
         _cluster[slow].HeldReads = new(); // also delays each step in which the replica verifies the copied tree
         string reply = _cluster[client].Send("COPY", "l", "other");
 
@@ -74,7 +74,7 @@ public sealed class PagedRenameTests
 
         reply.ShouldBe(":1");
         pushes.ShouldBeGreaterThan(140, "replicas keep an unused chunk for a minute");
-        _cluster.RowOf(client, "l")!.Parts!.Journal.ShouldContain(chunk);
+        _cluster.RowOf(client, "l")!.Manifest!.Journal.ShouldContain(chunk);
         _cluster.Ask(client, "LINDEX", "other", "2001").ShouldBe($"$500 {ChunkedCluster.Text(500, 2_001)}");
     }
 

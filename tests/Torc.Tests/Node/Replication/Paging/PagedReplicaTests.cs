@@ -45,7 +45,7 @@ public sealed class PagedReplicaTests
     }
 
     [Fact]
-    public void A_coordinator_that_builds_on_the_row_of_a_peer_deletes_the_nodes_of_its_own()
+    public void A_coordinator_that_adopts_the_row_of_a_peer_deletes_its_own_old_tree_nodes()
     {
         LoopCluster cluster = PagedCluster.Of(3);
         int away = cluster[0].ReplicasOf("l")[0], other = (away + 1) % 3;
@@ -64,7 +64,7 @@ public sealed class PagedReplicaTests
     }
 
     [Fact]
-    public void A_fetch_that_takes_minutes_under_writes_finishes_and_parks_few_of_them()
+    public void A_long_fetch_under_writes_finishes_and_queues_a_bounded_number_of_them()
     {
         var paging = new PagingOptions { UnpagedBytesMax = 128 << 10 };
         var cluster = new LoopCluster(
@@ -95,7 +95,7 @@ public sealed class PagedReplicaTests
     private static LoopCluster HashInThreeDataCenters()
     {
         var storage = new StorageOptions { SegmentBytes = 1 << 18, LargeRows = new LargeCollections() };
-        var cluster = new LoopCluster(nodes: 3, partitions: 1, shards: 1, dataCentres: 3, copies: 1, storage: storage);
+        var cluster = new LoopCluster(nodes: 3, partitions: 1, shards: 1, dataCenters: 3, replicas: 1, storage: storage);
         cluster.FillHash("h", 20);
         cluster.Elapse(1_000);
         return cluster;

@@ -18,7 +18,7 @@ public sealed class PagedRowTests
     private static readonly PagingOptions Paging = new() { UnpagedBytesMax = 128 << 10 };
 
     [Fact]
-    public void Collections_stay_in_one_piece_while_they_fit_and_are_paged_when_they_do_not()
+    public void Collections_are_paged_only_when_they_do_not_fit_in_memory()
     {
         LoopCluster cluster = ChunkedCluster.Of(1, paging: new PagingOptions { MemoryBytesMax = 2 << 20 });
         cluster.FillHash("h0", 10, "value0.");
@@ -145,10 +145,10 @@ public sealed class PagedRowTests
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
-    public void A_replica_that_was_away_fetches_only_the_nodes_that_differ(int place)
+    public void A_replica_that_was_down_fetches_only_the_tree_nodes_that_differ(int replicaIndex)
     {
         LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
-        int away = cluster[0].ReplicasOf("h")[place], other = (away + 1) % 3;
+        int away = cluster[0].ReplicasOf("h")[replicaIndex], other = (away + 1) % 3;
         cluster.FillHash("h", 100);
         cluster.Elapse(4_000);
         cluster.Kill(away);
@@ -185,7 +185,7 @@ public sealed class PagedRowTests
     }
 
     [Fact]
-    public void A_replica_turns_to_another_peer_if_the_first_has_lost_a_node_that_only_it_had()
+    public void A_replica_tries_another_peer_if_the_first_has_lost_a_tree_node_that_only_it_had()
     {
         LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
         var key = new RecordKey(0, 0, "h"u8);
@@ -195,8 +195,8 @@ public sealed class PagedRowTests
         cluster.ShardOf(0).Chunks.Checkpoint(cluster.ShardOf(0).Chunks.OwnerOf(key), cluster.RowOf(0, "h")!);
         cluster.Ask(0, "HGET", "h", "last").ShouldBe("$1 1"); // gives the shard a chance to run the checkpoint's reads
         cluster.Elapse(1_000);
-        Torc.Core.Cells.Chunks.ChunkId root = cluster.RowOf(0, "h")!.Parts!.Trees!.Main.Node.Id;
-        root.ShouldNotBe(cluster.RowOf(2, "h")!.Parts!.Trees!.Main.Node.Id);
+        Torc.Core.Cells.Chunks.ChunkId root = cluster.RowOf(0, "h")!.Manifest!.Trees!.Main.Node.Id;
+        root.ShouldNotBe(cluster.RowOf(2, "h")!.Manifest!.Trees!.Main.Node.Id);
         var source = new NodeSource(cluster.ShardOf(0), key);
         cluster.StoreOf(0).TryForgetNow(source.KeyOf(root), root.Length).ShouldBeTrue();
 
@@ -209,7 +209,7 @@ public sealed class PagedRowTests
     }
 
     [Fact]
-    public void Unreadable_nodes_fail_only_the_commands_that_need_them_on_an_only_replica()
+    public void Unreadable_tree_nodes_on_a_sole_replica_fail_only_the_commands_that_need_them()
     {
         LoopCluster cluster = ChunkedCluster.Of(1, residentBytes: 1, paging: new PagingOptions());
         cluster.FillHash("h", 40);
@@ -228,13 +228,13 @@ public sealed class PagedRowTests
     }
 
     [Fact]
-    public void A_lost_node_is_fetched_from_another_replica_before_any_command_needs_it()
+    public void A_lost_tree_node_is_fetched_from_another_replica_before_any_command_needs_it()
     {
         LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
         cluster.FillHash("h", 40);
         cluster.Elapse(150_000);
         int nodes = cluster.ReachableNodes(1, "h");
-        Torc.Core.Cells.Chunks.ChunkId root = cluster.RowOf(1, "h")!.Parts!.Trees!.Main.Node.Id;
+        Torc.Core.Cells.Chunks.ChunkId root = cluster.RowOf(1, "h")!.Manifest!.Trees!.Main.Node.Id;
         var source = new NodeSource(cluster.ShardOf(1), new RecordKey(0, 0, "h"u8));
         cluster.StoreOf(1).TryForgetNow(source.KeyOf(root), root.Length).ShouldBeTrue();
 
@@ -245,7 +245,7 @@ public sealed class PagedRowTests
     }
 
     [Fact]
-    public void A_row_that_has_lost_all_of_its_nodes_in_a_damaged_log_is_completed_too()
+    public void A_row_that_lost_all_its_tree_nodes_in_a_damaged_log_is_repaired()
     {
         LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
         string marked = ChunkedCluster.Text(1_000);
@@ -277,7 +277,7 @@ public sealed class PagedRowTests
     [InlineData("SET h text")]
     [InlineData("PEXPIRE h 1")]
     [InlineData("FLUSHDB")]
-    public void The_nodes_of_a_value_that_is_gone_are_deleted(string command)
+    public void The_tree_nodes_of_a_removed_value_are_deleted(string command)
     {
         LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
         cluster.FillHash("h", 20);
@@ -308,7 +308,7 @@ public sealed class PagedRowTests
     }
 
     [Fact]
-    public void A_scan_returns_every_field_although_the_hash_is_paged_in_the_middle()
+    public void A_scan_returns_every_field_although_the_hash_is_paged_during_the_scan()
     {
         LoopCluster cluster = ChunkedCluster.Of(1, paging: Paging);
         cluster.FillHash("h", 4);
@@ -345,7 +345,7 @@ public sealed class PagedRowTests
     }
 
     [Fact]
-    public void Nothing_is_paged_or_reordered_below_the_cluster_level()
+    public void Nothing_is_paged_or_reordered_at_an_older_cluster_level()
     {
         LoopCluster cluster = PagedCluster.Of(3, levelMax: ClusterLevel.PagedRows - 1);
         cluster.FillHash("h", 1);

@@ -32,8 +32,8 @@ public sealed class PagedScriptTests
     public PagedScriptTests()
     {
         string value = new('v', FieldBytes);
-        foreach (int[] some in Enumerable.Range(1, Fields).Chunk(50))
-            _cluster.Ask(0, ["HSET", "h", .. some.SelectMany(i => new[] { $"f{i}", value })]).ShouldBe(":50");
+        foreach (int[] batch in Enumerable.Range(1, Fields).Chunk(50))
+            _cluster.Ask(0, ["HSET", "h", .. batch.SelectMany(i => new[] { $"f{i}", value })]).ShouldBe(":50");
         _cluster.Elapse(15_000);
         _cluster.RowOf(0, "h")!.IsPaged.ShouldBeTrue();
     }
@@ -50,9 +50,9 @@ public sealed class PagedScriptTests
     [Fact]
     public void Round_trips_do_not_repeat_the_reads_before_the_first_write()
     {
-        long ofTen = PagesReadBy(10);
+        long pagesForTenReads = PagesReadBy(10);
 
-        PagesReadBy(40).ShouldBeLessThan(6 * ofTen);
+        PagesReadBy(40).ShouldBeLessThan(6 * pagesForTenReads);
     }
 
     [Fact]

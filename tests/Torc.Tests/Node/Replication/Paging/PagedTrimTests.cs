@@ -31,17 +31,17 @@ public sealed class PagedTrimTests
     public void A_trim_reads_few_of_the_leaves_that_it_removes(string command)
     {
         Fill();
-        Both("XGROUP CREATE x g 1380");
-        Both("XREADGROUP GROUP g c COUNT 3 STREAMS x >");
+        RunOnBoth("XGROUP CREATE x g 1380");
+        RunOnBoth("XREADGROUP GROUP g c COUNT 3 STREAMS x >");
         _paged.Elapse(5_000);
         _paged.Restart();
         long misses = _paged.ShardOf(0).Paging.Cache.Misses;
 
-        Both(command);
+        RunOnBoth(command);
 
         (_paged.ShardOf(0).Paging.Cache.Misses - misses).ShouldBeInRange(1, 20, "the stream has 375 leaves");
-        Both("XINFO STREAM x");
-        Both("XPENDING x g");
+        RunOnBoth("XINFO STREAM x");
+        RunOnBoth("XPENDING x g");
     }
 
     [Theory]
@@ -51,29 +51,29 @@ public sealed class PagedTrimTests
     {
         var random = new SeededRandom((ulong)seed);
         Fill();
-        Both("XGROUP CREATE x g 0");
+        RunOnBoth("XGROUP CREATE x g 0");
         for (int step = 1, first = 0, next = Entries + 1; step <= 60; step++, first += random.Below(40))
         {
             for (int added = 0; added < 10; added++)
-                Both($"XADD x {next++} f {ChunkedCluster.Text(1 + random.Below(step % 2 == 0 ? 30 : 900))}");
+                RunOnBoth($"XADD x {next++} f {ChunkedCluster.Text(1 + random.Below(step % 2 == 0 ? 30 : 900))}");
             IEnumerable<int> deleted = Enumerable.Range(first + random.Below(next - first), 1 + random.Below(12));
-            Both($"XDEL x {string.Join(' ', deleted)}");
-            Both($"XGROUP SETID x g {first + random.Below(60)}");
-            Both("XREADGROUP GROUP g c COUNT 1 STREAMS x >");
+            RunOnBoth($"XDEL x {string.Join(' ', deleted)}");
+            RunOnBoth($"XGROUP SETID x g {first + random.Below(60)}");
+            RunOnBoth("XREADGROUP GROUP g c COUNT 1 STREAMS x >");
             if (step % 5 == 0)
-                Both("XGROUP DELCONSUMER x g c");
+                RunOnBoth("XGROUP DELCONSUMER x g c");
             string limit = random.Chance(0.5) ? $"MINID ~ {first} LIMIT {random.Below(30)}"
                 : random.Chance(0.5) ? $"MINID {first}" : $"MAXLEN {Math.Max(next - first - (step * 6), 0)}";
-            Both($"XTRIM x {limit} {((string[])["KEEPREF", "DELREF", "ACKED"])[random.Below(3)]}");
-            Both("XINFO STREAM x");
-            Both("XPENDING x g");
+            RunOnBoth($"XTRIM x {limit} {((string[])["KEEPREF", "DELREF", "ACKED"])[random.Below(3)]}");
+            RunOnBoth("XINFO STREAM x");
+            RunOnBoth("XPENDING x g");
             if (step % 20 == 0)
                 _paged.Restart();
         }
-        Both("XRANGE x - + COUNT 50");
+        RunOnBoth("XRANGE x - + COUNT 50");
         long misses = _paged.ShardOf(0).Paging.Cache.Misses;
 
-        Both("XTRIM x MAXLEN 1");
+        RunOnBoth("XTRIM x MAXLEN 1");
 
         (_paged.ShardOf(0).Paging.Cache.Misses - misses).ShouldBeLessThan(10, "a wrong total would read every leaf");
     }
@@ -82,11 +82,11 @@ public sealed class PagedTrimTests
     {
         string value = new('v', 900);
         for (int id = 1; id <= Entries; id++)
-            Both($"XADD x {id} f {value}");
+            RunOnBoth($"XADD x {id} f {value}");
         _paged.RowOf(0, "x")!.IsPaged.ShouldBeTrue();
     }
 
-    private void Both(string command)
+    private void RunOnBoth(string command)
     {
         string[] words = command.Split(' ');
         _paged.Ask(0, words).ShouldBe(_model.Ask(0, words), command);

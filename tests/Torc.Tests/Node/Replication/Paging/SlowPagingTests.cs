@@ -25,11 +25,11 @@ public sealed class SlowPagingTests
     [InlineData("HSETNX h new# value")]
     public void A_pipeline_waits_for_as_long_as_its_pages_keep_arriving(string command)
     {
-        _cluster[0].SendTogether(
+        _cluster[0].SendPipelined(
             [.. Enumerable.Range(1, Commands).Select(n => command.Replace("#", $"{n}", StringComparison.Ordinal))]);
 
         int waitedMs = 0;
-        for (; !_cluster[0].IsAtRest && waitedMs < 200_000; waitedMs += 700)
+        for (; !_cluster[0].IsIdle && waitedMs < 200_000; waitedMs += 700)
         {
             _cluster.Elapse(700);
             for (int count = _reads.Count; count > 0; count--)
@@ -43,10 +43,10 @@ public sealed class SlowPagingTests
     [Fact]
     public void A_whole_pipeline_times_out_if_no_page_arrives()
     {
-        _cluster[0].SendTogether([.. Enumerable.Range(1, Commands).Select(static n => $"HEXISTS h field{n}")]);
+        _cluster[0].SendPipelined([.. Enumerable.Range(1, Commands).Select(static n => $"HEXISTS h field{n}")]);
         _cluster.Elapse(3 * _cluster.Options.OperationTimeoutMs);
 
-        _cluster[0].IsAtRest.ShouldBeTrue();
+        _cluster[0].IsIdle.ShouldBeTrue();
         _cluster[0].TakeOutput().ShouldStartWith("-TIMEOUT");
     }
 }

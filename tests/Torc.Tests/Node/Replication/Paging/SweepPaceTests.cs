@@ -13,7 +13,7 @@ namespace Torc.Tests.Node.Replication.Paging;
 public sealed class SweepPaceTests
 {
     [Fact]
-    public void Leaves_that_replaced_trees_share_do_not_slow_their_sweep()
+    public void Leaves_shared_by_obsolete_trees_do_not_slow_the_sweep()
     {
         const int fields = 5_000;
         LoopCluster cluster =
@@ -28,7 +28,7 @@ public sealed class SweepPaceTests
         long nodes = cluster.StoredNodes(0);
         var held = new Queue<(int Shard, ColdRead Read)>();
         cluster[0].HeldReads = held;
-        int turns = 0;
+        int sweepSteps = 0;
 
         for (int tick = 0; tick < 4_000 && cluster.StoredNodes(0) > 0; tick++)
         {
@@ -37,11 +37,11 @@ public sealed class SweepPaceTests
             {
                 long before = cluster.StoredNodes(0);
                 cluster[0].Read(next.Shard, next.Read);
-                turns += cluster.StoredNodes(0) < before ? 1 : 0;
+                sweepSteps += cluster.StoredNodes(0) < before ? 1 : 0;
             }
         }
 
         cluster.StoredNodes(0).ShouldBe(0);
-        turns.ShouldBeLessThan((int)nodes / 80, $"there were {nodes} nodes");
+        sweepSteps.ShouldBeLessThan((int)nodes / 80, $"there were {nodes} nodes");
     }
 }

@@ -34,21 +34,21 @@ public sealed class ResharderTests
     };
 
     [Fact]
-    public void Edited_large_and_chunked_values_survive_every_change_and_deleted_ones_stay_deleted()
+    public void All_kinds_of_values_survive_resharding_and_deleted_ones_stay_deleted()
     {
         var cluster = new LoopCluster(1, shards: 2, storage: OnDisk);
-        cluster[0].CallTogether("SET flushed 1", "FLUSHDB", "SET deleted 1", "DEL deleted", "SET expiring 1 EX 9999");
+        cluster[0].CallPipelined("SET flushed 1", "FLUSHDB", "SET deleted 1", "DEL deleted", "SET expiring 1 EX 9999");
         foreach ((string key, int fields) in ((string, int)[])[("chunked", 600), ("large", 40), ("edited", 8)])
         {
             for (int field = 0; field < fields; field++)
-                cluster[0].CallPatiently("HSET", key, $"f{field}", $"{field}".PadRight(150, 'v')).ShouldBe(":1");
+                cluster[0].CallAndWait("HSET", key, $"f{field}", $"{field}".PadRight(150, 'v')).ShouldBe(":1");
         }
         string[][] reads =
         [
             ["MGET", "flushed", "deleted"], ["PEXPIRETIME", "expiring"], ["DBSIZE"],
             ["HGETALL", "chunked"], ["HGETALL", "large"], ["HGETALL", "edited"],
         ];
-        string[] expected = [.. reads.Select(cluster[0].CallPatiently)];
+        string[] expected = [.. reads.Select(cluster[0].CallAndWait)];
         expected[3].ShouldStartWith("*1200 ");
 
         foreach (int shards in (int[])[5, 1, 3])
@@ -56,7 +56,7 @@ public sealed class ResharderTests
             cluster.Elapse(20);
             Restart(cluster, 0, shards);
             cluster.Elapse(200);
-            reads.Select(cluster[0].CallPatiently).ShouldBe(expected);
+            reads.Select(cluster[0].CallAndWait).ShouldBe(expected);
         }
     }
 
@@ -69,7 +69,7 @@ public sealed class ResharderTests
 
         Restart(cluster, 0, 3);
 
-        Enumerable.Range(0, cluster.Partitions).Select(cluster[0].Node.IsCompleteHere).Distinct().ShouldBe([isInSync]);
+        Enumerable.Range(0, cluster.Partitions).Select(cluster[0].Node.IsInSyncHere).Distinct().ShouldBe([isInSync]);
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public sealed class ResharderTests
 
         Restart(cluster, 0, 3, 1);
 
-        cluster[0].Node.Runs.FoundAfter(before.Identity.Incarnation).ShouldBe(reported);
+        cluster[0].Node.Runs.RecoveredAfter(before.Identity.Incarnation).ShouldBe(reported);
         cluster[0].Node.Shards[0].SafeOffset.ShouldBeGreaterThan(reported);
     }
 
@@ -114,7 +114,7 @@ public sealed class ResharderTests
         cluster.Kill(3);
         cluster.Elapse(3_000);
         for (int key = 0; key < 30; key++)
-            cluster[1].CallPatiently("SET", $"key{key}", "1").ShouldBe("+OK");
+            cluster[1].CallAndWait("SET", $"key{key}", "1").ShouldBe("+OK");
         cluster.Elapse(100);
         long bytes = cluster[0].HintBytesFor(3);
         bytes.ShouldBePositive();
@@ -129,7 +129,7 @@ public sealed class ResharderTests
     [InlineData(new[] { 4, 1 })]
     public void A_prepared_transaction_keeps_its_locks_and_is_applied(int[] shards)
     {
-        Stage stage = CommitWithoutResolving();
+        StagedCluster stage = CommitWithoutResolving();
 
         Restart(stage.Cluster, 1, shards);
 
@@ -142,9 +142,9 @@ public sealed class ResharderTests
     }
 
     [Fact]
-    public void The_commit_record_is_not_reused_while_a_piece_of_a_split_part_needs_it()
+    public void A_commit_record_is_not_reused_while_any_shard_still_has_the_transaction_prepared()
     {
-        Stage stage = CommitWithoutResolving();
+        StagedCluster stage = CommitWithoutResolving();
         Restart(stage.Cluster, 1, 4);
         stage[1].Interceptor = new WithoutRepair();
         stage.Reconnect(1);
@@ -172,25 +172,25 @@ public sealed class ResharderTests
         cluster[0].LiveRecords().ShouldBe(0);
         cluster.Elapse(200);
 
-        cluster[0].CallPatiently("MGET", "a", "b", "c").ShouldBe("*3 $1 1 $1 1 $1 1");
+        cluster[0].CallAndWait("MGET", "a", "b", "c").ShouldBe("*3 $1 1 $1 1 $1 1");
     }
 
     [Fact]
     public void A_write_batch_of_the_legacy_protocol_follows_its_partition()
     {
         var cluster = new LoopCluster(3, shards: 1, storage: OnDisk, levelMax: 6);
-        cluster[0].SendTogether("MULTI", "SET {a}1 1", "SET {a}2 1", "EXEC");
-        while (cluster[1].Node.Shards[0].Batches.IsEmpty)
+        cluster[0].SendPipelined("MULTI", "SET {a}1 1", "SET {a}2 1", "EXEC");
+        while (cluster[1].Node.Shards[0].LegacyBatches.IsEmpty)
             cluster.RunOnce().ShouldBeTrue();
         cluster[1].Tick();
 
         Restart(cluster, 1, 4);
 
-        cluster[1].Node.Shards.Single(static shard => !shard.Batches.IsEmpty).Index.ShouldBe(cluster[1].ShardOf("a"));
+        cluster[1].Node.Shards.Single(static shard => !shard.LegacyBatches.IsEmpty).Index.ShouldBe(cluster[1].ShardOf("a"));
     }
 
     [Fact]
-    public void Below_the_level_with_edits_the_new_segments_have_the_first_format()
+    public void New_segments_use_the_original_format_at_the_oldest_cluster_level()
     {
         var cluster = new LoopCluster(1, storage: OnDisk with { HasEdits = false }, levelMax: ClusterLevel.Oldest);
 
@@ -262,16 +262,16 @@ public sealed class ResharderTests
     public void An_unknown_internal_record_is_refused()
     {
         var cluster = new LoopCluster(1, storage: OnDisk);
-        cluster[0].Node.Shards[1].Store.PutOwn(new RecordKey(KeyspaceSettings.LocalId, 0, "future"u8), "1"u8);
+        cluster[0].Node.Shards[1].Store.PutMetadata(new RecordKey(KeyspaceSettings.LocalId, 0, "future"u8), "1"u8);
         cluster.Elapse(20);
 
         Should.Throw<CopyRefusedException>(() => Restart(cluster, 0, 1)).Message.ShouldContain("internal records");
     }
 
     /// <summary>Node 0 has committed and applied a transaction, and node 1 has only prepared it.</summary>
-    private static Stage CommitWithoutResolving()
+    private static StagedCluster CommitWithoutResolving()
     {
-        var stage = new Stage([0, 1, 2], hasDisks: true);
+        var stage = new StagedCluster([0, 1, 2], hasDisks: true);
         stage.Delay(static (_, to, kind) => to == 2 || kind == PeerMessageKind.Resolve);
         (stage.Exec(0, "INCR a", "INCR b", "INCR c") + stage.Await(0, 40)).ShouldBe("*3 :1 :1 :1");
         stage[1].Tick();
@@ -280,7 +280,7 @@ public sealed class ResharderTests
     }
 
     private static void ShouldHaveAppliedLocally(LoopNode node) =>
-        node.CallTogether("TORC.CONSISTENCY READ ONE", "GET a", "GET b", "GET c").ShouldBe("+OK $1 1 $1 1 $1 1");
+        node.CallPipelined("TORC.CONSISTENCY READ ONE", "GET a", "GET b", "GET c").ShouldBe("+OK $1 1 $1 1 $1 1");
 
     private static string FirstSegmentOf(CrashableDisk disk) =>
         disk.List().First(static file => LogFiles.SequenceOf(file.Name) > 0).Name;

@@ -21,7 +21,7 @@ public sealed class PromisesTests
     private static RecordKey Key => new(0, 0, Encoding.ASCII.GetBytes("k"));
 
     [Fact]
-    public void A_promise_holds_until_something_as_new_is_there()
+    public void A_promise_lasts_until_a_write_of_at_least_its_version_is_stored()
     {
         using ShardStore store = _onDisk.OpenStore();
         var promises = new Promises(store, _onDisk.Disk, _options, new KeyLocks());
@@ -41,7 +41,7 @@ public sealed class PromisesTests
     /// bring the key back.
     /// </summary>
     [Fact]
-    public void A_flush_comes_above_every_promise_that_is_not_over()
+    public void The_newest_open_promise_is_tracked_for_flushes()
     {
         using ShardStore store = _onDisk.OpenStore();
         var promises = new Promises(store, _onDisk.Disk, _options, new KeyLocks());
@@ -53,7 +53,7 @@ public sealed class PromisesTests
     }
 
     [Fact]
-    public void A_promise_whose_change_never_came_is_forgotten_after_all_operations_of_its_time()
+    public void An_unused_promise_expires_after_its_operation_must_have_ended()
     {
         using ShardStore store = _onDisk.OpenStore();
         var promises = new Promises(store, _onDisk.Disk, _options, new KeyLocks());
@@ -68,7 +68,7 @@ public sealed class PromisesTests
     }
 
     [Fact]
-    public void After_a_restart_nothing_is_taken_that_is_older_than_what_was_promised()
+    public void After_a_restart_versions_below_an_earlier_promise_are_still_refused()
     {
         ShardStore store = _onDisk.OpenStore();
         var promises = new Promises(store, _onDisk.Disk, _options, new KeyLocks());

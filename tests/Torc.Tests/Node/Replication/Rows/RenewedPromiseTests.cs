@@ -26,7 +26,7 @@ public sealed class RenewedPromiseTests
         cluster.Paused = former;
         cluster.Kill(former);
         cluster.Elapse(30_000);
-        cluster[coordinator].CallTogether($"INCR {Key}", $"INCR {OtherKey}").ShouldBe("*2 :1 :1 :2 :2");
+        cluster[coordinator].CallPipelined($"INCR {Key}", $"INCR {OtherKey}").ShouldBe("*2 :1 :1 :2 :2");
         BeginMove(cluster, [coordinator, replicas[1], (ushort)(6 - replicas.Sum(static node => node))]);
         AwaitEnd(cluster, coordinator);
 
@@ -36,7 +36,7 @@ public sealed class RenewedPromiseTests
         cluster.Elapse(5_000);
 
         HasWriteBatch(cluster[former]).ShouldBeFalse();
-        cluster[former].CallPatiently("MGET", Key, OtherKey).ShouldBe("*2 $1 2 $1 2");
+        cluster[former].CallAndWait("MGET", Key, OtherKey).ShouldBe("*2 $1 2 $1 2");
     }
 
     [Fact]
@@ -46,7 +46,7 @@ public sealed class RenewedPromiseTests
 
         AwaitEnd(cluster, from);
 
-        cluster[to].CallPatiently("XLEN", Key).ShouldBe(":1");
+        cluster[to].CallAndWait("XLEN", Key).ShouldBe(":1");
     }
 
     /// <summary>The operation that holds the promise may not have seen the row, and may still write.</summary>
@@ -58,8 +58,8 @@ public sealed class RenewedPromiseTests
         cluster.Elapse(2 * cluster.Options.OperationTimeoutMs + cluster.Options.ForwardTimeoutMs);
 
         cluster[to].LiveRecords().ShouldBe(1);
-        cluster[to].Node.IsCompleteHere(cluster[to].PartitionOf(Key)).ShouldBeFalse();
-        cluster[to].CallPatiently("XADD", Key, "2-0", "f", "v").ShouldBe("$3 2-0");
+        cluster[to].Node.IsInSyncHere(cluster[to].PartitionOf(Key)).ShouldBeFalse();
+        cluster[to].CallAndWait("XADD", Key, "2-0", "f", "v").ShouldBe("$3 2-0");
         AwaitEnd(cluster, from, withinMs: 1_500);
     }
 
@@ -70,8 +70,8 @@ public sealed class RenewedPromiseTests
         ushort[] replicas = cluster[0].ReplicasOf(Key);
         (ushort coordinator, ushort behind, ushort dead) = (replicas[0], replicas[1], replicas[2]);
         cluster.Cut(coordinator, behind);
-        cluster[coordinator].CallPatiently("XADD", Key, "1-0", "f", "v").ShouldBe("$3 1-0");
-        cluster[coordinator].CallPatiently("XREAD", "BLOCK", "0", "STREAMS", Key, "$").ShouldBeEmpty();
+        cluster[coordinator].CallAndWait("XADD", Key, "1-0", "f", "v").ShouldBe("$3 1-0");
+        cluster[coordinator].CallAndWait("XREAD", "BLOCK", "0", "STREAMS", Key, "$").ShouldBeEmpty();
         cluster.Lose(coordinator, behind);
         cluster.Heal(coordinator, behind);
         cluster.Paused = dead;
@@ -81,12 +81,12 @@ public sealed class RenewedPromiseTests
         BeginMove(cluster, [behind]);
         AwaitEnd(cluster, behind);
 
-        cluster[behind].CallPatiently("XLEN", Key).ShouldBe(":1");
+        cluster[behind].CallAndWait("XLEN", Key).ShouldBe(":1");
     }
 
     private static (LoopCluster Cluster, int From, int To) MoveUnderBlockedReader()
     {
-        var cluster = new LoopCluster(2, copies: 1);
+        var cluster = new LoopCluster(2, replicas: 1);
         int from = cluster[0].ReplicasOf(Key)[0], to = 1 - from;
         cluster[from].Call("XADD", Key, "1-0", "f", "v").ShouldBe("$3 1-0");
         cluster[from].Call("XREAD", "BLOCK", "0", "STREAMS", Key, "$").ShouldBeEmpty();
@@ -94,7 +94,7 @@ public sealed class RenewedPromiseTests
         return (cluster, from, to);
     }
 
-    private static bool HasWriteBatch(LoopNode node) => !node.Node.Shards[node.ShardOf(Key)].Batches.IsEmpty;
+    private static bool HasWriteBatch(LoopNode node) => !node.Node.Shards[node.ShardOf(Key)].LegacyBatches.IsEmpty;
 
     private static void BeginMove(LoopCluster cluster, ushort[] replicas)
     {

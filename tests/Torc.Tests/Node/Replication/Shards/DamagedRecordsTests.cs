@@ -12,15 +12,15 @@ public sealed class DamagedRecordsTests
     private readonly DamagedRecords _damaged = new();
 
     [Fact]
-    public void A_key_is_nobodys_only_after_an_exchange_that_began_when_it_was_known_and_until_it_is_stored_again()
+    public void A_damaged_key_is_lost_after_a_repair_misses_it_and_until_it_is_written_again()
     {
         RecordKey known = new(0, 7, "known"u8), later = new(0, 7, "later"u8), elsewhere = new(0, 8, "known"u8), other = new(1, 7, "known"u8);
-        _damaged.Met(known);
-        _damaged.Met(elsewhere);
+        _damaged.Add(known);
+        _damaged.Add(elsewhere);
         _damaged.IsLost(known).ShouldBeFalse();
 
-        _damaged.OnComplete(7);
-        _damaged.Met(later);
+        _damaged.OnCaughtUp(7);
+        _damaged.Add(later);
         _damaged.IsLost(known).ShouldBeTrue();
         _damaged.IsLost(later).ShouldBeFalse("no repair has looked for this key yet");
         _damaged.IsLost(elsewhere).ShouldBeFalse("another partition");
@@ -28,38 +28,38 @@ public sealed class DamagedRecordsTests
 
         _damaged.OnStored(known);
         _damaged.IsLost(known).ShouldBeFalse();
-        _damaged.Met(known);
+        _damaged.Add(known);
         _damaged.IsLost(known).ShouldBeFalse("damage to the new record needs a new repair");
     }
 
     [Fact]
-    public void A_key_that_can_be_read_after_all_is_not_nobodys()
+    public void A_key_that_becomes_readable_again_is_not_lost()
     {
         RecordKey key = new(0, 7, "key"u8), other = new(0, 7, "other"u8);
-        _damaged.Met(key);
+        _damaged.Add(key);
         _damaged.OnRead(other, 100).ShouldBeFalse();
         _damaged.OnRead(key, 200).ShouldBeTrue();
-        _damaged.OnComplete(7);
-        _damaged.Met(key);
+        _damaged.OnCaughtUp(7);
+        _damaged.Add(key);
         _damaged.IsLost(key).ShouldBeFalse("the key was readable during the repair");
     }
 
     [Fact]
-    public void A_place_is_news_once_and_again_after_it_could_be_read()
+    public void A_damaged_offset_is_reported_once_and_again_only_after_a_successful_read()
     {
         var key = new RecordKey(0, 7, "key"u8);
         _damaged.IsEmpty.ShouldBeTrue();
-        _damaged.Met(100).ShouldBeTrue();
+        _damaged.Add(100).ShouldBeTrue();
         _damaged.IsEmpty.ShouldBeFalse();
-        _damaged.Met(100).ShouldBeFalse();
-        _damaged.Met(200).ShouldBeTrue();
-        _damaged.OnComplete(7);
-        _damaged.Met(300).ShouldBeTrue("the damage was found after the repair");
+        _damaged.Add(100).ShouldBeFalse();
+        _damaged.Add(200).ShouldBeTrue();
+        _damaged.OnCaughtUp(7);
+        _damaged.Add(300).ShouldBeTrue("the damage was found after the repair");
 
         _damaged.OnRead(key, 100).ShouldBeTrue();
-        _damaged.Met(100).ShouldBeTrue();
-        foreach (long place in new[] { 100, 200, 300 })
-            _damaged.OnRead(key, place).ShouldBeTrue();
+        _damaged.Add(100).ShouldBeTrue();
+        foreach (long offset in new[] { 100, 200, 300 })
+            _damaged.OnRead(key, offset).ShouldBeTrue();
         _damaged.IsEmpty.ShouldBeTrue();
     }
 }

@@ -6,13 +6,13 @@ namespace Torc.Tests.Node.Replication.Shards;
 /// Tests consistency levels across two data centers, each with three nodes and three replicas. Nodes 0, 2 and 4 are in
 /// one, and nodes 1, 3 and 5 in the other.
 /// </summary>
-public sealed class DataCentreTests
+public sealed class DataCenterTests
 {
     private static readonly int[] Near = [0, 2, 4], Far = [1, 3, 5];
-    private readonly LoopCluster _cluster = new(nodes: 6, dataCentres: 2);
+    private readonly LoopCluster _cluster = new(nodes: 6, dataCenters: 2);
 
     [Fact]
-    public void Local_levels_go_on_alone_when_the_other_data_centre_is_cut_off_and_the_rest_is_refused()
+    public void Only_local_levels_succeed_while_the_other_data_center_is_unreachable()
     {
         CutOff();
         _cluster[0].Call("TORC.CONSISTENCY", "READ", "LOCAL_QUORUM", "WRITE", "LOCAL_QUORUM").ShouldBe("+OK");
@@ -32,7 +32,7 @@ public sealed class DataCentreTests
     }
 
     [Fact]
-    public void Both_sides_write_alone_and_converge_afterwards()
+    public void Both_data_centers_write_during_a_partition_and_converge_afterward()
     {
         CutOff();
         foreach (int node in new[] { 0, 1 })
@@ -40,14 +40,14 @@ public sealed class DataCentreTests
         _cluster[0].Call("SET", "near", "1").ShouldBe("+OK");
         _cluster[1].Call("SET", "far", "2").ShouldBe("+OK");
         _cluster[1].Call("GET", "near").ShouldBe("$-1");
-        Reunite();
+        Reconnect();
         _cluster.Elapse(10_000);
         _cluster[1].Call("GET", "near").ShouldBe("$1 1");
         _cluster[0].Call("GET", "far").ShouldBe("$1 2");
     }
 
     [Fact]
-    public void A_local_write_reaches_the_other_data_centre_without_waiting_for_it()
+    public void A_local_write_reaches_the_other_data_center_without_waiting_for_it()
     {
         _cluster[0].Call("TORC.CONSISTENCY", "WRITE", "LOCAL_QUORUM").ShouldBe("+OK");
         foreach (int far in Far)
@@ -61,7 +61,7 @@ public sealed class DataCentreTests
     }
 
     [Fact]
-    public void Each_quorum_waits_for_both()
+    public void Each_quorum_waits_for_both_data_centers()
     {
         _cluster[0].Call("TORC.CONSISTENCY", "WRITE", "EACH_QUORUM").ShouldBe("+OK");
         foreach (int near in Near)
@@ -77,16 +77,16 @@ public sealed class DataCentreTests
     }
 
     [Fact]
-    public void A_local_read_asks_nobody_elsewhere()
+    public void A_local_read_contacts_no_remote_replica()
     {
         _cluster[0].Call("SET", "key", "value").ShouldBe("+OK");
-        int before = Far.Sum(node => _cluster[node].TimesAsked);
+        int before = Far.Sum(node => _cluster[node].ReadsReceived);
         _cluster[0].Call("TORC.CONSISTENCY", "READ", "LOCAL_QUORUM").ShouldBe("+OK");
         _cluster[0].Call("GET", "key").ShouldBe("$5 value");
-        Far.Sum(node => _cluster[node].TimesAsked).ShouldBe(before);
+        Far.Sum(node => _cluster[node].ReadsReceived).ShouldBe(before);
         _cluster[0].Call("TORC.CONSISTENCY", "READ", "EACH_QUORUM").ShouldBe("+OK");
         _cluster[0].Call("GET", "key").ShouldBe("$5 value");
-        Far.Sum(node => _cluster[node].TimesAsked).ShouldBe(before + 2);
+        Far.Sum(node => _cluster[node].ReadsReceived).ShouldBe(before + 2);
     }
 
     [Fact]
@@ -102,13 +102,13 @@ public sealed class DataCentreTests
     /// Node 1 is alone in its data center. The other two nodes form a majority that has missed its deletes.
     /// </summary>
     [Theory]
-    [InlineData(ClusterLevel.ExactChanges - 1)]
+    [InlineData(ClusterLevel.AtomicUpdates - 1)]
     [InlineData(ClusterLevel.Newest)]
-    public void A_change_at_ALL_knows_what_one_data_centre_deleted_alone(byte level)
+    public void An_update_at_ALL_sees_a_delete_that_only_one_data_center_has(byte level)
     {
         // Use many keys, because the replica that is asked first depends on the key.
         string[] keys = [.. Enumerable.Range(0, 20).Select(static i => $"key{i}")];
-        var cluster = new LoopCluster(3, dataCentres: 2, levelMax: level);
+        var cluster = new LoopCluster(3, dataCenters: 2, levelMax: level);
         foreach (string key in keys)
             cluster[0].Call("SET", key, "old").ShouldBe("+OK");
         cluster[1].Call("TORC.CONSISTENCY", "WRITE", "LOCAL_QUORUM").ShouldBe("+OK");
@@ -143,7 +143,7 @@ public sealed class DataCentreTests
         _cluster.Elapse(1_000);
     }
 
-    private void Reunite()
+    private void Reconnect()
     {
         foreach (int near in Near)
         {

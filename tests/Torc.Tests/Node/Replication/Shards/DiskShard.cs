@@ -62,8 +62,8 @@ internal sealed class DiskShard
     /// <param name="nodes">
     /// The number of nodes in the cluster map, or 0 for no map. All are replicas, and this node is the first.
     /// </param>
-    /// <param name="meanwhile">An action to run after the store is opened and before the shard is.</param>
-    public (Shard Shard, Outbox Outbox) Open(int nodes, Action? meanwhile = null)
+    /// <param name="beforeShardOpens">An action to run after the store is opened and before the shard is.</param>
+    public (Shard Shard, Outbox Outbox) Open(int nodes, Action? beforeShardOpens = null)
     {
         NodeInfo[] members =
             [.. Enumerable.Range(0, Math.Max(nodes, 1)).Select(static id =>
@@ -76,7 +76,7 @@ internal sealed class DiskShard
         if (map is not null)
             node.Control.Start(Now, new Outbox());
         ShardStore store = OpenStore(out RecoveryReport report);
-        meanwhile?.Invoke();
+        beforeShardOpens?.Invoke();
         Shard shard = node.OpenShard(0, store, report, Disk, _options);
         var outbox = new Outbox();
         shard.BeginTurn(Now, outbox);

@@ -27,7 +27,7 @@ public sealed class DurabilityGateTests
     [InlineData(GateMode.UntilWritten, 20, GateDecision.Release)]
     [InlineData(GateMode.UntilWritten, 21, GateDecision.Hold)]
     [InlineData(GateMode.Open, 21, GateDecision.Release)]
-    public void A_turn_waits_for_the_offset_that_the_mode_names(GateMode mode, long barrier, GateDecision decision)
+    public void A_turn_waits_for_the_written_or_synced_offset_according_to_the_mode(GateMode mode, long barrier, GateDecision decision)
     {
         DurabilityGate gate = NewGate(mode);
         gate.Advance(writtenOffset: 20, durableOffset: 10);

@@ -23,52 +23,52 @@ public sealed class ExchangeWatermarkTests
             using var delta = new ByteWriter();
             Version version = RowWriter.String(delta, new Version(90, 1), "old"u8, 0);
             RowView.TryDecode(version, delta.Written, out RowView row).ShouldBeTrue();
-            shard.Rows.Apply(Forgotten, row, null, shard.Outbox).Outcome.ShouldBe(ApplyOutcome.Applied);
+            shard.Rows.Apply(OldKey, row, null, shard.Outbox).Outcome.ShouldBe(ApplyOutcome.Applied);
             shard.SetInSync(0, false);
         });
     }
 
     [Fact]
-    public void What_a_whole_copy_has_deleted_and_forgotten_is_dropped()
+    public void A_row_that_the_source_has_deleted_and_collected_is_dropped()
     {
-        Raise();
+        RaiseWatermark();
         _cluster.Elapse(500);
-        ShouldHaveForgotten();
+        ShouldHaveDroppedOldKey();
     }
 
     [Fact]
-    public void Also_when_the_floor_rises_after_the_peer_has_told_its_roots()
+    public void The_row_is_also_dropped_if_the_watermark_rises_after_the_Merkle_roots_were_sent()
     {
         _cluster.Cut(0, 1);
         _cluster.Elapse(40);
-        Raise();
+        RaiseWatermark();
         _cluster.Heal(0, 1);
         _cluster.Elapse(500);
-        ShouldHaveForgotten();
+        ShouldHaveDroppedOldKey();
     }
 
     [Fact]
-    public void A_row_of_that_age_stays_where_there_is_no_floor()
+    public void The_row_is_kept_if_the_source_has_no_watermark()
     {
         _cluster.Elapse(500);
-        Holds(1).ShouldBeTrue();
-        IsComplete(1).ShouldBeTrue();
+        HasOldKey(1).ShouldBeTrue();
+        IsInSync(1).ShouldBeTrue();
     }
 
-    private static RecordKey Forgotten => new(0, 0, "forgotten"u8);
+    private static RecordKey OldKey => new(0, 0, "forgotten"u8);
 
     /// <summary>Raises node 0's watermark above the old row, as if the replicas had agreed on it.</summary>
-    private void Raise() => _cluster[0].ShardTurn(0, shard => shard.GcWatermarks.TrySave(shard, 0, new ReplicaWatermark(100, 100, 100)).ShouldBeTrue());
+    private void RaiseWatermark() => _cluster[0].ShardTurn(0, shard => shard.GcWatermarks.TrySave(shard, 0, new ReplicaWatermark(100, 100, 100)).ShouldBeTrue());
 
-    private void ShouldHaveForgotten()
+    private void ShouldHaveDroppedOldKey()
     {
-        Holds(1).ShouldBeFalse();
-        IsComplete(1).ShouldBeTrue();
+        HasOldKey(1).ShouldBeFalse();
+        IsInSync(1).ShouldBeTrue();
         _cluster[1].ShardTurn(0, shard => shard.GcWatermarks.Of(0).ShouldBe(new ReplicaWatermark(100, 100, 100)));
         _cluster[1].Call("GET", "kept").ShouldBe("$1 v");
     }
 
-    private bool Holds(int node) => _cluster[node].Node.Shards[0].Store.Find(Forgotten, null, out _, out _) == FindOutcome.Found;
+    private bool HasOldKey(int node) => _cluster[node].Node.Shards[0].Store.Find(OldKey, null, out _, out _) == FindOutcome.Found;
 
-    private bool IsComplete(int node) => _cluster[node].Node.Shards[0].InSyncPartitions[0];
+    private bool IsInSync(int node) => _cluster[node].Node.Shards[0].InSyncPartitions[0];
 }

@@ -12,7 +12,7 @@ namespace Torc.Tests.Node.Replication.Shards;
 public sealed class ExpiryRaceTests
 {
     private const int AwayMs = 5_000;
-    private readonly LoopCluster _cluster = new(3, options: new NodeOptions { OperationTimeoutMs = 2 * AwayMs }, levelMax: ClusterLevel.ExactChanges - 1);
+    private readonly LoopCluster _cluster = new(3, options: new NodeOptions { OperationTimeoutMs = 2 * AwayMs }, levelMax: ClusterLevel.AtomicUpdates - 1);
     private readonly string _key;
 
     public ExpiryRaceTests() =>
@@ -21,62 +21,62 @@ public sealed class ExpiryRaceTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_collapse_that_arrives_after_a_change_of_the_deadline_was_acknowledged_does_not_undo_it(bool persists)
+    public void A_late_expiry_delete_does_not_undo_an_acknowledged_TTL_change(bool persists)
     {
-        long deadline = _cluster.WallMs + AwayMs;
-        _cluster[0].Call("SET", _key, "v", "PXAT", Number(deadline)).ShouldBe("+OK");
+        long expiry = _cluster.WallMs + AwayMs;
+        _cluster[0].Call("SET", _key, "v", "PXAT", Number(expiry)).ShouldBe("+OK");
         CutBoth(0, 1);
         _cluster.Elapse(AwayMs - 100);
-        ChangeAtNode0(persists);
-        CollapseAtNode1(deadline);
+        ChangeTtlAtNode0(persists);
+        ExpireAtNode1(expiry);
 
         _cluster.Heal(0, 2);
         _cluster.Run();
         _cluster[0].TakeOutput().ShouldBe(":1", "nodes 0 and 2 have the TTL change, and have not seen the delete");
-        ShowsEverywhere("$1 v", persists);
+        ShouldReadEverywhere("$1 v", persists);
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_change_of_the_deadline_that_arrives_after_the_collapse_brings_its_value_along(bool persists)
+    public void A_TTL_change_that_arrives_after_the_expiry_delete_restores_the_value(bool persists)
     {
         _cluster[0].Call("SET", _key, "v", "PXAT", Number(_cluster.WallMs + AwayMs)).ShouldBe("+OK");
         CutBoth(0, 1);
         _cluster.Elapse(AwayMs - 100);
-        ChangeAtNode0(persists);
+        ChangeTtlAtNode0(persists);
         _cluster.Elapse(AwayMs);
         _cluster[1].LiveRecords().ShouldBe(0, "the others consider node 0 dead, and the key expired");
         _cluster[2].LiveRecords().ShouldBe(0);
 
         Heal();
         _cluster[0].TakeOutput().ShouldBe(":1");
-        ShowsEverywhere("$1 v", persists);
+        ShouldReadEverywhere("$1 v", persists);
     }
 
     [Fact]
-    public void A_delete_stays_though_a_change_of_the_deadline_that_has_not_seen_it_is_stamped_later()
+    public void An_explicit_delete_wins_over_a_concurrent_TTL_change_with_a_later_timestamp()
     {
         _cluster[0].Call("SET", _key, "v", "PXAT", Number(_cluster.WallMs + (10 * AwayMs))).ShouldBe("+OK");
         CutBoth(0, 1);
         _cluster.Elapse(AwayMs);
-        ChangeAtNode0(persists: true);
+        ChangeTtlAtNode0(persists: true);
         _cluster[1].Call("DEL", _key).ShouldBe(":1");
         Heal();
         _cluster[0].TakeOutput().ShouldStartWith("-TIMEOUT");
         _cluster.Elapse(1_000);
         foreach (int node in new[] { 0, 1, 2 })
-            _cluster[node].CallPatiently("GET", _key).ShouldBe("$-1");
+            _cluster[node].CallAndWait("GET", _key).ShouldBe("$-1");
     }
 
     private static string Number(long value) => value.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Lets node 0 read the row and change the TTL locally, but holds back its write to node 2.</summary>
-    private void ChangeAtNode0(bool persists)
+    private void ChangeTtlAtNode0(bool persists)
     {
-        string deadline = Number(_cluster.WallMs + (100 * AwayMs));
+        string expiry = Number(_cluster.WallMs + (100 * AwayMs));
         _cluster.Cut(2, 0);
-        string reply = persists ? _cluster[0].Send("PERSIST", _key) : _cluster[0].Send("PEXPIREAT", _key, deadline);
+        string reply = persists ? _cluster[0].Send("PERSIST", _key) : _cluster[0].Send("PEXPIREAT", _key, expiry);
         reply.ShouldBe("", "node 0 reads from another replica first");
         _cluster.Run();
         _cluster.Cut(0, 2);
@@ -88,13 +88,13 @@ public sealed class ExpiryRaceTests
     /// Lets node 1, which considers node 0 dead, find the key expired. It reads from node 2 and deletes the key
     /// locally, but its delete to node 2 is held back.
     /// </summary>
-    private void CollapseAtNode1(long deadline)
+    private void ExpireAtNode1(long expiry)
     {
         _cluster.Cut(2, 1);
-        int asked = _cluster[2].TimesAsked;
-        while (_cluster[2].TimesAsked == asked)
+        int asked = _cluster[2].ReadsReceived;
+        while (_cluster[2].ReadsReceived == asked)
         {
-            _cluster.WallMs.ShouldBeLessThan(deadline + 1_000, "the expiry sweep has not started");
+            _cluster.WallMs.ShouldBeLessThan(expiry + 1_000, "the expiry sweep has not started");
             _cluster.Elapse(20);
         }
         _cluster.Cut(1, 2);
@@ -117,15 +117,15 @@ public sealed class ExpiryRaceTests
         _cluster.Run();
     }
 
-    private void ShowsEverywhere(string value, bool persists)
+    private void ShouldReadEverywhere(string value, bool persists)
     {
         Heal();
         _cluster.Elapse(1_000);
         foreach (int node in new[] { 0, 1, 2 })
         {
-            _cluster[node].CallPatiently("GET", _key).ShouldBe(value);
+            _cluster[node].CallAndWait("GET", _key).ShouldBe(value);
             _cluster[node].LiveRecords().ShouldBe(1);
-            string left = _cluster[node].CallPatiently("PTTL", _key);
+            string left = _cluster[node].CallAndWait("PTTL", _key);
             (left == ":-1").ShouldBe(persists, left);
         }
     }

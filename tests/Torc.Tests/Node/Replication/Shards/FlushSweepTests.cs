@@ -21,7 +21,7 @@ public sealed class FlushSweepTests
     private readonly DiskShard _onDisk = new();
 
     [Fact]
-    public void Records_on_disk_are_read_and_forgotten()
+    public void Flushed_records_on_disk_are_read_and_removed()
     {
         Fill();
         Shard shard = _onDisk.Open(nodes: 1).Shard;
@@ -32,10 +32,10 @@ public sealed class FlushSweepTests
     }
 
     [Fact]
-    public void A_floor_whose_read_fails_once_when_the_shard_is_opened_is_read_again()
+    public void A_failed_read_of_the_watermark_at_startup_is_retried()
     {
         Fill();
-        Shard shard = _onDisk.Open(nodes: 1, meanwhile: () => _onDisk.Disk.FailNextReads(1)).Shard;
+        Shard shard = _onDisk.Open(nodes: 1, beforeShardOpens: () => _onDisk.Disk.FailNextReads(1)).Shard;
         Sweep(shard);
         shard.Store.Counts(0, 0).Records.ShouldBe(1);
         shard.Store.Dispose();
@@ -46,10 +46,10 @@ public sealed class FlushSweepTests
     /// Repair would not deliver the watermark, because both replicas already store it.
     /// </summary>
     [Fact]
-    public void A_floor_that_cannot_be_read_when_the_shard_is_opened_is_found_by_the_scan_that_builds_trees()
+    public void A_watermark_that_is_unreadable_at_startup_is_found_by_the_Merkle_tree_scan()
     {
         Fill();
-        Shard shard = _onDisk.Open(nodes: 2, meanwhile: () =>
+        Shard shard = _onDisk.Open(nodes: 2, beforeShardOpens: () =>
         {
             foreach (DiskFileInfo file in _onDisk.Disk.List())
                 _onDisk.Disk.FailReads(file.Name, 0, file.Length);
@@ -66,14 +66,14 @@ public sealed class FlushSweepTests
     /// older. Other replicas have merged the row with the watermark, and treat it as deleted.
     /// </summary>
     [Fact]
-    public void A_row_that_a_floor_covers_in_part_is_stored_as_the_delete_that_it_is()
+    public void A_row_built_on_a_flushed_value_is_rewritten_as_a_tombstone()
     {
-        Version old = Version.FromNumber((UInt128)1 << 64), floor = Version.FromNumber((UInt128)2 << 64), newer = Version.FromNumber((UInt128)3 << 64);
+        Version old = Version.FromNumber((UInt128)1 << 64), watermark = Version.FromNumber((UInt128)2 << 64), newer = Version.FromNumber((UInt128)3 << 64);
         ShardStore store = _onDisk.OpenStore();
         using var row = new ByteWriter();
         RowWriter.StringCell(row, newer, old, "older and newer"u8);
         Put(store, 0, "partly", newer, RecordFlags.None, row.Written);
-        Put(store, KeyspaceSettings.SystemId, "\0", floor);
+        Put(store, KeyspaceSettings.SystemId, "\0", watermark);
         _onDisk.Stop(store);
 
         Shard shard = _onDisk.Open(nodes: 1).Shard;
@@ -111,8 +111,8 @@ public sealed class FlushSweepTests
         ShardStore store = _onDisk.OpenStore();
         for (int key = 0; key < Covered; key++)
             Put(store, 0, "covered" + key, Version.FromNumber((UInt128)1 << 64));
-        Version floor = Version.FromNumber((UInt128)2 << 64);
-        Put(store, KeyspaceSettings.SystemId, "\0", floor);
+        Version watermark = Version.FromNumber((UInt128)2 << 64);
+        Put(store, KeyspaceSettings.SystemId, "\0", watermark);
         Put(store, 0, "newer", Version.FromNumber((UInt128)3 << 64));
         _onDisk.Stop(store);
     }

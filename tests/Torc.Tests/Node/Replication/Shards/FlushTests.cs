@@ -10,7 +10,7 @@ public sealed class FlushTests
     private readonly LoopCluster _cluster = new(3, partitions: 1);
 
     [Fact]
-    public void What_a_node_with_a_clock_ahead_wrote_is_gone()
+    public void A_flush_removes_a_write_from_a_node_whose_clock_is_ahead()
     {
         WriteAhead("key");
         _cluster[1].Call("FLUSHDB").ShouldBe("+OK");
@@ -21,7 +21,7 @@ public sealed class FlushTests
     }
 
     [Fact]
-    public void Other_keyspaces_keep_what_they_have()
+    public void A_flush_leaves_other_databases_unchanged()
     {
         WriteAhead("key");
         _cluster[1].Call("SELECT", "1");

@@ -30,7 +30,7 @@ public sealed class FullDiskTests
     /// read must then use the third replica.
     /// </summary>
     [Fact]
-    public void Reads_find_another_replica_than_the_one_that_cannot_be_repaired()
+    public void Reads_use_another_replica_if_one_cannot_be_repaired()
     {
         foreach (int other in (int[])[0, 2])
             _cluster.Cut(Full, other);
@@ -40,46 +40,46 @@ public sealed class FullDiskTests
             _cluster.Lose(Full, other);
             _cluster.Heal(Full, other);
             // Reads avoid a silent replica until it has answered again.
-            _cluster[other].CallTogether("TORC.CONSISTENCY READ ALL", "GET none", "TORC.CONSISTENCY READ QUORUM");
+            _cluster[other].CallPipelined("TORC.CONSISTENCY READ ALL", "GET none", "TORC.CONSISTENCY READ QUORUM");
         }
         for (int key = 0; key < Keys; key++)
             _cluster[0].Call("SET", $"key{key}", "1").ShouldBe("+OK");
         _cluster[0].Node.View.PeerOf(Full)!.HasFullDisk.ShouldBeFalse("the full disk has not been reported yet");
         foreach (int node in (int[])[0, 2, Full])
             ReadAll(node, "$1 1");
-        _cluster.Events.ShouldContain(static seen => seen.Kind == NodeEventKind.ReadRepaired);
+        _cluster.Events.ShouldContain(static nodeEvent => nodeEvent.Kind == NodeEventKind.ReadRepaired);
     }
 
     [Fact]
-    public void It_says_that_it_is_full_and_others_coordinate_in_its_place_until_there_is_room()
+    public void Other_replicas_coordinate_for_a_full_node_until_it_has_space()
     {
         _cluster.Elapse(1_000);
         Fill(3 * SegmentBytes / Large.Length);
         for (int key = 0; key < Keys; key++)
         {
-            _cluster[Full].CallPatiently("SET", $"key{key}", "1").ShouldBe("+OK", $"key{key}");
-            _cluster[Full].CallPatiently("INCR", $"key{key}").ShouldBe(":2", $"key{key}");
+            _cluster[Full].CallAndWait("SET", $"key{key}", "1").ShouldBe("+OK", $"key{key}");
+            _cluster[Full].CallAndWait("INCR", $"key{key}").ShouldBe(":2", $"key{key}");
         }
         ReadAll(Full, "$1 2");
-        _cluster[Full].Node.View.ReluctanceOf(Full).ShouldBeGreaterThan(0);
+        _cluster[Full].Node.View.RoutingPenaltyOf(Full).ShouldBeGreaterThan(0);
 
         _cluster[Full].Disks[0].CapacityBytes = long.MaxValue;
         _cluster.Elapse(3_000);
         _cluster[0].Node.View.PeerOf(Full)!.HasFullDisk.ShouldBeFalse();
         _cluster.Kill(2);
         for (int key = 0; key < Keys; key++)
-            _cluster[Full].CallPatiently("INCR", $"key{key}").ShouldBe(":3", $"key{key}");
+            _cluster[Full].CallAndWait("INCR", $"key{key}").ShouldBe(":3", $"key{key}");
     }
 
     [Fact]
-    public void What_only_it_can_coordinate_is_refused()
+    public void A_write_is_refused_if_only_the_full_node_can_coordinate_it()
     {
         _cluster.Elapse(1_000);
         Fill(3 * SegmentBytes / Large.Length);
         _cluster.Kill(0);
         _cluster.Kill(2);
         _cluster[Full].Call("TORC.CONSISTENCY", "WRITE", "ONE").ShouldBe("+OK");
-        _cluster[Full].CallPatiently("SET", "key", Large).ShouldStartWith("-DISKFULL");
+        _cluster[Full].CallAndWait("SET", "key", Large).ShouldStartWith("-DISKFULL");
     }
 
     private void Fill(int records)
@@ -95,6 +95,6 @@ public sealed class FullDiskTests
     private void ReadAll(int node, string expected)
     {
         for (int key = 0; key < Keys; key++)
-            _cluster[node].CallPatiently("GET", $"key{key}").ShouldBe(expected, $"key{key} through node {node}");
+            _cluster[node].CallAndWait("GET", $"key{key}").ShouldBe(expected, $"key{key} through node {node}");
     }
 }

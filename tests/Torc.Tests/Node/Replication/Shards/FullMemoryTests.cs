@@ -9,37 +9,37 @@ public sealed class FullMemoryTests
     private const int WritesMax = 20_000;
     private const string OutOfMemory = "-OOM command not allowed when used memory > 'maxmemory'.";
     private static readonly string Value = new('v', 400);
-    private readonly HashSet<string> _taken = [];
+    private readonly HashSet<string> _accepted = [];
 
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void What_does_not_fit_is_refused_and_what_was_taken_stays(int nodes)
+    public void Writes_that_do_not_fit_are_refused_and_accepted_writes_remain(int nodes)
     {
         LoopCluster cluster = Open(nodes);
         int first = Fill(cluster, "first");
         cluster.Elapse(1_000);
-        cluster[0].CallPatiently("SET", "another", Value).ShouldBe(OutOfMemory);
+        cluster[0].CallAndWait("SET", "another", Value).ShouldBe(OutOfMemory);
         cluster[0].Node.HasFullDisk.ShouldBeTrue();
         ExpectAll(cluster);
 
         // Commands that need no additional memory still succeed.
-        string[] keys = [.. _taken.Order(StringComparer.Ordinal)];
-        cluster[0].CallPatiently("SET", keys[1], new string('w', Value.Length)).ShouldBe("+OK");
-        cluster[0].CallPatiently("SET", keys[1], Value).ShouldBe("+OK");
-        cluster[0].CallPatiently("EXPIRE", keys[1], "1000").ShouldBe(":1");
+        string[] keys = [.. _accepted.Order(StringComparer.Ordinal)];
+        cluster[0].CallAndWait("SET", keys[1], new string('w', Value.Length)).ShouldBe("+OK");
+        cluster[0].CallAndWait("SET", keys[1], Value).ShouldBe("+OK");
+        cluster[0].CallAndWait("EXPIRE", keys[1], "1000").ShouldBe(":1");
 
         for (int index = 0; index < keys.Length; index += 2)
         {
-            cluster[index % nodes].CallPatiently("DEL", keys[index]).ShouldBe(":1");
-            _taken.Remove(keys[index]);
+            cluster[index % nodes].CallAndWait("DEL", keys[index]).ShouldBe(":1");
+            _accepted.Remove(keys[index]);
         }
         cluster.Elapse(1_000);
         Fill(cluster, "second").ShouldBeGreaterThan(first / 4);
         ExpectAll(cluster);
 
-        cluster[0].CallPatiently("FLUSHDB").ShouldBe("+OK");
-        _taken.Clear();
+        cluster[0].CallAndWait("FLUSHDB").ShouldBe("+OK");
+        _accepted.Clear();
         cluster.Elapse(1_000);
         Fill(cluster, "third").ShouldBeGreaterThan(first * 3 / 4);
         ExpectAll(cluster);
@@ -49,14 +49,14 @@ public sealed class FullMemoryTests
     [Theory]
     [InlineData(1, 0)]
     [InlineData(3, 100)]
-    public void Deleted_keys_do_not_fill_it(int nodes, int pauseEvery)
+    public void Tombstones_do_not_fill_the_memory(int nodes, int pauseEvery)
     {
         const int keys = 6_000;
         LoopCluster cluster = Open(nodes, new NodeOptions { TombstoneAgeMs = 1_000 });
         for (int key = 0; key < keys; key++)
         {
-            cluster[0].CallPatiently("SET", $"key{key}", "value").ShouldBe("+OK", $"key{key}");
-            cluster[0].CallPatiently("DEL", $"key{key}").ShouldBe(":1");
+            cluster[0].CallAndWait("SET", $"key{key}", "value").ShouldBe("+OK", $"key{key}");
+            cluster[0].CallAndWait("DEL", $"key{key}").ShouldBe(":1");
             if (pauseEvery > 0 && key % pauseEvery == 0)
                 cluster.Elapse(100);
         }
@@ -72,10 +72,10 @@ public sealed class FullMemoryTests
     {
         for (int key = 0; key < WritesMax; key++)
         {
-            string reply = cluster[0].CallPatiently("SET", $"{prefix}{key}", Value);
+            string reply = cluster[0].CallAndWait("SET", $"{prefix}{key}", Value);
             if (reply == "+OK")
             {
-                _taken.Add($"{prefix}{key}");
+                _accepted.Add($"{prefix}{key}");
                 continue;
             }
             // Until a replica has reported that it is full, it may refuse a write that the coordinator has stored,
@@ -89,7 +89,7 @@ public sealed class FullMemoryTests
     private void ExpectAll(LoopCluster cluster)
     {
         int node = 0;
-        foreach (string key in _taken)
-            cluster[node++ % cluster.Settings.FirstNodes.Count].CallPatiently("GET", key).ShouldBe($"${Value.Length} {Value}", key);
+        foreach (string key in _accepted)
+            cluster[node++ % cluster.Settings.FirstNodes.Count].CallAndWait("GET", key).ShouldBe($"${Value.Length} {Value}", key);
     }
 }

@@ -34,7 +34,7 @@ public sealed class GcWatermarksTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_that_is_being_completed_refuses_what_the_floor_covers_that_it_has_met()
+    public void A_replica_that_is_catching_up_refuses_writes_below_the_watermark_of_its_peer()
     {
         _shard.SetInSync(0, false);
         Apply("a", Value(90)).Reflected.ShouldBeTrue("no watermark is known yet");
@@ -42,9 +42,9 @@ public sealed class GcWatermarksTests : IDisposable
         _shard.GcWatermarks.ObservePeer(0, 100);
         ApplyResult late = Apply("b", Value(90));
         (late.Reflected, late.Winner).ShouldBe((false, GcWatermarks.VersionOf(100)), "the watermark supersedes it");
-        Holds("b").ShouldBeFalse();
+        HasRecord("b").ShouldBeFalse();
         Apply("b", Value(101)).Reflected.ShouldBeTrue();
-        Apply("a", Cell(80, 95)).Outcome.ShouldBe(ApplyOutcome.Applied);
+        Apply("a", ValueOnBase(80, 95)).Outcome.ShouldBe(ApplyOutcome.Applied);
         Read("a").Max.Stamp.ShouldBe(95UL, "a key with a record is merged as usual");
 
         _shard.GcWatermarks.ObservePeer(0, 0);
@@ -52,7 +52,7 @@ public sealed class GcWatermarksTests : IDisposable
     }
 
     [Fact]
-    public void What_is_met_never_lowers_the_own_floor_and_is_gone_when_another_is_set()
+    public void A_peer_watermark_never_lowers_the_local_one_and_is_adopted_after_the_catch_up()
     {
         Save(new ReplicaWatermark(100, 100, 100));
         _shard.SetInSync(0, false);
@@ -61,30 +61,30 @@ public sealed class GcWatermarksTests : IDisposable
         _shard.GcWatermarks.ObservePeer(0, 150);
         _shard.GcWatermarks.InEffect(0).ShouldBe(150UL);
         _shard.GcWatermarks.Of(0).Floor.ShouldBe(100UL, "the peer's watermark is not adopted yet");
-        _shard.GcWatermarks.TryComplete(_shard, 0, floorMet: 150, provenMet: 170).ShouldBeTrue();
+        _shard.GcWatermarks.TryComplete(_shard, 0, peerWatermark: 150, peerProven: 170).ShouldBeTrue();
         _shard.GcWatermarks.Of(0).ShouldBe(new ReplicaWatermark(150, 170, 170));
         _shard.Clock.Stamp(default, Version.None).Stamp.ShouldBeGreaterThan(170UL, "closed timestamps are not issued");
     }
 
     [Fact]
-    public void Of_a_change_that_is_partly_older_a_whole_copy_keeps_the_newer_part_and_one_that_is_not_keeps_all()
+    public void Only_an_in_sync_replica_drops_the_part_of_a_write_that_is_below_the_watermark()
     {
         Save(new ReplicaWatermark(100, 100, 100));
-        Apply("whole", Cell(90, 110)).Outcome.ShouldBe(ApplyOutcome.Applied);
+        Apply("whole", ValueOnBase(90, 110)).Outcome.ShouldBe(ApplyOutcome.Applied);
         Read("whole").Base.ShouldBe(GcWatermarks.VersionOf(100));
         _shard.SetInSync(0, false);
-        Apply("partial", Cell(90, 110)).Outcome.ShouldBe(ApplyOutcome.Applied);
+        Apply("partial", ValueOnBase(90, 110)).Outcome.ShouldBe(ApplyOutcome.Applied);
         Read("partial").Base.Stamp.ShouldBe(90UL, "the replica may have lost the value that the write builds on");
     }
 
     [Fact]
-    public void A_flush_above_the_floor_covers_more_than_the_floor()
+    public void A_flush_above_the_GC_watermark_takes_precedence()
     {
         Save(new ReplicaWatermark(100, 100, 100));
         _shard.FlushWatermarks.Raise(0, 0, new Version(120, 1), _shard.Store.AppendedOffset);
-        Apply("a", Cell(90, 110)).Reflected.ShouldBeFalse();
-        Holds("a").ShouldBeFalse("a write below the flush watermark is never stored");
-        Apply("a", Cell(90, 130)).Outcome.ShouldBe(ApplyOutcome.Applied);
+        Apply("a", ValueOnBase(90, 110)).Reflected.ShouldBeFalse();
+        HasRecord("a").ShouldBeFalse("a write below the flush watermark is never stored");
+        Apply("a", ValueOnBase(90, 130)).Outcome.ShouldBe(ApplyOutcome.Applied);
         Read("a").Base.ShouldBe(new Version(120, 1));
     }
 
@@ -94,16 +94,16 @@ public sealed class GcWatermarksTests : IDisposable
     [InlineData(110UL, 100UL, false, true)]
     [InlineData(90UL, 0UL, true, false)] // the tombstone would only be collected again
     [InlineData(110UL, 0UL, true, true)]
-    public void A_fetched_row_below_the_floor_is_taken_from_peers_that_have_proved_it(ulong stamp, ulong doubtedBelow, bool isDelete, bool isTaken)
+    public void A_repaired_row_below_the_watermark_is_accepted_only_from_a_peer_that_has_reached_it(ulong stamp, ulong untrustedBelow, bool isDelete, bool isAccepted)
     {
         Save(new ReplicaWatermark(100, 100, 100));
         RowView row = isDelete ? RowView.Tombstone(new Version(stamp, 1)) : Value(stamp);
-        _shard.Rows.Restore(KeyOf("a"), row, doubtedBelow, null, _outbox).Outcome.ShouldBe(ApplyOutcome.Applied);
-        Holds("a").ShouldBe(isTaken);
+        _shard.Rows.Restore(KeyOf("a"), row, untrustedBelow, null, _outbox).Outcome.ShouldBe(ApplyOutcome.Applied);
+        HasRecord("a").ShouldBe(isAccepted);
     }
 
     [Fact]
-    public void Of_what_the_others_have_forgotten_all_that_is_old_goes()
+    public void Pruning_drops_all_data_below_the_watermark_of_a_peer()
     {
         Apply("old", Value(90));
         Apply("new", Value(110));
@@ -114,14 +114,14 @@ public sealed class GcWatermarksTests : IDisposable
             _shard.Rows.TryPrune(KeyOf(key), 100, null, _outbox, out bool changed).ShouldBeTrue();
             changed.ShouldBe(key is "old" or "both", key);
         }
-        Holds("old").ShouldBeFalse();
-        Holds("new").ShouldBeTrue();
+        HasRecord("old").ShouldBeFalse();
+        HasRecord("new").ShouldBeTrue();
         (_, Version newest, bool isDeleted) = Read("both");
         (isDeleted, newest.Stamp).ShouldBe((true, 110UL), "a newer expiry time must not bring back the old value");
     }
 
     [Fact]
-    public void A_restart_without_proof_keeps_the_floor_and_damage_takes_it()
+    public void A_crash_keeps_the_watermark_but_corruption_resets_it()
     {
         Save(new ReplicaWatermark(100, 200, 300));
         Restart(clean: true);
@@ -139,7 +139,7 @@ public sealed class GcWatermarksTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_that_was_not_whole_before_it_crashed_knows_of_no_floor()
+    public void A_replica_that_was_catching_up_before_a_restart_has_no_watermark()
     {
         Save(new ReplicaWatermark(100, 200, 300));
         _shard.SetInSync(0, false);
@@ -151,7 +151,7 @@ public sealed class GcWatermarksTests : IDisposable
 
     private ApplyResult Apply(string key, in RowView delta) => _shard.Rows.Apply(KeyOf(key), delta, null, _outbox);
 
-    private bool Holds(string key) => _shard.Store.Find(KeyOf(key), null, out _, out _) == FindOutcome.Found;
+    private bool HasRecord(string key) => _shard.Store.Find(KeyOf(key), null, out _, out _) == FindOutcome.Found;
 
     private (Version Base, Version Max, bool IsDeleted) Read(string key)
     {
@@ -161,7 +161,7 @@ public sealed class GcWatermarksTests : IDisposable
 
     private RowView Value(ulong stamp) => Decode(RowWriter.String(Cleared(), new Version(stamp, 1), "v"u8, 0));
 
-    private RowView Cell(ulong baseStamp, ulong stamp) => Decode(RowWriter.StringCell(Cleared(), new Version(stamp, 1), new Version(baseStamp, 1), "w"u8));
+    private RowView ValueOnBase(ulong baseStamp, ulong stamp) => Decode(RowWriter.StringCell(Cleared(), new Version(stamp, 1), new Version(baseStamp, 1), "w"u8));
 
     private RowView Expiry(ulong baseStamp, ulong stamp) =>
         Decode(RowWriter.Expiry(Cleared(), new Version(stamp, 1), new Version(baseStamp, 1), RowKind.String, DiskShard.Now.WallMs * 2));
@@ -181,14 +181,14 @@ public sealed class GcWatermarksTests : IDisposable
     /// <summary>
     /// Saves a watermark. After a restart, its record is only on disk, and has to be read before it is replaced.
     /// </summary>
-    private void Save(in ReplicaWatermark floor)
+    private void Save(in ReplicaWatermark watermark)
     {
-        if (_shard.GcWatermarks.TrySave(_shard, 0, floor))
+        if (_shard.GcWatermarks.TrySave(_shard, 0, watermark))
             return;
         ColdRead read = _outbox.ColdReads.ShouldHaveSingleItem();
         read.Run(_onDisk.Disk);
         _shard.OnColdRead(read);
-        _shard.GcWatermarks.TrySave(_shard, 0, floor).ShouldBeTrue();
+        _shard.GcWatermarks.TrySave(_shard, 0, watermark).ShouldBeTrue();
     }
 
     private void Restart(bool clean)

@@ -4,13 +4,13 @@ namespace Torc.Tests.Node.Replication.Shards;
 /// Tests hinted handoff across two data centers, each with five nodes and three replicas of a key. Even nodes are local
 /// (near), and odd nodes are remote (far). Spares are the nodes that are not replicas.
 /// </summary>
-public sealed class HintDataCentreTests
+public sealed class HintDataCenterTests
 {
     private const int Nodes = 10;
-    private readonly LoopCluster _cluster = new(Nodes, dataCentres: 2);
+    private readonly LoopCluster _cluster = new(Nodes, dataCenters: 2);
     private readonly int[] _nearReplicas, _farReplicas, _nearSpares, _farSpares;
 
-    public HintDataCentreTests()
+    public HintDataCenterTests()
     {
         int[] replicas = [.. _cluster[0].ReplicasOf("key").Select(static node => (int)node)];
         int[] others = [.. Enumerable.Range(0, Nodes).Except(replicas)];
@@ -24,7 +24,7 @@ public sealed class HintDataCentreTests
     [Theory]
     [InlineData("LOCAL_QUORUM")]
     [InlineData("EACH_QUORUM")]
-    public void A_level_of_this_data_centre_counts_hints_that_are_kept_in_it(string level)
+    public void Only_local_hints_count_toward_the_local_quorum(string level)
     {
         Coordinator.Call("TORC.CONSISTENCY", "WRITE", level).ShouldBe("+OK");
         Kill(_nearReplicas[1], _nearReplicas[2], _nearSpares[0]);
@@ -37,7 +37,7 @@ public sealed class HintDataCentreTests
     }
 
     [Fact]
-    public void Each_quorum_counts_hints_for_the_other_data_centre_that_are_kept_there()
+    public void Each_quorum_counts_hints_stored_in_the_remote_data_center_toward_its_quorum()
     {
         Coordinator.Call("TORC.CONSISTENCY", "WRITE", "EACH_QUORUM").ShouldBe("+OK");
         Kill(_farReplicas[1], _farReplicas[2]);
@@ -48,7 +48,7 @@ public sealed class HintDataCentreTests
     }
 
     [Fact]
-    public void A_local_level_does_not_need_hints_for_the_other_data_centre_but_has_them_kept()
+    public void A_local_write_stores_hints_for_remote_replicas_but_does_not_need_them()
     {
         Coordinator.Call("TORC.CONSISTENCY", "WRITE", "LOCAL_QUORUM").ShouldBe("+OK");
         Kill([.. _farReplicas, .. _farSpares]);

@@ -15,7 +15,7 @@ public class HintTests
     private const int Nodes = 6;
 
     [Fact]
-    public void A_plain_write_counts_hints_and_the_owners_get_it_when_they_are_back()
+    public void Hints_count_toward_a_plain_write_and_are_delivered_when_the_replicas_return()
     {
         LoopCluster cluster = Make(out string key, out int[] replicas, out int[] others);
         cluster.Kill(replicas[1]);
@@ -24,20 +24,20 @@ public class HintTests
         HintBytes(cluster, replicas[1]).ShouldBeGreaterThan(0);
         HintBytes(cluster, replicas[2]).ShouldBeGreaterThan(0);
         others.Count(node => cluster[node].HintBytesFor(replicas[1]) + cluster[node].HintBytesFor(replicas[2]) > 0).ShouldBe(2, "one fallback for each");
-        Return(cluster, replicas[1], replicas[2]);
+        ReviveWithoutCoordinator(cluster, replicas[1], replicas[2]);
         // The coordinator is down, so only the hints can have delivered the write.
         cluster[replicas[1]].Call("level", One, One);
-        cluster[replicas[1]].CallPatiently("see", key).ShouldBe("+v");
+        cluster[replicas[1]].CallAndWait("see", key).ShouldBe("+v");
         cluster[replicas[2]].Call("level", One, One);
-        cluster[replicas[2]].CallPatiently("see", key).ShouldBe("+v");
+        cluster[replicas[2]].CallAndWait("see", key).ShouldBe("+v");
         HintBytes(cluster, replicas[1]).ShouldBe(0);
         HintBytes(cluster, replicas[2]).ShouldBe(0);
-        cluster.Events.Count(happened => happened.Kind == NodeEventKind.HintDelivered).ShouldBe(2);
-        cluster.Events.Count(happened => happened.Kind == NodeEventKind.HintsDelivered).ShouldBe(2);
+        cluster.Events.Count(nodeEvent => nodeEvent.Kind == NodeEventKind.HintDelivered).ShouldBe(2);
+        cluster.Events.Count(nodeEvent => nodeEvent.Kind == NodeEventKind.HintsDelivered).ShouldBe(2);
     }
 
     [Fact]
-    public void In_a_strict_keyspace_hints_are_kept_and_delivered_but_never_counted()
+    public void Without_sloppy_quorums_hints_are_stored_and_delivered_but_never_counted()
     {
         LoopCluster cluster = Make(out string key, out int[] replicas, out _, sloppy: false);
         cluster.Kill(replicas[2]);
@@ -45,14 +45,14 @@ public class HintTests
         HintBytes(cluster, replicas[2]).ShouldBeGreaterThan(0);
         cluster.Kill(replicas[1]);
         cluster[0].Call("put", key, "v").ShouldStartWith("-UNAVAILABLE the write needs 2 of 3 replicas, but only 1 is up and in sync;");
-        Return(cluster, replicas[2]);
+        ReviveWithoutCoordinator(cluster, replicas[2]);
         cluster[replicas[2]].Call("level", One, One);
-        cluster[replicas[2]].CallPatiently("see", key).ShouldBe("+kept");
+        cluster[replicas[2]].CallAndWait("see", key).ShouldBe("+kept");
         HintBytes(cluster, replicas[2]).ShouldBe(0);
     }
 
     [Fact]
-    public void All_and_changes_that_read_first_are_never_met_by_hints()
+    public void Hints_do_not_count_at_level_ALL_or_for_a_read_modify_write()
     {
         LoopCluster cluster = Make(out string key, out int[] replicas, out _);
         cluster.Kill(replicas[1]);
@@ -73,11 +73,11 @@ public class HintTests
         cluster[0].Call("put", "k", "v").ShouldBe("+OK");
         cluster.Kill(2);
         cluster[0].Call("put", "k", "v").ShouldStartWith("-UNAVAILABLE the write needs 2 of 3 replicas, but only 1 is up and in sync");
-        cluster.Events.ShouldNotContain(happened => happened.Kind == NodeEventKind.HintStored);
+        cluster.Events.ShouldNotContain(nodeEvent => nodeEvent.Kind == NodeEventKind.HintStored);
     }
 
     [Fact]
-    public void A_replica_that_goes_down_while_the_write_waits_is_replaced()
+    public void A_hint_replaces_a_replica_that_goes_down_during_the_write()
     {
         LoopCluster cluster = Make(out string key, out int[] replicas, out _);
         cluster.Cut(0, replicas[1]);
@@ -113,18 +113,18 @@ public class HintTests
         LoopCluster cluster = Make(out string key, out int[] replicas, out _);
         cluster.Kill(replicas[2]);
         cluster[0].Call("put", key, "first").ShouldBe("+OK");
-        long one = HintBytes(cluster, replicas[2]);
+        long singleHintBytes = HintBytes(cluster, replicas[2]);
         for (int i = 0; i < 20; i++)
             cluster[0].Call("put", key, "again").ShouldBe("+OK");
-        HintBytes(cluster, replicas[2]).ShouldBe(one, "the merged hint has the size of a single one");
-        Return(cluster, replicas[2]);
+        HintBytes(cluster, replicas[2]).ShouldBe(singleHintBytes, "the merged hint has the size of a single one");
+        ReviveWithoutCoordinator(cluster, replicas[2]);
         cluster[replicas[2]].Call("level", One, One);
-        cluster[replicas[2]].CallPatiently("see", key).ShouldBe("+again");
-        cluster.Events.Count(happened => happened.Kind == NodeEventKind.HintDelivered).ShouldBe(1);
+        cluster[replicas[2]].CallAndWait("see", key).ShouldBe("+again");
+        cluster.Events.Count(nodeEvent => nodeEvent.Kind == NodeEventKind.HintDelivered).ShouldBe(1);
     }
 
     [Fact]
-    public void A_hint_stays_until_the_owner_acknowledged_it()
+    public void A_hint_is_kept_until_its_target_acknowledges_it()
     {
         LoopCluster cluster = Make(out string key, out int[] replicas, out int[] others);
         cluster.Kill(replicas[2]);
@@ -141,7 +141,7 @@ public class HintTests
     }
 
     [Fact]
-    public void Over_the_budget_a_hint_is_refused_and_the_next_write_knows()
+    public void A_hint_over_the_budget_is_refused_and_later_writes_fail_fast()
     {
         LoopCluster cluster = Make(out string key, out int[] replicas, out _, options: new NodeOptions { HintBytesPerTargetMax = 100 });
         cluster.Kill(replicas[1]);
@@ -154,13 +154,13 @@ public class HintTests
             "-UNAVAILABLE the write needs 2 of 3 replicas, but only 1 is up and in sync, "
             + "and no other node can store hints;");
         HintBytes(cluster, replicas[1]).ShouldBe(0);
-        cluster.Events.Count(happened => happened.Kind == NodeEventKind.HintBudgetSpent).ShouldBeGreaterThan(0);
+        cluster.Events.Count(nodeEvent => nodeEvent.Kind == NodeEventKind.HintBudgetSpent).ShouldBeGreaterThan(0);
         cluster.Elapse(cluster.Options.HintRefusalMs + 100);
         cluster[0].Call("put", key, "v").ShouldBe("+OK", "the fallbacks are tried again, and this hint fits");
     }
 
     [Fact]
-    public void No_hints_are_taken_for_a_replica_that_is_away_for_long_but_those_taken_stay()
+    public void A_long_outage_stops_new_hints_but_keeps_existing_ones()
     {
         LoopCluster cluster = Make(out string key, out int[] replicas, out _, options: new NodeOptions { HintLifetimeMs = 5_000 });
         cluster.Kill(replicas[1]);
@@ -169,9 +169,9 @@ public class HintTests
         cluster.Elapse(6_000);
         cluster[0].Call("put", key, "late").ShouldStartWith("-UNAVAILABLE");
         HintBytes(cluster, replicas[1]).ShouldBeGreaterThan(0);
-        Return(cluster, replicas[1], replicas[2]);
+        ReviveWithoutCoordinator(cluster, replicas[1], replicas[2]);
         cluster[replicas[1]].Call("level", One, One);
-        cluster[replicas[1]].CallPatiently("see", key).ShouldBe("+early");
+        cluster[replicas[1]].CallAndWait("see", key).ShouldBe("+early");
     }
 
     [Fact]
@@ -182,14 +182,14 @@ public class HintTests
         cluster.Kill(replicas[2]);
         for (int i = 0; i < keys; i++)
             cluster[i % Nodes == replicas[2] ? 0 : i % Nodes].Call("put", $"many{i}", "v").ShouldBe("+OK");
-        int taken = cluster.Events.Count(happened => happened.Kind == NodeEventKind.HintStored);
-        taken.ShouldBeGreaterThan(10);
+        int stored = cluster.Events.Count(nodeEvent => nodeEvent.Kind == NodeEventKind.HintStored);
+        stored.ShouldBeGreaterThan(10);
         cluster.RestartLinks(replicas[2]);
         cluster.Run();
         cluster.Elapse(20);
-        cluster.Events.Count(happened => happened.Kind == NodeEventKind.HintDelivered).ShouldBeLessThan(taken);
+        cluster.Events.Count(nodeEvent => nodeEvent.Kind == NodeEventKind.HintDelivered).ShouldBeLessThan(stored);
         cluster.Elapse(10_000);
-        cluster.Events.Count(happened => happened.Kind == NodeEventKind.HintDelivered).ShouldBe(taken);
+        cluster.Events.Count(nodeEvent => nodeEvent.Kind == NodeEventKind.HintDelivered).ShouldBe(stored);
         HintBytes(cluster, replicas[2]).ShouldBe(0);
     }
 
@@ -206,7 +206,7 @@ public class HintTests
     /// <summary>
     /// Reconnects nodes to all peers except the coordinator, so that its writes can reach them only as hints.
     /// </summary>
-    private static void Return(LoopCluster cluster, params int[] nodes)
+    private static void ReviveWithoutCoordinator(LoopCluster cluster, params int[] nodes)
     {
         cluster.Kill(0);
         foreach (int node in nodes)

@@ -41,25 +41,25 @@ public sealed class LocalCatchUpTests
     }
 
     [Fact]
-    public void It_takes_part_in_the_local_updates_of_an_active_active_database()
+    public void A_locally_caught_up_replica_takes_part_in_active_active_updates()
     {
-        var hosted = new IndexedCluster(6, partitions: 2, shards: 1, dataCentres: 2);
+        var hosted = new IndexedCluster(6, partitions: 2, shards: 1, dataCenters: 2);
         _cluster = hosted.Loop;
         hosted.Await(0, _cluster[0].Call("TORC.CLUSTER", "POLICY", "0", "active-active")).ShouldBe("+OK");
-        _cluster[0].CallPatiently("HINCRBY", "hash", "count", "1").ShouldBe(":1");
+        _cluster[0].CallAndWait("HINCRBY", "hash", "count", "1").ShouldBe(":1");
         Kill(Far);
         LoseData(isWiped: true, 0);
         Kill(2);
 
         foreach ((int node, string count) in new[] { (0, ":2"), (4, ":3") })
         {
-            Use(node, "LOCAL_QUORUM");
-            _cluster[node].CallPatiently("HINCRBY", "hash", "count", "1").ShouldBe(count);
+            SetLevel(node, "LOCAL_QUORUM");
+            _cluster[node].CallAndWait("HINCRBY", "hash", "count", "1").ShouldBe(count);
         }
     }
 
     [Fact]
-    public void It_counts_toward_a_quorum_only_after_a_full_catch_up()
+    public void A_replica_counts_toward_a_global_quorum_only_after_a_full_catch_up()
     {
         Start();
         Kill(2, 4);
@@ -70,20 +70,20 @@ public sealed class LocalCatchUpTests
         LoseData(isWiped: false, 1); // four replicas are up now, and none has the write
         ShouldServeLocally(0);
 
-        Enumerable.Range(0, _cluster.Partitions).Where(_cluster[0].Node.IsCompleteHere).ShouldBeEmpty();
+        Enumerable.Range(0, _cluster.Partitions).Where(_cluster[0].Node.IsInSyncHere).ShouldBeEmpty();
         foreach (int node in (int[])[0, 2])
         {
-            Use(node, "QUORUM");
+            SetLevel(node, "QUORUM");
             _cluster[node].Call("GET", "global").ShouldStartWith("-UNAVAILABLE");
         }
         Kill(2);
-        Use(4, "TWO");
+        SetLevel(4, "TWO");
         _cluster[4].Call("GET", "key1").ShouldStartWith("-UNAVAILABLE");
         _cluster[4].Call("SET", "key1", "x").ShouldStartWith("-UNAVAILABLE");
 
         Revive(2, 3, 5);
-        Enumerable.Range(0, _cluster.Partitions).All(_cluster[0].Node.IsCompleteHere).ShouldBeTrue();
-        Use(0, "LOCAL_ONE");
+        Enumerable.Range(0, _cluster.Partitions).All(_cluster[0].Node.IsInSyncHere).ShouldBeTrue();
+        SetLevel(0, "LOCAL_ONE");
         _cluster[0].Call("GET", "global").ShouldBe("$1 1");
     }
 
@@ -94,7 +94,7 @@ public sealed class LocalCatchUpTests
         Kill(Far);
         LoseData(isWiped: false, 0, 2);
 
-        Use(4, "LOCAL_QUORUM");
+        SetLevel(4, "LOCAL_QUORUM");
         _cluster[4].Call("GET", "key1").ShouldStartWith("-UNAVAILABLE");
     }
 
@@ -106,23 +106,23 @@ public sealed class LocalCatchUpTests
         LoseData(isWiped: false, 0);
         Kill(2);
 
-        Use(4, "LOCAL_QUORUM");
+        SetLevel(4, "LOCAL_QUORUM");
         _cluster[4].Call("GET", "key1").ShouldStartWith("-UNAVAILABLE");
     }
 
     private void Start(byte level = ClusterLevel.Newest)
     {
-        _cluster = new LoopCluster(nodes: 6, dataCentres: 2, levelMax: level);
+        _cluster = new LoopCluster(nodes: 6, dataCenters: 2, levelMax: level);
         for (int key = 0; key < Keys; key++)
             _cluster[0].Call("SET", $"key{key}", "old").ShouldBe("+OK");
     }
 
-    private void Use(int node, string level) =>
+    private void SetLevel(int node, string level) =>
         _cluster[node].Call("TORC.CONSISTENCY", "READ", level, "WRITE", level).ShouldBe("+OK");
 
     private void ShouldServeLocally(int node)
     {
-        Use(node, "LOCAL_QUORUM");
+        SetLevel(node, "LOCAL_QUORUM");
         for (int key = 0; key < Keys; key++)
         {
             _cluster[node].Call("GET", $"key{key}").ShouldBe("$3 old");

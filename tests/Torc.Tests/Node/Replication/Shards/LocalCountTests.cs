@@ -9,7 +9,7 @@ namespace Torc.Tests.Node.Replication.Shards;
 public sealed class LocalCountTests
 {
     private static readonly int[] Nodes = [0, 1, 2, 3, 4, 5];
-    private readonly LoopCluster _cluster = new(nodes: 6, dataCentres: 2);
+    private readonly LoopCluster _cluster = new(nodes: 6, dataCenters: 2);
 
     public LocalCountTests()
     {
@@ -20,41 +20,41 @@ public sealed class LocalCountTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void No_increment_is_lost_when_both_count_at_once(bool isThere)
+    public void Concurrent_increments_in_both_data_centers_are_not_lost(bool keyExists)
     {
-        if (isThere)
+        if (keyExists)
             _cluster[0].Call("SET", "k", "100", "EX", "1000").ShouldBe("+OK");
-        Part();
+        PartitionSites();
         for (int i = 0; i < 5; i++)
         {
             _cluster[0].Call("INCRBY", "k", "10").ShouldStartWith(":");
             _cluster[1].Call("DECR", "k").ShouldStartWith(":");
         }
-        _cluster[2].Call("GET", "k").ShouldEndWith(isThere ? " 150" : " 50");
-        Meet();
+        _cluster[2].Call("GET", "k").ShouldEndWith(keyExists ? " 150" : " 50");
+        HealAll();
         foreach (int node in Nodes)
         {
-            _cluster[node].Call("GET", "k").ShouldEndWith(isThere ? " 145" : " 45");
-            _cluster[node].Call("STRLEN", "k").ShouldBe(isThere ? ":3" : ":2");
-            _cluster[node].Call("TTL", "k").ShouldBe(isThere ? ":989" : ":-1");
+            _cluster[node].Call("GET", "k").ShouldEndWith(keyExists ? " 145" : " 45");
+            _cluster[node].Call("STRLEN", "k").ShouldBe(keyExists ? ":3" : ":2");
+            _cluster[node].Call("TTL", "k").ShouldBe(keyExists ? ":989" : ":-1");
         }
-        _cluster[3].Call("APPEND", "k", "0").ShouldBe(isThere ? ":4" : ":3");
-        _cluster[5].Call("INCR", "k").ShouldBe(isThere ? ":1451" : ":451");
+        _cluster[3].Call("APPEND", "k", "0").ShouldBe(keyExists ? ":4" : ":3");
+        _cluster[5].Call("INCR", "k").ShouldBe(keyExists ? ":1451" : ":451");
     }
 
     [Fact]
-    public void Fractions_are_added_too()
+    public void Float_increments_are_merged_too()
     {
-        Part();
+        PartitionSites();
         _cluster[0].Call("INCRBYFLOAT", "k", "0.1").ShouldBe("$3 0.1");
         _cluster[1].Call("INCRBYFLOAT", "k", "0.2").ShouldBe("$3 0.2");
         _cluster[1].Call("INCR", "k").ShouldStartWith("-ERR value is not an integer");
-        Meet();
+        HealAll();
         _cluster[4].Call("GET", "k").ShouldBe("$3 0.3");
     }
 
     [Fact]
-    public void A_new_value_takes_the_place_of_all_that_was_counted()
+    public void Set_and_delete_replace_all_earlier_increments()
     {
         _cluster[0].Call("INCRBY", "k", "10").ShouldBe(":10");
         _cluster[1].Call("INCRBY", "k", "10").ShouldBe(":20");
@@ -62,10 +62,10 @@ public sealed class LocalCountTests
         _cluster[1].Call("INCR", "k").ShouldBe(":6");
         _cluster[0].Call("DEL", "k").ShouldBe(":1");
         _cluster[1].Call("INCR", "k").ShouldBe(":1");
-        Part();
+        PartitionSites();
         _cluster[0].Call("SET", "k", "7").ShouldBe("+OK");
         _cluster[1].Call("INCRBY", "k", "100").ShouldBe(":101");
-        Meet();
+        HealAll();
         // The INCRBY is discarded, because it ran before its data center had received the new value.
         string after = _cluster[0].Call("GET", "k");
         after.ShouldBe("$1 7");
@@ -75,16 +75,16 @@ public sealed class LocalCountTests
     }
 
     [Fact]
-    public void A_deadline_that_is_moved_in_one_data_centre_keeps_what_the_other_counts()
+    public void Extending_the_TTL_in_one_data_center_keeps_the_increments_of_the_other()
     {
         _cluster[0].Call("INCR", "k").ShouldBe(":1");
         _cluster[0].Call("EXPIRE", "k", "20").ShouldBe(":1");
-        Part();
+        PartitionSites();
         _cluster[0].Call("EXPIRE", "k", "1000").ShouldBe(":1");
         _cluster[1].Call("INCR", "k").ShouldBe(":2");
         _cluster.Elapse(25_000);
         _cluster[1].Call("EXISTS", "k").ShouldBe(":0");
-        Meet();
+        HealAll();
         foreach (int node in Nodes)
             _cluster[node].Call("GET", "k").ShouldBe("$1 2");
         _cluster[1].Call("EXPIRE", "k", "2").ShouldBe(":1");
@@ -110,7 +110,7 @@ public sealed class LocalCountTests
     [InlineData(10)]
     [InlineData(11)]
     [InlineData(12)]
-    public void Units_that_read_leave_it_alone(int seed)
+    public void Read_only_transactions_lose_no_increments(int seed)
     {
         var random = new Random(seed);
         long sent = 0;
@@ -127,38 +127,38 @@ public sealed class LocalCountTests
                 _cluster[node].Send("INCR", "k");
                 sent++;
             }
-            for (int carried = random.Next(6); carried > 0; carried--)
+            for (int hops = random.Next(6); hops > 0; hops--)
                 _cluster.RunOnce();
             if (random.Next(20) == 0)
                 _cluster.Elapse(20);
         }
         _cluster.Elapse(5_000);
         string answers = string.Join(' ', Nodes.Select(node => _cluster[node].TakeOutput()));
-        long number = long.Parse(_cluster[0].CallPatiently("GET", "k").Split(' ')[^1], CultureInfo.InvariantCulture);
+        long number = long.Parse(_cluster[0].CallAndWait("GET", "k").Split(' ')[^1], CultureInfo.InvariantCulture);
         answers.ShouldNotContain("TIMEOUT");
         number.ShouldBe(sent);
     }
 
     [Fact]
-    public void What_has_expired_does_not_come_back_from_another_data_centre()
+    public void An_expired_counter_does_not_come_back_from_another_data_center()
     {
         _cluster[0].Call("SET", "k", "5", "EX", "10").ShouldBe("+OK");
-        Part();
+        PartitionSites();
         _cluster[1].Call("INCR", "k").ShouldBe(":6");
         _cluster.Elapse(12_000);
         _cluster[0].Call("INCR", "k").ShouldBe(":1");
-        Meet();
+        HealAll();
         _cluster[1].Call("GET", "k").ShouldBe("$1 1");
     }
 
     [Fact]
-    public void Both_may_come_to_the_end_of_the_range()
+    public void A_merged_counter_saturates_instead_of_overflowing()
     {
         _cluster[0].Call("SET", "k", $"{long.MaxValue - 1}").ShouldBe("+OK");
-        Part();
+        PartitionSites();
         _cluster[0].Call("INCR", "k").ShouldBe($":{long.MaxValue}");
         _cluster[1].Call("INCR", "k").ShouldBe($":{long.MaxValue}");
-        Meet();
+        HealAll();
         _cluster[0].Call("GET", "k").ShouldEndWith($" {long.MaxValue}");
         _cluster[1].Call("DECRBY", "k", "10").ShouldStartWith(":");
     }
@@ -167,9 +167,9 @@ public sealed class LocalCountTests
     /// Two of three data centers form a majority that has missed the third one's extension of the TTL.
     /// </summary>
     [Fact]
-    public void A_majority_does_not_expire_what_another_data_centre_prolonged()
+    public void A_majority_does_not_expire_a_counter_whose_TTL_another_data_center_extended()
     {
-        var cluster = new LoopCluster(nodes: 3, dataCentres: 3);
+        var cluster = new LoopCluster(nodes: 3, dataCenters: 3);
         foreach (int node in new[] { 0, 1, 2 })
             cluster[node].Call("TORC.CONSISTENCY", "READ", "LOCAL_QUORUM", "WRITE", "LOCAL_QUORUM").ShouldBe("+OK");
         cluster[1].Call("SET", "k", "5", "EX", "10").ShouldBe("+OK");
@@ -235,8 +235,8 @@ public sealed class LocalCountTests
                     break;
             }
         }
-        Meet();
-        long number = long.Parse(_cluster[0].CallPatiently("GET", "k").Split(' ')[^1], CultureInfo.InvariantCulture);
+        HealAll();
+        long number = long.Parse(_cluster[0].CallAndWait("GET", "k").Split(' ')[^1], CultureInfo.InvariantCulture);
         counted.ShouldBeGreaterThan(1_000);
         number.ShouldBeInRange(counted, counted + unknown);
         foreach (int node in Nodes)
@@ -254,9 +254,9 @@ public sealed class LocalCountTests
         return reply;
     }
 
-    private void Part()
+    private void PartitionSites()
     {
-        foreach ((int near, int far) in Across())
+        foreach ((int near, int far) in CrossSitePairs())
         {
             _cluster.Cut(near, far);
             _cluster.Cut(far, near);
@@ -264,7 +264,7 @@ public sealed class LocalCountTests
         _cluster.Elapse(1_000);
     }
 
-    private void Meet()
+    private void HealAll()
     {
         foreach (int from in Nodes)
         {
@@ -274,7 +274,7 @@ public sealed class LocalCountTests
         _cluster.Elapse(10_000);
     }
 
-    private static IEnumerable<(int Near, int Far)> Across() =>
+    private static IEnumerable<(int Near, int Far)> CrossSitePairs() =>
         Nodes.Where(static node => node % 2 == 0)
         .SelectMany(static near => Nodes.Where(static node => node % 2 == 1), static (near, far) => (near, far));
 }

@@ -38,14 +38,14 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
         do
         {
             cluster.Elapse(200);
-            cluster[0].CallPatiently("DBSIZE").ShouldBe($":{Keys}");
-            cluster[1].CallPatiently("INFO", "keyspace").ShouldContain($"db0:keys={Keys},expires={Keys},");
+            cluster[0].CallAndWait("DBSIZE").ShouldBe($":{Keys}");
+            cluster[1].CallAndWait("INFO", "keyspace").ShouldContain($"db0:keys={Keys},expires={Keys},");
         }
         while (!IsInSync(cluster[1]));
     }
 
     [Fact]
-    public void Tombstones_are_collected_about_as_fast()
+    public void Tombstones_are_collected_about_as_fast_with_many_partitions()
     {
         long few = CollectionMs(Few), many = CollectionMs(Many);
 
@@ -72,7 +72,7 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
     [Fact]
     public void Info_reports_how_many_partitions_it_could_not_count()
     {
-        var cluster = new LoopCluster(2, partitions: 512, copies: 1);
+        var cluster = new LoopCluster(2, partitions: 512, replicas: 1);
         cluster.Kill(1);
         cluster.Elapse(100);
 
@@ -141,11 +141,11 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
     private static void CallForAll(LoopCluster cluster, Func<string, string[]> command, string reply)
     {
         for (int key = 0; key < Keys; key++)
-            cluster[0].CallPatiently(command($"key{key}")).ShouldBe(reply);
+            cluster[0].CallAndWait(command($"key{key}")).ShouldBe(reply);
     }
 
     private static bool IsInSync(LoopNode node) => node.Node.AllPartitions.All(partition =>
-        !node.Node.View.Map!.IsReplica(partition, (ushort)node.Index) || node.Node.IsCompleteHere(partition));
+        !node.Node.View.Map!.IsReplica(partition, (ushort)node.Index) || node.Node.IsInSyncHere(partition));
 
     private static long BytesOf(LoopCluster cluster, Action action)
     {

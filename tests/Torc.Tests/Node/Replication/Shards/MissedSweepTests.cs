@@ -53,7 +53,7 @@ public sealed class MissedSweepTests
         for (int node = 0; node < 3 && miss == Miss.MovedAfterOwnAttempt; node++)
         {
             cluster[node].ShardTurn(0, shard => shard.Tombstones.Scheduler
-                .OnEnded(0, isOfCache: false, wasRaised: true));
+                .OnEnded(0, isCacheAttempt: false, wasRaised: true));
         }
 
         cluster.Elapse(30_000);

@@ -7,7 +7,7 @@ namespace Torc.Tests.Node.Replication.Shards;
 /// </summary>
 public sealed class MissingValueTests
 {
-    private readonly LoopCluster _cluster = new(3, dataCentres: 3, options: new() { RelaysWrites = false });
+    private readonly LoopCluster _cluster = new(3, dataCenters: 3, options: new() { RelaysWrites = false });
     private readonly string _key;
 
     public MissingValueTests()
@@ -26,7 +26,7 @@ public sealed class MissingValueTests
     [InlineData("LOCAL_QUORUM")]
     [InlineData("LOCAL_ONE")]
     [InlineData("ONE")]
-    public void A_read_asks_the_other_data_centres(string level)
+    public void A_read_asks_the_other_data_centers(string level)
     {
         _cluster[1].Call("TORC.CONSISTENCY", "READ", level).ShouldBe("+OK");
         _cluster[1].Call("GET", _key).ShouldBe("$5 value");
@@ -34,7 +34,7 @@ public sealed class MissingValueTests
     }
 
     [Fact]
-    public void So_does_a_quorum_of_copies_that_lack_it()
+    public void A_quorum_read_waits_for_a_replica_that_has_the_value()
     {
         _cluster.Cut(0, 1);
         _cluster.Cut(0, 2);
@@ -49,14 +49,14 @@ public sealed class MissingValueTests
     }
 
     [Fact]
-    public void So_does_a_change()
+    public void An_update_fetches_the_value_from_another_data_center()
     {
         _cluster[1].Call("APPEND", _key, "s").ShouldBe(":6");
         _cluster[2].Call("GET", _key).ShouldBe("$6 values");
     }
 
     [Fact]
-    public void Out_of_reach_it_is_not_called_missing()
+    public void An_unreachable_value_gives_UNAVAILABLE_instead_of_nil()
     {
         _cluster.Kill(0);
         _cluster[1].Call("GET", _key).ShouldStartWith("-UNAVAILABLE the value of this key is on replicas that are down");

@@ -17,26 +17,26 @@ public class MoveTests
     private const int Keys = 60;
 
     [Fact]
-    public void A_move_takes_all_rows_along()
+    public void A_move_transfers_all_rows()
     {
         var cluster = new LoopCluster(Nodes);
         Fill(cluster, "before");
-        ClusterMap map = Planned(cluster);
+        ClusterMap map = PlanMoves(cluster);
         Dictionary<int, ushort[]> goals = Moving(map).ToDictionary(partition => partition, partition => map.MoveOf(partition)!.Replicas.ToArray());
         Fill(cluster, "while moving", from: Keys);
         AwaitEnd(cluster);
         foreach ((int partition, ushort[] goal) in goals)
             cluster[0].Node.View.Map!.ReplicasOf(partition).ToArray().ShouldBe(goal);
         ReadAll(cluster, 2 * Keys);
-        cluster[1].CallPatiently("DBSIZE").ShouldBe(":120");
+        cluster[1].CallAndWait("DBSIZE").ShouldBe(":120");
     }
 
     [Fact]
-    public void What_has_moved_away_is_dropped_when_the_change_is_over()
+    public void Former_replicas_drop_their_data_when_the_change_ends()
     {
         var cluster = new LoopCluster(Nodes);
         Fill(cluster, "before");
-        Planned(cluster);
+        PlanMoves(cluster);
         AwaitEnd(cluster);
         cluster.Elapse(1_000);
         ClusterMap map = cluster[0].Node.View.Map!;
@@ -48,7 +48,7 @@ public class MoveTests
                 isHeld.ShouldBe(map.IsReplica(partition, (ushort)node), $"node {node}, partition {partition}");
             }
         }
-        cluster.Events.ShouldContain(happened => happened.Kind == NodeEventKind.PartitionDropped);
+        cluster.Events.ShouldContain(nodeEvent => nodeEvent.Kind == NodeEventKind.PartitionDropped);
         ReadAll(cluster, Keys);
     }
 
@@ -56,25 +56,25 @@ public class MoveTests
     public void A_write_waits_for_a_majority_of_both_sets()
     {
         var cluster = new LoopCluster(Nodes);
-        (ClusterMap map, string key) = PendingApart(cluster);
-        ushort[] present = map.ReplicasOf(PartitionOf(map, key)).ToArray();
-        ushort[] added = [.. map.PendingOf(PartitionOf(map, key)).ToArray().Except(present)];
+        (ClusterMap map, string key) = BeginMoveToTwoNewcomers(cluster);
+        ushort[] current = map.ReplicasOf(PartitionOf(map, key)).ToArray();
+        ushort[] added = [.. map.PendingOf(PartitionOf(map, key)).ToArray().Except(current)];
         added.Length.ShouldBe(2);
         foreach (ushort node in added)
-            cluster.Cut(present[0], node);
-        cluster[present[0]].Call("SET", key, "new").ShouldBe("", "only one replica of the new set has the write");
-        cluster.Heal(present[0], added[0]);
+            cluster.Cut(current[0], node);
+        cluster[current[0]].Call("SET", key, "new").ShouldBe("", "only one replica of the new set has the write");
+        cluster.Heal(current[0], added[0]);
         cluster.Run();
-        cluster[present[0]].TakeOutput().ShouldBe("+OK");
+        cluster[current[0]].TakeOutput().ShouldBe("+OK");
     }
 
     [Fact]
-    public void A_command_that_waited_for_its_key_while_the_partition_moved_away_is_passed_on()
+    public void A_command_that_was_queued_while_its_partition_moved_away_is_rerouted()
     {
         var cluster = new LoopCluster(Nodes);
-        (ClusterMap map, string key) = PendingApart(cluster);
-        ushort[] present = map.ReplicasOf(PartitionOf(map, key)).ToArray();
-        ushort coordinator = present[0];
+        (ClusterMap map, string key) = BeginMoveToTwoNewcomers(cluster);
+        ushort[] current = map.ReplicasOf(PartitionOf(map, key)).ToArray();
+        ushort coordinator = current[0];
         for (int other = 0; other < Nodes; other++)
         {
             if (other != coordinator)
@@ -102,69 +102,69 @@ public class MoveTests
     {
         var cluster = new LoopCluster(Nodes);
         Fill(cluster, "before");
-        (ClusterMap map, string key) = PendingApart(cluster);
+        (ClusterMap map, string key) = BeginMoveToTwoNewcomers(cluster);
         int partition = PartitionOf(map, key);
-        ushort[] present = map.ReplicasOf(partition).ToArray(), then = map.PendingOf(partition).ToArray();
-        ushort stays = present.Intersect(then).Single();
+        ushort[] current = map.ReplicasOf(partition).ToArray(), next = map.PendingOf(partition).ToArray();
+        ushort stays = current.Intersect(next).Single();
         // Kill the node that is in both sets, so that the new set's majority is the two newcomers, which have copied
         // nothing yet.
-        ushort coordinator = present.First(node => node != stays);
+        ushort coordinator = current.First(node => node != stays);
         cluster.Kill(stays);
-        CallPatiently(cluster, coordinator, "GET", key).ShouldBe("$6 before");
+        CallAndWait(cluster, coordinator, "GET", key).ShouldBe("$6 before");
     }
 
     [Fact]
-    public void A_coordinator_that_has_not_heard_of_a_move_is_refused_and_begins_again_with_the_new_map()
+    public void A_coordinator_with_a_stale_map_is_refused_and_retries_with_the_new_map()
     {
         var cluster = new LoopCluster(Nodes);
         Fill(cluster, "before");
-        ClusterMap map = Planned(cluster);
+        ClusterMap map = PlanMoves(cluster);
         int[] moving = Moving(map);
         string key = KeyIn(map, moving[0]);
-        ushort[] present = map.ReplicasOf(moving[0]).ToArray();
+        ushort[] current = map.ReplicasOf(moving[0]).ToArray();
         ClusterMap pending = ChangeSteps.Begin(map, moving);
-        ushort coordinator = present[0];
-        Adopt(cluster, present[1], pending);
-        Adopt(cluster, present[2], pending);
+        ushort coordinator = current[0];
+        Adopt(cluster, current[1], pending);
+        Adopt(cluster, current[2], pending);
         cluster[coordinator].Node.View.Map!.Epoch.ShouldBeLessThan(pending.Epoch);
         cluster[coordinator].Call("SET", key, "after").ShouldBe("+OK");
         cluster[coordinator].Node.View.Map!.Epoch.ShouldBe(pending.Epoch);
-        cluster.Events.ShouldContain(happened => happened.Kind == NodeEventKind.StaleRefused);
+        cluster.Events.ShouldContain(nodeEvent => nodeEvent.Kind == NodeEventKind.StaleRefused);
         foreach (ushort node in pending.PendingOf(moving[0]))
             cluster[node].Node.View.Map!.Epoch.ShouldBe(pending.Epoch);
     }
 
     [Fact]
-    public void A_replica_that_has_not_heard_of_a_move_fetches_the_map_before_it_acts()
+    public void A_replica_with_a_stale_map_fetches_the_new_one_before_it_acts()
     {
         var cluster = new LoopCluster(Nodes);
-        ClusterMap map = Planned(cluster);
+        ClusterMap map = PlanMoves(cluster);
         int[] moving = Moving(map);
         string key = KeyIn(map, moving[0]);
         ClusterMap pending = ChangeSteps.Begin(map, moving);
         ushort coordinator = pending.ReplicasOf(moving[0])[0];
         Adopt(cluster, coordinator, pending);
-        cluster[coordinator].CallPatiently("SET", key, "value").ShouldBe("+OK");
+        cluster[coordinator].CallAndWait("SET", key, "value").ShouldBe("+OK");
         foreach (ushort node in pending.MembersOf(moving[0]))
             cluster[node].Node.View.Map!.Epoch.ShouldBe(pending.Epoch);
     }
 
     [Fact]
-    public void A_newcomer_that_starts_again_copies_again()
+    public void A_newcomer_that_restarts_empty_copies_the_partition_again()
     {
         var cluster = new LoopCluster(Nodes);
         Fill(cluster, "before");
-        (ClusterMap map, _) = PendingApart(cluster);
+        (ClusterMap map, _) = BeginMoveToTwoNewcomers(cluster);
         ushort newcomer = map.PendingOf(0).ToArray().First(node => map.IsNewcomer(0, node));
         // Another newcomer cannot copy, so the move stays pending.
         ushort other = map.PendingOf(0).ToArray().Last(node => map.IsNewcomer(0, node));
         cluster.Kill(other);
-        Await(cluster, () => cluster[newcomer].Node.IsCompleteHere(0));
+        Await(cluster, () => cluster[newcomer].Node.IsInSyncHere(0));
         cluster.Kill(newcomer);
         cluster.RestartEmpty(newcomer, wiped: false);
-        cluster[newcomer].Node.IsCompleteHere(0).ShouldBeFalse();
+        cluster[newcomer].Node.IsInSyncHere(0).ShouldBeFalse();
         cluster[newcomer].LiveRecords().ShouldBe(0);
-        Await(cluster, () => cluster[newcomer].Node.IsCompleteHere(0));
+        Await(cluster, () => cluster[newcomer].Node.IsInSyncHere(0));
         cluster[newcomer].LiveRecords().ShouldBeGreaterThan(0);
     }
 
@@ -173,31 +173,31 @@ public class MoveTests
     /// replica that has it drops its data after the move.
     /// </summary>
     [Fact]
-    public void A_write_of_level_ONE_on_a_replica_that_goes_is_taken_along()
+    public void A_write_at_level_ONE_on_a_departing_replica_is_transferred()
     {
         var cluster = new LoopCluster(Nodes);
         Fill(cluster, "before");
         ClusterMap map = cluster[0].Node.View.Map!;
-        ushort[] present = map.ReplicasOf(0).ToArray();
+        ushort[] current = map.ReplicasOf(0).ToArray();
         string key = KeyIn(map, 0);
-        cluster.Cut(present[2], present[0]);
-        cluster.Cut(present[2], present[1]);
-        cluster[present[2]].Call("TORC.CONSISTENCY", "WRITE", "ONE").ShouldBe("+OK");
-        cluster[present[2]].Call("SET", key, "only here").ShouldBe("+OK");
-        ushort[] newcomers = [.. Enumerable.Range(0, Nodes).Select(node => (ushort)node).Except(present)];
+        cluster.Cut(current[2], current[0]);
+        cluster.Cut(current[2], current[1]);
+        cluster[current[2]].Call("TORC.CONSISTENCY", "WRITE", "ONE").ShouldBe("+OK");
+        cluster[current[2]].Call("SET", key, "only here").ShouldBe("+OK");
+        ushort[] newcomers = [.. Enumerable.Range(0, Nodes).Select(node => (ushort)node).Except(current)];
         foreach (ushort newcomer in newcomers)
-            cluster.Cut(present[2], newcomer);
-        PendingApart(cluster);
+            cluster.Cut(current[2], newcomer);
+        BeginMoveToTwoNewcomers(cluster);
         cluster.Elapse(2_000);
-        cluster[present[0]].Node.View.Map!.IsChanging.ShouldBeTrue("a majority was copied, and the third is not known to be down");
+        cluster[current[0]].Node.View.Map!.IsChanging.ShouldBeTrue("a majority was copied, and the third is not known to be down");
         foreach (ushort newcomer in newcomers)
-            cluster.Heal(present[2], newcomer);
-        Await(cluster, () => !cluster[present[0]].Node.View.Map!.IsChanging);
-        cluster.Heal(present[2], present[0]);
-        cluster.Heal(present[2], present[1]);
+            cluster.Heal(current[2], newcomer);
+        Await(cluster, () => !cluster[current[0]].Node.View.Map!.IsChanging);
+        cluster.Heal(current[2], current[0]);
+        cluster.Heal(current[2], current[1]);
         AwaitEnd(cluster);
         cluster.Elapse(1_000);
-        CallPatiently(cluster, present[1], "GET", key).ShouldBe("$9 only here");
+        CallAndWait(cluster, current[1], "GET", key).ShouldBe("$9 only here");
     }
 
     /// <summary>
@@ -205,31 +205,31 @@ public class MoveTests
     /// missed a write that the other two acknowledged.
     /// </summary>
     [Fact]
-    public void What_only_those_have_that_go_is_taken_over_by_those_that_stay()
+    public void A_remaining_replica_catches_up_from_the_departing_ones()
     {
         var cluster = new LoopCluster(Nodes);
         Fill(cluster, "before");
         ClusterMap map = cluster[0].Node.View.Map!;
-        ushort[] present = map.ReplicasOf(0).ToArray();
+        ushort[] current = map.ReplicasOf(0).ToArray();
         string key = KeyIn(map, 0);
-        cluster.Cut(present[0], present[1]);
-        cluster.Cut(present[0], present[2]);
-        cluster[present[1]].Call("SET", key, "not there").ShouldBe("+OK");
+        cluster.Cut(current[0], current[1]);
+        cluster.Cut(current[0], current[2]);
+        cluster[current[1]].Call("SET", key, "not there").ShouldBe("+OK");
         ClusterMapDraft draft = ClusterMapDraft.After(map);
-        draft.Copies = 1;
-        draft.Moves[0] = new ReplicaMove(MoveStage.Planned, [present[0]]);
+        draft.WantedReplicas = 1;
+        draft.Moves[0] = new ReplicaMove(MoveStage.Planned, [current[0]]);
         ClusterMap pending = ChangeSteps.Begin(draft.ToMap(), [0]);
         for (int node = 0; node < Nodes; node++)
             Adopt(cluster, node, pending);
-        cluster[present[0]].Node.IsBehindHere(0).ShouldBeTrue();
+        cluster[current[0]].Node.IsBehindHere(0).ShouldBeTrue();
         cluster.Elapse(1_000);
-        cluster[present[1]].Node.View.Map!.IsChanging.ShouldBeTrue("the one that stays cannot catch up yet");
-        cluster.Heal(present[0], present[1]);
-        cluster.Heal(present[0], present[2]);
+        cluster[current[1]].Node.View.Map!.IsChanging.ShouldBeTrue("the one that stays cannot catch up yet");
+        cluster.Heal(current[0], current[1]);
+        cluster.Heal(current[0], current[2]);
         AwaitEnd(cluster);
-        cluster[present[0]].Node.View.Map!.ReplicasOf(0).ToArray().ShouldBe([present[0]]);
+        cluster[current[0]].Node.View.Map!.ReplicasOf(0).ToArray().ShouldBe([current[0]]);
         cluster.Elapse(1_000);
-        CallPatiently(cluster, present[1], "GET", key).ShouldBe("$9 not there");
+        CallAndWait(cluster, current[1], "GET", key).ShouldBe("$9 not there");
     }
 
     [Fact]
@@ -237,17 +237,17 @@ public class MoveTests
     {
         var cluster = new LoopCluster(Nodes);
         Fill(cluster, "before");
-        (ClusterMap map, _) = PendingApart(cluster);
-        ushort[] present = map.ReplicasOf(0).ToArray();
+        (ClusterMap map, _) = BeginMoveToTwoNewcomers(cluster);
+        ushort[] current = map.ReplicasOf(0).ToArray();
         ushort newcomer = map.PendingOf(0).ToArray().First(node => map.IsNewcomer(0, node));
         ushort other = map.PendingOf(0).ToArray().Last(node => map.IsNewcomer(0, node));
         cluster.Kill(other);
-        Await(cluster, () => cluster[newcomer].Node.IsCompleteHere(0));
-        Adopt(cluster, present[0], ChangeSteps.Cancel(map));
+        Await(cluster, () => cluster[newcomer].Node.IsInSyncHere(0));
+        Adopt(cluster, current[0], ChangeSteps.Cancel(map));
         cluster.RestartLinks(other);
         AwaitEnd(cluster);
-        cluster[newcomer].Node.IsCompleteHere(0).ShouldBeFalse();
-        cluster[0].Node.View.Map!.ReplicasOf(0).ToArray().ShouldBe(present);
+        cluster[newcomer].Node.IsInSyncHere(0).ShouldBeFalse();
+        cluster[0].Node.View.Map!.ReplicasOf(0).ToArray().ShouldBe(current);
         Fill(cluster, "after");
         ReadAll(cluster, Keys);
     }
@@ -263,14 +263,14 @@ public class MoveTests
     [InlineData(4)]
     [InlineData(5)]
     [InlineData(6)]
-    public void Nothing_acknowledged_is_lost_whoever_dies_at_whatever_stage(ulong seed)
+    public void No_acknowledged_write_is_lost_if_any_node_dies_at_any_stage(ulong seed)
     {
         var random = new SeededRandom(seed);
         var cluster = new LoopCluster(Nodes);
         var acknowledged = new Dictionary<string, int>();
         var attempted = new Dictionary<string, int>();
         Write(cluster, random, acknowledged, attempted, dead: -1);
-        Planned(cluster);
+        PlanMoves(cluster);
         for (int deaths = 0; deaths < 4; deaths++)
         {
             int dead = random.Below(Nodes);
@@ -296,7 +296,7 @@ public class MoveTests
             if (node == dead)
                 continue;
             attempted[key] = value;
-            if (CallPatiently(cluster, node, "SET", key, value.ToString(CultureInfo.InvariantCulture)) == "+OK")
+            if (CallAndWait(cluster, node, "SET", key, value.ToString(CultureInfo.InvariantCulture)) == "+OK")
                 acknowledged[key] = value;
             cluster[node].Reconnect();
         }
@@ -310,7 +310,7 @@ public class MoveTests
             {
                 if (node == dead)
                     continue;
-                string reply = CallPatiently(cluster, node, "GET", key);
+                string reply = CallAndWait(cluster, node, "GET", key);
                 cluster[node].Reconnect();
                 reply.ShouldStartWith("$", Case.Sensitive, $"{key} read by node {node} with {dead} dead");
                 int value = int.Parse(reply.Split(' ')[1], CultureInfo.InvariantCulture);
@@ -322,21 +322,21 @@ public class MoveTests
     private static void Fill(LoopCluster cluster, string value, int from = 0)
     {
         for (int i = from; i < from + Keys; i++)
-            CallPatiently(cluster, i % Nodes, "SET", $"key:{i}", value).ShouldBe("+OK");
+            CallAndWait(cluster, i % Nodes, "SET", $"key:{i}", value).ShouldBe("+OK");
     }
 
     private static void ReadAll(LoopCluster cluster, int keys)
     {
         for (int node = 0; node < Nodes; node++)
         {
-            CallPatiently(cluster, node, "TORC.CONSISTENCY", "READ", "ALL").ShouldBe("+OK");
+            CallAndWait(cluster, node, "TORC.CONSISTENCY", "READ", "ALL").ShouldBe("+OK");
             for (int i = 0; i < keys; i++)
-                CallPatiently(cluster, node, "EXISTS", $"key:{i}").ShouldBe(":1");
+                CallAndWait(cluster, node, "EXISTS", $"key:{i}").ShouldBe(":1");
         }
     }
 
     /// <summary>Installs a map that plans to move one replica of every second partition.</summary>
-    private static ClusterMap Planned(LoopCluster cluster)
+    private static ClusterMap PlanMoves(LoopCluster cluster)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(cluster[0].Node.View.Map!);
         for (int partition = 0; partition < cluster.Partitions; partition += 2)
@@ -346,19 +346,19 @@ public class MoveTests
             set[partition / 2 % set.Length] = added;
             draft.Moves[partition] = new ReplicaMove(MoveStage.Planned, set);
         }
-        return Step(cluster, 0, draft.ToMap());
+        return AdoptAndRun(cluster, 0, draft.ToMap());
     }
 
     /// <summary>
     /// Begins to move partition 0 to a replica set that shares only one node with the current set. Returns the map and
     /// a key of that partition.
     /// </summary>
-    private static (ClusterMap Map, string Key) PendingApart(LoopCluster cluster)
+    private static (ClusterMap Map, string Key) BeginMoveToTwoNewcomers(LoopCluster cluster)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(cluster[0].Node.View.Map!);
-        ushort[] present = draft.Replicas[0];
-        ushort[] others = [.. Enumerable.Range(0, Nodes).Select(node => (ushort)node).Except(present)];
-        draft.Moves[0] = new ReplicaMove(MoveStage.Planned, [present[1], .. others]);
+        ushort[] current = draft.Replicas[0];
+        ushort[] others = [.. Enumerable.Range(0, Nodes).Select(node => (ushort)node).Except(current)];
+        draft.Moves[0] = new ReplicaMove(MoveStage.Planned, [current[1], .. others]);
         ClusterMap map = ChangeSteps.Begin(draft.ToMap(), [0]);
         for (int node = 0; node < Nodes; node++)
             Adopt(cluster, node, map);
@@ -378,7 +378,7 @@ public class MoveTests
     private static void Adopt(LoopCluster cluster, int node, ClusterMap map) =>
         cluster[node].ControlTurn((control, outbox) => control.OnMapPersisted(map, cluster.Now, outbox));
 
-    private static ClusterMap Step(LoopCluster cluster, int node, ClusterMap map)
+    private static ClusterMap AdoptAndRun(LoopCluster cluster, int node, ClusterMap map)
     {
         Adopt(cluster, node, map);
         cluster.Run();
@@ -399,7 +399,7 @@ public class MoveTests
 
     private static int PartitionOf(ClusterMap map, string key) => map.PartitionOf(Slots.Of(System.Text.Encoding.UTF8.GetBytes(key)));
 
-    private static string CallPatiently(LoopCluster cluster, int node, params string[] command)
+    private static string CallAndWait(LoopCluster cluster, int node, params string[] command)
     {
         string reply = cluster[node].Call(command);
         for (int waited = 0; reply.Length == 0 && waited < 8_000; waited += 300)

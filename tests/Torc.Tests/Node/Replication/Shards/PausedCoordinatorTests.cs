@@ -13,7 +13,7 @@ public sealed class PausedCoordinatorTests
     [Theory]
     [InlineData(":1", "DEL")]
     [InlineData(":4", "APPEND", "+")]
-    public void A_change_that_another_made_meanwhile_does_not_undo_what_was_acknowledged_since(string reply, string command, params string[] arguments)
+    public void A_stale_update_that_already_ran_elsewhere_does_not_undo_later_writes(string reply, string command, params string[] arguments)
     {
         const string key = "k";
         int coordinator = _cluster[0].ReplicasOf(key)[0];
@@ -38,7 +38,7 @@ public sealed class PausedCoordinatorTests
     /// The resumed node replies that it has not run the request, so the forwarder tries another replica.
     /// </summary>
     [Fact]
-    public void A_change_that_is_still_waited_for_goes_to_another()
+    public void An_update_whose_sender_is_still_waiting_moves_to_another_replica()
     {
         const string key = "k";
         var cluster = new LoopCluster(3, levelMax: ClusterLevel.StallDetection - 1);

@@ -14,7 +14,7 @@ namespace Torc.Tests.Node.Replication.Shards;
 public sealed class RelayTests
 {
     private const int ValueBytes = 10_000;
-    private readonly LoopCluster _cluster = new(6, dataCentres: 2);
+    private readonly LoopCluster _cluster = new(6, dataCenters: 2);
     private readonly int _relay;
     private readonly int[] _others;
 
@@ -32,10 +32,10 @@ public sealed class RelayTests
     [InlineData("QUORUM")]
     [InlineData("EACH_QUORUM")]
     [InlineData("ALL")]
-    public void One_copy_crosses_and_all_replicas_have_it(string level)
+    public void A_write_crosses_between_data_centers_once_and_reaches_all_replicas(string level)
     {
-        long relayed = BytesAcross(_cluster, level);
-        long direct = BytesAcross(new LoopCluster(6, dataCentres: 2, options: new NodeOptions { RelaysWrites = false }), level);
+        long relayed = CrossSiteBytes(_cluster, level);
+        long direct = CrossSiteBytes(new LoopCluster(6, dataCenters: 2, options: new NodeOptions { RelaysWrites = false }), level);
         relayed.ShouldBeInRange(ValueBytes, ValueBytes + 1_000);
         direct.ShouldBeGreaterThan(3 * ValueBytes);
         for (int node = 0; node < 6; node++)
@@ -43,13 +43,13 @@ public sealed class RelayTests
     }
 
     [Fact]
-    public void Members_of_an_older_version_are_sent_it_directly() =>
-        BytesAcross(new LoopCluster(6, dataCentres: 2, levelMax: ClusterLevel.Oldest), "EACH_QUORUM").ShouldBeGreaterThan(3 * ValueBytes);
+    public void An_older_cluster_level_sends_writes_to_each_replica_directly() =>
+        CrossSiteBytes(new LoopCluster(6, dataCenters: 2, levelMax: ClusterLevel.Oldest), "EACH_QUORUM").ShouldBeGreaterThan(3 * ValueBytes);
 
     [Fact]
-    public void Who_has_not_answered_after_a_while_is_sent_it_directly()
+    public void A_replica_that_does_not_answer_in_time_gets_the_write_directly()
     {
-        Write("EACH_QUORUM");
+        SetWriteLevel("EACH_QUORUM");
         foreach (int other in _others)
             _cluster.Cut(_relay, other);
         Coordinator.Call("SET", "key", "v").ShouldBe("", "the relay cannot reach the other replicas");
@@ -61,9 +61,9 @@ public sealed class RelayTests
     }
 
     [Fact]
-    public void When_the_relay_goes_down_the_others_are_sent_it_at_once()
+    public void The_other_replicas_get_the_write_at_once_if_the_relay_goes_down()
     {
-        Write("EACH_QUORUM");
+        SetWriteLevel("EACH_QUORUM");
         _cluster.Cut(0, _relay);
         Coordinator.Call("SET", "key", "v").ShouldBe("");
         _cluster.Kill(_relay);
@@ -74,9 +74,9 @@ public sealed class RelayTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_write_that_was_acknowledged_locally_reaches_the_others_though_its_relay_dies_or_does_not_pass_it_on(bool dies)
+    public void A_locally_acknowledged_write_reaches_the_remote_replicas_although_its_relay_fails(bool dies)
     {
-        Write("LOCAL_QUORUM");
+        SetWriteLevel("LOCAL_QUORUM");
         _cluster.Cut(0, _relay);
         Coordinator.Call("SET", "key", "v").ShouldBe("+OK");
         if (dies)
@@ -94,9 +94,9 @@ public sealed class RelayTests
     }
 
     [Fact]
-    public void Who_gets_it_twice_counts_once()
+    public void Duplicate_acknowledgments_from_one_replica_count_once()
     {
-        Write("EACH_QUORUM");
+        SetWriteLevel("EACH_QUORUM");
         _cluster.Cut(_relay, 0);
         _cluster.Cut(_relay, _others[1]);
         _cluster.Cut(0, _others[1]);
@@ -109,13 +109,13 @@ public sealed class RelayTests
     }
 
     [Fact]
-    public void A_late_answer_counts_for_no_later_write()
+    public void A_late_acknowledgment_does_not_count_for_a_later_write()
     {
-        Write("LOCAL_QUORUM");
+        SetWriteLevel("LOCAL_QUORUM");
         foreach (int far in _others.Append(_relay))
             _cluster.Cut(far, 0);
         Coordinator.Call("SET", "key", "v").ShouldBe("+OK");
-        Write("EACH_QUORUM");
+        SetWriteLevel("EACH_QUORUM");
         _cluster.Cut(0, _relay);
         foreach (int other in _others)
             _cluster.Cut(0, other);
@@ -130,17 +130,17 @@ public sealed class RelayTests
     }
 
     [Fact]
-    public void A_replica_that_is_down_is_left_to_hints_and_the_rest_is_relayed()
+    public void A_write_is_still_relayed_while_one_remote_replica_is_down()
     {
-        Write("EACH_QUORUM");
+        SetWriteLevel("EACH_QUORUM");
         _cluster.Kill(_others[1]);
-        long before = _cluster.BytesAcross;
+        long before = _cluster.CrossSiteBytes;
         Coordinator.Call("SET", "key", new string('v', ValueBytes)).ShouldBe("+OK");
-        (_cluster.BytesAcross - before).ShouldBeInRange(ValueBytes, ValueBytes + 1_000);
+        (_cluster.CrossSiteBytes - before).ShouldBeInRange(ValueBytes, ValueBytes + 1_000);
     }
 
     [Fact]
-    public void A_relay_that_knows_a_newer_set_of_replicas_passes_nothing_on()
+    public void A_relay_with_a_newer_cluster_map_refuses_the_write()
     {
         ushort partition = (ushort)Coordinator.PartitionOf("key");
         byte[] body = BodyOfWrite();
@@ -148,14 +148,14 @@ public sealed class RelayTests
         RelayMessage.Write(buffer, partition, [(ushort)_others[0], (ushort)_others[1]], body);
         _cluster.Events.Clear();
         _cluster[_relay].Receive(0, buffer.Seal().ToArray());
-        _cluster.Events.ShouldContain(happened => happened.Kind == NodeEventKind.StaleRefused, "a message without an epoch is older than any map");
+        _cluster.Events.ShouldContain(nodeEvent => nodeEvent.Kind == NodeEventKind.StaleRefused, "a message without an epoch is older than any map");
         _cluster.Run();
         for (int node = 0; node < 6; node++)
             ValueAt(node).ShouldBe("", $"node {node}");
     }
 
     [Fact]
-    public void What_is_passed_on_in_the_name_of_nobody_is_dropped()
+    public void A_relayed_write_with_an_invalid_coordinator_is_dropped()
     {
         ushort partition = (ushort)Coordinator.PartitionOf("key");
         var outbox = new Outbox { Map = Coordinator.Node.View.Map };
@@ -174,14 +174,14 @@ public sealed class RelayTests
         return body.Written.ToArray();
     }
 
-    private void Write(string level) => Coordinator.Call("TORC.CONSISTENCY", "WRITE", level).ShouldBe("+OK");
+    private void SetWriteLevel(string level) => Coordinator.Call("TORC.CONSISTENCY", "WRITE", level).ShouldBe("+OK");
 
-    private static long BytesAcross(LoopCluster cluster, string level)
+    private static long CrossSiteBytes(LoopCluster cluster, string level)
     {
         cluster[0].Call("TORC.CONSISTENCY", "WRITE", level).ShouldBe("+OK");
-        long before = cluster.BytesAcross;
+        long before = cluster.CrossSiteBytes;
         cluster[0].Call("SET", "key", new string('v', ValueBytes)).ShouldBe("+OK");
-        return cluster.BytesAcross - before;
+        return cluster.CrossSiteBytes - before;
     }
 
     private void ShouldHoldEverywhere(string value)

@@ -17,34 +17,34 @@ public sealed class RemoteWritesTests
     private static readonly SortedDictionary<ushort, long> NoHints = [];
 
     [Fact]
-    public void The_oldest_write_that_was_not_answered_says_how_far_behind_a_node_is()
+    public void The_lag_of_a_node_is_the_age_of_its_oldest_unacknowledged_write()
     {
         for (ulong seed = 0; seed < 50; seed++)
         {
             var random = new SeededRandom(seed);
             var writes = new RemoteWrites();
-            var twin = new List<(ulong Operation, ushort Node, long At)>();
+            var model = new List<(ulong Operation, ushort Node, long At)>();
             for (ulong now = 1; now < 400; now++)
             {
                 ushort node = (ushort)random.Below(3);
                 if (random.Chance(0.5))
                 {
                     writes.Sent(now, node, 0, (long)now);
-                    twin.Add((now, node, (long)now));
+                    model.Add((now, node, (long)now));
                 }
-                else if (twin.Count > 0)
+                else if (model.Count > 0)
                 {
                     // Acknowledge mostly in order. Acknowledgments from the wrong node, and duplicates, must be
                     // ignored.
-                    (ulong operation, ushort asked, long _) = twin[random.Chance(0.8) ? 0 : random.Below(twin.Count)];
+                    (ulong operation, ushort asked, long _) = model[random.Chance(0.8) ? 0 : random.Below(model.Count)];
                     writes.Answered(operation, (ushort)(asked + 1));
                     writes.Answered(operation, asked);
                     writes.Answered(operation, asked);
-                    twin.RemoveAll(write => write.Operation == operation);
+                    model.RemoveAll(write => write.Operation == operation);
                 }
                 foreach ((ushort known, long behind) in Lags(writes, (long)now))
                     behind.ShouldBe(
-                        twin.Where(write => write.Node == known).Select(write => (long)now - write.At)
+                        model.Where(write => write.Node == known).Select(write => (long)now - write.At)
                         .DefaultIfEmpty(0).Max(),
                         $"seed {seed}, node {known} at {now}");
             }
@@ -52,7 +52,7 @@ public sealed class RemoteWritesTests
     }
 
     [Fact]
-    public void Writes_beyond_the_limit_and_writes_that_are_never_answered_do_not_stay()
+    public void Tracked_writes_are_limited_in_number_and_age()
     {
         var writes = new RemoteWrites();
         for (ulong operation = 0; operation < RemoteWrites.WritesPerNodeMax + 10; operation++)
@@ -69,7 +69,7 @@ public sealed class RemoteWritesTests
     }
 
     [Fact]
-    public void A_change_of_a_partition_forgets_what_was_sent_before_and_removed_nodes_are_forgotten()
+    public void A_map_change_drops_the_writes_of_moved_partitions_and_removed_nodes()
     {
         ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 2, 3, [], out _);
         ClusterMap planned = ChangePlanner.Plan(map, new ChangeRequest.Join([SampleCluster.Node(9)])).First!;
@@ -83,11 +83,11 @@ public sealed class RemoteWritesTests
     }
 
     [Fact]
-    public void Counting_takes_no_memory()
+    public void Tracking_writes_allocates_nothing()
     {
         var writes = new RemoteWrites();
         ulong operation = 0;
-        Allocations.Least(() =>
+        Allocations.MinBytes(() =>
         {
             for (int time = 0; time < 1_000; time++)
             {
@@ -100,13 +100,13 @@ public sealed class RemoteWritesTests
     }
 
     [Fact]
-    public void A_data_centre_that_answers_late_is_behind_until_it_has()
+    public void A_slow_data_center_lags_until_it_acknowledges()
     {
-        var cluster = new LoopCluster(6, dataCentres: 2);
+        var cluster = new LoopCluster(6, dataCenters: 2);
         LoopNode near = cluster[0];
         near.Call("TORC.CONSISTENCY", "WRITE", "LOCAL_QUORUM").ShouldBe("+OK");
         near.Call("SET", "key", "v").ShouldBe("+OK");
-        Lag(near).ShouldBe(new DataCentreLag("dc1", 0, 0), "all have answered");
+        Lag(near).ShouldBe(new DataCenterLag("dc1", 0, 0), "all have answered");
         foreach (int far in new[] { 1, 3, 5 })
             cluster.Cut(0, far);
         near.Call("SET", "key", "w").ShouldBe("+OK");
@@ -122,9 +122,9 @@ public sealed class RemoteWritesTests
     }
 
     [Fact]
-    public void A_data_centre_that_is_away_is_behind_since_it_missed_the_first_write_and_until_its_hints_are_delivered()
+    public void A_data_center_that_is_down_lags_from_its_first_missed_write_until_hints_are_delivered()
     {
-        var cluster = new LoopCluster(8, dataCentres: 2);
+        var cluster = new LoopCluster(8, dataCenters: 2);
         LoopNode near = cluster[cluster[0].ReplicasOf("key").First(static node => node % 2 == 0)];
         near.Call("TORC.CONSISTENCY", "WRITE", "LOCAL_QUORUM").ShouldBe("+OK");
         int[] far = [1, 3, 5, 7];
@@ -140,21 +140,21 @@ public sealed class RemoteWritesTests
         foreach (int node in far)
             cluster.RestartLinks(node);
         cluster.Elapse(6_000);
-        all.ShouldAllBe(node => Lag(node) == new DataCentreLag("dc1", 0, 0));
+        all.ShouldAllBe(node => Lag(node) == new DataCenterLag("dc1", 0, 0));
     }
 
     [Fact]
-    public void A_cluster_in_one_place_has_no_lag()
+    public void A_single_data_center_has_no_lag()
     {
         var cluster = new LoopCluster(3);
         cluster[0].Call("SET", "key", "v").ShouldBe("+OK");
         var behind = new SortedDictionary<ushort, long>();
         cluster[0].ShardTurn(cluster[0].ShardOf("key"), shard => shard.CollectRemoteLags(behind));
         behind.ShouldBeEmpty();
-        DataCentreLag.Of(cluster[0].Node.View, NoHints, NoHints).ShouldBeEmpty();
+        DataCenterLag.Of(cluster[0].Node.View, NoHints, NoHints).ShouldBeEmpty();
     }
 
-    private static DataCentreLag Lag(LoopNode node)
+    private static DataCenterLag Lag(LoopNode node)
     {
         var behind = new SortedDictionary<ushort, long>();
         var hints = new SortedDictionary<ushort, long>();
@@ -164,7 +164,7 @@ public sealed class RemoteWritesTests
             foreach ((ushort target, long bytes) in node.Node.Shards[shard].HintBytes)
                 hints[target] = hints.GetValueOrDefault(target) + bytes;
         }
-        return DataCentreLag.Of(node.Node.View, behind, hints).ShouldHaveSingleItem();
+        return DataCenterLag.Of(node.Node.View, behind, hints).ShouldHaveSingleItem();
     }
 
     private static SortedDictionary<ushort, long> Lags(RemoteWrites writes, long nowMicros)

@@ -9,7 +9,7 @@ public sealed class RepairBudgetTests
     private const long Rate = 1_000_000;
 
     [Fact]
-    public void A_second_lets_through_what_it_may_and_one_row_more()
+    public void Throughput_stays_close_to_the_configured_rate()
     {
         var budget = new RepairBudget(Rate);
         budget.Refill(default);
@@ -25,7 +25,7 @@ public sealed class RepairBudgetTests
     }
 
     [Fact]
-    public void A_great_row_is_waited_for_as_long_as_it_is_great()
+    public void A_large_row_delays_later_rows_in_proportion_to_its_size()
     {
         var budget = new RepairBudget(Rate);
         budget.Take((int)Rate * 2);
@@ -36,7 +36,7 @@ public sealed class RepairBudgetTests
     }
 
     [Fact]
-    public void A_pause_saves_up_a_moment_only()
+    public void Idle_time_allows_only_a_small_burst()
     {
         var budget = new RepairBudget(Rate);
         budget.Refill(At(100_000));

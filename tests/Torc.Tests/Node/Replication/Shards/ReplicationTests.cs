@@ -19,7 +19,7 @@ public class ReplicationTests
     private readonly LoopCluster _cluster = new(3, commands: TestCommands.Table, order: PipelineOrder.Key);
 
     [Fact]
-    public void What_one_node_wrote_every_node_reads()
+    public void A_write_through_one_node_is_readable_through_all()
     {
         for (int key = 0; key < 50; key++)
             _cluster[key % 3].Call("put", $"key{key}", $"value{key}").ShouldBe("+OK");
@@ -42,7 +42,7 @@ public class ReplicationTests
     }
 
     [Fact]
-    public void A_reply_waits_for_this_nodes_own_log_though_the_peers_answer_in_a_later_turn()
+    public void A_reply_waits_for_the_local_log_even_if_the_peers_answer_in_a_later_turn()
     {
         // Choose a key whose first replica is node 0, which therefore also coordinates its updates.
         string key = Enumerable.Range(0, 100).Select(static i => $"key{i}").First(name => _cluster[0].ReplicasOf(name)[0] == 0);
@@ -59,46 +59,46 @@ public class ReplicationTests
     public void Reads_of_one_key_in_one_turn_ask_the_other_replicas_once()
     {
         _cluster[0].Call("put", "k", "v").ShouldBe("+OK");
-        int before = _cluster[1].TimesAsked + _cluster[2].TimesAsked;
-        _cluster[0].CallTogether("see k", "see k", "see other", "see k").ShouldBe("+v +v _ +v");
-        (_cluster[1].TimesAsked + _cluster[2].TimesAsked - before).ShouldBe(2, "one request for each of the two keys");
+        int before = _cluster[1].ReadsReceived + _cluster[2].ReadsReceived;
+        _cluster[0].CallPipelined("see k", "see k", "see other", "see k").ShouldBe("+v +v _ +v");
+        (_cluster[1].ReadsReceived + _cluster[2].ReadsReceived - before).ShouldBe(2, "one request for each of the two keys");
     }
 
     [Fact]
-    public void Reads_of_one_turn_ask_one_of_the_others_and_each_in_its_turn()
+    public void Reads_of_one_turn_ask_the_same_peer_and_turns_are_spread_over_the_peers()
     {
         const int turns = 60, reads = 20;
         string first = Enumerable.Range(0, 100).Select(static i => $"first{i}").First(key => _cluster[0].ShardOf(key) == 0);
         int[] turnsOf = [0, 0, 0];
         for (int turn = 0; turn < turns; turn++)
         {
-            int[] before = Asked();
+            int[] before = ReadsPerNode();
             IEnumerable<string> keys = Enumerable.Range(0, int.MaxValue).Select(read => $"key{turn}-{read}").Where(key => _cluster[0].ShardOf(key) == 0);
-            _cluster[0].CallTogether([.. keys.Take(reads - 1).Prepend(first).Select(static key => $"see {key}")]);
-            int[] asked = [.. Asked().Zip(before, static (now, then) => now - then)];
+            _cluster[0].CallPipelined([.. keys.Take(reads - 1).Prepend(first).Select(static key => $"see {key}")]);
+            int[] asked = [.. ReadsPerNode().Zip(before, static (now, then) => now - then)];
             asked.Order().ShouldBe([0, 0, reads]);
             turnsOf[Array.IndexOf(asked, reads)]++;
         }
         turnsOf[1].ShouldBeInRange(turns / 4, turns * 3 / 4);
         turnsOf[2].ShouldBe(turns - turnsOf[1]);
 
-        int[] Asked() => [.. Enumerable.Range(0, 3).Select(node => _cluster[node].TimesAsked)];
+        int[] ReadsPerNode() => [.. Enumerable.Range(0, 3).Select(node => _cluster[node].ReadsReceived)];
     }
 
     [Fact]
-    public void A_read_behind_a_write_of_its_turn_does_not_join_a_read_before_it()
+    public void A_read_after_a_write_does_not_share_the_result_of_a_read_before_it()
     {
         _cluster[0].Call("put", "k", "old").ShouldBe("+OK");
-        _cluster[0].CallTogether("see k", "put k new", "see k").ShouldBe("+old +OK +new");
+        _cluster[0].CallPipelined("see k", "put k new", "see k").ShouldBe("+old +OK +new");
     }
 
     [Fact]
-    public void Reads_that_share_a_question_share_its_failure()
+    public void Reads_that_share_a_request_share_its_failure()
     {
         _cluster[0].Call("put", "k", "v").ShouldBe("+OK");
         _cluster.Cut(0, 1);
         _cluster.Cut(0, 2);
-        _cluster[0].CallTogether("see k", "see k").ShouldBe("");
+        _cluster[0].CallPipelined("see k", "see k").ShouldBe("");
         _cluster.Kill(1);
         _cluster.Kill(2);
         string[] replies = _cluster[0].TakeOutput().Split(" -");
@@ -107,7 +107,7 @@ public class ReplicationTests
     }
 
     [Fact]
-    public void A_write_that_reaches_nobody_in_time_has_an_unknown_outcome()
+    public void A_write_that_no_peer_acknowledges_in_time_has_an_unknown_outcome()
     {
         _cluster.Cut(1, 0);
         _cluster.Cut(2, 0);
@@ -117,7 +117,7 @@ public class ReplicationTests
     }
 
     [Fact]
-    public void With_one_node_dead_reads_and_writes_go_on()
+    public void Reads_and_writes_continue_with_one_node_dead()
     {
         _cluster[0].Call("put", "k", "before").ShouldBe("+OK");
         _cluster.Kill(2);
@@ -130,7 +130,7 @@ public class ReplicationTests
     }
 
     [Fact]
-    public void With_two_nodes_dead_quorum_is_refused_and_one_is_not()
+    public void With_two_nodes_dead_QUORUM_fails_and_ONE_succeeds()
     {
         _cluster[0].Call("put", "k", "v").ShouldBe("+OK");
         _cluster.Kill(1);
@@ -143,7 +143,7 @@ public class ReplicationTests
     }
 
     [Fact]
-    public void All_is_refused_while_one_replica_is_down()
+    public void Level_ALL_is_refused_while_one_replica_is_down()
     {
         _cluster.Kill(1);
         _cluster[0].Call("level", AllReplicas, AllReplicas);
@@ -151,14 +151,14 @@ public class ReplicationTests
     }
 
     [Fact]
-    public void A_quorum_read_repairs_what_it_shows_before_it_answers()
+    public void A_quorum_read_repairs_a_stale_replica_before_it_replies()
     {
         // Only nodes 0 and 1 get the write, because messages to node 2 are held back.
         _cluster.Cut(0, 2);
         _cluster[0].Call("put", "k", "v").ShouldBe("+OK");
         // Node 2 asks a peer, finds its own row stale, and repairs it.
-        _cluster[2].CallPatiently("see", "k").ShouldBe("+v");
-        _cluster.Events.ShouldContain(happened => happened.Kind == NodeEventKind.ReadRepaired);
+        _cluster[2].CallAndWait("see", "k").ShouldBe("+v");
+        _cluster.Events.ShouldContain(nodeEvent => nodeEvent.Kind == NodeEventKind.ReadRepaired);
         _cluster.Kill(0);
         _cluster.Kill(1);
         _cluster[2].Call("level", One, One);
@@ -166,7 +166,7 @@ public class ReplicationTests
     }
 
     [Fact]
-    public void Changes_of_one_key_from_all_nodes_are_counted_each()
+    public void Concurrent_increments_from_all_nodes_are_each_counted()
     {
         for (int i = 0; i < 30; i++)
             _cluster[i % 3].Send("add", "counter");
@@ -193,7 +193,7 @@ public class ReplicationTests
     }
 
     [Fact]
-    public void A_write_is_stamped_again_above_one_that_had_a_faster_clock()
+    public void A_write_gets_a_new_timestamp_above_an_earlier_write_from_a_faster_clock()
     {
         // Node 0 writes with a clock that is ahead but within the allowed skew. Node 2 misses the write.
         _cluster.Cut(0, 2);
@@ -203,7 +203,7 @@ public class ReplicationTests
         _cluster.WallMs = wall;
         _cluster.Cut(2, 0);
         _cluster[2].Call("put", "k", "late").ShouldBe("+OK");
-        _cluster.Events.ShouldContain(happened => happened.Kind == NodeEventKind.Restamped);
+        _cluster.Events.ShouldContain(nodeEvent => nodeEvent.Kind == NodeEventKind.Restamped);
         _cluster.Heal(0, 2);
         _cluster.Heal(2, 0);
         _cluster.Run();
@@ -224,7 +224,7 @@ public class ReplicationTests
     }
 
     [Fact]
-    public void A_node_that_was_away_gets_what_it_missed_without_being_asked()
+    public void A_node_that_was_down_gets_its_missed_writes_without_any_read()
     {
         _cluster.Kill(2);
         for (int key = 0; key < 30; key++)
@@ -236,7 +236,7 @@ public class ReplicationTests
     }
 
     [Fact]
-    public void A_replica_that_has_a_new_expiry_without_its_value_does_not_say_that_the_key_is_gone()
+    public void A_replica_with_a_new_expiry_but_without_the_value_does_not_report_a_missing_key()
     {
         // One replica misses the write, but receives the expiry time that follows it.
         _cluster[0].Call("put", "k", "old").ShouldBe("+OK");
@@ -246,14 +246,14 @@ public class ReplicationTests
         _cluster[first].Call("put", "k", "new").ShouldBe("+OK");
         _cluster.Lose(first, last);
         _cluster.Heal(first, last);
-        string deadline = (_cluster.WallMs + 60_000).ToString(System.Globalization.CultureInfo.InvariantCulture);
-        _cluster[first].Call("prolong", "k", deadline).ShouldBe(":1");
+        string expiry = (_cluster.WallMs + 60_000).ToString(System.Globalization.CultureInfo.InvariantCulture);
+        _cluster[first].Call("prolong", "k", expiry).ShouldBe(":1");
         _cluster[last].Call("level", One, One);
         _cluster[last].Call("see", "k").ShouldBe("+new");
     }
 
     [Fact]
-    public void An_expired_key_is_gone_for_everybody_and_deleted_by_and_by()
+    public void An_expired_key_is_hidden_at_once_and_eventually_deleted_everywhere()
     {
         _cluster[0].Call("put", "k", "v", (_cluster.WallMs + 1_000).ToString(System.Globalization.CultureInfo.InvariantCulture));
         _cluster[1].Call("see", "k").ShouldBe("+v");
@@ -271,12 +271,12 @@ public class ReplicationTests
             _cluster[key % 3].Call("put", $"key{key}", "old");
         _cluster.Cut(0, 2);
         _cluster[0].Call("wipe").ShouldBe("+OK");
-        _cluster[0].CallPatiently("all").ShouldBe("+");
-        _cluster[2].CallPatiently("see", "key7").ShouldBe("_");
+        _cluster[0].CallAndWait("all").ShouldBe("+");
+        _cluster[2].CallAndWait("see", "key7").ShouldBe("_");
         _cluster[1].Call("put", "key7", "new").ShouldBe("+OK");
         _cluster.Heal(0, 2);
         _cluster.Run();
-        _cluster[2].CallPatiently("all").ShouldBe("+key7");
+        _cluster[2].CallAndWait("all").ShouldBe("+key7");
         _cluster[2].Call("see", "key7").ShouldBe("+new");
         _cluster.Elapse(200);
         for (int node = 0; node < 3; node++)
@@ -299,7 +299,7 @@ public class ReplicationTests
     }
 
     [Fact]
-    public void A_read_that_too_few_whole_replicas_can_answer_is_refused_at_once()
+    public void A_read_is_refused_at_once_if_too_few_replicas_are_in_sync()
     {
         _cluster[0].Call("put", "k", "v").ShouldBe("+OK");
         _cluster.Kill(1);
@@ -317,7 +317,7 @@ public class ReplicationTests
             _cluster[0].Call("put", $"key{key:00}", "v").ShouldBe("+OK");
         string expected = "+" + string.Join(',', Enumerable.Range(0, 30).Select(key => $"key{key:00}"));
         for (int node = 0; node < 3; node++)
-            _cluster[node].CallPatiently("all").ShouldBe(expected);
+            _cluster[node].CallAndWait("all").ShouldBe(expected);
     }
 
     [Theory]
@@ -336,21 +336,21 @@ public class ReplicationTests
         _cluster.Elapse(200);
         _cluster[2].Call("see", "key3");
         _cluster.Elapse(3_000);
-        string while1IsIncomplete = _cluster[2].TakeOutput();
-        while1IsIncomplete.ShouldNotStartWith("_");
+        string replyDuringCatchUp = _cluster[2].TakeOutput();
+        replyDuringCatchUp.ShouldNotStartWith("_");
 
         _cluster.Heal(0, 1);
         _cluster.Heal(1, 0);
         _cluster.Heal(0, 2);
         _cluster.Elapse(10_000);
-        _cluster.Events.ShouldContain(happened => happened.Kind == NodeEventKind.PartitionComplete);
+        _cluster.Events.ShouldContain(nodeEvent => nodeEvent.Kind == NodeEventKind.PartitionComplete);
         _cluster.Kill(0);
         for (int key = 0; key < 30; key++)
             _cluster[1].Call("see", $"key{key}").ShouldBe("+v");
     }
 
     [Fact]
-    public void A_node_that_wants_a_key_it_does_not_hold_forwards_and_answers()
+    public void A_node_forwards_commands_for_keys_that_it_does_not_store()
     {
         var five = new LoopCluster(5, commands: TestCommands.Table);
         for (int key = 0; key < 40; key++)

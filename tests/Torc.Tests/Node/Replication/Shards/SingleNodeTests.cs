@@ -19,7 +19,7 @@ public class SingleNodeTests
     }
 
     [Fact]
-    public void A_cluster_of_one_that_lost_its_log_serves_again_because_nobody_knows_better()
+    public void A_single_node_that_lost_its_log_serves_again_without_catching_up()
     {
         _cluster.RestartEmpty(0, wiped: false);
         _cluster.Elapse(40);

@@ -16,7 +16,7 @@ public sealed class SlowDiskTests
         _key = Enumerable.Range(0, 1_000).Select(static i => $"key{i}").First(name => _cluster[0].ReplicasOf(name)[0] == 1);
 
     [Fact]
-    public void All_nodes_pass_over_a_replica_with_a_slow_disk_as_coordinator_and_it_passes_over_itself()
+    public void No_node_chooses_a_replica_with_a_slow_disk_as_coordinator()
     {
         foreach (int node in new[] { 0, 1, 2 })
             Coordinator(node, CommandKind.ReadModifyWrite).ShouldBe(1);
@@ -34,18 +34,18 @@ public sealed class SlowDiskTests
     }
 
     [Fact]
-    public void Reads_ask_the_others()
+    public void Reads_avoid_the_slow_replica()
     {
         SlowDown(1);
         _cluster[0].Call("SET", _key, "5").ShouldBe("+OK");
-        int asked = _cluster[1].TimesAsked;
+        int asked = _cluster[1].ReadsReceived;
         for (int i = 0; i < 10; i++)
             _cluster[0].Call("GET", _key).ShouldBe("$1 5");
-        _cluster[1].TimesAsked.ShouldBe(asked);
+        _cluster[1].ReadsReceived.ShouldBe(asked);
     }
 
     [Fact]
-    public void It_serves_when_there_is_no_other()
+    public void The_slow_replica_serves_requests_if_no_other_is_up()
     {
         SlowDown(1);
         _cluster.Kill(0);
@@ -57,7 +57,7 @@ public sealed class SlowDiskTests
     }
 
     [Fact]
-    public void A_forwarded_reply_does_not_wait_for_the_log_here()
+    public void The_reply_to_a_forwarded_write_does_not_wait_for_the_local_log()
     {
         SlowDown(1);
         _cluster[1].Send("SET", _key, "5").ShouldBe("");
@@ -76,14 +76,14 @@ public sealed class SlowDiskTests
         _cluster.Paused = 1;
         _cluster.Elapse(PauseMs);
         _cluster.Paused = -1;
-        _cluster[1].ShardTurn(0, static turn => turn.Syncs.Add(PauseMs * 1_000L));
+        _cluster[1].ShardTurn(0, static target => target.Syncs.Add(PauseMs * 1_000L));
         _cluster.Elapse(500);
         Coordinator(1, CommandKind.Write).ShouldBe(1);
     }
 
     /// <summary>The first client begins to wait at the old coordinator, and the second at the new one.</summary>
     [Fact]
-    public void A_blocked_client_keeps_its_place_when_a_disk_changes_the_coordinator()
+    public void A_blocked_client_keeps_its_position_when_a_slow_disk_changes_the_coordinator()
     {
         int before = Coordinator(0, CommandKind.Lock);
         for (int rounds = 0; Coordinator(0, CommandKind.Lock) == before; rounds++)
@@ -92,7 +92,7 @@ public sealed class SlowDiskTests
             _cluster[0].Reconnect(); // a new wait each time, so that no periodic renewal moves it
             _cluster[0].Call("BLPOP", _key, "0").ShouldBeEmpty();
             for (int shard = 0; shard < _cluster.ShardCount; shard++)
-                _cluster[1].ShardTurn(shard, static turn => turn.Syncs.Add(SlowMicros));
+                _cluster[1].ShardTurn(shard, static target => target.Syncs.Add(SlowMicros));
             _cluster.Elapse(100);
         }
         _cluster.Elapse(100);
@@ -104,12 +104,12 @@ public sealed class SlowDiskTests
     }
 
     private int Coordinator(int node, CommandKind kind) => Router.Coordinator(
-        _cluster[node].Node.View, kind, _cluster[node].PartitionOf(_key), selfComplete: true, isLocal: false);
+        _cluster[node].Node.View, kind, _cluster[node].PartitionOf(_key), isSelfInSync: true, isLocal: false);
 
     private void SlowDown(int node)
     {
         for (int shard = 0; shard < _cluster.ShardCount; shard++)
-            _cluster[node].ShardTurn(shard, static turn => turn.Syncs.Add(SlowMicros));
+            _cluster[node].ShardTurn(shard, static target => target.Syncs.Add(SlowMicros));
         _cluster.Elapse(4_000);
     }
 }

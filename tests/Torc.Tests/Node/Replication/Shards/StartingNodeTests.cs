@@ -10,7 +10,7 @@ public sealed class StartingNodeTests
     private readonly LoopCluster _cluster = new(3);
 
     [Fact]
-    public void It_refuses_what_peers_forward_to_it_and_another_node_serves_it()
+    public void A_starting_node_refuses_forwarded_commands_and_another_node_runs_them()
     {
         string key = Enumerable.Range(0, 1_000).Select(static i => $"key{i}").First(name => _cluster[0].ReplicasOf(name)[0] == Starting);
         _cluster[0].Call("INCR", key).ShouldBe(":1");

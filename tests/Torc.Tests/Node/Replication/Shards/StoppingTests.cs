@@ -13,7 +13,7 @@ public sealed class StoppingTests
         _key = Enumerable.Range(0, 1_000).Select(static i => $"key{i}").First(name => _cluster[0].ReplicasOf(name)[0] == 1);
 
     [Fact]
-    public void All_nodes_pass_it_over_and_it_passes_over_itself()
+    public void No_node_chooses_a_stopping_replica_as_coordinator()
     {
         Coordinator(0).ShouldBe(1);
         Stop(1);
@@ -26,7 +26,7 @@ public sealed class StoppingTests
     }
 
     [Fact]
-    public void It_is_known_when_all_that_are_up_have_answered()
+    public void The_announcement_is_complete_when_all_live_peers_have_acknowledged_it()
     {
         _cluster[1].Node.Control.PeersKnowOfStop.ShouldBeFalse();
         Stop(1);
@@ -37,7 +37,7 @@ public sealed class StoppingTests
     }
 
     [Fact]
-    public void Who_is_down_is_not_waited_for()
+    public void The_announcement_does_not_wait_for_a_peer_that_is_down()
     {
         _cluster.Cut(1, 2);
         _cluster.Cut(2, 1);
@@ -49,7 +49,7 @@ public sealed class StoppingTests
     }
 
     [Fact]
-    public void What_was_given_to_it_is_under_way_until_it_has_answered()
+    public void A_forwarded_request_counts_as_in_progress_until_it_is_answered()
     {
         _cluster.Cut(0, 1);
         _cluster.Cut(2, 1);
@@ -66,7 +66,7 @@ public sealed class StoppingTests
     }
 
     [Fact]
-    public void It_serves_when_there_is_no_other()
+    public void A_stopping_replica_serves_requests_if_no_other_is_up()
     {
         Stop(1);
         _cluster.Run();
@@ -78,7 +78,7 @@ public sealed class StoppingTests
     }
 
     [Fact]
-    public void One_that_is_back_is_as_any_other()
+    public void A_restarted_replica_coordinates_again()
     {
         Stop(1);
         _cluster.Run();
@@ -93,5 +93,5 @@ public sealed class StoppingTests
     private int Forwarded(int node) => _cluster[node].Node.Shards.Sum(static shard => shard.ForwardedInProgress);
 
     private int Coordinator(int node) => Router.Coordinator(
-        _cluster[node].Node.View, CommandKind.ReadModifyWrite, _cluster[node].PartitionOf(_key), selfComplete: true, isLocal: false);
+        _cluster[node].Node.View, CommandKind.ReadModifyWrite, _cluster[node].PartitionOf(_key), isSelfInSync: true, isLocal: false);
 }

@@ -10,7 +10,7 @@ public sealed class SyncStateTests
     private readonly DiskShard _onDisk = new();
 
     [Fact]
-    public void A_restarted_shard_has_saved_what_it_is_before_it_serves()
+    public void A_restarted_shard_saves_its_sync_state_before_it_serves()
     {
         (Shard first, _) = _onDisk.Open(nodes: 0);
         first.Store.AppendedOffset.ShouldBeGreaterThan(0);
@@ -31,16 +31,16 @@ public sealed class SyncStateTests
     [InlineData(1, false)]
     [InlineData(3, false)]
     [InlineData(3, true)]
-    public void A_copy_whose_log_lost_its_end_does_not_count_while_others_may_have_it(int nodes, bool stopsCleanly)
+    public void A_replica_with_a_truncated_log_is_not_in_sync_unless_it_is_the_only_one(int nodes, bool stopsCleanly)
     {
         (Shard first, Outbox outbox) = _onDisk.Open(nodes);
         first.BeginTurn(DiskShard.Now, outbox);
         first.SetInSync(0, true);
         first.EndTurn();
         _onDisk.Stop(first.Store, stopsCleanly);
-        (Shard whole, _) = _onDisk.Open(nodes);
-        whole.IsInSync(0).ShouldBeTrue();
-        _onDisk.Stop(whole.Store, stopsCleanly);
+        (Shard intact, _) = _onDisk.Open(nodes);
+        intact.IsInSync(0).ShouldBeTrue();
+        _onDisk.Stop(intact.Store, stopsCleanly);
 
         string newest = _onDisk.Disk.List().Last(static file => file.Name.StartsWith("segment-", StringComparison.Ordinal)).Name;
         using (IDiskFile file = _onDisk.Disk.Open(newest))

@@ -16,7 +16,7 @@ internal static class TestCommands
     [
         .. InternalCommands.Specs,
         new() { Name = "put", Arity = -3, Kind = CommandKind.Write, Flags = CommandFlags.Write, Keys = KeyPositions.One, Summary = "SET", OnWrite = Put },
-        new() { Name = "see", Arity = 2, Kind = CommandKind.Read, Flags = CommandFlags.ReadOnly, Keys = KeyPositions.One, Summary = "GET", OnRead = See },
+        new() { Name = "see", Arity = 2, Kind = CommandKind.Read, Flags = CommandFlags.ReadOnly, Keys = KeyPositions.One, Summary = "GET", OnRead = Get },
         new()
         {
             Name = "add",
@@ -35,7 +35,7 @@ internal static class TestCommands
             Flags = CommandFlags.Write,
             Keys = KeyPositions.One,
             Summary = "PEXPIREAT",
-            OnWrite = Prolong
+            OnWrite = ExpireAt
         },
         new()
         {
@@ -49,17 +49,17 @@ internal static class TestCommands
         },
         new() { Name = "level", Arity = 3, Kind = CommandKind.Session, Summary = "TORC.CONSISTENCY", OnSession = Level },
         new() { Name = "wipe", Arity = 1, Kind = CommandKind.Plan, Flags = CommandFlags.Write, Summary = "FLUSHDB", MakePlan = () => new WipePlan() },
-        new() { Name = "all", Arity = 1, Kind = CommandKind.Plan, Flags = CommandFlags.ReadOnly, Summary = "KEYS *", MakePlan = () => new AllPlan() },
+        new() { Name = "all", Arity = 1, Kind = CommandKind.Plan, Flags = CommandFlags.ReadOnly, Summary = "KEYS *", MakePlan = () => new ListKeysPlan() },
     ])]);
 
     private static void Put(ref WriteContext context)
     {
-        long deadline = context.Arguments.Count > 3 ? long.Parse(Encoding.ASCII.GetString(context.Arguments[3]), CultureInfo.InvariantCulture) : 0;
-        context.SetString(context.Arguments[2], deadline);
+        long expiryMs = context.Arguments.Count > 3 ? long.Parse(Encoding.ASCII.GetString(context.Arguments[3]), CultureInfo.InvariantCulture) : 0;
+        context.SetString(context.Arguments[2], expiryMs);
         context.Reply.SimpleString("OK"u8);
     }
 
-    private static void See(in ReadContext context)
+    private static void Get(in ReadContext context)
     {
         if (context.IsLive)
             context.Reply.SimpleString(context.Row.Value);
@@ -74,11 +74,11 @@ internal static class TestCommands
         context.Reply.Integer(old + 1);
     }
 
-    private static void Prolong(ref WriteContext context)
+    private static void ExpireAt(ref WriteContext context)
     {
         context.Reply.Integer(context.IsLive ? 1 : 0);
         if (context.IsLive)
-            context.SetDeadline(long.Parse(Encoding.ASCII.GetString(context.Arguments[2]), CultureInfo.InvariantCulture));
+            context.SetExpiry(long.Parse(Encoding.ASCII.GetString(context.Arguments[2]), CultureInfo.InvariantCulture));
     }
 
     private static void Drop(ref WriteContext context)
@@ -117,7 +117,7 @@ internal static class TestCommands
         }
     }
 
-    private sealed class AllPlan : CommandPlan
+    private sealed class ListKeysPlan : CommandPlan
     {
         private readonly List<string> _keys = [];
 

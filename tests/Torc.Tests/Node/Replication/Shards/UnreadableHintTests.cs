@@ -44,12 +44,12 @@ public sealed class UnreadableHintTests
     {
         CorruptFirstHint();
 
-        ReturnTarget();
+        ReviveTarget();
 
         Count(NodeEventKind.HintDelivered).ShouldBe(Keys - 1);
-        _cluster.Events.Single(static one => one.Kind == NodeEventKind.HintsDiscarded).Count.ShouldBe(1);
+        _cluster.Events.Single(static nodeEvent => nodeEvent.Kind == NodeEventKind.HintsDiscarded).Count.ShouldBe(1);
         _cluster[_target].Call("TORC.CONSISTENCY", "READ", "ONE").ShouldBe("+OK");
-        _cluster[_target].CallPatiently("STRLEN", "key0").ShouldBe(":1500");
+        _cluster[_target].CallAndWait("STRLEN", "key0").ShouldBe(":1500");
     }
 
     [Fact]
@@ -58,7 +58,7 @@ public sealed class UnreadableHintTests
         CorruptFirstHint();
         WriteAll();
 
-        ReturnTarget();
+        ReviveTarget();
 
         Count(NodeEventKind.HintDelivered).ShouldBe(Keys);
     }
@@ -73,7 +73,7 @@ public sealed class UnreadableHintTests
         _cluster.Kill(_target);
         Disk.FailNextReads(1);
 
-        ReturnTarget();
+        ReviveTarget();
 
         Count(NodeEventKind.HintDelivered).ShouldBe(Keys);
         Count(NodeEventKind.HintsDiscarded).ShouldBe(0);
@@ -83,7 +83,7 @@ public sealed class UnreadableHintTests
     {
         for (int key = 0; key < Keys; key++)
         {
-            _coordinator.CallPatiently("SET", $"key{key}", new string('v', 1_500)).ShouldBe("+OK");
+            _coordinator.CallAndWait("SET", $"key{key}", new string('v', 1_500)).ShouldBe("+OK");
             _cluster.Elapse(20);
         }
     }
@@ -95,7 +95,7 @@ public sealed class UnreadableHintTests
         Disk.FlipBits(segment.Name, offset: 1_200, byteCount: 1, count: 1, new SeededRandom(1));
     }
 
-    private void ReturnTarget()
+    private void ReviveTarget()
     {
         _cluster.RestartLinks(_target);
         _cluster.Elapse(20_000);
@@ -103,5 +103,5 @@ public sealed class UnreadableHintTests
         StoredHints.ShouldBe(0, "a stored hint prevents tombstone collection");
     }
 
-    private int Count(NodeEventKind kind) => _cluster.Events.Count(happened => happened.Kind == kind);
+    private int Count(NodeEventKind kind) => _cluster.Events.Count(nodeEvent => nodeEvent.Kind == kind);
 }

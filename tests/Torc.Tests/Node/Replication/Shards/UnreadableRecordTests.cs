@@ -27,13 +27,13 @@ public sealed class UnreadableRecordTests
         });
         for (int key = 0; key < Keys; key++)
         {
-            _cluster[0].CallPatiently("SET", $"key{key}", ValueOf(key)).ShouldBe("+OK");
+            _cluster[0].CallAndWait("SET", $"key{key}", ValueOf(key)).ShouldBe("+OK");
             _cluster.Elapse(20);
         }
         _cluster.Kill(Wiped);
         _cluster.RestartEmpty(Wiped, wiped: true);
         _cluster.Elapse(10_000);
-        AssertWhole();
+        AssertInSync();
         _cluster.Events.Clear();
     }
 
@@ -42,21 +42,21 @@ public sealed class UnreadableRecordTests
     /// else would reveal that the tree lacks it.
     /// </summary>
     [Fact]
-    public void A_record_that_cannot_be_read_for_a_moment_while_rows_are_read_again_is_noticed()
+    public void A_transient_read_error_during_a_tree_rebuild_triggers_a_catch_up()
     {
         Disk.FailNextReads(ColdRead.AttemptsMax);
         _cluster.Elapse(10_000);
         Count(NodeEventKind.DamagedRead).ShouldBe(1);
         Count(NodeEventKind.PartitionIncomplete).ShouldBe(1);
-        AssertWhole();
+        AssertInSync();
         Disk.FailNextReads(ColdRead.AttemptsMax, successesBefore: 3);
         _cluster.Elapse(10_000);
         Count(NodeEventKind.PartitionIncomplete).ShouldBe(2, "a new error needs a new catch-up");
-        AssertWhole();
+        AssertInSync();
     }
 
     [Fact]
-    public void A_read_that_brings_nothing_once_is_tried_again()
+    public void A_failed_disk_read_is_retried()
     {
         Disk.FailNextReads(ColdRead.AttemptsMax - 1);
         long before = Disk.Calls.Reads;
@@ -67,16 +67,16 @@ public sealed class UnreadableRecordTests
     }
 
     [Fact]
-    public void Rows_that_stay_unreadable_come_from_the_others()
+    public void Rows_that_stay_unreadable_are_fetched_from_other_replicas()
     {
         foreach (DiskFileInfo file in Disk.List())
             Disk.FailReads(file.Name, 0, file.Length);
         _cluster.Elapse(10_000);
         Count(NodeEventKind.DamagedRead).ShouldBeGreaterThan(0);
-        AssertWhole();
+        AssertInSync();
         _cluster.Kill(2);
         for (int key = 0; key < Keys; key++)
-            _cluster[Wiped].CallPatiently("GET", $"key{key}").ShouldEndWith(ValueOf(key));
+            _cluster[Wiped].CallAndWait("GET", $"key{key}").ShouldEndWith(ValueOf(key));
     }
 
     private CrashableDisk Disk => _cluster[Wiped].Disks[0];
@@ -85,10 +85,10 @@ public sealed class UnreadableRecordTests
 
     private int Count(NodeEventKind kind) => _cluster.Events.Count(happened => happened.Kind == kind);
 
-    private void AssertWhole()
+    private void AssertInSync()
     {
         RootOf(Wiped).ShouldBe(RootOf(0));
-        _cluster[Wiped].Node.IsCompleteHere(0).ShouldBeTrue();
+        _cluster[Wiped].Node.IsInSyncHere(0).ShouldBeTrue();
     }
 
     private ulong RootOf(int node)

@@ -23,7 +23,7 @@ public sealed class WriteRouteTests
     [InlineData(3, "TORC.CONSISTENCY WRITE ALL; MSET a 1 b 2", "holds=1")]
     public void A_write_on_the_first_replica_is_counted_once(int nodes, string commands, string routes)
     {
-        var cluster = new LoopCluster(nodes, copies: nodes, shards: 1);
+        var cluster = new LoopCluster(nodes, replicas: nodes, shards: 1);
         foreach (string command in commands.Split("; "))
             cluster.Ask(cluster[0].ReplicasOf("k")[0], command).IsError.ShouldBeFalse();
         RoutesOf(cluster, nodes).ShouldBe(routes);
@@ -63,7 +63,7 @@ public sealed class WriteRouteTests
     }
 
     [Fact]
-    public void Transactions_that_meet_on_two_nodes_count_a_conflict()
+    public void Transactions_that_race_on_two_nodes_count_a_conflict()
     {
         var cluster = new LoopCluster(3, shards: 1);
         cluster[0].SendAll("MSET a 1 b 1");

@@ -13,21 +13,21 @@ public sealed class WrongClockTests
     [Theory]
     [InlineData(3_600_000)]
     [InlineData(-3_600_000)]
-    public void Deadlines_end_when_they_should_on_every_node(long errorMs)
+    public void Keys_expire_on_time_on_every_node(long errorMs)
     {
         _cluster[Wrong].ClockErrorMs = errorMs;
         _cluster.Elapse(1_000);
         _cluster[Wrong].Node.View.ClockIsTrusted.ShouldBeFalse();
         for (int key = 0; key < Keys; key++)
         {
-            _cluster[Wrong].CallPatiently("SET", $"long{key}", "v", "EX", "1800").ShouldBe("+OK");
-            _cluster[key % 3].CallPatiently("SET", $"short{key}", "v", "PX", "2000").ShouldBe("+OK");
+            _cluster[Wrong].CallAndWait("SET", $"long{key}", "v", "EX", "1800").ShouldBe("+OK");
+            _cluster[key % 3].CallAndWait("SET", $"short{key}", "v", "PX", "2000").ShouldBe("+OK");
         }
         _cluster.Elapse(1_000);
         ExpectAll("long", "$1 v");
         ExpectAll("short", "$1 v");
-        _cluster[Wrong].CallPatiently("TTL", "long0").ShouldBe(":1799");
-        _cluster[Wrong].CallPatiently("TIME").ShouldStartWith($"*2 $10 {_cluster.WallMs / 1000} ");
+        _cluster[Wrong].CallAndWait("TTL", "long0").ShouldBe(":1799");
+        _cluster[Wrong].CallAndWait("TIME").ShouldStartWith($"*2 $10 {_cluster.WallMs / 1000} ");
 
         _cluster.Elapse(1_500);
         ExpectAll("short", "$-1");
@@ -35,15 +35,15 @@ public sealed class WrongClockTests
     }
 
     [Fact]
-    public void A_clock_that_jumps_harms_nothing_before_peers_have_said_so()
+    public void A_clock_jump_expires_no_key_even_before_the_peers_have_reported_it()
     {
         _cluster.Elapse(1_000);
-        _cluster[0].CallPatiently("SET", "key", "v", "EX", "1800").ShouldBe("+OK");
+        _cluster[0].CallAndWait("SET", "key", "v", "EX", "1800").ShouldBe("+OK");
         _cluster[Wrong].ClockErrorMs = 3_600_000;
-        _cluster[Wrong].CallPatiently("GET", "key").ShouldBe("$1 v");
+        _cluster[Wrong].CallAndWait("GET", "key").ShouldBe("$1 v");
         _cluster.Elapse(5_000);
         _cluster[Wrong].ClockErrorMs = 0;
-        _cluster[Wrong].CallPatiently("GET", "key").ShouldBe("$1 v", "the key must exist after the clock is corrected");
+        _cluster[Wrong].CallAndWait("GET", "key").ShouldBe("$1 v", "the key must exist after the clock is corrected");
     }
 
     private void ExpectAll(string prefix, string reply)
@@ -51,7 +51,7 @@ public sealed class WrongClockTests
         for (int key = 0; key < Keys; key++)
         {
             for (int node = 0; node < 3; node++)
-                _cluster[node].CallPatiently("GET", $"{prefix}{key}").ShouldBe(reply, $"{prefix}{key} through node {node}");
+                _cluster[node].CallAndWait("GET", $"{prefix}{key}").ShouldBe(reply, $"{prefix}{key} through node {node}");
         }
     }
 }

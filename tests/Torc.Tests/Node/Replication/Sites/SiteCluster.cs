@@ -20,8 +20,8 @@ internal sealed class SiteCluster
 
     public SiteCluster(string layout, int nodes, int shards, bool isDurable = false)
     {
-        List<DataCentreReplicas> replicas =
-            [.. layout.Split('+').Select(static (count, site) => new DataCentreReplicas($"dc{site}", count[0] - '0'))];
+        List<DataCenterReplicas> replicas =
+            [.. layout.Split('+').Select(static (count, site) => new DataCenterReplicas($"dc{site}", count[0] - '0'))];
         _distances = new SiteDistances(replicas.Count, 80_000, 120_000, 160_000);
         var storage = new StorageOptions
         {
@@ -31,8 +31,8 @@ internal sealed class SiteCluster
             LargeRows = new LargeCollections(1_000),
         };
         Loop = new LoopCluster(
-            nodes, shards: shards, surroundings: _host, dataCentres: replicas.Count, storage: storage,
-            factor: ReplicationFactor.Of(replicas.Where(static site => site.Copies > 0), out _))
+            nodes, shards: shards, nodeHost: _host, dataCenters: replicas.Count, storage: storage,
+            factor: ReplicationFactor.Of(replicas.Where(static site => site.Replicas > 0), out _))
         {
             Distances = _distances,
         };
@@ -52,7 +52,7 @@ internal sealed class SiteCluster
     /// </summary>
     public (string Replies, double RoundTrips) Call(LoopNode node, params string[] commands)
     {
-        node.SendTogether(commands);
+        node.SendPipelined(commands);
         int elapsedMs = AwaitReplies(node);
         long oneWayMicros = Nodes
             .Where(other => SiteOf(other) != SiteOf(node) && Loop.AreLinked(node.Index, other.Index))
@@ -65,7 +65,7 @@ internal sealed class SiteCluster
     {
         Loop.Run();
         int elapsedMs = 0;
-        for (; !nodes.All(static node => node.IsAtRest); elapsedMs += TickMs)
+        for (; !nodes.All(static node => node.IsIdle); elapsedMs += TickMs)
         {
             elapsedMs.ShouldBeLessThan(ReplyMsMax);
             RequestChanges(nodes[0]);
@@ -76,9 +76,9 @@ internal sealed class SiteCluster
 
     private void RequestChanges(LoopNode node)
     {
-        while (_changesRequested < _host.ChangesAsked.Count)
+        while (_changesRequested < _host.RequestedChanges.Count)
         {
-            var request = new ClusterRequest(_changesRequested + 1, _host.ChangesAsked[_changesRequested++]);
+            var request = new ClusterRequest(_changesRequested + 1, _host.RequestedChanges[_changesRequested++]);
             node.ControlTurn((control, outbox) => control.Ask(request, Loop.Now, outbox));
         }
     }

@@ -20,7 +20,7 @@ public sealed class SiteCutTests
         SiteCluster cluster = WithKeys(layout, nodes);
 
         CutOff(cluster, site: 0);
-        cluster.Nodes[0].CallTogether(ReadScript).ShouldBeEmpty();
+        cluster.Nodes[0].CallPipelined(ReadScript).ShouldBeEmpty();
         cluster.Loop.Elapse(2 * cluster.Loop.Options.OperationTimeoutMs);
 
         WriteLocally(cluster, cluster.Nodes[0]).ShouldBe("+OK");
@@ -42,7 +42,7 @@ public sealed class SiteCutTests
     {
         SiteCluster cluster = WithKeys("2+2+0", nodes: 5);
 
-        cluster.Nodes[0].CallTogether(ReadScript).ShouldBeEmpty();
+        cluster.Nodes[0].CallPipelined(ReadScript).ShouldBeEmpty();
         cluster.Loop.Elapse(60); // the request has reached site 1, and the votes are on their way
         CutOff(cluster, site: 0);
 
@@ -58,7 +58,7 @@ public sealed class SiteCutTests
 
         cluster.Loop.Cut(0, 2);
         cluster.Loop.Cut(0, 4);
-        cluster.Nodes[0].CallTogether(transaction);
+        cluster.Nodes[0].CallPipelined(transaction);
         cluster.Loop.Elapse(200);
         cluster.Loop.Kill(0);
 
@@ -87,7 +87,7 @@ public sealed class SiteCutTests
             CutOff(cluster, site: 0);
             cluster.Loop.Elapse(-cutAtMs);
         }
-        cluster.Nodes[0].CallTogether("MULTI", "INCR a", "INCR b", "EXEC");
+        cluster.Nodes[0].CallPipelined("MULTI", "INCR a", "INCR b", "EXEC");
         cluster.Loop.Elapse(Math.Max(cutAtMs, 0));
         CutOff(cluster, site: 0);
         cluster.Loop.Elapse(2 * cluster.Loop.Options.PeerSilenceMs);
@@ -97,7 +97,7 @@ public sealed class SiteCutTests
     }
 
     [Fact]
-    public void A_node_that_is_alone_in_its_site_does_not_let_a_silent_site_decide()
+    public void A_lone_replica_in_its_site_does_not_delegate_the_commit_to_a_silent_site()
     {
         SiteCluster cluster = WithKeys("2+2+1", nodes: 5);
         LoopNode node = cluster.Nodes[2];
@@ -106,7 +106,7 @@ public sealed class SiteCutTests
         // By now the write has been resent directly to each remote replica, and none has answered.
         cluster.Loop.Elapse(1_000);
 
-        node.CallTogether("MULTI", "INCR a", "INCR b", "EXEC");
+        node.CallPipelined("MULTI", "INCR a", "INCR b", "EXEC");
         cluster.Loop.Elapse(2 * cluster.Loop.Options.PeerSilenceMs);
 
         WriteLocally(cluster, node).ShouldBe("+OK");
@@ -142,8 +142,8 @@ public sealed class SiteCutTests
     private static string WriteLocally(SiteCluster cluster, LoopNode node)
     {
         node.Reconnect();
-        node.CallTogether("TORC.CONSISTENCY WRITE LOCAL_QUORUM").ShouldBe("+OK");
-        node.SendTogether("SET a 5");
+        node.CallPipelined("TORC.CONSISTENCY WRITE LOCAL_QUORUM").ShouldBe("+OK");
+        node.SendPipelined("SET a 5");
         cluster.AwaitReplies(node);
         return node.TakeOutput();
     }

@@ -14,7 +14,7 @@ public sealed class SiteDefectTests
 {
     private const int Third = 2;
 
-    private static readonly Dictionary<Defect, Func<Stage, bool>> Schedules = new()
+    private static readonly Dictionary<Defect, Func<StagedCluster, bool>> Schedules = new()
     {
         [Defect.ChainBaseIgnored] = IncrementsOverwrittenValue,
         [Defect.ChainNotPromised] = LosesWriteBelowProposal,
@@ -32,16 +32,16 @@ public sealed class SiteDefectTests
     [MemberData(nameof(Defects))]
     public void An_anomaly_occurs_only_with_its_defect(Defect defect)
     {
-        Schedules[defect](new Stage([0, 1, 2, 3, 4], Defect.None, sites: 3)).ShouldBeFalse();
-        Schedules[defect](new Stage([0, 1, 2, 3, 4], defect, sites: 3)).ShouldBeTrue();
+        Schedules[defect](new StagedCluster([0, 1, 2, 3, 4], Defect.None, sites: 3)).ShouldBeFalse();
+        Schedules[defect](new StagedCluster([0, 1, 2, 3, 4], defect, sites: 3)).ShouldBeTrue();
     }
 
-    private static (int Proposer, int Promiser) FirstSite(Stage stage) =>
+    private static (int Proposer, int Promiser) FirstSite(StagedCluster stage) =>
         stage[0].ReplicasOf("a").First(static node => node % 3 == 0) == 0 ? (0, 3) : (3, 0);
 
     private static bool IsWrite(Kind kind) => kind is Kind.Write or Kind.Relay or Kind.PassedWrite;
 
-    private static bool IncrementsOverwrittenValue(Stage stage)
+    private static bool IncrementsOverwrittenValue(StagedCluster stage)
     {
         (int proposer, int promiser) = FirstSite(stage);
         stage.Delay((from, to, kind) => from == promiser && (to == proposer || to == Third) && IsWrite(kind));
@@ -50,7 +50,7 @@ public sealed class SiteDefectTests
         return stage.Call(proposer, "INCR a") != ":6";
     }
 
-    private static bool LosesWriteBelowProposal(Stage stage)
+    private static bool LosesWriteBelowProposal(StagedCluster stage)
     {
         (int proposer, int promiser) = FirstSite(stage);
         stage.Delay(static (from, to, kind) =>
@@ -65,7 +65,7 @@ public sealed class SiteDefectTests
         return stage.Call(promiser, "GET a") == "$1 1";
     }
 
-    private static bool AcceptsWithLostPromise(Stage stage)
+    private static bool AcceptsWithLostPromise(StagedCluster stage)
     {
         (int proposer, int promiser) = FirstSite(stage);
         stage.Delay((from, to, kind) => from == proposer ? kind != Kind.ProposalChain : kind == Kind.ProposalChain);
@@ -77,7 +77,7 @@ public sealed class SiteDefectTests
         return Answers(stage, Third, Kind.ProposalChain, Kind.WriteReply);
     }
 
-    private static bool AcceptsWithTwoLocks(Stage stage, int coordinator, int acceptor)
+    private static bool AcceptsWithTwoLocks(StagedCluster stage, int coordinator, int acceptor)
     {
         stage.Delay(static (_, _, kind) => kind == Kind.Prepare);
         stage.Exec(coordinator, "INCR a", "INCR b");
@@ -85,7 +85,7 @@ public sealed class SiteDefectTests
         return Answers(stage, acceptor, Kind.Prepare, Kind.BallotReply);
     }
 
-    private static bool AcceptsWithLostLock(Stage stage)
+    private static bool AcceptsWithLostLock(StagedCluster stage)
     {
         stage.Delay(static (from, to, _) => from == 0 && to != 3);
         stage.Exec(0, "INCR a", "INCR b");
@@ -96,7 +96,7 @@ public sealed class SiteDefectTests
     }
 
     /// <summary>Delivers only one kind of request to one node, and returns whether it gives that answer.</summary>
-    private static bool Answers(Stage stage, int node, Kind request, Kind answer)
+    private static bool Answers(StagedCluster stage, int node, Kind request, Kind answer)
     {
         bool hasAnswered = false;
         stage.Delay((from, to, kind) =>

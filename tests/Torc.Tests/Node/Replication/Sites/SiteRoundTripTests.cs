@@ -92,7 +92,7 @@ public sealed class SiteRoundTripTests
     [Theory]
     [InlineData("QUORUM", 2)]
     [InlineData("LOCAL_QUORUM", 1)]
-    public void Only_a_lookup_at_quorum_adds_a_round_trip_to_a_script(string level, int withLookup)
+    public void Looking_up_script_code_adds_a_round_trip_only_at_QUORUM(string level, int withLookup)
     {
         var cluster = new SiteCluster("1+1+1", nodes: 3, shards: 1);
         (LoopNode loader, LoopNode caller) = (cluster.Nodes[0], cluster.Nodes[1]);
@@ -100,7 +100,7 @@ public sealed class SiteRoundTripTests
         string hash = cluster.Call(loader, $"SCRIPT LOAD {body}").Replies[^40..];
         loader.Call("FUNCTION", "LOAD", $"#!lua name=lib\nredis.register_function('add', function(KEYS) {body} end)");
         cluster.AwaitReplies(loader);
-        caller.CallTogether($"TORC.CONSISTENCY READ {level}").ShouldBe("+OK");
+        caller.CallPipelined($"TORC.CONSISTENCY READ {level}").ShouldBe("+OK");
 
         cluster.Call(caller, $"EVALSHA {hash} 1 a").ShouldBe((":1", withLookup));
         cluster.Call(caller, $"EVALSHA {hash} 1 b").ShouldBe((":1", 1));
@@ -108,13 +108,13 @@ public sealed class SiteRoundTripTests
     }
 
     [Fact]
-    public void Busy_keys_get_a_home_in_the_site_of_their_clients()
+    public void Transactions_on_busy_keys_run_in_the_site_of_their_clients()
     {
         var cluster = new SiteCluster("2+2+1", nodes: 5, shards: 1);
         int site = cluster.Nodes[0].ReplicasOf("q")[0] % 3 == 0 ? 1 : 0;
         LoopNode[] workers = [cluster.Nodes[site], cluster.Nodes[site + 3]];
         string[] transaction = ["MULTI", "INCR {q}a", "INCR {q}b", "EXEC"];
-        Array.ForEach(workers, worker => worker.SendTogether(transaction));
+        Array.ForEach(workers, worker => worker.SendPipelined(transaction));
         cluster.AwaitReplies(workers);
 
         workers[0].Node.Routes.IsEmpty.ShouldBeFalse();
@@ -122,16 +122,16 @@ public sealed class SiteRoundTripTests
     }
 
     [Fact]
-    public void A_proposal_loses_no_local_increment_of_its_own_site()
+    public void A_global_update_loses_no_local_increment_of_its_own_site()
     {
         var cluster = new SiteCluster("2+2+1", nodes: 5, shards: 1);
         (LoopNode global, LoopNode local) = (cluster.Nodes[0], cluster.Nodes[3]);
-        local.CallTogether("TORC.CONSISTENCY WRITE LOCAL_QUORUM").ShouldBe("+OK");
+        local.CallPipelined("TORC.CONSISTENCY WRITE LOCAL_QUORUM").ShouldBe("+OK");
 
         for (int key = 0; key < 12; key++)
         {
-            global.CallTogether($"INCR k{key}");
-            local.CallTogether($"INCR k{key}");
+            global.CallPipelined($"INCR k{key}");
+            local.CallPipelined($"INCR k{key}");
             cluster.AwaitReplies(global, local);
 
             (global.TakeOutput(), local.TakeOutput()).ShouldBe((":1", ":2"));
@@ -162,7 +162,7 @@ public sealed class SiteRoundTripTests
         for (int round = 0; round < 5; round++)
         {
             foreach (LoopNode node in cluster.Nodes)
-                node.SendTogether((node.Index + round) % 2 == 0 ? "SET k 0" : "INCR k");
+                node.SendPipelined((node.Index + round) % 2 == 0 ? "SET k 0" : "INCR k");
             cluster.AwaitReplies(cluster.Nodes);
 
             string.Concat(cluster.Nodes.Select(static node => node.TakeOutput())).ShouldNotContain("-");

@@ -47,13 +47,13 @@ public sealed class FreezeUnderLoadTests
             for (int ms = 0; ms < frozenMs + 1_000 || _waitedMs[victim] > 0; ms += TickMs)
             {
                 ms.ShouldBeLessThan(30_000);
-                SendAndCarrySome();
+                SendAndDeliverSome();
                 _cluster.Paused = ms < frozenMs ? victim : -1;
                 _cluster.Elapse(TickMs);
                 for (int node = 0; node < nodes; node++)
                 {
                     string replies = _cluster[node].TakeOutput();
-                    _waitedMs[node] = _cluster[node].IsAtRest ? 0 : _waitedMs[node] + TickMs;
+                    _waitedMs[node] = _cluster[node].IsIdle ? 0 : _waitedMs[node] + TickMs;
                     bool hasFailed = replies.Split(' ').Any(static word => word.StartsWith('-'));
                     if (node != victim && (hasFailed || _waitedMs[node] == WaitMsMax))
                         Problems.Add($"node {node} at {ms} ms, node {victim} frozen for {frozenMs} ms: '{replies}'");
@@ -61,15 +61,15 @@ public sealed class FreezeUnderLoadTests
             }
         }
 
-        private void SendAndCarrySome()
+        private void SendAndDeliverSome()
         {
             byte[] commands = System.Text.Encoding.ASCII.GetBytes(pipeline.Replace(';', '\n') + "\n");
             for (int frames = _random.Below(FramesPerTickMax); frames > 0; frames--)
             {
                 int node = _random.Below(nodes);
-                if (node != _cluster.Paused && _cluster[node].IsAtRest && _random.Chance(0.2))
+                if (node != _cluster.Paused && _cluster[node].IsIdle && _random.Chance(0.2))
                     _cluster[node].Receive(commands);
-                _cluster.Carry(node, _random.Below(nodes));
+                _cluster.Deliver(node, _random.Below(nodes));
             }
         }
     }

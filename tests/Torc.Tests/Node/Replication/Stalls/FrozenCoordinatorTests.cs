@@ -34,7 +34,7 @@ public sealed class FrozenCoordinatorTests
     {
         _nodes[client].Call("APPEND", "k", "a").ShouldBe(":1");
         Freeze();
-        _nodes[client].CallTogether("APPEND k b", "SETNX k x", "APPEND k c", "GET k").ShouldBe("");
+        _nodes[client].CallPipelined("APPEND k b", "SETNX k x", "APPEND k c", "GET k").ShouldBe("");
         Await(_nodes[client]).ShouldBe(":2 :0 :3 $3 abc");
         _nodes[client].Call("APPEND", "k", "d").ShouldBe(":4");
 
@@ -84,7 +84,7 @@ public sealed class FrozenCoordinatorTests
         string job = new('j', 5_000);
         First.Call("RPUSH", "k", job, "short", job, "last").ShouldBe(":4");
         _cluster.Cut(First.Index, _nodes[client].Index);
-        _nodes[client].CallTogether("LPOP k", "LPOP k", "LPOP k");
+        _nodes[client].CallPipelined("LPOP k", "LPOP k", "LPOP k");
         _cluster.Elapse(600);
         _cluster.Heal(First.Index, _nodes[client].Index);
         Await(_nodes[client]).ShouldBe($"$5000 {job} $5 short $5000 {job}");
@@ -144,15 +144,15 @@ public sealed class FrozenCoordinatorTests
         reader.Call("SET", "{k}other", "v").ShouldBe("+OK");
         _cluster.Elapse(20);
         reader.Send("GET", "k");
-        _cluster.Carry(reader.Index, First.Index).ShouldBeTrue();
-        _cluster.Carry(First.Index, reader.Index).ShouldBeTrue();
+        _cluster.Deliver(reader.Index, First.Index).ShouldBeTrue();
+        _cluster.Deliver(First.Index, reader.Index).ShouldBeTrue();
         Freeze();
         _cluster.Heal(_nodes[2].Index, reader.Index);
         Await(reader).ShouldBe("$1 v");
     }
 
     [Fact]
-    public void Scans_avoid_it()
+    public void Scans_avoid_the_frozen_node()
     {
         First.Call("SET", "k", "v").ShouldBe("+OK");
         Freeze();
@@ -173,7 +173,7 @@ public sealed class FrozenCoordinatorTests
     }
 
     [Fact]
-    public void A_subscription_is_confirmed_without_it()
+    public void A_subscription_is_confirmed_without_the_frozen_node()
     {
         Freeze();
         _nodes[1].Call("SUBSCRIBE", "news").ShouldBe("");

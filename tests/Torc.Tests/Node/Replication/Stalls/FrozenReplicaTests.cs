@@ -19,9 +19,9 @@ public sealed class FrozenReplicaTests
     public void An_acceptance_that_arrives_after_a_newer_promise_counts_once_and_needs_no_frozen_peer()
     {
         const int delayMs = 200;
-        foreach (int[] cast in Stage.Casts(3))
+        foreach (int[] roles in StagedCluster.RoleAssignments(3))
         {
-            var stage = new Stage(cast);
+            var stage = new StagedCluster(roles);
             stage.Freeze(F);
             stage.Delay(static (from, _, kind) => from == B && kind == Kind.WriteReply);
             stage.Call(A, "INCR a").ShouldBeEmpty();
@@ -38,9 +38,9 @@ public sealed class FrozenReplicaTests
     [Fact]
     public void A_retried_SET_that_a_quorum_has_overwritten_needs_no_frozen_peer()
     {
-        foreach (int[] cast in Stage.Casts(3))
+        foreach (int[] roles in StagedCluster.RoleAssignments(3))
         {
-            var stage = new Stage(cast);
+            var stage = new StagedCluster(roles);
             stage[F].ClockErrorMs = 5;
             stage.Delay(static (from, to, kind) => kind == Kind.Promise || (from, to, kind) == (F, A, Kind.Write));
             stage.Call(F, "SET a first").ShouldBe("+OK");
@@ -63,33 +63,33 @@ public sealed class FrozenReplicaTests
         var cluster = new LoopCluster(
             3, options: new NodeOptions { HotKeys = HotCluster.Eager }, order: PipelineOrder.Key);
         LoopNode first = cluster.FirstReplica(), node = cluster.NodeOf(isReplica: true);
-        cluster.Heat(node, "SET k 0");
+        cluster.MakeHot(node, "SET k 0");
         first.ClockErrorMs = 5;
         cluster.Cut(first.Index, node.Index);
-        first.CallTogether("SET k newer").ShouldBe("+OK");
+        first.CallPipelined("SET k newer").ShouldBe("+OK");
         cluster.Lose(first.Index, node.Index);
         cluster.Heal(first.Index, node.Index);
-        node.CallTogether("SET k superseded").ShouldBe("+OK");
-        cluster.Events.ShouldContain(happened => happened.Kind == NodeEventKind.Restamped);
+        node.CallPipelined("SET k superseded").ShouldBe("+OK");
+        cluster.Events.ShouldContain(nodeEvent => nodeEvent.Kind == NodeEventKind.Restamped);
         cluster.Paused = first.Index;
 
-        string replies = node.CallTogether("SET k 1", "GET k", "SET k 2");
+        string replies = node.CallPipelined("SET k 1", "GET k", "SET k 2");
         cluster.Elapse(WaitMsMax);
         (replies + node.TakeOutput()).ShouldBe("+OK $1 1 +OK");
-        node.CallTogether("SET k last").ShouldBe("+OK");
+        node.CallPipelined("SET k last").ShouldBe("+OK");
 
         cluster.Paused = -1;
         cluster.Elapse(1_000);
-        first.CallPatiently("GET", "k").ShouldBe("$4 last");
+        first.CallAndWait("GET", "k").ShouldBe("$4 last");
     }
 
     /// <summary>B refuses A's stale proposal, and A falls back just before it detects the stall.</summary>
     [Fact]
     public void The_time_spent_on_a_proposal_counts_toward_the_hedge()
     {
-        foreach (int[] cast in Stage.Casts(3))
+        foreach (int[] roles in StagedCluster.RoleAssignments(3))
         {
-            var stage = new Stage(cast);
+            var stage = new StagedCluster(roles);
             stage.Delay(static (_, to, _) => to == A);
             stage.Call(B, "SET a 7").ShouldBe("+OK");
             stage.LoseDelayed();
@@ -98,7 +98,7 @@ public sealed class FrozenReplicaTests
             stage.Call(A, "INCR a").ShouldBeEmpty();
             stage.Await(A, 60).ShouldBeEmpty();
             stage.Freeze(F);
-            stage[A].CallTogether("SET b 1").ShouldBeEmpty();
+            stage[A].CallPipelined("SET b 1").ShouldBeEmpty();
 
             stage.Await(A, 260).ShouldBe(":8 +OK");
         }
@@ -107,7 +107,7 @@ public sealed class FrozenReplicaTests
     [Fact]
     public void A_read_that_asked_the_frozen_node_asks_another_replica_on_the_next_tick()
     {
-        var stage = new Stage([0, 1, 2]);
+        var stage = new StagedCluster([0, 1, 2]);
         stage.Freeze(F);
         for (int reads = 0; stage.Call(A, "GET a").Length > 0; reads++)
             reads.ShouldBeLessThan(100, "no read asked the frozen node");
@@ -118,12 +118,12 @@ public sealed class FrozenReplicaTests
     [Fact]
     public void Reads_are_not_repeated_early_while_all_replicas_are_slow()
     {
-        var stage = new Stage([0, 1, 2]);
+        var stage = new StagedCluster([0, 1, 2]);
         stage.Delay(static (_, _, kind) => kind == Kind.ReadReply);
         for (int reads = 0; reads < 20; reads++)
-            stage[A].CallTogether($"GET key{reads}").ShouldBeEmpty();
+            stage[A].CallPipelined($"GET key{reads}").ShouldBeEmpty();
 
         stage.Await(A, stage.Cluster.Options.TickIntervalMs).ShouldBeEmpty();
-        stage.Cluster.Events.ShouldNotContain(happened => happened.Kind == NodeEventKind.SpeculativeRead);
+        stage.Cluster.Events.ShouldNotContain(nodeEvent => nodeEvent.Kind == NodeEventKind.SpeculativeRead);
     }
 }

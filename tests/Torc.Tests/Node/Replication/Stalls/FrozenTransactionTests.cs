@@ -19,9 +19,9 @@ public sealed class FrozenTransactionTests
     [Fact]
     public void A_transaction_does_not_wait_for_the_frozen_vote_on_every_attempt()
     {
-        foreach (int[] cast in Stage.Casts(3))
+        foreach (int[] roles in StagedCluster.RoleAssignments(3))
         {
-            var stage = new Stage(cast);
+            var stage = new StagedCluster(roles);
             stage.Delay(static (_, to, _) => to == B);
             stage.Call(F, "SET a 1").ShouldBe("+OK");
             stage.LoseDelayed();
@@ -38,9 +38,9 @@ public sealed class FrozenTransactionTests
     [Fact]
     public void A_transaction_that_its_own_node_refuses_does_not_wait_for_the_frozen_vote()
     {
-        foreach (int[] cast in Stage.Casts(3))
+        foreach (int[] roles in StagedCluster.RoleAssignments(3))
         {
-            var stage = new Stage(cast);
+            var stage = new StagedCluster(roles);
             stage.Freeze(F);
             stage.Delay(static (_, _, kind) => kind == Kind.Proposal);
             stage.Call(B, "INCR a").ShouldBeEmpty();
@@ -54,11 +54,11 @@ public sealed class FrozenTransactionTests
     [Fact]
     public void The_locks_of_a_transaction_that_was_slow_before_are_recovered_soon_after_a_freeze()
     {
-        Stage stage = WithUndecidedTransaction();
-        foreach (int patienceMs in (int[])[150, 300, 600])
+        StagedCluster stage = WithUndecidedTransaction();
+        foreach (int timeoutMs in (int[])[150, 300, 600])
         {
             stage.Call(A, "GET a").ShouldBeEmpty();
-            stage.Await(A, patienceMs + 100).ShouldBe("$1 0");
+            stage.Await(A, timeoutMs + 100).ShouldBe("$1 0");
             DeliverVotesOnce(stage);
         }
         stage.Freeze(F);
@@ -70,7 +70,7 @@ public sealed class FrozenTransactionTests
     [Fact]
     public void A_node_that_stalls_during_every_attempt_still_commits()
     {
-        Stage stage = WithUndecidedTransaction();
+        StagedCluster stage = WithUndecidedTransaction();
         string reply = "";
         for (int attempt = 0; attempt < 10 && reply.Length == 0; attempt++)
         {
@@ -88,16 +88,16 @@ public sealed class FrozenTransactionTests
     /// Starts a transaction whose votes are delayed. With five replicas, peers do not commit along with their votes, so
     /// a recovery aborts the batch.
     /// </summary>
-    private static Stage WithUndecidedTransaction()
+    private static StagedCluster WithUndecidedTransaction()
     {
-        var stage = new Stage([0, 1, 2, 3, 4]);
+        var stage = new StagedCluster([0, 1, 2, 3, 4]);
         stage.Delay(static (_, _, kind) => kind == Kind.Vote);
         stage.Exec(F, "INCR a", "INCR b").ShouldBeEmpty();
         return stage;
     }
 
     /// <summary>Lets the current attempt end, and the next one lock its keys.</summary>
-    private static void DeliverVotesOnce(Stage stage)
+    private static void DeliverVotesOnce(StagedCluster stage)
     {
         stage.Delay(static (_, _, kind) => kind == Kind.Prepare);
         stage.Cluster.Elapse(stage.Cluster.Options.TickIntervalMs);
@@ -108,7 +108,7 @@ public sealed class FrozenTransactionTests
     [Fact]
     public void The_claims_of_a_node_that_has_woken_count_only_once_it_is_responsive()
     {
-        var stage = new Stage([0, 1, 2]);
+        var stage = new StagedCluster([0, 1, 2]);
         var key = new ClaimedKey((ushort)stage[F].PartitionOf("a"), Request.GateKeyOf(0, StableHash.Hash64("a"u8)));
         Version priority = stage.ShardOf(F).Clock.Stamp(stage.Cluster.Now, Version.None);
         stage.Freeze(F);

@@ -17,7 +17,7 @@ public sealed class StallDetectorTests
         _cluster.Paused = 2;
         _cluster[0].Call("SET", "k", "v").ShouldBe("+OK");
         _cluster.Elapse(80);
-        View.ReluctanceOf(2).ShouldBe(0);
+        View.RoutingPenaltyOf(2).ShouldBe(0);
         _cluster.Elapse(80);
         View.IsStalled(2).ShouldBeTrue();
         View.IsUp(2).ShouldBeTrue();
@@ -25,13 +25,13 @@ public sealed class StallDetectorTests
         _cluster.Paused = -1;
         _cluster.Elapse(200);
         View.IsStalled(2).ShouldBeFalse();
-        View.ReluctanceOf(2).ShouldBePositive();
+        View.RoutingPenaltyOf(2).ShouldBePositive();
         _cluster.Elapse(200);
-        View.ReluctanceOf(2).ShouldBe(0);
+        View.RoutingPenaltyOf(2).ShouldBe(0);
     }
 
     [Fact]
-    public void A_node_that_hears_from_nobody_blames_nobody()
+    public void An_isolated_node_does_not_mark_its_peers_as_stalled()
     {
         _cluster.Cut(1, 0);
         _cluster.Cut(2, 0);
@@ -60,7 +60,7 @@ public sealed class StallDetectorTests
     {
         var cluster = new LoopCluster(3, levelMax: ClusterLevel.StallDetection - 1) { Paused = 2 };
         cluster.Elapse(1_000);
-        cluster[0].Node.View.ReluctanceOf(2).ShouldBe(0);
+        cluster[0].Node.View.RoutingPenaltyOf(2).ShouldBe(0);
     }
 
     [Fact]
@@ -68,6 +68,6 @@ public sealed class StallDetectorTests
     {
         _cluster[0].ControlTurn((control, outbox) => control.OnPeerMessage(
             1, new PeerMessage(PeerMessageKind.Ping, PeerFrame.ControlPartition, 0, [1]), _cluster.Now, outbox));
-        _cluster.Events.ShouldContain(static happened => happened.Kind == NodeEventKind.PeerRefused);
+        _cluster.Events.ShouldContain(static nodeEvent => nodeEvent.Kind == NodeEventKind.PeerRefused);
     }
 }

@@ -20,16 +20,16 @@ public sealed class ColdTurnRecordTests
             ReservedSegments = 0,
         };
         var cluster = new LoopCluster(1, shards: 1, storage: storage);
-        cluster[0].CallPatiently("MSET", "a", "1", "b", "1").ShouldBe("+OK");
+        cluster[0].CallAndWait("MSET", "a", "1", "b", "1").ShouldBe("+OK");
         for (int key = 0; key < 60; key++)
         {
-            cluster[0].CallPatiently("SET", $"filler{key}", new string('f', 1_500)).ShouldBe("+OK");
+            cluster[0].CallAndWait("SET", $"filler{key}", new string('f', 1_500)).ShouldBe("+OK");
             cluster.Elapse(20);
         }
         FindRecord(cluster).ShouldBe(FindOutcome.Cold);
 
-        cluster[0].CallPatiently("MSET", "c", "1", "d", "1").ShouldBe("+OK");
-        cluster[0].CallPatiently("MSET", "e", "1", "f", "1").ShouldBe("+OK");
+        cluster[0].CallAndWait("MSET", "c", "1", "d", "1").ShouldBe("+OK");
+        cluster[0].CallAndWait("MSET", "e", "1", "f", "1").ShouldBe("+OK");
 
         FindRecord(cluster).ShouldBe(FindOutcome.Found);
     }

@@ -48,7 +48,7 @@ public sealed class ConservedValuesTests
         for (int round = 0; round < Rounds; round++)
         {
             int node = random.Below(nodes);
-            if (cluster[node].IsAtRest)
+            if (cluster[node].IsIdle)
             {
                 string replies = cluster[node].TakeOutput();
                 replies.ShouldNotContain("keys were changed", customMessage: $"round {round}");
@@ -102,7 +102,7 @@ public sealed class ConservedValuesTests
     private static void Advance(LoopCluster cluster, int nodes, SeededRandom random)
     {
         for (int frames = random.Below(30); frames > 0; frames--)
-            cluster.Carry(random.Below(nodes), random.Below(nodes));
+            cluster.Deliver(random.Below(nodes), random.Below(nodes));
         if (random.Chance(0.5))
             return;
         int from = random.Below(nodes), to = random.Below(nodes);

@@ -142,8 +142,8 @@ public sealed class CrossShardTests
 
     private string Run(int node, params string[] commands)
     {
-        string replies = _cluster[node].CallTogether(commands);
-        for (int ticks = 0; ticks < 100 && !_cluster[node].IsAtRest; ticks++)
+        string replies = _cluster[node].CallPipelined(commands);
+        for (int ticks = 0; ticks < 100 && !_cluster[node].IsIdle; ticks++)
             _cluster.Elapse(20);
         return $"{replies} {_cluster[node].TakeOutput()}".Trim();
     }

@@ -64,7 +64,7 @@ internal static class FullCluster
     {
         cluster[node].SendAll(commands.Split('|'));
         cluster.Run();
-        for (int waited = 0; !cluster[node].IsAtRest; waited += 20)
+        for (int waited = 0; !cluster[node].IsIdle; waited += 20)
         {
             waited.ShouldBeLessThan(WaitMsMax);
             cluster.Elapse(20);

@@ -20,14 +20,14 @@ public sealed class GroupCommitTests
         var cluster = new LoopCluster(3, shards: 1);
         Send(cluster[0], [$"{Increment} a", $"{Increment} b", $"{Increment} a"]);
 
-        cluster.Carry(0, 1).ShouldBeTrue();
-        cluster.Carry(1, 0).ShouldBeTrue();
+        cluster.Deliver(0, 1).ShouldBeTrue();
+        cluster.Deliver(1, 0).ShouldBeTrue();
 
         cluster[0].TakeOutput().ShouldBe(":1 :1 :2");
     }
 
     [Fact]
-    public void A_burst_on_one_list_travels_as_one_patch()
+    public void A_burst_of_pushes_to_one_list_is_replicated_as_one_patch()
     {
         LoopCluster cluster = Open(3, shards: 1);
         Run(cluster, 0, [.. Enumerable.Repeat("RPUSH list x", 500)]);
@@ -54,7 +54,7 @@ public sealed class GroupCommitTests
         LoopCluster cluster = Open(nodes, shards), reference = Open(1, 1);
         for (int round = 0; round < 60; round++)
         {
-            string[] commands = [.. Enumerable.Range(0, 1 + random.Below(20)).Select(_ => Draw(random))];
+            string[] commands = [.. Enumerable.Range(0, 1 + random.Below(20)).Select(_ => RandomCommand(random))];
             string expected = string.Join(' ', commands.Select(command => Run(reference, 0, [command])));
             Run(cluster, random.Below(nodes), commands).ShouldBe(expected, $"seed {seed}, round {round}");
         }
@@ -72,7 +72,7 @@ public sealed class GroupCommitTests
             for (int node = 0; node < nodes; node++)
             {
                 answered[node] += cluster[node].TakeOutput().Count(static letter => letter == ':');
-                if (cluster[node].IsAtRest)
+                if (cluster[node].IsIdle)
                     Send(cluster[node], [$"{Increment} hot"]);
             }
             cluster.RunOnce();
@@ -91,7 +91,7 @@ public sealed class GroupCommitTests
         {
             for (int node = 0; node < nodes; node++)
                 Send(cluster[node], Enumerable.Repeat($"{Increment} hot", pipeline));
-            while (Enumerable.Range(0, nodes).Any(node => !cluster[node].IsAtRest) && ++exchanges[burst] < 10_000)
+            while (Enumerable.Range(0, nodes).Any(node => !cluster[node].IsIdle) && ++exchanges[burst] < 10_000)
             {
                 if (!cluster.RunOnce())
                     cluster.Elapse(20);
@@ -117,19 +117,19 @@ public sealed class GroupCommitTests
     {
         var cluster = new LoopCluster(3, shards: 1);
         Send(cluster[0], ["MSET a 1 b 1", "DEL a c", "DEL a b"]);
-        cluster.Carry(0, 1);
-        cluster.Carry(1, 0);
+        cluster.Deliver(0, 1);
+        cluster.Deliver(1, 0);
         cluster[0].TakeOutput().ShouldBe("+OK :1 :1");
     }
 
     [Fact]
-    public void Scripts_that_compute_a_lot_do_not_all_run_in_one_turn()
+    public void CPU_heavy_scripts_do_not_all_run_in_one_uninterrupted_step()
     {
         var cluster = new LoopCluster(3, shards: 1);
         string script = "for i = 1, 20 do for j = 1, 20000 do end redis.call('INCR', KEYS[1]) end return 1";
         Send(cluster[0], Enumerable.Repeat($"EVAL \"{script}\" 1 a", 100));
-        cluster.Carry(0, 1);
-        cluster.Carry(1, 0);
+        cluster.Deliver(0, 1);
+        cluster.Deliver(1, 0);
         cluster[0].TakeOutput().ShouldBeEmpty();
         cluster.Run();
         cluster[1].Call("GET", "a").ShouldBe("$4 2000");
@@ -147,11 +147,11 @@ public sealed class GroupCommitTests
     [Theory]
     [InlineData("QUORUM")]
     [InlineData("ALL")]
-    public void A_commit_is_announced_although_its_client_has_left(string level)
+    public void A_commit_publishes_its_notifications_although_its_client_has_left(string level)
     {
         KeyEventKinds events = KeyEventKinds.ToKeys | KeyEventKinds.String;
         var cluster = new LoopCluster(3, shards: 1, options: new NodeOptions { KeyEvents = events });
-        cluster[1].CallPatiently("SUBSCRIBE", "__keyspace@0__:a");
+        cluster[1].CallAndWait("SUBSCRIBE", "__keyspace@0__:a");
         cluster[0].Call("TORC.CONSISTENCY", "WRITE", level);
         Send(cluster[0], ["MSET a 1 b 1"]);
         while (cluster[0].Node.Shards[0].Locks.IsEmpty)
@@ -172,7 +172,7 @@ public sealed class GroupCommitTests
         {
             // Each write reaches a quorum before the next message of the transaction arrives.
             Send(cluster[1], [$"SET {random.Below(Keys)} x"]);
-            while (cluster.Carry(1, 2) | cluster.Carry(2, 1))
+            while (cluster.Deliver(1, 2) | cluster.Deliver(2, 1))
             {
             }
             Exchange(cluster);
@@ -196,8 +196,8 @@ public sealed class GroupCommitTests
             node.Call("RPUSH", "from", "job");
             node.HoldsOwnFrames = true;
             Send(node, ["RPOPLPUSH from to"]);
-            for (int carried = 0; carried < frames; carried++)
-                node.CarryOwnFrame();
+            for (int delivered = 0; delivered < frames; delivered++)
+                node.DeliverOneOwnFrame();
             node.Reconnect();
             Send(node, commands.Split('|'));
             node.HoldsOwnFrames = false;
@@ -211,13 +211,13 @@ public sealed class GroupCommitTests
     {
         foreach ((int from, int to) in (ReadOnlySpan<(int, int)>)[(0, 1), (0, 2), (1, 0), (2, 0)])
         {
-            while (cluster.Carry(from, to))
+            while (cluster.Deliver(from, to))
             {
             }
         }
     }
 
-    private static string Draw(SeededRandom random)
+    private static string RandomCommand(SeededRandom random)
     {
         string list = $"list{random.Below(3)}", other = $"list{random.Below(3)}", counter = $"n{random.Below(3)}";
         string push = $"redis.call('RPUSH', KEYS[1], string.rep('{random.Below(10)}', 40))";
@@ -254,7 +254,7 @@ public sealed class GroupCommitTests
     {
         Send(cluster[node], commands);
         cluster.Run();
-        for (int ticks = 0; ticks < 100 && !cluster[node].IsAtRest; ticks++)
+        for (int ticks = 0; ticks < 100 && !cluster[node].IsIdle; ticks++)
             cluster.Elapse(20);
         return cluster[node].TakeOutput();
     }

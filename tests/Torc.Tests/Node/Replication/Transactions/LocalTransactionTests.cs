@@ -14,12 +14,12 @@ public sealed class LocalTransactionTests
     /// change or none.
     /// </summary>
     [Fact]
-    public void A_crash_leaves_all_of_a_unit_or_nothing()
+    public void A_crash_leaves_all_of_a_transaction_or_nothing()
     {
         var cluster = new LoopCluster(1, shards: 1, storage: Storage);
         cluster[0].Call("MSET", "a", "0", "b", "0", "c", "0").ShouldBe("+OK");
         cluster.Elapse(100);
-        cluster[0].CallTogether("MULTI", "INCR a", "INCR b", "DEL c", "EXEC").ShouldBe("+OK +QUEUED +QUEUED +QUEUED *3 :1 :1 :1");
+        cluster[0].CallPipelined("MULTI", "INCR a", "INCR b", "DEL c", "EXEC").ShouldBe("+OK +QUEUED +QUEUED +QUEUED *3 :1 :1 :1");
         List<CrashableDisk> images = ImagesOfNextWrite(cluster);
 
         var found = new Dictionary<string, int>();

@@ -92,7 +92,7 @@ public sealed class RefusedTransactionTests
         cluster.Ask(0, "SET", "{a}old", value).ShouldBe("+OK");
         ushort[] replicas = cluster[0].ReplicasOf("{dst}new");
         foreach (ushort replica in replicas[1..])
-            cluster[replica].Limit(cluster.StoreOf(replica).Cache.UsedBytes * 8 / 7 + 10_000);
+            cluster[replica].SetMemoryLimit(cluster.StoreOf(replica).Cache.UsedBytes * 8 / 7 + 10_000);
         cluster.Elapse(20);
 
         cluster.Ask(replicas[0], "RENAME", "{a}old", "{dst}new").ShouldStartWith("-OOM ");
@@ -115,7 +115,7 @@ public sealed class RefusedTransactionTests
                 cluster.RunOnce();
             for (int node = 0; node < 3; node++)
             {
-                cluster[node].Limit(16 << 10);
+                cluster[node].SetMemoryLimit(16 << 10);
                 cluster[node].ShardTurn(0, static shard => shard.Eviction.OnTick());
             }
             cluster.Elapse(1_000);

@@ -10,15 +10,15 @@ public sealed class SingleKeyCommitTests
     [Theory]
     [InlineData(7, "group")]
     [InlineData(8, "one_round")]
-    public void A_transaction_on_one_key_needs_no_batch_from_level_8(byte level, string route)
+    public void A_single_key_transaction_commits_in_one_round_from_cluster_level_8(byte level, string route)
     {
         var cluster = new LoopCluster(3, shards: 4, levelMax: level);
 
         cluster[0].Call(Increment).ShouldBe(":1");
-        cluster[0].CallTogether("MULTI", "INCR k", "PEXPIRE k 5000", "EXEC").ShouldEndWith("*2 :2 :1");
+        cluster[0].CallPipelined("MULTI", "INCR k", "PEXPIRE k 5000", "EXEC").ShouldEndWith("*2 :2 :1");
 
         WriteCounters.Of(cluster[0].Node.Shards).Routes.Where(static counted => counted.Count > 0).ShouldBe([(route, 2)]);
-        cluster[1].CallTogether("GET k", "PTTL k").ShouldBe("$1 2 :5000");
+        cluster[1].CallPipelined("GET k", "PTTL k").ShouldBe("$1 2 :5000");
     }
 
     [Fact]
@@ -26,11 +26,11 @@ public sealed class SingleKeyCommitTests
     {
         var cluster = new LoopCluster(3, shards: 1);
         cluster.Cut(1, 0);
-        cluster[1].CallPatiently("SET", "k", "10").ShouldBe("+OK");
+        cluster[1].CallAndWait("SET", "k", "10").ShouldBe("+OK");
         cluster.Lose(1, 0);
         cluster.Heal(1, 0);
 
-        cluster[0].CallPatiently(Increment).ShouldBe(":11");
+        cluster[0].CallAndWait(Increment).ShouldBe(":11");
         cluster[2].Call("GET", "k").ShouldBe("$2 11");
     }
 
@@ -47,14 +47,14 @@ public sealed class SingleKeyCommitTests
             for (int steps = random.Below(12); steps > 0; steps--)
             {
                 int from = random.Below(3);
-                cluster.Carry(from, (from + 1 + random.Below(2)) % 3);
+                cluster.Deliver(from, (from + 1 + random.Below(2)) % 3);
             }
             if (seed % 2 == 0)
                 cluster.Kill(2);
             cluster.Elapse(1_000);
 
             $"{cluster[0].TakeOutput()} {cluster[1].TakeOutput()}".ShouldBeOneOf([":1 :2", ":2 :1"], $"seed {seed}");
-            cluster[0].CallPatiently("GET", "k").ShouldBe("$1 2", $"seed {seed}");
+            cluster[0].CallAndWait("GET", "k").ShouldBe("$1 2", $"seed {seed}");
         }
     }
 }

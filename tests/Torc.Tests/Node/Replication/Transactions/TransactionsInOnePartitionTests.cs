@@ -24,7 +24,7 @@ public sealed class TransactionsInOnePartitionTests
     /// The client's node retries the transaction at the next coordinator, and it must take effect once.
     /// </summary>
     [Fact]
-    public void A_client_that_was_answered_finds_all()
+    public void An_acknowledged_transaction_has_changed_all_its_keys()
     {
         int answered = 0;
         for (int steps = 0; steps < StepsMax; steps++)
@@ -34,7 +34,7 @@ public sealed class TransactionsInOnePartitionTests
             cluster.Elapse(10_000);
             bool isDone = cluster[client].TakeOutput() == "*3 :1 :1 :1";
             answered += isDone ? 1 : 0;
-            cluster[client].CallPatiently("MGET", "{t}a", "{t}b", "{t}c")
+            cluster[client].CallAndWait("MGET", "{t}a", "{t}b", "{t}c")
                 .ShouldBeOneOf(isDone ? ["*3 $1 1 $1 1 $1 1"] : ["*3 $1 1 $1 1 $1 1", "*3 $1 0 $1 0 $1 0"]);
         }
         answered.ShouldBeGreaterThan(StepsMax / 2);
@@ -48,7 +48,7 @@ public sealed class TransactionsInOnePartitionTests
         cluster.RestartLinks(client);
         cluster.Elapse(20_000);
         int reader = 3 - client - coordinator;
-        return cluster[reader].CallPatiently("MGET", "{t}a", "{t}b", "{t}c");
+        return cluster[reader].CallAndWait("MGET", "{t}a", "{t}b", "{t}c");
     }
 
     /// <summary>

@@ -16,7 +16,7 @@ public sealed class TurnRecordEvictionTests
     public void A_restart_does_not_bring_back_an_evicted_key_of_the_last_transaction(bool restartsBeforeEviction)
     {
         LoopCluster cluster = Caches.Open("allkeys-lru", mode: StorageMode.Log);
-        cluster[0].CallTogether("MSET a 1 b 1", "SET a 2").ShouldBe("+OK +OK");
+        cluster[0].CallPipelined("MSET a 1 b 1", "SET a 2").ShouldBe("+OK +OK");
         if (restartsBeforeEviction)
             Restart(cluster);
         cluster[0].Call("GET", "a").ShouldBe("$1 2");

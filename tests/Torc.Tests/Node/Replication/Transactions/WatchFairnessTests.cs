@@ -40,7 +40,7 @@ public sealed class WatchFairnessTests(ITestOutputHelper output)
     public void A_WATCH_loop_and_clients_that_keep_writing_its_key_all_make_progress(string write)
     {
         _cluster = new LoopCluster(5, partitions: 16, shards: 1);
-        Add(OutsiderOf("k0"), client => Loop(() => Attempt(client, "k0", "k1")));
+        Add(NonReplicaOf("k0"), client => Loop(() => Attempt(client, "k0", "k1")));
         for (int node = 0; node < 5; node++)
             Add(node, _ => Loop(() => [write]));
         RunLoad().ShouldBeLessThan(300);
@@ -78,7 +78,7 @@ public sealed class WatchFairnessTests(ITestOutputHelper output)
         writer.TakeOutput().ShouldBeOneOf("+OK", ":3");
         for (int attempt = 0; attempt < 5; attempt++)
         {
-            sleeper.CallTogether("MULTI", "SET k0 0", "EXEC").ShouldEndWith(Aborted);
+            sleeper.CallPipelined("MULTI", "SET k0 0", "EXEC").ShouldEndWith(Aborted);
             sleeper.Call("WATCH", "k0");
             writer.Call(write.Split(' ')).ShouldNotBeEmpty();
             _cluster.Elapse(WatchClaim.LeaseMs + 20);
@@ -96,7 +96,7 @@ public sealed class WatchFairnessTests(ITestOutputHelper output)
         if (commands.Length == 0)
             sleeper.Reconnect();
         else
-            sleeper.CallTogether(commands);
+            sleeper.CallPipelined(commands);
         _cluster.Elapse(20);
         for (int node = 0; node < 5; node++)
             _cluster[node].Node.Shards[0].Commits.Claims.IsEmpty.ShouldBeTrue();
@@ -111,15 +111,15 @@ public sealed class WatchFairnessTests(ITestOutputHelper output)
         {
             client.Call("WATCH", "k0");
             _cluster[1].Call("INCR", "k0").ShouldBe($":{attempt}");
-            client.CallTogether("MULTI", "SET k0 0", "EXEC").ShouldEndWith(Aborted);
+            client.CallPipelined("MULTI", "SET k0 0", "EXEC").ShouldEndWith(Aborted);
         }
         client.Call("WATCH", "k0").ShouldBe("+OK");
 
-        client.CallTogether("MULTI", "SET k0 0", "EXEC").ShouldBe("+OK +QUEUED *1 +OK");
+        client.CallPipelined("MULTI", "SET k0 0", "EXEC").ShouldBe("+OK +QUEUED *1 +OK");
     }
 
     [Fact]
-    public void No_client_starves_among_transactions_that_need_holds()
+    public void No_client_starves_among_transactions_that_lock_their_keys()
     {
         _cluster = new LoopCluster(5, partitions: 16, shards: 1);
         for (int node = 0; node < 10; node++)
@@ -129,7 +129,7 @@ public sealed class WatchFairnessTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_frozen_replica_does_not_hold_up_the_turns()
+    public void A_frozen_replica_does_not_stall_the_queue_of_claims()
     {
         _cluster = new LoopCluster(3, shards: 1) { Paused = 2 };
         for (int client = 0; client < 10; client++)
@@ -148,18 +148,18 @@ public sealed class WatchFairnessTests(ITestOutputHelper output)
     private LoopNode ClaimAndFallAsleep(byte level = ClusterLevel.Newest)
     {
         _cluster = new LoopCluster(5, partitions: 16, shards: 1, levelMax: level);
-        LoopNode client = _cluster[OutsiderOf("k0")];
+        LoopNode client = _cluster[NonReplicaOf("k0")];
         for (int attempt = 1; attempt <= 2; attempt++)
         {
             client.Call("WATCH", "k0");
             _cluster[client.ReplicasOf("k0")[0]].Call("INCR", "k0").ShouldBe($":{attempt}");
-            client.CallTogether("MULTI", "SET k0 0", "EXEC").ShouldEndWith(Aborted);
+            client.CallPipelined("MULTI", "SET k0 0", "EXEC").ShouldEndWith(Aborted);
         }
         client.Call("WATCH", "k0").ShouldBe("+OK");
         return client;
     }
 
-    private int OutsiderOf(string key) =>
+    private int NonReplicaOf(string key) =>
         Enumerable.Range(0, 5).First(node => !_cluster[0].ReplicasOf(key).Contains((ushort)node));
 
     private void Add(int node, Func<ScriptedClient, IEnumerable<string?>> script) =>

@@ -31,7 +31,7 @@ public sealed class WorkspaceTests
         node.Interceptor = sent;
         SendFromNewClient(node, $"{Copy} {Key} copy");
 
-        node.SendTogether($"GET {Key}", $"{SetUndeclared} other new");
+        node.SendPipelined($"GET {Key}", $"{SetUndeclared} other new");
 
         sent.Versions.ShouldBeEmpty("the copy still has its read lock");
         cluster.Elapse(100);

@@ -13,21 +13,21 @@ public sealed class ClientTlsOptionsTests
     [InlineData("", "TORC_TLS_MODE=required TORC_TLS_CA_CERT_FILE=ca TORC_TLS_CERT_FILE=node TORC_TLS_KEY_FILE=key", "--tls --cacert ca --cert node --key key")]
     [InlineData("", "TORC_TLS_MODE=required TORC_TLS_HTTP=off TORC_TLS_CLIENTS=same", "--tls --tls-only clients")]
     [InlineData("--cert mine", "TORC_TLS_CERT_FILE=node TORC_TLS_KEY_FILE=key", "--tls --cert mine")]
-    public void Options_count_before_the_variables_of_a_node(string options, string variables, string? typed)
+    public void Options_take_precedence_over_the_environment_variables_of_a_node(string options, string variables, string? expected)
     {
-        Dictionary<string, string> known = variables.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+        Dictionary<string, string> environment = variables.Split(' ', StringSplitOptions.RemoveEmptyEntries)
             .Select(static text => text.Split('='))
             .ToDictionary(static pair => pair[0], static pair => pair[1]);
-        ClientTlsOptions wish = ShellOptions.Read(options.Split(' ', StringSplitOptions.RemoveEmptyEntries), known.GetValueOrDefault).Tls;
-        (wish.IsAsked ? wish.Typed : null).ShouldBe(typed);
+        ClientTlsOptions tls = ShellOptions.Read(options.Split(' ', StringSplitOptions.RemoveEmptyEntries), environment.GetValueOrDefault).Tls;
+        (tls.IsEnabled ? tls.CommandLine : null).ShouldBe(expected);
     }
 
     [Fact]
-    public void Its_variables_are_those_of_the_settings() =>
+    public void Environment_variable_names_match_the_server_settings() =>
         new[]
         {
             ClientTlsOptions.ModeVariable, ClientTlsOptions.ClientsVariable, ClientTlsOptions.HttpVariable,
-            ClientTlsOptions.AuthoritiesVariable, ClientTlsOptions.CertificateVariable, ClientTlsOptions.KeyVariable
+            ClientTlsOptions.CaFileVariable, ClientTlsOptions.CertificateVariable, ClientTlsOptions.KeyVariable
         }.ShouldBe(
             new Setting[]
             {
@@ -39,6 +39,6 @@ public sealed class ClientTlsOptionsTests
     [InlineData("--cacert /no/such.crt", "--cacert: /no/such.crt does not exist")]
     [InlineData("--key some.key", "--key requires --cert")]
     [InlineData("--tls-only peers", "Use clients or http")]
-    public void A_mistake_is_named(string options, string cause) =>
+    public void An_invalid_option_is_reported_with_its_cause(string options, string cause) =>
         Should.Throw<SettingException>(() => ShellOptions.Read(options.Split(' '), static _ => null).Tls.Open()).Message.ShouldContain(cause);
 }

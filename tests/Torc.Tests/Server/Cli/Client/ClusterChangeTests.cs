@@ -9,7 +9,7 @@ namespace Torc.Tests.Server.Cli.Client;
 public sealed class ClusterChangeTests
 {
     [Fact]
-    public async Task A_node_that_dies_before_the_decision_leaves_it_open()
+    public async Task The_outcome_is_reported_as_unknown_if_the_node_dies_before_the_decision()
     {
         var server = new ScriptedServer(["+PONG\r\n", ":1\r\n", "*2\r\n$8\r\ndeciding\r\n$0\r\n\r\n"]);
         using NodeConnection node = NodeConnection.Open($"{server.Address}", NodeAccess.Plain);
@@ -22,7 +22,7 @@ public sealed class ClusterChangeTests
     [Theory]
     [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n")]
     [InlineData("")]
-    public async Task What_speaks_another_protocol_is_named(string answer)
+    public async Task A_server_that_does_not_speak_RESP_is_reported(string answer)
     {
         var server = new ScriptedServer([answer]);
         Should.Throw<IOException>(() => NodeConnection.Open($"{server.Address}",
@@ -43,7 +43,7 @@ public sealed class ClusterChangeTests
 
     /// <summary>The client looks up the node's RESP address through the HTTP API.</summary>
     [Fact]
-    public async Task The_other_address_of_a_node_will_do()
+    public async Task Connecting_to_the_HTTP_address_of_a_node_also_works()
     {
         var clients = new ScriptedServer(["+PONG\r\n"]);
         string node = $$"""{"id":0,"state":"up","peerAddress":"a:1","respAddress":"0.0.0.0:{{clients.Address.Port}}","httpAddress":"a:2","dataCentre":"","rack":"","weight":1}""";

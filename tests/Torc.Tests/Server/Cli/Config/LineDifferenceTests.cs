@@ -10,6 +10,6 @@ public sealed class LineDifferenceTests
     [InlineData(null, "a", "+ a")]
     [InlineData("a b", null, "- a|- b")]
     [InlineData("a b", "a b", "")]
-    public void Only_lines_that_differ_are_told(string? before, string? after, string told) =>
-        string.Join('|', LineDifference.Of(before?.Replace(' ', '\n'), after?.Replace(' ', '\n'))).ShouldBe(told);
+    public void Only_lines_that_differ_are_reported(string? before, string? after, string expected) =>
+        string.Join('|', LineDifference.Of(before?.Replace(' ', '\n'), after?.Replace(' ', '\n'))).ShouldBe(expected);
 }

@@ -6,7 +6,7 @@ namespace Torc.Tests.Server.Cli.Dev;
 public sealed class DevPlannerTests
 {
     [Fact]
-    public void Node_i_adds_i_to_each_port_and_all_name_the_same_cluster()
+    public void Nodes_get_consecutive_ports_and_the_same_list_of_first_nodes()
     {
         IReadOnlyList<DevNodePlan> plans = Plan(3, new() { ["data"] = "/d", ["durability"] = "os" });
         plans.Select(static plan => $"{plan.RespAddress}").ShouldBe(["127.0.0.1:6379", "127.0.0.1:6380", "127.0.0.1:6381"]);
@@ -19,12 +19,12 @@ public sealed class DevPlannerTests
     }
 
     [Fact]
-    public void Every_plan_is_a_configuration_that_a_node_accepts_with_its_number_as_id()
+    public void Every_plan_is_a_valid_configuration_whose_node_id_is_the_plan_number()
     {
         foreach (DevNodePlan plan in Plan(5, new() { ["peer-port"] = "9998" }))
         {
             var given = plan.Arguments.Select(static argument => argument[2..].Split('=', 2)).ToDictionary(static pair => pair[0], static pair => pair[1]);
-            SettingSources.Read(given, new Dictionary<string, string>(), null).PlaceAmongFirstNodes.ShouldBe(plan.Number);
+            SettingSources.Read(given, new Dictionary<string, string>(), null).FirstNodeIndex.ShouldBe(plan.Number);
         }
     }
 
@@ -49,7 +49,7 @@ public sealed class DevPlannerTests
             .ShouldAllBe(static plan => plan.Arguments.Contains("--event-loops=5") && plan.Arguments.Contains("--shards=7"));
 
     [Fact]
-    public void The_port_for_cluster_clients_takes_none_that_another_node_needs()
+    public void The_cluster_port_never_collides_with_a_port_of_another_node()
     {
         static string[] Given(IReadOnlyList<DevNodePlan> plans) =>
             [.. plans.SelectMany(static plan => plan.Arguments).Where(static argument => argument.StartsWith("--cluster-port", StringComparison.Ordinal))];
@@ -64,19 +64,19 @@ public sealed class DevPlannerTests
     [InlineData(33, 6379, "--nodes")]
     [InlineData(3, 65534, "port")]
     [InlineData(3, 7378, "peer-port")]
-    public void Ports_that_do_not_fit_are_refused(int nodes, int port, string setting) =>
+    public void Invalid_node_counts_and_port_ranges_are_refused(int nodes, int port, string setting) =>
         Should.Throw<SettingException>(() => Plan(nodes, new() { ["port"] = $"{port}" })).Message.ShouldStartWith(setting);
 
     [Fact]
-    public void Data_centres_take_turns_and_each_has_as_many_copies_as_one_would()
+    public void Data_centers_are_assigned_round_robin_and_get_three_replicas_each_by_default()
     {
-        IReadOnlyList<DevNodePlan> plans = Plan(6, [], dataCentres: 2);
+        IReadOnlyList<DevNodePlan> plans = Plan(6, [], dataCenters: 2);
         plans.Select(static plan => plan.Arguments.Single(static argument => argument.StartsWith("--dc=", StringComparison.Ordinal)))
             .ShouldBe(["--dc=dc1", "--dc=dc2", "--dc=dc1", "--dc=dc2", "--dc=dc1", "--dc=dc2"]);
         plans.ShouldAllBe(static plan => plan.Arguments.Contains("--replication-factor=6"));
-        Plan(6, new() { ["replication-factor"] = "4" }, dataCentres: 2)
+        Plan(6, new() { ["replication-factor"] = "4" }, dataCenters: 2)
             .ShouldAllBe(static plan => plan.Arguments.Contains("--replication-factor=4"));
-        Plan(6, new() { ["replicas"] = "dc2:2,dc1:3" }, dataCentres: 2)
+        Plan(6, new() { ["replicas"] = "dc2:2,dc1:3" }, dataCenters: 2)
             .ShouldAllBe(static plan => plan.Arguments.Contains("--replicas=dc2:2,dc1:3"));
         Plan(6, []).ShouldAllBe(static plan => !plan.Arguments.Any(static argument => argument.StartsWith("--dc", StringComparison.Ordinal)));
     }
@@ -84,24 +84,24 @@ public sealed class DevPlannerTests
     [Theory]
     [InlineData(3, 0)]
     [InlineData(3, 4)]
-    public void Data_centres_without_nodes_are_refused(int nodes, int dataCentres) =>
-        Should.Throw<SettingException>(() => Plan(nodes, [], dataCentres)).Message.ShouldStartWith("--dcs");
+    public void Data_centers_without_nodes_are_refused(int nodes, int dataCenters) =>
+        Should.Throw<SettingException>(() => Plan(nodes, [], dataCenters)).Message.ShouldStartWith("--dcs");
 
     [Fact]
-    public void Copies_in_a_data_centre_that_will_not_be_are_refused() =>
-        Should.Throw<SettingException>(() => Plan(4, new() { ["replicas"] = "dc1:2,dc3:1" }, dataCentres: 2)).Message
+    public void Replicas_in_a_nonexistent_data_center_are_refused() =>
+        Should.Throw<SettingException>(() => Plan(4, new() { ["replicas"] = "dc1:2,dc3:1" }, dataCenters: 2)).Message
             .ShouldBe("replication-factor lists data center dc3, which would have no nodes. "
                 + "Choose from dc1, dc2, or use --dcs.");
 
     [Fact]
-    public void One_name_for_all_and_several_data_centres_contradict_each_other() =>
-        Should.Throw<SettingException>(() => Plan(4, new() { ["dc"] = "home" }, dataCentres: 2)).Message.ShouldStartWith("--dcs and dc");
+    public void The_dc_setting_conflicts_with_the_dcs_option() =>
+        Should.Throw<SettingException>(() => Plan(4, new() { ["dc"] = "home" }, dataCenters: 2)).Message.ShouldStartWith("--dcs and dc");
 
     [Fact]
-    public void A_port_that_is_taken_is_passed_over_and_named_and_ids_stay_in_order()
+    public void A_port_in_use_is_skipped_and_reported_and_ports_stay_in_node_order()
     {
         SettingValues settings = SettingSources.Read(new Dictionary<string, string>(), new Dictionary<string, string>(), null);
-        DevPorts ports = DevPorts.Wanted([0, 1, 2], settings).Free(static port => port is not (7380 or 6381), out IReadOnlyList<string> changes);
+        DevPorts ports = DevPorts.Requested([0, 1, 2], settings).WithFreePorts(static port => port is not (7380 or 6381), out IReadOnlyList<string> changes);
 
         Enumerable.Range(0, 3).Select(node => ports[SettingTable.PeerPort, node]).ShouldBe([7379, 7381, 7382]);
         Enumerable.Range(0, 3).Select(node => ports[SettingTable.Port, node]).ShouldBe([6379, 6380, 6382]);
@@ -112,19 +112,19 @@ public sealed class DevPlannerTests
     }
 
     [Fact]
-    public void A_port_that_another_kind_wants_is_no_way_out()
+    public void A_replacement_port_does_not_collide_with_the_ports_of_another_setting()
     {
         Dictionary<string, string> given = new() { ["port"] = "7000", ["peer-port"] = "7003", ["http-port"] = "7006" };
         DevPorts ports = DevPorts
-            .Wanted([0, 1, 2], SettingSources.Read(given, new Dictionary<string, string>(), null))
-            .Free(static port => port != 7001, out _);
+            .Requested([0, 1, 2], SettingSources.Read(given, new Dictionary<string, string>(), null))
+            .WithFreePorts(static port => port != 7001, out _);
 
         ports.All.Distinct().Count().ShouldBe(12);
         Enumerable.Range(0, 3).Select(node => ports[SettingTable.Port, node]).ShouldBe([7000, 7002, 7009]);
     }
 
     [Fact]
-    public void A_cluster_comes_back_with_the_nodes_that_joined_it()
+    public void A_restarted_cluster_includes_the_nodes_that_joined_it()
     {
         var data = new DevData("/d", "127.0.0.1:7379,127.0.0.1:7380,127.0.0.1:7381", [0, 2, 3], [3], 4);
         DevStart.NodesOf(null, data).ShouldBe([0, 1, 2, 3], "node 1 lost its directory and catches up from its peers");
@@ -134,32 +134,32 @@ public sealed class DevPlannerTests
     }
 
     [Fact]
-    public void A_cluster_comes_back_without_the_nodes_that_left_it()
+    public void A_restarted_cluster_excludes_the_nodes_that_left_it()
     {
-        var data = new DevData("/d", "127.0.0.1:7379,127.0.0.1:7380,127.0.0.1:7381", [0, 1], [], 3) { Left = [2] };
+        var data = new DevData("/d", "127.0.0.1:7379,127.0.0.1:7380,127.0.0.1:7381", [0, 1], [], 3) { Departed = [2] };
         DevStart.NodesOf(null, data).ShouldBe([0, 1]);
         DevStart.NodesOf(2, data).ShouldBe([0, 1]);
     }
 
     [Fact]
-    public void A_node_that_joined_is_told_no_first_nodes_when_it_comes_back()
+    public void A_node_that_joined_later_restarts_without_first_nodes_or_seeds()
     {
         var data = new DevData("/d", "127.0.0.1:7379,127.0.0.1:7380,127.0.0.1:7381", [0, 1, 2, 3], [3], 4);
-        DevOptions wish = Wish(null, [], 1);
-        IReadOnlyList<DevNodePlan> plans = DevPlanner.Plan(wish, data, [0, 1, 2, 3], DevPorts.Wanted([0, 1, 2, 3], wish.Settings));
+        DevOptions options = CreateOptions(null, [], 1);
+        IReadOnlyList<DevNodePlan> plans = DevPlanner.Plan(options, data, [0, 1, 2, 3], DevPorts.Requested([0, 1, 2, 3], options.Settings));
         plans[3].Arguments.ShouldNotContain(static argument => argument.StartsWith("--first-nodes") || argument.StartsWith("--seeds"));
         plans[0].Arguments.ShouldContain("--first-nodes=127.0.0.1:7379,127.0.0.1:7380,127.0.0.1:7381");
     }
 
     private static IReadOnlyList<DevNodePlan> Plan(
-        int nodes, Dictionary<string, string> given, int dataCentres = 1, int cpus = 2)
+        int nodes, Dictionary<string, string> given, int dataCenters = 1, int cpus = 2)
     {
-        DevOptions wish = Wish(nodes, given, dataCentres) with { Cpus = cpus };
+        DevOptions options = CreateOptions(nodes, given, dataCenters) with { Cpus = cpus };
         var data = new DevData("/d", "", [], [], 0);
-        IReadOnlyList<int> numbers = DevStart.NodesOf(wish.Nodes, data);
-        return DevPlanner.Plan(wish, data, numbers, DevPorts.Wanted(numbers, wish.Settings));
+        IReadOnlyList<int> numbers = DevStart.NodesOf(options.Nodes, data);
+        return DevPlanner.Plan(options, data, numbers, DevPorts.Requested(numbers, options.Settings));
     }
 
-    private static DevOptions Wish(int? nodes, Dictionary<string, string> given, int dataCentres) =>
-        new(nodes, dataCentres, SettingSources.Read(given, new Dictionary<string, string>(), null), given, null);
+    private static DevOptions CreateOptions(int? nodes, Dictionary<string, string> given, int dataCenters) =>
+        new(nodes, dataCenters, SettingSources.Read(given, new Dictionary<string, string>(), null), given, null);
 }

@@ -11,7 +11,7 @@ public sealed class FeedFollowerTests : IDisposable
     private const string End = "*-1\r\n";
 
     private static readonly string Info =
-        Nest(Bulk("db"), ":0\r\n", Bulk("streams"), Nest(Words("key s start-id 5-0 last-id 9-0")));
+        RespArray(Bulk("db"), ":0\r\n", Bulk("streams"), RespArray(Words("key s start-id 5-0 last-id 9-0")));
 
     private readonly TemporaryDirectory _directory = new();
     private readonly MemoryStream _output = new();
@@ -73,7 +73,7 @@ public sealed class FeedFollowerTests : IDisposable
     [InlineData("other 6-0\n")]
     [InlineData("s $\n")]
     [InlineData("s 6-0\nt 6-0\n")]
-    public void Any_other_file_is_refused_and_kept(string text)
+    public void An_invalid_checkpoint_file_is_refused_and_left_unchanged(string text)
     {
         File.WriteAllText(Checkpoint, text);
 
@@ -90,11 +90,11 @@ public sealed class FeedFollowerTests : IDisposable
 
     private static string Bulk(string text) => $"${text.Length}\r\n{text}\r\n";
 
-    private static string Nest(params string[] items) => $"*{items.Length}\r\n{string.Concat(items)}";
+    private static string RespArray(params string[] items) => $"*{items.Length}\r\n{string.Concat(items)}";
 
-    private static string Words(string text) => Nest([.. text.Split(' ').Select(Bulk)]);
+    private static string Words(string text) => RespArray([.. text.Split(' ').Select(Bulk)]);
 
-    private static string Batch(string id, string fields) => Nest(Nest(Bulk("s"), Nest(Nest(Bulk(id), Words(fields)))));
+    private static string Batch(string id, string fields) => RespArray(RespArray(Bulk("s"), RespArray(RespArray(Bulk(id), Words(fields)))));
 
     /// <summary>
     /// Runs a follower against scripted replies, and returns the commands that it sent after TORC.FEED INFO.

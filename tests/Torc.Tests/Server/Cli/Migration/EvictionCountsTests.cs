@@ -9,7 +9,7 @@ public sealed class EvictionCountsTests
     [InlineData(3_600, 500, false, 0)]
     [InlineData(3_600, 0, true, 0)]
     [InlineData(4, 500, true, 500)]
-    public void A_process_that_missed_the_baseline_counts_in_full_only_if_it_is_younger_than_the_import(
+    public void A_process_without_a_baseline_counts_all_evictions_only_if_it_started_during_the_import(
         int uptimeSeconds, int counter, bool isCertain, long evicted)
     {
         var counts = new EvictionCounts();

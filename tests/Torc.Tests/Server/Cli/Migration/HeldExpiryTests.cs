@@ -36,13 +36,13 @@ public sealed class HeldExpiryTests
         {
             SavedValue held = HeldExpiry.Hold(key.Value);
 
-            held.Head.FirstEndMs(held.Bytes).ShouldBeGreaterThan(HeldExpiry.ShiftMs);
+            held.Head.EarliestExpiryMs(held.Bytes).ShouldBeGreaterThan(HeldExpiry.ShiftMs);
             RandomKeys.Describe([key with { Value = HeldExpiry.Release(HeldExpiry.Release(held)) }])
                 .ShouldBe(RandomKeys.Describe([key]));
         }
     }
 
     [Fact]
-    public void A_time_that_looks_held_is_refused() =>
+    public void An_expiry_time_that_is_already_in_the_shifted_range_is_refused() =>
         Should.Throw<InvalidDataException>(() => HeldExpiry.Hold(HeldExpiry.ShiftMs + 1));
 }

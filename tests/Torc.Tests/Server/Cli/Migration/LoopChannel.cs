@@ -35,9 +35,9 @@ internal sealed class LoopChannel(int nodes = 3, int segmentBytes = 1 << 20) : I
         _cluster[0].Receive(
             Rewrite is null ? batch.Bytes : Encoding.Latin1.GetBytes(Rewrite(Encoding.Latin1.GetString(batch.Bytes))));
         _cluster.Loop.Run();
-        for (int step = 0; step < 1_000 && !_cluster[0].IsAtRest; step++)
+        for (int step = 0; step < 1_000 && !_cluster[0].IsIdle; step++)
         {
-            _cluster.PassOnWishes(0);
+            _cluster.SubmitClusterRequests(0);
             _cluster.Loop.Elapse(20);
         }
         ReadOnlySpan<byte> output = _cluster[0].TakeOutputBytes();
@@ -53,7 +53,7 @@ internal sealed class LoopChannel(int nodes = 3, int segmentBytes = 1 << 20) : I
     }
 
     /// <summary>Runs a space-separated command, and returns the reply even if it is an error.</summary>
-    public RespValue Ask(string command, int database = 0)
+    public RespValue Execute(string command, int database = 0)
     {
         using CommandBatch batch = CommandBatch.In(database).Add(command.Split(' ').AsSpan());
         return Call(batch)[1];

@@ -12,7 +12,7 @@ namespace Torc.Tests.Server.Cli.Migration;
 /// </summary>
 internal static class RandomKeys
 {
-    private static readonly string[] Awkward =
+    private static readonly string[] EdgeCases =
     [
         "", " ", "=1+1", "'quoted", "007", "-5", "TRUE", "Mar 1", "a,b;c|d", "\"", "two\r\n\nlines", "é😀", " x ", "\0",
         "#note", "key", "\uFEFF", "a\rb",
@@ -45,7 +45,7 @@ internal static class RandomKeys
 
     private static SavedValue Value(byte[] key, RowKind kind, SeededRandom random)
     {
-        var head = new ValueHead(kind, Deadline(random));
+        var head = new ValueHead(kind, RandomExpiry(random));
         if (kind == RowKind.String)
             return new SavedValue(key, head, Bytes(random));
         var elements = new ElementTable(kind, default, wallMs: 0);
@@ -54,7 +54,7 @@ internal static class RandomKeys
             byte[] name = Bytes(random);
             double score = random.Chance(0.1) ? double.NegativeInfinity : random.Unit();
             if (kind == RowKind.Hash && elements.Find(name) < 0)
-                elements.Add(name, Bytes(random), deadlineMs: Deadline(random));
+                elements.Add(name, Bytes(random), expiryMs: RandomExpiry(random));
             else if (kind == RowKind.List || elements.Find(name) < 0)
                 elements.Add(name, score: kind == RowKind.SortedSet ? score : 0);
         }
@@ -64,12 +64,12 @@ internal static class RandomKeys
         return new SavedValue(key, head, packed.Written.ToArray());
     }
 
-    private static long Deadline(SeededRandom random) => random.Chance(0.7) ? 0 : random.Between(1, 1L << 43);
+    private static long RandomExpiry(SeededRandom random) => random.Chance(0.7) ? 0 : random.Between(1, 1L << 43);
 
     private static byte[] Bytes(SeededRandom random)
     {
         if (random.Chance(0.85))
-            return Encoding.UTF8.GetBytes(Awkward[random.Below(Awkward.Length)]);
+            return Encoding.UTF8.GetBytes(EdgeCases[random.Below(EdgeCases.Length)]);
         byte[] bytes = new byte[random.Below(100)];
         random.Fill(bytes);
         return bytes;

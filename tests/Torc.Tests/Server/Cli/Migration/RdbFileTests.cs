@@ -33,7 +33,7 @@ public sealed class RdbFileTests
     }
 
     [Fact]
-    public void A_file_of_redis_has_all_its_keys()
+    public void All_keys_are_read_from_a_file_saved_by_Redis()
     {
         List<SourceRecord> records = Read(Saved);
 
@@ -53,7 +53,7 @@ public sealed class RdbFileTests
     {
         var key = (KeyRecord)Read(OldFile($"FD 10000000 {type} 016B {value}")).Single();
 
-        (TextValue.TryFormat(key.Value), key.Value.Head.DeadlineMs).ShouldBe((expected, 16_000L));
+        (TextValue.TryFormat(key.Value), key.Value.Head.ExpiryMs).ShouldBe((expected, 16_000L));
     }
 
     [Theory]
@@ -93,7 +93,7 @@ public sealed class RdbFileTests
             for (int left = 1 + random.Below(4); left > 0; left--)
                 file[random.Below(file.Length - 8)] = (byte)(random.Chance(0.5) ? random.Below(28) : random.Below(256));
             Exception? error = Record.Exception(() =>
-                Read(file).OfType<KeyRecord>().All(static key => key.Value.Head.Takes(key.Value.Bytes)).ShouldBeTrue());
+                Read(file).OfType<KeyRecord>().All(static key => key.Value.Head.IsValidValue(key.Value.Bytes)).ShouldBeTrue());
             (error is null or MigrationException).ShouldBeTrue(error is MigrationException ? "" : $"{seed}: {error}");
             accepted += error is null ? 1 : 0;
         }

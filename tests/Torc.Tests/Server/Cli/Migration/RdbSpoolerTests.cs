@@ -69,7 +69,7 @@ public sealed class RdbSpoolerTests
     }
 
     [Fact]
-    public void A_fuzzed_file_of_redis_gives_the_same_records_or_the_same_error()
+    public void A_fuzzed_Redis_file_gives_the_same_result_with_and_without_spooling()
     {
         byte[] saved = File.ReadAllBytes(Path.Combine(Repository.Root, "tests/Torc.Tests/testdata/redis-8.8.rdb"));
         Read(saved, Tiny).ShouldBe(Read(saved, spool: null));
@@ -84,7 +84,7 @@ public sealed class RdbSpoolerTests
     }
 
     [Fact]
-    public void Without_a_scratch_file_a_collection_is_read_whole_and_a_full_one_is_an_error()
+    public void A_missing_scratch_file_disables_spooling_and_a_full_disk_is_an_error()
     {
         byte[] file = [.. "REDIS0004"u8, .. Convert.FromHexString("02016B0201610162"), 0xFF];
 
@@ -97,7 +97,7 @@ public sealed class RdbSpoolerTests
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(3)]
-    public void The_progress_of_a_group_in_an_old_dump_follows_from_the_totals(int entries)
+    public void The_read_count_of_a_consumer_group_in_an_old_dump_is_derived_from_the_totals(int entries)
     {
         using var builder = new StreamBuilder();
         using var packed = new ByteWriter();
@@ -180,7 +180,7 @@ public sealed class RdbSpoolerTests
         if (ValueTrees.Supports(value.Head.Kind, value.Bytes))
         {
             ValueTrees trees = value.Trees?.ForUpload() ?? ValueTrees.Of(value.Head.Kind, value.Bytes);
-            content = [.. trees.Nodes.SelectMany(static node => node), .. trees.Stub()];
+            content = [.. trees.Nodes.SelectMany(static node => node), .. trees.Manifest()];
         }
         value.Trees?.Pieces().Sum(static piece => (long)piece.Length).ShouldBe(value.Trees.ContentLength);
         return $"{database} {Convert.ToHexString(value.Key)} {value.Head} {XxHash128.HashToUInt128(content)}";

@@ -15,48 +15,48 @@ public sealed class RefusedWriteTests
     [InlineData("BITFIELD k INCRBY u8 #4000000 3")]
     public void A_write_far_beyond_the_end_of_a_string_is_replayed(string command)
     {
-        using var bench = new ReplayBench(isFile: true);
+        using var harness = new ReplayHarness(isFile: true);
 
-        bench.Write("INCR n", command, command, "INCR n", "DEL k", command, "APPEND k end");
-        bench.Receive();
+        harness.Write("INCR n", command, command, "INCR n", "DEL k", command, "APPEND k end");
+        harness.Receive();
 
-        bench.ShouldMatch();
+        harness.ShouldMatch();
     }
 
     [Fact]
     public void Writes_within_a_long_string_share_a_transaction()
     {
-        using var bench = new ReplayBench();
-        bench.Write("SETBIT k 30000000 1");
-        bench.Receive();
-        bench.Write(Enumerable.Range(1, 50).Select(static bit => $"SETBIT k {30_000_000 - bit} 1"));
-        bench.Target.CallsLeft = 3;
+        using var harness = new ReplayHarness();
+        harness.Write("SETBIT k 30000000 1");
+        harness.Receive();
+        harness.Write(Enumerable.Range(1, 50).Select(static bit => $"SETBIT k {30_000_000 - bit} 1"));
+        harness.Target.CallsLeft = 3;
 
-        bench.Receive();
+        harness.Receive();
 
-        bench.Target.CallsLeft = int.MaxValue;
-        bench.ShouldMatch();
+        harness.Target.CallsLeft = int.MaxValue;
+        harness.ShouldMatch();
     }
 
     [Fact]
     public void A_transaction_that_adds_too_much_to_a_value_is_divided()
     {
-        using var bench = new ReplayBench(isFile: true);
+        using var harness = new ReplayHarness(isFile: true);
 
-        bench.Write("SETBIT k 40000000 1");
-        bench.Receive();
+        harness.Write("SETBIT k 40000000 1");
+        harness.Receive();
         int attempts = 0;
-        bench.Target.Rewrite = batch =>
+        harness.Target.Rewrite = batch =>
         {
             attempts += batch.Contains("EXEC") ? 1 : 0;
             return batch;
         };
 
         for (int i = 0; i < 100; i++)
-            bench.Write($"BITFIELD k INCRBY u8 #{i * 40_000} 1 INCRBY u8 #{(i * 40_000) + 20_000} 1", "INCR n");
-        bench.Receive();
+            harness.Write($"BITFIELD k INCRBY u8 #{i * 40_000} 1 INCRBY u8 #{(i * 40_000) + 20_000} 1", "INCR n");
+        harness.Receive();
 
-        bench.ShouldMatch();
+        harness.ShouldMatch();
         attempts.ShouldBeGreaterThan(1);
     }
 
@@ -66,19 +66,19 @@ public sealed class RefusedWriteTests
     [InlineData("MOVE k 1")]
     public void A_large_value_is_moved_outside_a_transaction(string command)
     {
-        using var bench = new ReplayBench(isFile: true);
-        bench.Write("SETBIT k 8000000 1");
-        bench.Receive();
-        bench.Target.Rewrite = batch =>
+        using var harness = new ReplayHarness(isFile: true);
+        harness.Write("SETBIT k 8000000 1");
+        harness.Receive();
+        harness.Target.Rewrite = batch =>
         {
             (batch.Contains("MULTI") && batch.Contains(command.Split(' ')[0])).ShouldBeFalse();
             return batch;
         };
 
-        bench.Write("APPEND k x", command, "INCR n");
-        bench.Receive();
+        harness.Write("APPEND k x", command, "INCR n");
+        harness.Receive();
 
-        bench.ShouldMatch();
+        harness.ShouldMatch();
     }
 
     [Theory]
@@ -90,15 +90,15 @@ public sealed class RefusedWriteTests
     [InlineData("MSET")]
     public void A_command_with_more_data_than_one_write_can_add_is_split(string start)
     {
-        using var bench = new ReplayBench(isFile: true);
+        using var harness = new ReplayHarness(isFile: true);
         string[] pairs = [.. Enumerable.Range(0, 40).Select(static i => $"{i} {i}{new string('x', 40_000)}")];
         foreach (string pair in pairs)
-            bench.Source.Ask($"{start} {pair}").IsError.ShouldBeFalse();
+            harness.Source.Execute($"{start} {pair}").IsError.ShouldBeFalse();
 
-        bench.Send($"{start} {string.Join(' ', pairs)}");
-        bench.Receive();
+        harness.Send($"{start} {string.Join(' ', pairs)}");
+        harness.Receive();
 
-        bench.ShouldMatch();
+        harness.ShouldMatch();
     }
 
     [Theory]
@@ -106,101 +106,101 @@ public sealed class RefusedWriteTests
     [InlineData(100_000)]
     public void A_split_MSETNX_with_a_repeated_key_sets_every_key(int valueBytes)
     {
-        using var bench = new ReplayBench(isFile: true);
+        using var harness = new ReplayHarness(isFile: true);
         string[] pairs = [.. Enumerable.Range(0, 9).Select(i => $"k{i % 7} {i}{new string('x', valueBytes)}")];
-        Array.ForEach(pairs, pair => bench.Source.Ask($"SET {pair}"));
+        Array.ForEach(pairs, pair => harness.Source.Execute($"SET {pair}"));
 
-        bench.Send($"MSETNX {string.Join(' ', pairs)}");
-        bench.Receive();
+        harness.Send($"MSETNX {string.Join(' ', pairs)}");
+        harness.Receive();
 
-        bench.ShouldMatch();
+        harness.ShouldMatch();
     }
 
     [Fact]
-    public void A_source_value_that_is_too_large_to_combine_is_no_timeout()
+    public void BITOP_on_an_oversized_value_fails_with_a_specific_error_instead_of_a_timeout()
     {
         using var cluster = new LoopChannel(nodes: 1, segmentBytes: 4 << 20);
-        cluster.Ask("SET small x");
-        cluster.Ask("SETBIT large 540000000 1").IsError.ShouldBeFalse();
+        cluster.Execute("SET small x");
+        cluster.Execute("SETBIT large 540000000 1").IsError.ShouldBeFalse();
 
-        cluster.Ask("BITOP AND result small large").Text.ShouldStartWith("ERR this command needs the entire value");
+        cluster.Execute("BITOP AND result small large").Text.ShouldStartWith("ERR this command needs the entire value");
 
-        cluster.Ask("EXISTS result").Integer.ShouldBe(0);
+        cluster.Execute("EXISTS result").Integer.ShouldBe(0);
     }
 
     [Fact]
-    public void A_refused_command_and_the_commands_that_depend_on_it_are_replaced_by_copies()
+    public void A_refused_command_and_its_dependents_are_replaced_by_copying_their_keys()
     {
-        using var bench = new ReplayBench();
-        bench.Target.Rewrite = RefuseUnions;
-        bench.Write("SADD a 1 2 3", "SUNIONSTORE u a", "SMOVE u moved 1", "INCR n", "PEXPIREAT u 9000000000000");
-        bench.Write("SADD u 4", "COPY u u DB 1", "SWAPDB 0 1", "INCR n", "SREM u 2");
+        using var harness = new ReplayHarness();
+        harness.Target.Rewrite = RefuseUnions;
+        harness.Write("SADD a 1 2 3", "SUNIONSTORE u a", "SMOVE u moved 1", "INCR n", "PEXPIREAT u 9000000000000");
+        harness.Write("SADD u 4", "COPY u u DB 1", "SWAPDB 0 1", "INCR n", "SREM u 2");
 
-        bench.Receive(4);
-        bench.Replay.Applied.Offset.ShouldBe(0);
-        Checkpoint.Read(bench.Target, 0)!.CanResume.ShouldBeFalse();
-        bench.Write("SADD u 5");
-        bench.Receive();
+        harness.Receive(4);
+        harness.Replay.Applied.Offset.ShouldBe(0);
+        Checkpoint.Read(harness.Target, 0)!.CanResume.ShouldBeFalse();
+        harness.Write("SADD u 5");
+        harness.Receive();
 
-        bench.ShouldMatch();
-        bench.Target.Ask("PEXPIRETIME u").Integer.ShouldBe(HeldExpiry.Hold(9_000_000_000_000));
+        harness.ShouldMatch();
+        harness.Target.Execute("PEXPIRETIME u").Integer.ShouldBe(HeldExpiry.Hold(9_000_000_000_000));
     }
 
     [Fact]
     public void Keys_that_constantly_exchange_elements_catch_up_while_the_source_is_ahead()
     {
-        using var bench = new ReplayBench();
-        bench.Target.Rewrite = RefuseUnions;
-        bench.Write("SADD a 1 2 3", "SUNIONSTORE u a", "SMOVE u v 1", "SMOVE v u 1");
-        bench.Receive(2);
+        using var harness = new ReplayHarness();
+        harness.Target.Rewrite = RefuseUnions;
+        harness.Write("SADD a 1 2 3", "SUNIONSTORE u a", "SMOVE u v 1", "SMOVE v u 1");
+        harness.Receive(2);
 
         for (int round = 0; round < 4; round++)
         {
-            bench.Write("SMOVE u v 1", "SMOVE v u 1");
-            bench.Receive(2);
+            harness.Write("SMOVE u v 1", "SMOVE v u 1");
+            harness.Receive(2);
         }
 
-        bench.Replay.ResumePoint.Offset.ShouldBe(10);
+        harness.Replay.ResumePoint.Offset.ShouldBe(10);
     }
 
     [Fact]
-    public void A_source_that_refuses_DUMP_is_copied_again()
+    public void A_source_that_refuses_DUMP_forces_a_new_full_sync()
     {
-        using var bench = new ReplayBench { RefusesDump = true };
-        bench.Target.Rewrite = RefuseUnions;
-        bench.Write("SADD a 1", "SUNIONSTORE u a");
+        using var harness = new ReplayHarness { RefusesDump = true };
+        harness.Target.Rewrite = RefuseUnions;
+        harness.Write("SADD a 1", "SUNIONSTORE u a");
 
-        Should.Throw<IOException>(() => bench.Receive()).Message.ShouldContain("not let the import read key \"u\"");
+        Should.Throw<IOException>(() => harness.Receive()).Message.ShouldContain("not let the import read key \"u\"");
 
-        bench.Replay.ResumePoint.CanResume.ShouldBeFalse();
+        harness.Replay.ResumePoint.CanResume.ShouldBeFalse();
     }
 
     [Theory]
     [InlineData(1, false)]
     [InlineData(2, false)]
     [InlineData(3, true)]
-    public void Refusals_lag_and_kills_leave_the_data_of_the_source(int seed, bool losesReplies)
+    public void The_target_matches_the_source_despite_refusals_lag_and_kills(int seed, bool losesReplies)
     {
         var random = new Random(seed);
-        using var bench = new ReplayBench(nodes: 3);
-        bench.Target.Rewrite = RefuseUnions;
-        bench.Target.LosesExecReply = losesReplies;
+        using var harness = new ReplayHarness(nodes: 3);
+        harness.Target.Rewrite = RefuseUnions;
+        harness.Target.LosesExecReply = losesReplies;
         for (int step = 0; step < (losesReplies ? 12 : 150); step++)
         {
-            bench.TryWrite(Enumerable.Range(0, random.Next(6)).Select(_ => RandomWrite(random)));
-            bench.Target.CallsLeft = random.Next(8) == 0 ? random.Next(6) : int.MaxValue;
-            if (Record.Exception(() => bench.Receive(random.Next(6))) is { } killed)
+            harness.TryWrite(Enumerable.Range(0, random.Next(6)).Select(_ => RandomWrite(random)));
+            harness.Target.CallsLeft = random.Next(8) == 0 ? random.Next(6) : int.MaxValue;
+            if (Record.Exception(() => harness.Receive(random.Next(6))) is { } killed)
             {
                 killed.ShouldBeOfType<OperationCanceledException>($"seed {seed}");
-                bench.Restart();
+                harness.Restart();
             }
-            bench.Target.CallsLeft = int.MaxValue;
+            harness.Target.CallsLeft = int.MaxValue;
             if (step % 12 != 11)
                 continue;
-            bench.Receive();
-            bench.ShouldMatch($"seed {seed}, step {step}");
+            harness.Receive();
+            harness.ShouldMatch($"seed {seed}, step {step}");
         }
-        bench.Dumps.ShouldBeGreaterThan(0);
+        harness.Dumps.ShouldBeGreaterThan(0);
     }
 
     [Theory]
@@ -215,35 +215,35 @@ public sealed class RefusedWriteTests
     [InlineData("SELECT 20,COPY other k DB 0 REPLACE", "")]
     public void A_skipped_key_leaves_no_outdated_value_behind(string commands, string remaining)
     {
-        using var bench = new ReplayBench(isFile: true, skipsUnsupported: true);
+        using var harness = new ReplayHarness(isFile: true, skipsUnsupported: true);
 
-        bench.Send(["SET k old", .. commands.Split(','), "SELECT 1", "INCR n"]);
-        bench.Receive();
+        harness.Send(["SET k old", .. commands.Split(','), "SELECT 1", "INCR n"]);
+        harness.Receive();
 
-        string.Concat(bench.Target.Ask("KEYS [^t]*").Items.Select(static key => key.Text)).ShouldBe(remaining);
-        bench.Target.Ask("GET n", database: 1).Text.ShouldBe("1");
-        bench.Replay.ResumePoint.Offset.ShouldBe(commands.Split(',').Length + 3);
+        string.Concat(harness.Target.Execute("KEYS [^t]*").Items.Select(static key => key.Text)).ShouldBe(remaining);
+        harness.Target.Execute("GET n", database: 1).Text.ShouldBe("1");
+        harness.Replay.ResumePoint.Offset.ShouldBe(commands.Split(',').Length + 3);
     }
 
     [Fact]
     public void A_key_that_arrives_from_a_skipped_database_is_copied()
     {
-        using var bench = new ReplayBench(skipsUnsupported: true);
-        bench.Source.Ask("SET k moved");
+        using var harness = new ReplayHarness(skipsUnsupported: true);
+        harness.Source.Execute("SET k moved");
 
-        bench.Send("SELECT 20", "MOVE k 0");
-        bench.Receive();
+        harness.Send("SELECT 20", "MOVE k 0");
+        harness.Receive();
 
-        bench.ShouldMatch();
+        harness.ShouldMatch();
     }
 
     [Fact]
     public void A_move_to_a_missing_database_names_the_option()
     {
-        using var bench = new ReplayBench();
-        bench.Send("MOVE k 20");
+        using var harness = new ReplayHarness();
+        harness.Send("MOVE k 20");
 
-        Should.Throw<InvalidDataException>(() => bench.Receive()).Message
+        Should.Throw<InvalidDataException>(() => harness.Receive()).Message
             .ShouldEndWith("Torc does not have database 20. To leave such commands out, add --skip-unsupported");
     }
 
@@ -252,7 +252,7 @@ public sealed class RefusedWriteTests
     [InlineData("_")]
     public void Index_commands_are_replayed_under_their_internal_names(string prefix)
     {
-        using var bench = new ReplayBench(isFile: true);
+        using var harness = new ReplayHarness(isFile: true);
         string[] commands =
         [
             "FT._CREATEIFNX i SCHEMA t TAG", "FT._CREATEIFNX i SCHEMA t TAG", "FT._ALTERIFNX i SCHEMA ADD n NUMERIC",
@@ -261,13 +261,13 @@ public sealed class RefusedWriteTests
             "FT._ALTERIFNX unimported SCHEMA ADD n NUMERIC", "FT.SYNUPDATE unimported g a b", "FT.DICTADD words a",
         ];
 
-        bench.Send(["HSET doc t x n 5", .. commands.Select(command => prefix + command)]);
-        bench.Receive();
+        harness.Send(["HSET doc t x n 5", .. commands.Select(command => prefix + command)]);
+        harness.Receive();
 
-        bench.Target.Ask("FT._LIST").Items.ShouldHaveSingleItem().Text.ShouldBe("i");
-        bench.Target.Ask("FT.SEARCH a @n:[5,5] NOCONTENT").Items[1].Text.ShouldBe("doc");
-        bench.Target.Ask("FT.INFO b").IsError.ShouldBeTrue();
-        bench.Report[ImportReport.Counter.Commands].ShouldBe(commands.Length + 1);
+        harness.Target.Execute("FT._LIST").Items.ShouldHaveSingleItem().Text.ShouldBe("i");
+        harness.Target.Execute("FT.SEARCH a @n:[5,5] NOCONTENT").Items[1].Text.ShouldBe("doc");
+        harness.Target.Execute("FT.INFO b").IsError.ShouldBeTrue();
+        harness.Report[ImportReport.Counter.Commands].ShouldBe(commands.Length + 1);
     }
 
     /// <summary>

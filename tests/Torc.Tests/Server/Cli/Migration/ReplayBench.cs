@@ -14,7 +14,7 @@ namespace Torc.Tests.Server.Cli.Migration;
 /// An import between two clusters in this process. One of them stands in for Redis, and its replication stream is the
 /// list of commands that it has accepted, so an offset is a number of commands.
 /// </summary>
-internal sealed class ReplayBench : IDisposable
+internal sealed class ReplayHarness : IDisposable
 {
     private const string Name = "old:6379", StreamId = "id";
     private const int ArgumentBytes = 1 << 19;
@@ -24,7 +24,7 @@ internal sealed class ReplayBench : IDisposable
     private readonly bool _isFile;
     private int _received;
 
-    public ReplayBench(bool isFile = false, bool skipsUnsupported = false, int nodes = 1)
+    public ReplayHarness(bool isFile = false, bool skipsUnsupported = false, int nodes = 1)
     {
         _isFile = isFile;
         _options = new ImportOptions(ExistingKeys.Refuse, skipsUnsupported, OnlyDatabase: null);
@@ -56,14 +56,14 @@ internal sealed class ReplayBench : IDisposable
     {
         foreach (string command in commands)
         {
-            Source.Ask(command).IsError.ShouldBeFalse(command);
+            Source.Execute(command).IsError.ShouldBeFalse(command);
             _stream.Add(command);
         }
     }
 
     /// <summary>Replicates only the commands that the source accepts.</summary>
     public void TryWrite(IEnumerable<string> commands) =>
-        _stream.AddRange(commands.Where(command => !Source.Ask(command).IsError));
+        _stream.AddRange(commands.Where(command => !Source.Execute(command).IsError));
 
     /// <summary>Replicates commands without running them on the source.</summary>
     public void Send(params IEnumerable<string> commands) => _stream.AddRange(commands);
@@ -117,9 +117,9 @@ internal sealed class ReplayBench : IDisposable
     }
 
     private static string[] Describe(LoopChannel cluster) => [.. ValuesOf(cluster)
-        .Select(static one => (one.Database, Value: HeldExpiry.Release(one.Value)))
-        .Select(static one => $"{KeyText.Of(one.Value.Key, one.Database)} {one.Value.Head} "
-            + ValueFingerprint.Of(one.Value, nowMs: 0)).Order(StringComparer.Ordinal)];
+        .Select(static entry => (entry.Database, Value: HeldExpiry.Release(entry.Value)))
+        .Select(static entry => $"{KeyText.Of(entry.Value.Key, entry.Database)} {entry.Value.Head} "
+            + ValueFingerprint.Of(entry.Value, nowMs: 0)).Order(StringComparer.Ordinal)];
 
     private CommandReplay NewReplay(Checkpoint start) => new(
         Target, ArgumentBytes, SlotShare.Everything, start, _options, Report,
@@ -129,7 +129,7 @@ internal sealed class ReplayBench : IDisposable
     /// A connection to the source that answers INFO like a Redis primary, with the replication ID and offset of the
     /// simulated stream.
     /// </summary>
-    private sealed class Primary(ReplayBench bench) : ICommandChannel
+    private sealed class Primary(ReplayHarness bench) : ICommandChannel
     {
         public RespValue[] Call(CommandBatch batch)
         {

@@ -15,57 +15,57 @@ public sealed class ReplayResultTests
     [InlineData("7.0.15", "2-0")]
     public void Claiming_a_deleted_entry_follows_the_version_of_the_source(string version, string pending)
     {
-        using var bench = new ReplayBench { Version = version };
+        using var harness = new ReplayHarness { Version = version };
 
-        bench.Send("XADD x 1-0 f v", "XADD x 2-0 f v", "XGROUP CREATE x g 0", Claim("a", 1), Claim("a", 2));
-        bench.Send("XDEL x 1-0", Claim("b", 1), Claim("b", 2));
-        bench.Receive();
+        harness.Send("XADD x 1-0 f v", "XADD x 2-0 f v", "XGROUP CREATE x g 0", Claim("a", 1), Claim("a", 2));
+        harness.Send("XDEL x 1-0", Claim("b", 1), Claim("b", 2));
+        harness.Receive();
 
-        string.Join(' ', bench.Target.Ask("XPENDING x g - + 9 b").Items.Select(static entry => entry.Items[0].Text))
+        string.Join(' ', harness.Target.Execute("XPENDING x g - + 9 b").Items.Select(static entry => entry.Items[0].Text))
             .ShouldBe(pending);
     }
 
     [Fact]
-    public void A_cluster_without_KEEPREF_gets_a_stream_once_after_the_refusal_and_once_at_the_cut_over()
+    public void Without_KEEPREF_a_stream_is_copied_once_after_the_refusal_and_once_at_cutover()
     {
-        using var bench = new ReplayBench { Version = "6.2.6" };
-        bench.Target.Rewrite = static batch => batch.Replace("KEEPREF", "UNKNOWN");
-        bench.Write(Enumerable.Range(1, 5).Select(static i => $"XADD x {i} f v").Append("XGROUP CREATE x g 0"));
+        using var harness = new ReplayHarness { Version = "6.2.6" };
+        harness.Target.Rewrite = static batch => batch.Replace("KEEPREF", "UNKNOWN");
+        harness.Write(Enumerable.Range(1, 5).Select(static i => $"XADD x {i} f v").Append("XGROUP CREATE x g 0"));
         for (int id = 1; id <= 5; id++)
         {
-            bench.Write(Claim("a", id));
-            bench.Receive();
+            harness.Write(Claim("a", id));
+            harness.Receive();
         }
-        bench.Write("XDEL x 1");
-        bench.Source.Ask($"{Claim("b", 1)} KEEPREF");
-        bench.Send(Claim("b", 1));
-        bench.Receive();
-        bench.Dumps.ShouldBe(1);
+        harness.Write("XDEL x 1");
+        harness.Source.Execute($"{Claim("b", 1)} KEEPREF");
+        harness.Send(Claim("b", 1));
+        harness.Receive();
+        harness.Dumps.ShouldBe(1);
 
-        bench.Replay.Finish();
+        harness.Replay.Finish();
 
-        bench.ShouldMatch();
-        bench.Target.Ask("XPENDING x g - + 9 b").Items.ShouldHaveSingleItem();
+        harness.ShouldMatch();
+        harness.Target.Execute("XPENDING x g - + 9 b").Items.ShouldHaveSingleItem();
     }
 
     [Fact]
-    public void The_claims_of_one_read_become_one_command()
+    public void The_XCLAIM_commands_of_one_group_read_are_merged_into_one()
     {
-        using var bench = new ReplayBench();
-        bench.Write(Enumerable.Range(1, 200).Select(static i => $"XADD x {i} f v").Append("XGROUP CREATE x g 0"));
-        bench.Receive();
+        using var harness = new ReplayHarness();
+        harness.Write(Enumerable.Range(1, 200).Select(static i => $"XADD x {i} f v").Append("XGROUP CREATE x g 0"));
+        harness.Receive();
         int claims = 0;
-        bench.Target.Rewrite = batch =>
+        harness.Target.Rewrite = batch =>
         {
             claims += Regex.Count(batch, "XCLAIM");
             return batch;
         };
 
-        bench.Write(Enumerable.Range(1, 200).Select(static id => Claim("a", id)));
-        bench.Receive();
+        harness.Write(Enumerable.Range(1, 200).Select(static id => Claim("a", id)));
+        harness.Receive();
 
         claims.ShouldBe(1);
-        bench.ShouldMatch();
+        harness.ShouldMatch();
     }
 
     [Theory]
@@ -74,18 +74,18 @@ public sealed class ReplayResultTests
     public void Merged_commands_have_the_effect_of_the_original_ones(int seed)
     {
         var random = new Random(seed);
-        using var bench = new ReplayBench(isFile: true);
-        bench.Write(["XGROUP CREATE x g 0 MKSTREAM", .. Enumerable.Range(1, 5).Select(static i => $"XADD x {i} f v")]);
+        using var harness = new ReplayHarness(isFile: true);
+        harness.Write(["XGROUP CREATE x g 0 MKSTREAM", .. Enumerable.Range(1, 5).Select(static i => $"XADD x {i} f v")]);
         for (int round = 0; round < 60; round++)
         {
-            bench.Write(Enumerable.Range(0, 25).Select(_ => RandomWrite(random)));
-            bench.Receive();
-            bench.ShouldMatch($"seed {seed}, round {round}");
-            Deliveries(bench.Target).ShouldBe(Deliveries(bench.Source), $"seed {seed}, round {round}");
+            harness.Write(Enumerable.Range(0, 25).Select(_ => RandomWrite(random)));
+            harness.Receive();
+            harness.ShouldMatch($"seed {seed}, round {round}");
+            Deliveries(harness.Target).ShouldBe(Deliveries(harness.Source), $"seed {seed}, round {round}");
         }
 
         static long[] Deliveries(LoopChannel cluster) =>
-            [.. cluster.Ask("XPENDING x g - + 9").Items.Select(static entry => entry.Items[3].Integer)];
+            [.. cluster.Execute("XPENDING x g - + 9").Items.Select(static entry => entry.Items[3].Integer)];
     }
 
     [Theory]
@@ -93,21 +93,21 @@ public sealed class ReplayResultTests
     [InlineData(true)]
     public void Results_that_depend_on_the_memory_layout_are_copied_at_the_cut_over(bool restarts)
     {
-        using var bench = new ReplayBench();
-        bench.Write("SADD s a b c", "SORT s BY w_* ALPHA STORE o", "SORT s BY w_* ALPHA STORE tmp", "RENAME o list");
-        bench.Write("XADD x 1 f v", "XADD x ACKED MAXLEN 5 2 f v", "DEL tmp o", "SWAPDB 0 1", "SET other 1");
-        bench.Receive();
-        bench.Source.Ask("LMOVE list list LEFT RIGHT", database: 1);
-        bench.Source.Ask("XDEL x 1", database: 1);
+        using var harness = new ReplayHarness();
+        harness.Write("SADD s a b c", "SORT s BY w_* ALPHA STORE o", "SORT s BY w_* ALPHA STORE tmp", "RENAME o list");
+        harness.Write("XADD x 1 f v", "XADD x ACKED MAXLEN 5 2 f v", "DEL tmp o", "SWAPDB 0 1", "SET other 1");
+        harness.Receive();
+        harness.Source.Execute("LMOVE list list LEFT RIGHT", database: 1);
+        harness.Source.Execute("XDEL x 1", database: 1);
         if (restarts)
-            bench.Restart();
-        bench.Dumps.ShouldBe(0);
+            harness.Restart();
+        harness.Dumps.ShouldBe(0);
 
-        bench.Replay.Finish();
+        harness.Replay.Finish();
 
-        bench.ShouldMatch();
-        bench.Dumps.ShouldBe(2);
-        bench.FullCopies.ShouldBe(0);
+        harness.ShouldMatch();
+        harness.Dumps.ShouldBe(2);
+        harness.FullCopies.ShouldBe(0);
     }
 
     [Theory]
@@ -120,11 +120,11 @@ public sealed class ReplayResultTests
     public void Sort_orders_equal_weights_as_Redis_does(string command, string expected)
     {
         using var cluster = new LoopChannel(nodes: 1);
-        Array.ForEach(["SADD s apple fig pear", "RPUSH l b c a", "MSET w_a x w_b x w_c x"], c => cluster.Ask(c));
+        Array.ForEach(["SADD s apple fig pear", "RPUSH l b c a", "MSET w_a x w_b x w_c x"], c => cluster.Execute(c));
 
-        cluster.Ask($"{command} STORE o");
+        cluster.Execute($"{command} STORE o");
 
-        string.Join(' ', cluster.Ask("LRANGE o 0 -1").Items.Select(static item => item.Text)).ShouldBe(expected);
+        string.Join(' ', cluster.Execute("LRANGE o 0 -1").Items.Select(static item => item.Text)).ShouldBe(expected);
     }
 
     [Fact]
@@ -132,13 +132,13 @@ public sealed class ReplayResultTests
     {
         using var cluster = new LoopChannel(nodes: 1);
         for (int id = 1; id <= 150; id++)
-            cluster.Ask($"XADD x {id} f v");
-        cluster.Ask("XTRIM x MAXLEN 60");
+            cluster.Execute($"XADD x {id} f v");
+        cluster.Execute("XTRIM x MAXLEN 60");
 
-        RespValue dump = cluster.Ask("DUMP x");
+        RespValue dump = cluster.Execute("DUMP x");
         cluster.Require(0, "RESTORE", "y", 0, dump.Bytes.ToArray());
 
-        cluster.Ask("XTRIM y MAXLEN ~ 45").Integer.ShouldBe(10);
+        cluster.Execute("XTRIM y MAXLEN ~ 45").Integer.ShouldBe(10);
     }
 
     private static string Claim(string consumer, int id, int deliveries = 1) =>

@@ -10,7 +10,7 @@ public sealed class SnapshotSpoolTests
     private static readonly byte[] Mark = [.. Enumerable.Range(0, 40).Select(static at => (byte)('a' + (at % 7)))];
 
     [Fact]
-    public void A_snapshot_arrives_whole_however_little_space_there_is_and_the_commands_after_it_stay()
+    public void A_snapshot_arrives_intact_with_little_spool_space_and_later_bytes_stay_unread()
     {
         for (ulong seed = 0; seed < 60; seed++)
         {
@@ -18,7 +18,7 @@ public sealed class SnapshotSpoolTests
             byte[] snapshot = [.. Enumerable.Range(0, random.Below(3_000)).Select(_ => (byte)random.Below(256))];
             bool hasMark = seed % 2 == 0;
             byte[] expected = hasMark ? [.. snapshot, .. Mark] : snapshot;
-            var input = new SourceInput(new Trickle(hasMark ? expected : [.. snapshot, 42], 1 + random.Below(90)));
+            var input = new SourceInput(new ShortReadStream(hasMark ? expected : [.. snapshot, 42], 1 + random.Below(90)));
             string header = hasMark ? $"$EOF:{Encoding.ASCII.GetString(Mark)}" : $"${snapshot.Length}";
             var body = new SnapshotBody(input, header);
             using var spool =
@@ -51,7 +51,7 @@ public sealed class SnapshotSpoolTests
     }
 
     [Fact]
-    public void Spools_that_exist_at_once_leave_free_space()
+    public void Concurrent_spools_leave_free_disk_space()
     {
         const int spools = 8;
         string directory = Path.GetTempPath();
@@ -65,7 +65,7 @@ public sealed class SnapshotSpoolTests
     {
     }
 
-    private sealed class Trickle(byte[] bytes, int bytesPerRead) : MemoryStream(bytes)
+    private sealed class ShortReadStream(byte[] bytes, int bytesPerRead) : MemoryStream(bytes)
     {
         public override int Read(Span<byte> buffer) => base.Read(buffer[..Math.Min(buffer.Length, bytesPerRead)]);
     }

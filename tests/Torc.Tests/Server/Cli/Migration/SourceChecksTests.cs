@@ -35,7 +35,7 @@ public sealed class SourceChecksTests
     [InlineData("rdb_saves:1", "accepted writes")]
     [InlineData("rdb_saves:1 rdb_bgsave_in_progress:1", null)]
     [InlineData($"rdb_changes_since_last_save:0 {Saved}", null)]
-    public void Without_statistics_of_commands_the_number_of_changes_decides(string later, string? expected)
+    public void Without_command_statistics_writes_are_detected_from_the_change_counter(string later, string? expected)
     {
         const string earlier = "rdb_changes_since_last_save:50 rdb_last_save_time:1";
 
@@ -49,7 +49,7 @@ public sealed class SourceChecksTests
     [InlineData("total_forks:1 cmdstat_flushall:calls=1", 1, "accepted writes (BRPOP, FLUSHALL, SORT)")]
     [InlineData("total_forks:2", 1, "accepted writes (BRPOP, SORT)")]
     [InlineData("total_forks:1", 0, "accepted writes (BRPOP, SORT)")]
-    public void Only_the_save_for_the_imports_own_snapshot_hides_no_write(string later, int snapshots, string? expected)
+    public void Any_save_except_the_snapshot_for_the_import_may_hide_a_write(string later, int snapshots, string? expected)
     {
         WriteCounts counts = Counts($"{later} {Saved} cmdstat_brpop:calls=3 cmdstat_sort:calls=1", snapshots);
 
@@ -87,7 +87,7 @@ public sealed class SourceChecksTests
     [InlineData(50_000, 48_000, false)]
     [InlineData(0, 500, false)]
     [InlineData(500, 0, false)]
-    public void The_lag_explains_only_a_slightly_later_expiry(long sourceMs, long torcMs, bool expected) =>
+    public void Replication_lag_excuses_only_a_slightly_later_expiry_time(long sourceMs, long torcMs, bool expected) =>
         new ExpiryDrift(lagMsMax: 5_000).TryExplain(sourceMs, torcMs).ShouldBe(expected);
 
     [Theory]
@@ -102,7 +102,7 @@ public sealed class SourceChecksTests
     [InlineData("redis://:secret@old/x")]
     [InlineData("redis://:secret@old/0/1")]
     [InlineData("redis://:secret@old?db=1")]
-    public void Another_path_is_refused_without_showing_the_password(string url) =>
+    public void An_invalid_url_path_is_refused_without_showing_the_password(string url) =>
         Should.Throw<SettingException>(() => SourceUrl.Parse(url)).Message.ShouldNotContain("secret");
 
     private static WriteCounts Counts(string fields, int snapshotsRead = 0) =>

@@ -29,7 +29,7 @@ public sealed class SourceFileTests : IDisposable
             .ShouldBe([typeof(WarningRecord), typeof(KeyRecord)]);
 
     [Fact]
-    public void A_damaged_collection_is_not_taken_for_an_empty_one() =>
+    public void A_damaged_collection_is_not_mistaken_for_an_empty_one() =>
         Read(Save(Redis8, Hex("14 016B 08 08000000 0100 85 FF"))).Single().ShouldBeOfType<UnsupportedRecord>();
 
     [Theory]
@@ -40,13 +40,13 @@ public sealed class SourceFileTests : IDisposable
         List<string> fields = [];
         KeyRecord key = Read(Save(Redis8, Hex(hash))).ShouldHaveSingleItem().ShouldBeOfType<KeyRecord>();
         for (var field = new ElementReader(RowKind.Hash, key.Value.Bytes, wallMs: 0); field.MoveNext();)
-            fields.Add($"{(char)field.Name[0]}={(char)field.Value[0]} {field.DeadlineMs}");
+            fields.Add($"{(char)field.Name[0]}={(char)field.Value[0]} {field.ExpiryMs}");
 
         fields.ShouldBe(["a=x 100", "b=y 0"], ignoreOrder: true);
     }
 
     [Fact]
-    public void Only_a_transfer_mark_or_commands_may_follow_a_snapshot()
+    public void Only_a_replication_EOF_mark_or_commands_may_follow_a_snapshot()
     {
         string file = Save(Redis70, Hex("00 0161 0162"));
         File.AppendAllText(file, "0123456789abcdef0123456789abcdef01234567");
@@ -90,14 +90,14 @@ public sealed class SourceFileTests : IDisposable
     }
 
     [Fact]
-    public void Too_few_keys_to_be_sure_give_a_warning() =>
+    public void A_possibly_partial_file_with_few_keys_only_gives_a_warning() =>
         Read(Shards(Redis70, "", 300, primaries: 3)[0])[^1].ShouldBeOfType<WarningRecord>();
 
     [Theory]
     [InlineData(Redis70, "", "key:{0}")]
     [InlineData(Redis70, "", "{{tenant}}:{0}")]
     [InlineData(Redis8, SavedByServer, "key:{0}:profile_of_the")]
-    public void A_whole_server_gives_no_warning(string header, string items, string pattern)
+    public void The_file_of_a_standalone_server_gives_no_warning(string header, string items, string pattern)
     {
         foreach (int count in new[] { 0, 1, 30, 100, 256, 1_000 })
         {
@@ -107,7 +107,7 @@ public sealed class SourceFileTests : IDisposable
     }
 
     [Fact]
-    public void A_cluster_with_one_primary_is_whole() =>
+    public void The_file_of_a_cluster_with_one_primary_is_complete() =>
         Read(Shards(Redis8, FromCluster, 1_000, primaries: 1)).OfType<WarningRecord>().ShouldBeEmpty();
 
     private static byte[] Hex(string items) => Convert.FromHexString(items.Replace(" ", ""));

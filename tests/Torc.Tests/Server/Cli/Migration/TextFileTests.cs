@@ -30,7 +30,7 @@ public sealed class TextFileTests
     [InlineData("My keys\n\nvalue\tkey\t\n'é\ta\t\n")]
     [InlineData("sep=|\n\"key\"|\"value\"\n\"a\"|\"'é\"\n")]
     [InlineData("key, value\na, 'é\n")]
-    public void Other_spellings_of_a_table_give_the_same_key(string text)
+    public void CSV_dialects_give_the_same_key(string text)
     {
         SavedValue value = Read(Encoding.UTF8.GetBytes(text), FileFormat.Csv).OfType<KeyRecord>().Single().Value;
 
@@ -45,7 +45,7 @@ public sealed class TextFileTests
         KeyRecord key = Read(Encoding.UTF8.GetBytes(text), format).OfType<KeyRecord>().Single();
 
         key.Database.ShouldBe(2);
-        key.Value.Head.DeadlineMs.ShouldBe(2_222_222_222_001);
+        key.Value.Head.ExpiryMs.ShouldBe(2_222_222_222_001);
     }
 
     [Theory]
@@ -63,11 +63,11 @@ public sealed class TextFileTests
     [InlineData("2030-01-31T13:00:00+1:00", 0)]
     [InlineData("20300131T120000Z", 0)]
     [InlineData("Thu, 31 Jan 2030 12:00:00 GMT", 0)]
-    public void Common_spellings_of_a_time_are_read(string time, int milliseconds)
+    public void Common_timestamp_formats_are_read(string time, int milliseconds)
     {
         byte[] file = Encoding.UTF8.GetBytes($"key,value,expires_at\na,1,\"{time}\"\n");
 
-        Read(file, FileFormat.Csv).OfType<KeyRecord>().Single().Value.Head.DeadlineMs
+        Read(file, FileFormat.Csv).OfType<KeyRecord>().Single().Value.Head.ExpiryMs
             .ShouldBe(1_896_091_200_000 + milliseconds);
     }
 
@@ -76,7 +76,7 @@ public sealed class TextFileTests
     [InlineData("5\" disk", "5\" disk")]
     [InlineData("say \"\" and \"", "say \"\" and \"")]
     [InlineData("\"{\"\"x\"\":\t|\n1}\"", "{\"x\":\t|\n1}")]
-    public void Between_tabs_or_bars_only_a_leading_quote_starts_a_quoted_cell(string cell, string expected)
+    public void With_tab_or_pipe_separators_only_a_leading_quote_starts_a_quoted_cell(string cell, string expected)
     {
         foreach (char separator in "\t|")
         {
@@ -130,7 +130,7 @@ public sealed class TextFileTests
     [InlineData("007")]
     [InlineData("MARCH1")]
     [InlineData("true")]
-    public void A_spreadsheet_cannot_convert_exported_text(string text)
+    public void Exported_text_is_escaped_against_conversion_by_spreadsheets(string text)
     {
         byte[] bytes = Encoding.UTF8.GetBytes(text);
         KeyRecord key = new(0, new SavedValue(bytes, new ValueHead(RowKind.String, 0), bytes));

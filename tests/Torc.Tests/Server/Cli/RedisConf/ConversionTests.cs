@@ -100,7 +100,7 @@ public sealed class ConversionTests : IDisposable
     {
         File.WriteAllText(_directory.File("users.acl"), "user app on >secret ~* +@all ( +@all )\n");
         Convert($"dir {_directory.Path}\nrename-command FLUSHALL \"\"\n{users}", ExitCode.Done);
-        LoopNode node = new LoopCluster(1, copies: 1)[0];
+        LoopNode node = new LoopCluster(1, replicas: 1)[0];
         node.Node.Access.UseFile(new UserFile(Load().Get(UserSettings.File))).ShouldBeNull();
         node.Reconnect();
 

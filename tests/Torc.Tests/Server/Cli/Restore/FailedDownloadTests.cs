@@ -24,51 +24,51 @@ public sealed class FailedDownloadTests : IDisposable
 
     public FailedDownloadTests()
     {
-        IBackupDestination place = BackupDestination.Open(
+        IBackupDestination destination = BackupDestination.Open(
             SettingSources.Read(_server.Settings, new Dictionary<string, string>(), null),
             new RetryPolicy(Attempts - 1) { Delay = static (_, _) => Task.CompletedTask });
-        _folder = new BackupFolder(place, BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
+        _folder = new BackupFolder(destination, BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
     }
 
     public void Dispose()
     {
-        _folder.Place.Dispose();
+        _folder.Destination.Dispose();
         _server.Dispose();
         _work.Dispose();
     }
 
     [Fact]
-    public async Task A_piece_that_cannot_be_downloaded_is_not_damaged()
+    public async Task A_chunk_that_cannot_be_downloaded_is_not_reported_as_damaged()
     {
         byte[] bytes = [1, 2, 3];
-        var piece = new SegmentChunk($"1-{ChecksummedJson.Checksum(bytes)}", 0, bytes.Length);
-        string path = _folder.PathOf($"{BackupFolder.PiecesOf("node")}/{piece.Name}");
-        await _folder.Place.Write(path, bytes, _folder.Cancelled);
+        var chunk = new SegmentChunk($"1-{ChecksummedJson.Checksum(bytes)}", 0, bytes.Length);
+        string path = _folder.PathOf($"{BackupFolder.PiecesOf("node")}/{chunk.Name}");
+        await _folder.Destination.Write(path, bytes, _folder.Cancelled);
 
-        await ShouldFailToDownload(() => Stage(piece));
-        (await Stage(piece)).ShouldBeEmpty();
-        await _folder.Place.Write(path, new byte[bytes.Length], _folder.Cancelled);
-        (await Stage(piece)).ShouldEndWith("is damaged");
-        await _folder.Place.Delete(path, _folder.Cancelled);
-        (await Stage(piece)).ShouldEndWith("is missing");
+        await ShouldFailToDownload(() => Stage(chunk));
+        (await Stage(chunk)).ShouldBeEmpty();
+        await _folder.Destination.Write(path, new byte[bytes.Length], _folder.Cancelled);
+        (await Stage(chunk)).ShouldEndWith("is damaged");
+        await _folder.Destination.Delete(path, _folder.Cancelled);
+        (await Stage(chunk)).ShouldEndWith("is missing");
     }
 
     [Fact]
-    public async Task A_node_whose_snapshot_cannot_be_downloaded_is_not_absent()
+    public async Task A_node_whose_snapshot_cannot_be_downloaded_is_not_reported_as_absent()
     {
         NodeOutcome[] outcomes = [.. Map.Nodes.Select(static node => NodeOutcome.Of(node, ""))];
         var backup = new Manifest("id", 1, 2, false, outcomes, []);
-        foreach (NodeSnapshot part in (NodeSnapshot[])[Samples.Copy(Map, 0), Samples.Copy(Map, 1)])
-            await _folder.Write(BackupFolder.FileOf(BackupFolder.PartsOf(part.Folder), backup.Id), part);
+        foreach (NodeSnapshot snapshot in (NodeSnapshot[])[Samples.Snapshot(Map, 0), Samples.Snapshot(Map, 1)])
+            await _folder.Write(BackupFolder.FileOf(BackupFolder.SnapshotsOf(snapshot.Folder), backup.Id), snapshot);
 
         await ShouldFailToDownload(() => _folder.Open(backup));
         (await _folder.Open(backup)).Absent.ShouldHaveSingleItem().ShouldMatch("^node 2: .* is missing$");
     }
 
     [Fact]
-    public async Task A_node_whose_archive_cannot_be_downloaded_is_not_absent()
+    public async Task A_node_whose_archive_cannot_be_downloaded_is_not_reported_as_absent()
     {
-        foreach (NodeSnapshot start in (NodeSnapshot[])[Samples.Copy(Map, 0), Samples.Copy(Map, 1)])
+        foreach (NodeSnapshot start in (NodeSnapshot[])[Samples.Snapshot(Map, 0), Samples.Snapshot(Map, 1)])
         {
             ShardSnapshot log = start.Shards[0] with { HintsSettledMs = 7 };
             await _folder.Write(new ArchiveFile(1, 1).PathIn(start.Folder), start);
@@ -83,7 +83,7 @@ public sealed class FailedDownloadTests : IDisposable
     }
 
     [Fact]
-    public async Task A_404_of_a_proxy_is_not_a_missing_file()
+    public async Task A_404_from_a_proxy_is_not_treated_as_a_missing_file()
     {
         _server.IsUnrouted = true;
         BackupException error = await Should.ThrowAsync<BackupException>(() => _folder.Find<BackupPolicy>("policy.json"));
@@ -92,18 +92,18 @@ public sealed class FailedDownloadTests : IDisposable
 
     private async Task ShouldFailToDownload(Func<Task> read)
     {
-        _server.RepliesToBreak = Attempts;
+        _server.RepliesToTruncate = Attempts;
         BackupException error = await Should.ThrowAsync<BackupException>(read);
-        error.Message.ShouldStartWith($"cannot reach {_folder.Place.Address}");
+        error.Message.ShouldStartWith($"cannot reach {_folder.Destination.Address}");
     }
 
     /// <summary>Returns the damage that was found, or the empty string.</summary>
-    private async Task<string> Stage(SegmentChunk piece)
+    private async Task<string> Stage(SegmentChunk chunk)
     {
         using var work = WorkDirectory.Open(_work.Path, "source");
-        var segment = new StoredSegment("segment-0000000000000001.torc", 1, piece.Bytes, [piece]);
+        var segment = new StoredSegment("segment-0000000000000001.torc", 1, chunk.Bytes, [chunk]);
         using var staged = new StagedSegments(work, "node", new ShardSnapshot(0, 0, [], [segment]));
         await staged.Copy(_folder, static _ => { });
-        return string.Concat(staged.Missing.Select(static damage => damage.What));
+        return string.Concat(staged.Missing.Select(static damage => damage.Description));
     }
 }

@@ -12,7 +12,7 @@ namespace Torc.Tests.Server.Cli.Restore;
 /// </summary>
 public sealed class RestoreChoiceTests
 {
-    private const long MomentMs = 1_798_264_800_000;
+    private const long PointInTimeMs = 1_798_264_800_000;
 
     [Theory]
     [InlineData("2026-12-26T06:00:00.250Z", 250)]
@@ -21,7 +21,7 @@ public sealed class RestoreChoiceTests
     [InlineData("2026-12-26T01:00:01-05:00", 1_000)]
     [InlineData("20261226T060000.007Z", 7)]
     [InlineData("1798264800001", 1)]
-    public void A_moment_is_a_time_with_its_zone(string text, int ms) => BackupChoice.Of(null, null, text).MomentMs.ShouldBe(MomentMs + ms);
+    public void A_point_in_time_is_a_timestamp_with_a_time_zone_or_Unix_milliseconds(string text, int ms) => BackupChoice.Of(null, null, text).TimeMs.ShouldBe(PointInTimeMs + ms);
 
     [Theory]
     [InlineData("2026-12-26T06:00:00")]
@@ -29,7 +29,7 @@ public sealed class RestoreChoiceTests
     [InlineData("1798264800")]
     [InlineData("99999999999999999")]
     [InlineData("yesterday")]
-    public void Anything_else_is_refused(string text) => Should.Throw<SettingException>(() =>
+    public void An_ambiguous_or_malformed_point_in_time_is_refused(string text) => Should.Throw<SettingException>(() =>
         BackupChoice.Of(null, null, text)).Message.ShouldContain("Use a time such as");
 
     [Theory]
@@ -39,11 +39,11 @@ public sealed class RestoreChoiceTests
     [InlineData(RowKind.String, 30_000, "client-query-buffer-limit")]
     [InlineData(RowKind.String, 50_000, "segment-bytes")]
     [InlineData(RowKind.List, 1_000, "malformed")]
-    public void What_the_cluster_would_refuse_is_known_before(RowKind kind, int bytes, string? said)
+    public void Values_that_the_cluster_would_refuse_are_detected_in_advance(RowKind kind, int bytes, string? expected)
     {
         var value = new SavedValue([1], new ValueHead(kind, 0), [(byte)'"', .. Enumerable.Repeat((byte)'x', bytes), (byte)'"']);
-        string? why = new ValueLimits(RecordBytes: 4_096, PartedBytes: 40_000, CommandBytes: 20_000).WhyRefused(value);
-        (said is null ? why is null : why?.Contains(said, StringComparison.Ordinal) == true).ShouldBeTrue(why);
+        string? reason = new ValueLimits(RecordBytes: 4_096, ChunkedBytes: 40_000, CommandBytes: 20_000).WhyRefused(value);
+        (expected is null ? reason is null : reason?.Contains(expected, StringComparison.Ordinal) == true).ShouldBeTrue(reason);
     }
 
     /// <summary>
@@ -51,19 +51,19 @@ public sealed class RestoreChoiceTests
     /// horizon.
     /// </summary>
     [Fact]
-    public void At_each_horizon_the_keys_are_expected_that_last_beyond_it()
+    public void The_expected_checksum_covers_the_keys_that_expire_after_the_horizon()
     {
-        var expected = new ExpectedRoots(partitions: 1, MomentMs);
-        long[] deadlines = [MomentMs - 5, MomentMs + 1_000, MomentMs + 1_001, MomentMs + 8_000, MomentMs + 8_001, MomentMs + 86_400_000, long.MaxValue - 1, 0];
-        SavedValue[] values = [.. deadlines.Select(static (deadline, key) => new SavedValue([(byte)key], new ValueHead(RowKind.String, deadline), [1]))];
+        var expected = new ExpectedRoots(partitions: 1, PointInTimeMs);
+        long[] expiries = [PointInTimeMs - 5, PointInTimeMs + 1_000, PointInTimeMs + 1_001, PointInTimeMs + 8_000, PointInTimeMs + 8_001, PointInTimeMs + 86_400_000, long.MaxValue - 1, 0];
+        SavedValue[] values = [.. expiries.Select(static (expiry, key) => new SavedValue([(byte)key], new ValueHead(RowKind.String, expiry), [1]))];
         Array.ForEach(values, value => expected.Add(0, value));
 
-        foreach (long wallMs in (long[])[MomentMs, MomentMs + 1_001, MomentMs + 5_000, MomentMs + 8_001, MomentMs + 100_000_000])
+        foreach (long wallMs in (long[])[PointInTimeMs, PointInTimeMs + 1_001, PointInTimeMs + 5_000, PointInTimeMs + 8_001, PointInTimeMs + 100_000_000])
         {
             long horizonMs = expected.HorizonFrom(wallMs);
-            IEnumerable<SavedValue> lasting = values.Where(value => value.Head.DeadlineMs == 0 || value.Head.DeadlineMs > horizonMs);
-            horizonMs.ShouldBeInRange(wallMs, wallMs + (wallMs - MomentMs) + 1_000);
-            expected.Of(0, 0, horizonMs).ShouldBe(lasting.Aggregate(
+            IEnumerable<SavedValue> unexpired = values.Where(value => value.Head.ExpiryMs == 0 || value.Head.ExpiryMs > horizonMs);
+            horizonMs.ShouldBeInRange(wallMs, wallMs + (wallMs - PointInTimeMs) + 1_000);
+            expected.Of(0, 0, horizonMs).ShouldBe(unexpired.Aggregate(
                 default(ContentRoot),
                 static (sum, value) => sum + ContentRoot.Of(value.Key, value.Head, value.Bytes)));
         }

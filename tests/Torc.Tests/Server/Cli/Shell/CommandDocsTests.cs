@@ -19,7 +19,7 @@ public sealed class CommandDocsTests
         + "+client\r\n*0\r\n"));
 
     [Fact]
-    public void Usage_is_put_together_from_what_the_server_says()
+    public void Usage_is_built_from_the_COMMAND_DOCS_reply()
     {
         Docs.Find("set")!.Usage.ShouldBe("SET key [NX | XX] [EX seconds]");
         Docs.Find("DEL")!.Usage.ShouldBe("DEL key [key ...]");
@@ -33,17 +33,17 @@ public sealed class CommandDocsTests
     [InlineData("config get", "key")]
     [InlineData("config get a", "")]
     [InlineData("nosuch", "")]
-    public void A_hint_is_what_is_left(string line, string hint) => Docs.Hint(line.Split(' ')).ShouldBe(hint);
+    public void A_hint_shows_the_remaining_arguments(string line, string hint) => Docs.Hint(line.Split(' ')).ShouldBe(hint);
 
     [Fact]
-    public void Subcommands_are_offered_once_their_container_is_whole()
+    public void Subcommands_are_offered_once_the_parent_command_is_fully_typed()
     {
         Docs.Completions("c").ShouldBe(["CLIENT", "CONFIG"]);
         Docs.Completions("config ").ShouldBe(["CONFIG GET", "CONFIG SET"]);
     }
 
     [Fact]
-    public void An_old_server_tells_names_only()
+    public void A_server_without_COMMAND_DOCS_provides_only_command_names()
     {
         RespValue reply = Replies.Of("*2\r\n*2\r\n$3\r\nget\r\n:2\r\n*2\r\n$3\r\nset\r\n:-3\r\n");
         CommandDocs.ReadNames(reply).Completions("").ShouldBe(["GET", "SET"]);

@@ -8,14 +8,14 @@ namespace Torc.Tests.Server.Cli.Shell;
 public sealed class PipedCommandsTests
 {
     [Fact]
-    public async Task Each_line_is_a_command_and_the_exit_code_tells_of_an_error()
+    public async Task Each_line_is_a_command_and_an_error_reply_sets_the_exit_code()
     {
         var server = new ScriptedServer(["+PONG\r\n", "+OK\r\n", "-ERR no\r\n", "$1\r\n\xff\r\n"]);
         using var output = new MemoryStream();
         int code = Run(server, "set k \"\\xff\"\n\nfoo\nget 'k\nget k", output);
         await server.Served;
         code.ShouldBe(ExitCode.Failed);
-        server.Heard[1].ShouldBe("*3\r\n$3\r\nset\r\n$1\r\nk\r\n$1\r\n\xff\r\n");
+        server.Requests[1].ShouldBe("*3\r\n$3\r\nset\r\n$1\r\nk\r\n$1\r\n\xff\r\n");
         Encoding.Latin1.GetString(output.ToArray()).ShouldBe("OK\nERR no\nInvalid argument(s): quotes do not match\n\xff\n");
     }
 
@@ -27,12 +27,12 @@ public sealed class PipedCommandsTests
         Should.Throw<LostReplyException>(() => Run(server, "get a\rget 'b\rc'\r\nget d\r", output))
             .Message.ShouldStartWith("line 3: ");
         await server.Served;
-        server.Heard[1].ShouldBe("*2\r\n$3\r\nget\r\n$1\r\na\r\n");
-        server.Heard[2].ShouldBe("*2\r\n$3\r\nget\r\n$3\r\nb\rc\r\n");
+        server.Requests[1].ShouldBe("*2\r\n$3\r\nget\r\n$1\r\na\r\n");
+        server.Requests[2].ShouldBe("*2\r\n$3\r\nget\r\n$3\r\nb\rc\r\n");
     }
 
     [Fact]
-    public void A_reply_that_does_not_come_ends_them_at_its_line()
+    public void A_lost_reply_stops_the_run_and_reports_the_line_number()
     {
         var server = new ScriptedServer(["+PONG\r\n", "+OK\r\n", ""]);
         using var output = new MemoryStream();
@@ -41,7 +41,7 @@ public sealed class PipedCommandsTests
 
     /// <summary>A user who believed that the command had not run would repeat it, and increment twice.</summary>
     [Fact]
-    public void A_reply_that_cannot_be_written_was_a_reply()
+    public void An_output_error_reports_that_the_command_was_answered()
     {
         var server = new ScriptedServer(["+PONG\r\n", ":1\r\n"]);
         using var full = new FileStream("/dev/full", FileMode.Open, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0);

@@ -17,7 +17,7 @@ public sealed class SecretsTests
     [InlineData("set auth x", false)]
     [InlineData("hello 3", false)]
     [InlineData("config get requirepass", false)]
-    public void What_holds_a_password_is_known(string line, bool isSecret)
+    public void Commands_that_contain_a_password_are_detected(string line, bool isSecret)
     {
         using var command = new CommandBuffer();
         command.TryAddLine(Encoding.UTF8.GetBytes(line)).ShouldBeTrue();
@@ -28,5 +28,5 @@ public sealed class SecretsTests
     [InlineData("Auth \"my pass", true)]
     [InlineData("config set requirepass 'x", true)]
     [InlineData("set greeting \"hello", false)]
-    public void A_line_that_cannot_be_read_may_hold_one(string line, bool maybe) => Secrets.MayBeIn(line).ShouldBe(maybe);
+    public void Unparsable_lines_that_may_contain_a_password_are_detected(string line, bool expected) => Secrets.MayBeIn(line).ShouldBe(expected);
 }

@@ -8,21 +8,21 @@ namespace Torc.Tests.Server.Cli.Shell;
 public sealed class ServerLinkTests
 {
     private const string Pong = "+PONG\r\n", Ok = "+OK\r\n";
-    private readonly List<string> _complaints = [];
+    private readonly List<string> _warnings = [];
 
     [Fact]
-    public async Task A_command_whose_reply_did_not_come_is_not_sent_again()
+    public async Task A_command_whose_reply_was_lost_is_not_resent()
     {
         var server = new ScriptedServer([Pong, ""]);
         using ServerLink link = Link(server.Address);
         Should.Throw<LostReplyException>(() => Call(link, "INCR", "n"));
         await server.Served;
-        server.Heard.Count.ShouldBe(2);
+        server.Requests.Count.ShouldBe(2);
         Should.Throw<NoConnectionException>(() => Call(link, "GET", "n")).Message.ShouldContain($"{server.Address}");
     }
 
     [Fact]
-    public async Task What_a_connection_was_told_the_next_one_is_told_too_at_another_node()
+    public async Task AUTH_and_SELECT_are_replayed_after_reconnecting_to_another_node()
     {
         var first = new ScriptedServer([Pong, Ok, Ok, ""]);
         var second = new ScriptedServer([Ok, Ok, ":1\r\n"]);
@@ -36,29 +36,29 @@ public sealed class ServerLinkTests
         Call(link, "INCR", "n").Integer.ShouldBe(1);
 
         await second.Served;
-        link.At.ShouldBe(second.Address);
-        second.Heard[0].ShouldContain("AUTH");
-        second.Heard[1].ShouldContain("SELECT");
+        link.Address.ShouldBe(second.Address);
+        second.Requests[0].ShouldContain("AUTH");
+        second.Requests[1].ShouldContain("SELECT");
     }
 
     [Theory]
     [InlineData("MOVED")]
     [InlineData("ASK")]
-    public async Task It_goes_where_a_cluster_sends_it(string kind)
+    public async Task Cluster_redirects_are_followed(string kind)
     {
-        string[] asked = kind == "ASK" ? [Pong, Ok, "$1\r\nv\r\n"] : [Pong, "$1\r\nv\r\n"];
-        var owner = new ScriptedServer(asked);
+        string[] replies = kind == "ASK" ? [Pong, Ok, "$1\r\nv\r\n"] : [Pong, "$1\r\nv\r\n"];
+        var owner = new ScriptedServer(replies);
         var server = new ScriptedServer([Pong, $"-{kind} 866 {owner.Address}\r\n"]);
         using ServerLink link = Link(server.Address);
         Call(link, "GET", "hello").Text.ShouldBe("v");
         await owner.Served;
-        owner.Heard[^1].ShouldContain("hello");
+        owner.Requests[^1].ShouldContain("hello");
         if (kind == "ASK")
-            owner.Heard[1].ShouldContain("ASKING");
+            owner.Requests[1].ShouldContain("ASKING");
     }
 
     [Fact]
-    public async Task What_was_to_be_in_a_transaction_is_not_carried_out_alone()
+    public async Task A_command_is_not_sent_if_the_connection_was_lost_after_MULTI()
     {
         var server = new ScriptedServer([Pong, Ok]);
         using ServerLink link = Link(server.Address);
@@ -69,7 +69,7 @@ public sealed class ServerLinkTests
     }
 
     [Fact]
-    public void Without_its_database_a_command_is_not_sent()
+    public void A_command_is_not_sent_if_SELECT_fails()
     {
         var server = new ScriptedServer(["-ERR DB index is out of range\r\n"]);
         using ServerLink link = Link(server.Address, "-n", "99");
@@ -77,16 +77,16 @@ public sealed class ServerLinkTests
     }
 
     [Fact]
-    public void A_password_that_is_not_wanted_is_told_and_does_not_stand_in_the_way()
+    public void An_unneeded_password_only_causes_a_warning()
     {
         var server = new ScriptedServer(["-ERR no password is set\r\n", Pong]);
         using ServerLink link = Link(server.Address, "-a", "x");
         Call(link, "PING").Text.ShouldBe("PONG");
-        _complaints.ShouldBe(["ERR no password is set"]);
+        _warnings.ShouldBe(["ERR no password is set"]);
     }
 
     private ServerLink Link(HostAndPort address, params string[] options) =>
-        new(address, new SessionState(ShellOptions.Read(options, static _ => null)), _complaints.Add);
+        new(address, new SessionState(ShellOptions.Read(options, static _ => null)), _warnings.Add);
 
     private static RespValue Call(ServerLink link, params string[] words)
     {

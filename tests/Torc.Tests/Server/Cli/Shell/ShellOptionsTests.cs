@@ -18,7 +18,7 @@ public sealed class ShellOptionsTests
     [InlineData("db1:7000", "db1", 7000)]
     [InlineData("[::1]:7000", "::1", 7000)]
     [InlineData("::1", "::1", 6379)]
-    public void A_host_may_bring_its_port(string given, string host, int port)
+    public void The_host_option_may_include_a_port(string given, string host, int port)
     {
         ShellOptions options = Read("-h", given);
         (options.Host, options.Port).ShouldBe((host, port));
@@ -36,7 +36,7 @@ public sealed class ShellOptionsTests
     [InlineData("--scan get key", "--scan cannot be combined with a command")]
     [InlineData("--pattern a* get key", "require --scan")]
     [InlineData("--bigkeys", "redis-cli")]
-    public void A_mistake_is_named(string words, string hint) => Should.Throw<SettingException>(() => Read(words.Split(' '))).Message.ShouldContain(hint);
+    public void An_invalid_option_is_reported_with_a_hint(string words, string hint) => Should.Throw<SettingException>(() => Read(words.Split(' '))).Message.ShouldContain(hint);
 
     [Fact]
     public void Node_and_db_are_spelled_as_in_the_other_commands()
@@ -54,12 +54,12 @@ public sealed class ShellOptionsTests
         string url, string host, int port, string? user, string? password, int database, bool usesTls)
     {
         ShellOptions options = Read("-u", url);
-        (options.Host, options.Port, options.User, options.Password, options.Database, options.Tls.IsAsked)
+        (options.Host, options.Port, options.User, options.Password, options.Database, options.Tls.IsEnabled)
             .ShouldBe((host, port, user, password, database, usesTls));
     }
 
     [Fact]
-    public void An_invalid_url_is_not_repeated_because_it_may_hold_a_password()
+    public void An_invalid_url_is_not_echoed_because_it_may_contain_a_password()
     {
         string message = Should.Throw<SettingException>(() => Read("-u", "redis://:s3cret@db1:port")).Message;
         message.ShouldContain("redis://");
@@ -67,7 +67,7 @@ public sealed class ShellOptionsTests
     }
 
     [Fact]
-    public void A_node_s_settings_in_the_environment_lead_to_it()
+    public void The_port_and_password_default_to_the_environment_variables_of_the_node()
     {
         Dictionary<string, string> variables = new() { ["TORC_PORT"] = "7001", ["TORC_REQUIREPASS"] = "s3cret" };
         ShellOptions options = ShellOptions.Read([], variables.GetValueOrDefault);

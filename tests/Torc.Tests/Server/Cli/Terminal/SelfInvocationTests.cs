@@ -8,7 +8,7 @@ public sealed class SelfInvocationTests : IDisposable
     private readonly DirectoryInfo _checkout = Directory.CreateTempSubdirectory("torc-checkout-");
 
     [Fact]
-    public void Out_of_a_checkout_it_is_the_script_at_its_top()
+    public void A_build_in_a_source_checkout_suggests_the_torc_script_in_the_checkout_root()
     {
         string root = _checkout.FullName, build = $"{root}/src/Torc.Server/bin/Release/net10.0/";
         string[] start = [$"{build}torc"];
@@ -25,7 +25,7 @@ public sealed class SelfInvocationTests : IDisposable
     [InlineData("./out/torc", "./out/torc")]
     [InlineData("dotnet|out/torc.dll", "dotnet out/torc.dll")]
     [InlineData("/my tools/torc", "'/my tools/torc'")]
-    public void Elsewhere_it_is_what_was_typed(string start, string typed) => SelfInvocation.Find("/opt/torc/", "/home/ada", start.Split('|')).ShouldBe(typed);
+    public void An_installed_build_suggests_the_command_that_started_it(string start, string typed) => SelfInvocation.Find("/opt/torc/", "/home/ada", start.Split('|')).ShouldBe(typed);
 
     public void Dispose() => _checkout.Delete(recursive: true);
 }

@@ -16,7 +16,7 @@ public sealed class CertificatesCommandTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public void It_makes_a_set_with_which_the_settings_that_it_shows_work()
+    public void The_generated_certificates_work_with_the_printed_settings()
     {
         string output = Run("DB1.example.org,10.0.0.1", "*.torc.svc", "--client", "billing");
 
@@ -26,14 +26,14 @@ public sealed class CertificatesCommandTests : IDisposable
         foreach (string key in Directory.GetFiles(_directory.Path, "*.key"))
             File.GetUnixFileMode(key).ShouldBe(UnixFileMode.UserRead | UnixFileMode.UserWrite);
         File.WriteAllLines(_directory.File("torc.conf"), output.Split('\n').Where(static line => line.StartsWith("  tls-", StringComparison.Ordinal)));
-        X509Certificate2 own = TlsPolicy.Load(SettingSources.Read(
+        X509Certificate2 certificate = TlsPolicy.Load(SettingSources.Read(
             new Dictionary<string, string>(), new Dictionary<string, string>(), _directory.File("torc.conf")))
-            .Own!.TargetCertificate;
-        CertificateInfo.Hosts(own).ShouldBe(["db1.example.org", "localhost", "10.0.0.1", "127.0.0.1", "::1"]);
+            .NodeCertificate!.TargetCertificate;
+        CertificateInfo.Hosts(certificate).ShouldBe(["db1.example.org", "localhost", "10.0.0.1", "127.0.0.1", "::1"]);
     }
 
     [Fact]
-    public void The_authority_stays_and_a_certificate_is_replaced_only_when_that_is_asked_for()
+    public void The_CA_is_reused_and_a_certificate_is_replaced_only_with_renew()
     {
         Run("db1");
         string authority = Text("ca.crt"), node = Text("node-db1.crt");
@@ -58,7 +58,7 @@ public sealed class CertificatesCommandTests : IDisposable
     [InlineData("db1 db1", "Name each node and client once")]
     [InlineData("db1 --days=0", "--days 0 is not between")]
     [InlineData("--client=../x", "is not a valid name")]
-    public void A_mistake_is_named_and_nothing_is_written(string arguments, string cause)
+    public void Invalid_arguments_are_reported_and_nothing_is_written(string arguments, string cause)
     {
         Should.Throw<SettingException>(() => Run(arguments.Split(' '))).Message.ShouldContain(cause);
         Names().ShouldBeEmpty();

@@ -10,14 +10,14 @@ public sealed class HelpTests
 
     [Theory]
     [MemberData(nameof(Commands))]
-    public void Each_command_has_help_also_without_what_it_needs(string command)
+    public void Each_command_shows_help_even_without_its_required_arguments(string command)
     {
         foreach (string option in (string[])["--help", "-h", "-?"])
             Help(command, option).ShouldContain($"Usage: torc {command}");
     }
 
     [Fact]
-    public void An_option_that_is_named_like_a_setting_is_none()
+    public void An_option_with_the_name_of_a_setting_is_not_documented_as_that_setting()
     {
         string help = Help("ring", "--help");
         help.ShouldContain("List every partition");

@@ -10,7 +10,7 @@ public sealed class SettingsCommandTests
     private static readonly Dictionary<string, string> None = [];
 
     [Fact]
-    public void What_it_shows_is_a_file_with_the_same_settings()
+    public void The_output_is_a_settings_file_that_reproduces_the_same_settings()
     {
         using var directory = new TemporaryDirectory();
         string given = directory.File("given.conf"), shown = directory.File("shown.conf");

@@ -30,7 +30,7 @@ public sealed class UsageErrorTests
     [InlineData("serve --prot=7000", "unknown option --prot=7000. Did you mean --port?")]
     [InlineData("serv", "unknown command or argument serv. Did you mean serve?")]
     public void An_unknown_option_is_named(string line, string expected) =>
-        MistakeIn(line).ShouldNotBeNull().ShouldStartWith(expected);
+        FindError(line).ShouldNotBeNull().ShouldStartWith(expected);
 
     [Theory]
     [InlineData("copies 3 --plan")]
@@ -42,7 +42,7 @@ public sealed class UsageErrorTests
     [InlineData("config set tool:flags --yes")]
     [InlineData("config set key value --note --yes")]
     [InlineData("copies 3 --yes --help")]
-    public void Other_words_that_begin_with_a_dash_are_accepted(string line) => MistakeIn(line).ShouldBeNull();
+    public void Other_words_that_begin_with_a_dash_are_accepted(string line) => FindError(line).ShouldBeNull();
 
-    private static string? MistakeIn(string line) => UsageErrors.Find(TorcCommands.Make().Parse(line.Split(' ')));
+    private static string? FindError(string line) => UsageErrors.Find(TorcCommands.Make().Parse(line.Split(' ')));
 }

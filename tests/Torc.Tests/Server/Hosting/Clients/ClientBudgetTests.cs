@@ -26,9 +26,9 @@ public sealed class ClientBudgetTests
     [Fact]
     public void Connections_are_admitted_in_order_as_memory_is_released()
     {
-        ClientBudget.Charge first = Ask("first");
-        ClientBudget.Charge second = Ask("second");
-        Ask("third");
+        ClientBudget.Charge first = RequestAdmission("first");
+        ClientBudget.Charge second = RequestAdmission("second");
+        RequestAdmission("third");
         _budget.TryAdmit(new(static () => { }), 1).ShouldBeFalse();
         _woken.ShouldBe(["first"]);
 
@@ -41,9 +41,9 @@ public sealed class ClientBudgetTests
     [Fact]
     public void A_connection_that_closes_while_it_waits_takes_no_memory()
     {
-        ClientBudget.Charge first = Ask("first");
-        _budget.Close(Ask("closed"));
-        Ask("third");
+        ClientBudget.Charge first = RequestAdmission("first");
+        _budget.Close(RequestAdmission("closed"));
+        RequestAdmission("third");
 
         _budget.Close(first);
 
@@ -51,12 +51,12 @@ public sealed class ClientBudgetTests
     }
 
     [Fact]
-    public void Slow_connections_make_room_for_others_until_the_whole_budget_is_taken()
+    public void Slow_connections_do_not_block_admission_until_the_total_budget_is_used()
     {
-        Ask("first");
-        Ask("second");
-        Ask("third");
-        Ask("fourth");
+        RequestAdmission("first");
+        RequestAdmission("second");
+        RequestAdmission("third");
+        RequestAdmission("fourth");
 
         Advance(ClientBudget.IntervalMicros);
         _woken.ShouldBe(["first", "second"]);
@@ -70,7 +70,7 @@ public sealed class ClientBudgetTests
     public void Connections_wait_until_the_process_is_back_within_its_limit()
     {
         _residentBytes = Limit * 11 / 10;
-        Ask("first");
+        RequestAdmission("first");
         Advance(1);
         _woken.ShouldBeEmpty();
 
@@ -80,7 +80,7 @@ public sealed class ClientBudgetTests
     }
 
     [Fact]
-    public void A_process_that_stays_above_its_limit_is_not_braked_for_ever()
+    public void Backpressure_ends_if_the_process_stays_above_its_memory_limit_for_too_long()
     {
         _residentBytes = 2 * Limit;
         Advance(MemoryBrake.HeldMicrosMax);
@@ -89,7 +89,7 @@ public sealed class ClientBudgetTests
         _brake.IsOn(Burst).ShouldBeFalse();
     }
 
-    private ClientBudget.Charge Ask(string name)
+    private ClientBudget.Charge RequestAdmission(string name)
     {
         var charge = new ClientBudget.Charge(static () => { });
         _budget.Wait(charge, Burst, () => _woken.Add(name));

@@ -5,7 +5,7 @@ namespace Torc.Tests.Server.Hosting.Clients;
 public sealed class ClientRegistryTests
 {
     [Fact]
-    public void What_info_counts_begins_anew_when_it_is_reset_and_what_metrics_count_goes_on()
+    public void Resetting_statistics_clears_the_INFO_counters_but_not_the_metrics()
     {
         var clients = new ClientRegistry();
         for (int client = 0; client < 3; client++)

@@ -17,8 +17,8 @@ public sealed class ExposureTests
     [InlineData("bind=0.0.0.0 tls-mode=required", true, "clients")]
     [InlineData("bind=0.0.0.0 tls-mode=required tls-auth-clients=yes", true, "")]
     [InlineData("bind=0.0.0.0 tls-mode=optional tls-auth-clients=yes", true, "clients peers")]
-    public void A_port_that_is_open_to_others_is_warned_of(string settings, bool isOpen, string ports) =>
-        string.Join(' ', Make(settings, isOpen).Warnings().Select(static line => line.Split(' ')[0])).ShouldBe(ports);
+    public void An_unauthenticated_port_that_other_hosts_can_reach_causes_a_warning(string settings, bool needsNoPassword, string ports) =>
+        string.Join(' ', Make(settings, needsNoPassword).Warnings().Select(static line => line.Split(' ')[0])).ShouldBe(ports);
 
     [Theory]
     [InlineData("yes", true, "192.0.2.7", false, true)]
@@ -29,20 +29,20 @@ public sealed class ExposureTests
     [InlineData("yes", true, "127.0.0.2", false, false)]
     [InlineData("yes", true, "::ffff:127.0.0.2", false, false)]
     [InlineData("yes", true, "::1", false, false)]
-    public void Protected_mode_denies_who_comes_from_elsewhere_and_has_to_prove_nothing(
-        string mode, bool isOpen, string from, bool isCertified, bool isDenied)
+    public void Protected_mode_denies_unauthenticated_remote_clients(
+        string mode, bool needsNoPassword, string from, bool hasCertificate, bool isDenied)
     {
         var client = new DefaultConnectionContext { RemoteEndPoint = new IPEndPoint(IPAddress.Parse(from), 1) };
-        client.Features.Set(isCertified ? new CertificateIdentity(null) : null);
-        Make($"protected-mode={mode}", isOpen).Denies(client).ShouldBe(isDenied);
+        client.Features.Set(hasCertificate ? new CertificateIdentity(null) : null);
+        Make($"protected-mode={mode}", needsNoPassword).Denies(client).ShouldBe(isDenied);
     }
 
-    private static Exposure Make(string settings, bool isOpen)
+    private static Exposure Make(string settings, bool needsNoPassword)
     {
         Dictionary<string, string> options = settings.Split(' ')
             .Select(static setting => setting.Split('='))
             .ToDictionary(static pair => pair[0], static pair => pair[1]);
         SettingValues values = SettingSources.Read(options, new Dictionary<string, string>(), null);
-        return new Exposure(() => values) { IsOpen = () => isOpen };
+        return new Exposure(() => values) { IsOpen = () => needsNoPassword };
     }
 }

@@ -12,7 +12,7 @@ namespace Torc.Tests.Server.Hosting.Clients;
 /// </summary>
 public sealed class InputPacerTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
     private readonly InputBacklog _backlog = new();
     private readonly List<int> _turns = [];
 
@@ -61,7 +61,7 @@ public sealed class InputPacerTests
     }
 
     [Fact]
-    public void Turns_pause_until_earlier_ones_are_answered_or_no_longer_recent()
+    public void Turns_pause_while_recent_turns_have_too_many_commands_in_flight()
     {
         int[] inFlight = [100, 100, 100, 100, 100, 100];
         foreach (int connection in Enumerable.Range(0, inFlight.Length))
@@ -109,9 +109,9 @@ public sealed class InputPacerTests
             _ = connection.Run();
         });
 
-        await finished.Task.WaitAsync(Patience);
+        await finished.Task.WaitAsync(MaxWait);
         accepted.ShouldBe([0, InputPacer.CommandsPerTurn, 2 * InputPacer.CommandsPerTurn, numbers.Length]);
-        ReadResult replies = await client.Input.ReadAtLeastAsync(expected.Length).AsTask().WaitAsync(Patience);
+        ReadResult replies = await client.Input.ReadAtLeastAsync(expected.Length).AsTask().WaitAsync(MaxWait);
         Encoding.ASCII.GetString(replies.Buffer).ShouldBe(expected);
         connection.Session.Node.Pipelines.Waits.ShouldBe(2);
     }

@@ -17,14 +17,14 @@ public sealed class OutputSharesTests
             .ShouldBe([18 * Mb, long.MaxValue, 12 * Mb, 10 * Mb, 12 * Mb]);
 
     [Fact]
-    public void Without_free_memory_only_that_client_continues() =>
+    public void Without_free_memory_only_the_client_with_the_most_output_continues() =>
         OutputShares.Divide([new(40 * Mb), new(30 * Mb), new(90 * Mb)], sharedBytes: 60 * Mb)
             .ShouldBe([PipeSender.BehindBytesDefault, PipeSender.BehindBytesDefault, long.MaxValue]);
 
     [Theory]
     [InlineData(40, long.MaxValue)]
     [InlineData(41, PipeSender.BehindBytesDefault)]
-    public void The_next_client_continues_while_a_bounded_amount_stands_still(long stillMb, long share) =>
-        OutputShares.Divide([new(stillMb * Mb, IsStill: true), new(20 * Mb)], sharedBytes: 10 * Mb)
+    public void The_next_client_is_also_exempt_while_stalled_output_is_within_its_limit(long stalledMb, long share) =>
+        OutputShares.Divide([new(stalledMb * Mb, IsStalled: true), new(20 * Mb)], sharedBytes: 10 * Mb)
             .ShouldBe([long.MaxValue, share]);
 }

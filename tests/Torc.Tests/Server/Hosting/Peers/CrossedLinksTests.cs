@@ -14,14 +14,14 @@ public sealed class CrossedLinksTests
     private const ushort Lower = 1, Higher = 2;
 
     [Fact]
-    public void Of_two_connections_at_the_same_moment_both_nodes_keep_one_and_the_same()
+    public void After_a_simultaneous_dial_both_nodes_keep_the_same_connection()
     {
         var seen = new HashSet<string>();
         // Each bit chooses which connection advances next. A connection has three steps: the dialing node sends its
         // greeting, the peer answers, and the dialing node receives the answer.
         for (int order = 0; order < 1 << 6; order++)
         {
-            var run = new Crossing();
+            var run = new SimultaneousDial();
             for (int step = 0; step < 6; step++)
                 run.Step((order >> step & 1) == 0);
             run.Finish();
@@ -37,7 +37,7 @@ public sealed class CrossedLinksTests
     {
         var crossed = new CrossedLinks(static _ => true);
         crossed.TryAnswer(Lower, Higher, isLast: true).ShouldBeTrue();
-        crossed.End(Higher, dialled: false);
+        crossed.End(Higher, dialed: false);
         crossed.TryAnswer(Lower, Higher, isLast: true).ShouldBeTrue();
     }
 
@@ -61,15 +61,15 @@ public sealed class CrossedLinksTests
     }
 
     [Fact]
-    public void What_came_to_nothing_is_in_nobodys_way()
+    public void A_failed_handshake_does_not_block_later_handshakes()
     {
         var crossed = new CrossedLinks(static _ => false);
         crossed.TryGreet(Lower, Higher).ShouldBeTrue();
         crossed.TryAnswer(Lower, Higher, isLast: false).ShouldBeFalse();
-        crossed.End(Higher, dialled: true);
+        crossed.End(Higher, dialed: true);
         crossed.TryAnswer(Lower, Higher, isLast: true).ShouldBeTrue();
         crossed.TryGreet(Lower, Higher).ShouldBeFalse();
-        crossed.End(Higher, dialled: false);
+        crossed.End(Higher, dialed: false);
         crossed.TryGreet(Lower, Higher).ShouldBeTrue();
     }
 
@@ -79,13 +79,13 @@ public sealed class CrossedLinksTests
     /// Models two concurrent handshakes, one dialed by each node. The accepting node adopts a connection as its link
     /// when it answers, and the dialing node when it receives the answer.
     /// </summary>
-    private sealed class Crossing
+    private sealed class SimultaneousDial
     {
         private readonly CrossedLinks _lower, _higher;
         private int _lowerSteps, _higherSteps;
         private bool _greetedByLower, _greetedByHigher, _answeredByLower;
 
-        public Crossing()
+        public SimultaneousDial()
         {
             _lower = new CrossedLinks(_ => LinksOfLower.Count > 0);
             _higher = new CrossedLinks(_ => LinksOfHigher.Count > 0);
@@ -121,12 +121,12 @@ public sealed class CrossedLinksTests
             {
                 _higher.TryAnswer(Higher, Lower, isLast: true).ShouldBeTrue("the higher node always accepts");
                 Replace(LinksOfHigher, "lower's");
-                _higher.End(Lower, dialled: false);
+                _higher.End(Lower, dialed: false);
             }
             else if (step == 2 && _greetedByLower)
             {
                 Replace(LinksOfLower, "lower's");
-                _lower.End(Higher, dialled: true);
+                _lower.End(Higher, dialed: true);
             }
         }
 
@@ -142,7 +142,7 @@ public sealed class CrossedLinksTests
                 if (!_answeredByLower)
                     return;
                 Replace(LinksOfLower, "higher's");
-                _lower.End(Higher, dialled: false);
+                _lower.End(Higher, dialed: false);
             }
             else if (step == 2 && _answeredByLower)
             {

@@ -7,7 +7,7 @@ namespace Torc.Tests.Server.Hosting.Peers;
 public sealed class FrameAssemblerTests
 {
     [Fact]
-    public void Frames_cut_at_every_byte_come_out_whole()
+    public void Frames_are_reassembled_when_split_at_any_byte()
     {
         byte[] bytes = [.. Frame(3), .. Frame(0), .. Frame(40)];
         for (int cut = 0; cut <= bytes.Length; cut++)
@@ -20,12 +20,12 @@ public sealed class FrameAssemblerTests
     }
 
     [Fact]
-    public void Every_flipped_bit_is_refused_or_waits_for_more()
+    public void A_frame_with_any_flipped_bit_is_never_delivered()
     {
-        byte[] sound = Frame(20);
-        for (int bit = 0; bit < sound.Length * 8; bit++)
+        byte[] intact = Frame(20);
+        for (int bit = 0; bit < intact.Length * 8; bit++)
         {
-            byte[] damaged = [.. sound];
+            byte[] damaged = [.. intact];
             damaged[bit / 8] ^= (byte)(1 << (bit % 8));
             using var assembler = new FrameAssembler();
             ReadOnlySpan<byte> rest = damaged;
@@ -45,7 +45,7 @@ public sealed class FrameAssemblerTests
     }
 
     [Fact]
-    public void An_announced_length_costs_nothing_before_it_arrives()
+    public void A_declared_length_allocates_no_memory_before_the_body_arrives()
     {
         using var assembler = new FrameAssembler();
         long before = GC.GetAllocatedBytesForCurrentThread();

@@ -8,11 +8,11 @@ namespace Torc.Tests.Server.Hosting.Peers;
 
 public sealed class PeerLinkTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
     private readonly PipePair _pipes = new();
 
     [Fact]
-    public async Task Both_sides_greet_and_then_frames_arrive_in_order()
+    public async Task Frames_arrive_in_order_after_the_handshake()
     {
         Task<PeerGreeting> left = PeerHandshake.Greet(_pipes.Left, new LinkHandshake(Greeting(0), null, 1, Policy(3)), null, CancellationToken.None);
         Task<PeerGreeting> right = PeerHandshake.Greet(_pipes.Right, new LinkHandshake(Greeting(1), null, null, Policy(3)), null, CancellationToken.None);
@@ -31,7 +31,7 @@ public sealed class PeerLinkTests
         });
         from.Send(FrameAssemblerTests.Frame(1));
         from.Send([.. FrameAssemblerTests.Frame(2), .. FrameAssemblerTests.Frame(3)]);
-        (await receiving.WaitAsync(Patience)).ShouldBe("enough");
+        (await receiving.WaitAsync(MaxWait)).ShouldBe("enough");
         lengths.ShouldBe([PeerFrame.MessageHeaderBytes + 1, PeerFrame.MessageHeaderBytes + 2, PeerFrame.MessageHeaderBytes + 3]);
     }
 
@@ -40,7 +40,7 @@ public sealed class PeerLinkTests
     [InlineData(true, 900, 1_000, 0)]
     [InlineData(true, 1_000_000, 1_000, 1)]
     [InlineData(false, 1_200, 1_000, 0)]
-    public async Task A_plausible_causal_time_arrives_once_and_ahead_of_the_frames(
+    public async Task The_causal_clock_is_sent_once_before_the_frames_and_adopted_only_if_plausible(
         bool isShared, long senderMs, long expectedMs, long breaks)
     {
         var sender = new CausalClock(() => senderMs, static () => 100, () => isShared);
@@ -60,7 +60,7 @@ public sealed class PeerLinkTests
         from.Send(frame);
         from.Send(frame);
 
-        (await receiving.WaitAsync(Patience)).ShouldBe("enough");
+        (await receiving.WaitAsync(MaxWait)).ShouldBe("enough");
         times.ShouldBe([expectedMs, expectedMs]);
         receiver.Breaks.ShouldBe(breaks);
         from.Traffic.Output.ShouldBe((2 * frame.Length) + (isShared ? CausalTimeMessage.FrameBytes : 0));
@@ -71,7 +71,7 @@ public sealed class PeerLinkTests
     [InlineData(1, 1, 9ul, "node 1 was started with different first nodes")]
     [InlineData(0, null, 1ul, "the peer claims to be node 0, which is impossible")]
     [InlineData(7, null, 1ul, "the peer claims to be node 7, which is impossible")]
-    public async Task A_peer_that_cannot_be_is_refused(int node, int? expected, ulong digest, string why)
+    public async Task A_peer_with_a_wrong_id_or_different_first_nodes_is_refused(int node, int? expected, ulong digest, string why)
     {
         Task<PeerGreeting> left = PeerHandshake.Greet(
             _pipes.Left, new LinkHandshake(Greeting(0), null, (ushort?)expected, Policy(3)), null,
@@ -85,20 +85,20 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
-    public async Task A_joining_node_that_does_not_know_its_id_yet_is_not_called_by_a_number()
+    public async Task The_error_for_a_joining_node_does_not_show_a_placeholder_id()
     {
         LinkPolicy member = Policy(3) with { Membership = MembershipState.Member, Map = Torc.Tests.Server.Services.Health.VerdictTests.Map(3) };
-        var dialler = new LinkHandshake(Greeting(0), null, 1, member);
+        var dialer = new LinkHandshake(Greeting(0), null, 1, member);
         var joiner = new LinkHandshake(Greeting(NodeInfo.NoId), null, null, Policy(3));
-        Task<PeerGreeting> left = PeerHandshake.Greet(_pipes.Left, dialler, null, CancellationToken.None);
+        Task<PeerGreeting> left = PeerHandshake.Greet(_pipes.Left, dialer, null, CancellationToken.None);
         _ = PeerHandshake.Greet(_pipes.Right, joiner, null, CancellationToken.None);
         (await left.ShouldThrowAsync<PeerRefusedException>()).Message
             .ShouldBe("a node that has not joined yet answers at the address of node 1");
-        dialler.IsJoinInProgress.ShouldBeTrue();
+        dialer.IsJoinInProgress.ShouldBeTrue();
     }
 
     [Fact]
-    public async Task Bytes_that_are_no_greeting_are_refused()
+    public async Task An_invalid_greeting_is_refused()
     {
         Task<PeerGreeting> left = PeerHandshake.Greet(_pipes.Left, new LinkHandshake(Greeting(0), null, 1, Policy(3)), null, CancellationToken.None);
         await _pipes.Right.Output.WriteAsync("*1\r\n$4\r\nPING\r\n and much more than enough"u8.ToArray());
@@ -106,7 +106,7 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
-    public async Task A_peer_that_hangs_up_before_it_greeted_is_refused()
+    public async Task A_peer_that_disconnects_before_its_greeting_is_refused()
     {
         Task<PeerGreeting> left = PeerHandshake.Greet(_pipes.Left, new LinkHandshake(Greeting(0), null, 1, Policy(3)), null, CancellationToken.None);
         await _pipes.Right.Output.CompleteAsync();
@@ -114,29 +114,29 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
-    public async Task A_damaged_frame_ends_the_link_and_nothing_of_it_is_handed_on()
+    public async Task A_corrupt_frame_closes_the_link_and_is_not_delivered()
     {
         byte[] frame = FrameAssemblerTests.Frame(30);
         frame[^1] ^= 1;
         using var link = new PeerLink(Greeting(1), _pipes.Left);
         Task<string> receiving = link.Receive(static (_, _) => throw new InvalidOperationException("handed on"));
         await _pipes.Right.Output.WriteAsync(frame);
-        (await receiving.WaitAsync(Patience)).ShouldBe("received a frame with a wrong checksum");
+        (await receiving.WaitAsync(MaxWait)).ShouldBe("received a frame with a wrong checksum");
     }
 
     [Fact]
-    public async Task Reading_pauses_while_too_much_is_unfinished()
+    public async Task Reading_pauses_while_too_many_bytes_are_unprocessed()
     {
         byte[] frame = FrameAssemblerTests.Frame(16 << 20);
         using var link = new PeerLink(Greeting(1), _pipes.Left);
         var waiting = new Queue<int>();
-        int most = 0;
+        int maxWaiting = 0;
         Task<string> receiving = link.Receive((_, messages) =>
         {
             lock (waiting)
             {
                 waiting.Enqueue(messages.Length);
-                most = Math.Max(most, waiting.Count);
+                maxWaiting = Math.Max(maxWaiting, waiting.Count);
             }
             messages.Dispose();
         });
@@ -163,29 +163,29 @@ public sealed class PeerLinkTests
             await Task.Yield();
         }
         (await receiving).ShouldBe("the peer closed the connection");
-        most.ShouldBe(4);
+        maxWaiting.ShouldBe(4);
     }
 
     [Fact]
-    public async Task A_newer_connection_takes_over_and_the_control_plane_hears_it_in_order()
+    public async Task A_newer_connection_replaces_the_link_and_link_events_are_reported_in_order()
     {
-        var told = new List<string>();
-        var links = new PeerLinks(node => told.Add($"up {node}"), node => told.Add($"down {node}"));
+        var events = new List<string>();
+        var links = new PeerLinks(node => events.Add($"up {node}"), node => events.Add($"down {node}"));
         using var older = new PeerLink(Greeting(1), _pipes.Left);
         using var newer = new PeerLink(Greeting(1), new PipePair().Left);
         Task<string> first = links.Serve(older, static (_, _) => { });
         Task<string> second = links.Serve(newer, static (_, _) => { });
-        (await first.WaitAsync(Patience)).ShouldBe("the peer opened another connection");
+        (await first.WaitAsync(MaxWait)).ShouldBe("the peer opened another connection");
         links.Of(1).ShouldBe(newer);
         links.EndSilent(newer.HeardMicros + 5_001_000, 5_000, static _ => 0);
-        (await second.WaitAsync(Patience)).ShouldBe("the peer was silent for too long");
-        told.ShouldBe(["up 1", "down 1", "up 1", "down 1"]);
+        (await second.WaitAsync(MaxWait)).ShouldBe("the peer was silent for too long");
+        events.ShouldBe(["up 1", "down 1", "up 1", "down 1"]);
         links.LastEndReasonOf(1).ShouldBe("the peer was silent for too long");
         links.Open.ShouldBe(0);
     }
 
     [Fact]
-    public async Task A_link_stays_open_while_its_silence_is_excused()
+    public async Task A_silent_link_stays_open_during_a_grace_period()
     {
         var links = new PeerLinks(static _ => { }, static _ => { });
         using var link = new PeerLink(Greeting(1), _pipes.Left);
@@ -194,7 +194,7 @@ public sealed class PeerLinkTests
         links.EndSilent(link.HeardMicros + 9_000_000, 5_000, node => node == 1 ? link.HeardMicros + 8_000_000 : 0);
         links.EndAll("the test is over");
 
-        (await served.WaitAsync(Patience)).ShouldBe("the test is over");
+        (await served.WaitAsync(MaxWait)).ShouldBe("the test is over");
     }
 
     private static LinkPolicy Policy(int firstNodes) => new(new NodeInfo(0, "", "", 0, 0, "", "", 1, 1), MembershipState.Forming, null, firstNodes);

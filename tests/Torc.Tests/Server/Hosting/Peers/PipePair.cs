@@ -8,10 +8,10 @@ internal sealed class PipePair
     public PipePair()
     {
         var options = new PipeOptions(useSynchronizationContext: false);
-        var forth = new Pipe(options);
-        var back = new Pipe(options);
-        Left = new End(back.Reader, forth.Writer);
-        Right = new End(forth.Reader, back.Writer);
+        var leftToRight = new Pipe(options);
+        var rightToLeft = new Pipe(options);
+        Left = new End(rightToLeft.Reader, leftToRight.Writer);
+        Right = new End(leftToRight.Reader, rightToLeft.Writer);
     }
 
     public IDuplexPipe Left { get; }

@@ -11,7 +11,7 @@ public sealed class HeapBudgetTests
     private readonly HeapBudget _budget = new(1_000L << 20);
 
     [Fact]
-    public void Growth_beside_large_rows_counts_only_if_it_survives_a_collection()
+    public void Other_heap_growth_lowers_the_large_row_budget_only_if_it_survives_a_GC()
     {
         Measure(heap: 650, large: 600, collection: 1).ShouldBeFalse();
 
@@ -23,7 +23,7 @@ public sealed class HeapBudgetTests
     }
 
     [Fact]
-    public void A_full_node_collects_now_and_then_to_find_released_memory()
+    public void A_full_node_requests_a_GC_periodically_to_find_released_memory()
     {
         Measure(heap: 900, large: 500, collection: 1, second: 1).ShouldBeFalse();
         Measure(heap: 900, large: 500, collection: 1, second: 20).ShouldBeFalse();
@@ -35,7 +35,7 @@ public sealed class HeapBudgetTests
     }
 
     [Fact]
-    public void Indexes_get_the_room_that_large_rows_leave()
+    public void Indexes_get_the_memory_that_large_rows_do_not_use()
     {
         Measure(heap: 750, large: 700, collection: 1);
 

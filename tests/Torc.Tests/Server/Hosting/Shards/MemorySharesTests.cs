@@ -9,31 +9,31 @@ public sealed class MemorySharesTests
     private readonly MemoryShares _shares = new();
 
     [Fact]
-    public void They_get_what_all_else_leaves() => Look(other: 19_000, 40_000, 40_000).ShouldBe(40_000);
+    public void Stores_share_the_memory_that_the_rest_of_the_process_does_not_use() => ComputeShare(other: 19_000, 40_000, 40_000).ShouldBe(40_000);
 
     [Fact]
-    public void What_one_does_not_need_goes_to_the_other() => Look(other: 19_000, 70_000, 0).ShouldBeInRange(78_000, 80_000);
+    public void Memory_that_one_store_does_not_need_goes_to_the_other() => ComputeShare(other: 19_000, 70_000, 0).ShouldBeInRange(78_000, 80_000);
 
     [Fact]
-    public void A_limit_of_their_own_counts_too() => _shares.Look(Limit, storesBytesMax: 10_000, 30_000, [5_000, 5_000]).ShouldBe(5_000);
+    public void A_separate_limit_for_the_stores_also_applies() => _shares.Update(Limit, storesBytesMax: 10_000, 30_000, [5_000, 5_000]).ShouldBe(5_000);
 
     [Fact]
-    public void What_is_there_for_a_moment_evicts_nothing_and_what_stays_does()
+    public void Only_a_sustained_rise_in_other_memory_use_shrinks_the_share()
     {
-        Look(other: 19_000, 80_000);
-        Look(other: 49_000, 80_000).ShouldBe(80_000);
-        Look(other: 49_000, 80_000).ShouldBe(80_000);
-        Look(other: 49_000, 80_000).ShouldBe(50_000);
-        Look(other: 19_000, 50_000).ShouldBeInRange(50_001, 55_000);
-        Enumerable.Range(0, 2_000).Max(_ => Look(other: 19_000, 50_000)).ShouldBeInRange(79_500, 80_000);
+        ComputeShare(other: 19_000, 80_000);
+        ComputeShare(other: 49_000, 80_000).ShouldBe(80_000);
+        ComputeShare(other: 49_000, 80_000).ShouldBe(80_000);
+        ComputeShare(other: 49_000, 80_000).ShouldBe(50_000);
+        ComputeShare(other: 19_000, 50_000).ShouldBeInRange(50_001, 55_000);
+        Enumerable.Range(0, 2_000).Max(_ => ComputeShare(other: 19_000, 50_000)).ShouldBeInRange(79_500, 80_000);
     }
 
     [Fact]
-    public void They_keep_a_part_of_a_limit_that_is_too_low()
+    public void Stores_keep_a_minimum_share_if_the_limit_is_too_low()
     {
-        Look(other: 2 * Limit, 0).ShouldBe(Limit / 8);
+        ComputeShare(other: 2 * Limit, 0).ShouldBe(Limit / 8);
         _shares.IsTooLow.ShouldBeTrue();
     }
 
-    private long Look(long other, params long[] used) => _shares.Look(Limit, long.MaxValue, other + used.Sum(), used);
+    private long ComputeShare(long other, params long[] used) => _shares.Update(Limit, long.MaxValue, other + used.Sum(), used);
 }

@@ -9,7 +9,7 @@ namespace Torc.Tests.Server.Hosting.Shards;
 /// <summary>Checks that a reply is sent only after its write has reached the log.</summary>
 public class ShardCommitterTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(15);
 
     [Theory]
     [InlineData(Durability.OperatingSystem, false)]
@@ -40,11 +40,11 @@ public class ShardCommitterTests
         (IDuplexPipe client, _, _) = shard.Connect();
         await Send(client, "SET key 1");
         (await ReadText(client, 5)).ShouldBe("+OK\r\n");
-        Task waits = shard.Disk.HoldWrites();
+        Task blocked = shard.Disk.HoldWrites();
         await Send(client, "SET key 2");
-        await waits.WaitAsync(Patience);
+        await blocked.WaitAsync(MaxWait);
         client.Input.TryRead(out _).ShouldBeFalse();
-        shard.Disk.LetWritesGo();
+        shard.Disk.ReleaseWrites();
         (await ReadText(client, 5)).ShouldBe("+OK\r\n");
     }
 
@@ -52,45 +52,45 @@ public class ShardCommitterTests
     [InlineData(Durability.OperatingSystem, false)]
     [InlineData(Durability.OperatingSystem, true)]
     [InlineData(Durability.EverySecond, true)]
-    public async Task A_turn_that_meets_the_write_of_another_thread_is_held_and_others_go_on(Durability durability, bool onLoop)
+    public async Task A_log_write_on_another_thread_delays_only_the_replies_that_depend_on_the_log(Durability durability, bool onLoop)
     {
         using var shard = new HostedShard(durability, onLoop: onLoop);
         (IDuplexPipe writer, _, _) = shard.Connect();
         (IDuplexPipe reader, _, _) = shard.Connect();
         await Send(writer, "SET key 1");
         (await ReadText(writer, 5)).ShouldBe("+OK\r\n");
-        Task waits = shard.Disk.HoldWrites();
+        Task blocked = shard.Disk.HoldWrites();
         AppendAsMaintenanceDoes(shard);
-        await waits.WaitAsync(Patience);
+        await blocked.WaitAsync(MaxWait);
 
         await Send(writer, "SET key 2");
-        SpinWait.SpinUntil(() => shard.Host.Committer.HoldsAny, Patience).ShouldBeTrue();
+        SpinWait.SpinUntil(() => shard.Host.Committer.HoldsAny, MaxWait).ShouldBeTrue();
         await Send(reader, "GET other");
         (await ReadText(reader, 5)).ShouldBe("$-1\r\n");
         await Send(reader, "GET key");
         writer.Input.TryRead(out _).ShouldBeFalse();
 
-        shard.Disk.LetWritesGo();
+        shard.Disk.ReleaseWrites();
         (await ReadText(writer, 5)).ShouldBe("+OK\r\n");
         (await ReadText(reader, 7)).ShouldBe("$1\r\n2\r\n");
         shard.Disk.HasWritten("maintained"u8).ShouldBeTrue();
     }
 
     [Fact]
-    public async Task What_maintenance_appends_is_written_without_a_client()
+    public async Task Records_appended_by_maintenance_are_written_without_client_traffic()
     {
         using var shard = new HostedShard(Durability.OperatingSystem);
         (IDuplexPipe client, _, _) = shard.Connect();
         await Send(client, "SET key 1");
         (await ReadText(client, 5)).ShouldBe("+OK\r\n");
         AppendAsMaintenanceDoes(shard);
-        SpinWait.SpinUntil(() => shard.Disk.HasWritten("maintained"u8), Patience).ShouldBeTrue();
+        SpinWait.SpinUntil(() => shard.Disk.HasWritten("maintained"u8), MaxWait).ShouldBeTrue();
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task While_the_disk_is_full_nothing_is_acknowledged_and_afterwards_all_of_it_is(bool onLoop)
+    public async Task A_full_disk_delays_acknowledgments_until_space_is_freed(bool onLoop)
     {
         using var shard = new HostedShard(Durability.OperatingSystem, onLoop: onLoop);
         (IDuplexPipe client, _, _) = shard.Connect();
@@ -98,7 +98,7 @@ public class ShardCommitterTests
         (await ReadText(client, 5)).ShouldBe("+OK\r\n");
         shard.Disk.FillUp();
         await Send(client, "SET key 2");
-        SpinWait.SpinUntil(() => IsDiskFull(shard), Patience).ShouldBeTrue();
+        SpinWait.SpinUntil(() => IsDiskFull(shard), MaxWait).ShouldBeTrue();
         client.Input.TryRead(out _).ShouldBeFalse();
         shard.Disk.MakeSpace();
         (await ReadText(client, 5)).ShouldBe("+OK\r\n");
@@ -126,7 +126,7 @@ public class ShardCommitterTests
 
     private static async Task<string> ReadText(IDuplexPipe client, int count)
     {
-        ReadResult read = await client.Input.ReadAtLeastAsync(count).AsTask().WaitAsync(Patience);
+        ReadResult read = await client.Input.ReadAtLeastAsync(count).AsTask().WaitAsync(MaxWait);
         string text = Encoding.ASCII.GetString(read.Buffer.Slice(0, Math.Min(count, read.Buffer.Length)).ToArray());
         client.Input.AdvanceTo(read.Buffer.GetPosition(Math.Min(count, read.Buffer.Length)));
         return text;

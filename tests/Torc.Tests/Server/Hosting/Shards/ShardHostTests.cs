@@ -14,7 +14,7 @@ public sealed class ShardHostTests
     [Theory]
     [InlineData(Durability.Always)]
     [InlineData(Durability.OperatingSystem)]
-    public void A_log_without_room_for_the_mark_of_a_clean_stop_gets_some(Durability durability)
+    public void A_full_log_gets_a_new_segment_for_the_clean_shutdown_marker(Durability durability)
     {
         using var hosted = new HostedShard(durability, starts: false);
         ShardStore store = hosted.Host.Store;

@@ -22,7 +22,7 @@ public sealed class RequestBatchTests
 
     private static RequestBatch BatchOf(int count, bool isClosed)
     {
-        RequestBatch batch = RequestBatch.Rent(new Source(isClosed), isNeeded: false);
+        RequestBatch batch = RequestBatch.Rent(new Source(isClosed), mustRun: false);
         batch.Requests.AddRange(Enumerable.Range(0, count).Select(static _ => new Request()));
         return batch;
     }

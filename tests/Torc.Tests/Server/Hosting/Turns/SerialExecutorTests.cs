@@ -9,7 +9,7 @@ public sealed class SerialExecutorTests
     private const int PiecesEach = 5_000;
 
     [Fact]
-    public void Work_of_many_threads_runs_once_each_one_at_a_time_and_in_each_threads_order()
+    public void Work_from_many_threads_runs_exactly_once_serially_and_in_per_thread_order()
     {
         using var executor = new Recorder(Producers * PiecesEach);
         Thread[] threads = [.. Enumerable.Range(0, Producers).Select(producer => new Thread(() =>
@@ -32,7 +32,7 @@ public sealed class SerialExecutorTests
     }
 
     [Fact]
-    public void Work_that_is_only_added_waits_for_a_pump()
+    public void Added_work_does_not_run_until_Pump_is_called()
     {
         using var executor = new Recorder(1);
         executor.Add((0, 0));

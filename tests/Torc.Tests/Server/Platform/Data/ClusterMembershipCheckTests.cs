@@ -21,8 +21,8 @@ public class ClusterMembershipCheckTests
     [InlineData("a:1,b:1,c:1", 3, "a:1", null)] // The option was omitted.
     [InlineData("a:1,b:1,c:1", 2, "a:1,b:1,c:1", null)] // The list is unchanged, although a node has left.
     [InlineData("", 3, "a:1,b:1", null)] // The node joined an existing cluster.
-    public void A_member_goes_on_whatever_its_list_unless_that_cannot_be_of_its_cluster(string had, int members, string told, string? problem) =>
-        Check(had, members, told, problem);
+    public void A_member_accepts_any_list_of_first_nodes_that_could_describe_its_cluster(string stored, int members, string configured, string? problem) =>
+        Check(stored, members, configured, problem);
 
     [Theory]
     [InlineData("a:1,b:1", "a:1,c:1", null)] // A mistake in the list was corrected.
@@ -30,25 +30,25 @@ public class ClusterMembershipCheckTests
     [InlineData("a:1", "b:1", null)]
     [InlineData("a:1,b:1", "a:1", "the first nodes a:1,b:1, but --first-nodes is not set")]
     [InlineData("", "a:1", "is waiting to join a cluster")]
-    public void Before_there_is_a_cluster_a_node_makes_none_alone_that_was_to_make_one_with_others(string had, string told, string? problem) =>
-        Check(had, 0, told, problem);
+    public void A_node_that_was_waiting_for_other_nodes_refuses_to_form_a_cluster_alone(string stored, string configured, string? problem) =>
+        Check(stored, 0, configured, problem);
 
     [Fact]
-    public void A_map_that_cannot_be_read_is_not_taken_for_none() =>
-        ClusterMembershipCheck.FindProblem("/data", Found("a:1,b:1", [200]), "a:1").ShouldBeNull();
+    public void An_unreadable_cluster_map_is_not_treated_as_missing() =>
+        ClusterMembershipCheck.FindProblem("/data", StoredIdentity("a:1,b:1", [200]), "a:1").ShouldBeNull();
 
-    private static void Check(string had, int members, string told, string? problem)
+    private static void Check(string stored, int members, string configured, string? problem)
     {
         using var map = new ByteWriter();
         if (members > 0)
             Planner.Create([.. Enumerable.Range(0, members).Select(static id => SampleCluster.Node(id))], 8, 3, SampleCluster.Keyspaces, out _).Encode(map);
-        string? answer = ClusterMembershipCheck.FindProblem("/data", Found(had, map.Written.ToArray()), told);
+        string? answer = ClusterMembershipCheck.FindProblem("/data", StoredIdentity(stored, map.Written.ToArray()), configured);
         if (problem is null)
             answer.ShouldBeNull();
         else
             answer.ShouldNotBeNull().ShouldContain(problem);
     }
 
-    private static Identity Found(string firstNodes, byte[] map) =>
+    private static Identity StoredIdentity(string firstNodes, byte[] map) =>
         new() { Birth = 1, IncarnationSeed = 1, StartCounter = 1, ShardCount = 1, SegmentBytes = 1 << 20, FirstNodes = firstNodes, Map = map };
 }

@@ -30,7 +30,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void Every_flipped_bit_and_every_cut_is_refused()
+    public void Every_flipped_bit_and_every_truncation_is_refused()
     {
         using var written = new ByteWriter();
         Sample.Encode(written);
@@ -47,7 +47,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void Another_format_is_named()
+    public void An_unsupported_format_version_is_reported()
     {
         using var written = new ByteWriter();
         Sample.Encode(written);
@@ -57,7 +57,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void No_start_repeats_an_incarnation_even_when_the_counter_is_used_up()
+    public void Incarnations_stay_unique_when_the_start_counter_overflows()
     {
         var random = new SeededRandom(3);
         var seen = new HashSet<ulong>();
@@ -71,7 +71,7 @@ public sealed class IdentityTests
     }
 
     [Fact]
-    public void A_directory_that_was_put_back_starts_under_another_incarnation_than_the_run_that_was_lost()
+    public void A_directory_restored_from_a_copy_does_not_reuse_an_incarnation()
     {
         var random = new SeededRandom(4);
         Sample.WithNextStart((uint)random.Next()).Incarnation.ShouldNotBe(Sample.WithNextStart((uint)random.Next()).Incarnation);

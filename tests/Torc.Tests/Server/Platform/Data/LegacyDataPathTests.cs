@@ -13,21 +13,21 @@ public sealed class LegacyDataPathTests
     /// a directory named "db # main".
     /// </summary>
     [Fact]
-    public void Data_at_the_place_that_the_first_version_read_is_not_left_behind()
+    public void Data_under_a_path_misparsed_by_the_first_version_is_detected()
     {
         using var directory = new TemporaryDirectory();
-        string meant = directory.File("db"), made = directory.File("db # main");
-        SettingValues settings = Read(directory, $"data = {meant} # main");
-        settings.Get(SettingTable.Data).ShouldBe(meant);
+        string intended = directory.File("db"), legacy = directory.File("db # main");
+        SettingValues settings = Read(directory, $"data = {intended} # main");
+        settings.Get(SettingTable.Data).ShouldBe(intended);
         LegacyDataPath.Check(settings);
 
-        Directory.CreateDirectory(made);
-        File.WriteAllText(Path.Combine(made, IdentityFile.FileName), "");
+        Directory.CreateDirectory(legacy);
+        File.WriteAllText(Path.Combine(legacy, IdentityFile.FileName), "");
         string message = Should.Throw<DataDirectoryException>(() => LegacyDataPath.Check(settings)).Message;
         message.ShouldContain("line 1");
-        message.ShouldEndWith($"mv -T -- '{made}' '{meant}'");
+        message.ShouldEndWith($"mv -T -- '{legacy}' '{intended}'");
 
-        Directory.Move(made, meant);
+        Directory.Move(legacy, intended);
         LegacyDataPath.Check(settings);
     }
 

@@ -72,7 +72,7 @@ public sealed class ShardSwitchTests
     }
 
     [Fact]
-    public void A_stop_at_any_read_leaves_only_the_old_shards()
+    public void Canceling_at_any_read_leaves_only_the_old_shards()
     {
         int reads = 0;
         Create(2).Start(3, () => ++reads < 0);
@@ -100,7 +100,7 @@ public sealed class ShardSwitchTests
     private static CrashableFolders Create(int count)
     {
         var directory = new CrashableFolders(new CrashableDisk(), []);
-        directory.Save(DataDirectory.Fresh(new("", (ushort)count, Options.SegmentBytes), new SeededRandom(1)));
+        directory.Save(DataDirectory.CreateIdentity(new("", (ushort)count, Options.SegmentBytes), new SeededRandom(1)));
         for (int shard = 0; shard < count; shard++)
         {
             using StoreHarness store = Open(directory, shard);

@@ -10,35 +10,35 @@ public sealed class SpaceReserveTests
     private readonly CrashableDisk _disk = new();
 
     [Fact]
-    public void Files_are_replaced_as_often_as_wanted_while_the_disk_stays_full()
+    public void Files_can_be_replaced_repeatedly_on_a_full_disk()
     {
         using var reserve = new SpaceReserve(_disk);
         Replace(reserve, 0).ShouldBe(DiskOutcome.Done);
-        reserve.IsWhole.ShouldBeTrue();
+        reserve.IsFullyReserved.ShouldBeTrue();
         FillDisk();
         for (byte version = 1; version < 200; version++)
         {
             Replace(reserve, version).ShouldBe(DiskOutcome.Done);
             Content().ShouldBe(Version(version));
         }
-        reserve.IsWhole.ShouldBeTrue("the space of the old file returns to the reserve");
+        reserve.IsFullyReserved.ShouldBeTrue("the space of the old file returns to the reserve");
     }
 
     [Fact]
-    public void What_was_given_up_is_taken_back_by_a_later_run_as_soon_as_there_is_room()
+    public void A_later_run_refills_the_reserve_as_soon_as_there_is_space()
     {
         using (var reserve = new SpaceReserve(_disk))
         {
             FillDisk();
             Replace(reserve, 1).ShouldBe(DiskOutcome.Full, "the disk filled up before any space was reserved");
-            reserve.IsWhole.ShouldBeFalse();
+            reserve.IsFullyReserved.ShouldBeFalse();
         }
         using var later = new SpaceReserve(_disk);
         later.TryFill();
-        later.IsWhole.ShouldBeFalse();
+        later.IsFullyReserved.ShouldBeFalse();
         _disk.CapacityBytes = long.MaxValue;
         later.TryFill();
-        later.IsWhole.ShouldBeTrue();
+        later.IsFullyReserved.ShouldBeTrue();
         FillDisk();
         Replace(later, 2).ShouldBe(DiskOutcome.Done);
     }

@@ -5,7 +5,7 @@ namespace Torc.Tests.Server.Platform.Disks;
 public sealed class DirectoryLockTests
 {
     [Fact]
-    public void The_second_taker_learns_who_holds_the_lock_until_it_is_left()
+    public void A_held_lock_reports_its_process_id_and_can_be_taken_after_release()
     {
         using var directory = new TemporaryDirectory();
         DirectoryLock? first = DirectoryLock.TryTake(directory.Path, out _);

@@ -20,11 +20,11 @@ public sealed class LibcDiskTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_made_file_is_zeros_and_keeps_what_is_written_at_its_offset(bool writesZeros)
+    public void A_new_file_is_zero_filled_and_stores_writes_at_their_offset(bool writesZeros)
     {
         const int length = (1 << 20) + 4_097;
-        DiskOutcome made = writesZeros ? _disk.Create("a", length, out IDiskFile? file) : _disk.Allocate("a", length, out file);
-        made.ShouldBe(DiskOutcome.Done);
+        DiskOutcome outcome = writesZeros ? _disk.Create("a", length, out IDiskFile? file) : _disk.Allocate("a", length, out file);
+        outcome.ShouldBe(DiskOutcome.Done);
         file!.Length.ShouldBe(length);
         byte[] content = new byte[length];
         new SeededRandom(7).Fill(content.AsSpan(5_000, 100));
@@ -42,7 +42,7 @@ public sealed class LibcDiskTests : IDisposable
     }
 
     [Fact]
-    public void A_read_past_the_end_fails_and_a_write_past_the_end_grows()
+    public void A_read_past_the_end_fails_and_a_write_past_the_end_extends_the_file()
     {
         _disk.Create("a", 10, out IDiskFile? file).ShouldBe(DiskOutcome.Done);
         using (file)
@@ -58,18 +58,18 @@ public sealed class LibcDiskTests : IDisposable
     }
 
     [Fact]
-    public void What_the_system_has_in_memory_is_read_at_once_and_nothing_past_the_end()
+    public void A_nonblocking_read_returns_cached_data_and_fails_past_the_end()
     {
         _disk.Create("a", 10_000, out IDiskFile? file).ShouldBe(DiskOutcome.Done);
         using (file)
         {
             file!.Write(5_000, [1, 2, 3, 4]).ShouldBe(DiskOutcome.Done);
             byte[] read = new byte[4];
-            if (file.TryReadAtOnce(5_001, read))
+            if (file.TryReadCached(5_001, read))
                 read.ShouldBe([2, 3, 4, 0]);
             else
                 Libc.LastError.ShouldBe(Libc.NotSupported, "some file systems do not support nonblocking reads");
-            file.TryReadAtOnce(9_998, read).ShouldBeFalse();
+            file.TryReadCached(9_998, read).ShouldBeFalse();
         }
     }
 
@@ -89,7 +89,7 @@ public sealed class LibcDiskTests : IDisposable
     }
 
     [Fact]
-    public void Making_a_file_that_exists_is_refused_and_leaves_it_alone()
+    public void Creating_an_existing_file_fails_and_leaves_it_unchanged()
     {
         File.WriteAllText(_directory.File("a"), "mine");
         Should.Throw<DiskFailedException>(() => _disk.Create("a", 10, out _)).Message.ShouldContain("File exists");
@@ -97,7 +97,7 @@ public sealed class LibcDiskTests : IDisposable
     }
 
     [Fact]
-    public void A_device_without_room_is_full_and_a_failed_sync_names_the_file()
+    public void A_full_device_is_reported_and_a_sync_error_names_the_file()
     {
         using LibcDisk devices = LibcDisk.OpenDirectory("/dev");
         using IDiskFile full = devices.Open("full");
@@ -108,7 +108,7 @@ public sealed class LibcDiskTests : IDisposable
     }
 
     [Fact]
-    public void A_missing_file_is_named_with_the_error()
+    public void The_error_for_a_missing_file_has_its_path_and_errno()
     {
         Should.Throw<DiskFailedException>(() => _disk.Open("missing")).Message
             .ShouldBe($"open of {_directory.File("missing")} failed: No such file or directory (errno 2)");
@@ -123,7 +123,7 @@ public sealed class LibcDiskTests : IDisposable
         Should.Throw<ArgumentException>(() => _disk.Delete(name));
 
     [Fact]
-    public void Missing_parents_are_made()
+    public void Missing_parent_directories_are_created()
     {
         using LibcDisk deep = LibcDisk.OpenDirectory(_directory.File("x/y/z"));
         Directory.Exists(_directory.File("x/y/z")).ShouldBeTrue();

@@ -5,20 +5,20 @@ namespace Torc.Tests.Server.Platform.Encryption;
 
 public sealed class KeySourceTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
     private static readonly string Key = TestKeys.Text(0xab);
     private readonly TemporaryDirectory _temporary = new();
 
     public void Dispose() => _temporary.Dispose();
 
     [Fact]
-    public void The_first_key_is_the_current_one_however_it_is_written()
+    public void The_first_key_is_current_and_keys_may_be_base64_or_hex()
     {
         string file = _temporary.File("keys");
         File.WriteAllText(file, $"# since May\r\n {Convert.ToBase64String(Convert.FromHexString(Key))}\r\n\r\n{TestKeys.Text(0xcd).ToUpperInvariant()}");
         foreach (KeyRing keys in (KeyRing[])[
             KeySource.FromFile(file, "setting"),
-            KeySource.FromCommand($"cat '{file}'; echo chatter >&2", "setting", Patience)])
+            KeySource.FromCommand($"cat '{file}'; echo chatter >&2", "setting", MaxWait)])
         {
             keys.Current!.Id.ShouldBe(TestKeys.Id(0xab));
             keys.Ids.ShouldBe([TestKeys.Id(0xab), TestKeys.Id(0xcd)]);
@@ -43,9 +43,9 @@ public sealed class KeySourceTests : IDisposable
     [InlineData("echo no such key: KEY >&2; false", "printed 'no such key: ...'")]
     [InlineData("read answer", "exited with status 1")]
     [InlineData("yes KEY | head -n 20000", "has more than 65536 characters")]
-    public void A_command_that_gives_no_keys_is_named_in_one_line_without_what_it_printed(string command, string cause)
+    public void A_failing_key_command_gives_a_one_line_error_without_key_material(string command, string cause)
     {
-        string message = Should.Throw<SettingException>(() => KeySource.FromCommand(command.Replace("KEY", Key), "setting", Patience)).Message;
+        string message = Should.Throw<SettingException>(() => KeySource.FromCommand(command.Replace("KEY", Key), "setting", MaxWait)).Message;
         message.ShouldContain(cause);
         message.ShouldNotContain("abababab");
         message.ShouldNotContain('\n');
@@ -55,18 +55,18 @@ public sealed class KeySourceTests : IDisposable
     [InlineData("exit 7", true)]
     [InlineData("/nowhere/get-key", false)]
     [InlineData("echo nonsense", false)]
-    public void Only_a_command_that_ran_and_failed_is_worth_a_restart(string command, bool isTransient) =>
-        Should.Throw<SettingException>(() => KeySource.FromCommand(command, "setting", Patience))
+    public void Only_a_command_that_ran_and_failed_is_a_transient_error(string command, bool isTransient) =>
+        Should.Throw<SettingException>(() => KeySource.FromCommand(command, "setting", MaxWait))
             .IsTransient.ShouldBe(isTransient);
 
     [Fact]
-    public void A_command_that_does_not_end_is_ended() =>
+    public void A_command_that_hangs_times_out() =>
         Should.Throw<SettingException>(
             () => KeySource.FromCommand("sleep 100", "setting", TimeSpan.FromMilliseconds(50)))
             .Message.ShouldContain("did not finish");
 
     [Fact]
-    public void A_file_that_cannot_be_read_is_named_unless_its_name_is_a_key()
+    public void The_error_for_an_unreadable_file_shows_its_path_unless_the_path_is_a_key()
     {
         Should.Throw<SettingException>(() => KeySource.FromFile(_temporary.File("keys"), "setting"))
             .Message.ShouldContain($"the file {_temporary.File("keys")} does not exist");

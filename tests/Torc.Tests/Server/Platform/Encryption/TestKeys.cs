@@ -17,7 +17,7 @@ internal static class TestKeys
 
     public static string Id(int key) => Ring(key).Current!.Id;
 
-    public static EncryptedDisk Under(this IDisk disk, params int[] keys) => new(disk, Ring(keys), "shard");
+    public static EncryptedDisk EncryptedWith(this IDisk disk, params int[] keys) => new(disk, Ring(keys), "shard");
 
     /// <summary>Reads a file as Latin-1 text, with one character per byte.</summary>
     public static string Content(this IDisk disk, string name)

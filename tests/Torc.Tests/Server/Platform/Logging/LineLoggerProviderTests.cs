@@ -6,7 +6,7 @@ namespace Torc.Tests.Server.Platform.Logging;
 public sealed class LineLoggerProviderTests
 {
     [Fact]
-    public void A_message_is_one_line_whatever_is_in_it()
+    public void A_message_with_line_breaks_is_logged_as_one_line()
     {
         var to = new StringWriter { NewLine = "\n" };
         using var provider = new LineLoggerProvider(to, LineLevel.Info, static () => new DateTime(2026, 1, 2, 3, 4, 5, 6, DateTimeKind.Utc));

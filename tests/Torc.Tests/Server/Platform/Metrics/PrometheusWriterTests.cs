@@ -21,7 +21,7 @@ public sealed class PrometheusWriterTests
     }
 
     [Fact]
-    public void A_histogram_is_cumulative_and_ends_with_everything()
+    public void A_histogram_is_cumulative_and_ends_with_an_Inf_bucket()
     {
         var histogram = new LatencyHistogram();
         foreach (long micros in new long[] { 50, 51, 1_000, 99_000_000 })

@@ -10,11 +10,11 @@ public sealed class DescriptorBudgetTests
     [InlineData(1_024)]
     [InlineData(65_536)]
     [InlineData(long.MaxValue)]
-    public void Shares_stay_within_the_limit_and_leave_each_kind_some(long limit)
+    public void File_descriptor_shares_are_positive_and_fit_within_the_limit(long limit)
     {
         DescriptorBudget shares = DescriptorBudget.Share(limit);
         new[] { shares.Files, shares.Peers, shares.Http, shares.Clients }.ShouldAllBe(static share => share > 0);
-        (shares.Files + 2L * shares.Peers + 2L * shares.Http + shares.Clients + DescriptorBudget.Farewells).ShouldBeLessThan(limit);
+        (shares.Files + 2L * shares.Peers + 2L * shares.Http + shares.Clients + DescriptorBudget.RejectionSlots).ShouldBeLessThan(limit);
     }
 
     [Fact]
@@ -25,16 +25,16 @@ public sealed class DescriptorBudgetTests
     }
 
     [Fact]
-    public void A_log_of_many_files_takes_places_of_clients_before_it_needs_them()
+    public void The_client_limit_drops_before_log_files_use_up_their_share()
     {
         DescriptorBudget shares = DescriptorBudget.Share(1_024);
-        shares.ClientsBeside(0).ShouldBe(shares.Clients);
-        shares.ClientsBeside(shares.Files / 2).ShouldBe(shares.Clients);
-        shares.ClientsBeside(shares.Files).ShouldBe(shares.Clients - shares.Files / 2);
-        shares.ClientsBeside(10_000).ShouldBe(1);
+        shares.ClientsMaxWith(0).ShouldBe(shares.Clients);
+        shares.ClientsMaxWith(shares.Files / 2).ShouldBe(shares.Clients);
+        shares.ClientsMaxWith(shares.Files).ShouldBe(shares.Clients - shares.Files / 2);
+        shares.ClientsMaxWith(10_000).ShouldBe(1);
     }
 
     [Fact]
-    public void A_limit_that_is_too_low_for_a_node_is_refused_with_what_to_do() =>
+    public void The_error_for_a_low_descriptor_limit_suggests_ulimit() =>
         Should.Throw<SettingException>(() => DescriptorBudget.Share(256)).Message.ShouldContain("ulimit -n");
 }

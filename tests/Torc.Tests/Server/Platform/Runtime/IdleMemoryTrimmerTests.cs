@@ -14,41 +14,41 @@ public sealed class IdleMemoryTrimmerTests
     public IdleMemoryTrimmerTests() => _collector = new IdleMemoryTrimmer(() => _collectedAt.Add(_seconds));
 
     [Fact]
-    public void After_a_burst_memory_is_given_back_within_a_minute_and_then_there_is_rest()
+    public void Memory_is_released_within_a_minute_of_a_burst_and_collections_then_stop()
     {
-        Pass(seconds: 10, megaBytesEach: 100);
+        Advance(seconds: 10, megabytesPerSecond: 100);
         _collectedAt.ShouldBeEmpty("the runtime collects by itself while the allocation rate is high");
-        Pass(seconds: 60, megaBytesEach: 0);
+        Advance(seconds: 60, megabytesPerSecond: 0);
         _collectedAt.Count.ShouldBe(2);
-        Pass(seconds: 3_600, megaBytesEach: 0);
+        Advance(seconds: 3_600, megabytesPerSecond: 0);
         _collectedAt.Count.ShouldBe(3);
     }
 
     [Fact]
-    public void Little_by_little_it_takes_much_to_be_worth_it()
+    public void Slow_allocation_triggers_a_collection_only_after_a_threshold()
     {
-        Pass(seconds: 30, megaBytesEach: 1);
+        Advance(seconds: 30, megabytesPerSecond: 1);
         _collectedAt.ShouldBeEmpty();
-        Pass(seconds: 10, megaBytesEach: 1);
+        Advance(seconds: 10, megabytesPerSecond: 1);
         _collectedAt.Count.ShouldBe(1);
     }
 
     [Fact]
-    public void An_overloaded_node_is_not_stopped_for_a_collection()
+    public void An_overloaded_node_is_not_paused_for_a_garbage_collection()
     {
-        Pass(seconds: 1, megaBytesEach: 100);
-        Pass(seconds: 60, megaBytesEach: 0, waitsEach: 1);
+        Advance(seconds: 1, megabytesPerSecond: 100);
+        Advance(seconds: 60, megabytesPerSecond: 0, waitsPerSecond: 1);
         _collectedAt.ShouldBeEmpty();
-        Pass(seconds: 10, megaBytesEach: 0);
+        Advance(seconds: 10, megabytesPerSecond: 0);
         _collectedAt.Count.ShouldBe(1);
     }
 
-    private void Pass(int seconds, int megaBytesEach, int waitsEach = 0)
+    private void Advance(int seconds, int megabytesPerSecond, int waitsPerSecond = 0)
     {
         for (int second = 0; second < seconds; second++)
         {
             _seconds++;
-            _collector.Look(_allocated += (long)megaBytesEach * MegaByte, _waits += waitsEach);
+            _collector.Tick(_allocated += (long)megabytesPerSecond * MegaByte, _waits += waitsPerSecond);
         }
     }
 }

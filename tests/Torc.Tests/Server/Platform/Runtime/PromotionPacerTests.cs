@@ -5,7 +5,7 @@ namespace Torc.Tests.Server.Platform.Runtime;
 public sealed class PromotionPacerTests
 {
     [Fact]
-    public void It_collects_once_for_each_step_of_allocated_bytes()
+    public void One_garbage_collection_runs_per_StepBytes_of_allocation()
     {
         int collections = 0;
         var pacer = new PromotionPacer(() => collections++);

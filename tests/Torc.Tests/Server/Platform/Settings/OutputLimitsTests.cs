@@ -9,7 +9,7 @@ public sealed class OutputLimitsTests
     [InlineData("normal 8mb 0 0", "normal 8388608 0 0 slave 0 0 0 pubsub 33554432 8388608 60")]
     [InlineData("pubsub 1mb 512kb 5", "normal 268435456 0 0 slave 0 0 0 pubsub 1048576 524288 5")]
     [InlineData("normal 0 0 0 slave 256mb 64mb 60 PUBSUB 0 0 0", "normal 68719476736 0 0 slave 0 0 0 pubsub 0 0 0")]
-    public void A_size_or_the_classes_of_Redis_are_taken(string text, string shown)
+    public void A_plain_size_and_the_Redis_client_class_syntax_are_accepted(string text, string shown)
     {
         OutputLimits.TryParse(text, out OutputLimits? limits).ShouldBeTrue();
         limits.ToString().ShouldBe(shown);
@@ -26,5 +26,5 @@ public sealed class OutputLimitsTests
     [InlineData("pubsub 8mb 1mb -5")]
     [InlineData("pubsub x 1mb 5")]
     [InlineData("others 8mb 1mb 5")]
-    public void Anything_else_is_refused(string text) => OutputLimits.TryParse(text, out _).ShouldBeFalse();
+    public void Invalid_limits_are_refused(string text) => OutputLimits.TryParse(text, out _).ShouldBeFalse();
 }

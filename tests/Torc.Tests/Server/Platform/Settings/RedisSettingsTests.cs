@@ -29,7 +29,7 @@ public sealed class RedisSettingsTests
     [InlineData("enable-debug-command", "yes", "immutable")]
     [InlineData("enable-debug-command", "no", null)]
     [InlineData("hz", "10", "Unknown option")]
-    public void What_would_change_nothing_is_refused_in_words(string name, string value, string? problem)
+    public void Changing_an_unsupported_Redis_parameter_is_refused_with_a_reason(string name, string value, string? problem)
     {
         if (problem is null)
             Set((name, value)).ShouldBeNull();
@@ -41,7 +41,7 @@ public sealed class RedisSettingsTests
     /// CONFIG GET shows a placeholder for the cluster secret. Setting that placeholder must not replace the secret.
     /// </summary>
     [Fact]
-    public void Everything_can_be_set_to_what_is_shown()
+    public void Every_value_from_CONFIG_GET_is_accepted_by_CONFIG_SET()
     {
         foreach ((string name, string value) in _process.Configuration)
             Set((name, value)).ShouldBeNull(name);
@@ -52,15 +52,15 @@ public sealed class RedisSettingsTests
     [InlineData("verbose", "debug", "verbose")]
     [InlineData("notice", "info", "notice")]
     [InlineData("warning", "warning", "warning")]
-    public void The_log_level_has_a_name_of_Redis_too(string given, string own, string shown)
+    public void The_log_level_can_be_set_with_its_Redis_name_and_values(string given, string torcLevel, string shown)
     {
         Set(("loglevel", given)).ShouldBeNull();
-        _process.Configuration["log-level"].ShouldBe(own);
+        _process.Configuration["log-level"].ShouldBe(torcLevel);
         _process.Configuration["loglevel"].ShouldBe(shown);
     }
 
     [Fact]
-    public void The_limits_of_scripts_are_live_and_shown_under_the_names_of_Redis()
+    public void Script_limits_apply_at_run_time_and_are_shown_under_their_Redis_names()
     {
         _process.Configuration["lua-time-limit"].ShouldBe("0");
         Set(("script-time-max-ms", "20000"), ("script-memory-max", "100mb"), ("lua-time-limit", "10")).ShouldBeNull();
@@ -72,9 +72,9 @@ public sealed class RedisSettingsTests
     }
 
     [Fact]
-    public void A_setting_that_comes_twice_is_refused_whatever_it_is() =>
+    public void A_duplicate_parameter_is_refused() =>
         Set(("maxmemory", "1"), ("maxmemory", "2"))!.ShouldContain("duplicate");
 
-    private string? Set(params (string Name, string Value)[] wishes) =>
-        _process.Configure([.. wishes.Select(static wish => KeyValuePair.Create(wish.Name, wish.Value))]);
+    private string? Set(params (string Name, string Value)[] settings) =>
+        _process.Configure([.. settings.Select(static setting => KeyValuePair.Create(setting.Name, setting.Value))]);
 }

@@ -8,14 +8,14 @@ public sealed class SettingSourcesTests
     private static readonly Dictionary<string, string> None = [];
 
     [Fact]
-    public void Every_default_is_accepted_by_its_own_setting_and_the_table_has_no_name_twice()
+    public void All_defaults_are_valid_and_the_table_lists_each_setting_once()
     {
         SettingValues values = SettingSources.Read(None, None, null);
         values.Get(SettingTable.Port).ShouldBe(6379);
         values.Get(SettingTable.SegmentBytes).ShouldBe(64 << 20);
         values.BulkBytesMax.ShouldBe(512 << 20);
         values.FirstNodes.ToString().ShouldBe("127.0.0.1:7379");
-        values.PlaceAmongFirstNodes.ShouldBe(0);
+        values.FirstNodeIndex.ShouldBe(0);
         SettingTable.All.Select(static setting => setting.Name).Distinct().Count().ShouldBe(SettingTable.All.Count);
         SettingTable.All.Count.ShouldBe(typeof(SettingTable).Assembly.GetTypes()
             .SelectMany(static type => type.GetFields())
@@ -35,7 +35,7 @@ public sealed class SettingSourcesTests
         values.Get(SettingTable.Port).ShouldBe(3001);
         values.Get(SettingTable.PeerPort).ShouldBe(2002);
         values.Get(SettingTable.HttpPort).ShouldBe(1003);
-        values.PlaceOf(SettingTable.HttpPort).ShouldBe($"{file}, line 5");
+        values.SourceOf(SettingTable.HttpPort).ShouldBe($"{file}, line 5");
     }
 
     [Theory]
@@ -52,7 +52,7 @@ public sealed class SettingSourcesTests
     [InlineData("first-nodes", "a:1,a:1", "first-nodes (option --first-nodes) is 'a:1,a:1'. Expected host:port,host:port,...")]
     [InlineData("partitions", "100", "partitions (option --partitions): 100 is not a power of two. Use 128, for example.")]
     [InlineData("peer-port", "6379", "peer-port (option --peer-port): 6379 is also used as port. Choose a different port for each.")]
-    public void A_mistake_is_one_line_that_names_the_setting_and_what_to_do(string name, string text, string message) =>
+    public void An_invalid_setting_gives_a_one_line_error_with_its_name_and_a_remedy(string name, string text, string message) =>
         Should.Throw<SettingException>(() => SettingSources.Read(new Dictionary<string, string> { [name] = text }, None, null))
             .Message.TrimEnd('.').ShouldBe(message.TrimEnd('.'));
 
@@ -66,7 +66,7 @@ public sealed class SettingSourcesTests
     [InlineData("", "127.0.0.1 192.0.2.1", "192.0.2.1", 6379)]
     [InlineData("", "* -::*", "0.0.0.0", 6379)]
     [InlineData("", "[::1]", "::1", 6379)]
-    public void What_is_told_of_a_node_may_have_a_port_and_names_ipv6_without_brackets(string advertise, string bind, string host, int port)
+    public void The_advertised_address_may_have_a_port_and_stores_IPv6_hosts_without_brackets(string advertise, string bind, string host, int port)
     {
         var options = new Dictionary<string, string> { ["advertise"] = advertise, ["bind"] = bind.Length == 0 ? "127.0.0.1" : bind };
         SettingValues values = SettingSources.Read(options, None, null);
@@ -86,11 +86,11 @@ public sealed class SettingSourcesTests
     [InlineData("6379", "7000", 7000)]
     [InlineData("6379", "0", 0)]
     [InlineData("6379", "off", 0)]
-    public void The_port_for_cluster_clients_follows_the_other_one_unless_it_is_given(string port, string given, int expected) =>
+    public void The_cluster_port_is_derived_from_the_client_port_unless_it_is_set(string port, string given, int expected) =>
         SettingSources.Read(new Dictionary<string, string> { ["port"] = port, ["cluster-port"] = given }, None, null).ClusterPort.ShouldBe(expected);
 
     [Fact]
-    public void All_mistakes_are_reported_at_once_without_their_side_effects()
+    public void All_errors_are_reported_together_without_cascading_errors()
     {
         using var directory = new TemporaryDirectory();
         string file = directory.File("torc.conf");
@@ -112,7 +112,7 @@ public sealed class SettingSourcesTests
     [Theory]
     [InlineData("")]
     [InlineData(" ")]
-    public void An_empty_name_of_a_file_is_a_mistake(string file) =>
+    public void An_empty_config_file_name_is_refused(string file) =>
         Should.Throw<SettingException>(() => SettingSources.Read(None, None, file)).Message.ShouldStartWith("config (option --config) is empty");
 
     /// <summary>
@@ -126,14 +126,14 @@ public sealed class SettingSourcesTests
     [InlineData("TORC_REQUIREPASS", "'s3cret'", "s3cret")]
     [InlineData("TORC_REQUIREPASS", "s3cret\n", "s3cret")]
     [InlineData("TORC_REQUIREPASS", "a #b", "a #b")]
-    public void A_variable_means_the_same_whoever_sets_it(string variable, string text, string value)
+    public void Quotes_comments_and_newlines_are_stripped_from_environment_variables(string variable, string text, string value)
     {
         SettingValues values = SettingSources.Read(None, new Dictionary<string, string> { [variable] = text }, null);
         SettingTable.Find(variable["TORC_".Length..])!.Write(values.Written(SettingTable.Find(variable["TORC_".Length..])!).Value).ShouldBe(value);
     }
 
     [Fact]
-    public void Two_passwords_count_while_one_is_changed_and_one_has_to_be_the_first()
+    public void A_previous_password_is_accepted_only_together_with_a_current_password()
     {
         SettingSources.Read(
             new Dictionary<string, string> { ["requirepass"] = "new", ["requirepass-previous"] = "old" }, None, null)
@@ -143,7 +143,7 @@ public sealed class SettingSourcesTests
     }
 
     [Fact]
-    public void A_path_may_begin_at_home()
+    public void A_tilde_in_a_path_expands_to_the_home_directory()
     {
         string home = Environment.GetEnvironmentVariable("HOME")!;
         SettingValues values = SettingSources.Read(new Dictionary<string, string> { ["data"] = "~/db" }, None, null);
@@ -151,11 +151,11 @@ public sealed class SettingSourcesTests
     }
 
     [Fact]
-    public void A_missing_file_is_named() =>
+    public void A_missing_config_file_is_reported_with_its_path() =>
         Should.Throw<SettingException>(() => SettingSources.Read(None, None, "/nowhere/torc.conf")).Message.ShouldContain("/nowhere/torc.conf does not exist");
 
     [Fact]
-    public void Variables_that_an_orchestrator_sets_for_a_service_are_no_settings()
+    public void Kubernetes_service_variables_are_ignored()
     {
         SettingSources.Read(None, new Dictionary<string, string>
         {
@@ -169,19 +169,19 @@ public sealed class SettingSourcesTests
     }
 
     [Fact]
-    public void A_node_is_numbered_by_its_place_in_the_sorted_list()
+    public void The_node_id_is_the_position_in_the_sorted_list_of_first_nodes()
     {
         SettingValues values = SettingSources.Read(
             new Dictionary<string, string> { ["first-nodes"] = "b:10000, a:7379 ,b:9999", ["advertise"] = "B", ["peer-port"] = "10000" }, None, null);
         values.FirstNodes.ToString().ShouldBe("a:7379,b:9999,b:10000");
-        values.PlaceAmongFirstNodes.ShouldBe(2);
+        values.FirstNodeIndex.ShouldBe(2);
     }
 
     [Fact]
-    public void A_node_that_is_not_in_the_list_or_has_no_name_in_it_is_refused()
+    public void A_node_that_is_not_among_the_first_nodes_or_advertises_no_host_is_refused()
     {
         Should.Throw<SettingException>(() => SettingSources.Read(
-            new Dictionary<string, string> { ["first-nodes"] = "a:1,b:1" }, None, null).CheckPlaceAmongFirstNodes())
+            new Dictionary<string, string> { ["first-nodes"] = "a:1,b:1" }, None, null).CheckListedInFirstNodes())
             .Message.ShouldContain("127.0.0.1:7379 is not in a:1,b:1");
         Should.Throw<SettingException>(() => SettingSources.Read(new Dictionary<string, string> { ["first-nodes"] = "a:1", ["bind"] = "0.0.0.0" }, None, null))
             .Message.ShouldStartWith("advertise");
@@ -205,5 +205,5 @@ public sealed class SettingSourcesTests
     [InlineData("1.5gb")]
     [InlineData("99999999999999999999")]
     [InlineData("9999999999tb")]
-    public void Other_sizes_are_refused(string text) => SizeParser.TryParse(text, out _).ShouldBeFalse();
+    public void Invalid_sizes_are_refused(string text) => SizeParser.TryParse(text, out _).ShouldBeFalse();
 }

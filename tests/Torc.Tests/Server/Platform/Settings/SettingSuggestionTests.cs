@@ -14,13 +14,13 @@ public sealed class SettingSuggestionTests
     [InlineData("TORC_REDIS_PORT", "TORC_PORT")]
     [InlineData("TORC_SECRET", "TORC_CLUSTER_SECRET")]
     [InlineData("TORC_MEMORY", "TORC_MAXMEMORY")]
-    public void A_variable_that_means_a_setting_by_another_name_is_told(string variable, string meant) =>
+    public void A_misnamed_environment_variable_gives_a_warning_with_the_right_name(string variable, string suggested) =>
         SettingSources.Read(None, new Dictionary<string, string> { [variable] = "1" }, null).Warnings
-            .ShouldBe([$"the environment variable {variable} is not a setting and is ignored. Did you mean {meant}?"]);
+            .ShouldBe([$"the environment variable {variable} is not a setting and is ignored. Did you mean {suggested}?"]);
 
     /// <summary>The names are collected from the source files, so that newly added variables are checked too.</summary>
     [Fact]
-    public void Variables_of_Torcs_own_tests_and_tools_are_nobodys_mistake()
+    public void Variables_used_by_tests_and_tools_cause_no_warning()
     {
         IEnumerable<string> files = new[] { "tests", "bench", "sim", ".ci" }
             .SelectMany(folder => Directory.EnumerateFiles(Path.Combine(Repository.Root, folder), "*", SearchOption.AllDirectories))

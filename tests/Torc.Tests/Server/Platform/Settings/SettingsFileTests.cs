@@ -21,14 +21,14 @@ public sealed class SettingsFileTests : IDisposable
     [InlineData("port = \"7000\"")]
     [InlineData("\u00A0port\u00A0=\u00A07000\u00A0")]
     [InlineData("\uFEFFport = 7000\u200B")]
-    public void A_setting_is_found_however_people_and_programs_write_the_line(string line) => Read(line).Get(SettingTable.Port).ShouldBe(7000);
+    public void Common_variations_of_the_line_syntax_are_accepted(string line) => Read(line).Get(SettingTable.Port).ShouldBe(7000);
 
     [Theory]
     [InlineData("utf-8", "\n")]
     [InlineData("utf-8", "\r\n")]
     [InlineData("utf-16", "\r\n")]
     [InlineData("utf-16BE", "\n")]
-    public void A_file_is_read_as_windows_saves_it(string encoding, string lineEnd)
+    public void Windows_encodings_and_line_endings_are_accepted(string encoding, string lineEnd)
     {
         File.WriteAllText(Path, $"# é{lineEnd}requirepass = pässword{lineEnd}port = 7000{lineEnd}", Encoding.GetEncoding(encoding));
         SettingValues values = SettingSources.Read(None, None, Path);
@@ -44,7 +44,7 @@ public sealed class SettingsFileTests : IDisposable
     [InlineData("replicas = 1\nreplication-factor = 2", "line 2: replication-factor is already set on line 1")]
     [InlineData("data = \"/x/db", "data (", "the quote \" is not closed")]
     [InlineData("password = x", "unknown setting password", "Did you mean requirepass?")]
-    public void A_mistake_names_its_line_and_what_to_do(string content, params string[] parts)
+    public void An_error_gives_the_line_number_and_the_cause(string content, params string[] parts)
     {
         string message = Should.Throw<SettingException>(() => Read(content)).Message;
         foreach (string part in parts)
@@ -52,7 +52,7 @@ public sealed class SettingsFileTests : IDisposable
     }
 
     [Fact]
-    public void A_file_that_is_no_utf8_is_refused_where_it_matters()
+    public void Invalid_UTF8_is_refused_except_in_comments()
     {
         File.WriteAllBytes(Path, [.. "# caf"u8, 0xE9, .. "\nport = 7000\n"u8]);
         SettingSources.Read(None, None, Path).Get(SettingTable.Port).ShouldBe(7000);
@@ -76,11 +76,11 @@ public sealed class SettingsFileTests : IDisposable
     [InlineData("requirepass = \"s3cret", "\"s3cret")]
     [InlineData("requirepass = \"\"")]
     [InlineData("requirepass =")]
-    public void Passwords_that_the_first_version_took_go_on_to_count(string line, params string[] passwords) =>
+    public void Passwords_as_parsed_by_the_first_version_remain_valid(string line, params string[] passwords) =>
         Read(line).Passwords.Select(Encoding.UTF8.GetString).ShouldBe(passwords);
 
     [Fact]
-    public void A_rewritten_file_keeps_what_people_wrote()
+    public void Rewriting_a_file_preserves_comments_and_layout()
     {
         File.WriteAllText(Path, "# mine\r\nmaxclients 5 # few\r\n\r\ndata = /x\r\n");
         SettingsFile.Save(Path, new Dictionary<string, string> { ["maxclients"] = "7", ["requirepass"] = "a # b" });

@@ -10,7 +10,7 @@ namespace Torc.Tests.Server.Platform.Settings;
 public sealed class SettingsPageTests
 {
     [Fact]
-    public void The_page_says_what_the_table_says()
+    public void The_settings_page_matches_the_settings_table()
     {
         string path = Path.Combine(Repository.Root, "docs", "operations", "settings.md");
         string page = Page();

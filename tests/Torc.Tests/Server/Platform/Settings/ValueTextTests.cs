@@ -21,7 +21,7 @@ public sealed class ValueTextTests
     [InlineData("\"\\\"\\\\\\n\\x41\\xc3\\xa9 é\"", "\"\\\nAé é")]
     [InlineData("\"\"", "")]
     [InlineData("# none", "")]
-    public void A_comment_after_white_space_ends_a_value_and_quotes_enclose_one(string written, string value)
+    public void Trailing_comments_and_enclosing_quotes_are_removed_from_a_value(string written, string value)
     {
         ValueText read = ValueText.Read(written);
         read.Problem.ShouldBe("");
@@ -35,7 +35,7 @@ public sealed class ValueTextTests
     [InlineData("\"\\d\"", "\\d is not a valid escape in double quotes")]
     [InlineData("“s3cret”", "“ is not a valid quote character")]
     [InlineData("\"\\xff\"", "its escapes do not form valid UTF-8")]
-    public void What_is_not_clear_says_so_and_stays_as_it_is(string written, string problem)
+    public void A_malformed_value_is_reported_and_returned_unchanged(string written, string problem)
     {
         ValueText read = ValueText.Read(written);
         read.Problem.ShouldContain(problem);
@@ -43,7 +43,7 @@ public sealed class ValueTextTests
     }
 
     [Fact]
-    public void Every_value_is_read_as_it_was_written()
+    public void Random_values_survive_a_round_trip()
     {
         const string letters = "ab #\"'\\\n\r\té“=\u0001~";
         var random = new SeededRandom(17);

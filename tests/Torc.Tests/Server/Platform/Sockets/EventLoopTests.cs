@@ -5,29 +5,29 @@ namespace Torc.Tests.Server.Platform.Sockets;
 
 public sealed class EventLoopTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
     /// <summary>Models a scan of all keys, where each step schedules the next step.</summary>
     [Fact]
-    public void Turns_that_bring_turns_let_others_come_between()
+    public void Work_that_keeps_rescheduling_itself_does_not_starve_other_work()
     {
         Exception? failure = null;
         using var loop = new EventLoop(0, static () => HostClock.Now, ringBuffers: 0, error => failure = error);
         loop.Start();
-        var walk = new EndlessWalk(loop);
-        loop.Post(walk);
-        walk.IsUnderWay.Wait(Patience).ShouldBeTrue();
-        using var came = new ManualResetEventSlim();
-        loop.Post(came.Set);
-        bool hasCome = came.Wait(Patience);
-        walk.IsOver = true;
-        hasCome.ShouldBeTrue("other work was starved");
+        var scan = new EndlessScan(loop);
+        loop.Post(scan);
+        scan.Started.Wait(MaxWait).ShouldBeTrue();
+        using var otherWorkRan = new ManualResetEventSlim();
+        loop.Post(otherWorkRan.Set);
+        bool hasRun = otherWorkRan.Wait(MaxWait);
+        scan.IsStopped = true;
+        hasRun.ShouldBeTrue("other work was starved");
         failure.ShouldBeNull();
     }
 
     /// <summary>Each completed disk read posts its shard to the event loop, so duplicate posts are common.</summary>
     [Fact]
-    public void Work_that_is_posted_repeatedly_runs_once_in_a_round()
+    public void Work_that_is_posted_repeatedly_runs_once_per_loop_iteration()
     {
         using var loop = new EventLoop(0, static () => HostClock.Now, ringBuffers: 0, static error => throw error);
         loop.Start();
@@ -43,7 +43,7 @@ public sealed class EventLoopTests
                 loop.Post(done.Set);
             });
         });
-        done.Wait(Patience).ShouldBeTrue();
+        done.Wait(MaxWait).ShouldBeTrue();
         (first.Runs, second.Runs).ShouldBe((1, 2));
     }
 
@@ -54,19 +54,19 @@ public sealed class EventLoopTests
         public void RunInRound() => Runs++;
     }
 
-    private sealed class EndlessWalk(EventLoop loop) : IRoundWork
+    private sealed class EndlessScan(EventLoop loop) : IRoundWork
     {
         private int _turns;
 
-        public ManualResetEventSlim IsUnderWay { get; } = new();
+        public ManualResetEventSlim Started { get; } = new();
 
-        public volatile bool IsOver;
+        public volatile bool IsStopped;
 
         public void RunInRound()
         {
             if (++_turns == 100)
-                IsUnderWay.Set();
-            if (!IsOver)
+                Started.Set();
+            if (!IsStopped)
                 loop.RunTurnInRound(this, 1);
         }
     }

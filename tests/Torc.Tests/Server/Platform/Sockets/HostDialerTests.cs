@@ -43,7 +43,7 @@ public sealed class HostDialerTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task An_address_that_drops_packets_does_not_hide_the_next(bool asStream)
+    public async Task The_next_address_is_tried_if_one_drops_packets(bool asStream)
     {
         // Linux ignores connection attempts while a listener's queue is full.
         Listen(Other, backlog: 0);
@@ -54,7 +54,7 @@ public sealed class HostDialerTests : IDisposable
     }
 
     [Fact]
-    public async Task The_address_that_worked_is_tried_first_while_the_name_has_it()
+    public async Task The_last_working_address_is_tried_first_while_DNS_still_returns_it()
     {
         _lookUp = static () => Task.FromResult<IPAddress[]>([Other, Working]);
         (await Connect()).ShouldBe(Working);
@@ -67,7 +67,7 @@ public sealed class HostDialerTests : IDisposable
     }
 
     [Fact]
-    public async Task The_previous_answer_is_used_until_a_slow_lookup_ends()
+    public async Task Cached_addresses_are_used_until_a_slow_lookup_ends()
     {
         await Connect();
         Listen(Other, backlog: 16);
@@ -84,7 +84,7 @@ public sealed class HostDialerTests : IDisposable
     }
 
     [Fact]
-    public async Task The_previous_answer_outlasts_a_failed_name_server_but_not_the_name()
+    public async Task Cached_addresses_survive_a_DNS_failure_but_not_a_deleted_name()
     {
         await Connect();
 

@@ -11,7 +11,7 @@ public sealed class ListeningPortsTests
     /// If two nodes start at the same time, one gets the ports, and the other reports the first port that is in use.
     /// </summary>
     [Fact]
-    public void Ports_that_were_found_free_stay_taken_until_they_are_used()
+    public void Ports_stay_reserved_after_the_availability_check()
     {
         SettingValues settings = OnFreePorts();
         using (ListeningPorts.Take(settings))
@@ -21,17 +21,17 @@ public sealed class ListeningPortsTests
     }
 
     [Fact]
-    public void A_port_for_cluster_clients_that_is_taken_stops_only_who_asked_for_it()
+    public void A_cluster_port_in_use_is_an_error_only_if_it_was_set_explicitly()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
         int port = ((IPEndPoint)taken.LocalEndpoint).Port;
         // Find the client port whose default cluster port is the occupied port.
-        int below = port > 20_000 ? port - 10_000 : port + 10_000;
-        if (SettingValues.AutomaticClusterPort(below) != port)
-            below = port + 10_000;
-        SettingValues.AutomaticClusterPort(below).ShouldBe(port);
-        using (ListeningPorts ports = ListeningPorts.Take(OnFreePorts(("port", $"{below}"))))
+        int clientPort = port > 20_000 ? port - 10_000 : port + 10_000;
+        if (SettingValues.AutomaticClusterPort(clientPort) != port)
+            clientPort = port + 10_000;
+        SettingValues.AutomaticClusterPort(clientPort).ShouldBe(port);
+        using (ListeningPorts ports = ListeningPorts.Take(OnFreePorts(("port", $"{clientPort}"))))
         {
             ports.ClusterPort.ShouldBe(0);
             ports.ClusterPortProblem.ShouldContain($"{port} is in use by another process");
@@ -50,7 +50,7 @@ public sealed class ListeningPortsTests
         string[] expected = ["127.0.0.1", "127.0.0.2"];
         using var ports = ListeningPorts.Take(OnFreePorts(("bind", "127.0.0.1 -127.0.0.2 -203.0.113.9 127.0.0.1")));
 
-        ports.ForLoops(SettingTable.Port, ConnectionLimit.Wide).Select(static at => $"{at.Address}").ShouldBe(expected);
+        ports.ForLoops(SettingTable.Port, ConnectionLimit.Unlimited).Select(static at => $"{at.Address}").ShouldBe(expected);
         ports.ForHttp().Select(static at => $"{at.Address}").ShouldBe(expected);
         foreach (string bind in new[] { "127.0.0.1 203.0.113.9", "-203.0.113.9" })
             Refusal("bind", bind).ShouldContain("this machine has no address 203.0.113.9");
@@ -88,7 +88,7 @@ public sealed class ListeningPortsTests
     }
 
     [Fact]
-    public void A_socket_in_use_is_worth_a_restart_and_a_wrong_path_is_not()
+    public void A_socket_in_use_is_a_transient_error_and_a_wrong_path_is_not()
     {
         using var directory = new TemporaryDirectory();
         using ListeningPorts taken = ListeningPorts.Take(OnFreePorts(("unixsocket", directory.File("torc.sock"))));

@@ -26,7 +26,7 @@ public sealed class EpollTransportTests() : LoopTransportTests(ringBuffers: 0);
 /// </summary>
 public abstract class LoopTransportTests : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(20);
     private readonly TaskCompletionSource<Exception> _failed = new();
     private readonly LoopTransport _transport;
 
@@ -48,44 +48,44 @@ public abstract class LoopTransportTests : IAsyncDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task What_is_sent_comes_back_whole_and_in_order(bool readsElsewhere)
+    public async Task Echoed_data_arrives_intact_and_in_order(bool readsOffLoop)
     {
         const int bytes = 6 << 20;
         (Socket client, ConnectionContext server) = await Connect();
-        Task echo = StartEcho(server, readsElsewhere);
+        Task echo = StartEcho(server, readsOffLoop);
         byte[] sent = new byte[bytes];
         new SeededRandom(7).Fill(sent);
         Task sending = Task.Run(() => client.Send(sent));
         byte[] received = new byte[bytes];
         for (int at = 0; at < bytes;)
         {
-            int count = await client.ReceiveAsync(received.AsMemory(at)).AsTask().WaitAsync(Patience);
+            int count = await client.ReceiveAsync(received.AsMemory(at)).AsTask().WaitAsync(MaxWait);
             count.ShouldBeGreaterThan(0);
             at += count;
         }
         received.AsSpan().SequenceEqual(sent).ShouldBeTrue();
         await sending;
         client.Shutdown(SocketShutdown.Send);
-        await echo.WaitAsync(Patience);
-        (await client.ReceiveAsync(received).WaitAsync(Patience)).ShouldBe(0);
+        await echo.WaitAsync(MaxWait);
+        (await client.ReceiveAsync(received).WaitAsync(MaxWait)).ShouldBe(0);
     }
 
     [Fact]
-    public async Task Unread_bytes_stay_until_more_is_there()
+    public async Task Unconsumed_bytes_are_returned_again_with_the_next_data()
     {
         (Socket client, ConnectionContext server) = await Connect();
         PipeReader input = server.Transport.Input;
         client.Send("ab"u8);
-        ReadResult first = await input.ReadAsync().AsTask().WaitAsync(Patience);
+        ReadResult first = await input.ReadAsync().AsTask().WaitAsync(MaxWait);
         Text(first).ShouldBe("ab");
         input.AdvanceTo(first.Buffer.GetPosition(1), first.Buffer.End);
         ValueTask<ReadResult> next = input.ReadAsync();
         next.IsCompleted.ShouldBeFalse("all buffered bytes were examined");
         client.Send("cd"u8);
-        ReadResult second = await next.AsTask().WaitAsync(Patience);
+        ReadResult second = await next.AsTask().WaitAsync(MaxWait);
         Text(second).ShouldBe("bcd");
         input.AdvanceTo(second.Buffer.Start, second.Buffer.GetPosition(1));
-        ReadResult third = await input.ReadAsync().AsTask().WaitAsync(Patience);
+        ReadResult third = await input.ReadAsync().AsTask().WaitAsync(MaxWait);
         Text(third).ShouldBe("bcd");
         input.AdvanceTo(third.Buffer.End);
         await server.DisposeAsync();
@@ -98,7 +98,7 @@ public abstract class LoopTransportTests : IAsyncDisposable
         Task[] all = [.. Enumerable.Range(0, connections).Select(async i =>
         {
             (Socket client, ConnectionContext server) = await Connect();
-            Task echo = StartEcho(server, readsElsewhere: i % 3 == 0);
+            Task echo = StartEcho(server, readsOffLoop: i % 3 == 0);
             byte[] word = System.Text.Encoding.ASCII.GetBytes($"<connection {i}>");
             byte[] back = new byte[word.Length];
             for (int round = 0; round < 200; round++)
@@ -111,11 +111,11 @@ public abstract class LoopTransportTests : IAsyncDisposable
             client.Dispose();
             await echo;
         })];
-        await Task.WhenAll(all).WaitAsync(Patience);
+        await Task.WhenAll(all).WaitAsync(MaxWait);
     }
 
     [Fact]
-    public async Task What_waits_on_many_sockets_when_they_are_first_read_is_all_read()
+    public async Task Data_that_arrived_on_many_sockets_before_their_first_read_is_delivered()
     {
         const int connections = 300;
         var servers = new List<ConnectionContext>();
@@ -125,17 +125,17 @@ public abstract class LoopTransportTests : IAsyncDisposable
             client.Send(BitConverter.GetBytes(i));
             servers.Add(server);
         }
-        using var allAsked = new ManualResetEventSlim();
-        _transport.LoopFor(0).Post(() => allAsked.Wait(Patience));
-        _transport.LoopFor(1).Post(() => allAsked.Wait(Patience));
+        using var readsStarted = new ManualResetEventSlim();
+        _transport.LoopFor(0).Post(() => readsStarted.Wait(MaxWait));
+        _transport.LoopFor(1).Post(() => readsStarted.Wait(MaxWait));
         Task<ReadResult>[] readings = [.. servers.Select(static server => server.Transport.Input.ReadAsync().AsTask())];
-        allAsked.Set();
+        readsStarted.Set();
         for (int i = 0; i < connections; i++)
-            (await readings[i].WaitAsync(Patience)).Buffer.ToArray().ShouldBe(BitConverter.GetBytes(i));
+            (await readings[i].WaitAsync(MaxWait)).Buffer.ToArray().ShouldBe(BitConverter.GetBytes(i));
     }
 
     [Fact]
-    public async Task Who_reads_late_gets_all_that_was_flushed_though_the_connection_was_closed_then()
+    public async Task A_slow_reader_gets_all_data_that_was_flushed_before_the_close()
     {
         const int pieceBytes = 5_000, pieces = 4_000;
         (Socket client, ConnectionContext server) = await Connect();
@@ -158,27 +158,27 @@ public abstract class LoopTransportTests : IAsyncDisposable
         {
             for (int at = 0; at < pieceBytes;)
             {
-                int received = await client.ReceiveAsync(piece.AsMemory(at)).AsTask().WaitAsync(Patience);
+                int received = await client.ReceiveAsync(piece.AsMemory(at)).AsTask().WaitAsync(MaxWait);
                 received.ShouldBeGreaterThan(0, $"in piece {i}");
                 at += received;
             }
             piece.AsSpan().IndexOfAnyExcept((byte)i).ShouldBe(-1, $"in piece {i}");
         }
-        await serving.WaitAsync(Patience);
-        (await client.ReceiveAsync(piece).WaitAsync(Patience)).ShouldBe(0);
+        await serving.WaitAsync(MaxWait);
+        (await client.ReceiveAsync(piece).WaitAsync(MaxWait)).ShouldBe(0);
     }
 
     [Fact]
-    public async Task A_read_can_be_cancelled_and_the_connection_goes_on()
+    public async Task A_connection_stays_usable_after_a_canceled_read()
     {
         (Socket client, ConnectionContext server) = await Connect();
         ValueTask<ReadResult> waiting = server.Transport.Input.ReadAsync();
         server.Transport.Input.CancelPendingRead();
-        ReadResult cancelled = await waiting.AsTask().WaitAsync(Patience);
+        ReadResult cancelled = await waiting.AsTask().WaitAsync(MaxWait);
         cancelled.IsCanceled.ShouldBeTrue();
         server.Transport.Input.AdvanceTo(cancelled.Buffer.End);
         client.Send("x"u8);
-        Text(await server.Transport.Input.ReadAsync().AsTask().WaitAsync(Patience)).ShouldBe("x");
+        Text(await server.Transport.Input.ReadAsync().AsTask().WaitAsync(MaxWait)).ShouldBe("x");
         await server.DisposeAsync();
     }
 
@@ -191,14 +191,14 @@ public abstract class LoopTransportTests : IAsyncDisposable
         Task<FlushResult> writing = server.Transport.Output.FlushAsync().AsTask();
         writing.IsCompleted.ShouldBeFalse("nobody reads it");
         server.Abort(new ConnectionAbortedException("enough"));
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading.WaitAsync(Patience));
-        (await writing.WaitAsync(Patience)).IsCompleted.ShouldBeTrue();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading.WaitAsync(MaxWait));
+        (await writing.WaitAsync(MaxWait)).IsCompleted.ShouldBeTrue();
         await server.DisposeAsync();
         client.Dispose();
     }
 
     [Fact]
-    public async Task An_abort_leaves_memory_alone_that_is_being_written()
+    public async Task An_abort_does_not_return_a_buffer_to_the_pool_while_it_is_being_written()
     {
         (Socket client, ConnectionContext server) = await Connect();
         AbortWhileWriting();
@@ -209,28 +209,28 @@ public abstract class LoopTransportTests : IAsyncDisposable
         {
             Span<byte> beingWritten = server.Transport.Output.GetSpan(4_096);
             server.Abort(new ConnectionAbortedException("enough"));
-            byte[] ofSomebodyElse = ArrayPool<byte>.Shared.Rent(4_096);
-            ofSomebodyElse[0] = 1;
+            byte[] rented = ArrayPool<byte>.Shared.Rent(4_096);
+            rented[0] = 1;
             beingWritten[0] = 2;
-            ofSomebodyElse[0].ShouldBe((byte)1);
+            rented[0].ShouldBe((byte)1);
         }
     }
 
     [Fact]
-    public async Task A_client_that_vanishes_while_nobody_reads_is_noticed_by_the_next_read()
+    public async Task A_connection_reset_between_reads_fails_the_next_read()
     {
         (Socket client, ConnectionContext server) = await Connect();
         client.Send("last words"u8);
         client.LingerState = new LingerOption(true, 0);
-        ReadResult read = await server.Transport.Input.ReadAsync().AsTask().WaitAsync(Patience);
+        ReadResult read = await server.Transport.Input.ReadAsync().AsTask().WaitAsync(MaxWait);
         server.Transport.Input.AdvanceTo(read.Buffer.End);
         client.Dispose();
-        await Should.ThrowAsync<IOException>(async () => await server.Transport.Input.ReadAsync().AsTask().WaitAsync(Patience));
+        await Should.ThrowAsync<IOException>(async () => await server.Transport.Input.ReadAsync().AsTask().WaitAsync(MaxWait));
         await server.DisposeAsync();
     }
 
     [Fact]
-    public async Task Only_its_own_addresses_are_served_and_a_used_one_is_refused()
+    public async Task Only_loop_endpoints_can_be_bound_and_an_address_in_use_is_refused()
     {
         _transport.CanBind(new IPEndPoint(IPAddress.Loopback, 0)).ShouldBeFalse();
         var any = new LoopEndPoint(IPAddress.Loopback, 0);
@@ -253,9 +253,9 @@ public abstract class LoopTransportTests : IAsyncDisposable
     /// Runs the echo outside the test's synchronization context, so that read continuations run on the event loop, as
     /// they do in the server.
     /// </summary>
-    private static Task StartEcho(ConnectionContext connection, bool readsElsewhere) => Task.Run(() => Echo(connection, readsElsewhere));
+    private static Task StartEcho(ConnectionContext connection, bool readsOffLoop) => Task.Run(() => Echo(connection, readsOffLoop));
 
-    private static async Task Echo(ConnectionContext connection, bool readsElsewhere)
+    private static async Task Echo(ConnectionContext connection, bool readsOffLoop)
     {
         PipeReader input = connection.Transport.Input;
         try
@@ -263,7 +263,7 @@ public abstract class LoopTransportTests : IAsyncDisposable
             while (true)
             {
                 ReadResult read = await input.ReadAsync();
-                if (readsElsewhere)
+                if (readsOffLoop)
                     await Task.Yield();
                 foreach (ReadOnlyMemory<byte> piece in read.Buffer)
                     connection.Transport.Output.Write(piece.Span);

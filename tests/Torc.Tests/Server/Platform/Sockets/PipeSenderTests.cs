@@ -10,13 +10,13 @@ public sealed class PipeSenderTests
 {
     private const int PipeBytes = 4_096;
     private readonly Pipe _pipe = new(new PipeOptions(pauseWriterThreshold: PipeBytes, resumeWriterThreshold: PipeBytes / 2, useSynchronizationContext: false));
-    private readonly List<string> _ends = [];
+    private readonly List<string> _closeReasons = [];
 
     [Fact]
-    public async Task Messages_of_many_threads_arrive_whole_and_in_each_threads_order()
+    public async Task Messages_from_many_threads_arrive_intact_and_in_per_thread_order()
     {
         const int threads = 4, each = 4_000;
-        using var sender = new PipeSender(_pipe.Writer, long.MaxValue, _ends.Add);
+        using var sender = new PipeSender(_pipe.Writer, long.MaxValue, _closeReasons.Add);
         Task[] senders = [.. Enumerable.Range(0, threads).Select(thread => Task.Run(() =>
         {
             byte[] message = new byte[8];
@@ -37,34 +37,34 @@ public sealed class PipeSenderTests
         }
         await sender.WhenEmpty().WaitAsync(TimeSpan.FromSeconds(10));
         sender.WaitingBytes.ShouldBe(0);
-        _ends.ShouldBeEmpty();
+        _closeReasons.ShouldBeEmpty();
     }
 
     [Fact]
-    public void A_reader_that_takes_nothing_is_ended_once_and_memory_stays_bounded()
+    public void A_stalled_reader_is_disconnected_once_and_memory_stays_bounded()
     {
         const int limit = 64 * 1024;
-        using var sender = new PipeSender(_pipe.Writer, limit, _ends.Add);
+        using var sender = new PipeSender(_pipe.Writer, limit, _closeReasons.Add);
         byte[] bytes = new byte[3_000];
         for (int i = 0; i < 1_000; i++)
         {
             sender.Send(bytes);
             sender.WaitingBytes.ShouldBeLessThanOrEqualTo(limit);
         }
-        _ends.Count.ShouldBe(1);
-        _ends[0].ShouldContain("stopped reading");
+        _closeReasons.Count.ShouldBe(1);
+        _closeReasons[0].ShouldContain("stopped reading");
     }
 
     [Fact]
-    public void A_limit_that_is_lowered_counts_for_a_connection_that_is_open()
+    public void A_lowered_limit_applies_to_an_open_connection()
     {
-        using var sender = new PipeSender(_pipe.Writer, long.MaxValue, _ends.Add);
+        using var sender = new PipeSender(_pipe.Writer, long.MaxValue, _closeReasons.Add);
         sender.Send(new byte[2 * PipeBytes]);
         sender.Send(new byte[100]);
-        _ends.ShouldBeEmpty();
+        _closeReasons.ShouldBeEmpty();
         sender.WaitingBytesMax = PipeBytes;
         sender.Send(new byte[100]);
-        _ends.Count.ShouldBe(1);
+        _closeReasons.Count.ShouldBe(1);
     }
 
     /// <summary>
@@ -72,21 +72,21 @@ public sealed class PipeSenderTests
     /// it.
     /// </summary>
     [Fact]
-    public void With_more_that_may_wait_the_connection_is_not_behind_any_more()
+    public void Raising_the_buffer_threshold_ends_backpressure()
     {
-        int times = 0;
-        using var sender = new PipeSender(_pipe.Writer, long.MaxValue, _ends.Add, () => times++);
+        int resumes = 0;
+        using var sender = new PipeSender(_pipe.Writer, long.MaxValue, _closeReasons.Add, () => resumes++);
         sender.Send(new byte[2 * PipeBytes]);
         sender.Send(new byte[3 << 20]);
         sender.IsBehind.ShouldBeTrue();
         sender.BehindBytes = 4 << 20;
-        (sender.IsBehind, times).ShouldBe((false, 1));
+        (sender.IsBehind, resumes).ShouldBe((false, 1));
     }
 
     [Fact]
-    public async Task What_is_slow_to_leave_is_seen_and_ends_when_it_left()
+    public async Task Stalled_output_is_reported_until_it_drains()
     {
-        using var sender = new PipeSender(_pipe.Writer, long.MaxValue, _ends.Add);
+        using var sender = new PipeSender(_pipe.Writer, long.MaxValue, _closeReasons.Add);
         sender.StalledSinceMicros.ShouldBe(0);
         sender.Send(new byte[2 * PipeBytes]);
         sender.Send(new byte[100]);
@@ -99,7 +99,7 @@ public sealed class PipeSenderTests
     }
 
     [Fact]
-    public async Task What_one_round_sends_has_left_when_a_large_part_of_it_was_flushed_at_once()
+    public async Task Output_drains_when_a_large_send_is_flushed_in_the_middle_of_a_loop_iteration()
     {
         const int large = 2 << 20;
         using var loop = new EventLoop(0, static () => new Instant(1, 1), RingQueue.InputBuffers, static error => throw error);
@@ -117,7 +117,7 @@ public sealed class PipeSenderTests
     }
 
     [Fact]
-    public async Task A_connection_that_takes_everything_at_once_does_not_keep_the_loop_to_itself()
+    public async Task A_large_send_to_a_fast_reader_does_not_monopolize_the_event_loop()
     {
         const int large = 16 << 20;
         using var loop = new EventLoop(0, static () => new Instant(1, 1), ringBuffers: 0, static error => throw error);
@@ -138,15 +138,15 @@ public sealed class PipeSenderTests
     }
 
     [Fact]
-    public void A_connection_that_ended_takes_nothing_more()
+    public void Sends_on_a_closed_connection_are_discarded()
     {
-        var sender = new PipeSender(_pipe.Writer, 100, _ends.Add);
+        var sender = new PipeSender(_pipe.Writer, 100, _closeReasons.Add);
         _pipe.Reader.Complete();
         sender.Send(new byte[10]);
         sender.Send(new byte[1_000]);
         sender.WhenEmpty().IsCompleted.ShouldBeTrue();
         sender.Dispose();
-        _ends.ShouldBeEmpty();
+        _closeReasons.ShouldBeEmpty();
     }
 
     private async Task<byte[]> Read(int count)

@@ -6,7 +6,7 @@ namespace Torc.Tests.Server.Platform.Sockets;
 
 public sealed class StagedWorkTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
     private readonly BlockingCollection<string> _ran = [];
     private readonly EventLoop _loop;
 
@@ -23,7 +23,7 @@ public sealed class StagedWorkTests : IDisposable
     }
 
     [Fact]
-    public void Work_that_is_free_runs_before_work_that_is_blocked()
+    public void Unblocked_work_runs_before_blocked_work()
     {
         Stage(new Work("blocked", _ran, blockedChecks: 1), new Work("free", _ran, blockedChecks: 0));
 
@@ -32,7 +32,7 @@ public sealed class StagedWorkTests : IDisposable
     }
 
     [Fact]
-    public void Work_that_stays_blocked_still_runs_and_runs_once()
+    public void Work_that_stays_blocked_eventually_runs_exactly_once()
     {
         var work = new Work("stuck", _ran, long.MaxValue);
         Stage(work, work);
@@ -45,7 +45,7 @@ public sealed class StagedWorkTests : IDisposable
     private void Stage(params Work[] works) =>
         _loop.Post(() => Array.ForEach(works, work => _loop.StageInRound(work, commands: 1)));
 
-    private string? Next() => _ran.TryTake(out string? name, Patience) ? name : null;
+    private string? Next() => _ran.TryTake(out string? name, MaxWait) ? name : null;
 
     private sealed class Work(string name, BlockingCollection<string> ran, long blockedChecks) : IStagedWork
     {

@@ -24,14 +24,14 @@ public sealed class ReplyTextTests
     [InlineData("*2\r\n*2\r\n:1\r\n$1\r\nb\r\n:3\r\n", "1) 1) (integer) 1\n   2) \"b\"\n2) (integer) 3\n")]
     [InlineData("%1\r\n$1\r\na\r\n*2\r\n:1\r\n:2\r\n", "1# \"a\" => \n   1) (integer) 1\n   2) (integer) 2\n")]
     [InlineData("~1\r\n$1\r\na\r\n", "1~ \"a\"\n")]
-    public void Readable(string sent, string shown) => Text(sent, ReplyStyle.Readable).ShouldBe(shown);
+    public void The_readable_style_shows_types_and_numbers_the_elements(string sent, string shown) => Text(sent, ReplyStyle.Readable).ShouldBe(shown);
 
     [Fact]
     public void Control_characters_in_an_error_are_escaped() =>
         Text("-ERR bad \"\u001b]0;x\a\" \\\r\n", ReplyStyle.Readable).ShouldBe("(error) ERR bad \"\\x1b]0;x\\a\" \\\n");
 
     [Fact]
-    public void Numbers_are_as_wide_as_the_last_one()
+    public void Element_numbers_are_right_aligned()
     {
         string sent = "*10\r\n" + string.Concat(Enumerable.Repeat(":1\r\n", 10));
         string[] lines = Text(sent, ReplyStyle.Readable).Split('\n');
@@ -40,7 +40,7 @@ public sealed class ReplyTextTests
     }
 
     [Fact]
-    public void Text_that_can_be_read_is_not_escaped() =>
+    public void Valid_printable_UTF8_is_not_escaped() =>
         Text("$" + "9\r\nJ\xc3\xbcrgen\xe2\x80\r\n", ReplyStyle.Readable).ShouldBe("\"Jürgen\\xe2\\x80\"\n");
 
     [Theory]
@@ -48,7 +48,7 @@ public sealed class ReplyTextTests
     [InlineData("$-1\r\n", "\n")]
     [InlineData("*3\r\n:1\r\n$-1\r\n$1\r\nb\r\n", "1\n\nb\n")]
     [InlineData("%1\r\n+a\r\n:2\r\n", "a 2\n")]
-    public void Raw(string sent, string shown) => Text(sent, ReplyStyle.Raw, Encoding.Latin1).ShouldBe(shown);
+    public void The_raw_style_prints_values_without_quoting(string sent, string shown) => Text(sent, ReplyStyle.Raw, Encoding.Latin1).ShouldBe(shown);
 
     [Theory]
     [InlineData("%2\r\n+a\r\n*2\r\n:1\r\n#f\r\n$1\r\nb\r\n,2.5\r\n", "{\"a\":[1,false],\"b\":2.5}\n")]
@@ -57,10 +57,10 @@ public sealed class ReplyTextTests
     [InlineData("(+12345678901234567890\r\n", "12345678901234567890\n")]
     [InlineData("-ERR no\r\n", "{\"error\":\"ERR no\"}\n")]
     [InlineData(",inf\r\n", "\"inf\"\n")]
-    public void Json(string sent, string shown) => Text(sent, ReplyStyle.Json).ShouldBe(shown);
+    public void The_JSON_style_prints_one_JSON_value_per_reply(string sent, string shown) => Text(sent, ReplyStyle.Json).ShouldBe(shown);
 
     [Fact]
-    public void A_report_is_shown_in_lines() => Text("$7\r\n# a\nb:1\r\n", ReplyStyle.Readable, isReport: true).ShouldBe("# a\nb:1\n");
+    public void A_text_report_such_as_INFO_keeps_its_line_breaks() => Text("$7\r\n# a\nb:1\r\n", ReplyStyle.Readable, isReport: true).ShouldBe("# a\nb:1\n");
 
     private static string Text(string sent, ReplyStyle style, Encoding? encoding = null, bool isReport = false)
     {

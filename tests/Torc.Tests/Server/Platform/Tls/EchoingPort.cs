@@ -23,7 +23,7 @@ internal sealed class EchoingPort : IAsyncDisposable
     internal EchoingPort(TlsPort port, TestCertificates files, params string[] settings)
     {
         TlsPolicy policy = TlsPolicy.Load(files.Settings(settings));
-        Door = new TlsListener(port, () => policy, files.Log);
+        Listener = new TlsListener(port, () => policy, files.Log);
         Transport = new LoopTransport(1, static () => new Instant(1, 1), RingQueue.InputBuffers, error => _failed.TrySetResult(error));
         _listener = Transport.BindAsync(new LoopEndPoint(IPAddress.Loopback, 0)).AsTask().GetAwaiter().GetResult();
         _ = Task.Run(Accept);
@@ -31,12 +31,12 @@ internal sealed class EchoingPort : IAsyncDisposable
 
     internal LoopTransport Transport { get; }
 
-    internal TlsListener Door { get; }
+    internal TlsListener Listener { get; }
 
     internal HostAndPort Address => new("127.0.0.1", ((IPEndPoint)_listener.EndPoint).Port);
 
     /// <summary>The most recent connection that the TLS listener admitted.</summary>
-    internal ConnectionContext? Served { get; private set; }
+    internal ConnectionContext? LastConnection { get; private set; }
 
     /// <summary>The number of reads whose continuation ran on the event loop's thread.</summary>
     internal int ReadsOnLoop => Volatile.Read(ref _readsOnLoop);
@@ -67,14 +67,14 @@ internal sealed class EchoingPort : IAsyncDisposable
     private async Task Serve(ConnectionContext connection)
     {
         await using (connection)
-            await Door.Serve(connection, Echo);
+            await Listener.Serve(connection, Echo);
     }
 
     private async Task Echo(ConnectionContext connection)
     {
-        Served = connection;
+        LastConnection = connection;
         (PipeReader input, PipeWriter output) = (connection.Transport.Input, connection.Transport.Output);
-        for (bool isOver = false; !isOver;)
+        for (bool isDone = false; !isDone;)
         {
             ReadResult read = await input.ReadAsync();
             if (EventLoop.Current is not null)
@@ -82,9 +82,9 @@ internal sealed class EchoingPort : IAsyncDisposable
             if (read.IsCanceled)
                 Cancelled.TrySetResult();
             byte[] bytes = read.Buffer.ToArray();
-            int whole = Array.LastIndexOf(bytes, (byte)'\n') + 1;
-            input.AdvanceTo(read.Buffer.GetPosition(whole), read.Buffer.End);
-            isOver = (await output.WriteAsync(bytes.AsMemory(0, whole))).IsCompleted || read.IsCompleted;
+            int completeBytes = Array.LastIndexOf(bytes, (byte)'\n') + 1;
+            input.AdvanceTo(read.Buffer.GetPosition(completeBytes), read.Buffer.End);
+            isDone = (await output.WriteAsync(bytes.AsMemory(0, completeBytes))).IsCompleted || read.IsCompleted;
         }
         await output.CompleteAsync();
     }

@@ -20,11 +20,11 @@ internal sealed class TestCertificates : IDisposable
     internal TestCertificates()
     {
         File.WriteAllText(AuthorityFile, Authority.Pair.Certificate);
-        Put(Node("db1"));
+        Install(Node("db1"));
         Log = new LineLoggerProvider(_logged, LineLevel.Info, static () => DateTime.UtcNow).CreateLogger("Tls");
     }
 
-    internal CertificateAuthority Authority { get; } = CertificateAuthority.Make(LongAgo);
+    internal CertificateAuthority Authority { get; } = CertificateAuthority.Create(LongAgo);
 
     internal string AuthorityFile => _directory.File("ca.crt");
 
@@ -41,7 +41,7 @@ internal sealed class TestCertificates : IDisposable
     internal CertificatePair Client(string name) => Authority.ForClient(name, DateTimeOffset.UtcNow, Year);
 
     /// <summary>Writes the pair to the node's certificate and key files.</summary>
-    internal void Put(CertificatePair pair)
+    internal void Install(CertificatePair pair)
     {
         File.WriteAllText(CertificateFile, pair.Certificate);
         File.WriteAllText(KeyFile, pair.Key);
@@ -59,9 +59,9 @@ internal sealed class TestCertificates : IDisposable
     /// <summary>
     /// Creates a TLS client that trusts the test CA, and presents the given certificate if it is not null.
     /// </summary>
-    internal TlsClient Dialling(CertificatePair? own = null) => new(
+    internal TlsClient CreateTlsClient(CertificatePair? pair = null) => new(
         [X509Certificate2.CreateFromPem(Authority.Pair.Certificate)], "the test's",
-        own is null ? null : SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(own.Certificate, own.Key), null, offline: true));
+        pair is null ? null : SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(pair.Certificate, pair.Key), null, offline: true));
 
     public void Dispose() => _directory.Dispose();
 }

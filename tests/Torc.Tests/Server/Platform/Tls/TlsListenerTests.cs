@@ -19,56 +19,56 @@ namespace Torc.Tests.Server.Platform.Tls;
 public sealed class TlsListenerTests : IDisposable
 {
     private const string Required = "tls-mode=required", Optional = "tls-mode=optional";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
     private readonly TestCertificates _files = new();
 
     public void Dispose() => _files.Dispose();
 
     [Fact]
-    public async Task Megabytes_come_back_whole_and_the_end_is_told_both_ways()
+    public async Task A_large_transfer_is_echoed_intact_and_both_sides_shut_down_cleanly()
     {
         await using var port = new EchoingPort(TlsPort.Clients, _files, Required);
-        await using SslStream client = Greet(port);
+        await using SslStream client = ConnectTls(port);
         byte[] sent = new byte[8 << 20];
         new SeededRandom(7).Fill(sent);
         sent[^1] = (byte)'\n';
         byte[] received = new byte[sent.Length];
-        await Task.WhenAll(client.WriteAsync(sent).AsTask(), client.ReadExactlyAsync(received).AsTask()).WaitAsync(Patience);
+        await Task.WhenAll(client.WriteAsync(sent).AsTask(), client.ReadExactlyAsync(received).AsTask()).WaitAsync(MaxWait);
         received.AsSpan().SequenceEqual(sent).ShouldBeTrue();
 
         client.Write("last\n"u8);
         // This must not overlap a read, because SslStream does not synchronize shutdown with reads.
         await client.ShutdownAsync();
         using var rest = new StreamReader(client);
-        (await rest.ReadToEndAsync().WaitAsync(Patience)).ShouldBe("last\n");
+        (await rest.ReadToEndAsync().WaitAsync(MaxWait)).ShouldBe("last\n");
     }
 
     [Fact]
-    public async Task Requests_stay_on_the_loop_and_a_read_can_be_cancelled()
+    public async Task Requests_run_on_the_event_loop_and_a_read_can_be_canceled()
     {
         const int requests = 200;
         await using var port = new EchoingPort(TlsPort.Clients, _files, Required);
-        await using SslStream client = Greet(port);
-        Ask(client, "first").ShouldBe("first");
+        await using SslStream client = ConnectTls(port);
+        RoundTrip(client, "first").ShouldBe("first");
         int before = port.ReadsOnLoop;
         for (int i = 0; i < requests; i++)
-            Ask(client, $"{i}").ShouldBe($"{i}");
+            RoundTrip(client, $"{i}").ShouldBe($"{i}");
         port.ReadsOnLoop.ShouldBeGreaterThan(
             before + (requests * 9 / 10), "only the first few reads may continue on the handshake's thread");
 
         client.Write("half "u8);
-        port.Served!.Transport.Input.CancelPendingRead();
-        await port.Cancelled.Task.WaitAsync(Patience);
-        Ask(client, "and the rest").ShouldBe("half and the rest");
+        port.LastConnection!.Transport.Input.CancelPendingRead();
+        await port.Cancelled.Task.WaitAsync(MaxWait);
+        RoundTrip(client, "and the rest").ShouldBe("half and the rest");
     }
 
     [Fact]
-    public async Task Records_may_be_cut_at_every_byte_and_a_forged_one_ends_the_connection()
+    public async Task TLS_records_may_be_split_at_any_byte_and_a_forged_record_closes_the_connection()
     {
         await using var port = new EchoingPort(TlsPort.Clients, _files, Required);
         using NetworkStream network = port.Connect();
         using var client = new TlsChannel(network, network);
-        _files.Dialling().Greet(client.Ssl, "localhost");
+        _files.CreateTlsClient().Handshake(client.Ssl, "localhost");
         var records = new ArrayBufferWriter<byte>();
         client.TryEncrypt("one\ntw"u8.ToArray(), records).ShouldBeTrue();
         client.TryEncrypt("o\n"u8.ToArray(), records).ShouldBeTrue();
@@ -88,80 +88,80 @@ public sealed class TlsListenerTests : IDisposable
     }
 
     [Fact]
-    public async Task An_optional_port_takes_both_and_hands_on_a_plain_connection_as_it_came()
+    public async Task Optional_mode_accepts_TLS_and_passes_plaintext_connections_through_unwrapped()
     {
         await using var port = new EchoingPort(TlsPort.Clients, _files, Optional);
-        await using SslStream secure = Greet(port);
-        Ask(secure, "hello").ShouldBe("hello");
+        await using SslStream secure = ConnectTls(port);
+        RoundTrip(secure, "hello").ShouldBe("hello");
         using NetworkStream plain = port.Connect();
-        Ask(plain, "hello").ShouldBe("hello");
-        port.Served!.Transport.Input.ShouldBeOfType<LoopReader>();
-        (port.Door.Open.Plain, port.Door.Open.Tls).ShouldBe((1, 1));
+        RoundTrip(plain, "hello").ShouldBe("hello");
+        port.LastConnection!.Transport.Input.ShouldBeOfType<LoopReader>();
+        (port.Listener.Open.Plain, port.Listener.Open.Tls).ShouldBe((1, 1));
     }
 
     [Fact]
-    public async Task A_required_port_tells_a_plain_client_and_outlasts_nonsense()
+    public async Task Required_mode_rejects_plaintext_and_survives_a_malformed_handshake()
     {
         await using var port = new EchoingPort(TlsPort.Clients, _files, Required);
-        using NetworkStream plain = port.Connect(), nonsense = port.Connect();
-        Ask(plain, "PING").ShouldStartWith("-DENIED this port requires TLS");
-        nonsense.Write([0x16, 3, 1, 0, 4, 9, 9, 9, 9]);
-        nonsense.CopyTo(Stream.Null);
-        port.Served.ShouldBeNull();
-        port.Door.Refused.ShouldBe(2);
-        await using SslStream client = Greet(port);
-        Ask(client, "hello").ShouldBe("hello");
+        using NetworkStream plain = port.Connect(), malformed = port.Connect();
+        RoundTrip(plain, "PING").ShouldStartWith("-DENIED this port requires TLS");
+        malformed.Write([0x16, 3, 1, 0, 4, 9, 9, 9, 9]);
+        malformed.CopyTo(Stream.Null);
+        port.LastConnection.ShouldBeNull();
+        port.Listener.Refused.ShouldBe(2);
+        await using SslStream client = ConnectTls(port);
+        RoundTrip(client, "hello").ShouldBe("hello");
     }
 
     [Fact]
-    public async Task A_client_is_told_what_is_wrong_with_its_certificate()
+    public async Task A_client_with_a_bad_certificate_gets_an_error_with_the_cause()
     {
         await using var port = new EchoingPort(TlsPort.Clients, _files, Required, "tls-auth-clients=yes", "tls-auth-clients-user=CN");
         (CertificatePair? Shown, string Cause)[] cases =
         [
             (null, "requires a client certificate, but none was presented"),
             (_files.Authority.ForClient("billing", TestCertificates.LongAgo, TestCertificates.Year), "'billing' expired on"),
-            (Foreign(), "which is not among the CAs in tls-ca-cert-file"),
+            (UntrustedCertificate(), "which is not among the CAs in tls-ca-cert-file"),
         ];
-        foreach ((CertificatePair? shown, string cause) in cases)
+        foreach ((CertificatePair? presented, string cause) in cases)
         {
-            await using SslStream refused = Greet(port, shown);
-            Ask(refused, "PING").ShouldMatch($"^-DENIED .*{cause}");
+            await using SslStream refused = ConnectTls(port, presented);
+            RoundTrip(refused, "PING").ShouldMatch($"^-DENIED .*{cause}");
             _files.Logged.ShouldContain(cause);
         }
-        port.Served.ShouldBeNull();
-        await using SslStream client = Greet(port, _files.Client("billing"));
-        Ask(client, "hello").ShouldBe("hello");
-        port.Served!.Features.Get<CertificateIdentity>().ShouldBe(new CertificateIdentity("billing"));
+        port.LastConnection.ShouldBeNull();
+        await using SslStream client = ConnectTls(port, _files.Client("billing"));
+        RoundTrip(client, "hello").ShouldBe("hello");
+        port.LastConnection!.Features.Get<CertificateIdentity>().ShouldBe(new CertificateIdentity("billing"));
     }
 
     [Fact]
-    public async Task Where_a_certificate_is_optional_one_that_is_shown_has_to_hold()
+    public async Task An_optional_client_certificate_must_be_valid_if_it_is_presented()
     {
         await using var port = new EchoingPort(TlsPort.Clients, _files, Required, "tls-auth-clients=optional");
-        await using SslStream without = Greet(port);
-        Ask(without, "hello").ShouldBe("hello");
-        port.Served!.Features.Get<CertificateIdentity>().ShouldBeNull();
-        await using SslStream foreign = Greet(port, Foreign());
-        Ask(foreign, "hello").ShouldStartWith("-DENIED");
-        await using SslStream known = Greet(port, _files.Client("billing"));
-        Ask(known, "hello").ShouldBe("hello");
-        port.Served.Features.Get<CertificateIdentity>()
+        await using SslStream without = ConnectTls(port);
+        RoundTrip(without, "hello").ShouldBe("hello");
+        port.LastConnection!.Features.Get<CertificateIdentity>().ShouldBeNull();
+        await using SslStream untrusted = ConnectTls(port, UntrustedCertificate());
+        RoundTrip(untrusted, "hello").ShouldStartWith("-DENIED");
+        await using SslStream known = ConnectTls(port, _files.Client("billing"));
+        RoundTrip(known, "hello").ShouldBe("hello");
+        port.LastConnection.Features.Get<CertificateIdentity>()
             .ShouldBe(new CertificateIdentity(null), "tls-auth-clients-user is off, so the certificate names no user");
     }
 
     [Fact]
-    public async Task Who_dials_names_what_is_wrong_with_the_node()
+    public async Task A_client_reports_why_it_rejects_the_node_certificate()
     {
         await using var port = new EchoingPort(TlsPort.Clients, _files, Required);
         using var other = new TestCertificates();
-        Failure(other.Dialling(), "localhost").ShouldEndWith("which is not among the test's");
-        Failure(_files.Dialling(), "db2").ShouldStartWith("its certificate 'db1' is not valid for db2, only for: db1, localhost, 127.0.0.1");
+        Failure(other.CreateTlsClient(), "localhost").ShouldEndWith("which is not among the test's");
+        Failure(_files.CreateTlsClient(), "db2").ShouldStartWith("its certificate 'db1' is not valid for db2, only for: db1, localhost, 127.0.0.1");
 
-        string Failure(TlsClient dialling, string host)
+        string Failure(TlsClient client, string host)
         {
             using var ssl = new SslStream(port.Connect());
-            return Should.Throw<TlsRejectedException>(() => dialling.Greet(ssl, host)).Message;
+            return Should.Throw<TlsRejectedException>(() => client.Handshake(ssl, host)).Message;
         }
     }
 
@@ -169,23 +169,23 @@ public sealed class TlsListenerTests : IDisposable
     public async Task The_shell_notices_that_a_connection_has_ended()
     {
         await using var port = new EchoingPort(TlsPort.Clients, _files, Required);
-        using var shell = RespSocket.Connect(port.Address.Host, port.Address.Port, _files.Dialling(), RespReplyLimits.Default, (int)Patience.TotalMilliseconds);
+        using var shell = RespSocket.Connect(port.Address.Host, port.Address.Port, _files.CreateTlsClient(), RespReplyLimits.Default, (int)MaxWait.TotalMilliseconds);
         shell.Send("+hello\r\n"u8);
         shell.Read().Text.ShouldBe("hello");
         shell.HasEnded.ShouldBeFalse();
-        port.Served!.Abort();
-        SpinWait.SpinUntil(() => shell.HasEnded, Patience).ShouldBeTrue();
+        port.LastConnection!.Abort();
+        SpinWait.SpinUntil(() => shell.HasEnded, MaxWait).ShouldBeTrue();
     }
 
     [Fact]
-    public async Task The_certificate_of_a_client_opens_no_link()
+    public async Task A_client_certificate_is_refused_on_the_peer_port()
     {
         await using var port = new EchoingPort(TlsPort.Peers, _files, Required);
-        await using SslStream client = Greet(port, _files.Client("billing"));
-        Ask(client, "TORCPEER").ShouldStartWith("-the certificate 'billing' is not a node certificate");
-        await using SslStream nobody = Greet(port);
-        Ask(nobody, "TORCPEER").ShouldStartWith("-this port requires a client certificate");
-        port.Served.ShouldBeNull();
+        await using SslStream client = ConnectTls(port, _files.Client("billing"));
+        RoundTrip(client, "TORCPEER").ShouldStartWith("-the certificate 'billing' is not a node certificate");
+        await using SslStream anonymous = ConnectTls(port);
+        RoundTrip(anonymous, "TORCPEER").ShouldStartWith("-this port requires a client certificate");
+        port.LastConnection.ShouldBeNull();
     }
 
     [Theory]
@@ -195,21 +195,21 @@ public sealed class TlsListenerTests : IDisposable
     [InlineData(Optional, Optional, false, "plain")]
     [InlineData("tls-mode=off", Optional, true, "plain")]
     [InlineData(Required, Optional, false, "it refused this node: the certificate 'db2' was issued by")]
-    public async Task A_link_has_TLS_where_both_can_and_is_plain_only_where_both_may(string dialler, string acceptor, bool isOfSameAuthority, string outcome)
+    public async Task A_peer_link_prefers_TLS_and_uses_plaintext_only_if_both_sides_allow_it(string dialer, string acceptor, bool isOfSameAuthority, string outcome)
     {
         await using var port = new EchoingPort(TlsPort.Peers, _files, acceptor);
-        using var own = new TestCertificates();
-        File.AppendAllText(own.AuthorityFile, _files.Authority.Pair.Certificate);
-        own.Put((isOfSameAuthority ? _files : own).Node("db2"));
-        TlsPolicy policy = TlsPolicy.Load(own.Settings(dialler));
-        var tls = new PeerTls(() => policy, new OpenConnections(), own.Log);
+        using var dialerFiles = new TestCertificates();
+        File.AppendAllText(dialerFiles.AuthorityFile, _files.Authority.Pair.Certificate);
+        dialerFiles.Install((isOfSameAuthority ? _files : dialerFiles).Node("db2"));
+        TlsPolicy policy = TlsPolicy.Load(dialerFiles.Settings(dialer));
+        var tls = new PeerTls(() => policy, new OpenConnections(), dialerFiles.Log);
 
         string ended = await Task.Run(() => tls.Dial(
             port.Address, () => Task.FromResult(port.Transport.Adopt(port.Connect().Socket)), Exchange, default))
-            .WaitAsync(Patience);
+            .WaitAsync(MaxWait);
 
         ended.ShouldStartWith(outcome);
-        own.Logged.Contains("it refused this node").ShouldBe(!isOfSameAuthority);
+        dialerFiles.Logged.Contains("it refused this node").ShouldBe(!isOfSameAuthority);
 
         static async Task<string> Exchange(ConnectionContext link)
         {
@@ -220,20 +220,20 @@ public sealed class TlsListenerTests : IDisposable
         }
     }
 
-    private static CertificatePair Foreign() => CertificateAuthority.Make(DateTimeOffset.UtcNow)
+    private static CertificatePair UntrustedCertificate() => CertificateAuthority.Create(DateTimeOffset.UtcNow)
         .ForClient("billing", DateTimeOffset.UtcNow, TestCertificates.Year);
 
-    private static string Ask(Stream connection, string line)
+    private static string RoundTrip(Stream connection, string line)
     {
         connection.Write(Encoding.ASCII.GetBytes(line + "\n"));
         using var reader = new StreamReader(connection, leaveOpen: true);
         return reader.ReadLine() ?? "";
     }
 
-    private SslStream Greet(EchoingPort port, CertificatePair? shown = null)
+    private SslStream ConnectTls(EchoingPort port, CertificatePair? presented = null)
     {
         var ssl = new SslStream(port.Connect());
-        _files.Dialling(shown).Greet(ssl, "127.0.0.1");
+        _files.CreateTlsClient(presented).Handshake(ssl, "127.0.0.1");
         return ssl;
     }
 }

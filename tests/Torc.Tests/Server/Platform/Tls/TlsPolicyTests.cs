@@ -24,13 +24,13 @@ public sealed class TlsPolicyTests : IDisposable
     [InlineData("tls-key-file=/", "is a directory")]
     [InlineData("tls-cert-file=/dev/zero", "is empty")]
     [InlineData("tls-auth-clients-user=CN", "Set tls-auth-clients to yes or optional")]
-    public void A_wrong_setting_is_named(string setting, string cause) => Refusal(setting).ShouldContain(cause);
+    public void An_invalid_setting_is_reported_with_its_cause(string setting, string cause) => Refusal(setting).ShouldContain(cause);
 
     [Fact]
     public void The_certificates_in_use_are_described()
     {
         CertificatePair pair = _files.Node("db1");
-        _files.Put(pair);
+        _files.Install(pair);
 
         CertificatesDescription all = TlsPolicy.Load(_files.Settings(Required)).Describe();
 
@@ -44,7 +44,7 @@ public sealed class TlsPolicyTests : IDisposable
     }
 
     [Fact]
-    public void A_wrong_file_is_named_with_its_cause()
+    public void An_invalid_certificate_or_key_file_is_reported_with_its_cause()
     {
         CertificatePair good = _files.Node("db1");
         using var key = ECDsa.Create();
@@ -60,7 +60,7 @@ public sealed class TlsPolicyTests : IDisposable
             (good with { Certificate = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n" }, "contains a damaged certificate"),
             (_files.Authority.ForNode(["db1"], TestCertificates.LongAgo, TestCertificates.Year), "'db1' expired on"),
             (_files.Authority.ForNode(["db1"], DateTimeOffset.UtcNow.AddDays(1), TestCertificates.Year), "'db1' is not valid until"),
-            (CertificateAuthority.Make(DateTimeOffset.UtcNow)
+            (CertificateAuthority.Create(DateTimeOffset.UtcNow)
                 .ForNode(["db1"], DateTimeOffset.UtcNow, TestCertificates.Year),
                 "which is not among the CAs in tls-ca-cert-file"),
             (_files.Client("billing"), "contains the client certificate"),
@@ -69,7 +69,7 @@ public sealed class TlsPolicyTests : IDisposable
         ];
         foreach ((CertificatePair pair, string cause) in cases)
         {
-            _files.Put(pair);
+            _files.Install(pair);
             string line = Refusal();
             line.ShouldContain(cause);
             line.ShouldNotContain('\n');
@@ -77,81 +77,81 @@ public sealed class TlsPolicyTests : IDisposable
     }
 
     [Fact]
-    public void For_clients_alone_a_certificate_needs_no_authority()
+    public void TLS_only_for_clients_needs_no_CA_file()
     {
-        _files.Put(SelfSigned(bits: 2_048));
+        _files.Install(SelfSigned(bits: 2_048));
         TlsPolicy policy = TlsPolicy.Load(_files.Settings("tls-clients=required", "tls-ca-cert-file="));
         NameOf(policy).ShouldBe("alone");
         policy.ModeOf(TlsSettings.Peers).ShouldBe(TlsMode.Off);
     }
 
     [Fact]
-    public void Without_TLS_no_file_is_read() => TlsPolicy.Load(_files.Settings("tls-cert-file=/no/such.crt")).Own.ShouldBeNull();
+    public void Without_TLS_no_file_is_read() => TlsPolicy.Load(_files.Settings("tls-cert-file=/no/such.crt")).NodeCertificate.ShouldBeNull();
 
     [Fact]
-    public void Files_are_read_again_and_a_bad_one_leaves_the_old_certificate()
+    public void Changed_files_are_reloaded_and_invalid_files_leave_the_old_certificate_in_use()
     {
-        (_, TlsReloader keeper) = Start(Required);
-        TlsPolicy first = keeper.Now;
-        keeper.Look(DateTime.UtcNow);
-        keeper.Now.ShouldBeSameAs(first);
+        (_, TlsReloader reloader) = Start(Required);
+        TlsPolicy first = reloader.Current;
+        reloader.Poll(DateTime.UtcNow);
+        reloader.Current.ShouldBeSameAs(first);
 
         CertificatePair next = _files.Node("db2");
         File.WriteAllText(_files.CertificateFile, next.Certificate);
-        keeper.Look(DateTime.UtcNow);
-        keeper.HasBadFiles.ShouldBeFalse("the matching key may not have been written yet");
-        keeper.Look(DateTime.UtcNow);
-        keeper.Look(DateTime.UtcNow);
-        keeper.Now.ShouldBeSameAs(first);
-        keeper.Warnings(DateTime.UtcNow).ShouldHaveSingleItem().ShouldContain("does not match the certificate");
+        reloader.Poll(DateTime.UtcNow);
+        reloader.HasBadFiles.ShouldBeFalse("the matching key may not have been written yet");
+        reloader.Poll(DateTime.UtcNow);
+        reloader.Poll(DateTime.UtcNow);
+        reloader.Current.ShouldBeSameAs(first);
+        reloader.Warnings(DateTime.UtcNow).ShouldHaveSingleItem().ShouldContain("does not match the certificate");
         _files.Logged.Split('\n').Count(static line => line.Contains("remain in use")).ShouldBe(1);
 
-        _files.Put(next);
-        keeper.Look(DateTime.UtcNow);
-        NameOf(keeper.Now).ShouldBe("db2");
-        keeper.Warnings(DateTime.UtcNow).ShouldBeEmpty();
+        _files.Install(next);
+        reloader.Poll(DateTime.UtcNow);
+        NameOf(reloader.Current).ShouldBe("db2");
+        reloader.Warnings(DateTime.UtcNow).ShouldBeEmpty();
     }
 
     [Fact]
-    public void A_setting_that_TLS_cannot_follow_is_refused_and_others_do_not_depend_on_its_files()
+    public void Invalid_TLS_changes_are_refused_and_unrelated_changes_do_not_read_the_TLS_files()
     {
-        (LiveSettings live, TlsReloader keeper) = Start();
+        (LiveSettings live, TlsReloader reloader) = Start();
         live.Configure([new("tls-mode", "optional"), new("tls-key-file", "/no/such.key")])!.ShouldContain("/no/such.key does not exist");
         live.Now.Get(TlsSettings.Mode).ShouldBe(TlsMode.Off);
 
         live.Configure([new("tls-mode", "optional"), new("tls-http", "off")]).ShouldBeNull();
-        keeper.Now.ModeOf(TlsSettings.Clients).ShouldBe(TlsMode.Optional);
-        keeper.Now.ModeOf(TlsSettings.Http).ShouldBe(TlsMode.Off);
+        reloader.Current.ModeOf(TlsSettings.Clients).ShouldBe(TlsMode.Optional);
+        reloader.Current.ModeOf(TlsSettings.Http).ShouldBe(TlsMode.Off);
 
         File.Delete(_files.KeyFile);
         live.Configure([new("timeout", "5")]).ShouldBeNull();
-        NameOf(keeper.Now).ShouldBe("db1");
+        NameOf(reloader.Current).ShouldBe("db1");
     }
 
     [Fact]
-    public void The_end_of_a_certificate_is_told_ahead_and_once_a_day()
+    public void Certificate_expiry_is_reported_in_advance_and_logged_once_a_day()
     {
-        (_, TlsReloader keeper) = Start(Required);
-        DateTime end = DateTime.UtcNow + TestCertificates.Year;
-        keeper.Warnings(end.AddDays(-31)).ShouldBeEmpty();
-        keeper.Warnings(end.AddDays(-29)).ShouldHaveSingleItem().ShouldStartWith("the certificate 'db1' expires on");
-        keeper.Warnings(end.AddDays(1)).ShouldHaveSingleItem().ShouldStartWith("the certificate 'db1' expired on");
-        keeper.Warnings(end.AddYears(CertificateAuthority.Years)).Last().ShouldStartWith("the CA 'Torc authority");
+        (_, TlsReloader reloader) = Start(Required);
+        DateTime expiry = DateTime.UtcNow + TestCertificates.Year;
+        reloader.Warnings(expiry.AddDays(-31)).ShouldBeEmpty();
+        reloader.Warnings(expiry.AddDays(-29)).ShouldHaveSingleItem().ShouldStartWith("the certificate 'db1' expires on");
+        reloader.Warnings(expiry.AddDays(1)).ShouldHaveSingleItem().ShouldStartWith("the certificate 'db1' expired on");
+        reloader.Warnings(expiry.AddYears(CertificateAuthority.Years)).Last().ShouldStartWith("the CA 'Torc authority");
         foreach (int hours in new[] { 0, 1, 23, 25 })
-            keeper.Look(end.AddDays(-20).AddHours(hours));
+            reloader.Poll(expiry.AddDays(-20).AddHours(hours));
         _files.Logged.Split('\n').Count(static line => line.Contains("expires on")).ShouldBe(2);
     }
 
     [Fact]
-    public void A_certificate_for_a_day_is_not_warned_of_all_day()
+    public void A_one_day_certificate_causes_a_warning_only_near_its_expiry()
     {
-        _files.Put(_files.Authority.ForNode(["db1"], DateTimeOffset.UtcNow, TimeSpan.FromDays(1)));
-        (_, TlsReloader keeper) = Start(Required);
-        keeper.Warnings(DateTime.UtcNow.AddHours(12)).ShouldBeEmpty();
-        keeper.Warnings(DateTime.UtcNow.AddHours(18)).ShouldHaveSingleItem();
+        _files.Install(_files.Authority.ForNode(["db1"], DateTimeOffset.UtcNow, TimeSpan.FromDays(1)));
+        (_, TlsReloader reloader) = Start(Required);
+        reloader.Warnings(DateTime.UtcNow.AddHours(12)).ShouldBeEmpty();
+        reloader.Warnings(DateTime.UtcNow.AddHours(18)).ShouldHaveSingleItem();
     }
 
-    private static string? NameOf(TlsPolicy policy) => CertificateInfo.CommonName(policy.Own!.TargetCertificate);
+    private static string? NameOf(TlsPolicy policy) => CertificateInfo.CommonName(policy.NodeCertificate!.TargetCertificate);
 
     private static CertificatePair SelfSigned(int bits)
     {

@@ -16,21 +16,21 @@ public sealed class ArchiveTests : IDisposable
     private const string Segment = "segment-0000000000000001.torc";
     private static readonly ClusterMap Map = Samples.Map(1);
     private static readonly string Node = BackupFolder.NameOf(Map.Nodes[0]);
-    private static readonly byte[] Log = [.. Enumerable.Range(0, SegmentBytes).Select(static place => (byte)(place % 251))];
+    private static readonly byte[] Log = [.. Enumerable.Range(0, SegmentBytes).Select(static index => (byte)(index % 251))];
 
     private readonly BackupFolder _folder =
         new(new FakeDestination(pageFiles: 2), BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
 
-    public void Dispose() => _folder.Place.Dispose();
+    public void Dispose() => _folder.Destination.Dispose();
 
     [Fact]
-    public void Marks_say_where_the_log_ended_before_each_millisecond()
+    public void Time_marks_give_the_log_offset_at_the_start_of_each_millisecond()
     {
         var turns = new TurnMarks(Map);
         foreach ((long ms, long before, long after) in
             ((long, long, long)[])[(10, 0, 5), (10, 5, 9), (11, 9, 9), (12, 9, 20), (8, 20, 30), (14, 30, 40),
             (15, 40, 50)])
-            turns.Note(ms, before, after, Map);
+            turns.OnTurn(ms, before, after, Map);
         long end = 50;
         byte[] marks = TimeMarks.Encode(turns.Take(13, ref end).Marks);
 
@@ -42,11 +42,11 @@ public sealed class ArchiveTests : IDisposable
     }
 
     [Fact]
-    public async Task Each_moment_has_what_was_written_before_it_and_a_gap_has_none()
+    public async Task A_point_in_time_restores_the_earlier_writes_unless_it_falls_in_a_gap()
     {
         await WriteArchive();
         (await Periods()).ShouldBe([new Period(10, 60), new Period(81, 100)]);
-        (await MomentsThatAreRight()).ShouldBe([.. Enumerable.Range(11, 50), .. Enumerable.Range(82, 19)]);
+        (await RestorableTimes()).ShouldBe([.. Enumerable.Range(11, 50), .. Enumerable.Range(82, 19)]);
     }
 
     [Theory]
@@ -55,45 +55,45 @@ public sealed class ArchiveTests : IDisposable
     [InlineData(31, 32)]
     [InlineData(70, 32)]
     [InlineData(99, 82)]
-    public async Task A_sweep_keeps_every_moment_that_is_wanted(int oldestMs, int firstKept)
+    public async Task A_retention_sweep_keeps_every_point_in_time_within_the_retention_period(int oldestMs, int firstKept)
     {
         await WriteArchive();
         await Sweep(oldestMs);
-        (await MomentsThatAreRight()).ShouldBe(Enumerable.Range(firstKept, 101 - firstKept).Where(static ms => ms is <= 60 or > 81));
+        (await RestorableTimes()).ShouldBe(Enumerable.Range(firstKept, 101 - firstKept).Where(static ms => ms is <= 60 or > 81));
     }
 
     [Fact]
-    public async Task A_piece_goes_with_the_last_backup_that_names_it()
+    public async Task A_chunk_is_deleted_with_the_last_backup_that_references_it()
     {
         await WriteArchive();
-        NodeSnapshot kept = await Snapshot(200), pending = await Snapshot(210), removed = await Snapshot(220), inLedger = await Snapshot(230);
-        foreach ((string id, NodeSnapshot part) in ((string, NodeSnapshot)[])[("kept", kept), ("pending", pending), ("removed", removed)])
-            await _folder.Write(BackupFolder.FileOf(BackupFolder.PartsOf(Node), id), part);
+        NodeSnapshot kept = await Snapshot(200), pending = await Snapshot(210), removed = await Snapshot(220), stillInUse = await Snapshot(230);
+        foreach ((string id, NodeSnapshot snapshot) in ((string, NodeSnapshot)[])[("kept", kept), ("pending", pending), ("removed", removed)])
+            await _folder.Write(BackupFolder.FileOf(BackupFolder.SnapshotsOf(Node), id), snapshot);
         await _folder.Write(BackupFolder.FileOf(BackupFolder.Backups, "kept"), BackupPolicy.None);
-        await _folder.Write(BackupFolder.FileOf(BackupFolder.Orders, "pending"), BackupPolicy.None);
+        await _folder.Write(BackupFolder.FileOf(BackupFolder.Requests, "pending"), BackupPolicy.None);
 
-        await Sweep(1_000, inLedger.Segments.Single().Pieces);
+        await Sweep(1_000, stillInUse.Segments.Single().Pieces);
 
-        (await _folder.Ids(BackupFolder.PartsOf(Node))).ShouldBe(["kept", "pending"]);
+        (await _folder.Ids(BackupFolder.SnapshotsOf(Node))).ShouldBe(["kept", "pending"]);
         (await _folder.Ids(BackupFolder.ArchiveOf(Node))).ShouldBeEmpty();
-        (await Pieces()).ShouldBe(((NodeSnapshot[])[kept, pending, inLedger]).Select(static copy => copy.Segments.Single().Pieces.Single().Name));
+        (await ChunkNames()).ShouldBe(((NodeSnapshot[])[kept, pending, stillInUse]).Select(static snapshot => snapshot.Segments.Single().Pieces.Single().Name));
     }
 
     [Fact]
-    public async Task No_piece_goes_while_a_file_that_is_kept_cannot_be_read()
+    public async Task No_chunk_is_deleted_while_a_retained_file_is_unreadable()
     {
         await WriteArchive();
-        string[] before = await Pieces();
-        await _folder.Place.Write(_folder.PathOf(new ArchiveFile(81, 81).PathIn(Node)), "{"u8.ToArray(), _folder.Cancelled);
+        string[] before = await ChunkNames();
+        await _folder.Destination.Write(_folder.PathOf(new ArchiveFile(81, 81).PathIn(Node)), "{"u8.ToArray(), _folder.Cancelled);
         await Should.ThrowAsync<CorruptFileException>(() => Sweep(99));
-        (await Pieces()).ShouldBe(before);
+        (await ChunkNames()).ShouldBe(before);
     }
 
     /// <summary>
     /// An older Torc version deletes the oldest archive files and appends new files without updating the index.
     /// </summary>
     [Fact]
-    public async Task An_outdated_or_damaged_index_changes_no_answer()
+    public async Task An_outdated_or_corrupt_index_does_not_change_the_recovery_windows()
     {
         await WriteArchive();
         string[] ids = await _folder.Ids(BackupFolder.ArchiveOf(Node));
@@ -108,7 +108,7 @@ public sealed class ArchiveTests : IDisposable
             for (int deleted = 0; deleted <= ids.Length; deleted++)
             {
                 await DeleteArchived(ids[..deleted]);
-                await _folder.Place.Write(
+                await _folder.Destination.Write(
                     _folder.PathOf(ArchiveIndex.PathOf(Node)), "{"u8.ToArray(), _folder.Cancelled);
                 List<Period> listed = await Periods();
                 await outdated.Save(_folder, Node);
@@ -121,12 +121,12 @@ public sealed class ArchiveTests : IDisposable
     }
 
     [Fact]
-    public async Task A_base_that_was_lost_after_it_was_indexed_costs_no_moment()
+    public async Task Losing_an_indexed_base_snapshot_loses_no_point_in_time()
     {
         await WriteArchive();
         await Sweep(0);
         await _folder.Delete(new ArchiveFile(31, 31).PathIn(Node));
-        (await MomentsThatAreRight()).ShouldBe([.. Enumerable.Range(11, 50), .. Enumerable.Range(82, 19)]);
+        (await RestorableTimes()).ShouldBe([.. Enumerable.Range(11, 50), .. Enumerable.Range(82, 19)]);
     }
 
     private async Task<List<Period>> Periods() =>
@@ -138,12 +138,12 @@ public sealed class ArchiveTests : IDisposable
         new RetentionSweep(_folder, Node, static () => Task.CompletedTask)
         .Run(oldestMs, isArchiving: false, inUse ?? [], long.MaxValue);
 
-    private async Task<string[]> Pieces() =>
+    private async Task<string[]> ChunkNames() =>
         [.. (await _folder.Files(BackupFolder.PiecesOf(Node)).ToListAsync()).Select(static file => file.Name)];
 
-    private async Task<List<int>> MomentsThatAreRight()
+    private async Task<List<int>> RestorableTimes()
     {
-        var right = new List<int>();
+        var restorable = new List<int>();
         var archive = new RecoveryWindows(_folder);
         for (int ms = 0; ms <= 110; ms++)
         {
@@ -159,9 +159,9 @@ public sealed class ArchiveTests : IDisposable
             using var bytes = new MemoryStream();
             await _folder.CopySegment(Node, point.Nodes.Single().Segments.Single(), bytes);
             bytes.ToArray().ShouldBe(Log[..BytesAt(ms)], $"at {ms}");
-            right.Add(ms);
+            restorable.Add(ms);
         }
-        return right;
+        return restorable;
     }
 
     /// <summary>
@@ -180,17 +180,17 @@ public sealed class ArchiveTests : IDisposable
             await _folder.Write(
                 new ArchiveFile(from, to).PathIn(Node),
                 new ArchiveRange(from, to, [],
-                [new ShardArchiveRange(SegmentBytes + BytesAt(from), marks, await Send(BytesAt(from), to))]));
+                [new ShardArchiveRange(SegmentBytes + BytesAt(from), marks, await Upload(BytesAt(from), to))]));
         }
     }
 
-    private async Task<NodeSnapshot> Snapshot(int ms) => Samples.Copy(Map, 0) with { TakenMs = ms, Shards = [await Send(0, ms)] };
+    private async Task<NodeSnapshot> Snapshot(int ms) => Samples.Snapshot(Map, 0) with { TakenMs = ms, Shards = [await Upload(0, ms)] };
 
-    private async Task<ShardSnapshot> Send(int from, int ms)
+    private async Task<ShardSnapshot> Upload(int from, int ms)
     {
         byte[] bytes = Log[from..BytesAt(ms)];
-        var piece = new SegmentChunk($"{ArchiveFile.Digits(ms)}-{ChecksummedJson.Checksum(bytes)}", from, bytes.Length);
-        await _folder.Place.Write(_folder.PathOf($"{BackupFolder.PiecesOf(Node)}/{piece.Name}"), bytes, _folder.Cancelled);
-        return new ShardSnapshot(0, SegmentBytes + piece.End, Samples.AllPartitions, [new StoredSegment(Segment, 1, piece.End, [piece])]);
+        var chunk = new SegmentChunk($"{ArchiveFile.Digits(ms)}-{ChecksummedJson.Checksum(bytes)}", from, bytes.Length);
+        await _folder.Destination.Write(_folder.PathOf($"{BackupFolder.PiecesOf(Node)}/{chunk.Name}"), bytes, _folder.Cancelled);
+        return new ShardSnapshot(0, SegmentBytes + chunk.End, Samples.AllPartitions, [new StoredSegment(Segment, 1, chunk.End, [chunk])]);
     }
 }

@@ -11,7 +11,7 @@ namespace Torc.Tests.Server.Services.Backups;
 public sealed class BackupEvaluatorTests
 {
     private const long Hour = 3_600_000;
-    private static readonly BackupRequest Asked = new("id", 1, false);
+    private static readonly BackupRequest Request = new("id", 1, false);
 
     [Theory]
     [InlineData(1, 1, ConsistencyLevel.Quorum, "0", true)]
@@ -24,18 +24,18 @@ public sealed class BackupEvaluatorTests
     [InlineData(6, 2, ConsistencyLevel.Quorum, "024", true)]
     [InlineData(6, 2, ConsistencyLevel.LocalQuorum, "0245", false)]
     [InlineData(6, 2, ConsistencyLevel.LocalQuorum, "0123", true)]
-    public void Those_left_out_must_be_too_few_to_acknowledge_a_write(int nodes, int dataCentres, ConsistencyLevel level, string present, bool isCovered)
+    public void A_backup_covers_a_partition_if_the_missing_replicas_cannot_form_a_write_quorum(int nodes, int dataCenters, ConsistencyLevel level, string present, bool isCovered)
     {
-        ClusterMap map = Samples.Map(nodes, level, dataCentres);
-        Coverage.Uncovered([.. present.Select(node => Samples.Copy(map, node - '0'))], Samples.Partitions, 1).ShouldBe(isCovered ? [] : Samples.AllPartitions);
+        ClusterMap map = Samples.Map(nodes, level, dataCenters);
+        Coverage.Uncovered([.. present.Select(node => Samples.Snapshot(map, node - '0'))], Samples.Partitions, 1).ShouldBe(isCovered ? [] : Samples.AllPartitions);
     }
 
     [Fact]
-    public void A_copy_that_was_not_whole_counts_for_nothing()
+    public void A_replica_that_was_not_in_sync_does_not_count_toward_coverage()
     {
         ClusterMap map = Samples.Map(3);
         Coverage.Uncovered(
-            [Samples.Copy(map, 0), Samples.Copy(map, 1, [0, 1, 2, 3]), Samples.Copy(map, 2, [3, 4, 5])],
+            [Samples.Snapshot(map, 0), Samples.Snapshot(map, 1, [0, 1, 2, 3]), Samples.Snapshot(map, 2, [3, 4, 5])],
             Samples.Partitions, 1).ShouldBe([6, 7]);
     }
 
@@ -44,42 +44,42 @@ public sealed class BackupEvaluatorTests
     {
         using var directory = new TemporaryDirectory();
         (BackupFolder folder, ClusterMap map) = (Samples.FolderIn(directory), Samples.Map(3));
-        var judge = new BackupEvaluator(folder, Asked);
-        await GivePart(folder, map, 0);
-        (await judge.Look(View(map, down: 2), 1_000, 5)).ShouldBeNull();
+        var evaluator = new BackupEvaluator(folder, Request);
+        await UploadSnapshot(folder, map, 0);
+        (await evaluator.Evaluate(View(map, down: 2), 1_000, 5)).ShouldBeNull();
 
-        await GivePart(folder, map, 1);
-        Manifest manifest = (await judge.Look(View(map, down: 2), 0, 5)).ShouldNotBeNull();
+        await UploadSnapshot(folder, map, 1);
+        Manifest manifest = (await evaluator.Evaluate(View(map, down: 2), 0, 5)).ShouldNotBeNull();
         manifest.IsComplete.ShouldBeTrue();
         manifest.Nodes.Select(static node => node.Problem).ShouldBe(["", "", "it is down"]);
     }
 
     [Fact]
-    public async Task A_node_that_is_cut_off_is_waited_for_while_it_writes_to_the_place()
+    public async Task An_unreachable_node_is_awaited_while_it_reports_progress_at_the_destination()
     {
         using var directory = new TemporaryDirectory();
         (BackupFolder folder, ClusterMap map) = (Samples.FolderIn(directory), Samples.Map(3));
-        var judge = new BackupEvaluator(folder, Asked);
-        await GivePart(folder, map, 0);
+        var evaluator = new BackupEvaluator(folder, Request);
+        await UploadSnapshot(folder, map, 0);
         for (int poll = 1; poll <= 3; poll++)
         {
             await folder.Write(OutcomeOf(map, 1), NodeOutcome.Of(map.Nodes[1], "") with { IsUnderWay = true, ToldMs = poll });
-            (await judge.Look(View(map, 1, 2), Hour, 5)).ShouldBeNull();
+            (await evaluator.Evaluate(View(map, 1, 2), Hour, 5)).ShouldBeNull();
         }
-        (await judge.Look(View(map, 1, 2), Hour, 5)).ShouldNotBeNull().Uncovered.ShouldBe(Samples.AllPartitions);
+        (await evaluator.Evaluate(View(map, 1, 2), Hour, 5)).ShouldNotBeNull().Uncovered.ShouldBe(Samples.AllPartitions);
     }
 
     [Fact]
-    public async Task A_node_with_another_place_is_named()
+    public async Task A_node_with_a_different_backup_destination_is_reported()
     {
         using var directory = new TemporaryDirectory();
         (BackupFolder folder, ClusterMap map) = (Samples.FolderIn(directory), Samples.Map(2));
-        await GivePart(folder, map, 0);
-        (await new BackupEvaluator(folder, Asked).Look(View(map), Hour, 5)).ShouldNotBeNull().Nodes[1].Problem.ShouldContain("set the same backup-place");
+        await UploadSnapshot(folder, map, 0);
+        (await new BackupEvaluator(folder, Request).Evaluate(View(map), Hour, 5)).ShouldNotBeNull().Nodes[1].Problem.ShouldContain("set the same backup-place");
     }
 
     [Fact]
-    public void The_schedule_goes_by_the_clock_and_tries_again_soon()
+    public void Backups_are_scheduled_at_fixed_times_and_an_incomplete_backup_is_retried_soon()
     {
         BackupCatalog daily = BackupCatalog.Empty with { Policy = new BackupPolicy(24 * Hour, 0, false) };
         BackupCatalog.Empty.NextMs.ShouldBeNull();
@@ -91,85 +91,85 @@ public sealed class BackupEvaluatorTests
     [Fact]
     public void The_last_good_backup_never_expires()
     {
-        BackupCatalog known = BackupCatalog.Empty with
+        BackupCatalog catalog = BackupCatalog.Empty with
         {
             Policy = new BackupPolicy(0, 10 * Hour, false),
             Backups = [Backup(1), Backup(2), Backup(3), Backup(4, isComplete: false), Backup(95, isComplete: false)],
             Verifications = new Dictionary<string, Verification> { ["3"] = new("3", 9, 0, ["damaged"]) },
         };
-        known.Expired(100 * Hour).Select(static backup => backup.Id).ShouldBe(["1", "4"]);
-        known.Expired(1_000 * Hour).Select(static backup => backup.Id).ShouldBe(["1", "4"]);
-        (known with { Backups = [.. known.Backups, Backup(96)] }).Expired(100 * Hour).Count().ShouldBe(4);
-        (known with { Policy = BackupPolicy.None }).Expired(100 * Hour).ShouldBeEmpty();
+        catalog.Expired(100 * Hour).Select(static backup => backup.Id).ShouldBe(["1", "4"]);
+        catalog.Expired(1_000 * Hour).Select(static backup => backup.Id).ShouldBe(["1", "4"]);
+        (catalog with { Backups = [.. catalog.Backups, Backup(96)] }).Expired(100 * Hour).Count().ShouldBe(4);
+        (catalog with { Policy = BackupPolicy.None }).Expired(100 * Hour).ShouldBeEmpty();
     }
 
     [Fact]
-    public void A_backup_of_the_future_is_noticed()
+    public void A_backup_with_a_future_timestamp_is_detected()
     {
-        BackupCatalog known = BackupCatalog.Empty with { Backups = [Backup(1), Backup(9)] };
-        (known.FirstAhead(2 * Hour)?.Id, known.FirstAhead((9 * Hour) - 1_000)?.Id).ShouldBe(("9", null));
+        BackupCatalog catalog = BackupCatalog.Empty with { Backups = [Backup(1), Backup(9)] };
+        (catalog.FirstInFuture(2 * Hour)?.Id, catalog.FirstInFuture((9 * Hour) - 1_000)?.Id).ShouldBe(("9", null));
     }
 
     [Fact]
-    public async Task Word_of_damage_outlives_its_backup()
+    public async Task A_failed_verification_is_kept_after_its_backup_is_removed()
     {
         using var directory = new TemporaryDirectory();
         BackupFolder folder = Samples.FolderIn(directory);
-        using var catalogue = new BackupCatalogReader(folder);
+        using var reader = new BackupCatalogReader(folder);
         foreach (Verification found in (Verification[])[new("1", 5, 0, ["damaged"]), new("2", 6, 0, [])])
             await folder.Write(BackupFolder.FileOf(BackupFolder.Verifications, found.Id), found);
 
-        await catalogue.Remove(["1", "2"], Hour);
-        (catalogue.Now!.DoubtedMs, catalogue.Now.Verifications.Count).ShouldBe((5, 1));
-        await catalogue.Remove([], BackupCatalog.VerifiedLifeMs + Hour);
-        catalogue.Now.Verifications.ShouldBeEmpty();
+        await reader.Remove(["1", "2"], Hour);
+        (reader.Current!.DamageFoundMs, reader.Current.Verifications.Count).ShouldBe((5, 1));
+        await reader.Remove([], BackupCatalog.ReverifyAfterMs + Hour);
+        reader.Current.Verifications.ShouldBeEmpty();
     }
 
     [Fact]
-    public async Task Backups_expire_in_a_place_that_is_full()
+    public async Task Expired_backups_are_removed_even_if_the_destination_is_full()
     {
         using var directory = new TemporaryDirectory();
         BackupFolder folder = Samples.FolderIn(directory);
         await folder.Write(BackupFolder.PolicyFile, new BackupPolicy(Hour, Hour, false));
         foreach (Manifest backup in (Manifest[])[Backup(1), Backup(2)])
             await folder.Write(BackupFolder.FileOf(BackupFolder.Backups, backup.Id), backup);
-        using var full = new Faulty(folder.Place);
-        using var catalogue = new BackupCatalogReader(folder with { Place = full });
-        (var steward, BackupCatalog known, ClusterView view) = (new BackupScheduler(catalogue, static _ => { }), await catalogue.Read(), View(Samples.Map(1)));
+        using var full = new FullDestination(folder.Destination);
+        using var reader = new BackupCatalogReader(folder with { Destination = full });
+        (var scheduler, BackupCatalog catalog, ClusterView view) = (new BackupScheduler(reader, static _ => { }), await reader.Read(), View(Samples.Map(1)));
 
-        await Should.ThrowAsync<BackupException>(() => steward.Step(known, view, 1_000, 9 * Hour));
-        await Should.ThrowAsync<BackupException>(() => steward.RemoveExpired(known, view, 9 * Hour));
-        catalogue.Now!.Backups.Select(static backup => backup.Id).ShouldBe(["2"]);
+        await Should.ThrowAsync<BackupException>(() => scheduler.Step(catalog, view, 1_000, 9 * Hour));
+        await Should.ThrowAsync<BackupException>(() => scheduler.RemoveExpired(catalog, view, 9 * Hour));
+        reader.Current!.Backups.Select(static backup => backup.Id).ShouldBe(["2"]);
     }
 
     [Fact]
-    public async Task A_part_stays_when_a_listing_lacks_its_backup()
+    public async Task A_node_snapshot_is_kept_if_a_stale_listing_omits_its_backup()
     {
         using var directory = new TemporaryDirectory();
         (BackupFolder folder, ClusterMap map) = (Samples.FolderIn(directory), Samples.Map(1));
         string node = BackupFolder.NameOf(map.Nodes[0]);
-        await GivePart(folder, map, 0);
-        await folder.Write(BackupFolder.FileOf(BackupFolder.Backups, Asked.Id), Backup(1));
-        using var behind = new Faulty(folder.Place, unlisted: folder.PathOf(BackupFolder.Backups));
+        await UploadSnapshot(folder, map, 0);
+        await folder.Write(BackupFolder.FileOf(BackupFolder.Backups, Request.Id), Backup(1));
+        using var stale = new FullDestination(folder.Destination, unlisted: folder.PathOf(BackupFolder.Backups));
 
-        await new RetentionSweep(folder with { Place = behind }, node, static () => Task.CompletedTask).Run(0, isArchiving: false, [], long.MaxValue);
-        (await folder.Ids(BackupFolder.PartsOf(node))).ShouldBe([Asked.Id]);
+        await new RetentionSweep(folder with { Destination = stale }, node, static () => Task.CompletedTask).Run(0, isArchiving: false, [], long.MaxValue);
+        (await folder.Ids(BackupFolder.SnapshotsOf(node))).ShouldBe([Request.Id]);
     }
 
     [Fact]
-    public async Task A_living_node_that_archives_nothing_is_named()
+    public async Task A_live_node_that_archives_nothing_is_reported()
     {
         using var directory = new TemporaryDirectory();
-        (BackupFolder folder, ClusterMap map, var absentees) = (Samples.FolderIn(directory), Samples.Map(3), new ArchiveGapDetector());
-        await GivePart(folder, map, 0);
-        for (int poll = 0; poll < 2 * ArchiveGapDetector.PollsPerLook; poll++)
+        (BackupFolder folder, ClusterMap map, var detector) = (Samples.FolderIn(directory), Samples.Map(3), new ArchiveGapDetector());
+        await UploadSnapshot(folder, map, 0);
+        for (int poll = 0; poll < 2 * ArchiveGapDetector.PollsPerCheck; poll++)
         {
-            absentees.Problem.ShouldBeEmpty();
-            await absentees.Step(folder, new BackupPolicy(0, 0, Archives: true), View(map, down: 1));
+            detector.Problem.ShouldBeEmpty();
+            await detector.Step(folder, new BackupPolicy(0, 0, Archives: true), View(map, down: 1));
         }
-        absentees.Problem.ShouldStartWith("node 2 has written nothing");
-        await absentees.Step(folder, BackupPolicy.None, View(map));
-        absentees.Problem.ShouldBeEmpty();
+        detector.Problem.ShouldStartWith("node 2 has written nothing");
+        await detector.Step(folder, BackupPolicy.None, View(map));
+        detector.Problem.ShouldBeEmpty();
     }
 
     /// <summary>The cut is the point in time at which all nodes take their snapshots.</summary>
@@ -178,11 +178,11 @@ public sealed class BackupEvaluatorTests
     [InlineData(9L, 5L, 5L, 5L)]
     [InlineData(5L, 8L, 9L, null)]
     [InlineData(5L, 5L, null, null)]
-    public void A_common_cut_needs_enough_replicas_and_every_clock(long? first, long? second, long? third, long? cutMs)
+    public void A_common_cut_needs_enough_replicas_that_agree_and_a_cut_time_from_every_node(long? first, long? second, long? third, long? cutMs)
     {
         ClusterMap map = Samples.Map(3);
         long?[] cuts = [first, second, third];
-        NodeSnapshot[] nodes = [.. cuts.Select((ms, node) => Samples.Copy(map, node) with { CutMs = ms })];
+        NodeSnapshot[] nodes = [.. cuts.Select((ms, node) => Samples.Snapshot(map, node) with { CutMs = ms })];
         Coverage.CommonCutMs(nodes, Samples.Partitions, atMs: 1).ShouldBe(cutMs);
     }
 
@@ -197,22 +197,22 @@ public sealed class BackupEvaluatorTests
             NodeOutcome outcome = NodeOutcome.Of(map.Nodes[node], "") with { IsUnderWay = true, EarliestCutMs = ms };
             await folder.Write(OutcomeOf(map, node), outcome);
         }
-        var evaluator = new BackupEvaluator(folder, Asked);
+        var evaluator = new BackupEvaluator(folder, Request);
 
-        await evaluator.Look(View(map), passedMs: 59_000, nowMs: 1);
+        await evaluator.Evaluate(View(map), elapsedMs: 59_000, nowMs: 1);
         evaluator.ChooseCutMs(View(map)).ShouldBeNull();
-        await evaluator.Look(View(map), passedMs: 1_000, nowMs: 1);
+        await evaluator.Evaluate(View(map), elapsedMs: 1_000, nowMs: 1);
         evaluator.ChooseCutMs(View(map)).ShouldBe(30);
     }
 
     private static Manifest Backup(int hour, bool isComplete = true) => new($"{hour}", hour * Hour, hour * Hour, true, [], isComplete ? [] : [0]);
 
-    private static string OutcomeOf(ClusterMap map, int node) => BackupFolder.FileOf(BackupFolder.OutcomesOf(BackupFolder.NameOf(map.Nodes[node])), Asked.Id);
+    private static string OutcomeOf(ClusterMap map, int node) => BackupFolder.FileOf(BackupFolder.OutcomesOf(BackupFolder.NameOf(map.Nodes[node])), Request.Id);
 
-    private static async Task GivePart(BackupFolder folder, ClusterMap map, int node)
+    private static async Task UploadSnapshot(BackupFolder folder, ClusterMap map, int node)
     {
-        NodeSnapshot part = Samples.Copy(map, node);
-        await folder.Write(BackupFolder.FileOf(BackupFolder.PartsOf(part.Folder), Asked.Id), part);
+        NodeSnapshot snapshot = Samples.Snapshot(map, node);
+        await folder.Write(BackupFolder.FileOf(BackupFolder.SnapshotsOf(snapshot.Folder), Request.Id), snapshot);
         await folder.Write(OutcomeOf(map, node), NodeOutcome.Of(map.Nodes[node], ""));
     }
 
@@ -225,20 +225,20 @@ public sealed class BackupEvaluatorTests
     /// <summary>
     /// A destination whose writes fail for lack of space. It lists the folder <c>unlisted</c> as empty.
     /// </summary>
-    private sealed class Faulty(IBackupDestination place, string? unlisted = null) : IBackupDestination
+    private sealed class FullDestination(IBackupDestination inner, string? unlisted = null) : IBackupDestination
     {
-        public string Address => place.Address;
+        public string Address => inner.Address;
 
         public async Task<DestinationPage> ListPage(string folder, string after, CancellationToken cancelled) =>
-            folder == unlisted ? DestinationPage.Empty : await place.ListPage(folder, after, cancelled);
+            folder == unlisted ? DestinationPage.Empty : await inner.ListPage(folder, after, cancelled);
 
-        public Task<IReadOnlyList<string>> Folders(string folder, CancellationToken cancelled) => place.Folders(folder, cancelled);
+        public Task<IReadOnlyList<string>> Folders(string folder, CancellationToken cancelled) => inner.Folders(folder, cancelled);
 
-        public Task<bool> Read(string name, Stream into, CancellationToken cancelled) => place.Read(name, into, cancelled);
+        public Task<bool> Read(string name, Stream into, CancellationToken cancelled) => inner.Read(name, into, cancelled);
 
         public Task Write(string name, ArraySegment<byte> content, CancellationToken cancelled) => throw new BackupException("no space left");
 
-        public Task Delete(string name, CancellationToken cancelled) => place.Delete(name, cancelled);
+        public Task Delete(string name, CancellationToken cancelled) => inner.Delete(name, cancelled);
 
         public void Dispose()
         {

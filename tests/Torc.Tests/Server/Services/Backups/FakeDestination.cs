@@ -16,7 +16,7 @@ internal sealed class FakeDestination(int pageFiles = 1_000) : IBackupDestinatio
     private readonly Dictionary<string, List<string>> _folders = [];
     private readonly HashSet<string> _deleted = [];
     private readonly Dictionary<string, byte[]> _contents = [];
-    private readonly TaskCompletionSource _company = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _secondRequestStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _inFlight;
 
     public string Address => "fake";
@@ -35,7 +35,7 @@ internal sealed class FakeDestination(int pageFiles = 1_000) : IBackupDestinatio
     /// <summary>
     /// Selects requests that must run in parallel. The first matching request blocks until a second one has started.
     /// </summary>
-    internal Func<string, bool> NeedsCompany { get; set; } = static _ => false;
+    internal Func<string, bool> MustOverlap { get; set; } = static _ => false;
 
     internal static BackupException Transient(string message = "503 SlowDown") => new(message) { IsTransient = true };
 
@@ -116,11 +116,11 @@ internal sealed class FakeDestination(int pageFiles = 1_000) : IBackupDestinatio
 
     private async Task<T> Serve<T>(string request, Func<T> answer, Action? beforeFailure = null)
     {
-        if (NeedsCompany(request))
+        if (MustOverlap(request))
         {
             if (Interlocked.Increment(ref _inFlight) > 1)
-                _company.TrySetResult();
-            await _company.Task.WaitAsync(TimeSpan.FromSeconds(30));
+                _secondRequestStarted.TrySetResult();
+            await _secondRequestStarted.Task.WaitAsync(TimeSpan.FromSeconds(30));
         }
         lock (_gate)
         {

@@ -12,7 +12,7 @@ public sealed class FormatTests
     private const string Log = """{"index":1,"endOffset":4200,"whole":[1,3],"segments":[{"name":"s","sequence":1,"bytes":104,"pieces":[{"name":"p","offset":0,"bytes":104}]}]}""";
 
     [Fact]
-    public void Files_keep_their_shape()
+    public void The_backup_file_formats_are_frozen()
     {
         var log = new ShardSnapshot(1, 4200, [1, 3], [new StoredSegment("s", 1, 104, [new SegmentChunk("p", 0, 104)])]);
         ShouldBe(new NodeSnapshot("n", 2, 5, 4096, [1], [log]), $$"""{"folder":"n","id":2,"takenMs":5,"segmentBytes":4096,"map":"AQ==","shards":[{{Log}}]}""");
@@ -31,22 +31,22 @@ public sealed class FormatTests
     }
 
     [Fact]
-    public void The_time_of_hint_deliveries_is_an_optional_member() => ShouldBe(
+    public void HintsSettledMs_is_an_optional_member() => ShouldBe(
         new NodeSnapshot("n", 2, 5, 4096, [1], [new ShardSnapshot(0, 64, [], []) { HintsSettledMs = 9 }]),
         """{"folder":"n","id":2,"takenMs":5,"segmentBytes":4096,"map":"AQ==","shards":"""
         + """[{"index":0,"endOffset":64,"whole":[],"segments":[],"hintsSettledMs":9}]}""");
 
     [Fact]
-    public void No_change_of_a_file_is_read_as_another_content()
+    public void Every_changed_byte_and_every_truncation_is_detected()
     {
         var policy = new BackupPolicy(1_000, 2_000, true);
         byte[] file = ChecksummedJson.Encode(policy);
-        for (int place = 0; place < file.Length; place++)
+        for (int offset = 0; offset < file.Length; offset++)
         {
-            byte[] turned = [.. file], cut = file[..place];
-            turned[place] ^= 1;
-            Should.Throw<CorruptFileException>(() => ChecksummedJson.Decode<BackupPolicy>(turned, "f"), $"byte {place}");
-            Should.Throw<CorruptFileException>(() => ChecksummedJson.Decode<BackupPolicy>(cut, "f"), $"cut at {place}");
+            byte[] flipped = [.. file], truncated = file[..offset];
+            flipped[offset] ^= 1;
+            Should.Throw<CorruptFileException>(() => ChecksummedJson.Decode<BackupPolicy>(flipped, "f"), $"byte {offset}");
+            Should.Throw<CorruptFileException>(() => ChecksummedJson.Decode<BackupPolicy>(truncated, "f"), $"cut at {offset}");
         }
     }
 
@@ -61,7 +61,7 @@ public sealed class FormatTests
     [InlineData("5", null)]
     [InlineData("", null)]
     [InlineData("2000000000d", null)]
-    public void Durations_are_read_and_shown(string given, string? shown) =>
+    public void Durations_are_parsed_and_formatted(string given, string? shown) =>
         (TimeFormat.TryReadDuration(given, out long ms) ? TimeFormat.Duration(ms) : null).ShouldBe(shown);
 
     private static void ShouldBe<T>(T value, string content)

@@ -16,56 +16,56 @@ public sealed class LongArchiveTests(ITestOutputHelper output)
     private const int StepsPerBase = (int)(BaseMs / StepMs);
 
     private static readonly ClusterMap Map = Samples.Map(1);
-    private static readonly NodeSnapshot Snapshot = Samples.Copy(Map, 0);
+    private static readonly NodeSnapshot Snapshot = Samples.Snapshot(Map, 0);
     private static readonly string Node = Snapshot.Folder;
 
     [Fact]
     public async Task No_operation_lists_the_whole_archive()
     {
-        using var place = new FakeDestination { Generate = Content };
-        var folder = new BackupFolder(place, BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
-        Append(place, folder, StartMs, EndMs - BaseMs);
+        using var destination = new FakeDestination { Generate = Content };
+        var folder = new BackupFolder(destination, BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
+        Append(destination, folder, StartMs, EndMs - BaseMs);
         await Sweep(folder, oldestMs: 0);
-        Append(place, folder, EndMs - BaseMs, EndMs);
+        Append(destination, folder, EndMs - BaseMs, EndMs);
 
-        await Measure(place, "status", listsMax: 12, getsMax: 1, async () =>
+        await Measure(destination, "status", listsMax: 12, getsMax: 1, async () =>
             (await new RecoveryWindows(folder).Periods())[Node]
                 .ShouldBe([new Period(StartMs, GapMs - StepMs), new Period(GapMs, EndMs)]));
 
-        place.NeedsCompany = static request => request.StartsWith("GET", StringComparison.Ordinal)
+        destination.MustOverlap = static request => request.StartsWith("GET", StringComparison.Ordinal)
             && request.Contains("/archive/", StringComparison.Ordinal)
                 && !request.Contains("base", StringComparison.Ordinal);
-        await Measure(place, "two points in time", listsMax: 22, getsMax: StepsPerBase + 5, async () =>
+        await Measure(destination, "two points in time", listsMax: 22, getsMax: StepsPerBase + 5, async () =>
         {
             var archive = new RecoveryWindows(folder);
             foreach (long ms in (long[])[StartMs + (20 * DayMs) - 1, StartMs + (20 * DayMs) - StepMs])
                 (await archive.At(ms)).Nodes.ShouldHaveSingleItem().TakenMs.ShouldBe(ms);
         });
 
-        SegmentChunk lost = PieceAt(GapMs);
-        SegmentChunk[] ledger =
-            [lost, PieceAt(StartMs + StepMs),
-                .. Enumerable.Range(1, StepsPerBase).Select(static step => PieceAt(EndMs - (step * StepMs)))];
-        await Measure(place, "a snapshot", listsMax: 7, getsMax: 0, async () =>
-            (await folder.MissingPieces(Node, ledger)).ShouldBe([lost]));
+        SegmentChunk lost = ChunkAt(GapMs);
+        SegmentChunk[] uploaded =
+            [lost, ChunkAt(StartMs + StepMs),
+                .. Enumerable.Range(1, StepsPerBase).Select(static step => ChunkAt(EndMs - (step * StepMs)))];
+        await Measure(destination, "a snapshot", listsMax: 7, getsMax: 0, async () =>
+            (await folder.MissingPieces(Node, uploaded)).ShouldBe([lost]));
 
-        await Measure(place, "a sweep that keeps all", listsMax: 16, getsMax: 1, () => Sweep(folder, oldestMs: 0));
-        place.Count("DELETE").ShouldBe(0);
+        await Measure(destination, "a sweep that keeps all", listsMax: 16, getsMax: 1, () => Sweep(folder, oldestMs: 0));
+        destination.Count("DELETE").ShouldBe(0);
 
         const int bases = 120;
-        await Measure(place, "a sweep of six hours", listsMax: 22, getsMax: bases + 1,
+        await Measure(destination, "a sweep of six hours", listsMax: 22, getsMax: bases + 1,
             () => Sweep(folder, StartMs + BaseMs));
-        place.Count("DELETE").ShouldBe((2 * StepsPerBase) - 1);
+        destination.Count("DELETE").ShouldBe((2 * StepsPerBase) - 1);
         (await new RecoveryWindows(folder).Periods())[Node][0].FromMs.ShouldBe(StartMs + BaseMs);
     }
 
     [Fact]
-    public async Task A_sweep_keeps_the_base_before_one_that_was_lost()
+    public async Task A_retention_sweep_keeps_the_base_snapshot_that_precedes_a_lost_one()
     {
-        using var place = new FakeDestination { Generate = Content };
-        var folder = new BackupFolder(place, BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
+        using var destination = new FakeDestination { Generate = Content };
+        var folder = new BackupFolder(destination, BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
         const long lostMs = StartMs + BaseMs;
-        Append(place, folder, StartMs, lostMs + BaseMs + StepMs);
+        Append(destination, folder, StartMs, lostMs + BaseMs + StepMs);
         await Sweep(folder, oldestMs: 0);
         await folder.Delete(new ArchiveFile(lostMs, lostMs).PathIn(Node));
 
@@ -77,18 +77,18 @@ public sealed class LongArchiveTests(ITestOutputHelper output)
     private static Task Sweep(BackupFolder folder, long oldestMs) =>
         new RetentionSweep(folder, Node, static () => Task.CompletedTask).Run(oldestMs, isArchiving: true, [], EndMs);
 
-    private static SegmentChunk PieceAt(long ms) => new($"{ArchiveFile.Digits(ms)}-00", 0, 1);
+    private static SegmentChunk ChunkAt(long ms) => new($"{ArchiveFile.Digits(ms)}-00", 0, 1);
 
-    private static void Append(FakeDestination place, BackupFolder folder, long fromMs, long toMs)
+    private static void Append(FakeDestination destination, BackupFolder folder, long fromMs, long toMs)
     {
         for (long ms = fromMs; ms < toMs; ms += StepMs)
         {
             if ((ms - StartMs) % BaseMs == 0)
-                place.AddName(folder.PathOf(new ArchiveFile(ms, ms).PathIn(Node)));
+                destination.AddName(folder.PathOf(new ArchiveFile(ms, ms).PathIn(Node)));
             if (ms + StepMs == GapMs)
                 continue;
-            place.AddName(folder.PathOf(new ArchiveFile(ms, ms + StepMs).PathIn(Node)));
-            place.AddName(folder.PathOf($"{BackupFolder.PiecesOf(Node)}/{PieceAt(ms + StepMs).Name}"));
+            destination.AddName(folder.PathOf(new ArchiveFile(ms, ms + StepMs).PathIn(Node)));
+            destination.AddName(folder.PathOf($"{BackupFolder.PiecesOf(Node)}/{ChunkAt(ms + StepMs).Name}"));
         }
     }
 
@@ -96,13 +96,13 @@ public sealed class LongArchiveTests(ITestOutputHelper output)
         ? ChecksummedJson.Encode(Snapshot)
         : ChecksummedJson.Encode(new ArchiveRange(0, 0, [], [new ShardArchiveRange(0, [], Snapshot.Shards[0])]));
 
-    private async Task Measure(FakeDestination place, string operation, int listsMax, int getsMax, Func<Task> run)
+    private async Task Measure(FakeDestination destination, string operation, int listsMax, int getsMax, Func<Task> run)
     {
-        place.Requests.Clear();
+        destination.Requests.Clear();
         await run();
         output.WriteLine(
-            $"{operation}: {place.Count("LIST")} LIST, {place.Count("GET")} GET, {place.Count("DELETE")} DELETE");
-        place.Count("LIST").ShouldBeLessThanOrEqualTo(listsMax, operation);
-        place.Count("GET").ShouldBeLessThanOrEqualTo(getsMax, operation);
+            $"{operation}: {destination.Count("LIST")} LIST, {destination.Count("GET")} GET, {destination.Count("DELETE")} DELETE");
+        destination.Count("LIST").ShouldBeLessThanOrEqualTo(listsMax, operation);
+        destination.Count("GET").ShouldBeLessThanOrEqualTo(getsMax, operation);
     }
 }

@@ -15,8 +15,8 @@ public sealed class LostSiteBackupTests : IDisposable
 {
     private const long StartMs = 1_790_000_000_000;
     private static readonly BackupRequest Request = new("id", 1, false);
-    private static readonly ClusterMap Before = Samples.Map(nodes: 2, dataCentres: 2);
-    private static readonly NodeSnapshot Survivor = Samples.Copy(FailOver(), 0), Lost = Samples.Copy(Before, 1);
+    private static readonly ClusterMap Before = Samples.Map(nodes: 2, dataCenters: 2);
+    private static readonly NodeSnapshot Survivor = Samples.Snapshot(FailOver(), 0), Lost = Samples.Snapshot(Before, 1);
 
     private readonly TemporaryDirectory _directory = new();
 
@@ -25,13 +25,13 @@ public sealed class LostSiteBackupTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public async Task The_latest_point_in_time_is_the_survivors_even_if_the_lost_site_has_archived_longer()
+    public async Task The_latest_point_in_time_comes_from_the_survivor_even_if_the_lost_site_archived_longer()
     {
         await Archive(Survivor, StartMs + 5_000);
         await Archive(Lost, StartMs + 6_000);
 
         ChosenBackup chosen =
-            await BackupChoice.Of(null, null, BackupChoice.Latest).Find(Folder.Place, Folder.Cancelled);
+            await BackupChoice.Of(null, null, BackupChoice.Latest).Find(Folder.Destination, Folder.Cancelled);
         RestorePoint later = await new RecoveryWindows(Folder).At(StartMs + 6_000);
 
         chosen.Point.Nodes.ShouldHaveSingleItem().Id.ShouldBe(Survivor.Id);
@@ -41,7 +41,7 @@ public sealed class LostSiteBackupTests : IDisposable
     [Fact]
     public async Task A_site_that_was_not_declared_lost_covers_the_time_after_the_other_has_stopped()
     {
-        await Archive(Samples.Copy(Before, 0), StartMs + 5_000);
+        await Archive(Samples.Snapshot(Before, 0), StartMs + 5_000);
         await Archive(Lost, StartMs + 6_000);
 
         (await new RecoveryWindows(Folder).At(StartMs + 6_000)).Uncovered.ShouldBeEmpty();
@@ -51,7 +51,7 @@ public sealed class LostSiteBackupTests : IDisposable
     public async Task The_lost_site_does_not_finish_a_backup_while_a_survivor_is_uploading()
     {
         await Upload(Lost);
-        await Upload(Survivor, isUnderWay: true);
+        await Upload(Survivor, isInProgress: true);
 
         (await EvaluateOnLostNode()).ShouldBeNull();
     }
@@ -82,11 +82,11 @@ public sealed class LostSiteBackupTests : IDisposable
         await Folder.Write(new ArchiveFile(StartMs, endMs).PathIn(node.Folder), increment);
     }
 
-    private async Task Upload(NodeSnapshot part, bool isUnderWay = false)
+    private async Task Upload(NodeSnapshot snapshot, bool isInProgress = false)
     {
-        NodeOutcome outcome = NodeOutcome.Of(Before.Nodes[part.Id], "") with { IsUnderWay = isUnderWay };
-        await Folder.Write(BackupFolder.FileOf(BackupFolder.PartsOf(part.Folder), Request.Id), part);
-        await Folder.Write(BackupFolder.FileOf(BackupFolder.OutcomesOf(part.Folder), Request.Id), outcome);
+        NodeOutcome outcome = NodeOutcome.Of(Before.Nodes[snapshot.Id], "") with { IsUnderWay = isInProgress };
+        await Folder.Write(BackupFolder.FileOf(BackupFolder.SnapshotsOf(snapshot.Folder), Request.Id), snapshot);
+        await Folder.Write(BackupFolder.FileOf(BackupFolder.OutcomesOf(snapshot.Folder), Request.Id), outcome);
     }
 
     private Task<Manifest?> EvaluateOnLostNode()
@@ -94,6 +94,6 @@ public sealed class LostSiteBackupTests : IDisposable
         IEnumerable<PeerState> peers = Before.Nodes.Select(static node =>
             new PeerState(node, node.Id == Lost.Id, [], 0, 0) { IsAlive = node.Id == Lost.Id });
         var view = new ClusterView(Lost.Id, Before, [.. peers], clockIsTrusted: true, MembershipState.Member);
-        return new BackupEvaluator(Folder, Request).Look(view, passedMs: 1_000, nowMs: 5);
+        return new BackupEvaluator(Folder, Request).Evaluate(view, elapsedMs: 1_000, nowMs: 5);
     }
 }

@@ -64,7 +64,7 @@ internal sealed class S3StandIn : IDisposable
     internal bool IsUnrouted { get; set; }
 
     /// <summary>The number of upcoming GET responses to truncate by one byte.</summary>
-    internal int RepliesToBreak { get; set; }
+    internal int RepliesToTruncate { get; set; }
 
     /// <summary>How far the server's clock is ahead. It refuses a request whose date is 15 minutes off.</summary>
     internal TimeSpan ClockOffset { get; set; }
@@ -166,8 +166,8 @@ internal sealed class S3StandIn : IDisposable
     private async Task Send(HttpResponse response, byte[] bytes)
     {
         response.ContentLength = bytes.Length;
-        bool breaks = RepliesToBreak > 0;
-        RepliesToBreak -= breaks ? 1 : 0;
+        bool breaks = RepliesToTruncate > 0;
+        RepliesToTruncate -= breaks ? 1 : 0;
         await response.Body.WriteAsync(bytes.AsMemory(0, bytes.Length - (breaks ? 1 : 0)));
     }
 

@@ -25,32 +25,32 @@ public sealed class S3Tests
     public async Task A_refusal_is_shown_with_the_servers_message(int status, string code, bool isTransient)
     {
         using var server = new S3StandIn { Refusal = (status, code, "Because of\nthis.") };
-        using S3Destination place = Open(server);
-        BackupException error = await Should.ThrowAsync<BackupException>(() => place.Write("a", new byte[1], Token));
+        using S3Destination destination = Open(server);
+        BackupException error = await Should.ThrowAsync<BackupException>(() => destination.Write("a", new byte[1], Token));
         error.Message.ShouldStartWith(
-            $"{place.Address} returned {status}{(code.Length > 0 ? $" {code}: Because of this" : "")}");
+            $"{destination.Address} returned {status}{(code.Length > 0 ? $" {code}: Because of this" : "")}");
         error.IsTransient.ShouldBe(isTransient);
     }
 
     [Theory]
     [InlineData(301, "PermanentRedirect")]
     [InlineData(400, "AuthorizationHeaderMalformed")]
-    public async Task The_region_of_the_bucket_is_shown(int status, string code)
+    public async Task A_wrong_region_error_shows_the_region_of_the_bucket(int status, string code)
     {
         using var server = new S3StandIn { Refusal = (status, code, "Wrong region.") };
-        using S3Destination place = Open(server, ("backup-s3-region", "mars-2"));
-        (await Should.ThrowAsync<BackupException>(() => place.ListPage("a", "", Token))).Message
+        using S3Destination destination = Open(server, ("backup-s3-region", "mars-2"));
+        (await Should.ThrowAsync<BackupException>(() => destination.ListPage("a", "", Token))).Message
             .ShouldEndWith($"set backup-s3-region = {S3StandIn.Region}");
     }
 
     [Fact]
-    public async Task A_listing_that_breaks_off_is_a_transient_failure()
+    public async Task A_truncated_listing_is_a_transient_failure()
     {
         using var server = new S3StandIn();
-        using S3Destination place = Open(server);
-        await place.Write("a/b", new byte[1], Token);
-        server.RepliesToBreak = int.MaxValue;
-        (await Should.ThrowAsync<BackupException>(() => place.ListPage("a", "", Token))).IsTransient.ShouldBeTrue();
+        using S3Destination destination = Open(server);
+        await destination.Write("a/b", new byte[1], Token);
+        server.RepliesToTruncate = int.MaxValue;
+        (await Should.ThrowAsync<BackupException>(() => destination.ListPage("a", "", Token))).IsTransient.ShouldBeTrue();
     }
 
     /// <summary>
@@ -63,15 +63,15 @@ public sealed class S3Tests
     {
         using var server = new S3StandIn { ClockOffset = TimeSpan.FromHours(hours) };
         List<BackupException> failures = [];
-        var policy = RetryPolicy.OfNode with { Retrying = failures.Add, Delay = static (_, _) => Task.CompletedTask };
-        using var place = new RetryingDestination(Open(server, ("backup-s3-endpoint", $"http://{host}")), policy);
+        var policy = RetryPolicy.ForNode with { Retrying = failures.Add, Delay = static (_, _) => Task.CompletedTask };
+        using var destination = new RetryingDestination(Open(server, ("backup-s3-endpoint", $"http://{host}")), policy);
 
-        await place.Write("a", new byte[1], Token);
-        await place.Write("b", new byte[1], Token);
+        await destination.Write("a", new byte[1], Token);
+        await destination.Write("b", new byte[1], Token);
         failures.ShouldHaveSingleItem().Message.ShouldContain("RequestTimeTooSkewed");
 
         server.ClockOffset = TimeSpan.Zero;
-        (await place.ListPage("", "", Token)).Files.Count.ShouldBe(2);
+        (await destination.ListPage("", "", Token)).Files.Count.ShouldBe(2);
     }
 
     [Theory]
@@ -81,11 +81,11 @@ public sealed class S3Tests
     public async Task An_ETag_does_not_have_to_be_the_MD5_of_the_content(string tag)
     {
         using var server = new S3StandIn { ETag = tag };
-        using S3Destination place = Open(server);
+        using S3Destination destination = Open(server);
         using var content = new MemoryStream();
 
-        await place.Write("a", new byte[] { 1, 2, 3 }, Token);
-        (await place.Read("a", content, Token)).ShouldBeTrue();
+        await destination.Write("a", new byte[] { 1, 2, 3 }, Token);
+        (await destination.Read("a", content, Token)).ShouldBeTrue();
 
         content.ToArray().ShouldBe([1, 2, 3]);
     }
@@ -94,18 +94,18 @@ public sealed class S3Tests
     [InlineData("auto", "storage.test")]
     [InlineData("path", "storage.test")]
     [InlineData("virtual-hosted", "bucket.storage.test")]
-    public async Task The_bucket_is_addressed_as_the_setting_says(string addressing, string host)
+    public async Task The_addressing_setting_selects_path_or_virtual_hosted_style(string addressing, string host)
     {
         using var server = new S3StandIn();
-        using S3Destination place =
+        using S3Destination destination =
             Open(server, ("backup-s3-endpoint", "http://storage.test"), ("backup-s3-addressing", addressing));
-        await place.Write("a", new byte[1], Token);
+        await destination.Write("a", new byte[1], Token);
         server.LastHost.ShouldBe(host);
         server.Objects.Keys.ShouldBe(["some/prefix/a"]);
     }
 
     [Fact]
-    public async Task A_private_CA_is_trusted_only_if_it_is_named_and_only_for_the_right_host()
+    public async Task A_private_CA_is_trusted_only_if_configured_and_only_for_the_right_host()
     {
         using var directory = new TemporaryDirectory();
         using X509Certificate2 authority = Issue("authority", null), other = Issue("other", null);
@@ -127,9 +127,9 @@ public sealed class S3Tests
 
         async Task Write(string host, string file)
         {
-            using S3Destination place =
+            using S3Destination destination =
                 Open(server, ("backup-s3-endpoint", $"https://{host}"), ("backup-s3-ca-file", file));
-            await place.Write("a", new byte[1], Token);
+            await destination.Write("a", new byte[1], Token);
         }
     }
 

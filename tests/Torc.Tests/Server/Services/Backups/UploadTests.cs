@@ -14,20 +14,20 @@ public sealed class UploadTests : IDisposable
 {
     private const int SegmentBytes = 4096, Keys = 20;
     private const string Node = "node-0-0";
-    private static readonly BackupThrottle Unpaced = new(static () => long.MaxValue, static () => false);
+    private static readonly BackupThrottle Unthrottled = new(static () => long.MaxValue, static () => false);
 
     private readonly TemporaryDirectory _directory = new();
     private readonly BackupFolder _folder;
-    private readonly RetainedSegments _held;
-    private LibcDisk _real = null!;
+    private readonly RetainedSegments _retained;
+    private LibcDisk _rawDisk = null!;
     private IDisk _disk = null!;
     private ShardStore _store = null!;
-    private long _heldBytesMax = long.MaxValue, _ms;
+    private long _retainedBytesMax = long.MaxValue, _ms;
 
     public UploadTests()
     {
         _folder = Samples.FolderIn(_directory);
-        _held = new RetainedSegments([_directory.File("shard")], _directory.File("backup"), SegmentBytes, _ => _heldBytesMax);
+        _retained = new RetainedSegments([_directory.File("shard")], _directory.File("backup"), SegmentBytes, _ => _retainedBytesMax);
     }
 
     public void Dispose()
@@ -39,37 +39,37 @@ public sealed class UploadTests : IDisposable
     [Theory]
     [InlineData("none")]
     [InlineData("000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f")]
-    public async Task A_segment_that_is_held_outlives_compaction_unchanged(string key)
+    public async Task A_retained_segment_survives_compaction_unchanged(string key)
     {
         KeyRing keys = KeyRing.Parse(key, "the test");
         Open(keys);
         WriteRounds(1);
-        LogExtent[] snapshot = Hold();
+        LogExtent[] snapshot = RetainSegments();
         WriteRounds(6);
         _store.ListSegments()[0].Sequence.ShouldBeGreaterThan(snapshot[^1].Sequence);
-        _held.Bytes.ShouldBe(snapshot.Length * SegmentBytes);
+        _retained.Bytes.ShouldBe(snapshot.Length * SegmentBytes);
 
-        using var check = new SegmentCheck(_folder, keys, Unpaced);
+        using var check = new SegmentCheck(_folder, keys, Unthrottled);
         foreach (StoredSegment segment in await Send(NewSender(), snapshot))
         {
             (await check.FindDamage(Node, segment)).ShouldBeNull();
             using var bytes = new MemoryStream();
             await _folder.CopySegment(Node, segment, bytes);
             (bytes.ToArray().AsSpan().IndexOf("vvvvvvvv"u8) >= 0).ShouldBe(keys.IsEmpty);
-            _held.Release(0, segment.Sequence);
+            _retained.Release(0, segment.Sequence);
         }
-        _held.Bytes.ShouldBe(0);
+        _retained.Bytes.ShouldBe(0);
         Directory.GetFiles(_directory.File("backup"), "segment*", SearchOption.AllDirectories).ShouldBeEmpty();
     }
 
     [Fact]
-    public async Task Beyond_the_bound_all_is_given_up_and_nothing_is_sent()
+    public async Task Exceeding_the_retention_limit_releases_all_segments_and_fails_the_upload()
     {
         Open(KeyRing.Empty);
-        _heldBytesMax = 3 * SegmentBytes;
+        _retainedBytesMax = 3 * SegmentBytes;
         WriteRounds(1);
-        LogExtent[] snapshot = Hold();
-        _held.HoldFrom(0, 1);
+        LogExtent[] snapshot = RetainSegments();
+        _retained.RetainFrom(0, 1);
         WriteRounds(6);
 
         Directory.GetFiles(_directory.File("backup"), "segment*", SearchOption.AllDirectories).ShouldBeEmpty();
@@ -77,51 +77,51 @@ public sealed class UploadTests : IDisposable
     }
 
     [Fact]
-    public async Task After_a_restart_only_what_the_place_lacks_is_sent()
+    public async Task After_a_restart_only_missing_chunks_are_uploaded()
     {
         Open(KeyRing.Empty);
         WriteRounds(1);
-        LogExtent[] snapshot = Hold();
-        SegmentChunk[] pieces = [.. (await Send(NewSender(), snapshot)).SelectMany(static segment => segment.Pieces)];
-        SegmentChunk lost = pieces[0];
+        LogExtent[] snapshot = RetainSegments();
+        SegmentChunk[] chunks = [.. (await Send(NewSender(), snapshot)).SelectMany(static segment => segment.Pieces)];
+        SegmentChunk lost = chunks[0];
         await _folder.Delete($"{BackupFolder.PiecesOf(Node)}/{lost.Name}");
 
-        SegmentUploader again = NewSender(await _folder.MissingPieces(Node, pieces));
+        SegmentUploader again = NewSender(await _folder.MissingPieces(Node, chunks));
         await Send(again, snapshot);
         again.SentBytes.ShouldBe(lost.Bytes);
     }
 
     [Fact]
-    public async Task The_ledger_of_another_log_is_not_believed()
+    public async Task Upload_records_of_a_previous_log_are_ignored()
     {
         Open(KeyRing.Empty);
         WriteRounds(1);
-        await Send(NewSender(), Hold());
+        await Send(NewSender(), RetainSegments());
         Close();
         Directory.Delete(_directory.File("shard"), recursive: true);
         Open(KeyRing.Empty);
         WriteRounds(1);
 
-        (SegmentUploader again, LogExtent[] snapshot) = (NewSender(), Hold());
+        (SegmentUploader again, LogExtent[] snapshot) = (NewSender(), RetainSegments());
         await Send(again, snapshot);
         again.SentBytes.ShouldBe(snapshot.Sum(static segment => segment.UsedBytes));
     }
 
     [Fact]
-    public async Task Damage_on_the_node_is_told_from_damage_in_the_place()
+    public async Task Corruption_on_the_node_is_distinguished_from_corruption_at_the_destination()
     {
         Open(KeyRing.Empty);
         WriteRounds(1);
-        Turn(_directory.File("shard/segment-0000000000000001.torc"));
-        StoredSegment[] sent = await Send(NewSender(), Hold());
-        Turn(Path.Combine(_folder.Place.Address, _folder.PathOf(BackupFolder.PiecesOf(Node)), sent[1].Pieces[0].Name));
+        Corrupt(_directory.File("shard/segment-0000000000000001.torc"));
+        StoredSegment[] sent = await Send(NewSender(), RetainSegments());
+        Corrupt(Path.Combine(_folder.Destination.Address, _folder.PathOf(BackupFolder.PiecesOf(Node)), sent[1].Pieces[0].Name));
 
-        using var check = new SegmentCheck(_folder, KeyRing.Empty, Unpaced);
+        using var check = new SegmentCheck(_folder, KeyRing.Empty, Unthrottled);
         (await check.FindDamage(Node, sent[0])).ShouldBe("segment-0000000000000001.torc is damaged at offset 64");
         await Should.ThrowAsync<CorruptFileException>(() => check.FindDamage(Node, sent[1]));
     }
 
-    private static void Turn(string path)
+    private static void Corrupt(string path)
     {
         using var file = new FileStream(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite) { Position = 150 };
         file.WriteByte(1);
@@ -131,20 +131,20 @@ public sealed class UploadTests : IDisposable
 
     private void Open(KeyRing keys)
     {
-        _real = LibcDisk.OpenDirectory(_directory.File("shard"));
-        _real.Retiring = (name, usedBytes) => _held.Retire(0, name, usedBytes);
-        _disk = keys.IsEmpty ? _real : new EncryptedDisk(_real, keys, "shard");
+        _rawDisk = LibcDisk.OpenDirectory(_directory.File("shard"));
+        _rawDisk.Retiring = (name, usedBytes) => _retained.Retire(0, name, usedBytes);
+        _disk = keys.IsEmpty ? _rawDisk : new EncryptedDisk(_rawDisk, keys, "shard");
         ShardStore.Open(
             _disk, new StorageOptions { SegmentBytes = SegmentBytes, Durability = Durability.OperatingSystem },
             Now, out ShardStore? store, out _).ShouldBe(OpenOutcome.Opened);
         _store = store!;
-        Settle();
+        RunUntilIdle();
     }
 
     private void Close()
     {
         _store.Dispose();
-        _real.Dispose();
+        _rawDisk.Dispose();
     }
 
     /// <summary>Overwrites all keys once per round. One round fills more than a segment.</summary>
@@ -154,11 +154,11 @@ public sealed class UploadTests : IDisposable
         for (int put = 0; put < rounds * Keys; put++)
         {
             _store.Put(new RecordKey(0, 0, [(byte)(put % Keys)]), RecordFlags.None, (UInt128)(put + 1), row).ShouldBe(PutOutcome.Done);
-            Settle();
+            RunUntilIdle();
         }
     }
 
-    private void Settle()
+    private void RunUntilIdle()
     {
         while (true)
         {
@@ -179,10 +179,10 @@ public sealed class UploadTests : IDisposable
         }
     }
 
-    private LogExtent[] Hold()
+    private LogExtent[] RetainSegments()
     {
         LogExtent[] snapshot = [.. _store.ListSegments().Where(static segment => segment is { HasRecords: true, IsReplaced: false })];
-        _held.Hold(0, snapshot.Select(static segment => segment.Sequence));
+        _retained.Retain(0, snapshot.Select(static segment => segment.Sequence));
         return snapshot;
     }
 
@@ -190,7 +190,7 @@ public sealed class UploadTests : IDisposable
     {
         var ledger = new UploadLedger(_directory.File("backup/ledger.json"));
         ledger.Forget(missing ?? []);
-        return new SegmentUploader(Node, _held, ledger, Unpaced);
+        return new SegmentUploader(Node, _retained, ledger, Unthrottled);
     }
 
     private async Task<StoredSegment[]> Send(SegmentUploader sender, LogExtent[] snapshot)
@@ -198,7 +198,7 @@ public sealed class UploadTests : IDisposable
         var sent = new List<StoredSegment>();
         foreach (LogExtent segment in snapshot)
             sent.Add(await sender.Send(_folder, 0, segment));
-        sender.Rest();
+        sender.EndUpload();
         return [.. sent];
     }
 }

@@ -33,7 +33,7 @@ public sealed class CommandRulesTests
     [InlineData("XREAD BLOCK", null)]
     [InlineData("CLIENT LIST", null)]
     [InlineData("NOSUCH 0", null)]
-    public void Commands_that_need_a_lasting_connection_are_refused(string line, string? reason)
+    public void Commands_that_need_a_persistent_connection_are_refused(string line, string? reason)
     {
         string? refusal = Review(line.Split(' ')).Refusal;
         if (reason is null)
@@ -70,7 +70,7 @@ public sealed class CommandRulesTests
     [InlineData("DROP TABLE t", true, false)]
     [InlineData("-- first\n BEGIN", false, true)]
     [InlineData("SET statement_timeout = 1", false, true)]
-    public void SQL_is_reviewed_too(string statement, bool isDestructive, bool isRefused)
+    public void SQL_statements_are_also_classified_as_destructive_or_refused(string statement, bool isDestructive, bool isRefused)
     {
         CommandReview review = Review(["TORC.SQL", statement]);
         (review.IsDestructive, review.Refusal is not null).ShouldBe((isDestructive, isRefused));

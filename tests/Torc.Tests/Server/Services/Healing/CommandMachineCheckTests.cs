@@ -13,7 +13,7 @@ public sealed class CommandMachineCheckTests
     [InlineData("true", false, "did not print 'gone'.")]
     [InlineData("echo not gone", false, "did not print 'gone'.")]
     [InlineData("echo gone; echo no token >&2; exit 1", false, "exited with status 1 and printed 'no token'.")]
-    public async Task Only_success_with_the_word_gone_confirms_a_loss(string script, bool isGone, string evidence)
+    public async Task Only_exit_status_0_with_the_output_gone_confirms_a_lost_machine(string script, bool isGone, string evidence)
     {
         var check = new CommandMachineCheck($"f() {{ {script}; }}; f", NullLogger.Instance, CancellationToken.None);
         var inquiry = new MachineInquiry(SampleCluster.Node(4));
@@ -37,7 +37,7 @@ public sealed class CommandMachineCheckTests
     }
 
     [Fact]
-    public async Task A_revoked_inquiry_ends_its_command()
+    public async Task Canceling_a_check_stops_its_command()
     {
         var check = new CommandMachineCheck("sleep 100; echo gone; :", NullLogger.Instance, CancellationToken.None);
         var inquiry = new MachineInquiry(SampleCluster.Node(4));
@@ -51,7 +51,7 @@ public sealed class CommandMachineCheckTests
     [Theory]
     [InlineData("self-heal-after-seconds=600", "self-healing needs a check of its machine")]
     [InlineData("self-heal-command=check self-heal-stateful-set=torc", "Set only one of them")]
-    public void Self_healing_takes_exactly_one_check(string settings, string problem)
+    public void Self_healing_requires_exactly_one_kind_of_machine_check(string settings, string problem)
     {
         var options = settings.Split(' ')
             .Select(static setting => setting.Split('='))

@@ -28,13 +28,13 @@ public sealed class KubernetesMachineCheckTests : IAsyncLifetime
         Status = new V1PersistentVolumeClaimStatus { Phase = "Bound" },
     };
 
-    private StandInApiServer _api = null!;
+    private FakeKubernetesApi _api = null!;
     private KubernetesMachineCheck _check = null!;
     private int _seconds;
 
     public async ValueTask InitializeAsync()
     {
-        _api = await StandInApiServer.Start(replicas: 0);
+        _api = await FakeKubernetesApi.Start(replicas: 0);
         var source = new V1PersistentVolumeClaimVolumeSource { ClaimName = "data-torc-5" };
         _api.Objects[PodPath] = new V1Pod
         {
@@ -63,7 +63,7 @@ public sealed class KubernetesMachineCheckTests : IAsyncLifetime
         _api.Nodes.Add(Machine("a2", $"{Hostname}=a2", $"{Zone}=a"));
 
         await ShouldKeepClaimFor(GraceSeconds);
-        (await Ask()).IsGone.ShouldBeTrue();
+        (await RunCheck()).IsGone.ShouldBeTrue();
 
         _api.Objects.Keys.ShouldBe([VolumePath]);
     }
@@ -73,7 +73,7 @@ public sealed class KubernetesMachineCheckTests : IAsyncLifetime
     [InlineData("a request fails")]
     [InlineData("the claim is replaced")]
     [InlineData("no check runs")]
-    public async Task The_grace_period_starts_again_if(string interruption)
+    public async Task An_interruption_restarts_the_grace_period(string interruption)
     {
         await ShouldKeepClaimFor(GraceSeconds - IntervalSeconds);
 
@@ -91,7 +91,7 @@ public sealed class KubernetesMachineCheckTests : IAsyncLifetime
         }
 
         await ShouldKeepClaimFor(GraceSeconds);
-        (await Ask()).IsGone.ShouldBeTrue();
+        (await RunCheck()).IsGone.ShouldBeTrue();
     }
 
     [Fact]
@@ -102,7 +102,7 @@ public sealed class KubernetesMachineCheckTests : IAsyncLifetime
 
         await ShouldKeepClaimFor(2 * GraceSeconds);
 
-        (await Ask()).Evidence.ShouldContain("data-torc-5 is in the phase Lost");
+        (await RunCheck()).Evidence.ShouldContain("data-torc-5 is in the phase Lost");
     }
 
     [Theory]
@@ -168,14 +168,14 @@ public sealed class KubernetesMachineCheckTests : IAsyncLifetime
             },
         };
 
-    private Task<MachineFinding> Ask() => _check.Answer(
+    private Task<MachineFinding> RunCheck() => _check.Answer(
         new MachineInquiry(SampleCluster.Node(5) with { PeerAddress = "torc-5.torc-peers.shop.svc:7379" }));
 
     private async Task ShouldKeepClaimFor(int seconds)
     {
         for (int end = _seconds + seconds; _seconds < end; _seconds += IntervalSeconds)
         {
-            MachineFinding finding = await Ask();
+            MachineFinding finding = await RunCheck();
             finding.IsGone.ShouldBeFalse($"after {_seconds} s: {finding.Evidence}");
             _api.Objects.Keys.ShouldContain(ClaimPath);
             _api.Objects.Keys.ShouldContain(PodPath);

@@ -15,17 +15,17 @@ public sealed class LoadHistoryTests
     public LoadHistoryTests() => _history = new LoadHistory(counts => counts.Read(Commands, _metrics));
 
     [Fact]
-    public void A_point_has_only_what_came_in_its_step_and_no_time_of_what_is_made_to_wait()
+    public void A_point_covers_only_its_interval_and_excludes_blocking_commands_from_latency()
     {
         Complete("get", 900_000, 1_000);
-        Look(10);
+        Sample(10);
         Complete("get", 100, 95);
         Complete("set", 5_000, 5);
         Complete("blpop", 30_000_000, 20);
         Complete("ping", 0, 500);
-        Look(11);
+        Sample(11);
         _history.Recent.ShouldBeNull();
-        Look(12);
+        Sample(12);
 
         LoadPoint point = _history.Last(300).ShouldHaveSingleItem();
         (point.AtMs, point.Requests).ShouldBe((12_000, 60));
@@ -34,12 +34,12 @@ public sealed class LoadHistoryTests
     }
 
     [Fact]
-    public void The_recent_load_is_of_ten_seconds_and_an_hour_is_kept()
+    public void Recent_load_covers_ten_seconds_and_the_history_covers_one_hour()
     {
         for (int step = 1; step <= 2_000; step++)
         {
             Complete("get", 100, step > 1_998 ? 100 : 0);
-            Look(2 * step);
+            Sample(2 * step);
         }
         _history.Recent!.Requests.ShouldBe(20);
         _history.Last(4).Select(static point => (point.AtMs, point.Requests))
@@ -49,26 +49,26 @@ public sealed class LoadHistoryTests
     }
 
     [Fact]
-    public void A_point_has_the_memory_at_its_end()
+    public void A_point_records_the_memory_use_at_the_end_of_its_interval()
     {
         var memory = new Queue<long>([500, 700, 600]);
         var history = new LoadHistory(counts => counts.MemoryBytes = memory.Dequeue());
         for (int second = 2; second <= 6; second += 2)
-            history.Look(new Instant(second * 1_000_000L, second * 1_000L));
+            history.Sample(new Instant(second * 1_000_000L, second * 1_000L));
         history.Last(60).Select(static point => point.MemoryBytes).ShouldBe([700, 600]);
     }
 
     [Fact]
-    public void Counters_that_were_reset_give_no_load_below_nothing()
+    public void A_counter_reset_does_not_give_a_negative_load()
     {
         Complete("get", 100, 50);
-        Look(2);
+        Sample(2);
         _metrics.Commands[Commands.Find("get")!.Number].Reset();
-        Look(4);
+        Sample(4);
         _history.Recent.ShouldBe(new LoadPoint(4_000, 0, 0, 0, 0, 0));
     }
 
     private void Complete(string command, long micros, int calls) => _metrics.Completed(Commands.Find(command)!, micros, calls);
 
-    private void Look(int second) => _history.Look(new Instant(second * 1_000_000L, second * 1_000L));
+    private void Sample(int second) => _history.Sample(new Instant(second * 1_000_000L, second * 1_000L));
 }

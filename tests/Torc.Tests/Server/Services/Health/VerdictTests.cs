@@ -15,9 +15,9 @@ public sealed class VerdictTests
 {
     private const int Partitions = 64;
 
-    public static TheoryData<string> Troubles => [.. TroublesOfNodeOne.Keys];
+    public static TheoryData<string> Problems => [.. ProblemsOfNodeOne.Keys];
 
-    private static Dictionary<string, (Func<NodeStatus, NodeStatus> Make, Severity Severity, string Title)> TroublesOfNodeOne { get; } = new()
+    private static Dictionary<string, (Func<NodeStatus, NodeStatus> Make, Severity Severity, string Title)> ProblemsOfNodeOne { get; } = new()
     {
         ["disk-full"] = (
             static node => node with { Problem = "the disk is full", Vitals = new() { IsDiskFull = true } },
@@ -63,7 +63,7 @@ public sealed class VerdictTests
     };
 
     [Fact]
-    public void All_is_well_while_all_are_up()
+    public void A_cluster_with_all_nodes_up_has_no_findings()
     {
         Verdict verdict = Verdict.Of(Cluster(3));
         (verdict.Severity, verdict.Findings.Count).ShouldBe((Severity.Well, 0));
@@ -71,7 +71,7 @@ public sealed class VerdictTests
     }
 
     [Fact]
-    public void One_node_that_is_down_needs_attention_and_is_to_be_started() => StatusCommand.LinesOf(Verdict.Of(Cluster(3, down: [2]))).ShouldBe(
+    public void One_down_node_gives_a_warning_with_advice_to_restart_it() => StatusCommand.LinesOf(Verdict.Of(Cluster(3, down: [2]))).ShouldBe(
     [
         "Needs attention. 2 of 3 nodes are up. Every key can be read and written.",
         "- Node 2 is down. 64 of 64 partitions are missing a replica, which is not replaced automatically.",
@@ -82,7 +82,7 @@ public sealed class VerdictTests
     ]);
 
     [Fact]
-    public void Untagged_keys_are_named_once_by_their_prefix()
+    public void Busy_keys_without_a_hash_tag_are_reported_once_per_prefix()
     {
         ClusterStatus cluster = Cluster(3) with
         {
@@ -140,7 +140,7 @@ public sealed class VerdictTests
     }
 
     [Fact]
-    public void The_keys_that_cannot_spare_another_copy_are_those_of_the_node_that_is_down() =>
+    public void The_share_of_keys_at_risk_is_the_share_stored_on_the_down_node() =>
         Verdict.Of(Cluster(5, down: [4])).Findings.ShouldHaveSingleItem().Detail
             .ShouldContain($"{100.0 * Map(5).CountReplicasOn(4) / Partitions:0}% of the keys");
 
@@ -160,7 +160,7 @@ public sealed class VerdictTests
     [Theory]
     [InlineData(ConsistencyLevel.One, 2, Severity.Warning)]
     [InlineData(ConsistencyLevel.All, 1, Severity.Critical)]
-    public void The_default_levels_say_how_many_nodes_may_be_down(ConsistencyLevel level, int down, Severity severity) =>
+    public void The_default_consistency_level_decides_how_many_nodes_may_be_down(ConsistencyLevel level, int down, Severity severity) =>
         Verdict.Of(Cluster(3, [.. Enumerable.Range(1, down)], level)).Severity.ShouldBe(severity);
 
     [Theory]
@@ -169,23 +169,23 @@ public sealed class VerdictTests
     [InlineData(ConsistencyLevel.LocalOne, 2, -1)]
     [InlineData(ConsistencyLevel.EachQuorum, 0, -1)]
     [InlineData(ConsistencyLevel.Quorum, 0, 0)]
-    public void Levels_of_data_centres_count_each_apart(ConsistencyLevel level, int here, int spare) =>
+    public void Data_center_consistency_levels_count_replicas_per_data_center(ConsistencyLevel level, int here, int spare) =>
         ClusterSummaries.Spare(level, [(0, true), (0, true), (0, true), (1, true), (1, false), (1, false)], here).ShouldBe(spare);
 
     [Fact]
-    public void A_copy_that_does_not_count_is_as_bad_as_none()
+    public void A_replica_that_is_catching_up_counts_as_missing()
     {
-        Verdict verdict = Verdict.Of(Cluster(3, down: [2], isCompleteHere: static partition => partition >= 16));
+        Verdict verdict = Verdict.Of(Cluster(3, down: [2], isInSyncHere: static partition => partition >= 16));
         (verdict.Severity, verdict.Summary).ShouldBe((Severity.Critical, "2 of 3 nodes are up. 25% of the keys have too few replicas."));
-        Verdict.Of(Cluster(3, level: ConsistencyLevel.All, isCompleteHere: static partition => partition >= 16))
+        Verdict.Of(Cluster(3, level: ConsistencyLevel.All, isInSyncHere: static partition => partition >= 16))
             .Findings[0].Title.ShouldBe("16 of 64 partitions have too few replicas in sync");
     }
 
     [Theory]
-    [MemberData(nameof(Troubles))]
-    public void Each_trouble_of_a_node_is_told_once_with_what_to_do(string kind)
+    [MemberData(nameof(Problems))]
+    public void Each_node_problem_is_reported_once_with_advice(string kind)
     {
-        (Func<NodeStatus, NodeStatus> make, Severity severity, string title) = TroublesOfNodeOne[kind];
+        (Func<NodeStatus, NodeStatus> make, Severity severity, string title) = ProblemsOfNodeOne[kind];
         Verdict verdict = Verdict.Of(With(Cluster(3), 1, make));
         Finding finding = verdict.Findings.ShouldHaveSingleItem();
         (finding.Kind, finding.Title, verdict.Severity, verdict.Headline == "All is well").ShouldBe((kind, title, severity, severity == Severity.Notice));
@@ -193,7 +193,7 @@ public sealed class VerdictTests
     }
 
     [Fact]
-    public void A_twentieth_of_a_large_disk_is_room_enough_for_a_small_node() =>
+    public void Five_percent_free_on_a_large_disk_is_enough_for_a_small_node() =>
         Verdict.Of(With(Cluster(3), 1, static node => node with
         {
             DiskBytes = 1L << 30,
@@ -201,11 +201,11 @@ public sealed class VerdictTests
         })).Findings.ShouldBeEmpty();
 
     [Fact]
-    public void A_node_that_answers_without_a_link_is_not_called_down() =>
+    public void A_node_that_answers_HTTP_but_has_no_peer_link_is_not_reported_as_down() =>
         Verdict.Of(With(Cluster(3, down: [2]), 2, static node => node with { State = "up" })).Findings.ShouldHaveSingleItem().Kind.ShouldBe("no-link");
 
     [Fact]
-    public void A_new_node_is_offered_to_join_or_else_to_replace_the_one_that_is_down()
+    public void The_advice_for_a_new_node_is_to_join_or_to_replace_a_down_node()
     {
         Changes(Cluster(3)).ShouldBe(["join new:7379"]);
         Changes(Cluster(3, down: [1])).ShouldBe(["replace 1 new:7379", ""]);
@@ -216,10 +216,10 @@ public sealed class VerdictTests
     }
 
     [Fact]
-    public void A_change_is_no_trouble_until_a_node_is_down()
+    public void A_topology_change_is_only_a_notice_unless_a_node_is_down()
     {
-        Finding going = Changing(Cluster(4)).Findings.ShouldHaveSingleItem();
-        (going.Severity, going.Title, going.Detail).ShouldBe((Severity.Notice, "Join of node 3 is in progress", "5 of 30 partitions have moved. Wait."));
+        Finding inProgress = Changing(Cluster(4)).Findings.ShouldHaveSingleItem();
+        (inProgress.Severity, inProgress.Title, inProgress.Detail).ShouldBe((Severity.Notice, "Join of node 3 is in progress", "5 of 30 partitions have moved. Wait."));
         Changing(Cluster(4, down: [1])).Findings
             .Select(static finding => (finding.Kind, string.Join(' ', finding.Change)))
             .ShouldBe([("node-down", ""), ("change-waits", "cancel")]);
@@ -230,7 +230,7 @@ public sealed class VerdictTests
     }
 
     [Fact]
-    public void Warnings_with_one_remedy_are_one_finding_and_come_after_what_is_worse()
+    public void Warnings_with_the_same_remedy_are_merged_and_listed_after_worse_findings()
     {
         ClusterStatus cluster = With(Cluster(3), 2, static node => node with { Vitals = new() { IsDiskFull = true } });
         Verdict verdict = Verdict.Of(cluster with
@@ -248,14 +248,14 @@ public sealed class VerdictTests
     [InlineData("forming", "The cluster has not formed yet")]
     [InlineData("joining", "This node is waiting to join")]
     [InlineData("removed", "This node was removed from its cluster")]
-    public void A_node_that_is_no_member_tells_only_that(string state, string title) =>
+    public void A_node_that_is_not_a_member_reports_only_its_own_state(string state, string title) =>
         Verdict.Of(With(
             Cluster(3, down: [1, 2]) with { Outlook = null }, 0,
             node => node with { State = state, Problem = "why" }))
             .Findings.ShouldHaveSingleItem().Title.ShouldBe(title);
 
     [Fact]
-    public void The_verdict_comes_through_JSON_with_its_severity_as_a_word()
+    public void The_verdict_survives_a_JSON_round_trip_with_its_severity_as_a_string()
     {
         ClusterStatus cluster = Cluster(3, down: [2]);
         string json = JsonSerializer.Serialize(cluster with { Verdict = Verdict.Of(cluster) }, StatusJson.Default.ClusterStatus);
@@ -274,7 +274,7 @@ public sealed class VerdictTests
 
     private static ClusterStatus Cluster(
         int nodes, int[]? down = null, ConsistencyLevel level = ConsistencyLevel.Quorum,
-        Func<int, bool>? isCompleteHere = null)
+        Func<int, bool>? isInSyncHere = null)
     {
         ClusterMap map = Map(nodes, level);
         var view = new ClusterView(
@@ -287,7 +287,7 @@ public sealed class VerdictTests
             AnsweredBy = 0,
             ReplicationFactor = 3,
             Partitions = Partitions,
-            Outlook = ClusterSummaries.Of(view, isCompleteHere ?? (static _ => true)),
+            Outlook = ClusterSummaries.Of(view, isInSyncHere ?? (static _ => true)),
             Nodes = [.. map.Nodes.Select(node => new NodeStatus
             {
                 Id = node.Id, State = view.IsUp(node.Id) ? "up" : "down", PeerAddress = node.PeerAddress,

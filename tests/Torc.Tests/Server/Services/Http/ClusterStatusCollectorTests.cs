@@ -9,15 +9,15 @@ namespace Torc.Tests.Server.Services.Http;
 public sealed class ClusterStatusCollectorTests
 {
     [Fact]
-    public async Task Each_node_is_shown_as_it_tells_and_one_that_does_not_answer_as_down()
+    public async Task Each_node_shows_its_own_status_and_an_unresponsive_node_is_shown_as_down()
     {
-        var answers = new Answers(request => request.Host switch
+        var handler = new FakeStatusHandler(request => request.Host switch
         {
             "b" => Node(1, "b:1") with { State = "up", Keys = 12 },
             "c" => throw new HttpRequestException("refused"),
             _ => Node(9, "d:1") with { State = "up" },
         });
-        using var survey = new ClusterStatusCollector(answers);
+        using var collector = new ClusterStatusCollector(handler);
         NodeStatus self = Node(0, "a:1") with { State = "up", Keys = 7 };
         var cluster = new ClusterStatus
         {
@@ -28,17 +28,17 @@ public sealed class ClusterStatusCollectorTests
             Partitions = 4,
             Nodes = [Node(0, "a:1"), Node(1, "b:1"), Node(2, "c:1"), Node(3, "d:1"), Node(4, "")],
         };
-        IReadOnlyList<NodeStatus> nodes = (await survey.Complete(cluster, self, "Basic YTpi", CancellationToken.None)).Nodes;
+        IReadOnlyList<NodeStatus> nodes = (await collector.Complete(cluster, self, "Basic YTpi", CancellationToken.None)).Nodes;
         nodes.Select(static node => node.State).ShouldBe(["up", "up", "down", "down", "down"]);
         nodes.Select(static node => node.Keys).ShouldBe([7, 12, 0, 0, 0]);
         nodes[2].Problem.ShouldBe("cannot connect to its HTTP port");
         nodes[3].Problem.ShouldBe("another node answers at its address");
         nodes[4].Problem.ShouldBe("not seen yet");
-        answers.Asked.ShouldBe(["b Basic YTpi", "c Basic YTpi", "d Basic YTpi"], ignoreOrder: true);
+        handler.Requests.ShouldBe(["b Basic YTpi", "c Basic YTpi", "d Basic YTpi"], ignoreOrder: true);
     }
 
     [Fact]
-    public void The_names_that_programs_read_are_frozen()
+    public void The_JSON_field_names_are_frozen()
     {
         string json = JsonSerializer.Serialize(Node(0, "a:1"), StatusJson.Default.NodeStatus);
         JsonDocument.Parse(json).RootElement.EnumerateObject().Select(static property => property.Name).ShouldBe(
@@ -50,7 +50,7 @@ public sealed class ClusterStatusCollectorTests
     }
 
     [Fact]
-    public void The_lag_of_a_data_centre_is_that_of_the_node_that_finds_it_furthest_behind_and_all_hints()
+    public void Data_center_lag_is_the_maximum_over_nodes_and_hints_are_summed()
     {
         var cluster = new ClusterStatus
         {
@@ -72,7 +72,7 @@ public sealed class ClusterStatusCollectorTests
 
     /// <summary>The status from an older node lacks the fields that were added later.</summary>
     [Fact]
-    public void An_answer_of_an_older_version_is_read()
+    public void The_status_of_an_older_version_is_parsed()
     {
         string node = JsonSerializer.Serialize(Node(0, "a:1"), StatusJson.Default.NodeStatus)
             .Replace("\"remoteDataCentres\": [],", "", StringComparison.Ordinal);
@@ -94,14 +94,14 @@ public sealed class ClusterStatusCollectorTests
         Weight = 100,
     };
 
-    private sealed class Answers(Func<Uri, NodeStatus> answer) : HttpMessageHandler
+    private sealed class FakeStatusHandler(Func<Uri, NodeStatus> answer) : HttpMessageHandler
     {
-        public List<string> Asked { get; } = [];
+        public List<string> Requests { get; } = [];
 
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            lock (Asked)
-                Asked.Add($"{request.RequestUri!.Host} {request.Headers.Authorization}");
+            lock (Requests)
+                Requests.Add($"{request.RequestUri!.Host} {request.Headers.Authorization}");
             string json = JsonSerializer.Serialize(answer(request.RequestUri), StatusJson.Default.NodeStatus);
             return Task.FromResult(new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent(json, Encoding.UTF8, "application/json") });
         }

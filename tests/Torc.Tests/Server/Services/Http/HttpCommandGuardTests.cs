@@ -10,7 +10,7 @@ namespace Torc.Tests.Server.Services.Http;
 /// </summary>
 public sealed class HttpCommandGuardTests
 {
-    private static readonly HttpCommandGuard Guest = new() { HasMark = true, Host = new HostString("127.0.0.1:8379"), IsLocal = true, IsGuest = true };
+    private static readonly HttpCommandGuard Guest = new() { HasCsrfHeader = true, Host = new HostString("127.0.0.1:8379"), IsLocal = true, IsGuest = true };
     private static readonly HttpCommandGuard RemoteUser = Guest with { Host = new HostString("torc.example.org"), IsLocal = false, IsGuest = false };
 
     [Theory]
@@ -23,8 +23,8 @@ public sealed class HttpCommandGuardTests
     [InlineData(true, "null", "", false)]
     [InlineData(true, "", "same-site", false)]
     [InlineData(true, "http://127.0.0.1:8379", "cross-site", false)]
-    public void Only_the_own_page_is_heard_whoever_is_logged_in(bool hasMark, string origin, string site, bool isHeard) =>
-        (Refusal(Guest with { HasMark = hasMark, Origin = origin, FetchSite = site, IsGuest = false, HasCertificate = true }) is null).ShouldBe(isHeard);
+    public void Only_same_origin_requests_are_allowed_even_for_authenticated_users(bool hasMark, string origin, string site, bool isAllowed) =>
+        (Refusal(Guest with { HasCsrfHeader = hasMark, Origin = origin, FetchSite = site, IsGuest = false, HasCertificate = true }) is null).ShouldBe(isAllowed);
 
     [Theory]
     [InlineData("localhost:8379", true)]
@@ -34,11 +34,11 @@ public sealed class HttpCommandGuardTests
     [InlineData("rebound.example:8379", false)]
     [InlineData("127.0.0.1.rebound.example", false)]
     [InlineData("", false)]
-    public void A_guest_has_to_call_the_node_by_an_address_or_its_own_name(string host, bool isHeard) =>
-        (Refusal(Guest with { Host = new HostString(host) }, "advertise=db1.example.org", "dashboard-commands=any") is null).ShouldBe(isHeard);
+    public void A_guest_must_use_an_IP_address_or_a_host_name_of_the_node(string host, bool isAllowed) =>
+        (Refusal(Guest with { Host = new HostString(host) }, "advertise=db1.example.org", "dashboard-commands=any") is null).ShouldBe(isAllowed);
 
     [Fact]
-    public void A_guest_from_another_machine_is_heard_only_on_request_and_not_in_protected_mode()
+    public void A_remote_guest_is_allowed_only_if_enabled_and_never_in_protected_mode()
     {
         HttpCommandGuard remote = Guest with { IsLocal = false };
         Refusal(remote)!.ShouldContain("dashboard-commands = any");
@@ -48,7 +48,7 @@ public sealed class HttpCommandGuardTests
     }
 
     [Fact]
-    public void A_user_with_a_password_is_heard_where_a_client_would_be()
+    public void A_user_with_a_password_is_allowed_under_the_same_rules_as_a_RESP_client()
     {
         Refusal(RemoteUser).ShouldBeNull();
         Refusal(RemoteUser, "protected-mode=yes")!.ShouldContain("protected mode");
@@ -57,12 +57,12 @@ public sealed class HttpCommandGuardTests
     }
 
     [Fact]
-    public void The_HTTP_port_is_no_way_around_certificates_of_clients()
+    public void The_HTTP_port_does_not_bypass_required_client_certificates()
     {
-        string[] demand = ["tls-clients=required", "tls-auth-clients=yes", "dashboard-commands=any"];
-        Refusal(Guest, demand)!.ShouldContain("certificate");
-        Refusal(RemoteUser, demand)!.ShouldContain("certificate");
-        Refusal(Guest with { HasCertificate = true, IsLocal = false }, demand).ShouldBeNull();
+        string[] mutualTls = ["tls-clients=required", "tls-auth-clients=yes", "dashboard-commands=any"];
+        Refusal(Guest, mutualTls)!.ShouldContain("certificate");
+        Refusal(RemoteUser, mutualTls)!.ShouldContain("certificate");
+        Refusal(Guest with { HasCertificate = true, IsLocal = false }, mutualTls).ShouldBeNull();
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class HttpCommandGuardTests
     {
         HttpCommandGuard remote = Guest with { IsLocal = false };
         Data(Guest).ShouldBeNull();
-        Data(Guest with { HasMark = false })!.ShouldContain("own page");
+        Data(Guest with { HasCsrfHeader = false })!.ShouldContain("own page");
         Data(remote, "protected-mode=no", "dashboard-commands=any")!.ShouldContain("dashboard-data = any");
         Data(remote, "protected-mode=no", "dashboard-data=any")!.ShouldContain("dashboard-commands = any");
         Data(remote, "protected-mode=no", "dashboard-commands=any", "dashboard-data=any").ShouldBeNull();
@@ -78,8 +78,8 @@ public sealed class HttpCommandGuardTests
         Data(RemoteUser, "dashboard-commands=off")!.ShouldContain("dashboard-commands is off");
         Data(RemoteUser, "tls-clients=required", "tls-auth-clients=no", "tls-http=optional")!.ShouldContain("TLS");
 
-        static string? Data(HttpCommandGuard visit, params string[] settings) =>
-            visit.DataRefusal(Settings(settings), isOpen: visit.IsGuest);
+        static string? Data(HttpCommandGuard request, params string[] settings) =>
+            request.DataRefusal(Settings(settings), isOpen: request.IsGuest);
     }
 
     internal static SettingValues Settings(params string[] given) =>
@@ -88,5 +88,5 @@ public sealed class HttpCommandGuardTests
             .ToDictionary(static pair => pair[0], static pair => pair[1]),
             new Dictionary<string, string>(), null);
 
-    private static string? Refusal(HttpCommandGuard visit, params string[] settings) => visit.Refusal(Settings(settings), isOpen: true);
+    private static string? Refusal(HttpCommandGuard request, params string[] settings) => request.Refusal(Settings(settings), isOpen: true);
 }

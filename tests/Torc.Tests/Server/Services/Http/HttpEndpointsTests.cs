@@ -13,7 +13,7 @@ namespace Torc.Tests.Server.Services.Http;
 public sealed class HttpEndpointsTests : IAsyncLifetime
 {
     private readonly HttpClient _client = new(new SocketsHttpHandler { UseProxy = false });
-    private readonly ClusterStatusCollector _survey = new();
+    private readonly ClusterStatusCollector _collector = new();
     private readonly Report _report = new();
     private WebApplication _web = null!;
 
@@ -24,8 +24,8 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
         builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
         _web = builder.Build();
         _web.UseRouting();
-        _web.Use(HttpEndpoints.Guide);
-        HttpEndpoints.Map(_web, _report, _survey, static _ => []);
+        _web.Use(HttpEndpoints.CheckRoute);
+        HttpEndpoints.Map(_web, _report, _collector, static _ => []);
         await _web.StartAsync();
         _client.BaseAddress = new Uri(_web.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single());
     }
@@ -34,7 +34,7 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
     {
         _client.Dispose();
         await _web.DisposeAsync();
-        _survey.Dispose();
+        _collector.Dispose();
     }
 
     [Theory]
@@ -49,9 +49,9 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
     [InlineData("/v1/node?seconds=-5")]
     [InlineData("/v1/status?seconds=many")]
     [InlineData("/dashboard/app.mjs")]
-    public async Task Head_is_answered_as_get_without_the_text(string path)
+    public async Task HEAD_responds_like_GET_without_a_body(string path)
     {
-        using HttpResponseMessage get = await Ask("GET", path), head = await Ask("HEAD", path);
+        using HttpResponseMessage get = await Send("GET", path), head = await Send("HEAD", path);
         head.StatusCode.ShouldBe(get.StatusCode);
         head.Content.Headers.ContentType.ShouldBe(get.Content.Headers.ContentType);
         (await head.Content.ReadAsByteArrayAsync()).ShouldBeEmpty();
@@ -62,27 +62,27 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
     [InlineData("POST")]
     [InlineData("DELETE")]
     [InlineData("NONSENSE")]
-    public async Task Other_methods_are_told_which_are_allowed(string method)
+    public async Task Other_methods_get_405_with_the_allowed_methods(string method)
     {
-        using HttpResponseMessage answer = await Ask(method, "/healthz");
-        answer.StatusCode.ShouldBe(HttpStatusCode.MethodNotAllowed);
-        answer.Content.Headers.Allow.ShouldBe(["GET", "HEAD"]);
+        using HttpResponseMessage response = await Send(method, "/healthz");
+        response.StatusCode.ShouldBe(HttpStatusCode.MethodNotAllowed);
+        response.Content.Headers.Allow.ShouldBe(["GET", "HEAD"]);
     }
 
     [Fact]
-    public async Task An_unknown_path_is_answered_with_those_that_there_are()
+    public async Task An_unknown_path_gets_404_with_the_list_of_routes()
     {
-        using HttpResponseMessage answer = await Ask("GET", "/health");
-        answer.StatusCode.ShouldBe(HttpStatusCode.NotFound);
-        (await answer.Content.ReadAsStringAsync()).ShouldContain("/healthz");
+        using HttpResponseMessage response = await Send("GET", "/health");
+        response.StatusCode.ShouldBe(HttpStatusCode.NotFound);
+        (await response.Content.ReadAsStringAsync()).ShouldContain("/healthz");
     }
 
     [Fact]
-    public async Task A_browser_gets_the_dashboard_where_others_get_the_routes()
+    public async Task The_root_serves_the_dashboard_to_browsers_and_the_route_list_to_other_clients()
     {
         (await _client.GetStringAsync("/")).ShouldStartWith("Torc answers GET and HEAD at");
         _client.DefaultRequestHeaders.Add("Accept", "text/html,*/*;q=0.8");
-        using HttpResponseMessage page = await Ask("GET", "/");
+        using HttpResponseMessage page = await Send("GET", "/");
         page.Content.Headers.ContentType!.MediaType.ShouldBe("text/html");
         page.Headers.GetValues("Content-Security-Policy").Single().ShouldSatisfyAllConditions(
             static policy => policy.ShouldStartWith("default-src 'none';"),
@@ -91,32 +91,32 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_file_of_the_dashboard_is_not_sent_again_and_no_other_is_sent_at_all()
+    public async Task Dashboard_files_support_ETags_and_other_files_are_not_served()
     {
-        using HttpResponseMessage first = await Ask("GET", "/dashboard/style.css"), other = await Ask("GET", "/dashboard/..%2Ftorc.dll");
+        using HttpResponseMessage first = await Send("GET", "/dashboard/style.css"), other = await Send("GET", "/dashboard/..%2Ftorc.dll");
         _client.DefaultRequestHeaders.IfNoneMatch.Add(first.Headers.ETag!);
-        using HttpResponseMessage again = await Ask("GET", "/dashboard/style.css"), script = await Ask("GET", "/dashboard/app.mjs");
+        using HttpResponseMessage again = await Send("GET", "/dashboard/style.css"), script = await Send("GET", "/dashboard/app.mjs");
         (again.StatusCode, script.StatusCode, other.StatusCode).ShouldBe((HttpStatusCode.NotModified, HttpStatusCode.OK, HttpStatusCode.NotFound));
     }
 
     [Fact]
-    public async Task A_node_that_lacks_only_others_has_started_and_is_not_ready()
+    public async Task A_node_without_a_quorum_has_started_but_is_not_ready()
     {
         _report.NotReadyBecause = "no quorum";
-        using HttpResponseMessage ready = await Ask("HEAD", "/readyz"), started = await Ask("GET", "/startz");
+        using HttpResponseMessage ready = await Send("HEAD", "/readyz"), started = await Send("GET", "/startz");
         (ready.StatusCode, started.StatusCode).ShouldBe((HttpStatusCode.ServiceUnavailable, HttpStatusCode.OK));
     }
 
     [Fact]
-    public async Task A_ready_node_says_what_it_refuses_all_the_same()
+    public async Task A_ready_node_reports_its_limitations()
     {
         _report.Limitation = "memory is full";
-        using HttpResponseMessage ready = await Ask("GET", "/readyz");
+        using HttpResponseMessage ready = await Send("GET", "/readyz");
         ready.StatusCode.ShouldBe(HttpStatusCode.OK);
         (await ready.Content.ReadAsStringAsync()).ShouldBe("ready, but memory is full\n");
     }
 
-    private Task<HttpResponseMessage> Ask(string method, string path) => _client.SendAsync(new HttpRequestMessage(new HttpMethod(method), path));
+    private Task<HttpResponseMessage> Send(string method, string path) => _client.SendAsync(new HttpRequestMessage(new HttpMethod(method), path));
 
     private sealed class Report : INodeReport
     {

@@ -14,7 +14,7 @@ public sealed class OpenImportTests
     [InlineData("UNAVAILABLE")]
     [InlineData("LOADING")]
     [InlineData("ERR")]
-    public void A_failed_command_does_not_mean_that_there_is_no_import(string code)
+    public void The_check_for_an_unfinished_import_fails_if_any_of_its_commands_fails(string code)
     {
         for (int command = 0; command < 3; command++)
         {

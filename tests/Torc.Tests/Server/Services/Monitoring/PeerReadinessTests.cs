@@ -21,19 +21,19 @@ public class PeerReadinessTests
     [InlineData(true, true, "8 of 8 partitions are waiting for other nodes to confirm that their replicas are in sync")]
     [InlineData(true, false, null)]
     [InlineData(false, false, null)]
-    public void Others_that_did_not_say_yet_that_their_copies_are_whole_keep_a_node_from_being_ready(
+    public void A_starting_node_waits_a_limited_time_for_a_quorum_to_report_being_in_sync(
         bool firstCatchesUp, bool secondCatchesUp, string? problem)
     {
         ClusterView view = View(firstCatchesUp, secondCatchesUp, isSecondUp: true);
-        PeerReadiness.Unheard(view, static _ => true, JustNow).ShouldBe(problem);
-        PeerReadiness.Unheard(view, static _ => true, PeerReadiness.LinkingMax + JustNow).ShouldBeNull();
+        PeerReadiness.AwaitingSyncReports(view, static _ => true, JustNow).ShouldBe(problem);
+        PeerReadiness.AwaitingSyncReports(view, static _ => true, PeerReadiness.ConnectGrace + JustNow).ShouldBeNull();
     }
 
     [Fact]
-    public void Who_is_down_is_not_waited_for_as_one_that_catches_up()
+    public void A_down_peer_is_not_awaited_like_a_peer_that_is_catching_up()
     {
-        PeerReadiness.Unheard(View(false, true, isSecondUp: false), static _ => true, JustNow).ShouldBeNull();
-        PeerReadiness.Unheard(View(true, false, isSecondUp: false), static _ => true, JustNow).ShouldNotBeNull();
+        PeerReadiness.AwaitingSyncReports(View(false, true, isSecondUp: false), static _ => true, JustNow).ShouldBeNull();
+        PeerReadiness.AwaitingSyncReports(View(true, false, isSecondUp: false), static _ => true, JustNow).ShouldNotBeNull();
     }
 
     [Theory]

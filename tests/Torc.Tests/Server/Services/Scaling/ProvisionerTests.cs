@@ -10,19 +10,19 @@ public sealed class ProvisionerTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("torc-provisioner-");
 
-    private string Said => Path.Combine(_directory.FullName, "said");
+    private string ArgumentsFile => Path.Combine(_directory.FullName, "said");
 
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
     public async Task A_command_gets_each_call_as_its_arguments_and_prints_the_new_nodes()
     {
-        string command = Script($"printf '[%s]' \"$@\" >> {Said}; echo working >&2; printf 'DB4:7379\\n\\n db5:7379'") + " 'its own'";
+        string command = Script($"printf '[%s]' \"$@\" >> {ArgumentsFile}; echo working >&2; printf 'DB4:7379\\n\\n db5:7379'") + " 'its own'";
 
         (await Call(new CommandProvisioner(command), wanted: 2)).Started.ShouldBe(["db4:7379", "db5:7379"]);
         (await Call(new CommandProvisioner(command), wanted: 0, "db4:7379", "two words $HOME")).Failure.ShouldBeNull();
 
-        File.ReadAllText(Said).ShouldBe("[its own][add][order-1][2][db1:7379,db2:7379][its own][remove][db4:7379][two words $HOME]");
+        File.ReadAllText(ArgumentsFile).ShouldBe("[its own][add][order-1][2][db1:7379,db2:7379][its own][remove][db4:7379][two words $HOME]");
     }
 
     [Theory]
@@ -31,15 +31,15 @@ public sealed class ProvisionerTests : IDisposable
         "echo db4:7379; echo token=hidden",
         "line 2 of the output of autoscale-command is not host:port. The command must print only the peer addresses "
         + "of the new nodes, and send everything else to standard error.")]
-    public async Task A_command_that_fails_is_told_without_its_output(string script, string failure) =>
+    public async Task A_failed_command_is_reported_without_its_standard_output(string script, string failure) =>
         (await Call(new CommandProvisioner(Script(script)), wanted: 1)).Failure.ShouldBe(failure);
 
     [Fact]
-    public async Task A_command_that_does_not_end_is_ended() =>
-        (await Call(new CommandProvisioner(Script("sleep 600")) { Patience = TimeSpan.FromMilliseconds(50) }, wanted: 1)).Failure.ShouldBe("it timed out.");
+    public async Task A_command_that_hangs_times_out() =>
+        (await Call(new CommandProvisioner(Script("sleep 600")) { CallTimeout = TimeSpan.FromMilliseconds(50) }, wanted: 1)).Failure.ShouldBe("it timed out.");
 
     [Fact]
-    public async Task So_is_one_that_ends_nodes_and_is_revoked()
+    public async Task Canceling_a_node_removal_stops_its_command()
     {
         var call = new ProvisionerCall("order-1", 0, ["db4:7379"], ["db1:7379"]);
         Task running = new CommandProvisioner(Script("sleep 300")).Complete(call);
@@ -49,25 +49,25 @@ public sealed class ProvisionerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_that_has_outlived_its_torc_dev_says_so() =>
-        (await Call(new ProcessProvisioner(Said), wanted: 1)).Failure!.ShouldContain("is no longer running");
+    public async Task The_process_provisioner_reports_that_torc_dev_is_no_longer_running() =>
+        (await Call(new ProcessProvisioner(ArgumentsFile), wanted: 1)).Failure!.ShouldContain("is no longer running");
 
     [Theory]
     [InlineData("autoscale-command")]
     [InlineData("autoscale-stateful-set")]
     [InlineData("autoscale-kubeconfig")]
     [InlineData("autoscale-socket")]
-    public void No_client_names_a_provisioner(string setting) =>
+    public void Provisioner_settings_cannot_be_changed_at_run_time(string setting) =>
         new LiveSettings(Settings(), static () => Settings()).Configure([KeyValuePair.Create(setting, "true")])!.ShouldContain("immutable");
 
     [Fact]
-    public void Settings_name_one_provisioner_at_most()
+    public void At_most_one_provisioner_may_be_configured()
     {
         Provisioner.Of(Settings()).ShouldBeNull();
         Provisioner.Of(Settings("autoscale-command", "true"))!.Name.ShouldBe("command");
         ScalingSettings.Command.Show("true").ShouldBe("(set)");
         Should.Throw<SettingException>(
-            () => Provisioner.Of(Settings("autoscale-command", "true", "autoscale-socket", Said)))
+            () => Provisioner.Of(Settings("autoscale-command", "true", "autoscale-socket", ArgumentsFile)))
             .Message.ShouldEndWith("Set only one of them.");
     }
 
@@ -75,7 +75,7 @@ public sealed class ProvisionerTests : IDisposable
     [InlineData("log", "noeviction", 0.1, 0.4)]
     [InlineData("memory", "noeviction", 0.3, 0)]
     [InlineData("memory", "allkeys-lru", 0, 0)]
-    public void Only_what_more_nodes_would_share_fills_a_node(string storage, string policy, double memory, double disk)
+    public void Memory_and_disk_usage_count_only_data_that_more_nodes_would_spread_out(string storage, string policy, double memory, double disk)
     {
         var totals = new StorageTotals { Shards = [new StoreStatistics { LiveBytes = 200, DirectoryBytes = 100, DiskBytes = 900, MemoryBytesMax = 1_000 }] };
         NodeLoad load = ScalingHost.SizesOf(
@@ -94,9 +94,9 @@ public sealed class ProvisionerTests : IDisposable
         return $"sh {path}";
     }
 
-    private static async Task<ProvisionerOutcome> Call(Provisioner provisioner, int wanted, params string[] givenBack)
+    private static async Task<ProvisionerOutcome> Call(Provisioner provisioner, int wanted, params string[] toRemove)
     {
-        var call = new ProvisionerCall("order-1", wanted, givenBack, ["db1:7379", "db2:7379"]);
+        var call = new ProvisionerCall("order-1", wanted, toRemove, ["db1:7379", "db2:7379"]);
         await provisioner.Complete(call);
         return call.Outcome!;
     }

@@ -12,7 +12,7 @@ namespace Torc.Tests.Server.Services.Scaling;
 /// A fake Kubernetes API server on loopback, with one StatefulSet <c>torc</c> in the namespace <c>shop</c>. Each new
 /// pod gets a PersistentVolumeClaim. A deleted claim remains visible while its pod exists, and then for one more GET.
 /// </summary>
-internal sealed class StandInApiServer : IAsyncDisposable
+internal sealed class FakeKubernetesApi : IAsyncDisposable
 {
     public const string Token = "token-of-the-stand-in";
     private const string SetPath = "/apis/apps/v1/namespaces/shop/statefulsets/torc";
@@ -22,7 +22,7 @@ internal sealed class StandInApiServer : IAsyncDisposable
     private readonly HashSet<string> _terminating = [];
     private int _version = 1;
 
-    private StandInApiServer(int replicas)
+    private FakeKubernetesApi(int replicas)
     {
         Scale(replicas);
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -38,7 +38,7 @@ internal sealed class StandInApiServer : IAsyncDisposable
     /// <summary>
     /// The permissions that requests have used, as an RBAC verb and resource, such as "update statefulsets/scale".
     /// </summary>
-    public SortedSet<string> Uses { get; } = new(StringComparer.Ordinal);
+    public SortedSet<string> UsedPermissions { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Further objects that can be read and deleted, by path.</summary>
     public Dictionary<string, object> Objects { get; } = [];
@@ -48,13 +48,13 @@ internal sealed class StandInApiServer : IAsyncDisposable
     public bool Forbids { get; set; }
 
     /// <summary>Runs once, after the scale subresource is read, to simulate a concurrent update.</summary>
-    public Action? Meanwhile { get; set; }
+    public Action? AfterScaleRead { get; set; }
 
     public string Kubeconfig { get; } = Path.GetTempFileName();
 
-    public static async Task<StandInApiServer> Start(int replicas)
+    public static async Task<FakeKubernetesApi> Start(int replicas)
     {
-        var server = new StandInApiServer(replicas);
+        var server = new FakeKubernetesApi(replicas);
         await server._web.StartAsync();
         await File.WriteAllTextAsync(server.Kubeconfig, $$"""
             apiVersion: v1
@@ -104,7 +104,7 @@ internal sealed class StandInApiServer : IAsyncDisposable
                     Objects.Remove(path);
                 return found;
             case ("GET", SetPath):
-                Uses.Add("get statefulsets");
+                UsedPermissions.Add("get statefulsets");
                 return new V1StatefulSet
                 {
                     Metadata = Metadata,
@@ -116,20 +116,20 @@ internal sealed class StandInApiServer : IAsyncDisposable
                     },
                 };
             case ("GET", SetPath + "/scale"):
-                Uses.Add("get statefulsets/scale");
+                UsedPermissions.Add("get statefulsets/scale");
                 var scale = new V1Scale { Metadata = Metadata, Spec = new V1ScaleSpec { Replicas = Replicas } };
-                Meanwhile?.Invoke();
-                Meanwhile = null;
+                AfterScaleRead?.Invoke();
+                AfterScaleRead = null;
                 return scale;
             case ("PUT", SetPath + "/scale"):
-                Uses.Add("update statefulsets/scale");
+                UsedPermissions.Add("update statefulsets/scale");
                 V1Scale wanted = KubernetesJson.Deserialize<V1Scale>(body);
                 if (wanted.Metadata.ResourceVersion is { } version && version != $"{_version}")
                     return Failure(409);
                 Scale(wanted.Spec.Replicas ?? 0);
                 return wanted;
             case ("GET" or "DELETE", _) when path.StartsWith(ClaimsPath, StringComparison.Ordinal):
-                Uses.Add($"{method.ToLowerInvariant()} persistentvolumeclaims");
+                UsedPermissions.Add($"{method.ToLowerInvariant()} persistentvolumeclaims");
                 return Claim(path[ClaimsPath.Length..], deletes: method == "DELETE");
             default:
                 return Failure(404);

@@ -43,7 +43,7 @@ public sealed class NodeTracerTests : IDisposable
     }
 
     [Fact]
-    public void What_is_neither_slow_nor_sampled_takes_no_memory()
+    public void A_command_that_is_neither_slow_nor_sampled_allocates_nothing()
     {
         var tracer = new NodeTracer(_source, 0);
         tracer.Answered(Command(50, isSlow: false), "+OK\r\n"u8);
@@ -54,7 +54,7 @@ public sealed class NodeTracerTests : IDisposable
     }
 
     [Fact]
-    public void A_flood_of_slow_commands_is_cut_each_second_and_leaves_room_for_samples()
+    public void Spans_of_slow_commands_are_rate_limited_without_displacing_sampled_spans()
     {
         var tracer = new NodeTracer(_source, 1);
         for (int i = 0; i < 2 * NodeTracer.SpansPerSecondMax; i++)
@@ -65,7 +65,7 @@ public sealed class NodeTracerTests : IDisposable
     }
 
     [Fact]
-    public void Of_an_error_only_a_known_first_word_is_told()
+    public void A_span_records_only_a_known_error_code_and_never_the_message()
     {
         var tracer = new NodeTracer(_source, 1);
         tracer.Answered(Command(50, isSlow: false), "-TIMEOUT of user:1\r\n"u8);

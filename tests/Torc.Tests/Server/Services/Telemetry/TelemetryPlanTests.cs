@@ -21,7 +21,7 @@ public sealed class TelemetryPlanTests
     [InlineData(
         "otlp-endpoint=http://c.example:4317 otlp-protocol=http/protobuf OTEL_EXPORTER_OTLP_PROTOCOL=grpc",
         "http://c.example:4317/v1/traces", "http://c.example:4317/v1/metrics")]
-    public void A_signal_goes_where_it_is_told_to_and_else_nowhere(string given, string traces, string metrics)
+    public void Traces_and_metrics_are_exported_only_to_configured_endpoints(string given, string traces, string metrics)
     {
         TelemetryPlan plan = Plan(given);
         (Shown(plan.Traces), Shown(plan.Metrics), plan.Problems.Count).ShouldBe((traces, metrics, 0));
@@ -34,7 +34,7 @@ public sealed class TelemetryPlanTests
     [InlineData("OTEL_EXPORTER_OTLP_ENDPOINT=http://me:secret@c.example", "OTEL_EXPORTER_OTLP_ENDPOINT")]
     [InlineData($"{Endpoint} OTEL_EXPORTER_OTLP_PROTOCOL=http/json", "OTEL_EXPORTER_OTLP_PROTOCOL")]
     [InlineData($"{Endpoint} OTEL_EXPORTER_OTLP_HEADERS=secret", "OTEL_EXPORTER_OTLP_HEADERS")]
-    public void A_variable_without_sense_is_named_and_not_repeated(string given, string name)
+    public void An_invalid_variable_is_reported_by_name_without_its_value(string given, string name)
     {
         TelemetryPlan plan = Plan(given);
         (plan.Traces, plan.Metrics).ShouldBe((null, null));
@@ -47,7 +47,7 @@ public sealed class TelemetryPlanTests
     [InlineData("otlp-endpoint=http://me:secret@collector:4318")]
     [InlineData("otlp-headers=secret")]
     [InlineData("otlp-headers=key=secret%0Aother")]
-    public void A_setting_without_sense_is_refused(string given) => Should.Throw<SettingException>(() => Plan(given)).Message.ShouldNotContain("secret");
+    public void An_invalid_setting_is_refused_without_showing_secrets(string given) => Should.Throw<SettingException>(() => Plan(given)).Message.ShouldNotContain("secret");
 
     [Theory]
     [InlineData("", 0.0001, 0)]
@@ -56,7 +56,7 @@ public sealed class TelemetryPlanTests
     [InlineData("OTEL_TRACES_SAMPLER=always_on otlp-sample-one-in=50", 0.02, 0)]
     [InlineData("otlp-sample-one-in=0", 0, 0)]
     [InlineData("OTEL_TRACES_SAMPLER=traceidratio OTEL_TRACES_SAMPLER_ARG=2", 0.0001, 1)]
-    public void The_share_of_commands_is_the_setting_s_or_the_sampler_s(string given, double share, int problems)
+    public void The_sampling_rate_comes_from_the_setting_or_else_from_the_sampler_variables(string given, double share, int problems)
     {
         TelemetryPlan plan = Plan($"{Endpoint} {given}");
         (plan.SampledShare, plan.Problems.Count).ShouldBe((share, problems));

@@ -12,7 +12,7 @@ public sealed class PacingTests
     private static readonly long Second = Stopwatch.Frequency;
 
     [Fact]
-    public void With_a_rate_operations_are_due_at_even_distances_from_the_first_on()
+    public void With_a_target_rate_operations_are_due_at_even_intervals()
     {
         var schedule = new Schedule(10, beganAt: 5 * Second);
         schedule.Due(5 * Second - 1, 100).ShouldBe(0);
@@ -23,7 +23,7 @@ public sealed class PacingTests
     }
 
     [Fact]
-    public void An_operation_that_was_held_up_counts_from_when_it_was_due()
+    public void The_latency_of_a_delayed_operation_is_measured_from_its_due_time()
     {
         var schedule = new Schedule(10, beganAt: 0);
         schedule.Due(Second, 4).ShouldBe(4);
@@ -33,7 +33,7 @@ public sealed class PacingTests
     }
 
     [Fact]
-    public void Without_a_rate_everything_is_due_and_counts_from_now()
+    public void Without_a_target_rate_operations_are_always_due_and_timed_from_now()
     {
         var schedule = new Schedule(0, beganAt: 0);
         schedule.HasRate.ShouldBeFalse();
@@ -42,7 +42,7 @@ public sealed class PacingTests
     }
 
     [Fact]
-    public void Requests_are_granted_exactly_and_those_of_the_warm_up_are_not_among_them()
+    public void The_request_limit_is_exact_and_excludes_the_warm_up()
     {
         var phase = new Phase(measureFrom: 100, measureUntil: 200, requests: 50);
         phase.Grant(99, 16).ShouldBe(16);
@@ -50,7 +50,7 @@ public sealed class PacingTests
     }
 
     [Fact]
-    public void Without_a_number_of_requests_time_ends_the_run()
+    public void Without_a_request_limit_the_run_ends_at_the_time_limit()
     {
         var phase = new Phase(measureFrom: 100, measureUntil: 200, requests: 0);
         phase.IsMeasured(99).ShouldBeFalse();
@@ -60,7 +60,7 @@ public sealed class PacingTests
     }
 
     [Fact]
-    public void A_run_that_is_cancelled_grants_nothing_more()
+    public void A_canceled_run_allows_no_more_requests()
     {
         var phase = new Phase(measureFrom: 0, measureUntil: 200, requests: 100);
         phase.Cancel();

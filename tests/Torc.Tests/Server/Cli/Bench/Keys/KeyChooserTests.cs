@@ -9,7 +9,7 @@ public sealed class KeyChooserTests
     private const int Draws = 200_000;
 
     [Fact]
-    public void Uniform_draws_every_key_about_as_often()
+    public void Uniform_draws_all_keys_about_equally_often()
     {
         int[] counts = Count(new UniformKeys(Space(Keys)), Keys);
 
@@ -19,7 +19,7 @@ public sealed class KeyChooserTests
     }
 
     [Fact]
-    public void Zipfian_draws_the_most_popular_keys_as_often_as_their_ranks_say_and_scatters_them()
+    public void Zipfian_draws_popular_keys_with_the_expected_frequency_and_scatters_them()
     {
         int[] counts = Count(new ScrambledZipfianKeys(Space(Keys)), Keys);
 
@@ -35,7 +35,7 @@ public sealed class KeyChooserTests
     }
 
     [Fact]
-    public void Latest_prefers_what_was_inserted_last_and_follows_insertions()
+    public void Latest_prefers_the_most_recently_inserted_keys()
     {
         var keys = new KeySpace(Keys, inFlightMax: 0);
         var chooser = new LatestKeys(keys);
@@ -50,20 +50,20 @@ public sealed class KeyChooserTests
     }
 
     [Fact]
-    public void Keys_that_may_be_on_their_way_are_not_chosen()
+    public void Keys_whose_insert_may_still_be_in_flight_are_not_chosen()
     {
         var keys = new KeySpace(100, inFlightMax: 10);
         for (int i = 0; i < 15; i++)
             keys.Reserve().ShouldBe(100 + i);
-        keys.Known.ShouldBe(105);
-        new KeySpace(0, inFlightMax: 10).Known.ShouldBe(1);
+        keys.ReadableCount.ShouldBe(105);
+        new KeySpace(0, inFlightMax: 10).ReadableCount.ShouldBe(1);
     }
 
     [Theory]
     [InlineData(9_999)]
     [InlineData(10_001)]
     [InlineData(1_000_000)]
-    public void The_sum_over_all_ranks_is_exact_enough(long count)
+    public void The_approximate_Zipfian_sum_is_close_to_the_exact_sum(long count)
     {
         double exact = 0;
         for (long rank = count; rank >= 1; rank--)
@@ -72,7 +72,7 @@ public sealed class KeyChooserTests
     }
 
     [Fact]
-    public void Ranks_have_the_shape_of_their_formula()
+    public void Rank_frequencies_follow_the_Zipfian_formula()
     {
         var ranks = new ZipfianRanks(Keys);
         var random = new SeededRandom(11);
@@ -92,7 +92,7 @@ public sealed class KeyChooserTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Few_ranks_stay_below_their_count(long count)
+    public void Ranks_stay_in_range_for_very_small_counts(long count)
     {
         var ranks = new ZipfianRanks(count);
         var random = new SeededRandom(12);
@@ -101,7 +101,7 @@ public sealed class KeyChooserTests
     }
 
     [Fact]
-    public void Ranks_that_grew_draw_like_ranks_made_that_large()
+    public void A_grown_generator_draws_the_same_ranks_as_a_new_one_of_that_size()
     {
         var grown = new ZipfianRanks(10);
         grown.GrowTo(777);

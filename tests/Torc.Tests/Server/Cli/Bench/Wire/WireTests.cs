@@ -12,40 +12,40 @@ public sealed class WireTests
     private static readonly string Value = new('v', 10);
 
     [Fact]
-    public void Resp_requests_are_commands()
+    public void Resp_requests_are_encoded_as_arrays_of_bulk_strings()
     {
-        Said(new RespWire(10), static (wire, output) => wire.Get(42, output)).ShouldBe("*2\r\n$3\r\nGET\r\n$16\r\nuser000000000042\r\n");
-        Said(new RespWire(10), static (wire, output) => wire.Set(999_999_999_999, "vvvvvvvvvv"u8, output))
+        Encode(new RespWire(10), static (wire, output) => wire.Get(42, output)).ShouldBe("*2\r\n$3\r\nGET\r\n$16\r\nuser000000000042\r\n");
+        Encode(new RespWire(10), static (wire, output) => wire.Set(999_999_999_999, "vvvvvvvvvv"u8, output))
             .ShouldBe("*3\r\n$3\r\nSET\r\n$16\r\nuser999999999999\r\n$10\r\nvvvvvvvvvv\r\n");
-        Said(new RespWire(10), static (wire, output) => wire.Scan(9, 2, output))
+        Encode(new RespWire(10), static (wire, output) => wire.Scan(9, 2, output))
             .ShouldBe("*3\r\n$4\r\nMGET\r\n$16\r\nuser000000000009\r\n$16\r\nuser000000000010\r\n");
-        Said(new RespWire(10), static (wire, output) => wire.WaitForReplicas(1, output)).ShouldBe("*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n");
+        Encode(new RespWire(10), static (wire, output) => wire.WaitForReplicas(1, output)).ShouldBe("*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n");
     }
 
     [Fact]
-    public void Memcached_requests_are_lines() =>
-        Said(new MemcachedWire(), static (wire, output) =>
+    public void Memcached_requests_are_encoded_as_text_lines() =>
+        Encode(new MemcachedWire(), static (wire, output) =>
         {
             wire.Set(1, "vvv"u8, output);
             wire.Get(1, output);
         }).ShouldBe("set user000000000001 0 0 3\r\nvvv\r\nget user000000000001\r\n");
 
     [Fact]
-    public void Resp_replies_are_understood_in_any_pieces() => Understood(
+    public void Resp_replies_parse_when_split_at_any_byte() => AssertParses(
         static () => new RespWire(10),
         Encoding.ASCII.GetBytes($"+OK\r\n$10\r\n{Value}\r\n$-1\r\n:7\r\n-TIMEOUT too few replicas\r\n$3\r\nabc\r\n*2\r\n$1\r\na\r\n$-1\r\n+OK\r\n"),
         (WireReply.Done, 0, ""), (WireReply.Done, 0, ""), (WireReply.Missing, 0, ""), (WireReply.Done, 7, ""), (WireReply.Failed, 0, "TIMEOUT"),
         (WireReply.Done, 0, ""), (WireReply.Done, 0, ""), (WireReply.Done, 0, ""));
 
     [Fact]
-    public void Memcached_replies_are_understood_in_any_pieces() => Understood(
+    public void Memcached_replies_parse_when_split_at_any_byte() => AssertParses(
         static () => new MemcachedWire(),
         Encoding.ASCII.GetBytes($"STORED\r\nVALUE user000000000001 0 10\r\n{Value}\r\nEND\r\nEND\r\nSERVER_ERROR out of memory\r\nSTORED\r\n"),
         (WireReply.Done, 0, ""), (WireReply.Done, 0, ""), (WireReply.Missing, 0, ""), (WireReply.Failed, 0, "SERVER_ERROR"), (WireReply.Done, 0, ""));
 
     [Fact]
-    public void Etcd_replies_are_understood_in_any_pieces() => Understood(
-        static () => AskedForAKey(),
+    public void Etcd_replies_parse_when_split_at_any_byte() => AssertParses(
+        static () => WireWithPendingGet(),
         [
             .. Frame(4, 0, 0, [0, 3, 0, 0, 0, 100]), // SETTINGS
             .. Frame(6, 0, 0, [1, 2, 3, 4, 5, 6, 7, 8]), // PING
@@ -59,9 +59,9 @@ public sealed class WireTests
         (WireReply.Done, 0, ""), (WireReply.Missing, 0, ""), (WireReply.Failed, 0, "GRPC"), (WireReply.Failed, 0, "RST_STREAM"));
 
     [Fact]
-    public void Etcd_answers_what_the_connection_itself_asks()
+    public void The_etcd_client_acknowledges_SETTINGS_and_PING_frames()
     {
-        EtcdWire wire = AskedForAKey();
+        EtcdWire wire = WireWithPendingGet();
         var output = new ArrayBufferWriter<byte>();
         ReadOnlySpan<byte> input = (byte[])[.. Frame(4, 0, 0, []), .. Frame(6, 0, 0, [1, 2, 3, 4, 5, 6, 7, 8]), .. Frame(4, 1, 0, [])];
         wire.Read(ref input, output, out _, out _).ShouldBe(WireReply.NeedMore);
@@ -73,14 +73,14 @@ public sealed class WireTests
     {
         var output = new ArrayBufferWriter<byte>();
         new EtcdWire("h:1").Set(5, "vv"u8, output);
-        byte[] said = output.WrittenSpan.ToArray();
+        byte[] encoded = output.WrittenSpan.ToArray();
         byte[] data = [0, 0, 0, 0, 22, 0x0A, 16, .. "user000000000005"u8, 0x12, 2, (byte)'v', (byte)'v'];
-        said[^(9 + data.Length)..].ShouldBe(Frame(0, 1, 1, data));
-        Encoding.ASCII.GetString(said).ShouldContain("/etcdserverpb.KV/Put");
+        encoded[^(9 + data.Length)..].ShouldBe(Frame(0, 1, 1, data));
+        Encoding.ASCII.GetString(encoded).ShouldContain("/etcdserverpb.KV/Put");
     }
 
     [Fact]
-    public void Nonsense_breaks_the_connection()
+    public void A_malformed_reply_or_GOAWAY_breaks_the_connection()
     {
         ReadOnlySpan<byte> resp = "?what\r\n"u8, memcached = "VALUE k 0 x\r\n"u8, etcd = Frame(7, 0, 0, [0, 0, 0, 0, 0, 0, 0, 0]);
         new RespWire(10).Read(ref resp, new(), out _, out _).ShouldBe(WireReply.Broken);
@@ -88,7 +88,7 @@ public sealed class WireTests
         new EtcdWire("h:1").Read(ref etcd, new(), out _, out _).ShouldBe(WireReply.Broken);
     }
 
-    private static void Understood(Func<IWireProtocol> make, byte[] input, params (WireReply, long, string)[] expected)
+    private static void AssertParses(Func<IWireProtocol> make, byte[] input, params (WireReply, long, string)[] expected)
     {
         for (int cut = 0; cut <= input.Length; cut++)
         {
@@ -112,7 +112,7 @@ public sealed class WireTests
         }
     }
 
-    private static EtcdWire AskedForAKey()
+    private static EtcdWire WireWithPendingGet()
     {
         var wire = new EtcdWire("h:1");
         wire.Get(1, new());
@@ -122,10 +122,10 @@ public sealed class WireTests
     private static byte[] Frame(byte type, byte flags, byte stream, byte[] payload) =>
         [0, 0, (byte)payload.Length, type, flags, 0, 0, 0, stream, .. payload];
 
-    private static string Said(IWireProtocol wire, Action<IWireProtocol, ArrayBufferWriter<byte>> say)
+    private static string Encode(IWireProtocol wire, Action<IWireProtocol, ArrayBufferWriter<byte>> write)
     {
         var output = new ArrayBufferWriter<byte>();
-        say(wire, output);
+        write(wire, output);
         return Encoding.ASCII.GetString(output.WrittenSpan);
     }
 }

@@ -14,10 +14,10 @@ public sealed class BenchOptionsTests
     };
 
     [Fact]
-    public void The_defaults_are_accepted() => Good.Check().ShouldBe(Good);
+    public void The_defaults_are_accepted() => Good.Validate().ShouldBe(Good);
 
     [Fact]
-    public void What_makes_no_sense_is_refused_with_the_name_of_the_option()
+    public void Invalid_values_are_refused_with_the_name_of_the_option()
     {
         Refused(Good with { Connections = 0 }, "--connections");
         Refused(Good with { Threads = 51 }, "--threads");
@@ -35,7 +35,7 @@ public sealed class BenchOptionsTests
     }
 
     [Fact]
-    public void Loading_writes_each_key_once_as_fast_as_it_goes()
+    public void Loading_writes_each_key_once_without_a_rate_limit()
     {
         BenchOptions loading = (Good with { Rate = 5, WarmUpSeconds = 3, Load = true, Keys = 77 }).ForLoading();
         loading.Workload.IsLoad.ShouldBeTrue();
@@ -43,5 +43,5 @@ public sealed class BenchOptionsTests
     }
 
     private static void Refused(BenchOptions options, string option) =>
-        Should.Throw<SettingException>(options.Check).Message.ShouldStartWith(option);
+        Should.Throw<SettingException>(options.Validate).Message.ShouldStartWith(option);
 }

@@ -10,7 +10,7 @@ public sealed class WorkloadTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Operations_come_in_the_shares_that_the_workload_names(string name)
+    public void Operations_follow_the_percentages_of_the_workload(string name)
     {
         Workload workload = Workload.Find(name)!;
         int[] found = new int[5];
@@ -20,7 +20,7 @@ public sealed class WorkloadTests
     }
 
     [Fact]
-    public void The_core_workloads_are_those_of_YCSB() =>
+    public void The_core_workloads_match_YCSB() =>
         Workload.All.Where(static workload => workload.Name.Length == 1)
             .Select(static w => (w.Name, w.Reads, w.Updates, w.Inserts, w.Scans, w.ReadModifyWrites, w.Distribution))
             .ShouldBe(
@@ -42,7 +42,7 @@ public sealed class WorkloadTests
     }
 
     [Fact]
-    public void Scans_stay_within_the_keys_that_are_there()
+    public void Scan_lengths_are_between_one_and_the_maximum()
     {
         WorkloadSource source = Source("e", keys: 300, seed: 2);
         int longest = 0;

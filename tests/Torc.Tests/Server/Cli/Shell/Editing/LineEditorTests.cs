@@ -16,17 +16,17 @@ public sealed class LineEditorTests
     [InlineData("junk\u0015get k\r", "get k")]
     [InlineData("get junk\u0002\u0002\u0002\u0002\u000bk\r", "get k")]
     [InlineData("e\u0301x\uE002\u007fa\r", "ax")] // Backspace deletes a letter together with its combining accent.
-    public void Keys_of_a_shell_edit_the_line(string keys, string line) => Read(keys).ShouldBe((LineEnd.Entered, line));
+    public void Readline_key_bindings_edit_the_line(string keys, string line) => Read(keys).ShouldBe((LineEnd.Entered, line));
 
     [Fact]
-    public void Ctrl_C_drops_the_line_and_Ctrl_D_leaves_when_it_is_empty()
+    public void Ctrl_C_cancels_the_line_and_Ctrl_D_exits_on_an_empty_line()
     {
         Read("get k\u0003").End.ShouldBe(LineEnd.Cancelled);
-        Read("\u0004").End.ShouldBe(LineEnd.Left);
+        Read("\u0004").End.ShouldBe(LineEnd.EndOfInput);
     }
 
     [Fact]
-    public void Arrows_bring_earlier_lines_back_and_the_one_under_way()
+    public void Arrow_keys_browse_the_history_and_restore_the_unfinished_line()
     {
         Read($"new{Up}\r", "one", "two").Text.ShouldBe("two");
         Read($"new{Up}{Up}{Up}\r", "one", "two").Text.ShouldBe("one");
@@ -37,10 +37,10 @@ public sealed class LineEditorTests
     [InlineData("d\tk\r", "DEL k")]
     [InlineData("c\t\r", "CO")]
     [InlineData("x\t\r", "x")]
-    public void Tab_completes_as_far_as_it_is_clear(string keys, string line) => Read(keys).Text.ShouldBe(line);
+    public void Tab_completes_the_longest_common_prefix(string keys, string line) => Read(keys).Text.ShouldBe(line);
 
     [Fact]
-    public void What_is_not_clear_is_listed()
+    public void Ambiguous_completions_are_listed()
     {
         var terminal = new ScriptedTerminal("co\t\u0003");
         Read(terminal);

@@ -9,7 +9,7 @@ public sealed class LineHistoryTests : IDisposable
     private string File => Path.Combine(_root.FullName, "state", "torc", "history");
 
     [Fact]
-    public void Lines_are_there_for_the_next_shell_and_for_nobody_else()
+    public void History_is_saved_in_a_file_that_only_its_owner_can_read()
     {
         var history = new LineHistory(File);
         foreach (string line in (string[])["get a", "get a", "get ü"])
@@ -29,7 +29,7 @@ public sealed class LineHistoryTests : IDisposable
     }
 
     [Fact]
-    public void It_is_where_the_user_keeps_state()
+    public void The_default_path_is_in_the_XDG_state_directory()
     {
         LineHistory.DefaultPath(new Dictionary<string, string> { ["HOME"] = "/home/ada" }.GetValueOrDefault).ShouldBe("/home/ada/.local/state/torc/history");
         LineHistory.DefaultPath(

@@ -19,11 +19,11 @@ public sealed class SqlShellTests
     [InlineData("select E'a\n\\';', date'\n\\'; x", "1:select E'a\n\\';', date'\n\\'", "3:x")]
     [InlineData("select 1a, \"\", $, E'\\0;'\nfrom t; x", "1:select 1a, \"\", $, E'\\0;'\nfrom t", "2:x")]
     [InlineData("x;\n'open;\n", "1:x", "2:'open;\n")]
-    public void A_script_is_cut_at_semicolons_outside_of_quotes_and_comments(string script, params string[] statements) =>
+    public void A_script_is_split_at_semicolons_outside_quotes_and_comments(string script, params string[] statements) =>
         StatementLines.Of(new StringReader(script)).Select(static statement => $"{statement.Line}:{statement.Text}").ShouldBe(statements);
 
     [Fact]
-    public void A_reply_is_a_table_or_csv_or_json()
+    public void Results_are_formatted_as_a_table_or_CSV_or_JSON()
     {
         ResultRows rows = ResultRows.Of(Replies.Of(
             "*6\r\n+columns\r\n*4\r\n+n\r\n+n\r\n+ok\r\n+doc\r\n+types\r\n*4\r\n+double precision\r\n+text\r\n+boolean\r\n+json\r\n" +
@@ -37,7 +37,7 @@ public sealed class SqlShellTests
     }
 
     [Fact]
-    public void A_table_fits_every_screen_and_loses_nothing()
+    public void A_table_fits_any_terminal_width_without_truncation()
     {
         var rows = new ResultRows(
             ["id", "long", "wide", "short"], ["integer", "text", "text", "text"],
@@ -45,7 +45,7 @@ public sealed class SqlShellTests
         for (int columns = 12; columns < 260; columns++)
         {
             string[] lines = [.. TableText.Lines(rows, columns)];
-            lines.Max(Cells.WidthOf).ShouldBeLessThanOrEqualTo(columns);
+            lines.Max(TerminalCells.WidthOf).ShouldBeLessThanOrEqualTo(columns);
             string.Concat(lines).Count(static letter => letter is 'x' or '茶').ShouldBe(190);
         }
     }
@@ -62,7 +62,7 @@ public sealed class SqlShellTests
     }
 
     [Fact]
-    public void An_error_points_at_its_place()
+    public void An_error_marks_its_position_in_the_statement()
     {
         ErrorText.Of("ERR no such (SQLSTATE 42703, position 14). Try b.", new TypedStatement("select\r\n\t'😀',a\r\nfrom t", 4), "f.sql:", 80)
             .ShouldBe("f.sql:5: ERROR: no such (SQLSTATE 42703)\n   '😀',a\n        ^\nTry b.");
@@ -72,7 +72,7 @@ public sealed class SqlShellTests
     }
 
     [Fact]
-    public void Options_stand_on_both_sides_of_one_statement()
+    public void Options_may_come_before_and_after_the_statement()
     {
         (ShellOptions options, string? statement) = SqlCommand.Read(["-p", "7000", "select 1", "--csv"], static _ => null);
 
