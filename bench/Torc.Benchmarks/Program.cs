@@ -1,9 +1,9 @@
 using BenchmarkDotNet.Running;
 using Torc.Benchmarks;
 using Torc.Benchmarks.Baselines;
-using Torc.Benchmarks.Floor;
 using Torc.Benchmarks.Loops;
 using Torc.Benchmarks.Profiles;
+using Torc.Benchmarks.StubServers;
 
 // "check" and "record" compare with and update the baseline. "answer" runs a stub server for bench/compare, "loops"
 // compares two event loops with one, and "profile" converts recorded JIT profiles for bench/train. Any other arguments

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
-using Torc.Server.Platform.Sockets;
+using Torc.Platform.Sockets;
 
 namespace Torc.DelayProxy;
 

@@ -83,7 +83,7 @@ public sealed record CommandLine
 
     public bool Verbose { get; init; }
 
-    /// <summary>Each seed is a <see cref="Days.SimulatedDay"/>.</summary>
+    /// <summary>Each seed is a <see cref="Autoscaling.SimulatedDay"/>.</summary>
     public bool Day { get; init; }
 
     /// <summary>Each seed is a <see cref="Failovers.FailoverRun"/>.</summary>

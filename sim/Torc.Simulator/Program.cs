@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using Torc.Simulator;
 using Torc.Simulator.ActiveActive;
+using Torc.Simulator.Autoscaling;
 using Torc.Simulator.Capacity;
-using Torc.Simulator.Days;
 using Torc.Simulator.Failovers;
 using Torc.Simulator.Feeds;
 using Torc.Simulator.LargeClusters;

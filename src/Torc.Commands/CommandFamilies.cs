@@ -40,8 +40,8 @@ using Torc.Node.Clients.Sessions;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
-using Torc.Node.Replication.LegacyCommits;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Holds;
+using Torc.Node.Replication.Transactions.LegacyCommits;
 
 namespace Torc.Commands;
 

@@ -1,5 +1,5 @@
 using Torc.Commands.Search.Indexes;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows.Streams;
 using Torc.Node;
 using Torc.Node.Replication.Contracts;
 using Torc.Scripts;

@@ -3,7 +3,7 @@ using Torc.Core.Replication;
 namespace Torc.Node;
 
 /// <summary>
-/// The events that a node reports through <see cref="Outbox.Events"/>. The node writes no log of its own: Torc.Server
+/// The events that a node reports through <see cref="Outbox.Events"/>. The node writes no log of its own: the host
 /// turns events into log messages and metrics, and the simulator passes them to its checkers.
 /// </summary>
 public enum NodeEventKind

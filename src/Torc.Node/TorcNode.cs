@@ -1,6 +1,3 @@
-using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Transactions;
-
 // One Torc node without sockets, files, clocks or threads. Torc.Server runs it in a process, and the simulator runs the
 // same code in virtual time.
 //
@@ -36,10 +33,12 @@ using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Homes;
 using Torc.Node.Replication.HotKeys;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.Homes;
 using Torc.Protocols.Resp;
 using Torc.Storage;
 using Torc.Storage.Disk;

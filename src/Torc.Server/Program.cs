@@ -1,1 +1,1 @@
-return await Torc.Server.Cli.Verbs.TorcCommands.Run(args);
+return await Torc.Cli.Verbs.TorcCommands.Run(args);

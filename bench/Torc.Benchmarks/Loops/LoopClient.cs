@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Torc.Server.Platform.Sockets;
+using Torc.Platform.Sockets;
 
 namespace Torc.Benchmarks.Loops;
 

@@ -1,14 +1,14 @@
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging.Abstractions;
 using Torc.Base;
+using Torc.Cli.Serve;
+using Torc.Hosting;
+using Torc.Hosting.Clients;
+using Torc.Platform.Runtime;
+using Torc.Platform.Settings;
+using Torc.Platform.Sockets;
+using Torc.Platform.Tls;
 using Torc.Protocols.Resp;
-using Torc.Server.Cli.Serve;
-using Torc.Server.Hosting;
-using Torc.Server.Hosting.Clients;
-using Torc.Server.Platform.Runtime;
-using Torc.Server.Platform.Settings;
-using Torc.Server.Platform.Sockets;
-using Torc.Server.Platform.Tls;
 
 namespace Torc.Benchmarks.Loops;
 

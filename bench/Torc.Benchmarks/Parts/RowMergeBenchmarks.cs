@@ -1,6 +1,6 @@
 using BenchmarkDotNet.Attributes;
 using Torc.Base;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Benchmarks.Parts;

@@ -1,5 +1,4 @@
 using System.Reflection;
-using Torc.Server.Hosting;
 
 namespace Torc.Benchmarks.Profiles;
 
@@ -12,7 +11,6 @@ internal static class ServerMembers
     private static readonly Dictionary<string, Type> Types = Directory.GetFiles(AppContext.BaseDirectory, "Torc.*.dll")
         .Select(static path => Assembly.Load(Path.GetFileNameWithoutExtension(path)))
         .Where(static assembly => assembly != typeof(ServerMembers).Assembly)
-        .Append(typeof(NodeHost).Assembly)
         .SelectMany(static assembly => assembly.GetTypes())
         .Where(static type => !type.IsGenericType && type.Namespace?.StartsWith("Torc", StringComparison.Ordinal) == true)
         .ToDictionary(static type => type.FullName!);

@@ -1,6 +1,6 @@
 using Torc.Base;
 using Torc.Node;
-using Torc.Simulator.Counts;
+using Torc.Simulator.Counters;
 using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Caches;

@@ -1,7 +1,7 @@
 using Torc.Base;
-using Torc.Core.Changes;
+using Torc.Core.Topology;
+using Torc.Simulator.Autoscaling;
 using Torc.Simulator.Cluster;
-using Torc.Simulator.Days;
 using Torc.Simulator.Loads;
 using Torc.Simulator.Runs;
 

@@ -1,8 +1,8 @@
 using System.Runtime.InteropServices;
 using Torc.Base;
-using Torc.Core.Cells.Trees;
 using Torc.Core.Maps;
 using Torc.Core.Membership;
+using Torc.Core.Rows.Trees;
 using Torc.Node;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;

@@ -1,8 +1,8 @@
 using Torc.Base;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Transactions.Holds;
 using Torc.Protocols.Resp;
 
 namespace Torc.Simulator.Defects;

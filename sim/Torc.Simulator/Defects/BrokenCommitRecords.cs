@@ -1,8 +1,8 @@
 using Torc.Base;
 using Torc.Core.Clocks;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
 using Torc.Simulator.Runs;
 using Torc.Storage.Disk;
 using Version = Torc.Core.Clocks.Version;

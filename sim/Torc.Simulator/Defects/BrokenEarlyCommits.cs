@@ -1,6 +1,6 @@
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
 using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;

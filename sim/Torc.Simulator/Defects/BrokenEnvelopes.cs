@@ -1,10 +1,10 @@
 using Torc.Base;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Homes;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Commits;
-using Torc.Node.Replication.Homes;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Homes;
 using Torc.Simulator.Runs;
 using Version = Torc.Core.Clocks.Version;
 

@@ -2,9 +2,9 @@ using Torc.Base;
 using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Feeds.Relay;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
 using Torc.Simulator.Runs;
 using Version = Torc.Core.Clocks.Version;
 

@@ -1,6 +1,6 @@
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Holds;
 using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;

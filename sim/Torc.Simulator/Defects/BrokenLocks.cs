@@ -2,7 +2,7 @@ using System.Text;
 using Torc.Base;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;

@@ -1,6 +1,6 @@
 using Torc.Base;
-using Torc.Core.Cells;
 using Torc.Core.Replication;
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;

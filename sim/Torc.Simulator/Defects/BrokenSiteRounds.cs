@@ -1,8 +1,8 @@
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Commits;
-using Torc.Node.Replication.Operations.OneRound;
+using Torc.Node.Replication.Paxos.OneRound;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
 using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Defects;

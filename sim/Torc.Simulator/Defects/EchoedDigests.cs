@@ -1,7 +1,7 @@
 using Torc.Base;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Operations.OneRound;
+using Torc.Node.Replication.Paxos.OneRound;
 using Torc.Simulator.Cluster;
 using Torc.Storage;
 using Version = Torc.Core.Clocks.Version;

@@ -2,7 +2,7 @@ using Torc.Base;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys.Coalescing;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 using Torc.Protocols.Resp;
 using Torc.Simulator.Cluster;
 

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Simulator.Defects;
 

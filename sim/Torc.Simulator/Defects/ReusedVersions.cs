@@ -1,5 +1,5 @@
 using Torc.Base;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Version = Torc.Core.Clocks.Version;
 

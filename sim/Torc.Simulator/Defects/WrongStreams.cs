@@ -1,8 +1,8 @@
 using System.Text;
 using Torc.Base;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Streams;
 using Torc.Node.Cluster.Messages;
 using Torc.Simulator.Runs;
 

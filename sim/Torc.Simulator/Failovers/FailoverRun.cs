@@ -8,8 +8,8 @@
 //   - the failback restores the replication factor.
 
 using Torc.Base;
-using Torc.Core.Changes;
 using Torc.Core.Maps;
+using Torc.Core.Topology;
 using Torc.Node.Cluster.Control;
 using Torc.Protocols.Resp;
 using Torc.Simulator.Cluster;

@@ -1,6 +1,6 @@
 using Torc.Base;
-using Torc.Core.Changes;
 using Torc.Core.Maps;
+using Torc.Core.Topology;
 using Torc.Node.Cluster.Control;
 using Torc.Protocols.Resp;
 using Torc.Simulator.Clients;

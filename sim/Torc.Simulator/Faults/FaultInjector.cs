@@ -1,5 +1,4 @@
 using Torc.Base;
-using Torc.Simulator.Changes;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Disks;
@@ -7,6 +6,7 @@ using Torc.Simulator.Network;
 using Torc.Simulator.Paging;
 using Torc.Simulator.Runs;
 using Torc.Simulator.Time;
+using Torc.Simulator.Topology;
 using Torc.Storage.Disk;
 
 namespace Torc.Simulator.Faults;

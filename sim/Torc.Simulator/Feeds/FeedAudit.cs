@@ -1,4 +1,4 @@
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows.Streams;
 using Torc.Protocols.Resp;
 
 namespace Torc.Simulator.Feeds;

@@ -2,10 +2,10 @@ using Torc.Base;
 using Torc.Core.Feeds;
 using Torc.Core.Replication;
 using Torc.Protocols.Resp;
-using Torc.Simulator.Changes;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Cluster;
+using Torc.Simulator.Topology;
 
 namespace Torc.Simulator.Feeds;
 

@@ -1,5 +1,5 @@
 using Torc.Base;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows.Streams;
 using Torc.Protocols.Resp;
 
 namespace Torc.Simulator.Feeds;

@@ -1,6 +1,6 @@
 using Torc.Base;
 using Torc.Node.Replication.Rows;
-using Torc.Simulator.Changes;
+using Torc.Simulator.BlockingPops;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Network;
@@ -8,8 +8,8 @@ using Torc.Simulator.Paging;
 using Torc.Simulator.Pipelines;
 using Torc.Simulator.Queues;
 using Torc.Simulator.Runs;
+using Torc.Simulator.Topology;
 using Torc.Simulator.Transactions;
-using Torc.Simulator.Waits;
 using Torc.Storage;
 
 namespace Torc.Simulator.Feeds;

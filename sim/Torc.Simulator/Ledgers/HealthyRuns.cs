@@ -1,10 +1,10 @@
 using Torc.Base;
 using Torc.Node.Replication.Rows;
-using Torc.Simulator.Changes;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Network;
 using Torc.Simulator.Runs;
+using Torc.Simulator.Topology;
 using Torc.Storage;
 
 namespace Torc.Simulator.Ledgers;

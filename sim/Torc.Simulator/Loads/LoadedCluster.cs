@@ -1,18 +1,18 @@
 using Torc.Base;
 using Torc.Commands;
-using Torc.Core.Changes;
 using Torc.Core.Consensus;
 using Torc.Core.Maps;
+using Torc.Core.Topology;
 using Torc.Node;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
-using Torc.Simulator.Changes;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Network;
 using Torc.Simulator.Runs;
 using Torc.Simulator.Time;
+using Torc.Simulator.Topology;
 using Torc.Storage;
 
 namespace Torc.Simulator.Loads;

@@ -1,7 +1,7 @@
 using Torc.Node.Replication.Shards;
-using Torc.Simulator.Changes;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Cluster;
+using Torc.Simulator.Topology;
 
 namespace Torc.Simulator.Paging;
 

@@ -1,9 +1,9 @@
 using Torc.Base;
-using Torc.Simulator.Changes;
 using Torc.Simulator.Clients;
-using Torc.Simulator.Counts;
+using Torc.Simulator.Counters;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Runs;
+using Torc.Simulator.Topology;
 using Torc.Storage;
 
 namespace Torc.Simulator.Policies;

@@ -1,5 +1,5 @@
 using Torc.Base;
-using Torc.Core.Changes;
+using Torc.Core.Topology;
 using Torc.Node;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Loads;

@@ -1,11 +1,11 @@
 using Torc.Node;
-using Torc.Simulator.Changes;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Ledgers;
 using Torc.Simulator.Network;
 using Torc.Simulator.Pipelines;
 using Torc.Simulator.Queues;
+using Torc.Simulator.Topology;
 using Torc.Simulator.Transactions;
 
 namespace Torc.Simulator.Runs;

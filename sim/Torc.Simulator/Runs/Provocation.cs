@@ -1,17 +1,17 @@
 using Torc.Base;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
-using Torc.Simulator.Changes;
+using Torc.Simulator.BlockingPops;
 using Torc.Simulator.Clients;
-using Torc.Simulator.Counts;
+using Torc.Simulator.Counters;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Indexes;
 using Torc.Simulator.Ledgers;
 using Torc.Simulator.Network;
 using Torc.Simulator.Paging;
 using Torc.Simulator.Policies;
+using Torc.Simulator.Topology;
 using Torc.Simulator.Transactions;
-using Torc.Simulator.Waits;
 using Torc.Storage;
 
 namespace Torc.Simulator.Runs;

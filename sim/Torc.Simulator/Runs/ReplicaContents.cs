@@ -1,8 +1,8 @@
 using System.Text;
 using Torc.Base;
-using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Core.Repair;
+using Torc.Core.Rows;
 using Torc.Node;
 using Torc.Node.Replication.Shards;
 using Torc.Simulator.Checkers;

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Torc.Base;
-using Torc.Simulator.Changes;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Ledgers;
 using Torc.Simulator.Paging;
 using Torc.Simulator.Pipelines;
 using Torc.Simulator.Queues;
+using Torc.Simulator.Topology;
 
 namespace Torc.Simulator.Runs;
 

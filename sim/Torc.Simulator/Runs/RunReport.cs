@@ -48,7 +48,7 @@ public static class RunReport
         text.AppendLine(CultureInfo.InvariantCulture, $"  {plan.DurationMicros / 1e6:F3} s, clients {string.Join(' ', plan.Clients)}");
         foreach (Faults.Fault fault in plan.Faults)
             text.Append("  fault ").Append(fault).AppendLine();
-        foreach (Changes.PlannedChange change in plan.Changes)
+        foreach (Topology.PlannedChange change in plan.Changes)
             text.Append("  change ").Append(change).AppendLine();
         foreach ((int client, int first, int end) in plan.DroppedOperations)
             text.AppendLine(CultureInfo.InvariantCulture, $"  without operations [{first}, {end}) of client {client}");

@@ -1,10 +1,10 @@
-using Torc.Node.Replication.Homes;
 using Torc.Node.Replication.HotKeys.Coalescing;
-using Torc.Simulator.Changes;
+using Torc.Node.Replication.Transactions.Homes;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Feeds;
 using Torc.Simulator.Paging;
+using Torc.Simulator.Topology;
 
 namespace Torc.Simulator.Runs;
 

@@ -1,6 +1,6 @@
-using Torc.Simulator.Changes;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Cluster;
+using Torc.Simulator.Topology;
 
 namespace Torc.Simulator.Runs;
 

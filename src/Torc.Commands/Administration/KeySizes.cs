@@ -1,6 +1,6 @@
 using System.Numerics;
 using System.Text;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Commands.Administration;
 

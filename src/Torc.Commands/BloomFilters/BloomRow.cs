@@ -1,6 +1,6 @@
 using System.Buffers;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
 
 namespace Torc.Commands.BloomFilters;
 

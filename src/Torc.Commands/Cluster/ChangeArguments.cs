@@ -1,6 +1,6 @@
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Core.Topology;
 using Torc.Node;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;

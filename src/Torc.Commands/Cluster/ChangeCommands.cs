@@ -1,9 +1,9 @@
 using System.Globalization;
 using Torc.Commands.ConflictPolicies;
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 using Torc.Core.Scaling;
+using Torc.Core.Topology;
 using Torc.Node.Clients.Access;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;

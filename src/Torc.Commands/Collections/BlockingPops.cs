@@ -1,6 +1,6 @@
 using Torc.Commands.Lists;
 using Torc.Commands.SortedSets;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;

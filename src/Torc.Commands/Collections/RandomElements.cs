@@ -1,5 +1,5 @@
 using System.Buffers;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 

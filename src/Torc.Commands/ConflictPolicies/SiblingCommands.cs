@@ -1,8 +1,8 @@
-using Torc.Core.Cells;
-using Torc.Core.Cells.Siblings;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Siblings;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Quorum;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.ConflictPolicies;

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows.Streams;
 using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.Dumps;

@@ -1,7 +1,7 @@
 using Torc.Commands.Types;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
 using Torc.Core.Feeds;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Feeds;
 
 namespace Torc.Commands.Feeds;

@@ -1,6 +1,6 @@
 using Torc.Commands.Streams;
-using Torc.Core.Cells.Streams;
 using Torc.Core.Feeds;
+using Torc.Core.Rows.Streams;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;

@@ -1,8 +1,8 @@
 using Torc.Commands.Streams;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Streams;
 using Torc.Core.Feeds;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Streams;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds.Relay;
 using Torc.Protocols.Resp;

@@ -1,8 +1,8 @@
 using Torc.Commands.Dumps;
 using Torc.Commands.Suggestions;
 using Torc.Commands.TimeSeries.Samples;
-using Torc.Core.Cells;
 using Torc.Core.Feeds;
+using Torc.Core.Rows;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Feeds;

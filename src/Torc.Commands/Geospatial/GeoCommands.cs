@@ -1,5 +1,5 @@
 using Torc.Commands.Collections;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -30,7 +30,7 @@ internal static class GeoCommands
             "Encodes the position of each given member as a standard geohash."),
     ];
 
-    private static (bool IfNew, bool IfThere, bool CountsMoved, int PlacesAt) Options(CommandBuffer arguments)
+    private static (bool IfNew, bool IfExists, bool CountsMoved, int PointsAt) Options(CommandBuffer arguments)
     {
         bool ifNew = false, ifExists = false, countsMoved = false;
         int at = 2;

@@ -1,6 +1,6 @@
 using Torc.Commands.Keys;
 using Torc.Commands.Strings;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Protocols.Resp;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Torc.Commands.Collections;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Counting;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Counters;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 

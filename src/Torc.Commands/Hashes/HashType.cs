@@ -1,6 +1,6 @@
 using Torc.Commands.Dumps;
 using Torc.Commands.Types;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Protocols.Resp;
 using Torc.Scripts.Mapping;
 using Torc.Search.Definitions;

@@ -82,7 +82,7 @@ internal sealed record TrackingReport(
     private IEnumerable<(string Name, double Value)> Figures()
     {
         bool hasSlots = Options.Slots.Length > 0, isSampled = hasSlots && Options.SampleRatio > 1;
-        (bool IsTold, string Name, double Value)[] all =
+        (bool IsIncluded, string Name, double Value)[] all =
         [
             (isSampled, "sampled-commands-selected-slots-us", Selected.ProcessorMicros),
             (hasSlots, "all-commands-selected-slots-us", Selected.ProcessorMicros),
@@ -96,7 +96,7 @@ internal sealed record TrackingReport(
             (HasProcessTimes, "total-cpu-time-sys-ms", (End.SystemSeconds - Start.SystemSeconds) * MsPerSecond),
             (Options.HasBytes, "total-net-bytes", Selected.Bytes),
         ];
-        return all.Where(static figure => figure.IsTold).Select(static figure => (figure.Name, figure.Value));
+        return all.Where(static figure => figure.IsIncluded).Select(static figure => (figure.Name, figure.Value));
     }
 
     /// <summary>Writes the selected slots as ranges, each as [first, last] or as a single slot.</summary>

@@ -1,6 +1,6 @@
 using Torc.Commands.Collections;
 using Torc.Commands.Strings;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;

@@ -1,7 +1,7 @@
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Keys;

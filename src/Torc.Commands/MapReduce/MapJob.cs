@@ -1,6 +1,6 @@
 using Torc.Commands.Types;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Trees;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;

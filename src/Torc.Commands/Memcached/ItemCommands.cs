@@ -1,7 +1,7 @@
 using Torc.Commands.Keys;
 using Torc.Commands.Strings;
-using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Memcached;
 using Torc.Protocols.Resp;

@@ -8,7 +8,7 @@ internal enum ItemOutcome { Done = 0, NotStored = 1, Exists = 2, NotFound = 3 }
 
 /// <summary>
 /// The status flags in an item's reply. Clients see these values, and Stale and Claimed match
-/// <see cref="Torc.Core.Cells.ItemMarks"/>. Claimed means that another client is refreshing the item, Won that this
+/// <see cref="Torc.Core.Rows.ItemMarks"/>. Claimed means that another client is refreshing the item, Won that this
 /// client should refresh it, and Used that it has been fetched before.
 /// </summary>
 [Flags]

@@ -2,7 +2,7 @@ using System.Text;
 using Torc.Commands.Dumps;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Commands.Migration;
 

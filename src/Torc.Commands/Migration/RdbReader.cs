@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Torc.Commands.Dumps;
 using Torc.Commands.Types;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Commands.Migration;
 

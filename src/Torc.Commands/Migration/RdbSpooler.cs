@@ -5,7 +5,7 @@
 using Torc.Commands.Dumps;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Core.Spooling;
 using Torc.Node.Replication.Paging;
 

@@ -3,7 +3,7 @@ using Torc.Commands.Json;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
 using Torc.Commands.Types;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Commands.Migration;
 

@@ -5,9 +5,9 @@ using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
 using Torc.Commands.TimeSeries;
 using Torc.Commands.Types;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Streams;
 
 namespace Torc.Commands.Migration;
 

@@ -1,8 +1,8 @@
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 

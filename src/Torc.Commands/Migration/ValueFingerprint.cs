@@ -2,8 +2,8 @@ using System.IO.Hashing;
 using Torc.Commands.HyperLogLogs;
 using Torc.Commands.Restore.Reading;
 using Torc.Commands.Types;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Streams;
 
 namespace Torc.Commands.Migration;
 

@@ -6,8 +6,8 @@
 //
 // The indexes exist only in memory. Each is built on first use, and dropped when it has been idle for a while.
 
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;

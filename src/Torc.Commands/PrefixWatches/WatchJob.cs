@@ -1,6 +1,6 @@
 using Torc.Commands.PrefixIndexes;
 using Torc.Commands.Types;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Chunks;
 using Torc.Protocols.Resp;
 using Torc.Storage;

@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Runtime.InteropServices;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
 
 namespace Torc.Commands.Restore;
 

@@ -1,8 +1,8 @@
 using Torc.Commands.Types;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Chunks;
-using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Large;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Chunks;

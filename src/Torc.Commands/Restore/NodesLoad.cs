@@ -1,4 +1,4 @@
-using Torc.Core.Cells.Chunks;
+using Torc.Core.Rows.Chunks;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;

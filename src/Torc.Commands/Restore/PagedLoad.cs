@@ -1,5 +1,5 @@
-using Torc.Core.Cells.Trees;
 using Torc.Core.Maps;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Contracts;

@@ -1,10 +1,10 @@
 using Torc.Commands.Cluster;
 using Torc.Commands.Types;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Siblings;
 using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Siblings;
 using Torc.Node;
 using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;

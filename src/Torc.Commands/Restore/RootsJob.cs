@@ -1,7 +1,7 @@
-using Torc.Core.Cells;
-using Torc.Core.Cells.Chunks;
-using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Large;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;

@@ -1,7 +1,7 @@
 using Torc.Commands.TimeSeries.Samples;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Trees;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Trees;
 
 namespace Torc.Commands.Restore;
 

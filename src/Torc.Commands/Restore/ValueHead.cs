@@ -1,8 +1,8 @@
 using Torc.Commands.Dumps;
 using Torc.Commands.Types;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Siblings;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Siblings;
 
 namespace Torc.Commands.Restore;
 

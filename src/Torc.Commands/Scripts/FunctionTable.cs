@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Scripts;
 
 namespace Torc.Commands.Scripts;

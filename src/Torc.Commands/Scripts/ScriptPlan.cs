@@ -3,7 +3,7 @@ using Torc.Node.Clients.Monitoring;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Holds;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Scripts;

@@ -10,7 +10,7 @@ using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 using Torc.Search.Definitions;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 
 namespace Torc.Commands.Search;
 

@@ -4,7 +4,7 @@ using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Protocols.Resp;
-using Torc.Search.Questions;
+using Torc.Search.Requests;
 using Torc.Search.Running;
 
 namespace Torc.Commands.Search;

@@ -6,7 +6,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 using Torc.Search.Aggregates;
 using Torc.Search.Definitions;
-using Torc.Search.Questions;
+using Torc.Search.Requests;
 using Torc.Search.Running;
 
 namespace Torc.Commands.Search;

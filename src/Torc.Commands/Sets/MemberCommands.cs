@@ -1,6 +1,6 @@
 using System.Buffers;
 using Torc.Commands.Collections;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 

@@ -1,7 +1,7 @@
 using Torc.Commands.Collections;
 using Torc.Commands.Dumps;
 using Torc.Commands.Types;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Scripts.Mapping;
 

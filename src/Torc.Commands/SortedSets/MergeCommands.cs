@@ -1,5 +1,5 @@
 using Torc.Commands.Collections;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;

@@ -1,10 +1,10 @@
 using Torc.Commands.Search.Indexes;
 using Torc.Commands.Types;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Chunks;
 using Torc.Search.Definitions;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 
 namespace Torc.Commands.Sql;
 

@@ -4,7 +4,7 @@ using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 
 namespace Torc.Commands.Sql;
 

@@ -5,7 +5,7 @@ using Torc.Core.Maps;
 using Torc.Node.Clients.Access;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 
 namespace Torc.Commands.Sql;
 

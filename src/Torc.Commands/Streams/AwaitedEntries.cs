@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Streams;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;

@@ -1,5 +1,5 @@
-using Torc.Core.Cells.Streams;
 using Torc.Core.Maps;
+using Torc.Core.Rows.Streams;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Protocols.Resp;

@@ -1,6 +1,6 @@
-using Torc.Core.Cells.Streams;
 using Torc.Core.Feeds;
 using Torc.Core.Replication;
+using Torc.Core.Rows.Streams;
 using Torc.Node.Clients.Access;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;

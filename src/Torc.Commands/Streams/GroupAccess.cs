@@ -1,4 +1,4 @@
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows.Streams;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Protocols.Resp;

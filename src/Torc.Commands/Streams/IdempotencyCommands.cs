@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Numerics;
-using Torc.Core.Cells.Streams;
 using Torc.Core.Maps;
+using Torc.Core.Rows.Streams;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Protocols.Resp;

@@ -1,6 +1,6 @@
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Streams;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 

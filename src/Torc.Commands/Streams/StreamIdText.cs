@@ -1,6 +1,6 @@
 using System.Buffers.Text;
 using System.Globalization;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows.Streams;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Streams;

@@ -1,5 +1,5 @@
 using Torc.Commands.Collections;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows.Streams;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Streams;

@@ -1,7 +1,7 @@
 using Torc.Commands.Dumps;
 using Torc.Commands.Types;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Streams;
 using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.Streams;

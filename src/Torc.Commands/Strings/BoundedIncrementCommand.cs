@@ -1,6 +1,6 @@
 using System.Globalization;
-using Torc.Core.Cells.Counting;
 using Torc.Core.Maps;
+using Torc.Core.Rows.Counters;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Protocols.Resp;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Torc.Core.Cells.Counting;
+using Torc.Core.Rows.Counters;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Protocols.Resp;

@@ -1,4 +1,4 @@
-using Torc.Core.Cells.Counting;
+using Torc.Core.Rows.Counters;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 

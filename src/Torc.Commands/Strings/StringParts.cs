@@ -1,4 +1,4 @@
-using Torc.Core.Cells.Large;
+using Torc.Core.Rows.Large;
 
 namespace Torc.Commands.Strings;
 

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 

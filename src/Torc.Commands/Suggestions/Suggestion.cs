@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Unicode;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.Suggestions;

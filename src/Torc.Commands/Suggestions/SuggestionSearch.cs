@@ -1,5 +1,5 @@
 using System.Text;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Commands.Suggestions;
 

@@ -1,6 +1,6 @@
 using Torc.Commands.Dumps;
 using Torc.Commands.Types;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Commands.Suggestions;
 

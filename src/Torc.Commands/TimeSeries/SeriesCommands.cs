@@ -1,7 +1,7 @@
 using Torc.Commands.Collections;
 using Torc.Commands.Json;
 using Torc.Commands.TimeSeries.Samples;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 

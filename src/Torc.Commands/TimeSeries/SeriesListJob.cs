@@ -1,6 +1,6 @@
 using Torc.Commands.PrefixIndexes;
 using Torc.Commands.TimeSeries.Samples;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Chunks;
 
 namespace Torc.Commands.TimeSeries;

@@ -2,7 +2,7 @@ using Torc.Commands.Dumps;
 using Torc.Commands.TimeSeries.Dumps;
 using Torc.Commands.TimeSeries.Samples;
 using Torc.Commands.Types;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.TimeSeries;

@@ -1,5 +1,5 @@
 using Torc.Commands.Dumps;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Types;

@@ -1,5 +1,5 @@
 using Torc.Commands.Dumps;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 using Torc.Scripts.Mapping;

@@ -9,7 +9,7 @@ using Torc.Commands.Streams;
 using Torc.Commands.Strings;
 using Torc.Commands.Suggestions;
 using Torc.Commands.TimeSeries;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Commands.Types;
 

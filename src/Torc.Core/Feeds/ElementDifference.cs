@@ -1,7 +1,7 @@
 using System.Text;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Streams;
 
 namespace Torc.Core.Feeds;
 

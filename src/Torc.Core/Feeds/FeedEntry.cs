@@ -1,6 +1,6 @@
 using System.Buffers.Text;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Streams;
 
 namespace Torc.Core.Feeds;
 

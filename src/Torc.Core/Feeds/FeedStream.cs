@@ -1,5 +1,5 @@
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Streams;
 
 namespace Torc.Core.Feeds;
 

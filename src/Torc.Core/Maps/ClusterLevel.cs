@@ -8,7 +8,7 @@ namespace Torc.Core.Maps;
 /// <remarks>
 /// A node supports all levels from <see cref="Oldest"/> to its newest, so different releases work together at the lower
 /// level. When every member supports a higher level, the cluster raises it automatically
-/// (<see cref="Changes.ChangeSteps.RaiseLevel"/>). The level never decreases, because data in the newer formats
+/// (<see cref="Topology.ChangeSteps.RaiseLevel"/>). The level never decreases, because data in the newer formats
 /// persists. To keep a downgrade possible, an operator pins the level with <c>level-max</c>.
 /// <list type="table">
 /// <item><term>2</term><description>Cluster maps with states, voters and moves.</description></item>

@@ -13,7 +13,7 @@ public sealed record PartitionChange(int Partition, IReadOnlyList<ushort> Added,
 /// The error message if the change is refused, in which case the other members are empty. Otherwise null.
 /// </param>
 /// <param name="First">
-/// The first map to propose. It holds the target of every move, and <see cref="Changes.ChangeSteps"/> derives the later
+/// The first map to propose. It holds the target of every move, and <see cref="Topology.ChangeSteps"/> derives the later
 /// maps from it.
 /// </param>
 /// <param name="Moves">The partitions whose replicas change, in ascending order.</param>

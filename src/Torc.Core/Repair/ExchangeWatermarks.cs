@@ -26,5 +26,5 @@ public readonly record struct ExchangeWatermarks(ulong Own, ulong PeerProof, ulo
 
     /// <summary>Whether to skip a row that the peer has and the local replica lacks.</summary>
     public bool Skips(in RangeEntry theirs) =>
-        theirs.Max.Stamp <= Own && (UntrustedBelow != 0 || theirs.Digest == Torc.Core.Cells.RowView.Tombstone(theirs.Max).Digest);
+        theirs.Max.Stamp <= Own && (UntrustedBelow != 0 || theirs.Digest == Torc.Core.Rows.RowView.Tombstone(theirs.Max).Digest);
 }

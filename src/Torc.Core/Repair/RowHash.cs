@@ -1,5 +1,5 @@
 using System.Numerics;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Core.Repair;
 

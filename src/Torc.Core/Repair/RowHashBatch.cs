@@ -1,6 +1,6 @@
 using System.Numerics;
 using System.Runtime.CompilerServices;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Core.Repair;
 

@@ -1,6 +1,6 @@
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
+using Torc.Core.Topology;
 using static Torc.Core.Scaling.ScalingWords;
 
 namespace Torc.Core.Scaling;

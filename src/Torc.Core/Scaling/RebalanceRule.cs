@@ -1,7 +1,7 @@
 using System.Globalization;
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
+using Torc.Core.Topology;
 
 namespace Torc.Core.Scaling;
 

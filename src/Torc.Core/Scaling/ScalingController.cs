@@ -10,8 +10,8 @@
 // two controllers that both believe they are active cannot both take a step, and a successor resumes where a failed
 // controller stopped. A task that has begun is finished even if autoscaling is turned off.
 
-using Torc.Core.Changes;
 using Torc.Core.Maps;
+using Torc.Core.Topology;
 using static Torc.Core.Scaling.ScalingWords;
 
 namespace Torc.Core.Scaling;

@@ -1,4 +1,4 @@
-using Torc.Core.Changes;
+using Torc.Core.Topology;
 
 namespace Torc.Core.Scaling;
 

@@ -12,8 +12,8 @@
 // The size does not oscillate, because nodes are drained only if the remaining nodes would stay well below every limit
 // that adds nodes.
 
-using Torc.Core.Changes;
 using Torc.Core.Maps;
+using Torc.Core.Topology;
 using static Torc.Core.Scaling.ScalingWords;
 
 namespace Torc.Core.Scaling;

@@ -7,8 +7,8 @@
 // needed, because holding one for each run could take as much memory as the whole collection.
 
 using System.Buffers.Binary;
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Trees;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Trees;
 
 namespace Torc.Core.Spooling;
 

@@ -2,10 +2,10 @@
 // in its own order, which is not the order in which a hash, a set or a sorted set arrives. The batches therefore wait
 // in a scratch file (SortedRuns), and the nodes are produced from there as they are enumerated.
 
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Streams;
-using Torc.Core.Cells.Trees;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Streams;
+using Torc.Core.Rows.Trees;
 
 namespace Torc.Core.Spooling;
 

@@ -3,7 +3,7 @@ using Torc.Protocols.Resp;
 using Torc.Search.Aggregates.Plans;
 using Torc.Search.Definitions;
 using Torc.Search.Queries;
-using Torc.Search.Questions;
+using Torc.Search.Requests;
 using Torc.Search.Running;
 
 namespace Torc.Search.Aggregates;

@@ -1,4 +1,4 @@
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 using Torc.Sql.Functions;
 using Torc.Sql.Sqlite;
 using Torc.Sql.Syntax;

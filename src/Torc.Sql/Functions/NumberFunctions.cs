@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 using Torc.Sql.Values;
 
 namespace Torc.Sql.Functions;

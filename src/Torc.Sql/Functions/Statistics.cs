@@ -1,4 +1,4 @@
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 using Torc.Sql.Values;
 
 namespace Torc.Sql.Functions;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 using Torc.Sql.Values;
 
 namespace Torc.Sql.Functions;

@@ -6,7 +6,7 @@
 // so each row is still modified exactly once, based on its current value.
 
 using Torc.Base;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 using Torc.Sql.Binding;
 using Torc.Sql.Syntax;
 using Torc.Sql.Tables;

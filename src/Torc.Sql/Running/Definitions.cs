@@ -1,5 +1,5 @@
 using Torc.Search.Definitions;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 using Torc.Sql.Binding;
 using Torc.Sql.Syntax;
 using Torc.Sql.Tables;

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 using Torc.Sql.Values;
 
 namespace Torc.Sql.Sqlite;

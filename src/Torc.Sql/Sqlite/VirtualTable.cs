@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using Torc.Base;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 
 namespace Torc.Sql.Sqlite;
 

@@ -1,5 +1,5 @@
 using Torc.Base;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 using Torc.Sql.Sqlite;
 
 namespace Torc.Sql.Tables;

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Torc.Base;
 using Torc.Search.Definitions;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 using Torc.Sql.Values;
 
 namespace Torc.Sql.Tables;

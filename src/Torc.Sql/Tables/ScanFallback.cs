@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Torc.Base;
 using Torc.Search.Definitions;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 
 namespace Torc.Sql.Tables;
 

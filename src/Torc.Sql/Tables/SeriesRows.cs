@@ -1,7 +1,7 @@
 using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Search.Definitions;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 using Torc.Sql.Values;
 
 namespace Torc.Sql.Tables;

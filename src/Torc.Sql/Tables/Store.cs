@@ -3,7 +3,7 @@ using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Search.Definitions;
 using Torc.Search.Documents;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 
 namespace Torc.Sql.Tables;
 

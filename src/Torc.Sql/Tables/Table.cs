@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Torc.Search.Definitions;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 using Torc.Sql.Syntax;
 using Torc.Sql.Values;
 

@@ -1,6 +1,6 @@
 using Torc.Base;
 using Torc.Search.Definitions;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 
 namespace Torc.Sql.Tables;
 

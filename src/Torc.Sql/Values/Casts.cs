@@ -1,5 +1,5 @@
 using System.Text;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 
 namespace Torc.Sql.Values;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 
 namespace Torc.Sql.Values;
 

@@ -4,7 +4,7 @@ using Torc.SystemTests.Harness;
 using Torc.SystemTests.Pages;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;
-using Torc.Tests.Server.Services.Backups;
+using Torc.Tests.Services.Backups;
 
 namespace Torc.SystemTests.Backups;
 

@@ -1,6 +1,6 @@
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
-using Torc.Tests.Server.Services.Backups;
+using Torc.Tests.Services.Backups;
 
 namespace Torc.SystemTests.Backups;
 

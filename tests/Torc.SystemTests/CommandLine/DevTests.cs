@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
-using Torc.Server.Cli.Terminal;
+using Torc.Cli.Terminal;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;

@@ -6,7 +6,7 @@ using Torc.SystemTests.Harness;
 using Torc.SystemTests.Pages;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;
-using Torc.Tests.Server.Services.Scaling;
+using Torc.Tests.Services.Scaling;
 
 namespace Torc.SystemTests.Deploy;
 

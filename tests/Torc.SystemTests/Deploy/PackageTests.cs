@@ -1,4 +1,4 @@
-using Torc.Server.Cli.Terminal;
+using Torc.Cli.Terminal;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 

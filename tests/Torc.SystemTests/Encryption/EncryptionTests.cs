@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
-using Torc.Server.Cli.Terminal;
-using Torc.Server.Platform.Data;
+using Torc.Cli.Terminal;
+using Torc.Platform.Data;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;

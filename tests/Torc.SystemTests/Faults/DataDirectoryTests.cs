@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Torc.Base;
-using Torc.Server.Cli.Terminal;
-using Torc.Server.Platform.Data;
+using Torc.Cli.Terminal;
+using Torc.Platform.Data;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;

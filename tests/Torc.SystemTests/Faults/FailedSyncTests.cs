@@ -1,6 +1,6 @@
 using System.Diagnostics;
+using Torc.Cli.Terminal;
 using Torc.Protocols.Resp;
-using Torc.Server.Cli.Terminal;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;

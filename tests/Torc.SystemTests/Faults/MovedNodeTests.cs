@@ -1,5 +1,5 @@
 using Torc.Core.Maps;
-using Torc.Server.Platform.Data;
+using Torc.Platform.Data;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;

@@ -24,7 +24,7 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
             torc.Reset();
             var requests = new RandomMemcachedRequests(seed: 21);
             // For each request: its key, and a "request -> reply" line for failure messages.
-            var history = new List<(string Key, string Told)>();
+            var history = new List<(string Key, string Summary)>();
             var differences = new List<string>();
             for (int step = 0; step < Requests && differences.Count < DifferencesMax; step++)
             {
@@ -34,7 +34,7 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
                 if (got == expected)
                     continue;
                 differences.Add(
-                    $"{string.Join('\n', history.Where(one => one.Key == key).TakeLast(5).Select(static one => one.Told))}"
+                    $"{string.Join('\n', history.Where(one => one.Key == key).TakeLast(5).Select(static one => one.Summary))}"
                     + $"\nbut request {step} got {Abbreviate(got)}");
                 real.Reset();
                 torc.Reset();

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Reflection;
-using Torc.Server.Cli.Verbs;
+using Torc.Cli.Verbs;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 

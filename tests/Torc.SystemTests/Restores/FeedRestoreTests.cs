@@ -1,5 +1,5 @@
+using Torc.Cli.Verbs;
 using Torc.Protocols.Resp;
-using Torc.Server.Cli.Verbs;
 using Torc.SystemTests.Backups;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;

@@ -1,4 +1,4 @@
-using Torc.Server.Cli.Verbs;
+using Torc.Cli.Verbs;
 using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Restores;

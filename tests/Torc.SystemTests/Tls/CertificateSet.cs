@@ -1,5 +1,5 @@
-using Torc.Server.Cli.Terminal;
-using Torc.Server.Cli.Verbs;
+using Torc.Cli.Terminal;
+using Torc.Cli.Verbs;
 using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Tls;

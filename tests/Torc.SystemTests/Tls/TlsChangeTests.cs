@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Torc.Server.Cli.Terminal;
+using Torc.Cli.Terminal;
 using Torc.SystemTests.Faults;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;

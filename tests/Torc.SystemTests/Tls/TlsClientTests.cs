@@ -2,7 +2,7 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using StackExchange.Redis;
-using Torc.Server.Cli.Terminal;
+using Torc.Cli.Terminal;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 using static Torc.SystemTests.Tls.CertificateSet;

@@ -2,7 +2,7 @@ using Npgsql;
 using Torc.Core.Maps;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
-using Torc.SystemTests.SqlTwins;
+using Torc.SystemTests.SqlDifferential;
 
 namespace Torc.SystemTests.Upgrades;
 

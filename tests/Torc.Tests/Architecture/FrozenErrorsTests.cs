@@ -1,7 +1,7 @@
 using Torc.Commands.Memcached;
 using Torc.Commands.TimeSeries;
 using Torc.Node.Replication.Contracts;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 
 namespace Torc.Tests.Architecture;
 

@@ -13,7 +13,8 @@ namespace Torc.Tests.Architecture;
 /// </summary>
 public sealed partial class FrozenNamesTests(ServingNode node) : IClassFixture<ServingNode>
 {
-    private static readonly Assembly Executable = Assembly.Load("torc");
+    private static readonly Type[] ServerTypes = [.. new[] { "Platform", "Hosting", "Services", "Cli" }
+        .SelectMany(static layer => Assembly.Load($"Torc.{layer}").GetTypes())];
 
     private static readonly Lazy<string> Source = new(static () => SourceUnder("src/"));
 
@@ -32,7 +33,7 @@ public sealed partial class FrozenNamesTests(ServingNode node) : IClassFixture<S
     [Fact]
     public void Verbs_and_options_are_frozen()
     {
-        MethodInfo make = Executable.GetTypes()
+        MethodInfo make = ServerTypes
             .SelectMany(static type => type.GetMethods(BindingFlags.Static | BindingFlags.NonPublic))
             .Single(static method => method.ReturnType == typeof(RootCommand) && method.GetParameters().Length == 0);
         Verify("command-line", VerbsAndOptions("torc", (RootCommand)make.Invoke(null, null)!));
@@ -115,7 +116,7 @@ public sealed partial class FrozenNamesTests(ServingNode node) : IClassFixture<S
     [InlineData(true)]
     public void A_removed_name_fails_even_when_the_list_is_rewritten(bool rewrite)
     {
-        using var directory = new Torc.Tests.Server.TemporaryDirectory();
+        using var directory = new Torc.Tests.TemporaryDirectory();
         string path = directory.File("names.txt");
         File.WriteAllLines(path, ["kept", "removed"]);
 
@@ -126,7 +127,7 @@ public sealed partial class FrozenNamesTests(ServingNode node) : IClassFixture<S
     [Fact]
     public void A_new_name_fails_until_the_list_is_rewritten()
     {
-        using var directory = new Torc.Tests.Server.TemporaryDirectory();
+        using var directory = new Torc.Tests.TemporaryDirectory();
         string path = directory.File("names.txt");
         File.WriteAllLines(path, ["kept"]);
 
@@ -183,7 +184,7 @@ public sealed partial class FrozenNamesTests(ServingNode node) : IClassFixture<S
     /// <param name="model">The name of a type that one of the executable's JSON serializer contexts writes.</param>
     private static IEnumerable<string> FieldsOfModel(string source, string model)
     {
-        JsonTypeInfo? found = Executable.GetTypes()
+        JsonTypeInfo? found = ServerTypes
             .Where(static type => type.IsAssignableTo(typeof(IJsonTypeInfoResolver)))
             .Select(type => type.GetProperty(model)?.GetValue(type.GetProperty("Default")!.GetValue(null)))
             .OfType<JsonTypeInfo>().FirstOrDefault();

@@ -25,18 +25,18 @@ public sealed class LayerTests
     private static readonly Dictionary<string, string[]> CoreFolders = new()
     {
         ["Clocks"] = [],
-        ["Cells"] = ["Clocks"],
-        ["Spooling"] = ["Cells"],
+        ["Rows"] = ["Clocks"],
+        ["Spooling"] = ["Rows"],
         ["Replication"] = ["Clocks"],
         ["Maps"] = ["Feeds", "Replication"],
-        ["Feeds"] = ["Cells", "Clocks", "Maps"], // a cycle: the cluster map lists feeds, and feed keys use slots
+        ["Feeds"] = ["Rows", "Clocks", "Maps"], // a cycle: the cluster map lists feeds, and feed keys use slots
         ["Placement"] = ["Maps"],
-        ["Changes"] = ["Maps", "Placement", "Replication"],
-        ["Membership"] = ["Changes", "Maps", "Placement"],
-        ["Scaling"] = ["Changes", "Maps", "Placement"],
-        ["Healing"] = ["Changes", "Maps", "Placement", "Scaling"],
+        ["Topology"] = ["Maps", "Placement", "Replication"],
+        ["Membership"] = ["Topology", "Maps", "Placement"],
+        ["Scaling"] = ["Topology", "Maps", "Placement"],
+        ["Healing"] = ["Topology", "Maps", "Placement", "Scaling"],
         ["Consensus"] = ["Clocks", "Maps"],
-        ["Repair"] = ["Cells", "Clocks", "Maps", "Replication"],
+        ["Repair"] = ["Rows", "Clocks", "Maps", "Replication"],
     };
 
     private static readonly Dictionary<string, string[]> ScriptFolders = new()
@@ -65,9 +65,9 @@ public sealed class LayerTests
         ["Queries"] = ["Definitions", "Indexing", "Vectors", "Words"],
         ["Matching"] = ["Definitions", "Indexing", "Queries", "Tables", "Vectors", "Words"],
         ["Running"] = ["Definitions", "Documents", "Indexing", "Matching", "Queries", "Tables", "Vectors"],
-        ["Questions"] = ["Definitions", "Documents", "Indexing", "Matching", "Queries", "Running", "Words"],
-        ["Aggregates"] = ["Definitions", "Documents", "Indexing", "Queries", "Questions", "Running", "Words"],
-        ["Rows"] = ["Definitions", "Documents", "Indexing", "Queries", "Running", "Tables", "Words"],
+        ["Requests"] = ["Definitions", "Documents", "Indexing", "Matching", "Queries", "Running", "Words"],
+        ["Aggregates"] = ["Definitions", "Documents", "Indexing", "Queries", "Requests", "Running", "Words"],
+        ["SqlScans"] = ["Definitions", "Documents", "Indexing", "Queries", "Running", "Tables", "Words"],
     };
 
     private static readonly Dictionary<string, string[]> SqlFolders = new()

@@ -24,16 +24,16 @@ public sealed class NodeLayerTests
 
         // These use a connection as the identity by which requests are kept in order.
         "Replication/HotKeys/Coalescing/KeyLane.cs",
-        "Replication/Operations/ForwardOperation.cs",
+        "Replication/Routing/ForwardOperation.cs",
 
         // These contain both the sending and the receiving side of an internal command.
         "Replication/Chunks/ChunkCommand.cs",
         "Replication/Chunks/LongGet.cs",
-        "Replication/Operations/ScanOperation.cs",
-        "Replication/Transactions/LockCommands.cs",
+        "Replication/Quorum/ScanOperation.cs",
+        "Replication/Transactions/Holds/HoldCommands.cs",
 
         // Parts of transactions and of scatter-gather queries that run inside a shard.
-        "Replication/Operations/RequestRouting.cs",
+        "Replication/Routing/RequestRouting.cs",
 
         // Hides hot keys from users who may not read them.
         "Replication/HotKeys/HotKey.cs",

@@ -3,12 +3,12 @@ using System.Text.RegularExpressions;
 namespace Torc.Tests.Architecture;
 
 /// <summary>
-/// Torc.Server is one assembly, so the compiler does not keep its layers apart. These tests do: references point
-/// downward only, and no two folders depend on each other, at any depth.
+/// Checks that no two folders of the projects that perform I/O depend on each other, at any depth. The compiler
+/// enforces that only between projects.
 /// </summary>
 public sealed class ServerLayerTests
 {
-    private const string Project = "src/Torc.Server/";
+    private const string Project = "src/Torc.";
 
     /// <summary>The layers, from lowest to highest.</summary>
     private static readonly List<string> Layers = ["Platform", "Hosting", "Services", "Cli"];
@@ -18,44 +18,29 @@ public sealed class ServerLayerTests
         RegexOptions.Multiline | RegexOptions.CultureInvariant);
 
     private static readonly Regex QualifiedName = new(
-        $@"(?<![\w.])(?:Torc\.)?(?:Server\.)?((?:{string.Join('|', Layers)})(?:\.\w+)+|(?<=Server\.)\w+)",
+        $@"(?<![\w.])(?:Torc\.)?((?:{string.Join('|', Layers)})(?:\.\w+)+|(?<=Torc\.)\w+)",
         RegexOptions.CultureInvariant);
 
     private static readonly Regex SimpleName = new(@"(?<![\w.])[A-Z]\w*", RegexOptions.CultureInvariant);
 
     private static readonly SourceFile[] Server = [.. Repository.CodeFiles
-        .Where(path => path.StartsWith(Project, StringComparison.Ordinal) && path != Project + "Program.cs")
+        .Where(path => Layers.Any(layer => path.StartsWith($"{Project}{layer}/", StringComparison.Ordinal)))
         .Select(path => new SourceFile(path[Project.Length..], CodeText.Blank(Repository.Read(path))))];
 
     [Fact]
-    public void Every_file_is_in_a_layer() =>
+    public void Every_project_is_checked() =>
         Server.Select(file => file.Path.Split('/')[0]).Distinct().ShouldBe(Layers, ignoreOrder: true);
-
-    [Fact]
-    public void References_between_layers_point_downward() => Upward(Server).ShouldBeEmpty();
 
     [Fact]
     public void Folders_form_no_cycle() => Cycles(Server).ShouldBeEmpty();
 
     [Fact]
-    public void An_upward_reference_is_found() =>
-        Upward([new("Hosting/A.cs", "using Torc.Server.Cli.Dev;"), new("Cli/Dev/B.cs", "using Torc.Server.Hosting;")])
-            .ShouldBe(["Hosting/A.cs refers to Cli/Dev"]);
-
-    [Fact]
     public void A_cycle_through_a_parent_folder_is_found_although_it_needs_no_using() =>
         Cycles(
         [
-            new("Hosting/Host.cs", "using Torc.Server.Hosting.Peers;\ninternal sealed class Host;"),
+            new("Hosting/Host.cs", "using Torc.Hosting.Peers;\ninternal sealed class Host;"),
             new("Hosting/Peers/Link.cs", "internal sealed class Link(Host host);"),
         ]).ShouldBe(["Hosting/Host.cs refers to Hosting/Peers", "Hosting/Peers/Link.cs refers to Hosting"]);
-
-    private static string[] Upward(SourceFile[] files) =>
-        [.. References(files)
-            .Where(reference => LayerOf(reference.Folder) > LayerOf(reference.File.Folder))
-            .Select(reference => reference.ToString())];
-
-    private static int LayerOf(string folder) => Layers.IndexOf(folder.Split('/')[0]);
 
     /// <summary>The references that are part of a cycle.</summary>
     private static string[] Cycles(SourceFile[] files)

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using Torc.Commands;
-using Torc.Core.Cells.Streams;
+using Torc.Core.Rows.Streams;
 using Torc.Node;
 using Torc.Tests.Node;
 

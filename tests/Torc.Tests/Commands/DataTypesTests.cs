@@ -1,5 +1,5 @@
 using Torc.Commands.Types;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Tests.Commands;
 

@@ -3,9 +3,9 @@ using Torc.Core.Repair;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Tests.Node;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Torc.Base;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Homes;
+using Torc.Node.Replication.Transactions.Homes;
 using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node;

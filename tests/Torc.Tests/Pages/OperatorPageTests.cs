@@ -14,7 +14,7 @@ public sealed class OperatorPageTests
     /// in the same file.
     /// </summary>
     private static readonly Regex CaptureCall = new(
-        """\.(?:(?:Take|Start)\(\s*(?<place>"[^"]*"|\w+),\s*"(?<command>(?:[^"\\]|\\.)*)"|TakeLog\(\s*(?<place>"[^"]*"|\w+))""",
+        """\.(?:(?:Verify|Start)\(\s*(?<place>"[^"]*"|\w+),\s*"(?<command>(?:[^"\\]|\\.)*)"|VerifyLog\(\s*(?<place>"[^"]*"|\w+))""",
         RegexOptions.CultureInvariant);
 
     private static readonly Dictionary<string, OperatorPage> Pages = Directory.GetFiles(Path.Combine(Repository.Root, "docs", "operations"), "*.md")
@@ -63,6 +63,6 @@ public sealed class OperatorPageTests
 
         Pages.SelectMany(page => page.Value.Samples.Where(sample => !covered.Contains((page.Key, sample)))
             .Select(sample => $"{page.Key}#{sample.Section}: {sample.Command}"))
-            .ShouldBeEmpty("a system test has to call PageTerminal's Take, Start or TakeLog for each, with the command as a literal");
+            .ShouldBeEmpty("a system test has to call PageTerminal's Verify, Start or VerifyLog for each, with the command as a literal");
     }
 }

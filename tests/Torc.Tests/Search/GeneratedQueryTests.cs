@@ -1,7 +1,7 @@
 using System.Text;
 using Torc.Protocols.Resp;
 using Torc.Search.Indexing;
-using Torc.Search.Questions;
+using Torc.Search.Requests;
 using Torc.Search.Running;
 
 namespace Torc.Tests.Search;

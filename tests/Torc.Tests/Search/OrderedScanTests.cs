@@ -3,8 +3,8 @@ using Torc.Base;
 using Torc.Search.Definitions;
 using Torc.Search.Documents;
 using Torc.Search.Indexing;
-using Torc.Search.Rows;
 using Torc.Search.Running;
+using Torc.Search.SqlScans;
 
 namespace Torc.Tests.Search;
 

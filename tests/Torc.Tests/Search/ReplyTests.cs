@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Search.Definitions;
-using Torc.Search.Questions;
+using Torc.Search.Requests;
 using Torc.Search.Words;
 using Torc.Tests.Architecture;
 

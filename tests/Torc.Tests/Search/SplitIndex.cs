@@ -5,7 +5,7 @@ using Torc.Protocols.Resp;
 using Torc.Search.Definitions;
 using Torc.Search.Documents;
 using Torc.Search.Indexing;
-using Torc.Search.Questions;
+using Torc.Search.Requests;
 using Torc.Search.Running;
 
 namespace Torc.Tests.Search;

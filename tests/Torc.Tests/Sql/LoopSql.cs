@@ -1,7 +1,7 @@
 using System.Text;
 using Torc.Base;
 using Torc.Protocols.Resp;
-using Torc.Server.Services.Sql;
+using Torc.Services.Sql;
 using Torc.Sql;
 using Torc.Sql.Running;
 using Torc.Sql.Syntax;

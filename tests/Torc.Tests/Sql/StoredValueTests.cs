@@ -1,5 +1,5 @@
 using Torc.Core.Maps;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Sql;

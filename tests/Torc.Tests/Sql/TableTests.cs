@@ -1,6 +1,6 @@
 using Torc.Commands;
 using Torc.Search.Definitions;
-using Torc.Search.Rows;
+using Torc.Search.SqlScans;
 using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Sql;

@@ -2,7 +2,7 @@ using Torc.Base;
 using Torc.Simulator.Disks;
 using Torc.Storage;
 using Torc.Storage.Disk;
-using Torc.Tests.Server.Hosting;
+using Torc.Tests.Hosting;
 
 namespace Torc.Tests.Storage;
 

@@ -7,7 +7,7 @@
 // so its earlier versions in those logs decide.
 
 using Torc.Core.Maps;
-using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Commands.Restore.Reading;
 

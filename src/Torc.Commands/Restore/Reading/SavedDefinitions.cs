@@ -2,8 +2,8 @@ using System.Text;
 using Torc.Commands.Migration;
 using Torc.Commands.Scripts;
 using Torc.Commands.Search.Indexes;
-using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Access;
 
 namespace Torc.Commands.Restore.Reading;

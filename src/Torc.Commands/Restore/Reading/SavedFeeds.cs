@@ -1,7 +1,7 @@
-using Torc.Core.Cells;
-using Torc.Core.Cells.Streams;
 using Torc.Core.Feeds;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Streams;
 
 namespace Torc.Commands.Restore.Reading;
 

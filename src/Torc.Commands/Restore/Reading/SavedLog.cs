@@ -1,9 +1,9 @@
 using Torc.Core.Clocks;
-using Torc.Node.Replication.Commits;
-using Torc.Node.Replication.LegacyCommits;
-using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.TombstoneGc;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.LegacyCommits;
 using Torc.Storage;
 using Torc.Storage.Disk;
 using Torc.Storage.Inspection;

@@ -9,14 +9,14 @@
 //
 // The replicas are merged in key hash order, so only a few rows of each are in memory.
 
-using Torc.Core.Cells;
-using Torc.Core.Cells.Chunks;
-using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
-using Torc.Node.Replication.Commits;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Hints;
-using Torc.Node.Replication.LegacyCommits;
-using Torc.Node.Replication.Repair;
+using Torc.Node.Replication.TombstoneGc;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.LegacyCommits;
 using Torc.Storage;
 
 namespace Torc.Commands.Restore.Reading;

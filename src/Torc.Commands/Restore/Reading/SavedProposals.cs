@@ -1,5 +1,5 @@
 using Torc.Core.Maps;
-using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;
 using Torc.Storage.Inspection;
 

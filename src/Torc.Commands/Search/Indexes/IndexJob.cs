@@ -1,16 +1,16 @@
 using System.Diagnostics.CodeAnalysis;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Quorum;
 using Torc.Protocols.Resp;
 using Torc.Search.Definitions;
 using Torc.Search.Documents;
 using Torc.Search.Indexing;
 using Torc.Search.Queries;
-using Torc.Search.Questions;
+using Torc.Search.Requests;
 using Torc.Search.Running;
 using Torc.Storage;
 

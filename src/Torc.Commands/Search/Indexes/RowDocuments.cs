@@ -1,5 +1,5 @@
 using Torc.Commands.Types;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Search.Definitions;
 using Torc.Search.Documents;
 using Torc.Search.Indexing;

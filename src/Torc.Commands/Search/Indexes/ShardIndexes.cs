@@ -6,8 +6,8 @@
 // The stale keys cover changes that cannot be indexed immediately. Reindexing a large row for each small edit would
 // cost too much, and its value may not be loaded. Hash fields also expire without any write.
 
-using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;

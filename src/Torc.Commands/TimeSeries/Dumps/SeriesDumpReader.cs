@@ -1,6 +1,6 @@
 using Torc.Commands.Dumps;
 using Torc.Commands.TimeSeries.Samples;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Commands.TimeSeries.Dumps;
 

@@ -1,4 +1,4 @@
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Commands.TimeSeries.Samples;
 

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Commands.TimeSeries.Samples;
 

@@ -7,7 +7,7 @@
 // decoded copies of the blocks, and preserves these bounds. A series without samples has one rank and no block.
 
 using System.Runtime.InteropServices;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Commands.TimeSeries.Samples;
 

@@ -1,6 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Control;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 
 namespace Torc.Node.Clients.ClusterMode;
 

@@ -1,11 +1,11 @@
-using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations.ReadModifyWrite;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Paxos;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Execution;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Feeds;

@@ -1,13 +1,13 @@
 using System.Text;
-using Torc.Core.Cells;
 using Torc.Core.Feeds;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
 
 namespace Torc.Node.Clients.Feeds;
 

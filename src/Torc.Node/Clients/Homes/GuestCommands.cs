@@ -1,7 +1,7 @@
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Homes;
+using Torc.Node.Replication.Transactions.Homes;
 
 namespace Torc.Node.Clients.Homes;
 

@@ -1,6 +1,6 @@
 using Torc.Node.Clients.Transactions;
-using Torc.Node.Replication.Homes;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.Homes;
 
 namespace Torc.Node.Clients.Homes;
 

@@ -2,7 +2,7 @@ using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Homes;
+using Torc.Node.Replication.Transactions.Homes;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Homes;
@@ -30,7 +30,7 @@ internal static class PortableTransactions
         return true;
     }
 
-    /// <summary>See <see cref="Replication.Transactions.TransactionSeries.TryWriteCall"/>.</summary>
+    /// <summary>See <see cref="Replication.Transactions.Execution.TransactionSeries.TryWriteCall"/>.</summary>
     public static bool TryWrite(Transaction transaction, CallTraits traits, bool withScripts, ByteWriter to)
     {
         if (!IsPortable(transaction))

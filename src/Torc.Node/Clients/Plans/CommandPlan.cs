@@ -2,7 +2,7 @@ using Torc.Core.Maps;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Holds;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Plans;

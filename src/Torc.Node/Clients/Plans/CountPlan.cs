@@ -3,7 +3,7 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Rows;
 
 namespace Torc.Node.Clients.Plans;

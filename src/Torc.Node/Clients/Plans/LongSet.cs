@@ -1,6 +1,6 @@
 using System.Text;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Chunks;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Chunks;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;

@@ -1,5 +1,5 @@
-using Torc.Core.Cells;
 using Torc.Core.Replication;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;

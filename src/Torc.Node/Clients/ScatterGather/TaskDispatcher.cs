@@ -1,11 +1,11 @@
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
 using Torc.Protocols.Resp;
 using Torc.Storage;
 

@@ -7,8 +7,8 @@
 
 using System.Collections.Concurrent;
 using System.Text;
-using Torc.Core.Cells;
 using Torc.Core.Replication;
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;

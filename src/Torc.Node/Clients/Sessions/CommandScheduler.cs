@@ -10,8 +10,8 @@
 //   before all later ones. Commands whose pipeline order is "key" also run concurrently. KeyOrder then keeps the calls
 //   on each key in order.
 
-using Torc.Core.Cells.Chunks;
 using Torc.Core.Maps;
+using Torc.Core.Rows.Chunks;
 using Torc.Node.Clients.Feeds;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.PubSub;

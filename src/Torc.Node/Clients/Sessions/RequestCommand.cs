@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Access;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;

@@ -9,9 +9,9 @@
 // far as the pipeline order requires, and KeyOrder ensures it key by key for the commands that overlap.
 
 using System.Buffers;
-using Torc.Core.Cells.Chunks;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Core.Rows.Chunks;
 using Torc.Node.Clients.Access;
 using Torc.Node.Clients.ClusterMode;
 using Torc.Node.Clients.Plans;
@@ -19,7 +19,7 @@ using Torc.Node.Clients.PubSub;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Holds;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Sessions;

@@ -11,13 +11,13 @@
 // Each wait expires after a short time, and is renewed with the time at which the client began to wait. The client
 // therefore finds a new coordinator when one dies, and keeps its place in the queue.
 
-using Torc.Core.Cells;
 using Torc.Core.Feeds;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Holds;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Transactions;

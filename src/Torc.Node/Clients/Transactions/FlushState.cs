@@ -1,4 +1,4 @@
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
 
 namespace Torc.Node.Clients.Transactions;
 

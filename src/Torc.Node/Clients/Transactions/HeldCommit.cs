@@ -1,9 +1,10 @@
 using Torc.Node.Clients.Plans;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.Holds;
 
 namespace Torc.Node.Clients.Transactions;
 

@@ -20,11 +20,12 @@ using Torc.Core.Maps;
 using Torc.Node.Clients.Feeds;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.Holds;
 
 namespace Torc.Node.Clients.Transactions;
 

@@ -1,6 +1,7 @@
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.Holds;
 
 namespace Torc.Node.Clients.Transactions;
 

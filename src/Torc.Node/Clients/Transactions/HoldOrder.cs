@@ -1,6 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Node.Clients.Sessions;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
 
 namespace Torc.Node.Clients.Transactions;
 

@@ -1,6 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Homes;
+using Torc.Node.Replication.Transactions.Homes;
 
 namespace Torc.Node.Clients.Transactions;
 

@@ -1,8 +1,8 @@
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Eviction;
 using Torc.Node.Replication.Notifications;
-using Torc.Node.Replication.Operations;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
 
 namespace Torc.Node.Clients.Transactions;
 

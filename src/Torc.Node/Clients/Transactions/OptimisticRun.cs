@@ -3,11 +3,12 @@ using Torc.Core.Replication;
 using Torc.Node.Clients.Homes;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Homes;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.Holds;
+using Torc.Node.Replication.Transactions.Homes;
 
 namespace Torc.Node.Clients.Transactions;
 

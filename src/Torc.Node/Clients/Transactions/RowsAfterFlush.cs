@@ -1,6 +1,7 @@
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Feeds;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.Holds;
 
 namespace Torc.Node.Clients.Transactions;
 

@@ -6,18 +6,18 @@
 // messages and notifications to publish after the commit.
 
 using System.Text;
-using Torc.Core.Cells;
 using Torc.Core.Feeds;
 using Torc.Core.Replication;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Feeds;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
-using Torc.Node.Replication.Homes;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.Homes;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Transactions;

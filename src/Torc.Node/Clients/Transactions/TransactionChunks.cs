@@ -1,10 +1,10 @@
-using Torc.Core.Cells.Chunks;
-using Torc.Core.Cells.Trees;
+using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
 
 namespace Torc.Node.Clients.Transactions;
 

@@ -2,8 +2,8 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Transactions.Commits;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Transactions;

@@ -2,8 +2,9 @@ using System.Text;
 using Torc.Core.Replication;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.LegacyCommits;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.Holds;
+using Torc.Node.Replication.Transactions.LegacyCommits;
 
 namespace Torc.Node.Clients.Transactions;
 

@@ -1,6 +1,6 @@
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Transactions;

@@ -5,7 +5,7 @@ using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Transactions;

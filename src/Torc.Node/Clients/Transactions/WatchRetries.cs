@@ -1,8 +1,8 @@
 using Torc.Core.Maps;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Node.Clients.Transactions;
 

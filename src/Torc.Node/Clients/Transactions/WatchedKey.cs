@@ -3,7 +3,7 @@ using Torc.Node.Clients.Plans;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
 
 namespace Torc.Node.Clients.Transactions;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 using Torc.Core.Scaling;
+using Torc.Core.Topology;
 
 namespace Torc.Node.Cluster.Control;
 

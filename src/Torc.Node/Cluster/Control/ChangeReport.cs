@@ -1,7 +1,7 @@
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 using Torc.Core.Scaling;
+using Torc.Core.Topology;
 
 namespace Torc.Node.Cluster.Control;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
-using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 
 namespace Torc.Node.Cluster.Messages;
 

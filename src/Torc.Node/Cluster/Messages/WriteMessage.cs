@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 
 namespace Torc.Node.Cluster.Messages;
 

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Counting;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Counters;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;

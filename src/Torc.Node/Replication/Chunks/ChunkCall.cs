@@ -1,6 +1,6 @@
-using Torc.Core.Cells.Chunks;
+using Torc.Core.Rows.Chunks;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Chunks;

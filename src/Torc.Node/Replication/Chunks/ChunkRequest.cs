@@ -1,8 +1,9 @@
-using Torc.Core.Cells.Chunks;
-using Torc.Core.Cells.Trees;
+using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 using Torc.Storage;

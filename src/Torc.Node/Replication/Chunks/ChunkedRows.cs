@@ -1,6 +1,3 @@
-using Torc.Core.Cells.Trees;
-using Torc.Node.Replication.Paging;
-
 // Rows whose values are split into chunks (docs/internals/large-collections.md).
 //
 // Such a row is stored and sent as its manifest (ChunkManifest), so writes, repairs and moves treat it like any other
@@ -13,11 +10,13 @@ using Torc.Node.Replication.Paging;
 // Chunks are immutable. ChunkSweep deletes those that no row refers to. A manifest lists the chunks of a checkpoint (a
 // snapshot of the value), followed by a journal of the edits since then.
 
-using Torc.Core.Cells;
-using Torc.Core.Cells.Chunks;
-using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;

@@ -1,5 +1,5 @@
-using Torc.Core.Cells.Chunks;
-using Torc.Core.Cells.Large;
+using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Large;
 
 namespace Torc.Node.Replication.Chunks;
 

@@ -23,7 +23,7 @@ internal sealed class AttemptState
 
     /// <summary>
     /// The request is a hedge, a duplicate of a write whose coordinator has stalled
-    /// (<see cref="Operations.Stalls.HedgedWrites"/>), and has written nothing yet.
+    /// (<see cref="Routing.HedgedWrites"/>), and has written nothing yet.
     /// </summary>
     public bool IsUnwrittenHedge { get; set; }
 

@@ -2,7 +2,7 @@ namespace Torc.Node.Replication.Contracts;
 
 /// <summary>
 /// Where a command runs, and what it needs from the cluster before its handler is called.
-/// <see cref="Operations.Router"/> chooses the coordinator by this kind, and <see cref="Operations.RequestDispatcher"/>
+/// <see cref="Routing.Router"/> chooses the coordinator by this kind, and <see cref="Routing.RequestDispatcher"/>
 /// chooses the operation. Nodes send these numbers to each other, so they must not change.
 /// </summary>
 public enum CommandKind
@@ -43,7 +43,7 @@ public enum CommandKind
 
     /// <summary>
     /// Internal: takes or releases a transaction's hold on a key, which makes other requests queue at the key's
-    /// coordinator (<see cref="Torc.Node.Replication.Transactions.HoldCommands"/>).
+    /// coordinator (<see cref="Transactions.Holds.HoldCommands"/>).
     /// </summary>
     Lock = 8,
 

@@ -68,7 +68,7 @@ public enum CommandFlags
 
     /// <summary>
     /// Modifies a byte range of a string. A long string is kept in blocks from then on
-    /// (<see cref="Torc.Core.Cells.Large.LargeText"/>).
+    /// (<see cref="Torc.Core.Rows.Large.LargeText"/>).
     /// </summary>
     UpdatesRange = 1 << 22,
 

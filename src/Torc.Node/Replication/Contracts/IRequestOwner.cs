@@ -2,7 +2,7 @@ namespace Torc.Node.Replication.Contracts;
 
 /// <summary>
 /// A component of the shard that issues requests of its own, such as <see cref="Rows.ExpirySweep"/>.
-/// <see cref="Operations.RequestReplies"/> gives the reply directly to the owner, because no client or peer waits for
+/// <see cref="Routing.RequestReplies"/> gives the reply directly to the owner, because no client or peer waits for
 /// it.
 /// </summary>
 internal interface IRequestOwner

@@ -1,11 +1,11 @@
 using System.Buffers.Text;
 using System.Globalization;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Contracts;

@@ -1,9 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Trees;
 using Torc.Core.Feeds;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
@@ -15,7 +15,7 @@ namespace Torc.Node.Replication.Contracts;
 /// handler knows nothing about replicas.
 /// </summary>
 /// <remarks>
-/// The caller, usually <see cref="Operations.ReadOperation"/>, fills in the row in place to avoid a copy, and calls
+/// The caller, usually <see cref="Quorum.ReadOperation"/>, fills in the row in place to avoid a copy, and calls
 /// <see cref="EvaluateLiveness"/> before the handler.
 /// </remarks>
 public ref struct ReadContext(Request request, Instant now, ByteWriter reply)

@@ -1,9 +1,10 @@
-using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Core.Rows;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Queues;
+using Torc.Node.Replication.Routing;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Contracts;

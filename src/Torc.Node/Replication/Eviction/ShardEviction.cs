@@ -5,8 +5,8 @@
 // without a new timestamp, as an expired row does. Such a delete cannot cover a write that this replica has missed. It
 // is sent to the replicas that are up without waiting for answers, and repair brings it to the others.
 
-using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Rows;

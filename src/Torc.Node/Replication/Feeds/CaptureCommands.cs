@@ -1,4 +1,4 @@
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 

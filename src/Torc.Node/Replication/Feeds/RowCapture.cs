@@ -1,7 +1,7 @@
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Trees;
 using Torc.Core.Feeds;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Paging;

@@ -1,6 +1,6 @@
-using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;

@@ -16,8 +16,8 @@
 // partition's tombstones forever. Its target gets the write by repair from the replica that coordinated it.
 
 using System.Buffers.Binary;
-using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Rows;

@@ -1,4 +1,4 @@
-using Torc.Core.Cells.Large;
+using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;

@@ -1,6 +1,6 @@
-using Torc.Core.Cells;
-using Torc.Core.Cells.Chunks;
-using Torc.Core.Cells.Trees;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;

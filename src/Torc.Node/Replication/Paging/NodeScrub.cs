@@ -1,6 +1,6 @@
-using Torc.Core.Cells.Chunks;
-using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
+using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;

@@ -1,4 +1,4 @@
-using Torc.Core.Cells.Chunks;
+using Torc.Core.Rows.Chunks;
 
 namespace Torc.Node.Replication.Paging;
 

@@ -1,10 +1,9 @@
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Paging;

@@ -1,5 +1,5 @@
-using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Rows;
 using Torc.Storage;

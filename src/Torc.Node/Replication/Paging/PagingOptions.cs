@@ -1,4 +1,4 @@
-using Torc.Core.Cells.Trees;
+using Torc.Core.Rows.Trees;
 
 namespace Torc.Node.Replication.Paging;
 

@@ -1,5 +1,5 @@
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Trees;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;

@@ -1,6 +1,6 @@
-using Torc.Core.Cells.Chunks;
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Trees;
+using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
 
 namespace Torc.Node.Replication.Paging;

@@ -1,4 +1,4 @@
-using Torc.Core.Cells.Trees;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
 
 namespace Torc.Node.Replication.Paging;

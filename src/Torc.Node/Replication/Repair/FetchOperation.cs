@@ -42,7 +42,7 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
             Finish(merged: true);
             return;
         }
-        _version = Torc.Core.Cells.RowWriter.Copy(_row, reply.Row);
+        _version = Torc.Core.Rows.RowWriter.Copy(_row, reply.Row);
         Shard.Clock.Observe(_version);
         Resume(null);
     }
@@ -67,7 +67,7 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
             Finish(merged: false);
             return;
         }
-        if (!Torc.Core.Cells.RowView.TryDecode(_version, _row.Written, out Torc.Core.Cells.RowView row))
+        if (!Torc.Core.Rows.RowView.TryDecode(_version, _row.Written, out Torc.Core.Rows.RowView row))
             throw new InvariantException("a fetched row does not decode");
         var key = new RecordKey(_keyspace, owner.Partition, _key);
         ApplyResult applied = Shard.Restore(key, row, owner.DoubtedBelow(exchange), finished);

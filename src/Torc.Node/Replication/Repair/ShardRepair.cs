@@ -6,7 +6,7 @@ namespace Torc.Node.Replication.Repair;
 
 /// <summary>
 /// Runs a shard's background repair on every tick: <see cref="CatchUp"/>, <see cref="AntiEntropy"/>, and the
-/// <see cref="TreeBuilder"/> that both depend on. Read repair is in <see cref="Operations.ReadPhase"/>, and hinted
+/// <see cref="TreeBuilder"/> that both depend on. Read repair is in <see cref="Quorum.ReadPhase"/>, and hinted
 /// handoff is in <see cref="Hints.HintReplay"/>.
 /// </summary>
 internal sealed class ShardRepair

@@ -1,7 +1,7 @@
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.TombstoneGc;
 
 namespace Torc.Node.Replication.Rows;
 

@@ -1,11 +1,11 @@
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;
 
 /// <summary>
 /// The keys that blocked clients wait for. <see cref="LocalRows"/> reports every stored row, so
-/// <see cref="Operations.BlockedClients"/> learns of a new value whether it arrives by a write, a hint or a repair.
+/// <see cref="Queues.BlockedClients"/> learns of a new value whether it arrives by a write, a hint or a repair.
 /// </summary>
 internal sealed class AwaitedKeys
 {

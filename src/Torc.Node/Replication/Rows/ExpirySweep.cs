@@ -2,12 +2,12 @@
 // with an ordinary read-modify-write. A replica never drops a value by its own clock, because it may have missed an
 // EXPIRE that extended the TTL.
 
-using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 using Torc.Storage;

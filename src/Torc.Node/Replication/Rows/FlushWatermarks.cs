@@ -5,8 +5,8 @@
 // and FlushSweep frees the space later. Deleting key by key would cost a tombstone for each key, and would miss writes
 // to keys that the scan has already passed.
 
-using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 

@@ -1,9 +1,9 @@
-using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Core.Repair;
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.TombstoneGc;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;

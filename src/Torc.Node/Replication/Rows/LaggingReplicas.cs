@@ -2,7 +2,7 @@ namespace Torc.Node.Replication.Rows;
 
 /// <summary>
 /// The nodes that recently lacked the row that an edit was based on (<see cref="Cluster.Messages.EditMessage"/>). Their
-/// answer may arrive after the write has finished, so <see cref="Operations.WritePhase"/> sends them entire rows for a
+/// answer may arrive after the write has finished, so <see cref="Quorum.WritePhase"/> sends them entire rows for a
 /// while. Otherwise they would miss every edit of a key that changes constantly.
 /// </summary>
 internal sealed class LaggingReplicas

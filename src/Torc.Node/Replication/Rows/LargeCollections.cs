@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Chunks;
-using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Shards;
 using Torc.Storage.Large;
 

@@ -20,17 +20,17 @@
 // anywhere. It forgets deleted keys immediately.
 
 using System.Runtime.CompilerServices;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Chunks;
-using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
 using Torc.Core.Repair;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Large;
 using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Feeds.Relay;
-using Torc.Node.Replication.Repair;
+using Torc.Node.Replication.TombstoneGc;
+using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;

@@ -12,9 +12,9 @@
 // - An in-sync replica must keep its promise, so it reads the key instead. A read whose repair is refused rewrites
 //   the row at a newer timestamp, which every replica accepts.
 
-using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;

@@ -18,9 +18,9 @@
 
 using System.Buffers.Binary;
 using Torc.Core.Maps;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;
 using Torc.Storage.Copying;
 using Torc.Storage.Disk;

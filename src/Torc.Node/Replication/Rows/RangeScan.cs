@@ -1,14 +1,15 @@
-using Torc.Core.Cells;
 using Torc.Core.Repair;
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Queues;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;
 
 /// <summary>
-/// Lists one hash range of the local replica's rows, for <see cref="Operations.ScanOperation"/> and for repair
+/// Lists one hash range of the local replica's rows, for <see cref="Quorum.ScanOperation"/> and for repair
 /// exchanges. It omits values and flushed rows, but includes tombstones, so that listings from several replicas can be
 /// merged. The object is reusable, and its result is valid until the next run.
 /// </summary>

@@ -1,4 +1,4 @@
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;
@@ -10,7 +10,7 @@ namespace Torc.Node.Replication.Rows;
 /// <remarks>
 /// A coordinator may still run such a request, because it was wrongly considered dead or received the request late. It
 /// reads a quorum first, and a member of that quorum finds the ID here
-/// (<see cref="Operations.ReadModifyWrite.OutcomeCheck"/>).
+/// (<see cref="Paxos.OutcomeCheck"/>).
 /// <para>
 /// A replica reports only the attempt that it held last, because an attempt that was committed is never followed by
 /// another. So a later attempt replaces an earlier one here, and the current row takes precedence over both.

@@ -1,14 +1,14 @@
-using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Core.Repair;
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Hints;
-using Torc.Node.Replication.LegacyCommits;
-using Torc.Node.Replication.Operations.OneRound;
+using Torc.Node.Replication.Paxos.OneRound;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.LegacyCommits;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;
@@ -209,7 +209,7 @@ internal sealed class ReplicaRequests(Shard shard)
     };
 
     /// <summary>
-    /// Applies a write that skipped the quorum read (<see cref="Operations.ReadModifyWrite.LastWriter"/>), unless this
+    /// Applies a write that skipped the quorum read (<see cref="Paxos.LastWriter"/>), unless this
     /// replica has something newer than the sender's previous write.
     /// </summary>
     private bool TryFollow(ushort from, in PeerMessage message, ColdRead? finished)
@@ -353,7 +353,7 @@ internal sealed class ReplicaRequests(Shard shard)
     }
 
     /// <summary>
-    /// Acts as the relay of a write (<see cref="Operations.Relays"/>). It forwards the write first, so that local
+    /// Acts as the relay of a write (<see cref="Quorum.Relays"/>). It forwards the write first, so that local
     /// storage cannot delay the other replicas, and then applies it.
     /// </summary>
     private bool TryRelay(ushort from, in PeerMessage message)

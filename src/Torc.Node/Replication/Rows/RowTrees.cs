@@ -1,6 +1,6 @@
-using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Core.Repair;
+using Torc.Core.Rows;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;

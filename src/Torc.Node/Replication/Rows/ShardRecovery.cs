@@ -1,5 +1,5 @@
-using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 using Torc.Storage.Disk;

@@ -41,7 +41,7 @@ public readonly record struct HeldTurn(Outbox Outbox, object? State);
 /// <summary>
 /// Holds the replies and peer messages of one shard's turns until the log is safe up to each turn's
 /// <see cref="Outbox.Barrier"/>. The server and the simulator both use it. It is the last stop of a request:
-/// <see cref="Operations.RequestReplies"/> puts the reply into the outbox, and the host passes that outbox here.
+/// <see cref="Routing.RequestReplies"/> puts the reply into the outbox, and the host passes that outbox here.
 /// </summary>
 /// <remarks>
 /// Held turns leave in order, and neither gated frames nor keyspace notifications overtake them.

@@ -1,5 +1,5 @@
-using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 
 namespace Torc.Node.Replication.Shards;
 

@@ -1,7 +1,7 @@
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Shards;

@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Hints;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Transactions.Holds;
 
 namespace Torc.Node.Replication.Shards;
 

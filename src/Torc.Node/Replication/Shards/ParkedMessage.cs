@@ -1,6 +1,6 @@
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Shards;

@@ -1,4 +1,4 @@
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Quorum;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Shards;

@@ -1,5 +1,5 @@
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 
 namespace Torc.Node.Replication.Shards;
 

@@ -1,12 +1,12 @@
 using System.Runtime.CompilerServices;
-using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
+using Torc.Core.Rows.Large;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
-using Torc.Node.Replication.Operations.OneRound;
+using Torc.Node.Replication.Paxos.OneRound;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Shards;

@@ -1,6 +1,3 @@
-using Torc.Node.Replication.ActiveActive;
-using Torc.Node.Replication.Paging;
-
 // A shard owns some of a node's partitions: it stores their rows, coordinates requests on them, and acts as a replica
 // for other coordinators. This header is the map of the Replication folder.
 //
@@ -60,33 +57,38 @@ using Torc.Node.Replication.Paging;
 // collection (Tombstones), expiry (ExpirySweep) and the upkeep of large values (ChunkedRows). A replica counts toward a
 // consistency level only while it is in sync (SyncState).
 
-using Torc.Core.Cells;
 using Torc.Core.Clocks;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Eviction;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Feeds.Lifecycle;
 using Torc.Node.Replication.Feeds.Relay;
 using Torc.Node.Replication.Hints;
-using Torc.Node.Replication.Homes;
 using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.HotKeys.Detection;
-using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Notifications;
-using Torc.Node.Replication.Operations;
-using Torc.Node.Replication.Operations.OneRound;
-using Torc.Node.Replication.Operations.ReadModifyWrite;
-using Torc.Node.Replication.Operations.Stalls;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Paxos;
+using Torc.Node.Replication.Paxos.OneRound;
+using Torc.Node.Replication.Queues;
+using Torc.Node.Replication.Quorum;
 using Torc.Node.Replication.Repair;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.TombstoneGc;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.Holds;
+using Torc.Node.Replication.Transactions.Homes;
+using Torc.Node.Replication.Transactions.LegacyCommits;
 using Torc.Storage;
 using Torc.Storage.Disk;
 

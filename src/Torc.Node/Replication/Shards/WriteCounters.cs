@@ -1,8 +1,8 @@
 using System.Numerics;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Homes;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Homes;
 
 namespace Torc.Node.Replication.Shards;
 

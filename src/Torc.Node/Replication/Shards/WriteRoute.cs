@@ -9,39 +9,39 @@ internal enum WriteRoute
     /// <summary>A single-key write on the key's only replica.</summary>
     OnlyReplica,
 
-    /// <summary>A write that does not depend on the old value (<see cref="Operations.WriteOperation"/>).</summary>
+    /// <summary>A write that does not depend on the old value (<see cref="Quorum.WriteOperation"/>).</summary>
     Plain,
 
     /// <summary>
     /// A plain write that was retried because a replica had a newer version
-    /// (<see cref="Operations.ReadModifyWrite.SupersededWriteOperation"/>).
+    /// (<see cref="Paxos.SupersededWriteOperation"/>).
     /// </summary>
     Superseded,
 
-    /// <summary>An atomic update in one round trip (<see cref="Operations.OneRound.OneRoundOperation"/>).</summary>
+    /// <summary>An atomic update in one round trip (<see cref="Paxos.OneRound.OneRoundOperation"/>).</summary>
     OneRound,
 
     /// <summary>
     /// An atomic update with a quorum read and then a write
-    /// (<see cref="Operations.ReadModifyWrite.ReadModifyWriteOperation"/>).
+    /// (<see cref="Paxos.ReadModifyWriteOperation"/>).
     /// </summary>
     TwoRounds,
 
     /// <summary>
     /// An atomic update that skips the quorum read, because this node wrote the key last
-    /// (<see cref="Operations.ReadModifyWrite.LastWriter"/>).
+    /// (<see cref="Paxos.LastWriter"/>).
     /// </summary>
     LastWriter,
 
     /// <summary>
     /// An update that shares the write of an earlier update of the key
-    /// (<see cref="Operations.ReadModifyWrite.BatchedUpdates"/>).
+    /// (<see cref="Paxos.BatchedUpdates"/>).
     /// </summary>
     Batched,
 
     /// <summary>
     /// A quorum read and a write without Paxos, as used within one data center
-    /// (<see cref="Operations.LocalUpdateOperation"/>).
+    /// (<see cref="Quorum.LocalUpdateOperation"/>).
     /// </summary>
     LocalUpdate,
 
@@ -50,11 +50,11 @@ internal enum WriteRoute
 
     /// <summary>
     /// A transaction that ran and committed in one step, on the only replica of its keys
-    /// (<see cref="Transactions.TurnLog"/>).
+    /// (<see cref="Transactions.Execution.TurnLog"/>).
     /// </summary>
     SingleTurn,
 
-    /// <summary>An optimistic transaction in a group commit (<see cref="Transactions.TransactionGroups"/>).</summary>
+    /// <summary>An optimistic transaction in a group commit (<see cref="Transactions.Execution.TransactionGroups"/>).</summary>
     Group,
 
     /// <summary>A pessimistic transaction, which held (reserved) its keys before it ran.</summary>

@@ -1,7 +1,7 @@
 using Torc.Base;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;

@@ -1,5 +1,5 @@
 using Torc.Commands.Restore;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Tests.Commands.Documents;
 using Torc.Tests.Node;
 

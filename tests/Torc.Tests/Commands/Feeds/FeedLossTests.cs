@@ -1,5 +1,5 @@
-using Torc.Core.Changes;
 using Torc.Core.Feeds;
+using Torc.Core.Topology;
 using Torc.Node.Cluster.Control;
 using Torc.Tests.Node;
 using Torc.Tests.Node.Feeds;

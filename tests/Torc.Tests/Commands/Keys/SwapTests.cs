@@ -78,7 +78,7 @@ public sealed class SwapTests
         var cluster = new LoopCluster(
             3, nodeHost: _host,
             options: new Torc.Node.NodeOptions { KeyEvents = KeyEventKinds.ToKeys | KeyEventKinds.String });
-        ClusterMap swapped = Torc.Core.Changes.ChangeSteps.SwapKeyspaces(cluster[0].Node.View.Map!, 0, 3);
+        ClusterMap swapped = Torc.Core.Topology.ChangeSteps.SwapKeyspaces(cluster[0].Node.View.Map!, 0, 3);
         swapped.KeyspaceOf(0).ShouldBe(cluster[0].Node.View.Map!.KeyspaceOf(0));
         cluster[1].Call("SUBSCRIBE", "__keyspace@0__:k").ShouldContain(":1");
         Swap(cluster, 0, () => cluster[0].Call("SWAPDB", "0", "3")).ShouldBe("+OK");

@@ -1,18 +1,18 @@
 using System.Text;
 using Torc.Base;
+using Torc.Cli.Restore;
 using Torc.Commands.Migration;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Streams;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Streams;
 using Torc.Node;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Protocols.Resp;
-using Torc.Server.Cli.Restore;
-using Torc.Server.Services.Migration;
+using Torc.Services.Migration;
 using Torc.Storage;
 using Torc.Tests.Node;
 using Torc.Tests.Node.Replication.Chunks;
@@ -180,7 +180,7 @@ public sealed class PagedRestoreTests
         var value = new SavedValue("list"u8.ToArray(), new ValueHead(RowKind.List, 0), list);
         var trees = ValueTrees.Of(RowKind.List, list);
         byte[] leaf = trees.Nodes.Single();
-        var roots = Torc.Core.Cells.Trees.TreeAudit.ReadManifest(trees.Manifest())!.Manifest!.Trees!;
+        var roots = Torc.Core.Rows.Trees.TreeAudit.ReadManifest(trees.Manifest())!.Manifest!.Trees!;
 
         Commit(target, value, trees.Manifest()).Text.ShouldContain("cannot get or store all nodes");
         channel.Require(0, "TORC.RESTORE", "NODES", value.Key, leaf);

@@ -2,7 +2,7 @@ using System.Text;
 using Torc.Base;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Tests.Node;
 using Torc.Tests.Node.Clients.Access;
 using Torc.Tests.Node.Replication.Chunks;

@@ -1,14 +1,14 @@
 using System.Text;
 using Torc.Base;
 using Torc.Commands.Restore.Reading;
-using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Core.Rows;
 using Torc.Node;
 using Torc.Node.Cluster.Control;
-using Torc.Node.Replication.Commits;
-using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.LegacyCommits;
 using Torc.Storage.Inspection;
 using Torc.Tests.Node;
 using Torc.Tests.Node.Replication.Chunks;

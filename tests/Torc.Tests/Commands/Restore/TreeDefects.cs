@@ -1,9 +1,9 @@
 using Torc.Base;
 using Torc.Commands.TimeSeries.Samples;
-using Torc.Core.Cells;
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Streams;
-using Torc.Core.Cells.Trees;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Streams;
+using Torc.Core.Rows.Trees;
 
 namespace Torc.Tests.Commands.Restore;
 

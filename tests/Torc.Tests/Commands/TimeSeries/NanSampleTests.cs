@@ -1,6 +1,6 @@
 using System.Globalization;
 using Torc.Base;
-using Torc.Server.Platform.Runtime;
+using Torc.Platform.Runtime;
 using Torc.Tests.Commands.Documents;
 using Torc.Tests.Node;
 

@@ -2,7 +2,7 @@ using Torc.Base;
 using Torc.Commands.Dumps;
 using Torc.Commands.TimeSeries.Samples;
 using Torc.Commands.Types;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Tests.Commands.Documents;
 using Torc.Tests.Commands.Dumps;
 using Torc.Tests.Node;

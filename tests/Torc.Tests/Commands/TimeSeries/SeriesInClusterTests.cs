@@ -1,7 +1,7 @@
 using Torc.Base;
 using Torc.Commands.Restore;
 using Torc.Commands.TimeSeries.Samples;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Tests.Commands.Documents;
 using Torc.Tests.Commands.Dumps;
 using Torc.Tests.Commands.Indexes;

@@ -1,9 +1,9 @@
 using Torc.Base;
-using Torc.Core.Changes;
 using Torc.Core.Healing;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 using Torc.Core.Scaling;
+using Torc.Core.Topology;
 using Torc.Tests.Core.Placement;
 
 namespace Torc.Tests.Core.Healing;

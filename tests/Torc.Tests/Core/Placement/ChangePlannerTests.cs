@@ -1,8 +1,8 @@
 using Torc.Base;
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 using Torc.Core.Replication;
+using Torc.Core.Topology;
 
 namespace Torc.Tests.Core.Placement;
 

@@ -1,7 +1,7 @@
 using Torc.Base;
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
+using Torc.Core.Topology;
 
 namespace Torc.Tests.Core.Placement;
 

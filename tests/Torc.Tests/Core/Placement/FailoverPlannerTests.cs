@@ -1,13 +1,13 @@
 using Torc.Base;
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Core.Placement;
 using Torc.Core.Replication;
 using Torc.Core.Scaling;
+using Torc.Core.Topology;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;
-using Torc.Server.Services.Backups.Repository;
+using Torc.Services.Backups.Repository;
 
 namespace Torc.Tests.Core.Placement;
 

@@ -1,6 +1,6 @@
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
+using Torc.Core.Topology;
 
 namespace Torc.Tests.Core.Placement;
 

@@ -1,6 +1,6 @@
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Scaling;
+using Torc.Core.Topology;
 using Torc.Tests.Core.Placement;
 using static Torc.Tests.Core.Scaling.ModelCluster;
 

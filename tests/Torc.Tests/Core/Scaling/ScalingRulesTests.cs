@@ -1,7 +1,7 @@
 using Torc.Base;
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Scaling;
+using Torc.Core.Topology;
 using static Torc.Tests.Core.Scaling.ModelCluster;
 
 namespace Torc.Tests.Core.Scaling;

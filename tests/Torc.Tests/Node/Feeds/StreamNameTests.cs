@@ -1,7 +1,7 @@
 using System.Text;
-using Torc.Server.Services.Migration;
+using Torc.Services.Migration;
+using Torc.Tests.Cli.Migration;
 using Torc.Tests.Commands.Feeds;
-using Torc.Tests.Server.Cli.Migration;
 
 namespace Torc.Tests.Node.Feeds;
 

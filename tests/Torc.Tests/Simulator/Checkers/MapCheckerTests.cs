@@ -1,7 +1,7 @@
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 using Torc.Core.Replication;
+using Torc.Core.Topology;
 using Torc.Simulator.Checkers;
 
 namespace Torc.Tests.Simulator.Checkers;

@@ -1,5 +1,5 @@
 using Torc.Node.Cluster.Control;
-using Torc.Server.Services.Health;
+using Torc.Services.Health;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Failovers;
 

@@ -1,10 +1,10 @@
 using Torc.Node;
+using Torc.Simulator.BlockingPops;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Feeds;
 using Torc.Simulator.Network;
 using Torc.Simulator.Runs;
-using Torc.Simulator.Waits;
 
 namespace Torc.Tests.Simulator.Feeds;
 

@@ -1,4 +1,4 @@
-using Torc.Core.Changes;
+using Torc.Core.Topology;
 using Torc.Node;
 using Torc.Node.Cluster.Control;
 using Torc.Simulator.Cluster;

@@ -1,7 +1,7 @@
 using Torc.Simulator.Failovers;
 using Torc.Simulator.Feeds;
 using Torc.Simulator.Runs;
-using Torc.Tests.Node.Replication.Commits;
+using Torc.Tests.Node.Replication.Transactions.Commits;
 
 namespace Torc.Tests.Simulator.Runs;
 

@@ -1,8 +1,8 @@
 using Torc.Base;
-using Torc.Simulator.Changes;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Indexes;
 using Torc.Simulator.Runs;
+using Torc.Simulator.Topology;
 
 namespace Torc.Tests.Simulator.Runs;
 

@@ -1,8 +1,8 @@
 using Torc.Core.Replication;
 using Torc.Node;
-using Torc.Simulator.Changes;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Runs;
+using Torc.Simulator.Topology;
 
 namespace Torc.Tests.Simulator.Runs;
 

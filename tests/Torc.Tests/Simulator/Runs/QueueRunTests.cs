@@ -1,5 +1,5 @@
-using Torc.Node.Replication.Homes;
 using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Transactions.Homes;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Network;

@@ -1,6 +1,6 @@
-using Torc.Simulator.Changes;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Runs;
+using Torc.Simulator.Topology;
 
 namespace Torc.Tests.Simulator.Runs;
 

@@ -5,10 +5,10 @@
 // so the relay finds the outbox if any replica does, whichever nodes have failed or missed the write. Nothing here is
 // stored: OutboxScan finds the outboxes that the store has and the tracker lacks.
 
-using Torc.Core.Cells;
 using Torc.Core.Feeds;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 

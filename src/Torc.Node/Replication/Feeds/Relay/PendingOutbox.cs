@@ -1,4 +1,4 @@
-using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Node.Replication.Feeds.Relay;
 

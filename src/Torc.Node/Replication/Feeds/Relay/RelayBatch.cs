@@ -7,10 +7,10 @@
 
 using Torc.Core.Feeds;
 using Torc.Core.Replication;
-using Torc.Node.Replication.Commits;
-using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.Holds;
 
 namespace Torc.Node.Replication.Feeds.Relay;
 

@@ -1,8 +1,8 @@
 using Torc.Core.Feeds;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Execution;
 
 namespace Torc.Node.Replication.Feeds.Relay;
 

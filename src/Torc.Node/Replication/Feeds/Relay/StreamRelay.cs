@@ -2,9 +2,9 @@ using System.Globalization;
 using System.Text;
 using Torc.Core.Feeds;
 using Torc.Core.Maps;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Node.Replication.Feeds.Relay;
 

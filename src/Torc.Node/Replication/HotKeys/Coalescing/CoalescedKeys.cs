@@ -18,7 +18,7 @@ public readonly record struct CoalescingCounts(int Keys, long Reads, long Writes
 
 /// <summary>
 /// The keys of a shard that are hot because of this node's own clients, as <see cref="HotKeySampler"/> reports them.
-/// Their requests are intercepted before <see cref="Operations.RequestRouting"/>, and combined by a
+/// Their requests are intercepted before <see cref="Routing.RequestRouting"/>, and combined by a
 /// <see cref="CoalescedKey"/>. A key that is hot for writes also has a lane, a queue that orders and batches its
 /// requests.
 /// </summary>

@@ -13,7 +13,7 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 

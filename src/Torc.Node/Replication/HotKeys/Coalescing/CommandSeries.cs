@@ -1,11 +1,12 @@
 using Torc.Core.Maps;
 using Torc.Core.Replication;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Homes;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.Holds;
+using Torc.Node.Replication.Transactions.Homes;
 
 namespace Torc.Node.Replication.HotKeys.Coalescing;
 

@@ -12,8 +12,8 @@
 using System.Runtime.InteropServices;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.LegacyCommits;
 
 namespace Torc.Node.Replication.HotKeys.Coalescing;
 

@@ -9,10 +9,12 @@
 // A row that is too large to cache stays on its replicas. The round is then the client's command itself, and only
 // identical commands share it.
 
-using Torc.Core.Cells;
 using Torc.Core.Replication;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Eviction;
+using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.HotKeys.Coalescing;

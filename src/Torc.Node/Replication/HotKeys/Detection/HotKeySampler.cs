@@ -2,10 +2,11 @@ using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys.Coalescing;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Holds;
 using Torc.Protocols.Resp;
 using Torc.Storage;
 

@@ -2,7 +2,7 @@ using System.Text;
 using Torc.Base;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 using Torc.Protocols.Resp;
 using Torc.Storage;
 using Torc.Tests.Commands.Indexes;

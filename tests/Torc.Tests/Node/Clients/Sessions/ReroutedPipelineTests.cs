@@ -1,6 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 using Torc.Storage;
 
 namespace Torc.Tests.Node.Clients.Sessions;

@@ -1,4 +1,4 @@
-using Torc.Server.Platform.Runtime;
+using Torc.Platform.Runtime;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 

@@ -2,7 +2,7 @@ using Torc.Core.Replication;
 using Torc.Node;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Holds;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 

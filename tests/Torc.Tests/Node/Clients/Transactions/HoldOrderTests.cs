@@ -1,8 +1,7 @@
 using System.Text;
 using Torc.Base;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Holds;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 

@@ -1,7 +1,7 @@
 using Torc.Base;
-using Torc.Core.Cells;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Rows;
-using Torc.Tests.Node.Replication.Commits;
+using Torc.Tests.Node.Replication.Transactions.Commits;
 using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
 using Version = Torc.Core.Clocks.Version;
 

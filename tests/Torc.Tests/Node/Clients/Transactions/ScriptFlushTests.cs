@@ -1,4 +1,4 @@
-using Torc.Tests.Node.Replication.Commits;
+using Torc.Tests.Node.Replication.Transactions.Commits;
 using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
 
 namespace Torc.Tests.Node.Clients.Transactions;

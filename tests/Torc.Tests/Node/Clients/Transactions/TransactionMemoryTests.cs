@@ -1,5 +1,5 @@
 using Torc.Base;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
 using Torc.Tests.Node.Replication.Chunks;
 using Torc.Tests.Node.Replication.Transactions;
 

@@ -1,7 +1,7 @@
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 using Torc.Core.Replication;
+using Torc.Core.Topology;
 using Torc.Node.Cluster.Control;
 
 namespace Torc.Tests.Node.Cluster.Control;

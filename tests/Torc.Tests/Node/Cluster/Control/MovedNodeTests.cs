@@ -1,5 +1,5 @@
-using Torc.Core.Changes;
 using Torc.Core.Maps;
+using Torc.Core.Topology;
 using Torc.Node.Cluster.Control;
 
 namespace Torc.Tests.Node.Cluster.Control;

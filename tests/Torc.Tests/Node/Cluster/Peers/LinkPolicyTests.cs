@@ -6,7 +6,7 @@ using Torc.Core.Replication;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 
 namespace Torc.Tests.Node.Cluster.Peers;
 

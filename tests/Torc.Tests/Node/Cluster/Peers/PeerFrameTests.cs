@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using Torc.Base;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 
 namespace Torc.Tests.Node.Cluster.Peers;
 

@@ -1,11 +1,11 @@
 using Torc.Base;
-using Torc.Core.Cells;
 using Torc.Core.Clocks;
 using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Core.Repair;
+using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Cluster.Peers;

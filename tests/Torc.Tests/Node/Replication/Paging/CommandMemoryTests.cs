@@ -1,5 +1,5 @@
 using Torc.Node.Replication.Paging;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
 using Torc.Tests.Node.Replication.Chunks;
 
 namespace Torc.Tests.Node.Replication.Paging;

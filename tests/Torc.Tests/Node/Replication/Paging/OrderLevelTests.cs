@@ -1,5 +1,5 @@
-using Torc.Core.Changes;
 using Torc.Core.Replication;
+using Torc.Core.Topology;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;

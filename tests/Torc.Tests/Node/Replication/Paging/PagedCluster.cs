@@ -1,7 +1,7 @@
 using Torc.Base;
-using Torc.Core.Cells.Large;
-using Torc.Core.Cells.Trees;
 using Torc.Core.Maps;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Trees;
 using Torc.Node;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
@@ -56,7 +56,7 @@ internal static class PagedCluster
         Shard shard = cluster.ShardOf(node);
         var name = new RecordKey(0, (ushort)cluster[node].PartitionOf(key), System.Text.Encoding.UTF8.GetBytes(key));
         ShardRecovery.Find(shard.Store, cluster[node].Disks[0], name, out RecordView record, out _);
-        return LocalRows.TryDecode(record, out Torc.Core.Cells.RowView row) ? row.Large as LargeRow : null;
+        return LocalRows.TryDecode(record, out Torc.Core.Rows.RowView row) ? row.Large as LargeRow : null;
     }
 
     public static long StoredNodes(this LoopCluster cluster, int node) => Enumerable.Range(0, cluster.Partitions)

@@ -1,6 +1,6 @@
 using Torc.Base;
-using Torc.Core.Cells.Trees;
 using Torc.Core.Maps;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Paging;
 using Torc.Simulator.Disks;
 using Torc.Storage;
@@ -195,7 +195,7 @@ public sealed class PagedRowTests
         cluster.ShardOf(0).Chunks.Checkpoint(cluster.ShardOf(0).Chunks.OwnerOf(key), cluster.RowOf(0, "h")!);
         cluster.Ask(0, "HGET", "h", "last").ShouldBe("$1 1"); // gives the shard a chance to run the checkpoint's reads
         cluster.Elapse(1_000);
-        Torc.Core.Cells.Chunks.ChunkId root = cluster.RowOf(0, "h")!.Manifest!.Trees!.Main.Node.Id;
+        Torc.Core.Rows.Chunks.ChunkId root = cluster.RowOf(0, "h")!.Manifest!.Trees!.Main.Node.Id;
         root.ShouldNotBe(cluster.RowOf(2, "h")!.Manifest!.Trees!.Main.Node.Id);
         var source = new NodeSource(cluster.ShardOf(0), key);
         cluster.StoreOf(0).TryForgetNow(source.KeyOf(root), root.Length).ShouldBeTrue();
@@ -234,7 +234,7 @@ public sealed class PagedRowTests
         cluster.FillHash("h", 40);
         cluster.Elapse(150_000);
         int nodes = cluster.ReachableNodes(1, "h");
-        Torc.Core.Cells.Chunks.ChunkId root = cluster.RowOf(1, "h")!.Manifest!.Trees!.Main.Node.Id;
+        Torc.Core.Rows.Chunks.ChunkId root = cluster.RowOf(1, "h")!.Manifest!.Trees!.Main.Node.Id;
         var source = new NodeSource(cluster.ShardOf(1), new RecordKey(0, 0, "h"u8));
         cluster.StoreOf(1).TryForgetNow(source.KeyOf(root), root.Length).ShouldBeTrue();
 

@@ -1,5 +1,5 @@
 using Torc.Base;
-using Torc.Core.Cells.Trees;
+using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Paging;
 using Torc.Storage;
 using Torc.Tests.Node.Replication.Chunks;

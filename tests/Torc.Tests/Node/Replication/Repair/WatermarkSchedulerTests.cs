@@ -1,4 +1,4 @@
-using Torc.Node.Replication.Repair;
+using Torc.Node.Replication.TombstoneGc;
 
 namespace Torc.Tests.Node.Replication.Repair;
 

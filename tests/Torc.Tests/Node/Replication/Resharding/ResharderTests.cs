@@ -6,7 +6,7 @@ using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Resharding;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.Transactions.Execution;
 using Torc.Simulator.Defects;
 using Torc.Simulator.Disks;
 using Torc.Storage;
@@ -14,7 +14,7 @@ using Torc.Storage.Copying;
 using Torc.Storage.Disk;
 using Torc.Storage.Inspection;
 using Torc.Storage.Segments;
-using Torc.Tests.Node.Replication.Commits;
+using Torc.Tests.Node.Replication.Transactions.Commits;
 
 namespace Torc.Tests.Node.Replication.Resharding;
 

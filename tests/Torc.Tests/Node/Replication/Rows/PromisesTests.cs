@@ -1,7 +1,7 @@
 using System.Text;
 using Torc.Node;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;
 using Torc.Tests.Node.Replication.Shards;
 using Version = Torc.Core.Clocks.Version;

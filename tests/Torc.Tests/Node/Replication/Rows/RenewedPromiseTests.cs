@@ -1,5 +1,5 @@
-using Torc.Core.Changes;
 using Torc.Core.Maps;
+using Torc.Core.Topology;
 
 namespace Torc.Tests.Node.Replication.Rows;
 

@@ -1,6 +1,6 @@
 using Torc.Base;
-using Torc.Core.Cells;
 using Torc.Core.Repair;
+using Torc.Core.Rows;
 using Torc.Node.Replication.Rows;
 using Torc.Storage;
 using Version = Torc.Core.Clocks.Version;

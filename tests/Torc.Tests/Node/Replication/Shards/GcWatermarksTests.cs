@@ -1,11 +1,11 @@
 using System.Text;
 using Torc.Base;
-using Torc.Core.Cells;
 using Torc.Core.Repair;
+using Torc.Core.Rows;
 using Torc.Node;
-using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.TombstoneGc;
 using Torc.Storage;
 using Version = Torc.Core.Clocks.Version;
 

@@ -1,6 +1,6 @@
 using Torc.Base;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 using Torc.Simulator.Disks;
 using Torc.Storage;
 

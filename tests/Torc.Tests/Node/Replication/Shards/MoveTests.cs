@@ -1,7 +1,7 @@
 using System.Globalization;
 using Torc.Base;
-using Torc.Core.Changes;
 using Torc.Core.Maps;
+using Torc.Core.Topology;
 using Torc.Node;
 
 namespace Torc.Tests.Node.Replication.Shards;

@@ -1,9 +1,9 @@
 using Torc.Base;
-using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
+using Torc.Core.Topology;
 using Torc.Node.Cluster.Control;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Quorum;
 using Torc.Tests.Core.Placement;
 
 namespace Torc.Tests.Node.Replication.Shards;

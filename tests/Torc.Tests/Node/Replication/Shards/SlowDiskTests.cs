@@ -1,5 +1,5 @@
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Routing;
 
 namespace Torc.Tests.Node.Replication.Shards;
 

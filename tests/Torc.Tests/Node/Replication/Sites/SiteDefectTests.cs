@@ -1,5 +1,5 @@
 using Torc.Simulator.Runs;
-using Torc.Tests.Node.Replication.Commits;
+using Torc.Tests.Node.Replication.Transactions.Commits;
 using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
 
 namespace Torc.Tests.Node.Replication.Sites;

@@ -1,6 +1,6 @@
 using Torc.Base;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Tests.Node.Replication.Transactions;
 

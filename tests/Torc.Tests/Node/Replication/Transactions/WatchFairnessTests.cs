@@ -1,7 +1,7 @@
 using System.Globalization;
 using Torc.Base;
 using Torc.Core.Maps;
-using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Tests.Node.Replication.Transactions;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using Torc.Base;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
 using Torc.Protocols.Resp;
 using Torc.Simulator.Defects;
 using Version = Torc.Core.Clocks.Version;

@@ -1,0 +1,65 @@
+using Torc.Base;
+using Torc.Commands.Migration;
+using Torc.Commands.Restore;
+using Torc.Commands.Restore.Reading;
+using Torc.Protocols.Resp;
+using Torc.Services.Migration;
+
+namespace Torc.Cli.Restore;
+
+/// <summary>
+/// Sends a collection as tree nodes followed by a manifest, so that no node of the cluster has to hold it in memory.
+/// The key keeps its old value until the last step, and every step is safe to repeat.
+/// </summary>
+internal sealed class PagedUpload(Func<CommandBatch, RespValue[]> call, int database, SavedValue value)
+{
+    internal static readonly string[] Commands = ["torc.restore|nodes", "torc.restore|paged"];
+
+    private const int CommandBytes = 512 << 10, BatchBytes = 4 << 20;
+
+    /// <exception cref="MigrationException">The cluster refuses the value.</exception>
+    internal void Run()
+    {
+        ValueTrees trees = value.Trees?.ForUpload() ?? ValueTrees.Of(value.Head.Kind, value.Bytes);
+        using IEnumerator<byte[]> nodes = trees.Nodes.GetEnumerator();
+        for (bool hasMore = nodes.MoveNext(); hasMore;)
+        {
+            using var batch = CommandBatch.In(database);
+            while (hasMore && batch.Bytes.Length < BatchBytes)
+                hasMore = WriteNodes(batch.Next(), nodes);
+            Call(batch);
+        }
+        using CommandBatch commit =
+            CommandBatch.In(database).Add("TORC.RESTORE", "PAGED", value.Key, value.Head.Encode(), trees.Manifest());
+        while (Call(commit).Integer == 0)
+        {
+            // The replicas are still checking the nodes. Each call waits for them for a while.
+        }
+    }
+
+    /// <summary>Writes one command, beginning with the current node. Returns whether more nodes follow.</summary>
+    private bool WriteNodes(ByteWriter to, IEnumerator<byte[]> nodes)
+    {
+        List<byte[]> taken = [];
+        bool hasMore = true;
+        for (long bytes = 0; hasMore && bytes < CommandBytes; hasMore = nodes.MoveNext())
+        {
+            taken.Add(nodes.Current);
+            bytes += nodes.Current.Length;
+        }
+        to.ArrayHeader(3 + taken.Count);
+        to.Bulk("TORC.RESTORE"u8);
+        to.Bulk("NODES"u8);
+        to.Bulk(value.Key);
+        taken.ForEach(node => to.Bulk(node));
+        return hasMore;
+    }
+
+    private RespValue Call(CommandBatch batch)
+    {
+        RespValue[] replies = call(batch);
+        return Array.Find(replies, static reply => reply.IsError) is { } error
+            ? throw new MigrationException($"the cluster refuses {KeyText.Of(value.Key, database)}: {error.Text}")
+            : replies[^1];
+    }
+}

@@ -1,0 +1,72 @@
+using Torc.Commands.Restore;
+using Torc.Commands.Restore.Reading;
+using Torc.Protocols.Resp;
+
+namespace Torc.Cli.Restore;
+
+/// <summary>The target cluster's limits on the size of a value.</summary>
+/// <param name="RecordBytes">The maximum combined size of the key and value in one log record.</param>
+/// <param name="ChunkedBytes">The maximum size of a chunked value.</param>
+/// <param name="CommandBytes">The maximum combined size of a command's arguments.</param>
+internal sealed record ValueLimits(int RecordBytes, int ChunkedBytes, int CommandBytes)
+{
+    /// <summary>An upper bound on the bytes that a record or command needs in addition to the key and value.</summary>
+    private const int HeadBytes = 512;
+
+    /// <summary>
+    /// Bounds a command's per-argument overhead as a fraction of its size. A large value is sent as arguments of at
+    /// least a kilobyte, each of which adds a few bytes.
+    /// </summary>
+    private const int OverheadDivisor = 128;
+
+    private const string SegmentSetting = "segment-bytes";
+
+    /// <summary>
+    /// Larger collections are sent as trees of pages, because one blob would use too much memory on the receiving node.
+    /// </summary>
+    private const int FlatBytesMax = 16 << 20;
+
+    /// <summary>Whether the cluster supports paged collections, which have no size limit.</summary>
+    internal bool SupportsPaging { get; init; }
+
+    /// <param name="info">The reply to TORC.RESTORE TARGET.</param>
+    internal static ValueLimits Of(RespValue info)
+    {
+        return new(GetInt("record-bytes"), GetInt("parted-bytes"), GetInt("command-bytes"))
+        {
+            SupportsPaging = GetInt("pages") > 0,
+        };
+
+        int GetInt(string name) => (int)(info[name]?.Integer ?? 0);
+    }
+
+    /// <summary>Whether a value is sent with <see cref="PagedUpload"/> instead of <see cref="LoadCommand"/>.</summary>
+    internal bool IsSentAsTrees(SavedValue value) => SupportsPaging && (value.Trees is not null
+        || (value.Length > Math.Min(FlatBytesMax, ChunkedBytes) && ValueTrees.Supports(value.Head.Kind, value.Bytes)));
+
+    /// <summary>
+    /// Returns why the cluster would reject the value and what to do about it, or null if the value is acceptable.
+    /// </summary>
+    internal string? WhyRefused(SavedValue value) => ExceededSetting(value) switch
+    {
+        _ when value.Trees is not null => SupportsPaging ? null
+            : "a collection of this size has to be paged. Restore into a cluster of level 9 or later whose nodes keep "
+                + "their data on disk",
+        null => value.Head.IsValidValue(value.Bytes) ? null : "its value in the backup is malformed",
+        SegmentSetting => $"it is too long for the cluster's {SegmentSetting}. Restore into a cluster whose segments "
+            + "are as large as those of the backup",
+        string setting => $"it is too long for the node's {setting}. Raise that limit",
+    };
+
+    /// <summary>The name of the setting that is too small for a value, if any.</summary>
+    internal string? ExceededSetting(SavedValue value)
+    {
+        if (IsSentAsTrees(value))
+            return null;
+        long bytes = value.Key.Length + value.Bytes.LongLength + HeadBytes;
+        if (bytes - HeadBytes > RecordBytes
+            && !(value.Head.MayBeChunked(value.Bytes) && value.Bytes.Length <= ChunkedBytes))
+            return SegmentSetting;
+        return bytes + (bytes / OverheadDivisor) > CommandBytes ? "client-query-buffer-limit" : null;
+    }
+}

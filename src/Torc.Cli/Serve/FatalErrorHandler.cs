@@ -1,0 +1,36 @@
+using System.Runtime.InteropServices;
+using Torc.Cli.Terminal;
+using Torc.Platform.Logging;
+using Torc.Platform.Runtime;
+using Torc.Storage.Disk;
+
+namespace Torc.Cli.Serve;
+
+/// <summary>
+/// Terminates the process immediately after a fault that makes further replies unsafe. It calls libc's <c>_exit</c>
+/// instead of .NET's exit, so that no exit handler runs and no other thread can still send an acknowledgment.
+/// </summary>
+internal sealed partial class FatalErrorHandler(ILogger log) : IFatalErrorHandler
+{
+    private int _failed;
+
+    public void Fail(Exception error)
+    {
+        // Log only the first fault, because later faults on other threads are its consequences.
+        if (Interlocked.Exchange(ref _failed, 1) != 0)
+        {
+            Thread.Sleep(Timeout.Infinite);
+            return;
+        }
+        DiskFailedException? disk = error as DiskFailedException
+            ?? (error as AggregateException)?.InnerExceptions.OfType<DiskFailedException>().FirstOrDefault();
+        if (disk is not null)
+            log.DiskFailed(disk.Message);
+        else
+            log.Broken(error);
+        ExitNow(disk is null ? ExitCode.Broken : ExitCode.DiskFailed);
+    }
+
+    [LibraryImport("libc", EntryPoint = "_exit")]
+    private static partial void ExitNow(int code);
+}

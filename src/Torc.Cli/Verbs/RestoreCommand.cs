@@ -1,0 +1,163 @@
+using System.CommandLine;
+using Torc.Cli.Client;
+using Torc.Cli.Restore;
+using Torc.Cli.Terminal;
+using Torc.Platform.Encryption;
+using Torc.Platform.Settings;
+using Torc.Services.Backups.Destinations;
+
+namespace Torc.Cli.Verbs;
+
+/// <summary>
+/// <c>torc restore</c>: downloads a backup, and writes its contents to a running cluster as a client
+/// (docs/operations/restore.md).
+/// </summary>
+internal sealed class RestoreCommand
+{
+    internal static readonly string[] Examples =
+    [
+        "torc restore /mnt/backups --plan                 show what the newest backup would restore",
+        "torc restore /mnt/backups --node db1:6379        restore into an empty cluster",
+        "torc restore /mnt/backups --moment 2026-12-26T06:00:00Z --replace",
+        "torc restore s3://bucket/torc --db 0 --into 9",
+    ];
+
+    private readonly Argument<string?> _destination = new("destination")
+    {
+        Description =
+            $"The backup destination: a directory or an S3 address. Default: {BackupSettings.Destination.Name}.",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+    private readonly Option<string> _node = AccessOptions.Node(ConnectionOptions.LocalHttpAddress);
+    private readonly Option<string> _backup = VerbOptions.Text("--backup", "ID",
+        "The backup, as 'torc backup list' shows it. Default: the newest complete backup.");
+    private readonly Option<string> _pointInTime = VerbOptions.Text("--moment", "TIME",
+        "Restore this point in time from the continuous archive: "
+            + $"2026-12-26T06:00:00.250Z, Unix milliseconds, or {BackupChoice.Latest}.");
+    private readonly Option<string> _cluster = VerbOptions.Text("--cluster", "ID",
+        "The source cluster, if the destination has backups of several clusters.");
+    private readonly Option<string> _keyspace = new("--db", "--keyspace")
+    {
+        Description = "Restore only the keys of this database.",
+        HelpName = "NUMBER",
+    };
+
+    private readonly Option<string> _into = VerbOptions.Text("--into", "NUMBER",
+        "With --db: the database to restore into. Default: the same database.");
+    private readonly Option<string> _work = VerbOptions.Text("--work-dir", "DIRECTORY",
+        "Where to keep a temporary copy of the backup. Default: TMPDIR, or /var/tmp.");
+    private readonly Option<string> _retries = VerbOptions.Text("--retries", "NUMBER",
+        "How often to repeat a request to S3 after a transient failure, with growing pauses. "
+            + $"Default: {RetryPolicy.ForRestore.RetriesMax}, which takes about a minute.");
+    private readonly Option<bool> _replace = VerbOptions.Switch("--replace",
+        "First delete the data in the cluster, or with --db in the target database.");
+    private readonly Option<bool> _users = VerbOptions.Switch("--users",
+        "Also restore the users, with their passwords and permissions.");
+    private readonly Option<bool> _acceptLoss = VerbOptions.Switch("--accept-loss",
+        "Restore even if the backup may lack acknowledged writes.");
+    private readonly Option<bool> _plan = VerbOptions.Switch("--plan", "Only show the plan.");
+    private readonly Option<bool> _check = VerbOptions.Switch("--check",
+        "Only compare every replica of the cluster with the backup.");
+    private readonly Option<bool> _verify = VerbOptions.Switch("--verify",
+        "Only read every value of the backup. This needs no running cluster.");
+
+    internal static Command Make() => new RestoreCommand().Describe();
+
+    private Command Describe()
+    {
+        var command = new Command("restore",
+            "Restore a backup, or a point in time from the archive, into a running cluster, and verify the result.")
+        {
+            _destination, _node, _backup, _pointInTime, _cluster, _keyspace, _into, _replace, _users, _acceptLoss, _plan, _check, _verify, _work,
+            _retries,
+        };
+        var access = new AccessOptions(command);
+        var settings = new SettingOptions(command, [.. SettingTable.All.Except(
+            [.. BackupSettings.OfDestination, EncryptionSettings.KeyFile, EncryptionSettings.KeyCommand])]);
+        command.SetAction((parsed, _) => Interruption.Watch(cancelled => Run(parsed, access, settings, cancelled)));
+        return command;
+    }
+
+    private async Task<int> Run(ParseResult parsed, AccessOptions access, SettingOptions options, CancellationToken cancelled)
+    {
+        RestoreOptions request = ReadOptions(parsed);
+        var choice = BackupChoice.Of(parsed.GetValue(_cluster), parsed.GetValue(_backup), parsed.GetValue(_pointInTime));
+        SettingValues settings = options.Read(parsed);
+        KeyRing keys = KeySource.Read(settings);
+        WorkDirectory? work = null;
+        try
+        {
+            using var status = new StatusLine();
+            using IBackupDestination destination =
+                BackupDestination.Open(settings, RetriesOf(parsed, status), parsed.GetValue(_destination));
+            using RestoreTarget? target = request.Mode == RestoreMode.Verify ? null : new RestoreTarget(parsed.GetValue(_node)!, access.Read(parsed));
+            ChosenBackup chosen = await choice.Find(destination, cancelled);
+
+            // Verification checks the files at the destination, so it must not reuse the download of an earlier
+            // restore.
+            string purpose = target is null ? $"verify {chosen.Name}" : "restore";
+            work = WorkDirectory.Open(parsed.GetValue(_work), $"{destination.Address} {chosen.Folder.Cluster} {purpose}");
+            using BackupContent content = await BackupContent.Open(chosen.Folder, chosen.Point, keys, work);
+            var plan = new RestorePlan(request, chosen, content);
+            bool isDone = target is null ? plan.Verify(cancelled) : await new RestoreRun(plan, target, cancelled).Run();
+            if (request.Mode is RestoreMode.Plan or RestoreMode.Check && work.HasEarlierCopy)
+                work.TryKeep();
+            return isDone ? ExitCode.Done : ExitCode.Failed;
+        }
+        catch (Exception error) when (error is RestoreException or BackupException or RefusedException or IOException or OperationCanceledException)
+        {
+            Console.Error.WriteLine($"torc: {(error is OperationCanceledException ? "interrupted" : error.Message.TrimEnd('.'))}.");
+            bool resumes = error is RestoreException { IsResumable: true } or IOException or OperationCanceledException;
+            if (work is not null && (resumes || work.HasEarlierCopy) && work.TryKeep())
+                Console.Error.WriteLine($"torc: the download is kept in {work.Path}. Delete it if you do not resume.");
+            return ExitCode.Failed;
+        }
+        finally
+        {
+            work?.Dispose();
+        }
+    }
+
+    /// <summary>
+    /// Builds the retry policy for the destination. Retries are reported on standard error, at a limited rate.
+    /// </summary>
+    private RetryPolicy RetriesOf(ParseResult parsed, StatusLine status)
+    {
+        int retries = RetryPolicy.ForRestore.RetriesMax;
+        if (parsed.GetValue(_retries) is { } text && !(int.TryParse(text, out retries) && retries >= 0))
+            throw new SettingException($"--retries '{text}' is not a count. Use 0 or a positive number.");
+        return new RetryPolicy(retries)
+        {
+            Retrying = error =>
+            {
+                lock (status)
+                {
+                    if (status.IsDue)
+                        status.Show("retrying", error.Message);
+                }
+            },
+        };
+    }
+
+    private RestoreOptions ReadOptions(ParseResult parsed)
+    {
+        (Option<bool> Option, RestoreMode Mode)[] modes = [(_plan, RestoreMode.Plan), (_check, RestoreMode.Check), (_verify, RestoreMode.Verify)];
+        modes = Array.FindAll(modes, mode => parsed.GetValue(mode.Option));
+        (byte? from, byte? into) = (VerbOptions.Database(parsed, _keyspace), VerbOptions.Database(parsed, _into));
+        if (modes.Length > 1)
+            throw new SettingException($"{modes[0].Option.Name} and {modes[1].Option.Name} cannot be used together.");
+        if (from is null && into is not null)
+            throw new SettingException("--into requires --db, which selects the database to restore.");
+        if (from is not null && parsed.GetValue(_users))
+            throw new SettingException(
+                "--users cannot be combined with --db, because users belong to the whole cluster.");
+        return new RestoreOptions
+        {
+            Mode = modes.FirstOrDefault().Mode,
+            Keyspace = from is { } only ? (only, into ?? only) : null,
+            Replaces = parsed.GetValue(_replace),
+            WithUsers = parsed.GetValue(_users),
+            AcceptsLoss = parsed.GetValue(_acceptLoss),
+        };
+    }
+}

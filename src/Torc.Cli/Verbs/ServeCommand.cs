@@ -1,0 +1,18 @@
+using System.CommandLine;
+using Torc.Cli.Serve;
+
+namespace Torc.Cli.Verbs;
+
+/// <summary><c>torc serve</c>: runs one node until it is shut down.</summary>
+internal static class ServeCommand
+{
+    internal static Command Make()
+    {
+        var command = new Command("serve", "Run one node. Without --first-nodes it is a cluster of one.");
+        var settings = new SettingOptions(command);
+        var stopWithInput = new Option<bool>(ServerProcess.StopWithInputOption) { Hidden = true };
+        command.Add(stopWithInput);
+        command.SetAction((parsed, _) => ServerProcess.Run(settings.Read(parsed), () => settings.Read(parsed), parsed.GetValue(stopWithInput)));
+        return command;
+    }
+}

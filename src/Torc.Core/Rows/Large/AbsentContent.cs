@@ -1,0 +1,20 @@
+namespace Torc.Core.Rows.Large;
+
+/// <summary>Stands for the content of a chunked row that is not loaded. It accepts any change, and tracks its length.</summary>
+internal sealed class AbsentContent(RowKind kind, long length) : LargeContent
+{
+    public override RowKind Kind => kind;
+
+    public override int Count => throw NotInMemory();
+
+    public override long Length => length;
+
+    public override long MemoryBytes => 0;
+
+    public override ulong Sum => throw NotInMemory();
+
+    public override void Replace(long offset, long removed, ReadOnlySpan<byte> added) =>
+        length += added.Length - removed;
+
+    public override ReadOnlySpan<byte> From(long offset) => throw NotInMemory();
+}

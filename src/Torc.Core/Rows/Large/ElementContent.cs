@@ -1,0 +1,49 @@
+namespace Torc.Core.Rows.Large;
+
+/// <summary>An element of a large collection. It is valid until the collection changes.</summary>
+/// <param name="packed">The element's bytes.</param>
+/// <param name="location">Identifies the element: see <see cref="ElementContent.OffsetOfLocation"/>.</param>
+/// <param name="rank">The element's rank, which is set only in a paged collection.</param>
+internal readonly ref struct FoundElement(ReadOnlySpan<byte> packed, long location, int rank = 0)
+{
+    public ReadOnlySpan<byte> Packed { get; } = packed;
+
+    public long Location { get; } = location;
+
+    public int Rank { get; } = rank;
+}
+
+/// <summary>The elements of a large collection, either all in memory or paged.</summary>
+internal abstract class ElementContent : LargeContent
+{
+    /// <summary>See <see cref="NameOrder"/>.</summary>
+    public abstract bool IsOrderedByName { get; }
+
+    /// <summary>Refuses a command that has collected too many bytes, if the collection is paged.</summary>
+    public virtual void CheckMemory(long bytes)
+    {
+    }
+
+    /// <summary>Finds a field or a member.</summary>
+    public abstract bool TryFind(scoped ReadOnlySpan<byte> name, out FoundElement found);
+
+    public abstract FoundElement Find(int rank);
+
+    public abstract long OffsetOfLocation(long location);
+
+    /// <summary>
+    /// Returns the byte offset of the element with a rank. A rank equal to the count gives the total length.
+    /// </summary>
+    public long OffsetOf(int rank) => rank == 0 ? 0 : rank == Count ? Length : OffsetOfLocation(Find(rank).Location);
+
+    /// <summary>
+    /// Returns the rank and the byte offset at which a new element belongs, in a sorted set or in a collection that is
+    /// ordered by name.
+    /// </summary>
+    public abstract (int Rank, long Offset) Before(double score, scoped ReadOnlySpan<byte> name);
+
+    /// <summary>
+    /// Packs about <paramref name="wanted"/> elements, starting at a cursor. Returns the next cursor, or 0 at the end.
+    /// </summary>
+    public abstract ulong Scan(ulong cursor, int wanted, ByteWriter packed, out int count);
+}

@@ -1,0 +1,108 @@
+using System.Buffers.Binary;
+
+namespace Torc.Core.Rows.Large;
+
+/// <summary>
+/// The order in which a paged hash or set keeps its elements: by the hash of their names, arranged as a scan of the
+/// <see cref="NameIndex"/> visits them, so that cursors are valid in both forms. Names break ties.
+/// </summary>
+/// <remarks>
+/// Edits address elements by offset, so all replicas must have the same order. A hash therefore changes from insertion
+/// order to this one by a replicated write, which sets a flag in its header. Edits keep the order and the flag.
+/// </remarks>
+public static class NameOrder
+{
+    /// <summary>Added to the header of a value that has this order.</summary>
+    internal const ulong HeaderFlag = 1UL << 40;
+
+    private const int SegmentShift = 60, BucketShift = 28;
+
+    public static bool AppliesTo(RowKind kind) => kind is RowKind.Hash or RowKind.Set;
+
+    /// <summary>Whether a value, or just its header, has the flag.</summary>
+    public static bool IsFlagged(RowKind kind, ReadOnlySpan<byte> value) =>
+        AppliesTo(kind) && Varint.TryRead(ref value, out ulong header) && (header & HeaderFlag) != 0;
+
+    /// <summary>Returns a value or its header without the flag. Its order then counts as insertion order.</summary>
+    public static ReadOnlySpan<byte> WithoutFlag(RowKind kind, ReadOnlySpan<byte> value) =>
+        IsFlagged(kind, value) ? Toggle(value) : value;
+
+    /// <summary>Returns a header with the flag, if the order applies to its kind.</summary>
+    public static byte[] WithFlag(RowKind kind, ReadOnlySpan<byte> header) =>
+        AppliesTo(kind) && !IsFlagged(kind, header) ? Toggle(header) : header.ToArray();
+
+    /// <summary>Writes a hash or a set without field TTLs in this order.</summary>
+    public static void Write(ByteWriter to, RowKind kind, ReadOnlySpan<byte> value)
+    {
+        var elements = new ElementReader(kind, value, 0);
+        WriteHeader(to, elements.Left);
+        ReadOnlySpan<byte> packed = value[elements.End..];
+        byte[] copy = BytePool.Rent(packed.Length);
+        packed.CopyTo(copy);
+        foreach (ReadOnlyMemory<byte> element in Sort(kind, [copy.AsMemory(0, packed.Length)]))
+            to.Write(element.Span);
+        BytePool.Return(copy);
+    }
+
+    internal static void WriteHeader(ByteWriter to, int count) => Varint.Write(to, ((ulong)count << 1) | HeaderFlag);
+
+    internal static ulong KeyOf(ReadOnlySpan<byte> name)
+    {
+        ulong hash = StableHash.Hash64(name);
+        ulong rest = (hash >> 32) & ((1UL << BucketShift) - 1);
+        return (hash >> SegmentShift << SegmentShift) | ((ulong)Reverse((uint)hash) << BucketShift) | rest;
+    }
+
+    internal static int Compare(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) =>
+        KeyOf(left).CompareTo(KeyOf(right)) is not 0 and int order ? order : left.SequenceCompareTo(right);
+
+    /// <summary>The cursor of a scan that continues at a name.</summary>
+    internal static ulong CursorOf(ReadOnlySpan<byte> name)
+    {
+        ulong hash = StableHash.Hash64(name);
+        return (hash >> SegmentShift << 32) | (uint)hash;
+    }
+
+    /// <summary>
+    /// The lowest key that a scan still has to visit. Returns false if the cursor is beyond all keys.
+    /// </summary>
+    internal static bool TryKeyOfCursor(ulong cursor, out ulong key)
+    {
+        key = (cursor >> 32 << SegmentShift) | ((ulong)Reverse((uint)cursor) << BucketShift);
+        return cursor >> 32 < 1UL << (64 - SegmentShift);
+    }
+
+    private static byte[] Toggle(ReadOnlySpan<byte> value)
+    {
+        Span<byte> toggled = stackalloc byte[Varint.BytesMax];
+        Varint.TryRead(ref value, out ulong header);
+        return [.. toggled[..Varint.Write(toggled, header ^ HeaderFlag)], .. value];
+    }
+
+    internal static uint Reverse(uint bits)
+    {
+        bits = ((bits >> 1) & 0x55555555) | ((bits & 0x55555555) << 1);
+        bits = ((bits >> 2) & 0x33333333) | ((bits & 0x33333333) << 2);
+        bits = ((bits >> 4) & 0x0F0F0F0F) | ((bits & 0x0F0F0F0F) << 4);
+        return BinaryPrimitives.ReverseEndianness(bits);
+    }
+
+    /// <summary>Returns the elements of some pieces one by one, in this order.</summary>
+    internal static IEnumerable<ReadOnlyMemory<byte>> Sort(RowKind kind, List<ReadOnlyMemory<byte>> pieces)
+    {
+        List<(ulong Key, int Piece, int Start)> entries = [];
+        for (int piece = 0; piece < pieces.Count; piece++)
+        {
+            for (PackedElement element = default; element.MoveNext(kind, pieces[piece].Span);)
+                entries.Add((KeyOf(element.Name(pieces[piece].Span)), piece, element.Start));
+        }
+        entries.Sort((left, right) => left.Key != right.Key
+            ? left.Key.CompareTo(right.Key)
+            : NameAt(left.Piece, left.Start).SequenceCompareTo(NameAt(right.Piece, right.Start)));
+        return entries.Select(entry => pieces[entry.Piece][entry.Start..ElementAt(entry.Piece, entry.Start).End]);
+
+        PackedElement ElementAt(int piece, int start) => PackedElement.At(kind, pieces[piece].Span, start, 0);
+
+        ReadOnlySpan<byte> NameAt(int piece, int start) => ElementAt(piece, start).Name(pieces[piece].Span);
+    }
+}

@@ -1,0 +1,94 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+
+namespace Torc.Core.Rows.Large;
+
+/// <summary>The position of one element within packed elements that have no header and no expiry times.</summary>
+internal struct PackedElement
+{
+    /// <summary>Lengths below this are encoded in one byte.</summary>
+    private const int OneByteLengths = 0x80;
+
+    public int Start;
+    public int NameStart;
+    public int NameLength;
+    public int End;
+
+    public readonly ReadOnlySpan<byte> Name(ReadOnlySpan<byte> packed) => packed.Slice(NameStart, NameLength);
+
+    /// <summary>Compares the last byte first, because the names in a collection often share a prefix.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public readonly bool HasName(ReadOnlySpan<byte> packed, ReadOnlySpan<byte> name) =>
+        NameLength == name.Length
+        && (name.IsEmpty || (packed[NameStart + NameLength - 1] == name[^1] && Name(packed).SequenceEqual(name)));
+
+    /// <summary>Finds the element with a given index, counting from the one that begins at a position.</summary>
+    public static PackedElement At(RowKind kind, ReadOnlySpan<byte> packed, int start, int index)
+    {
+        for (; kind == RowKind.List && index > 0 && packed[start] < OneByteLengths; index--)
+            start += 1 + packed[start];
+        var element = new PackedElement { End = start };
+        for (; index >= 0; index--)
+            element.MoveNext(kind, packed);
+        return element;
+    }
+
+    /// <summary>Returns the score. The element must be a sorted set member.</summary>
+    public readonly double Score(ReadOnlySpan<byte> packed) => BinaryPrimitives.ReadDoubleLittleEndian(packed[Start..]);
+
+    /// <summary>Advances to the next element. Returns false at the end, or if the next element is truncated.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public bool MoveNext(RowKind kind, ReadOnlySpan<byte> packed)
+    {
+        int at = Start = End;
+        if (at >= packed.Length)
+            return false;
+        if (kind == RowKind.SortedSet)
+            at += sizeof(double);
+        if (!TryReadLength(packed, ref at, out int nameLength))
+            return false;
+        NameStart = at;
+        NameLength = nameLength;
+        at += nameLength;
+        if (kind == RowKind.Hash)
+        {
+            if (!TryReadLength(packed, ref at, out int valueLength))
+                return false;
+            at += valueLength;
+        }
+        End = at;
+        return true;
+    }
+
+    /// <summary>Counts the packed elements. Returns false if the bytes do not end at an element boundary.</summary>
+    public static bool TryCount(RowKind kind, ReadOnlySpan<byte> packed, out int count)
+    {
+        PackedElement element = default;
+        for (count = 0; element.MoveNext(kind, packed); count++)
+        {
+        }
+        return element.End == packed.Length;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static bool TryReadLength(ReadOnlySpan<byte> packed, ref int at, out int length)
+    {
+        length = 0;
+        if (at >= packed.Length)
+            return false;
+        if (packed[at] < OneByteLengths)
+            length = packed[at++];
+        else
+            (length, at) = ReadLongLength(packed, at);
+        return (uint)length <= (uint)(packed.Length - at);
+    }
+
+    /// <summary>Returns the length, which is negative if it is invalid, and the position after it.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static (int Length, int End) ReadLongLength(ReadOnlySpan<byte> packed, int at)
+    {
+        var rest = new ByteReader(packed[at..]);
+        ulong number = Varint.Read(ref rest);
+        return (rest.Failed || number > int.MaxValue ? -1 : (int)number, packed.Length - rest.Remaining);
+    }
+}

@@ -1,0 +1,113 @@
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Streams;
+
+namespace Torc.Core.Rows;
+
+/// <summary>
+/// Validates that untrusted bytes are a correctly packed collection or stream. All other code trusts stored values, and
+/// treats a malformed value as a bug.
+/// </summary>
+public static class PackedCheck
+{
+    /// <param name="kind">A collection type, or <see cref="RowKind.Stream"/>.</param>
+    /// <param name="packed">The untrusted bytes.</param>
+    public static bool IsValid(RowKind kind, ReadOnlyMemory<byte> packed)
+    {
+        try
+        {
+            return !packed.IsEmpty && (kind == RowKind.Stream ? IsStream(new StreamView(packed.Span)) : AreElements(kind, packed));
+        }
+        catch (InvariantException)
+        {
+            return false; // The readers throw this exception instead of reading out of bounds.
+        }
+    }
+
+    private static bool AreElements(RowKind kind, ReadOnlyMemory<byte> packed)
+    {
+        var header = new ByteReader(packed.Span);
+        bool isByName = NameOrder.IsFlagged(kind, packed.Span) && !ElementReader.HasExpiries(packed.Span);
+        ulong declaredCount = (Varint.Read(ref header) - (isByName ? NameOrder.HeaderFlag : 0)) >> 1;
+        var elements = new ElementReader(kind, packed.Span, 0);
+        List<(ulong Hash, int Start, int Length)> names = [];
+        ElementReader previous = default;
+        ulong count = 0;
+        for (; elements.MoveNext(); count++, previous = elements)
+        {
+            bool isInOrder = kind != RowKind.SortedSet || count == 0 || previous.Score < elements.Score
+                || (previous.Score == elements.Score && previous.Name.SequenceCompareTo(elements.Name) < 0);
+            isInOrder &= !isByName || count == 0 || NameOrder.Compare(previous.Name, elements.Name) < 0;
+            if (!isInOrder || double.IsNaN(elements.Score))
+                return false;
+            if (ElementReader.HasNames(kind))
+                names.Add((StableHash.Hash64(elements.Name), elements.Ranges.NameStart, elements.Ranges.NameLength));
+        }
+        return count > 0 && count == declaredCount && elements.End == packed.Length
+            && (kind == RowKind.Hash || !ElementReader.HasExpiries(packed.Span)) && AreDistinct(names, packed);
+    }
+
+    private static bool AreDistinct(List<(ulong Hash, int Start, int Length)> names, ReadOnlyMemory<byte> packed)
+    {
+        names.Sort(Compare);
+        for (int next = 1; next < names.Count; next++)
+        {
+            if (Compare(names[next - 1], names[next]) == 0)
+                return false;
+        }
+        return true;
+
+        int Compare((ulong Hash, int Start, int Length) left, (ulong Hash, int Start, int Length) right) =>
+            left.Hash != right.Hash
+                ? left.Hash.CompareTo(right.Hash)
+                : packed.Span.Slice(left.Start, left.Length).SequenceCompareTo(packed.Span.Slice(right.Start, right.Length));
+    }
+
+    private static bool IsStream(in StreamView stream)
+    {
+        StreamId last = StreamId.Zero;
+        int count = 0;
+        long lastBlock = 0;
+        for (long start = 0; start < stream.Blocks.Length;)
+        {
+            StreamBlock block = stream.Blocks.At(start);
+            if (!IsBlock(block, ref last))
+                return false;
+            (count, lastBlock, start) = (count + block.Count, start, block.End);
+        }
+        return count == stream.Count && lastBlock == stream.LastBlock && last <= stream.LastId && AreGroups(stream.GroupList);
+    }
+
+    /// <param name="block">The stream block to validate.</param>
+    /// <param name="last">On entry, the last ID before the block. On return, the last ID in the block.</param>
+    internal static bool IsBlock(in StreamBlock block, ref StreamId last)
+    {
+        if (block.FirstId <= last)
+            return false;
+        var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
+        int count = 0;
+        for (; entries.MoveNext(); count++, last = entries.Id)
+        {
+            if (entries.Id <= last || entries.Id < block.FirstId)
+                return false;
+            for (StreamFields fields = entries.Fields; fields.Left > 0;)
+                fields.MoveNext();
+        }
+        return count > 0 && count == block.Count;
+    }
+
+    internal static bool AreGroups(StreamGroups groups)
+    {
+        for (ReadOnlySpan<byte> previous = default; groups.MoveNext(); previous = groups.Name)
+        {
+            if (groups.Left < groups.Count - 1 && previous.SequenceCompareTo(groups.Name) >= 0)
+                return false;
+            using StreamGroup group = groups.Open();
+            for (int next = 1; next < group.Pending.Length; next++)
+            {
+                if (group.Pending[next].Id <= group.Pending[next - 1].Id)
+                    return false;
+            }
+        }
+        return new StreamProducers(groups.Trailer(), nowMs: 0).IsValid();
+    }
+}

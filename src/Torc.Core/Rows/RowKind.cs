@@ -1,0 +1,40 @@
+namespace Torc.Core.Rows;
+
+/// <summary>
+/// The data type of a row, or of a cell (a separately versioned part of a row). The numbers are persisted and sent to
+/// peers, so they must not change.
+/// </summary>
+public enum RowKind : byte
+{
+    /// <summary>Deleted or never written.</summary>
+    None = 0,
+    String = 1,
+    Hash = 2,
+    Set = 3,
+    SortedSet = 4,
+    List = 5,
+
+    /// <summary>
+    /// A cell that holds one coordinator's share of a counter. No row has this type, so the row encoding reuses the
+    /// number as an escape for a kind above 7 or a string with <see cref="ItemAttributes"/>.
+    /// </summary>
+    Counter = 6,
+    Stream = 7,
+
+    /// <summary>A document as compact JSON text. It is always stored contiguously.</summary>
+    Json = 8,
+
+    /// <summary>An autocomplete dictionary (FT.SUGADD), packed as a list.</summary>
+    Suggestions = 9,
+
+    /// <summary>A time series, in blocks of samples that are packed as a list.</summary>
+    Series = 10,
+
+    /// <summary>
+    /// A cell that holds the concurrent string values that one coordinator wrote. No row has this type.
+    /// </summary>
+    Sibling = 11,
+
+    /// <summary>A Bloom filter, in blocks that are packed as a list. It exists from cluster level 7 on.</summary>
+    Bloom = 12,
+}

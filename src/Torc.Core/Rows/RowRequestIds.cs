@@ -1,0 +1,166 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+
+namespace Torc.Core.Rows;
+
+/// <summary>
+/// Identifies one update of a key across retries and coordinators. It consists of the node that received the command
+/// and a number that is unique on that node.
+/// </summary>
+/// <param name="Node">The node's id, or <see cref="ByClient"/>, or <see cref="ByVersion"/>.</param>
+/// <param name="Number">
+/// A timestamp from that node's clock, which also gives the request's age. For <see cref="ByClient"/>, it is a hash of
+/// the ID that the client supplied.
+/// </param>
+public readonly record struct RequestId(ushort Node, ulong Number)
+{
+    /// <summary>A reserved node ID which means that the client supplied the request ID.</summary>
+    public const ushort ByClient = ushort.MaxValue;
+
+    /// <summary>
+    /// A reserved node ID for a plain write (such as an unconditional SET), which is identified by its version.
+    /// </summary>
+    public const ushort ByVersion = ushort.MaxValue - 1;
+
+    public static RequestId None => default;
+
+    /// <summary>Returns the ID under which an update records the plain write that it is based on.</summary>
+    public static RequestId OfWrite(Version version) => new(ByVersion, StableHash.Combine(version.Stamp, version.ActorValue) | 1);
+
+    /// <summary>Whether the number is the timestamp at which the request started.</summary>
+    public bool HasTime => Node < ByVersion;
+
+    public bool IsNone => Number == 0;
+}
+
+/// <summary>A request that has been applied to a row, with the reply for its client.</summary>
+/// <param name="writtenMs">The wall-clock time of the write.</param>
+public readonly ref struct RowRequestEntry(RequestId id, long writtenMs, ReadOnlySpan<byte> reply)
+{
+    public RequestId Id { get; } = id;
+
+    public long WrittenMs { get; } = writtenMs;
+
+    public ReadOnlySpan<byte> Reply { get; } = reply;
+}
+
+/// <summary>
+/// Encodes the request IDs that a row records, each with its reply. When an update is retried because its coordinator
+/// failed or was superseded, the retry finds its ID here and is not applied twice. The list belongs to the row's
+/// version: a newer version replaces it, and lists are never merged.
+/// </summary>
+/// <remarks>
+/// Each entry is <c>node u16 | number u64 | written ms u64, unless the number is a timestamp | varint length |
+/// reply</c>.
+/// </remarks>
+public static class RowRequestIds
+{
+    private const int IdBytes = sizeof(ushort) + sizeof(ulong);
+
+    /// <summary>
+    /// Appends an entry. If an attempt is given, the reply is tagged with it (see <see cref="RecordedReply"/>).
+    /// </summary>
+    public static void Write(ByteWriter to, in RowRequestEntry entry, Version attempt = default)
+    {
+        to.WriteUInt16(entry.Id.Node);
+        to.WriteUInt64(entry.Id.Number);
+        if (!entry.Id.HasTime)
+            to.WriteInt64(entry.WrittenMs);
+        Varint.Write(to, (ulong)(entry.Reply.Length + (attempt.IsNone ? 0 : RecordedReply.TagBytes)));
+        if (!attempt.IsNone)
+            RecordedReply.WriteTag(to, attempt);
+        to.Write(entry.Reply);
+    }
+
+    /// <summary>Consumes the first entry. Returns false at the end, or if the entry is malformed.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool TryRead(scoped ref ReadOnlySpan<byte> entries, out RowRequestEntry entry)
+    {
+        entry = default;
+        if (entries.Length < IdBytes)
+            return false;
+        ulong number = BinaryPrimitives.ReadUInt64LittleEndian(entries[sizeof(ushort)..]);
+        var id = new RequestId(BinaryPrimitives.ReadUInt16LittleEndian(entries), number);
+        ReadOnlySpan<byte> rest = entries[IdBytes..];
+        long writtenMs = (long)(number >> Version.CounterBits);
+        if (!id.HasTime)
+        {
+            if (!BinaryPrimitives.TryReadInt64LittleEndian(rest, out writtenMs))
+                return false;
+            rest = rest[sizeof(long)..];
+        }
+        if (id.IsNone || !Varint.TryReadBytes(ref rest, out ReadOnlySpan<byte> reply))
+            return false;
+        entry = new RowRequestEntry(id, writtenMs, reply);
+        entries = rest;
+        return true;
+    }
+
+    /// <summary>Looks up a request ID, and returns its recorded reply.</summary>
+    public static bool TryFind(ReadOnlySpan<byte> entries, RequestId id, out ReadOnlySpan<byte> reply)
+    {
+        while (TryRead(ref entries, out RowRequestEntry entry))
+        {
+            if (entry.Id != id)
+                continue;
+            reply = entry.Reply;
+            return true;
+        }
+        reply = default;
+        return false;
+    }
+
+    /// <summary>
+    /// Returns false if the ID is certainly absent. For a long list, this is much faster than <see cref="TryFind"/>.
+    /// </summary>
+    public static bool MayContain(ReadOnlySpan<byte> entries, RequestId id)
+    {
+        Span<byte> bytes = stackalloc byte[IdBytes];
+        BinaryPrimitives.WriteUInt16LittleEndian(bytes, id.Node);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[sizeof(ushort)..], id.Number);
+        // Search for the number alone first. IndexOf filters by the first and last byte of its pattern, and the
+        // number's first byte varies the most between IDs.
+        return entries.IndexOf(bytes[sizeof(ushort)..]) >= 0 && entries.IndexOf(bytes) >= 0;
+    }
+
+    /// <summary>
+    /// Whether a plain write came between an older row and a newer one, so that the newer row cannot have taken over
+    /// the older row's request IDs.
+    /// </summary>
+    /// <remarks>
+    /// A row that is built on a plain write starts a new list with that write's ID, and later IDs are appended. So only
+    /// the first ID counts. The ID of a plain write further on belongs to a retry, which kept the IDs before it.
+    /// </remarks>
+    public static bool FollowsPlainWrite(in RowView newer, ReadOnlySpan<byte> olderEntries)
+    {
+        if (!newer.HasRequestIds)
+            return true;
+        ReadOnlySpan<byte> entries = newer.RequestIds;
+        return TryRead(ref entries, out RowRequestEntry first)
+            && first.Id.Node == RequestId.ByVersion
+            && !TryFind(olderEntries, first.Id, out _);
+    }
+
+    /// <summary>Whether a newer row proves that an attempt, which an older row recorded, was never committed.</summary>
+    /// <remarks>
+    /// If the attempt is newer than the plain write that the row is built on, only read-modify-writes came after it.
+    /// Each of them read a quorum, so they would have found a committed attempt and kept its ID.
+    /// </remarks>
+    /// <param name="newer">A row that lacks the attempt's request ID.</param>
+    /// <param name="recorded">The attempt's <see cref="RecordedReply"/>.</param>
+    public static bool RulesOut(in RowView newer, ReadOnlySpan<byte> recorded)
+    {
+        ReadOnlySpan<byte> entries = newer.RequestIds;
+        return TryRead(ref entries, out RowRequestEntry first)
+            && first.Id.Node == RequestId.ByVersion
+            && RecordedReply.StampOf(recorded) > RecordedReply.StampOf(first.Reply);
+    }
+
+    internal static bool IsValid(ReadOnlySpan<byte> entries)
+    {
+        while (TryRead(ref entries, out _))
+        {
+        }
+        return entries.IsEmpty;
+    }
+}

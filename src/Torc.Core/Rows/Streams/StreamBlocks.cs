@@ -1,0 +1,82 @@
+using Torc.Core.Rows.Large;
+
+namespace Torc.Core.Rows.Streams;
+
+/// <summary>
+/// The blocks of a stream, stored contiguously or in pages. A block is identified by its byte offset.
+/// </summary>
+internal readonly ref struct StreamBlocks
+{
+    private readonly ReadOnlySpan<byte> _packed;
+    private readonly List<int>? _starts;
+    private readonly BlockContent? _large;
+
+    public StreamBlocks(ReadOnlySpan<byte> packed, List<int>? starts = null)
+    {
+        _packed = packed;
+        (_starts, Length) = (starts, packed.Length);
+    }
+
+    public StreamBlocks(BlockContent large, long length) => (_large, Length) = (large, length);
+
+    public long Length { get; }
+
+    public int Count => _large?.BlockCount ?? Indexed._starts!.Count;
+
+    /// <summary>The same blocks with an index of their offsets, for callers that search repeatedly.</summary>
+    public StreamBlocks Indexed
+    {
+        get
+        {
+            if (_large is not null || _starts is not null)
+                return this;
+            List<int> starts = [];
+            for (int start = 0; start < Length; start = (int)At(start).End)
+                starts.Add(start);
+            return new StreamBlocks(_packed, starts);
+        }
+    }
+
+    public StreamBlock At(long start) => new(_large is null ? _packed[(int)start..] : _large.From(start), start);
+
+    /// <summary>Returns the last block whose first ID is at most the given ID, or else the first block.</summary>
+    public long Find(StreamId id)
+    {
+        if (id == StreamId.Zero)
+            return 0;
+        if (_large is not null)
+            return _large.Find(id);
+        if (_starts is null)
+            return Walk(id);
+        int found = 0;
+        for (int low = 1, high = Count; low < high;)
+        {
+            int middle = (low + high) >>> 1, start = _starts[middle];
+            if (At(start).FirstId <= id)
+                (low, found) = (middle + 1, start);
+            else
+                high = middle;
+        }
+        return found;
+    }
+
+    /// <summary>Returns the previous block. The given block must not be the first.</summary>
+    public long Before(long start) => Find(At(start).FirstId.Previous);
+
+    /// <summary>See <see cref="BlockContent.MeasurePrefix"/>.</summary>
+    public (long Length, int Entries) MeasurePrefix(StreamId before, long entriesMax, int allEntries) =>
+        _large is null || Length == 0 ? default : _large.MeasurePrefix(before, entriesMax, allEntries);
+
+    private int Walk(StreamId id)
+    {
+        int found = 0;
+        for (int start = 0; start < Length;)
+        {
+            StreamBlock block = At(start);
+            if (block.FirstId > id)
+                break;
+            (found, start) = (start, (int)block.End);
+        }
+        return found;
+    }
+}

@@ -1,0 +1,355 @@
+using System.Runtime.InteropServices;
+using Torc.Core.Rows.Large;
+
+namespace Torc.Core.Rows.Streams;
+
+/// <summary>The trimming options of XADD and XTRIM.</summary>
+/// <param name="CountMax">MAXLEN: the number of entries to keep, or null to trim by ID.</param>
+/// <param name="From">MINID: the lowest ID to keep when trimming by ID.</param>
+/// <param name="ByWholeBlocks">
+/// Approximate trimming (~): removes only entire blocks, which is cheaper but may keep extra entries.
+/// </param>
+/// <param name="RemovedMax">LIMIT: the maximum number of entries to remove, or 0 for no limit.</param>
+public readonly record struct StreamTrim(long? CountMax, StreamId From, bool ByWholeBlocks, long RemovedMax);
+
+/// <summary>
+/// Collects one command's changes to a stream (removed entries, a new entry, and modified consumer groups), and then
+/// writes them as a <see cref="ValuePatch"/>.
+/// </summary>
+public ref struct StreamEdit
+{
+    /// <summary>A run of adjacent entries to remove.</summary>
+    private readonly record struct Gap(long Block, long Start, long End, int Entries);
+
+    private readonly StreamBlocks _blocks;
+    private readonly ReadOnlySpan<byte> _groups;
+    private readonly long _lastBlock;
+    private long _kept; // the offset of the first block that is not trimmed
+    private List<Gap>? _gaps; // in ascending order
+    private NewStreamFields? _added;
+    private bool _isInLastBlock; // whether the new entry is appended to the existing last block
+    private StreamGroup? _group;
+    private ReadOnlySpan<byte> _groupName;
+    private bool _changesGroup;
+
+    public StreamEdit(in StreamView stream)
+    {
+        _blocks = stream.Blocks;
+        _groups = stream.Groups;
+        _lastBlock = stream.LastBlock;
+        Count = stream.Count;
+        Added = stream.Added;
+        LastId = stream.LastId;
+        RemovedId = stream.RemovedId;
+    }
+
+    /// <summary>The number of entries after the changes so far.</summary>
+    public int Count { readonly get; private set; }
+
+    public long Added { readonly get; set; }
+
+    public StreamId LastId { readonly get; set; }
+
+    public StreamId RemovedId { readonly get; set; }
+
+    /// <summary>Replaces all groups if they have changed. It cannot be combined with <see cref="SetGroup"/>.</summary>
+    public GroupReferences? References { readonly get; init; }
+
+    /// <summary>Replaces the section of <see cref="StreamProducers"/>.</summary>
+    public ByteWriter? Producers { readonly get; init; }
+
+    /// <summary>
+    /// Adds an entry, whose ID must be above <see cref="LastId"/>. If the entry limit is 0, blocks are limited only by
+    /// size.
+    /// </summary>
+    public void Add(StreamId id, NewStreamFields fields, int blockEntriesMax = StreamBlock.EntriesMax)
+    {
+        Check.That(id > LastId && _added is null && _kept == 0 && _gaps is null);
+        _isInLastBlock = _blocks.Length > 0 && _blocks.At(_lastBlock).CanAppend(fields, blockEntriesMax);
+        _added = fields;
+        Count++;
+        Added = unchecked(Added + 1);
+        LastId = id;
+    }
+
+    /// <summary>Removes the oldest entries, which may include the entry that was just added.</summary>
+    /// <returns>The number of entries removed.</returns>
+    public int Trim(in StreamTrim trim)
+    {
+        int before = Count;
+        TrimWholeLeaves(trim);
+        if (References is not null)
+            return TrimEachEntry(trim, References, before);
+        while (Count > (trim.CountMax ?? 0) && (_kept < _blocks.Length || _added is not null))
+        {
+            StreamBlock block = _kept < _blocks.Length ? _blocks.At(_kept) : default;
+            bool hasAdded = _added is not null && (_kept == _blocks.Length || (_isInLastBlock && _kept == _lastBlock));
+            int entries = block.Count + (hasAdded ? 1 : 0);
+            if (trim.RemovedMax > 0 && before - Count + entries > trim.RemovedMax)
+                break;
+            bool removesBlock = trim.CountMax is { } countMax ? Count - entries >= countMax : (hasAdded ? LastId : LastOf(block)) < trim.From;
+            if (removesBlock)
+            {
+                Count -= entries;
+                _added = hasAdded ? null : _added;
+                _kept = Math.Max(block.End, _kept);
+                continue;
+            }
+            if (!trim.ByWholeBlocks)
+                TrimWithin(block, trim);
+            break;
+        }
+        return before - Count;
+    }
+
+    /// <summary>Removes entries by ID. The IDs are sorted in place.</summary>
+    /// <returns>The number of entries removed.</returns>
+    public int Remove(scoped Span<StreamId> ids)
+    {
+        Check.That(_added is null && _kept == 0 && _gaps is null);
+        StreamBlocks blocks = _blocks.Indexed;
+        ids.Sort();
+        _gaps = [];
+        foreach (StreamId id in ids)
+        {
+            var entry = new StreamEntries(blocks, id, id);
+            bool exists = entry.MoveNext() && (_gaps.Count == 0 || _gaps[^1].Start < entry.Start);
+            if (!exists)
+                continue;
+            _gaps.Add(new Gap(entry.Block, entry.Start, entry.End, 1));
+            if (id > RemovedId)
+                RemovedId = id;
+        }
+        Count -= _gaps.Count;
+        return _gaps.Count;
+    }
+
+    /// <summary>Creates or replaces a consumer group, or deletes it if <paramref name="group"/> is null.</summary>
+    public void SetGroup(ReadOnlySpan<byte> name, StreamGroup? group)
+    {
+        Check.That(!_changesGroup && References is null);
+        _groupName = name;
+        _group = group;
+        _changesGroup = true;
+    }
+
+    public readonly void WritePatch(ByteWriter to)
+    {
+        var patch = new PatchWriter(to);
+        using ByteWriter scratch = ByteWriter.Small();
+        long last = PatchBlocks(ref patch, scratch), length = _blocks.Length + patch.Gained;
+        if (_changesGroup || Producers is not null || References is { IsChanged: true })
+        {
+            scratch.Clear();
+            scratch.GetSpan(_groups.Length + (_groups.Length / 16)); // avoids growing through every smaller size
+            PackGroupsAndProducers(scratch);
+            patch.WriteDiff(_blocks.Length, _groups, scratch.Written);
+        }
+        else if (_groups.IsEmpty)
+        {
+            patch.Splice(0, 0).Number(0);
+        }
+        new StreamHeader
+        {
+            BlocksLength = length,
+            LastBlock = last,
+            Count = Count,
+            Added = Added,
+            LastId = LastId,
+            RemovedId = RemovedId
+        }.Write(patch.Header());
+    }
+
+    /// <summary>Returns the ID of a block's last entry.</summary>
+    private static StreamId LastOf(in StreamBlock block)
+    {
+        var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
+        StreamId last = block.FirstId;
+        while (entries.MoveNext())
+            last = entries.Id;
+        return last;
+    }
+
+    /// <summary>
+    /// Removes the blocks of a paged stream that the trim would remove completely and that no group refers to. It reads
+    /// none of them, and leaves the last few to the caller.
+    /// </summary>
+    private void TrimWholeLeaves(in StreamTrim trim)
+    {
+        long entriesMax = Math.Min(Count - (trim.CountMax ?? 0), trim.RemovedMax > 0 ? trim.RemovedMax : long.MaxValue);
+        if (entriesMax <= 0)
+            return;
+        StreamId before = trim.CountMax is null ? trim.From : StreamId.Max;
+        if (References is not null && References.FirstReferencedId < before)
+            before = References.FirstReferencedId;
+        (_kept, int removed) = _blocks.MeasurePrefix(before, entriesMax, _added is null ? Count : Count - 1);
+        Count -= removed;
+    }
+
+    /// <summary>
+    /// Trims with DELREF or ACKED. As in Redis, the last block that it visits is the first one that
+    /// <see cref="Trim"/> could not remove completely, even if entries had to be skipped.
+    /// </summary>
+    private int TrimEachEntry(in StreamTrim trim, GroupReferences references, int before)
+    {
+        _gaps = [];
+        bool continues = true;
+        for (long start = _kept; continues && (start < _blocks.Length || _added is not null);)
+        {
+            StreamBlock block = start < _blocks.Length ? _blocks.At(start) : default;
+            bool hasAdded = _added is not null && start == (_isInLastBlock ? _lastBlock : _blocks.Length);
+            int count = block.Count + (hasAdded ? 1 : 0);
+            bool isOverLimit = trim.RemovedMax > 0 && before - Count + count > trim.RemovedMax;
+            if (isOverLimit || block.FirstId > references.LastDeletableId)
+                break;
+            continues = !hasAdded && (trim.CountMax is { } max ? Count - count >= max : LastOf(block) < trim.From);
+            var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
+            while (entries.MoveNext() && IsExcess(entries.Id, trim))
+            {
+                if (!references.PrepareDeletion(entries.Id))
+                    continue;
+                if (_gaps is [.., Gap last] && last.End == entries.Start)
+                    _gaps[^1] = last with { End = entries.End, Entries = last.Entries + 1 };
+                else
+                    _gaps.Add(new Gap(block.Start, entries.Start, entries.End, 1));
+                Count--;
+            }
+            if (hasAdded && IsExcess(LastId, trim) && references.PrepareDeletion(LastId))
+            {
+                _added = null;
+                Count--;
+            }
+            start = block.End;
+        }
+        return before - Count;
+    }
+
+    private readonly bool IsExcess(StreamId id, in StreamTrim trim) =>
+        trim.CountMax is { } countMax ? Count > countMax : id < trim.From;
+
+    private void TrimWithin(in StreamBlock block, in StreamTrim trim)
+    {
+        var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
+        long end = block.EntriesStart;
+        int removed = 0;
+        while (entries.MoveNext() && IsExcess(entries.Id, trim))
+        {
+            end = entries.End;
+            removed++;
+            Count--;
+        }
+        if (removed > 0)
+            _gaps = [new Gap(block.Start, block.EntriesStart, end, removed)];
+    }
+
+    /// <returns>The new offset of the last block.</returns>
+    private readonly long PatchBlocks(ref PatchWriter patch, ByteWriter scratch)
+    {
+        ReadOnlySpan<Gap> gaps = CollectionsMarshal.AsSpan(_gaps);
+        bool grows = _added is not null && _isInLastBlock;
+        long at = _kept, last = 0;
+        if (_kept > 0)
+            patch.Splice(0, _kept);
+        while (!gaps.IsEmpty || (grows && at <= _lastBlock))
+        {
+            StreamBlock block = _blocks.At(gaps.IsEmpty ? _lastBlock : gaps[0].Block);
+            int within = 0;
+            long gained = patch.Gained;
+            while (within < gaps.Length && gaps[within].Block == block.Start)
+                within++;
+            if (TryPatchBlock(ref patch, block, gaps[..within], grows && block.Start == _lastBlock ? _added : null, scratch))
+                last = block.Start + gained;
+            else if (at < block.Start)
+                last = _blocks.Before(block.Start) + gained;
+            gaps = gaps[within..];
+            at = block.End;
+        }
+        if (_added is null || grows)
+            return at < _blocks.Length ? _lastBlock + patch.Gained : last;
+        last = _blocks.Length + patch.Gained;
+        PackNewBlock(patch.Splice(_blocks.Length, 0), _added);
+        return last;
+    }
+
+    /// <summary>Writes the splices for one block. Returns false if the block becomes empty and is removed.</summary>
+    private readonly bool TryPatchBlock(ref PatchWriter patch, in StreamBlock block, ReadOnlySpan<Gap> gaps, NewStreamFields? added, ByteWriter entry)
+    {
+        int removed = 0, restBytes = (int)(block.End - block.RestStart);
+        foreach (Gap gap in gaps)
+            (removed, restBytes) = (removed + gap.Entries, restBytes - (int)(gap.End - gap.Start));
+        int count = block.Count - removed + (added is null ? 0 : 1);
+        ByteWriter to = patch.Splice(block.Start, (count == 0 ? block.End : block.RestStart) - block.Start);
+        if (count == 0)
+            return false;
+        entry.Clear();
+        if (added is not null)
+            PackEntry(entry, block.FirstId, added, added.Names.SequenceEqual(block.Names));
+        int start = to.ReserveNumber();
+        to.Number((ulong)count);
+        to.Number((ulong)(block.Removed + removed));
+        to.SetNumber(start, to.Length - start - sizeof(uint) + restBytes + entry.Length);
+        foreach (Gap gap in gaps)
+            patch.Splice(gap.Start, gap.End - gap.Start);
+        if (added is not null)
+            patch.Splice(block.End, 0).Write(entry.Written);
+        return true;
+    }
+
+    private readonly void PackNewBlock(ByteWriter to, NewStreamFields added)
+    {
+        int start = to.ReserveNumber();
+        to.Number(1);
+        to.Number(0);
+        to.Id(LastId);
+        to.Bytes(added.Names);
+        PackEntry(to, LastId, added, sharesNames: true);
+        to.SetLength(start);
+    }
+
+    private readonly void PackEntry(ByteWriter to, StreamId first, NewStreamFields added, bool sharesNames)
+    {
+        to.Number(LastId.Ms - first.Ms);
+        to.Number(LastId.Number);
+        to.Bytes(sharesNames ? default : added.Names);
+        to.Bytes(added.Values);
+    }
+
+    private readonly void PackGroupsAndProducers(ByteWriter to)
+    {
+        if (_changesGroup)
+        {
+            PackGroups(to);
+        }
+        else if (References is { IsChanged: true })
+        {
+            References.Pack(to);
+            to.Write(new StreamGroups(_groups).Trailer());
+        }
+        else
+        {
+            to.Write(_groups.IsEmpty ? [0] : _groups);
+        }
+        if (Producers is null)
+            return;
+        to.Truncate(to.Length - new StreamGroups(_groups).Trailer().Length);
+        to.Write(Producers.Written);
+    }
+
+    private readonly void PackGroups(ByteWriter to)
+    {
+        var groups = new StreamGroups(_groups);
+        int first = groups.End;
+        bool exists = groups.MoveTo(_groupName);
+        int before = exists ? groups.Start : groups.End;
+        to.Number((ulong)(groups.Count - (exists ? 1 : 0) + (_group is null ? 0 : 1)));
+        to.Write(_groups[first..before]);
+        if (_group is not null)
+        {
+            to.Bytes(_groupName);
+            int length = to.ReserveNumber();
+            _group.Pack(to);
+            to.SetLength(length);
+        }
+        to.Write(_groups[groups.End..]);
+    }
+}

@@ -1,0 +1,61 @@
+namespace Torc.Core.Rows.Streams;
+
+/// <summary>
+/// Iterates over a stream entry's fields in their original order. Names are stored separately from values, so that
+/// entries with the same field names can share them.
+/// </summary>
+public ref struct StreamFields
+{
+    private PackedParts _names, _values;
+
+    /// <param name="names">The number of fields, followed by the length-prefixed names.</param>
+    /// <param name="values">The length-prefixed values.</param>
+    internal StreamFields(ReadOnlySpan<byte> names, ReadOnlySpan<byte> values)
+    {
+        _names = new PackedParts(names);
+        _values = new PackedParts(values);
+        Left = _names.Count();
+    }
+
+    /// <summary>Fields not visited yet.</summary>
+    public int Left { get; private set; }
+
+    public ReadOnlySpan<byte> Name { readonly get; private set; }
+
+    public ReadOnlySpan<byte> Value { readonly get; private set; }
+
+    public bool MoveNext()
+    {
+        if (Left == 0)
+            return false;
+        Left--;
+        Name = _names.Bytes();
+        Value = _values.Bytes();
+        return true;
+    }
+}
+
+/// <summary>A reusable buffer for the fields of a new entry.</summary>
+public sealed class NewStreamFields
+{
+    private const int KeptBytesMax = 64 * 1024;
+    private readonly ByteWriter _names = new(), _values = new();
+
+    internal ReadOnlySpan<byte> Names => _names.Written;
+
+    internal ReadOnlySpan<byte> Values => _values.Written;
+
+    /// <summary>Clears the buffer, and starts an entry with the given number of fields.</summary>
+    public void Begin(int count)
+    {
+        _names.ClearAndKeep(KeptBytesMax);
+        _values.ClearAndKeep(KeptBytesMax);
+        _names.Number((ulong)count);
+    }
+
+    public void Add(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    {
+        _names.Bytes(name);
+        _values.Bytes(value);
+    }
+}

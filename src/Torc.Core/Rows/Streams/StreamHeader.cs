@@ -1,0 +1,65 @@
+using Torc.Core.Rows.Large;
+
+namespace Torc.Core.Rows.Streams;
+
+/// <summary>The header that precedes a stream's blocks. <see cref="StreamView"/> documents the format.</summary>
+public readonly record struct StreamHeader
+{
+    private const int VarintCount = 6;
+
+    /// <param name="packed">Bytes that start with a header, or no bytes for a missing key.</param>
+    public StreamHeader(ReadOnlySpan<byte> packed)
+    {
+        if (packed.IsEmpty)
+            return;
+        ReadOnlySpan<byte> rest = packed;
+        BlocksLength = WideNumber.Read(ref rest);
+        LastBlock = WideNumber.Read(ref rest);
+        var parts = new PackedParts(packed, packed.Length - rest.Length);
+        ulong count = parts.Number();
+        Added = (long)parts.Number();
+        LastId = parts.Id();
+        RemovedId = parts.Id();
+        (Count, Bytes) = ((int)count, parts.At);
+        if ((BlocksLength | LastBlock) < 0 || count > (ulong)Math.Min(BlocksLength, int.MaxValue)
+            || LastBlock > Math.Max(BlocksLength - 1, 0))
+            throw PackedParts.Malformed();
+    }
+
+    /// <summary>The greatest ID that was ever assigned.</summary>
+    public StreamId LastId { get; init; }
+
+    internal long BlocksLength { get; init; }
+
+    internal long LastBlock { get; init; }
+
+    public int Count { get; init; }
+
+    internal long Added { get; init; }
+
+    internal StreamId RemovedId { get; init; }
+
+    /// <summary>The encoded length of the header that was read.</summary>
+    internal int Bytes { get; }
+
+    /// <summary>Whether the bytes are exactly one header.</summary>
+    internal static bool IsExactHeader(ReadOnlySpan<byte> packed)
+    {
+        if (WideNumber.Read(ref packed) < 0 || WideNumber.Read(ref packed) < 0)
+            return false;
+        int numbers = 0;
+        foreach (byte part in packed)
+            numbers += part < 0x80 ? 1 : 0;
+        return numbers == VarintCount && packed[^1] < 0x80;
+    }
+
+    internal void Write(ByteWriter to)
+    {
+        to.WriteWide(BlocksLength);
+        to.WriteWide(LastBlock);
+        to.Number((ulong)Count);
+        to.Number((ulong)Added);
+        to.Id(LastId);
+        to.Id(RemovedId);
+    }
+}

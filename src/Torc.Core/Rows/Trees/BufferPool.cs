@@ -1,0 +1,60 @@
+namespace Torc.Core.Rows.Trees;
+
+/// <summary>
+/// Reuses the arrays of evicted tree nodes. A cached node survives several garbage collections, so without reuse every
+/// cache miss would leave garbage that only a full collection frees.
+/// </summary>
+/// <remarks>
+/// A returned array is reused only after <see cref="EndTurn"/>, when the shard has finished its current batch of
+/// requests, because a command handler may still be reading it.
+/// </remarks>
+/// <param name="unit">Array lengths are multiples of this.</param>
+/// <param name="itemBytes">The size of one item.</param>
+internal sealed class BufferPool<T>(int unit, int itemBytes)
+{
+    private const int SizeClasses = 64;
+
+    private readonly Stack<T[]>[] _free = [.. Enumerable.Range(0, SizeClasses + 1).Select(static _ => new Stack<T[]>())];
+    private readonly List<T[]> _returned = [];
+
+    public long Bytes { get; private set; }
+
+    public T[] Rent(int length)
+    {
+        int size = (length + unit - 1) / unit;
+        if (size > SizeClasses || !_free[size].TryPop(out T[]? array))
+            return new T[size * unit];
+        Bytes -= (long)array.Length * itemBytes;
+        return array;
+    }
+
+    public void Return(T[] array, long bytesMax)
+    {
+        if (array.Length > SizeClasses * unit || (Bytes > bytesMax && !TryDropFromFullest()))
+            return;
+        _returned.Add(array);
+        Bytes += (long)array.Length * itemBytes;
+    }
+
+    public void EndTurn()
+    {
+        foreach (T[] array in _returned)
+        {
+            Array.Clear(array); // drops references, and makes any late use fail at once
+            _free[array.Length / unit].Push(array);
+        }
+        _returned.Clear();
+    }
+
+    /// <summary>Keeps a size that is no longer in demand from filling the pool.</summary>
+    private bool TryDropFromFullest()
+    {
+        Stack<T[]> fullest = _free[0];
+        foreach (Stack<T[]> free in _free)
+            fullest = free.Count > fullest.Count ? free : fullest;
+        if (!fullest.TryPop(out T[]? dropped))
+            return false;
+        Bytes -= (long)dropped.Length * itemBytes;
+        return true;
+    }
+}

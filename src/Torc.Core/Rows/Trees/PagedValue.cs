@@ -1,0 +1,146 @@
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Streams;
+
+namespace Torc.Core.Rows.Trees;
+
+/// <summary>
+/// The B+ trees of a collection whose nodes are loaded from disk on demand. A subclass applies a
+/// <see cref="ValuePatch"/> in two steps: <see cref="Prepare"/> reads the nodes and may throw a page fault, and
+/// <see cref="Commit"/> changes them. A draft is a transaction's tentative changes, which are undone afterward.
+/// </summary>
+public abstract class PagedValue
+{
+    private const int ElementsMax = 2_000_000_000;
+
+    private long? _dirtyBeforeDraft;
+
+    private protected PagedValue(RowKind kind, TreeRoots roots, NodeCache cache, INodeSource source)
+    {
+        Nodes = new TreeNodes(cache, source);
+        Main = new PagedTree(TreeLayout.MainOf(kind), roots.Main, Nodes);
+        Side = new PagedTree(TreeLayout.SideOf(kind), roots.Side, Nodes);
+    }
+
+    public NodeCache Cache => Nodes.Cache;
+
+    /// <summary>The memory that a checkpoint would free.</summary>
+    public long DirtyBytes => Nodes.DirtyBytes;
+
+    /// <summary>The memory that cannot be freed now, such as the nodes of a running checkpoint.</summary>
+    public virtual long PinnedBytes => FrozenBytes;
+
+    internal long FrozenBytes { get; set; }
+
+    /// <summary>A change has failed halfway. The value has to be opened again from its manifest.</summary>
+    internal bool IsBroken { get; private set; }
+
+    /// <summary>The value as commands read it.</summary>
+    internal abstract LargeContent Content { get; }
+
+    internal TreeNodes Nodes { get; }
+
+    internal PagedTree Main { get; }
+
+    internal PagedTree Side { get; }
+
+    public bool IsDraftLarge => DraftBytes > Cache.CommandBytesMax / 4;
+
+    private long DraftBytes => DirtyBytes - (_dirtyBeforeDraft ?? DirtyBytes);
+
+    public static bool Supports(RowKind kind) => kind
+        is RowKind.Hash or RowKind.Set or RowKind.SortedSet or RowKind.List or RowKind.Stream or RowKind.Series;
+
+    /// <summary>
+    /// Whether an edit's new nodes, and those of the draft so far, each fit the limit for one command.
+    /// </summary>
+    public bool HasRoomFor(LargeEdit edit)
+    {
+        long splices = Main.Layout.Order == TreeOrder.Score ? 2L * edit.Splices : edit.Splices;
+        long bytes = Math.Min(splices * Main.Layout.LeafBytesMax(Cache.Shape), Main.Length + Side.Length);
+        return Math.Max(bytes, DraftBytes) <= Cache.CommandBytesMax && !WouldOverflow(edit);
+    }
+
+    internal static PagedValue Open(RowKind kind, TreeRoots roots, NodeCache cache, INodeSource source) =>
+        kind == RowKind.Stream ? new PagedStream(roots, cache, source) : new PagedElements(kind, roots, cache, source);
+
+    /// <summary>Loads the data that must always be in memory, such as a stream's consumer groups.</summary>
+    internal virtual void ReadPinned()
+    {
+    }
+
+    /// <summary>
+    /// Applies a patch, or returns false if it is so large that the caller has to repeat the call. After a fault the
+    /// call can be repeated too, unless the value <see cref="IsBroken"/>.
+    /// </summary>
+    internal bool TryApply(ValuePatch patch)
+    {
+        if (!Prepare(patch))
+            return false;
+        using Mutation mutation = BeginMutation();
+        Commit(patch);
+        mutation.Complete();
+        return true;
+    }
+
+    /// <summary>Freezes the trees as they are. Later changes copy the nodes that they touch.</summary>
+    internal virtual TreeSnapshot Freeze()
+    {
+        Check.That(!Nodes.IsDraft && FrozenBytes == 0);
+        Nodes.Generation++;
+        FrozenBytes = Nodes.DirtyBytes;
+        Nodes.DirtyBytes = 0;
+        return new TreeSnapshot(this);
+    }
+
+    /// <summary>Returns an action that undoes all changes made from now on.</summary>
+    internal virtual Action BeginDraft()
+    {
+        ((NodeRef, int) main, (NodeRef, int) side) = (Main.State, Side.State);
+        _dirtyBeforeDraft = DirtyBytes;
+        Nodes.Generation++;
+        Nodes.IsDraft = true;
+        return () =>
+        {
+            Main.State = main;
+            Side.State = side;
+            Nodes.DirtyBytes = _dirtyBeforeDraft.Value;
+            _dirtyBeforeDraft = null;
+            Nodes.Generation--;
+            Nodes.IsDraft = false;
+            IsBroken = false;
+        };
+    }
+
+    /// <summary>Whether the edit grows a collection whose element count is close to the 31-bit limit.</summary>
+    private static bool WouldOverflow(LargeEdit edit) =>
+        edit.Length > edit.Row.Length
+        && (edit.Row.Kind == RowKind.Stream ? new StreamHeader(edit.Row.Header).Count : edit.Row.Count) >= ElementsMax;
+
+    private protected abstract bool Prepare(ValuePatch patch);
+
+    private protected abstract void Commit(ValuePatch patch);
+
+    private protected Mutation BeginMutation() => new(this);
+
+    /// <summary>
+    /// A change cannot stop halfway, so it waits for the disk if it needs a node after all, for example to merge two
+    /// leaves. If it fails nevertheless, the value is broken.
+    /// </summary>
+    private protected readonly ref struct Mutation
+    {
+        private readonly PagedValue _value;
+        private readonly NodeAccess _before;
+
+        public Mutation(PagedValue value)
+        {
+            _value = value;
+            _before = value.Cache.Access;
+            value.Cache.Access = default;
+            value.IsBroken = true;
+        }
+
+        public void Complete() => _value.IsBroken = false;
+
+        public void Dispose() => _value.Cache.Access = _before;
+    }
+}

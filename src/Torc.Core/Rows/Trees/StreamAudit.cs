@@ -1,0 +1,59 @@
+using System.Runtime.InteropServices;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Streams;
+
+namespace Torc.Core.Rows.Trees;
+
+/// <summary>
+/// Applies the rules of <see cref="PackedCheck"/> to a paged stream, one block at a time. The consumer groups are
+/// collected and checked whole, as commands read them, so the caller has to limit <see cref="GroupsLengthOf"/>.
+/// </summary>
+public sealed class StreamAudit(LargeRow row) : IContentAudit
+{
+    private readonly StreamHeader _header = new(row.Header);
+    private readonly long _groupsLength = GroupsLengthOf(row);
+    private readonly List<byte> _groups = [];
+    private StreamId _lastId;
+    private long _entries;
+    private long _lastBlock;
+    private long _blocksLength;
+
+    /// <summary>The length of the consumer groups according to a stream's manifest.</summary>
+    public static long GroupsLengthOf(LargeRow stream) =>
+        stream.ContentLength - new StreamHeader(stream.Header).BlocksLength;
+
+    public bool TryAccept(ReadOnlyMemory<byte> packed, bool isSide) =>
+        isSide ? TryCollectGroups(packed.Span) : TryAcceptBlocks(packed.Span);
+
+    public bool TryEnd() =>
+        _entries == _header.Count && _lastBlock == _header.LastBlock && _lastId <= _header.LastId
+        && _groups.Count > 0 && _groups.Count == _groupsLength
+        && PackedCheck.AreGroups(new StreamGroups(CollectionsMarshal.AsSpan(_groups)));
+
+    private bool TryAcceptBlocks(ReadOnlySpan<byte> packed)
+    {
+        while (!packed.IsEmpty)
+        {
+            var block = new StreamBlock(packed, _blocksLength);
+            if (!PackedCheck.IsBlock(block, ref _lastId))
+                return false;
+            _entries += block.Count;
+            _lastBlock = block.Start;
+            _blocksLength = block.End;
+            packed = packed[block.Bytes.Length..];
+        }
+        return true;
+    }
+
+    private bool TryCollectGroups(ReadOnlySpan<byte> packed)
+    {
+        for (var pieces = new ByteReader(packed); pieces.Remaining > 0;)
+        {
+            ReadOnlySpan<byte> piece = pieces.ReadBlob();
+            if (pieces.Failed || piece.Length > _groupsLength - _groups.Count)
+                return false;
+            _groups.AddRange(piece);
+        }
+        return true;
+    }
+}

@@ -1,0 +1,138 @@
+using Torc.Core.Rows.Large;
+
+namespace Torc.Core.Rows.Trees;
+
+/// <summary>
+/// Finds the elements of a paged collection. An element's location is its byte offset in the main tree. The side tree
+/// indexes a sorted set's members by name.
+/// </summary>
+internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nodes) : ElementContent
+{
+    public override RowKind Kind => main.Layout.Kind;
+
+    public override int Count => main.Count;
+
+    public override long Length => main.Length;
+
+    public override long MemoryBytes => 0;
+
+    public override ulong Sum => main.Sum;
+
+    public override bool IsOrderedByName => main.Layout.Order == TreeOrder.Name;
+
+    /// <summary>Finds an element by its name, and also by its score if the tree is ordered by scores.</summary>
+    public static bool TryFindIn(PagedTree tree, double score, scoped ReadOnlySpan<byte> name, out FoundElement found)
+    {
+        Leaf leaf = tree.Search(tree.Layout.KeyOf(score, name), name);
+        PackedElement element = default;
+        for (int rank = leaf.Rank; element.MoveNext(tree.Layout.Kind, leaf.Packed); rank++)
+        {
+            if (!element.HasName(leaf.Packed, name))
+                continue;
+            found = new FoundElement(leaf.Packed[element.Start..element.End], leaf.Offset + element.Start, rank);
+            return true;
+        }
+        found = default;
+        return false;
+    }
+
+    public static (int Rank, long Offset) Before(PagedTree tree, double score, scoped ReadOnlySpan<byte> name) =>
+        Before(tree, tree.Layout.KeyOf(score, name), name);
+
+    public override void CheckMemory(long bytes) => nodes.Cache.CheckCollected(bytes);
+
+    public override ReadOnlySpan<byte> From(long offset)
+    {
+        Leaf leaf = main.AtOffset(offset);
+        return leaf.Packed[(int)(offset - leaf.Offset)..];
+    }
+
+    /// <summary>The elements from a rank to the end of its leaf.</summary>
+    public ReadOnlySpan<byte> FromRank(int rank)
+    {
+        Leaf leaf = main.AtRank(rank);
+        return leaf.Packed[PackedElement.At(Kind, leaf.Packed, 0, rank - leaf.Rank).Start..];
+    }
+
+    public override bool TryFind(scoped ReadOnlySpan<byte> name, out FoundElement found)
+    {
+        if (Kind != RowKind.SortedSet)
+            return TryFindIn(main, 0, name, out found);
+        return TryFindIn(side, 0, name, out found)
+            && TryFindIn(main, default(PackedElement).Score(found.Packed), name, out found);
+    }
+
+    /// <summary>
+    /// Looks up a score in the side tree. A draft (a transaction's uncommitted changes) leaves removed members there,
+    /// so it must check the main tree too.
+    /// </summary>
+    public bool TryGetScore(scoped ReadOnlySpan<byte> member, out double score)
+    {
+        bool exists = nodes.IsDraft ? TryFind(member, out FoundElement found) : TryFindIn(side, 0, member, out found);
+        score = exists ? default(PackedElement).Score(found.Packed) : 0;
+        return exists;
+    }
+
+    public override FoundElement Find(int rank)
+    {
+        Leaf leaf = main.AtRank(rank);
+        PackedElement element = PackedElement.At(Kind, leaf.Packed, 0, rank - leaf.Rank);
+        return new FoundElement(leaf.Packed[element.Start..element.End], leaf.Offset + element.Start, rank);
+    }
+
+    public override long OffsetOfLocation(long location) => location;
+
+    public override (int Rank, long Offset) Before(double score, scoped ReadOnlySpan<byte> name) =>
+        Before(main, score, name);
+
+    /// <summary>The ranks of a series' blocks in the leaf that covers a time.</summary>
+    public (int First, int Count) RanksAround(long time)
+    {
+        Leaf leaf = main.Search(new TreeKey((ulong)Math.Max(time, 0), 0), default);
+        return (leaf.Rank, leaf.Count);
+    }
+
+    public override ulong Scan(ulong cursor, int wanted, ByteWriter packed, out int count)
+    {
+        PagedTree tree = Kind == RowKind.SortedSet ? side : main;
+        count = 0;
+        if (!NameOrder.TryKeyOfCursor(cursor, out ulong key))
+            return 0;
+        for (long offset = Before(tree, new TreeKey(key, 0), default).Offset; offset < tree.Length;)
+        {
+            Leaf leaf = tree.AtOffset(offset);
+            var element = new PackedElement { End = (int)(offset - leaf.Offset) };
+            while (element.MoveNext(Kind, leaf.Packed))
+            {
+                ulong next = NameOrder.CursorOf(element.Name(leaf.Packed));
+                if (count >= wanted && next != cursor)
+                    return next;
+                cursor = next;
+                if (tree == side && nodes.IsDraft && !TryFind(element.Name(leaf.Packed), out _))
+                    continue;
+                packed.Write(leaf.Packed[element.Start..element.End]);
+                count++;
+            }
+            if (packed.Length > nodes.Cache.CommandBytesMax / 2)
+                wanted = 0; // COUNT is only a hint
+            offset = leaf.Offset + leaf.Packed.Length;
+        }
+        return 0;
+    }
+
+    private static (int Rank, long Offset) Before(PagedTree tree, in TreeKey key, scoped ReadOnlySpan<byte> name)
+    {
+        Leaf leaf = tree.Search(key, name);
+        PackedElement element = default;
+        int rank = leaf.Rank;
+        for (; element.MoveNext(tree.Layout.Kind, leaf.Packed); rank++)
+        {
+            ReadOnlySpan<byte> other = element.Name(leaf.Packed);
+            double score = tree.Layout.Order == TreeOrder.Score ? element.Score(leaf.Packed) : 0;
+            int order = tree.Layout.KeyOf(score, other).Compare(key);
+            if (order > 0 || (order == 0 && other.SequenceCompareTo(name) >= 0))
+                break;
+        }
+        return (rank, leaf.Offset + element.Start);
+    }
+}

@@ -1,0 +1,157 @@
+using System.Buffers.Binary;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Streams;
+
+namespace Torc.Core.Rows.Trees;
+
+internal enum TreeOrder
+{
+    /// <summary>Elements are found only by their rank or offset.</summary>
+    None,
+
+    /// <summary>See <see cref="NameOrder"/>.</summary>
+    Name,
+
+    Score,
+
+    /// <summary>The first ID of a stream's block.</summary>
+    StreamId,
+
+    /// <summary>
+    /// The first timestamp of a time series block. The last element holds the series' metadata, and has no meaningful
+    /// key.
+    /// </summary>
+    Time,
+}
+
+/// <summary>How a tree's elements are packed and ordered.</summary>
+/// <param name="Kind">The packing. With <see cref="RowKind.Stream"/>, an element is a u32 length and its bytes.</param>
+/// <param name="Order">The order.</param>
+internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
+{
+    /// <summary>Elements with equal keys are ordered by their names.</summary>
+    public bool HasTies => Order is TreeOrder.Name or TreeOrder.Score;
+
+    public static TreeLayout MainOf(RowKind kind) => new(kind, kind switch
+    {
+        RowKind.Hash or RowKind.Set => TreeOrder.Name,
+        RowKind.SortedSet => TreeOrder.Score,
+        RowKind.Stream => TreeOrder.StreamId,
+        RowKind.Series => TreeOrder.Time,
+        _ => TreeOrder.None,
+    });
+
+    public static TreeLayout SideOf(RowKind kind) =>
+        new(kind, kind == RowKind.SortedSet ? TreeOrder.Name : TreeOrder.None);
+
+    public static TreeKey KeyOf(StreamId id) => new(id.Ms, id.Number);
+
+    /// <summary>Elements that are mostly read in sequence get larger leaves.</summary>
+    public int LeafBytesMax(TreeShape shape) => HasTies ? shape.LeafBytesMax : shape.SequentialLeafBytesMax;
+
+    public bool MoveNext(ref PackedElement element, ReadOnlySpan<byte> packed)
+    {
+        if (Kind != RowKind.Stream)
+            return element.MoveNext(Kind, packed);
+        element.Start = element.End;
+        element.NameStart = element.Start + sizeof(uint);
+        if (!BinaryPrimitives.TryReadUInt32LittleEndian(packed[element.Start..], out uint length)
+            || length > packed.Length - element.NameStart)
+            return false;
+        element.NameLength = (int)length;
+        element.End = element.NameStart + element.NameLength;
+        return true;
+    }
+
+    /// <summary>
+    /// Counts the elements and sums their hashes. Throws if the bytes do not end at an element boundary.
+    /// </summary>
+    public (int Count, ulong Sum) Measure(ReadOnlySpan<byte> packed)
+    {
+        PackedElement element = default;
+        int count = 0;
+        ulong sum = 0;
+        for (; MoveNext(ref element, packed); count++)
+            sum += StableHash.Hash64(packed[element.Start..element.End]);
+        return element.End == packed.Length ? (count, sum) : throw new PageFaultException(PageFault.Damaged);
+    }
+
+    public NodeRef Summarize(ReadOnlySpan<byte> packed)
+    {
+        (int count, ulong sum) = Measure(packed);
+        return new NodeRef
+        {
+            Length = packed.Length,
+            Count = count,
+            Entries = EntriesIn(packed),
+            Sum = sum,
+            Key = FirstKey(packed),
+        };
+    }
+
+    /// <summary>Counts the entries in a stream's blocks, each of which begins with its entry count.</summary>
+    public int EntriesIn(ReadOnlySpan<byte> packed)
+    {
+        int entries = 0;
+        for (PackedElement block = default; Order == TreeOrder.StreamId && MoveNext(ref block, packed);)
+            entries += (int)new PackedParts(block.Name(packed)).Number();
+        return entries;
+    }
+
+    public TreeKey FirstKey(ReadOnlySpan<byte> packed)
+    {
+        PackedElement first = default;
+        if (Order == TreeOrder.None || !MoveNext(ref first, packed))
+            return default;
+        return Order switch
+        {
+            TreeOrder.StreamId => KeyOf(new StreamBlock(packed, 0).FirstId),
+            TreeOrder.Time => new TreeKey(FirstTimeOf(first.Name(packed)), 0),
+            _ => KeyOf(Order == TreeOrder.Score ? first.Score(packed) : 0, first.Name(packed)),
+        };
+    }
+
+    public TreeKey KeyOf(double score, ReadOnlySpan<byte> name)
+    {
+        if (Order == TreeOrder.Name)
+            return new TreeKey(NameOrder.KeyOf(name), 0);
+        ulong bits = BitConverter.DoubleToUInt64Bits(score + 0.0);
+        Span<byte> prefix = stackalloc byte[sizeof(ulong)];
+        prefix.Clear();
+        name[..Math.Min(name.Length, prefix.Length)].CopyTo(prefix);
+        return new TreeKey((long)bits < 0 ? ~bits : bits | (1UL << 63), BinaryPrimitives.ReadUInt64BigEndian(prefix));
+    }
+
+    /// <summary>
+    /// Where to split a leaf, or 0 if it has only one element. Among the elements near the middle it chooses the one
+    /// with the greatest hash, so replicas that began with different leaves come to agree on their boundaries, and a
+    /// repair can skip those leaves.
+    /// </summary>
+    public int SplitPoint(ReadOnlySpan<byte> packed)
+    {
+        (ulong Priority, int Closeness) best = (0, int.MinValue);
+        int split = 0;
+        PackedElement element = default;
+        MoveNext(ref element, packed);
+        while (MoveNext(ref element, packed))
+        {
+            bool isCandidate = element.Start >= packed.Length / 4
+                && element.Start <= packed.Length - (packed.Length / 8);
+            ulong priority = isCandidate ? StableHash.Hash64(element.Name(packed), seed: 1) | 1 : 0;
+            (ulong, int) rank = (priority, -Math.Abs(element.Start - (packed.Length / 2)));
+            if (rank.CompareTo(best) <= 0)
+                continue;
+            best = rank;
+            split = element.Start;
+        }
+        return split;
+    }
+
+    /// <summary>Reads the first timestamp of a block of samples, which follows the sample count.</summary>
+    private static ulong FirstTimeOf(ReadOnlySpan<byte> block)
+    {
+        var from = new ByteReader(block);
+        Varint.Read(ref from);
+        return Varint.Read(ref from);
+    }
+}

@@ -1,0 +1,84 @@
+using Torc.Core.Rows.Chunks;
+
+namespace Torc.Core.Rows.Trees;
+
+/// <summary>
+/// The position of an element in its tree's order. Some layouts need the element itself to break a tie.
+/// </summary>
+internal readonly record struct TreeKey(ulong High, ulong Low)
+{
+    public int Compare(in TreeKey other) => High != other.High ? High.CompareTo(other.High) : Low.CompareTo(other.Low);
+}
+
+/// <summary>
+/// A parent's reference to a subtree. The totals let a search or a removal skip the subtree without reading it.
+/// </summary>
+internal struct NodeRef
+{
+    public long Length;
+    public int Count;
+
+    /// <summary>
+    /// The number of stream entries in the subtree. A stored branch may omit it, so it is either exact or too low.
+    /// </summary>
+    public int Entries;
+
+    public ulong Sum;
+
+    /// <summary>The key of the first element.</summary>
+    public TreeKey Key;
+
+    /// <summary>
+    /// The node, unless it has never been read through this reference. It may have been evicted since.
+    /// </summary>
+    public TreeNode? Node;
+
+    /// <summary>Valid only while <see cref="Node"/> is null.</summary>
+    public ChunkId UnreadId;
+
+    /// <summary>The node's content hash, or the default value while the node is dirty.</summary>
+    public readonly ChunkId Id => Node?.Id ?? UnreadId;
+}
+
+/// <summary>
+/// A leaf or a branch in memory. A node is dirty until a checkpoint has stored it. From then on it is immutable and
+/// belongs to the <see cref="NodeCache"/>, which may evict it. An evicted node keeps only its ID.
+/// </summary>
+internal sealed class TreeNode(int level)
+{
+    /// <summary>The memory of this object and of its entries in the cache's tables.</summary>
+    public const int OverheadBytes = 176;
+
+    /// <summary>The memory of a <see cref="NodeRef"/> and of the evicted node that it may still point to.</summary>
+    public const int ChildBytes = 144;
+
+    public int Level { get; } = level;
+
+    public ChunkId Id { get; set; }
+
+    /// <summary>A leaf's stored form, followed by spare room.</summary>
+    public byte[]? Bytes { get; set; }
+
+    public NodeRef[]? Children { get; set; }
+
+    /// <summary>The bytes of a leaf's elements, or the number of a branch's children.</summary>
+    public int Size { get; set; }
+
+    /// <summary>A tree changes a dirty node in place only if it has created it in its current generation.</summary>
+    public int Generation { get; set; }
+
+    public bool IsReferenced { get; set; }
+
+    /// <summary>The position in the cache's clock.</summary>
+    public int Slot { get; set; }
+
+    public bool IsDirty => Id.Length == 0;
+
+    public bool IsEvicted => Bytes is null && Children is null;
+
+    public ReadOnlySpan<byte> Packed => Bytes.AsSpan(NodeCodec.HeaderBytes, Size);
+
+    public Span<NodeRef> Refs => Children.AsSpan(0, Size);
+
+    public int MemoryBytes => OverheadBytes + (Bytes?.Length ?? Children!.Length * ChildBytes);
+}

@@ -1,0 +1,39 @@
+using Torc.Platform.Runtime;
+
+namespace Torc.Hosting.Shards;
+
+/// <summary>
+/// The last resort when the stores cannot bring the process below its limit, or make room for a command. A background
+/// collection leaves the free space between objects resident, and only a compaction returns it to the system.
+/// That stops the node, so it is done only while the heap has few small objects, and for a small part of the time.
+/// </summary>
+internal sealed class HeapCompactor
+{
+    /// <summary>The pause grows with the small objects, by some milliseconds for each megabyte.</summary>
+    private const long SmallObjectBytesMax = 64L << 20;
+
+    /// <summary>The node runs for this multiple of a pause before the next one.</summary>
+    private const int CooldownFactor = 8;
+
+    private const int OldGeneration = 2;
+
+    private Task<long> _compacting = Task.FromResult(0L); // The result is the earliest time for the next compaction.
+
+    /// <summary>Starts a compaction on another thread, if one is allowed. Call it from one thread.</summary>
+    internal void Request(long nowMicros)
+    {
+        if (!_compacting.IsCompleted || nowMicros < _compacting.Result)
+            return;
+        GCGenerationInfo old = GC.GetGCMemoryInfo().GenerationInfo[OldGeneration];
+        if (old.SizeAfterBytes - old.FragmentationAfterBytes <= SmallObjectBytesMax)
+            _compacting = Task.Run(Compact);
+    }
+
+    private static long Compact()
+    {
+        long beganMicros = HostClock.MonotonicMicros;
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        long endedMicros = HostClock.MonotonicMicros;
+        return endedMicros + (CooldownFactor * (endedMicros - beganMicros));
+    }
+}

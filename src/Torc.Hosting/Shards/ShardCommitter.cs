@@ -1,0 +1,463 @@
+using Torc.Hosting.Turns;
+using Torc.Node;
+using Torc.Node.Clients.Monitoring;
+using Torc.Node.Replication.Shards;
+using Torc.Platform.Metrics;
+using Torc.Platform.Runtime;
+using Torc.Platform.Sockets;
+using Torc.Storage;
+
+namespace Torc.Hosting.Shards;
+
+/// <summary>
+/// Implements group commit for one shard's log. The outbox of each turn (the replies and peer messages from one batch
+/// of inputs) is held until the log is flushed up to its <i>barrier</i>, the log offset that it depends on. A failed
+/// sync is never retried, and terminates the node. In-memory storage needs no flushing.
+/// <para>
+/// With durability <c>always</c>, replies wait for the sync. One thread gathers work for at most a quarter of the sync
+/// time, syncs the log, notifies the shard's event loop, and starts the next group. The loop sends the acknowledgments
+/// and replies, with one write per connection and iteration.
+/// </para>
+/// <para>
+/// Otherwise replies wait only for the write, so that killing the process loses no acknowledged data. The thread that
+/// ran the turns writes their records itself, once per event loop iteration, because a copy into the page cache costs
+/// less than waking another thread. One background thread writes all other records, such as those that compaction
+/// copies, and a second one syncs without blocking writes.
+/// </para>
+/// </summary>
+internal sealed class ShardCommitter
+{
+    private const int IdleWaitMs = 100;
+
+    /// <summary>
+    /// The pause between writes that no turn waits for, so that one write covers many maintenance steps.
+    /// </summary>
+    private const int UnawaitedWriteIntervalMs = 1;
+
+    /// <summary>How often to check whether a sync is due, unless durability is <c>always</c>.</summary>
+    private const int SyncPollMs = 25;
+
+    /// <summary>
+    /// The limit on replies and frames that wait for the log. Above it, the shard accepts no work until some are
+    /// released.
+    /// </summary>
+    private const long HeldBytesMax = 256L << 20;
+
+    /// <summary>Records that no reply waits for are synced without delay once they reach this size.</summary>
+    private const int DeferredBytesMax = 256 << 10;
+
+    /// <summary>
+    /// Shards share a sync thread only if syncs take less than this, so that waking a thread would be a large part of
+    /// their cost.
+    /// </summary>
+    private const long SharedSyncMicrosMax = 1_000;
+
+    /// <summary>The values of the signal: which thread has been woken for this shard.</summary>
+    private const int NotSignaled = 0, OwnThread = 1, FirstThread = 2;
+
+    /// <summary>Weight of the newest sync in the running mean of their durations: one eighth.</summary>
+    private const int MeanShift = 3;
+
+    private readonly ShardHost _host;
+    private readonly HostParts _parts;
+    private readonly bool _writes;
+    private readonly bool _syncsFirst;
+    private readonly DurabilityGate _gate;
+    private readonly Lock _releasing = new(), _syncing = new();
+    private readonly WakeUp _work = new();
+    private readonly Thread[] _threads;
+    private ShardCommitter[] _team;
+    private int _signaled;
+    private long _lastSyncMicros;
+    private long _flushedTo;
+    private FlushGroup? _turnWrite;
+    private FlushGroup? _ownWrite;
+    private long _meanSyncMicros;
+    private int _gathered; // The number of turns held since the last background flush began.
+    private int _lastGroup; // The number of turns in that flush.
+    private volatile bool _stopping;
+
+    internal ShardCommitter(ShardHost host, StorageOptions storage, HostParts parts)
+    {
+        _host = host;
+        _parts = parts;
+        _writes = storage.Mode == StorageMode.Log;
+        _syncsFirst = storage.Durability == Durability.Always;
+        _gate = new DurabilityGate(DurabilityGate.ModeFor(storage), repliesMayOvertake: true, host.SendInOrder);
+        AdvanceGate();
+        _team = [this];
+        _threads = _syncsFirst ? [MakeThread(RunCommits, "commit")] : [MakeThread(RunWrites, "write"), MakeThread(RunSyncs, "sync")];
+    }
+
+    /// <summary>Durations of flush groups.</summary>
+    internal LatencyHistogram Flushes { get; } = new();
+
+    internal bool IsFull => _gate.HeldBytes > HeldBytesMax;
+
+    internal bool HoldsAny => _gate.HoldsAny;
+
+    /// <summary>
+    /// Whether the log is flushed up to the barrier as the durability setting requires: either synced or just written.
+    /// </summary>
+    internal bool IsFlushedTo(long barrier) => _gate.IsOpen(barrier);
+
+    internal GateDecision Decide(Outbox outbox) => _gate.Decide(outbox);
+
+    /// <summary>
+    /// Holds an outbox until the log is flushed up to its barrier, and all earlier outboxes have been released.
+    /// </summary>
+    internal void Hold(Outbox outbox)
+    {
+        long barrier = outbox.Barrier;
+        HoldForWrite(outbox);
+        // Another thread may have flushed up to the barrier, and checked the queue, before this outbox was added.
+        if (!_syncsFirst && IsFlushedTo(barrier))
+            ReleaseHeld();
+        else
+            Signal();
+    }
+
+    /// <summary>
+    /// Whether the barrier is waiting only for a log write, and not for a sync. The thread that ran the turn then
+    /// performs the write.
+    /// </summary>
+    internal bool WaitsForWriteOnly(long barrier) => !_syncsFirst && !IsFlushedTo(barrier);
+
+    /// <summary>
+    /// Holds an outbox without waking a background thread. The caller must arrange a call to <see cref="WriteTurns"/>,
+    /// although any write that reaches the barrier releases the outbox.
+    /// </summary>
+    internal void HoldForWrite(Outbox outbox)
+    {
+        Interlocked.Increment(ref _gathered);
+        _gate.Hold(outbox, EventLoop.Current);
+    }
+
+    /// <summary>
+    /// Writes the records that turns have appended, and releases the outboxes that waited for them. If another thread
+    /// is already writing, leaves this to the background writer.
+    /// </summary>
+    internal void WriteTurns()
+    {
+        FlushGroup? group = null;
+        lock (_host.Gate)
+        {
+            if (_ownWrite is { IsDone: true } written)
+                EndOwnWrite(written);
+            if (!_stopping)
+                group = _host.Store.BeginWrite();
+            if (group is not null)
+                Volatile.Write(ref _turnWrite, group);
+        }
+        if (group is null)
+            Signal();
+        else
+            RunTurnWrite(group);
+        if (HoldsAny)
+            ReleaseHeld();
+    }
+
+    private void RunTurnWrite(FlushGroup group)
+    {
+        bool stalled;
+        long appended;
+        try
+        {
+            Run(group, LatencyEvent.LogWrite);
+            lock (_host.Gate)
+            {
+                End(group);
+                stalled = _host.HasStalled;
+                appended = _host.Store.AppendedOffset;
+            }
+        }
+        finally
+        {
+            Volatile.Write(ref _turnWrite, null);
+        }
+        OnAppended(appended); // Schedule a write for any records that another loop appended during this one.
+        if (stalled)
+            _host.OnStorageProgress();
+    }
+
+    /// <summary>
+    /// Schedules a write of the records that maintenance appended. No reply waits for them, so with <c>always</c> they
+    /// are left for the next group commit.
+    /// </summary>
+    internal void OnMaintained(long appended)
+    {
+        if (!_syncsFirst)
+            OnAppended(appended);
+    }
+
+    /// <summary>
+    /// Whether the sync can wait for the next reply that needs one, or for <see cref="IdleWaitMs"/>. A replica
+    /// appends a committed batch's rows after the client has its reply, and syncing those alone would double the syncs.
+    /// </summary>
+    internal bool MayDeferSync(long appended) =>
+        _syncsFirst && appended - Interlocked.Read(ref _flushedTo) < DeferredBytesMax;
+
+    /// <summary>Schedules a flush of newly appended records, at any durability setting.</summary>
+    internal void OnAppended(long appended)
+    {
+        if (_writes && appended > Interlocked.Read(ref _flushedTo))
+            Signal();
+    }
+
+    /// <summary>
+    /// Lets the first of these committers sync for all of them while the disk is fast. Their shards share an event
+    /// loop, which then wakes once and sends one packet to each peer, instead of one for each shard.
+    /// </summary>
+    internal static void FormTeam(ShardCommitter[] team)
+    {
+        foreach (ShardCommitter member in team)
+            member._team = team;
+    }
+
+    internal void Start()
+    {
+        if (!_writes)
+            return;
+        foreach (Thread thread in _threads)
+            thread.Start();
+    }
+
+    /// <summary>
+    /// Stops the threads, and waits for any flush in progress, including a write by an event loop. Safe to call twice,
+    /// and before <see cref="Start"/>.
+    /// </summary>
+    internal void Stop()
+    {
+        lock (_host.Gate)
+            _stopping = true; // Set under the lock, so that a write by WriteTurns is either seen below or never begins.
+        foreach (Thread thread in _threads)
+        {
+            while (thread.IsAlive)
+            {
+                _work.Set();
+                thread.Join(IdleWaitMs);
+            }
+        }
+        _syncing.EnterScope().Dispose(); // another shard's thread may be syncing this log
+        while (Volatile.Read(ref _turnWrite) is not null)
+            Thread.Yield();
+    }
+
+    /// <summary>
+    /// Flushes all appended records on the caller's thread, and releases the held outboxes. The committer's threads
+    /// must not be running.
+    /// </summary>
+    internal void FlushNow()
+    {
+        while (Flush())
+        {
+        }
+        ReleaseHeld();
+    }
+
+    private Thread MakeThread(ThreadStart run, string task) => new(run) { IsBackground = true, Name = $"{task} {_host.Index}" };
+
+    private void Signal()
+    {
+        ShardCommitter first = _team[0];
+        bool shares = _syncsFirst && !first._stopping
+            && Math.Max(_meanSyncMicros, first._meanSyncMicros) < SharedSyncMicrosMax;
+        if (Interlocked.CompareExchange(ref _signaled, shares ? FirstThread : OwnThread, NotSignaled) == NotSignaled)
+            (shares ? first : this)._work.Set();
+    }
+
+    /// <summary>
+    /// The commit loop for durability <c>always</c>. Even if another shard's thread normally syncs this log, this
+    /// thread syncs it after an idle interval.
+    /// </summary>
+    private void RunCommits()
+    {
+        try
+        {
+            while (!_stopping)
+            {
+                _work.Wait(IdleWaitMs);
+                if (_signaled == OwnThread || _team.Length == 1)
+                    Gather();
+                if (_signaled == OwnThread || HostClock.MonotonicMicros - _lastSyncMicros >= IdleWaitMs * 1_000)
+                    Commit();
+                ReadOnlySpan<ShardCommitter> served = _team[0] == this ? _team : [this];
+                foreach (ShardCommitter member in served)
+                {
+                    if (member._signaled == FirstThread && _team[0] == this)
+                        member.Commit();
+                }
+                foreach (ShardCommitter member in served)
+                {
+                    if (member.HoldsAny)
+                        member._host.ReleaseHeld();
+                }
+            }
+        }
+        catch (Exception error)
+        {
+            _parts.FatalErrors.Fail(error);
+        }
+    }
+
+    private void Commit()
+    {
+        lock (_syncing)
+        {
+            Interlocked.Exchange(ref _signaled, NotSignaled);
+            if (!_stopping)
+                Flush();
+            _lastSyncMicros = HostClock.MonotonicMicros;
+        }
+    }
+
+    private void RunWrites()
+    {
+        try
+        {
+            while (!_stopping)
+            {
+                _work.Wait(IdleWaitMs);
+                if (_stopping)
+                    return;
+                Interlocked.Exchange(ref _signaled, NotSignaled);
+                bool more = Flush();
+                if (more)
+                    Signal();
+                if (HoldsAny)
+                    _host.ReleaseHeld();
+                else if (!more)
+                    Thread.Sleep(UnawaitedWriteIntervalMs);
+            }
+        }
+        catch (Exception error)
+        {
+            _parts.FatalErrors.Fail(error);
+        }
+    }
+
+    private void RunSyncs()
+    {
+        try
+        {
+            while (!_stopping)
+            {
+                Sync();
+                Thread.Sleep(SyncPollMs);
+            }
+        }
+        catch (Exception error)
+        {
+            _parts.FatalErrors.Fail(error);
+        }
+    }
+
+    /// <summary>
+    /// Waits up to a quarter of the mean sync time for as many turns as the last group had, because the clients that
+    /// were just answered are about to send more. Both a longer wait and no wait reduce write throughput.
+    /// </summary>
+    private void Gather()
+    {
+        if (_meanSyncMicros == 0)
+            return;
+        long until = HostClock.MonotonicMicros + _meanSyncMicros / 4;
+        while (Volatile.Read(ref _gathered) < _lastGroup && HostClock.MonotonicMicros < until)
+            Thread.Yield();
+    }
+
+    /// <summary>Flushes one group of records. Returns true if more were appended during the flush.</summary>
+    private bool Flush()
+    {
+        FlushGroup? group;
+        lock (_host.Gate)
+        {
+            ShardStore store = _host.Store;
+            group = store.SyncsSeparately ? store.BeginWrite() : store.BeginFlush(HostClock.Now);
+            _ownWrite = group;
+            AdvanceGate();
+        }
+        if (group is null)
+            return false;
+        _lastGroup = Interlocked.Exchange(ref _gathered, 0);
+        long micros = Run(group, _syncsFirst ? LatencyEvent.LogSync : LatencyEvent.LogWrite);
+        bool stalled, more;
+        lock (_host.Gate)
+        {
+            // WriteTurns may already have completed this group and started the next.
+            if (_ownWrite is not null)
+            {
+                if (_syncsFirst)
+                {
+                    _meanSyncMicros += (micros - _meanSyncMicros) >> MeanShift;
+                    _host.ObserveSync(micros);
+                }
+                EndOwnWrite(group);
+            }
+            stalled = _host.HasStalled;
+            more = _host.Store.AppendedOffset > Interlocked.Read(ref _flushedTo);
+        }
+        if (stalled)
+            _host.OnStorageProgress();
+        return more;
+    }
+
+    /// <summary>
+    /// Syncs the written records if a sync is due. No reply waits for this sync, and writes continue during it.
+    /// </summary>
+    private void Sync()
+    {
+        FlushGroup? group;
+        lock (_host.Gate)
+            group = _host.Store.BeginSync(HostClock.Now);
+        if (group is null)
+            return;
+        Run(group, LatencyEvent.BackgroundSync);
+        lock (_host.Gate)
+            _host.Store.EndFlush(group);
+    }
+
+    /// <summary>
+    /// Performs a group's I/O, and returns its duration in microseconds. Must be called without the shard's lock.
+    /// </summary>
+    private long Run(FlushGroup group, LatencyEvent latencyEvent)
+    {
+        long began = HostClock.MonotonicMicros;
+        group.Run(_host.Disk);
+        long micros = HostClock.MonotonicMicros - began;
+        Flushes.Add(micros);
+        _parts.Node.Metrics.Latency.Observe(latencyEvent, micros, HostClock.Now.WallMs);
+        return micros;
+    }
+
+    private void EndOwnWrite(FlushGroup group)
+    {
+        _ownWrite = null;
+        End(group);
+    }
+
+    /// <summary>Completes a group after its write. The caller must hold the shard's lock.</summary>
+    private void End(FlushGroup group)
+    {
+        Interlocked.Exchange(ref _flushedTo, group.EndOffset);
+        _host.Store.EndFlush(group);
+        AdvanceGate();
+    }
+
+    /// <summary>
+    /// Publishes the log's written and durable offsets to the durability gate. The caller must hold the shard's lock.
+    /// </summary>
+    private void AdvanceGate() => _gate.Advance(_host.Store.WrittenOffset, _host.Store.DurableOffset);
+
+    /// <summary>Releases the held outboxes whose barriers have been reached, oldest first.</summary>
+    internal void ReleaseHeld()
+    {
+        while (TryRelease(out HeldTurn turn))
+            ReplyDelivery.Start(_host, turn.Outbox, (EventLoop?)turn.State);
+    }
+
+    private bool TryRelease(out HeldTurn turn)
+    {
+        lock (_releasing)
+            return _gate.TryRelease(out turn);
+    }
+}

@@ -1,0 +1,104 @@
+using Torc.Node;
+using Torc.Platform.Logging;
+
+namespace Torc.Hosting.Turns;
+
+/// <summary>Converts the engine's events into counters and log messages. Thread-safe.</summary>
+internal sealed class EventSink(ILogger log)
+{
+    private readonly ILogger _log = log;
+
+    /// <summary>
+    /// The event kinds that the server counts. The excluded kinds are emitted only for the simulator's checkers.
+    /// </summary>
+    private static readonly NodeEventKind[] Kinds = [.. Enum.GetValues<NodeEventKind>()
+        .Where(static kind => kind is not (NodeEventKind.Stamped or NodeEventKind.LevelMet))];
+
+    private readonly long[] _counts = new long[(int)Enum.GetValues<NodeEventKind>().Max() + 1];
+
+    internal IEnumerable<(NodeEventKind Kind, long Count)> Counts => Kinds.Select(kind => (kind, Interlocked.Read(ref _counts[(int)kind])));
+
+    /// <summary>
+    /// Counts and logs a batch of events. <see cref="NodeEventKind.PeerDown"/> is only counted here, because
+    /// <c>PeerDownLog</c> logs it with its reason.
+    /// </summary>
+    internal void Record(List<NodeEvent> events)
+    {
+        int catchingUp = 0;
+        foreach (NodeEvent nodeEvent in events)
+        {
+            Interlocked.Increment(ref _counts[(int)nodeEvent.Kind]);
+            if (nodeEvent.Kind == NodeEventKind.PartitionIncomplete)
+                catchingUp++;
+            else
+                Log(nodeEvent);
+        }
+        if (catchingUp > 0)
+            _log.PartitionsIncomplete(string.Join(", ", events
+                .Where(static nodeEvent => nodeEvent.Kind == NodeEventKind.PartitionIncomplete)
+                .Select(static nodeEvent => nodeEvent.Partition)));
+    }
+
+    private void Log(in NodeEvent nodeEvent)
+    {
+        switch (nodeEvent.Kind)
+        {
+            case NodeEventKind.Formed:
+                _log.Formed(nodeEvent.Detail ?? "");
+                break;
+            case NodeEventKind.MapAdvanced:
+                _log.MapAdvanced(nodeEvent.Detail ?? "");
+                break;
+            case NodeEventKind.VotersRecovered:
+                _log.VotersRecovered(nodeEvent.Detail ?? "");
+                break;
+            case NodeEventKind.FailedOver:
+                _log.FailedOver(nodeEvent.Detail ?? "");
+                break;
+            case NodeEventKind.SplitBrain:
+                _log.SplitBrain(nodeEvent.Detail ?? "");
+                break;
+            case NodeEventKind.Removed:
+                _log.Removed(nodeEvent.Node, nodeEvent.Detail ?? "");
+                break;
+            case NodeEventKind.Replaced:
+                _log.Replaced(nodeEvent.Node, nodeEvent.Detail ?? "");
+                break;
+            case NodeEventKind.LogWentBack:
+                _log.LogWentBack(nodeEvent.Detail ?? "");
+                break;
+            case NodeEventKind.DiskSlow:
+                _log.DiskSlow(nodeEvent.Count);
+                break;
+            case NodeEventKind.DiskFast:
+                _log.DiskFast(nodeEvent.Count);
+                break;
+            case NodeEventKind.PeerUp:
+                _log.PeerUp(nodeEvent.Node);
+                break;
+            case NodeEventKind.PeerRefused:
+                _log.PeerMessageRefused(nodeEvent.Node, nodeEvent.Detail ?? "");
+                break;
+            case NodeEventKind.DamagedRead:
+                _log.DamagedRead(nodeEvent.Detail ?? "", nodeEvent.Partition);
+                break;
+            case NodeEventKind.HintsDelivered:
+                _log.HintsDelivered(nodeEvent.Node);
+                break;
+            case NodeEventKind.HintsDiscarded:
+                _log.HintsDiscarded(nodeEvent.Count, nodeEvent.Partition);
+                break;
+            case NodeEventKind.HintBudgetSpent:
+                _log.HintBudgetSpent(nodeEvent.Node, nodeEvent.Detail ?? "");
+                break;
+            case NodeEventKind.FeedDelayed:
+                _log.FeedDelayed(nodeEvent.Detail ?? "");
+                break;
+            case NodeEventKind.PlacementWarning:
+                _log.PlacementWarning(nodeEvent.Detail ?? "");
+                break;
+            default:
+                break;
+        }
+    }
+}

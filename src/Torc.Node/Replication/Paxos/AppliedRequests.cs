@@ -1,0 +1,135 @@
+using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Replication.Paxos;
+
+/// <summary>
+/// Builds the list of request IDs and replies that a new row records (<see cref="RowRequestIds"/>), so that a retry can
+/// see that it has been applied. The list has the current request, and each entry of the previous row that
+/// <see cref="InDoubtRequests"/> says may still be retried. <see cref="ReadModifyWriteOperation"/> calls this just
+/// before it writes.
+/// </summary>
+internal static class AppliedRequests
+{
+    private const int ClientIdsMax = 256;
+
+    /// <param name="shard">The coordinator's shard.</param>
+    /// <param name="request">The request that is being applied.</param>
+    /// <param name="row">The row that the request updates.</param>
+    /// <param name="reply">The request's reply, or null if the request is not to be recorded.</param>
+    /// <param name="to">Receives the encoded list.</param>
+    /// <param name="attempt">The version to tag the reply with (<see cref="RecordedReply"/>), or none.</param>
+    public static void Write(
+        Shard shard, Request request, in RowView row, ByteWriter? reply, ByteWriter to, Version attempt = default)
+    {
+        to.Clear();
+        ReadOnlySpan<byte> recorded = row.RequestIds;
+        int clientIds = recorded.Length > ClientIdsMax ? CountClientIds(recorded) : 0;
+        for (ReadOnlySpan<byte> entry = recorded; RowRequestIds.TryRead(ref recorded, out RowRequestEntry change); entry = recorded)
+        {
+            if (change.Id.Node == RequestId.ByClient && clientIds-- > ClientIdsMax)
+                continue;
+            if (change.Id == request.RequestId || shard.InDoubt.MayRunAgain(request, change))
+                to.Write(entry[..^recorded.Length]);
+        }
+        WritePlainWrite(shard, row, to);
+        shard.InDoubt.RecordUnwritten(request, to);
+        if (reply is not null)
+            WriteOwn(shard, request, reply, to, attempt);
+    }
+
+    /// <summary>
+    /// Builds the list for a request that is batched on top of others in one write. All earlier entries are kept,
+    /// because those requests may still be retried.
+    /// </summary>
+    /// <remarks>
+    /// The list also gets the entries in <paramref name="unrecorded"/>, which are the immediately preceding requests that
+    /// changed nothing. That buffer is then cleared.
+    /// </remarks>
+    public static void WriteBatched(
+        Shard shard, Request request, in RowView row, Version stamp, ByteWriter unrecorded, ByteWriter reply,
+        ByteWriter to)
+    {
+        to.Clear();
+        if (request.Policy == KeyspacePolicy.ActiveActive)
+            Lineage.CopyRequestIds(row.RequestIds, to);
+        else
+            to.Write(row.RequestIds);
+        to.Write(unrecorded.Written);
+        unrecorded.Clear();
+        shard.InDoubt.RecordUnwritten(request, to);
+        WriteOwn(shard, request, reply, to);
+        shard.Conflicts.WriteLineage(request, row, stamp, isChange: true, to);
+    }
+
+    /// <summary>
+    /// Converts a recorded null reply to the given RESP version. A reply is recorded in the protocol of the first
+    /// attempt, but the client may retry over another connection.
+    /// </summary>
+    public static void Translate(ByteWriter reply, RespProtocol protocol)
+    {
+        ReadOnlySpan<byte> other = protocol == RespProtocol.Resp2 ? "_\r\n"u8 : "$-1\r\n"u8;
+        if (!reply.Written.SequenceEqual(other))
+            return;
+        reply.Clear();
+        reply.Write(protocol == RespProtocol.Resp2 ? "$-1\r\n"u8 : "_\r\n"u8);
+    }
+
+    /// <summary>
+    /// Records the plain write that made the row, if it is recent. Its coordinator may find it superseded and retry it,
+    /// without knowing that the new row was built on it.
+    /// </summary>
+    public static void WritePlainWrite(Shard shard, in RowView row, ByteWriter to)
+    {
+        bool isRecent = shard.Now.WallMs - row.MaxVersion.WallMs < shard.Options.UpdateLifetimeMs;
+        if (!isRecent || row.Kind != RowKind.String || row.HasRequestIds)
+            return;
+        Version tag = shard.View.Map!.Level >= ClusterLevel.AttemptTags ? row.MaxVersion : Version.None;
+        RowRequestIds.Write(to, new RowRequestEntry(RequestId.OfWrite(row.BaseVersion), shard.Now.WallMs, "+OK\r\n"u8), tag);
+    }
+
+    public static void WriteOwn(
+        Shard shard, Request request, ByteWriter reply, ByteWriter to, Version attempt = default)
+    {
+        bool fits = reply.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax;
+        RowRequestIds.Write(
+            to, new RowRequestEntry(request.RequestId, shard.Now.WallMs, fits ? reply.Written : default), attempt);
+    }
+
+    /// <summary>The record of a request that a transaction commits. Only committed rows ever have it.</summary>
+    public static byte[] Encode(RequestId id, long wallMs, ReadOnlySpan<byte> reply)
+    {
+        using var record = new ByteWriter();
+        bool fits = reply.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax;
+        RowRequestIds.Write(record, new RowRequestEntry(id, wallMs, fits ? reply : default));
+        return record.Written.ToArray();
+    }
+
+    /// <summary>
+    /// Appends a record from <see cref="Encode"/> to a row's list, and drops the oldest client-supplied IDs beyond the
+    /// limit.
+    /// </summary>
+    public static byte[] Append(ReadOnlySpan<byte> recorded, ReadOnlySpan<byte> record)
+    {
+        using var all = new ByteWriter();
+        int clientIds = CountClientIds(recorded);
+        while (RowRequestIds.TryRead(ref recorded, out RowRequestEntry change))
+        {
+            if (change.Id.Node != RequestId.ByClient || clientIds-- <= ClientIdsMax)
+                RowRequestIds.Write(all, change);
+        }
+        all.Write(record);
+        return all.Written.ToArray();
+    }
+
+    private static int CountClientIds(ReadOnlySpan<byte> recorded)
+    {
+        int count = 0;
+        while (RowRequestIds.TryRead(ref recorded, out RowRequestEntry change))
+            count += change.Id.Node == RequestId.ByClient ? 1 : 0;
+        return count;
+    }
+}

@@ -1,0 +1,42 @@
+using Torc.Core.Rows;
+using Torc.Node.Replication.Quorum;
+
+namespace Torc.Node.Replication.Paxos;
+
+/// <summary>
+/// Detects the cases in which a missing request ID does not prove that no earlier attempt was applied.
+/// <see cref="ReadModifyWriteOperation"/> then replies with TIMEOUT instead of running the command again.
+/// </summary>
+/// <param name="RequestId">The request ID.</param>
+/// <param name="MayBeApplied">An earlier attempt is known to have started.</param>
+/// <param name="IsFresh">
+/// The request is too recent for another node to have completed it (<see cref="ReadThenWriteOperation.IsFresh"/>).
+/// </param>
+/// <param name="SinceStamp">No attempt was applied before this timestamp.</param>
+internal readonly record struct EarlierAttempt(RequestId RequestId, bool MayBeApplied, bool IsFresh, ulong SinceStamp)
+{
+    /// <summary>
+    /// Returns whether the row merges several writes, and so may contain the attempt without its ID. A write at a level
+    /// local to one data center may have dropped the row's request IDs.
+    /// </summary>
+    public bool MayBeMergedInto(in RowView row) => MayBeApplied && !row.IsAbsent && !row.IsSingleVersion;
+
+    /// <summary>
+    /// Returns whether the row is newer than the attempt and records no request IDs, so that the attempt's outcome
+    /// cannot be determined.
+    /// </summary>
+    /// <param name="row">The merged row of a quorum.</param>
+    /// <param name="changes">Whether running the command again would change the row.</param>
+    public bool IsUndecidableFrom(in RowView row, bool changes)
+    {
+        if (row.HasRequestIds)
+            return false;
+        // Other replicas have applied a flush that has not reached this node yet.
+        if (row.IsDeleted && RequestId.HasTime && (MayBeApplied || !IsFresh) && row.MaxVersion.Stamp > RequestId.Number)
+            return true;
+        // A plain write may have overwritten the attempt. A command that still changes the row is applied again. But if
+        // the command is now a no-op (SET NX finds the key, or DEL finds it missing), the result of its first attempt
+        // is unknown.
+        return !changes && MayBeApplied && row.MaxVersion.Stamp > SinceStamp;
+    }
+}

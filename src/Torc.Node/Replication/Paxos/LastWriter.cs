@@ -1,0 +1,74 @@
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Node.Replication.Paxos.OneRound;
+using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Paxos;
+
+/// <summary>
+/// The shortcuts for a coordinator that wrote a key last. It may skip the quorum read of a
+/// <see cref="ReadModifyWriteOperation"/>, and send only the difference from the previous row. This is safe because it
+/// writes at the next version after its own, and replicas accept that only if they have nothing newer
+/// (<see cref="ReplicaRequests"/>).
+/// </summary>
+internal static class LastWriter
+{
+    /// <summary>
+    /// The maximum number of consecutive updates without a quorum read. Each keeps the timestamp and increments the
+    /// version's actor value, within the range reserved for this run of the node.
+    /// </summary>
+    private const ulong StepsMax = 200;
+
+    private const long RowAgeMsMax = 600_000;
+
+    /// <summary>
+    /// Returns whether this node wrote the entire row recently, has not restarted since, and has promised no newer
+    /// version to another coordinator. The update reuses the row's timestamp, so that timestamp must not be so old that
+    /// tombstone collection has passed it, or that an index ignores it.
+    /// </summary>
+    public static bool MaySkipRead(KeyOperation operation, in RowView row)
+    {
+        Shard shard = operation.Shard;
+        if (!row.IsSingleVersion || LocalRows.IsUnstampedDelete(row) || operation.Map.DataCenterCount > 1 || operation.Map.IsPending(operation.Request.Partition))
+            return false;
+        if (operation.Request.Policy == KeyspacePolicy.ActiveActive)
+            return false; // active-active conflict detection needs a distinct timestamp for each write
+        // Acknowledged by this replica alone, the write could lose to a one-round command on the other two.
+        bool isAcknowledgedAlone = operation.Request.WriteLevel is ConsistencyLevel.One or ConsistencyLevel.LocalOne;
+        if (isAcknowledgedAlone && row.Large is null && OneRoundCommands.AreEnabled(operation.Map))
+            return false;
+        ulong steps = row.MaxVersion.ActorValue - shard.Clock.Actor.Value;
+        long ageMs = shard.Now.WallMs - row.MaxVersion.WallMs;
+        long ageMsMax = shard.Options.TombstoneAgeMs > 0 ? Math.Min(shard.Options.TombstoneAgeMs / 2, RowAgeMsMax) : RowAgeMsMax;
+        return steps < StepsMax && ageMs < ageMsMax && row.MaxVersion.Stamp > shard.GcWatermarks.Of(operation.Request.Partition).Closed
+            && shard.Promises.MinUpdateVersion(operation.RecordKey) <= row.MaxVersion
+            && !shard.Rows.Observers.Ignores(operation.RecordKey, row.MaxVersion.WallMs);
+    }
+
+    /// <summary>
+    /// Describes an update for the other replicas, as a difference from the previous row if possible. Call it before
+    /// applying the update, which may overwrite the previous row.
+    /// </summary>
+    /// <param name="shard">The coordinator's shard.</param>
+    /// <param name="row">The previous row.</param>
+    /// <param name="newRow">The new row.</param>
+    /// <param name="last">The version of this node's last write if the quorum read was skipped, otherwise none.</param>
+    /// <param name="edit">The edit, if the row is large.</param>
+    /// <param name="difference">Receives the difference between the rows, if one is sent.</param>
+    public static PreviousWrite Describe(Shard shard, in RowView row, in RowView newRow, Version last, LargeEdit? edit, ByteWriter difference)
+    {
+        difference.Clear();
+        if (edit is not null)
+        {
+            difference.Write(edit.Difference);
+            return new PreviousWrite(row.MaxVersion, difference, edit.Row.Checksum, IsLarge: true, IsPromised: last.IsNone);
+        }
+        bool isShort = !last.IsNone && !row.IsChunked && !newRow.IsChunked && newRow.Encoded.Length >= shard.Options.EditedRowBytesMin
+            && Difference.TryWrite(row.Encoded, newRow.Encoded, newRow.Encoded.Length / 4, difference);
+        return isShort ? new PreviousWrite(last, difference, Crc32C.Compute(row.Encoded)) : new PreviousWrite(last);
+    }
+}

@@ -1,0 +1,300 @@
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Core.Rows;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Hints;
+using Torc.Node.Replication.Queues;
+using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Paxos.OneRound;
+
+/// <summary>
+/// Decides which requests run as a <see cref="OneRoundOperation"/>: those of this node's clients before they are
+/// routed, and those of nodes that are not replicas when they arrive.
+/// </summary>
+/// <remarks>
+/// A session lets its writes of a key overlap, because it expects all of them to go to the key's usual coordinator. To
+/// keep their order, a command runs here only if this node has forwarded nothing on its key, and later writes wait
+/// until it has either committed or been forwarded.
+/// <para>
+/// With several sites (data centers), only a key's first healthy replica in each site proposes, and the site's other
+/// nodes offer it their commands. That replica also runs the site's updates at local consistency levels. These take no
+/// Paxos promises, so only its queue can order them with the proposals.
+/// </para>
+/// </remarks>
+internal sealed class OneRoundCommands(Shard shard)
+{
+    /// <summary>With three replicas, the coordinator and any one peer are a majority.</summary>
+    private const int ReplicaCount = 3;
+
+    /// <summary>No client sees this error, because the sender turns to the key's usual coordinator.</summary>
+    public const string OfferDeclined = "UNAVAILABLE this replica cannot commit the write in one round; try again";
+
+    /// <summary>After a refusal, commands on the key go to its usual coordinator for this long.</summary>
+    private const int ContendedMs = 1_000;
+
+    /// <summary>
+    /// The timestamp in a forwarded command's ID must be this close to the local time, which is well within the allowed
+    /// clock skew.
+    /// </summary>
+    private const int ForwardedAgeMsMax = 200;
+
+    private const int ContendedSlots = 256;
+
+    private readonly (ulong GateKey, long UntilMicros)[] _contended = new (ulong, long)[ContendedSlots];
+    private readonly ProposalRoutes _routes = new(shard.ClusterPartitionCount);
+
+    /// <summary>The size limit for a key and its row together, except after <see cref="CanTakeOver"/>.</summary>
+    public int RowBytesMax { get; } = Math.Min(shard.Options.OneRoundBytesMax, shard.RecordBytesMax / 2);
+
+    /// <summary>A scratch buffer for the request IDs of a new row.</summary>
+    public ByteWriter RequestIds { get; } = new();
+
+    /// <summary>A scratch buffer for a new row.</summary>
+    public ByteWriter Row { get; } = new();
+
+    /// <summary>A scratch buffer for a command's reply.</summary>
+    public ByteWriter Reply { get; } = new();
+
+    /// <summary>A scratch buffer for a proposal that is sent in chains.</summary>
+    public PeerBuffer Proposal { get; } = new();
+
+    public ProposalRoute RouteOf(ushort partition) => _routes.Of(shard.View, partition);
+
+    /// <summary>Whether all replicas run one-round commands, even at local consistency levels.</summary>
+    public static bool AreEnabled(ClusterMap map) =>
+        map is { Level: >= ClusterLevel.OneRoundCommands, ReplicasPerPartition: ReplicaCount, DataCenterCount: 1 };
+
+    /// <summary>Starts or queues a new request. Returns false if the caller must route it.</summary>
+    public bool TryTake(Request request)
+    {
+        bool isUpdate = request.Kind == CommandKind.ReadModifyWrite;
+        if ((!isUpdate && shard.Gate.IsEmpty) || !ForwardSequence.IsOrdered(request))
+            return false;
+        KeyOperation? holder = shard.Gate.HolderOf(request.GateKey);
+        if (holder is OneRoundOperation)
+        {
+            shard.Queues.Add(request, WaitReason.Proposal);
+            return true;
+        }
+        return isUpdate && IsOrdinary(request.Spec) && (TryStart(request) || TryOffer(request));
+    }
+
+    /// <summary>Sends a command to this site's proposer, if the usual coordinator is in another site.</summary>
+    private bool TryOffer(Request request)
+    {
+        if (shard.View is not { IsMultiSite: true, Refusal: null } || !request.RequestId.IsNone || !Qualifies(request)
+            || shard.Gate.HolderOf(request.GateKey) is not null || shard.Operations.IsFull
+            || !HasSmallArguments(request) || !RequestRouting.NeedsAtomicUpdate(shard.View.Map!, request))
+            return false;
+        int proposer = SiteProposerOf(request.Partition);
+        if (proposer == Router.None || proposer == shard.View.Self || request.Coordinator == proposer
+            || request.Coordinator == shard.View.Self)
+            return false;
+        shard.Offer(request, (ushort)proposer);
+        return true;
+    }
+
+    private bool IsOrdinary(CommandSpec spec) =>
+        !spec.Has(CommandFlags.Internal) || (shard.View.IsMultiSite && spec.Has(CommandTraits.OrdinaryStep));
+
+    private int SiteProposerOf(ushort partition) =>
+        Router.FirstInSiteOf(shard.View.Self, shard.View, partition, shard.IsInSync(partition));
+
+    private bool HasSmallArguments(Request request) => request.Arguments.ArgumentBytes <= RowBytesMax
+        || (shard.View.IsMultiSite && RowBytesMax > 0 && request.Arguments.ArgumentBytes <= shard.RecordBytesMax / 2);
+
+    /// <summary>Starts a read-modify-write, if nothing else is running on its key and one round can commit it.</summary>
+    /// <remarks>
+    /// A request that already has an ID is excluded, because it may have been applied, and only a quorum read can
+    /// detect that.
+    /// </remarks>
+    public bool TryStart(Request request) => request.RequestId.IsNone && TryBegin(request);
+
+    /// <summary>Starts a forwarded command, or declines an offer. Returns false if the caller must run it.</summary>
+    public bool TryTakeForwarded(Request request)
+    {
+        if (IsFirstAttempt(request) && !request.Attempt.IsPastOneRound && TryBegin(request))
+            return true;
+        if (!request.Attempt.IsOffer)
+            return false;
+        shard.Replies.Error(request, OfferDeclined, refused: true);
+        return true;
+    }
+
+    /// <summary>
+    /// Whether a forwarded command can be proposed, whatever the size of its row. The two-round protocol calls this
+    /// after it has loaded the row and found that it cannot skip the read. A key with waiters stays with that protocol,
+    /// which can batch them.
+    /// </summary>
+    public bool CanTakeOver(KeyOperation holder, in RowView row) =>
+        RowBytesMax > 0
+        && shard.Gate.WaitersOf(holder.GateKey).Count == 0
+        && row.MaxVersion.Stamp < holder.Request.RequestId.Number
+        && shard.Promises.Of(holder.RecordKey).IsNone
+        && CanProposeForwarded(holder.Request);
+
+    public bool CanProposeForwarded(Request request) => IsFirstAttempt(request) && IsEligible(request);
+
+    /// <summary>
+    /// Whether this is a command's first attempt. Its sender must have no earlier command on the key in flight, whose
+    /// reply this one could overtake.
+    /// </summary>
+    private bool IsFirstAttempt(Request request) =>
+        shard.View.Map is { Level: >= ClusterLevel.ForwardedProposals } map
+        && request is { Owner: null, RequestId.HasTime: true, MayBeApplied: false }
+        && IsOrdinary(request.Spec)
+        && !HasOtherProposer(map, request)
+        && request.Attempt.FirstUnsettled >= request.RequestId.Number
+        && Math.Abs(shard.Now.WallMs - new Version(request.RequestId.Number, 0).WallMs)
+            < shard.View.WithRoundTrips(ForwardedAgeMsMax, 1);
+
+    /// <summary>
+    /// Returns whether the sender could have proposed the command itself, or through another replica in its site. Such
+    /// a sender forwards only the commands that do not suit one round.
+    /// </summary>
+    private bool HasOtherProposer(ClusterMap map, Request request)
+    {
+        if (!shard.View.IsMultiSite)
+            return map.IsReplica(request.Partition, request.OriginNode);
+        int proposer = Router.FirstInSiteOf(request.OriginNode, shard.View, request.Partition, isSelfInSync: true);
+        return proposer != Router.None && proposer != shard.View.Self;
+    }
+
+    private bool TryBegin(Request request)
+    {
+        if (shard.Gate.HolderOf(request.GateKey) is not null || !HasSmallArguments(request) || !IsEligible(request))
+            return false;
+        Begin(request, read: null);
+        return true;
+    }
+
+    /// <summary>Starts a command that qualifies. No operation may hold its key.</summary>
+    public void Begin(Request request, ColdRead? read)
+    {
+        OneRoundOperation operation = shard.Pool.TakeOneRound();
+        operation.Begin(request, read: read);
+        shard.Pool.Return(operation);
+    }
+
+    /// <summary>The one-round command that this node is running on a key, if any.</summary>
+    public OneRoundOperation? RunningOn(ulong gateKey) => shard.Gate.HolderOf(gateKey) as OneRoundOperation;
+
+    /// <summary>
+    /// The one-round command on a key, if its proposal is undecided and still has this replica's promise.
+    /// </summary>
+    public OneRoundOperation? ProposerOf(in RecordKey key) =>
+        RunningOn(Promises.GateOf(key)) is { HoldsPromise: true } proposer ? proposer : null;
+
+    /// <summary>Whether this replica may take part in a one-round command on the key, in either role.</summary>
+    public bool IsOpen(in RecordKey key) =>
+        shard.View is { Refusal: null, Map: { HasFences: false } map }
+        && map.PolicyAt(key.Keyspace) == KeyspacePolicy.Lww
+        && !map.Feeds.Covers(key.Keyspace, key.Key)
+        && shard.IsInSync(key.Partition)
+        && (shard.Commits.IsIdle || !IsWantedByTransactions(Promises.GateOf(key)))
+        && (shard.LegacyBatches.IsEmpty || !shard.LegacyBatches.BlocksPromise(Promises.GateOf(key), RequestId.None));
+
+    public void MarkContended(ulong gateKey) =>
+        _contended[gateKey % ContendedSlots] = (gateKey, shard.Deadline(ContendedMs));
+
+    /// <summary>Passes a refusal to its operation, or sends the row if the command has already committed.</summary>
+    public void OnRefusal(ushort from, ushort partition, in ProposalRefusal refusal)
+    {
+        if (partition >= shard.ClusterPartitionCount)
+            return;
+        var key = new RecordKey(refusal.Keyspace, partition, refusal.Key);
+        if (!shard.View.IsMultiSite) // a distant usual coordinator is worth its cost only after a proposal has failed
+            MarkContended(Promises.GateOf(key));
+        if (shard.Operations.Find(refusal.Operation) is OneRoundOperation operation)
+        {
+            operation.OnRefusal(from);
+            shard.Pool.Return(operation);
+        }
+        else if (shard.View.Map?.IsMember(partition, from) == true)
+        {
+            SendStored(from, key, refusal.Proposed);
+        }
+    }
+
+    /// <summary>
+    /// Sends the local row to a replica that has refused a committed proposal. A large row is sent even if it has
+    /// changed since, because the replica cannot apply the later edits.
+    /// </summary>
+    public void SendStored(ushort node, in RecordKey key, Version proposed)
+    {
+        if (shard.Rows.Read(key, null, shard.Outbox, out RowView row, out _) == FindOutcome.Found
+            && (row.MaxVersion == proposed || (row.Large is not null && row.MaxVersion > proposed)))
+            shard.Replicas.SendRow(node, key, row);
+    }
+
+    /// <summary>Sends a committed row to a replica that has not accepted it, or a hint if that node is down.</summary>
+    public void SendCommitted(ushort node, in RecordKey key, Version version, ReadOnlySpan<byte> row)
+    {
+        const ulong noReply = HintMessage.NoOperation;
+        if (shard.View.IsUp(node))
+        {
+            PeerBuffer to = shard.Outbox.Immediate(node);
+            WriteMessage.Write(to, key.Partition, noReply, key.Keyspace, key.Key, version, row);
+        }
+        else if (shard.Fallbacks.Choose(shard.View.Map!, key.Partition, node, []) is not Fallbacks.None and int fallback)
+        {
+            PeerBuffer to = shard.Outbox.Immediate((ushort)fallback);
+            HintMessage.Write(to, key.Partition, noReply, node, key.Keyspace, key.Key, version, row);
+        }
+    }
+
+    public bool IsEligible(Request request) => Qualifies(request) && CanCoordinate(shard.View.Map!, request.Partition);
+
+    private bool Qualifies(Request request) =>
+        (shard.View.IsMultiSite
+            ? !request.IsLocal && request.WriteLevel != ConsistencyLevel.EachQuorum
+            : shard.View.Map is { } map && AreEnabled(map))
+        && request is { WriteLevel: not ConsistencyLevel.All, Policy: KeyspacePolicy.Lww }
+        && request.Keyspace < KeyspaceSettings.DataKeyspacesMax
+        && !IsContended(request.GateKey)
+        && !shard.Operations.HasForwardOn(request.GateKey);
+
+    private bool CanCoordinate(ClusterMap map, ushort partition) =>
+        !map.IsPending(partition)
+        && (shard.View.IsMultiSite
+            ? map.ReplicasOf(partition).Length > 1 && SiteProposerOf(partition) == shard.View.Self
+            : map.ReplicasOf(partition).Length == ReplicaCount && map.IsReplica(partition, shard.View.Self))
+        && shard.View.ClockIsTrusted
+        && shard.View.RoutingPenaltyOf(shard.View.Self) == 0
+        && !shard.IsStorageFull()
+        && !shard.Operations.IsFull
+        && !NeedsSerialSyncs(map, partition);
+
+    /// <summary>
+    /// Without both peers' answers, the reply waits for one peer's sync and then for the local one. The two-round
+    /// protocol is faster then, because its syncs overlap.
+    /// </summary>
+    private bool NeedsSerialSyncs(ClusterMap map, ushort partition)
+    {
+        if (!shard.WaitsForSync)
+            return false;
+        foreach (ushort node in map.ReplicasOf(partition))
+        {
+            if (shard.View.HasSlowDisk(node))
+                return true;
+        }
+        return false;
+    }
+
+    private bool IsWantedByTransactions(ulong gateKey) =>
+        shard.Locks.HolderOf(gateKey) is not null
+        || shard.Commits.Claims.IsClaimed(gateKey)
+        || shard.Commits.Writes.HasClaim(gateKey);
+
+    private bool IsContended(ulong gateKey)
+    {
+        (ulong contendedKey, long untilMicros) = _contended[gateKey % ContendedSlots];
+        return contendedKey == gateKey && shard.Now.MonotonicMicros < untilMicros;
+    }
+}

@@ -1,0 +1,56 @@
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Paxos.OneRound;
+
+/// <summary>
+/// The change that a <see cref="OneRoundOperation"/> proposes for a large row. It is a copy, because the row reuses its
+/// <see cref="LargeEdit"/> for the next command. The coordinator later applies it in the same way as its peers.
+/// </summary>
+internal sealed class ProposedEdit(LargeEdit edit, Version basis, Version version)
+{
+    private readonly byte[] _difference = edit.Difference.ToArray();
+    private readonly uint _checksum = edit.Row.Checksum;
+
+    public int Bytes => _difference.Length;
+
+    public void WriteProposal(PeerBuffer to, in RecordKey key, ulong operation) =>
+        Write(to, key, operation, PeerMessageKind.EditProposal);
+
+    /// <summary>Writes an ordinary edit, for a replica that was not asked to accept the proposal.</summary>
+    public void WriteAccepted(PeerBuffer to, in RecordKey key, ulong operation) =>
+        Write(to, key, operation, PeerMessageKind.Edit);
+
+    public ApplyResult Apply(Shard shard, in RecordKey key, ColdRead? finished) =>
+        Apply(shard, key, EditMessage.OfLargeRow(version, _difference, basis, _checksum), finished);
+
+    /// <summary>Stores an edit if the local row is its base. A newer row supersedes it, as in a merge.</summary>
+    public static ApplyResult Apply(Shard shard, in RecordKey key, in EditMessage message, ColdRead? finished)
+    {
+        FindOutcome found = shard.Rows.Read(
+            key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold, forRangeUpdate: true);
+        if (found == FindOutcome.Cold)
+            return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
+        if (found == FindOutcome.Damaged)
+        {
+            shard.OnDamagedRecord(key.Partition);
+            return new ApplyResult(ApplyOutcome.LacksBase, false, Version.None, true, null);
+        }
+        if (row.MaxVersion >= message.Version)
+        {
+            bool wasRepaired = row.MaxVersion == message.Version && row.HasValue;
+            return new ApplyResult(ApplyOutcome.Applied, wasRepaired, row.MaxVersion, false, null);
+        }
+        return row.HasValue && message.TryApplyTo(row, shard.OneRound.Row, out RowView edited)
+            ? shard.Rows.ApplyReplicated(key, edited, row, record.Location, shard.Outbox)
+            : new ApplyResult(ApplyOutcome.LacksBase, false, row.MaxVersion, false, null);
+    }
+
+    private void Write(PeerBuffer to, in RecordKey key, ulong operation, PeerMessageKind kind) => EditMessage.WriteTo(
+        to, key.Partition, operation, key.Keyspace, key.Key, version, _difference, basis, _checksum, isLarge: true,
+        isPromised: true, kind);
+}

@@ -1,0 +1,760 @@
+// An atomic read-modify-write, such as INCR or SET NX. All such commands on a key take effect in one order, and each is
+// applied exactly once, however many nodes attempt it. A queue at the coordinator would not be enough, because
+// coordinators fail, and two nodes can both believe that they coordinate a key. RequestDispatcher starts this
+// operation; docs/internals/read-modify-write.md explains the protocol.
+//
+//   1. Read the row from a quorum, or from more replicas if the level requires it (ReadPhase). Each replica promises
+//      to accept nothing older than the timestamp that the write will have (Promises).
+//   2. Run the handler, and write the entire row at that timestamp (WritePhase). The row records the request ID and
+//      the reply (AppliedRequests).
+//   3. If a newer timestamp preempts either step, start again. If the quorum's row then has the request ID, the
+//      command has been applied, and the recorded reply is returned.
+//
+// The key's last writer skips step 1 (LastWriter), so nearly every command takes one round trip. It writes at the
+// smallest version above its previous one, which leaves no room for another node's version, and replicas accept that
+// only if they have nothing newer. Commands that queue up in the meantime share the next round trip (BatchedUpdates).
+//
+// A plain write does not read first. If it is superseded, it continues here (SupersededWriteOperation), because the
+// superseding command may have been built on it and recorded its ID.
+//
+// A command that changes nothing, such as SET NX on an existing key, is answered at once if all replicas that were
+// asked have the same row. Otherwise a write may be incomplete, so the command first writes back the row that it read.
+// So does a read that finds a row which it may not repair.
+
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Trees;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Holds;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Paxos;
+
+internal class ReadModifyWriteOperation : ReadThenWriteOperation
+{
+    /// <summary>After this many attempts in a row, the operation waits for the next tick.</summary>
+    private const int AttemptsAtOnceMax = 2;
+
+    /// <summary>
+    /// The round trips that a competing coordinator (a rival) needs to get its promises, fetch a newer row and write.
+    /// </summary>
+    private const int RivalRoundTrips = 3;
+
+    /// <summary>
+    /// Longer replies are not recorded in the row, so a retry of such a command cannot return its result.
+    /// </summary>
+    internal const int RecordedReplyBytesMax = 4096;
+
+    private readonly OutcomeCheck _outcomeCheck;
+    private readonly BatchedUpdates _batch;
+    private readonly ByteWriter _row = new();
+    private readonly ByteWriter _requestIds = new();
+    private readonly ByteWriter _difference = new();
+    private LargeEdit? _edit; // the change, if it is an edit of a large row
+    private PageFaultException? _fault; // the page fault from the handler's last run, if any
+    private Version _promise;
+    private bool _maySkipRead;
+    private bool _isCounted;
+    private ExpiredParts _expired; // what the latest write removes because it has expired
+    private EarlierOutcome _earlier;
+    private int _attempts;
+    private long _yieldsUntilMicros;
+
+    /// <summary>What is known about the attempts of this request that have been sent so far.</summary>
+    private enum EarlierOutcome
+    {
+        /// <summary>An attempt may have been committed, so the quorum read looks for the request ID.</summary>
+        Unknown,
+
+        /// <summary>None was committed below the version that replicas promised to the outcome check.</summary>
+        NoneBelowCheck,
+
+        /// <summary>None was committed, and none can be.</summary>
+        None,
+    }
+
+    public ReadModifyWriteOperation(Shard shard)
+        : base(shard) => (_outcomeCheck, _batch) = (new OutcomeCheck(this), new BatchedUpdates(this));
+
+    protected override ConsistencyLevel ReadLevel => Request.HasLocalOrder
+        ? ConsistencyLevel.LocalQuorum
+        : Levels.AtLeastQuorumOfAll(IsRead ? Request.ReadLevel : Request.WriteLevel);
+
+    /// <summary>
+    /// A read writes back to a quorum for the sake of later readers, whatever its connection's write level is.
+    /// </summary>
+    protected override ConsistencyLevel EffectiveWriteLevel => IsRead ? QuorumLevel : Request.WriteLevel;
+
+    private ConsistencyLevel QuorumLevel =>
+        Request.HasLocalOrder ? ConsistencyLevel.LocalQuorum : ConsistencyLevel.Quorum;
+
+    protected override WriteRoute Route =>
+        Phase == UpdatePhase.Batched ? WriteRoute.Batched : _maySkipRead ? WriteRoute.LastWriter : WriteRoute.TwoRounds;
+
+    private bool IsRead => Request.Kind == CommandKind.Read;
+
+    /// <summary>
+    /// Whether this is a SET that runs here only to have a request ID. Like INCR it writes whatever the old value is,
+    /// so it may skip the read. A superseded write may not, because <see cref="OutcomeCheck"/> relies on its read.
+    /// </summary>
+    private bool IsUnconditionalSet =>
+        Request.Kind == CommandKind.ReadModifyWrite && Request.Spec.IsPlainSet(Request.Arguments);
+
+    /// <summary>
+    /// The request ID to send with the promise request, or none if no other attempt can have been committed.
+    /// </summary>
+    protected virtual RequestId PromiseRequestId => IsNew ? RequestId.None : Request.RequestId;
+
+    private bool IsNew => _earlier != EarlierOutcome.Unknown;
+
+    /// <summary>No other node can be running the request: it is a superseded write, or too young for a retry.</summary>
+    private bool IsOnlyCoordinator =>
+        Request.RequestId.Node == RequestId.ByVersion || (IsFresh && !Request.MayBeApplied);
+
+    protected override bool MayBeApplied => WasSent || Request.MayBeApplied;
+
+    protected override bool HasStartedHere => Phase == UpdatePhase.Batched;
+
+    /// <summary>Whether this command can share a write with others in the key's queue.</summary>
+    internal virtual bool CanBatch => Request.Kind == CommandKind.ReadModifyWrite && !MayBeApplied
+        && Request.RequestId.Node != RequestId.ByClient && !IsRewriteCommand;
+
+    private bool IsRewriteCommand =>
+        ReferenceEquals(Request.Spec.Name, HoldCommands.Rewrite)
+            || ReferenceEquals(Request.Spec.Name, OrderCommand.Name);
+
+    protected override void Reset()
+    {
+        base.Reset();
+        _row.ClearAndKeep(RetainedBytesMax);
+        _requestIds.ClearAndKeep(RetainedBytesMax);
+        _difference.ClearAndKeep(RetainedBytesMax);
+        _isCounted = Request.Session is null && Request.Attempt.IsCounted;
+        _expired = default;
+        _earlier = EarlierOutcome.Unknown;
+        _batch.Clear();
+        _edit = null;
+        _maySkipRead = true;
+        _yieldsUntilMicros = 0;
+        _attempts = 0;
+    }
+
+    protected override void OnStart()
+    {
+        if (Phase == UpdatePhase.Batched)
+        {
+            AnswerCommitted();
+            return;
+        }
+        if (!Shard.Gate.Acquire(this))
+            return;
+        Shard.InDoubt.AssignId(Request);
+        Run(null);
+    }
+
+    protected override void OnResume(ColdRead? finished) => Run(finished);
+
+    protected override void OnMoved()
+    {
+        if (Phase is UpdatePhase.Reading or UpdatePhase.CheckingOutcome || Writing.IsActive)
+            RetryAbove(Version.None);
+    }
+
+    /// <summary>
+    /// Reroutes the request before the waiters behind it start, so that they report it to their coordinator as in
+    /// progress.
+    /// </summary>
+    protected override void OnMovedAway()
+    {
+        Request request = Request;
+        request.MayBeApplied |= WasSent;
+        Shard.Route(request);
+        End();
+    }
+
+    public override void OnReadReply(ushort from, in ReadReply reply)
+    {
+        if (Phase != UpdatePhase.CheckingOutcome)
+            base.OnReadReply(from, reply);
+        else if (reply.Status == ReadStatus.Preempted)
+            RetryAbove(reply.MaxVersion); // that replica will answer when it is asked with a newer timestamp
+        else
+            OnOutcomeChecked(_outcomeCheck.OnReply(from, reply));
+    }
+
+    public override void OnPeerDown(ushort node)
+    {
+        if (Phase == UpdatePhase.CheckingOutcome)
+            OnOutcomeChecked(_outcomeCheck.OnPeerDown(node));
+        else
+            base.OnPeerDown(node);
+    }
+
+    public override void OnTick()
+    {
+        if (Phase == UpdatePhase.CheckingOutcome)
+            OnOutcomeChecked(_outcomeCheck.Decide());
+        else
+            base.OnTick();
+    }
+
+    protected override void OnRead(in RowView row)
+    {
+        if (row.MaxVersion >= _promise)
+            RetryAbove(row.MaxVersion);
+        else if (IsReplacedBy(row))
+            AnswerUnknown(ReplacedReason);
+        else if (Shard.Chunks.NeedsLoad(Request, row))
+            Adopt(row);
+        else if (!TryKeepTotals(row))
+            OnReady(row, _promise);
+    }
+
+    /// <summary>
+    /// Hands the change of a counter's TTL to a <see cref="LocalUpdateOperation"/>, because writing the entire row
+    /// would discard the increments that other data centers are making.
+    /// </summary>
+    private bool TryKeepTotals(in RowView row)
+    {
+        if (!Request.HasLocalOrder || !Request.Spec.Has(CommandTraits.ChangesOnlyExpiry) || !row.HasTotals
+            || MayBeApplied || Request.RequestId.Node == RequestId.ByClient)
+            return false;
+        Shard.Pool.TakeLocalUpdate().Begin(Request, isNext: true);
+        End();
+        return true;
+    }
+
+    /// <summary>
+    /// Another replica has a newer chunked row, which can be loaded only when it is stored here. This replica has
+    /// promised to accept nothing that old, so the row is rewritten at the promised version.
+    /// </summary>
+    private void Adopt(in RowView row)
+    {
+        LargeEdit edit = RowWriter.Rewrite(Delta, _promise, row)!;
+        AppliedRequests.Write(Shard, Request, row, null, _requestIds);
+        MarkAsRewrite(row, _promise);
+        Shard.Conflicts.WriteLineage(Request, row, _promise, isChange: false, _requestIds);
+        edit.AddRequestIds(_promise, _requestIds.Written, out RowView newRow);
+        PreviousWrite previous = LastWriter.Describe(Shard, row, newRow, Version.None, edit, _difference);
+        if (Shard.ApplyReplicated(RecordKey, newRow, CompletedRead).Outcome == ApplyOutcome.Applied)
+            Writing.SendAhead(_promise, previous);
+        Wait();
+    }
+
+    private void MarkAsRewrite(in RowView row, Version stamp)
+    {
+        if (Map.Level >= ClusterLevel.AtomicCommits && row.HasValue && _expired == default)
+            RewriteMarks.Write(_requestIds, stamp, RewriteMarks.LastChangeOf(row));
+    }
+
+    protected virtual bool IsReplacedBy(in RowView row) => false;
+
+    /// <summary>Called with the merged row of a quorum that has promised this timestamp.</summary>
+    protected virtual void OnReady(in RowView row, Version stamp)
+    {
+        if (!Map.Feeds.Covers(Request.Keyspace, Request.Key) || !Registers.DropsExpirations(this, row))
+        {
+            RunAndWrite(row, stamp, last: default);
+            return;
+        }
+        Request.MayBeApplied |= WasSent && !IsRead;
+        Shard.Diverted.RunAfterExpiry(Request); // a rewrite would remove the expired data without a feed entry
+        End();
+    }
+
+    protected override void OnReadLost(int required) => Wait();
+
+    public override void OnPreempted(Version promised) => RetryAbove(promised);
+
+    public override void OnAlreadyApplied(ReadOnlySpan<byte> answer)
+    {
+        Reply.Clear();
+        Reply.Write(RecordedReply.ReplyOf(answer));
+        if (Reply.Length == 0)
+        {
+            AnswerResultLost();
+            return;
+        }
+        Register();
+        AbandonAttempt();
+        Phase = UpdatePhase.CheckingOutcome;
+        Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView row, out _);
+        Version promise = NewBallot(row);
+        Version plainAttempt = Request.Kind == CommandKind.Write && WasSent ? Stamp : Version.None;
+        QuorumRule quorum = RuleOf(QuorumLevel);
+        OnOutcomeChecked(_outcomeCheck.Begin(quorum, Request.RequestId, promise, ChecksFlush, plainAttempt));
+    }
+
+    private void OnOutcomeChecked(CheckedOutcome outcome)
+    {
+        if (outcome == CheckedOutcome.Waiting)
+            return;
+        Phase = UpdatePhase.Local;
+        if (outcome == CheckedOutcome.Committed)
+        {
+            AnswerCheckedAttempt();
+        }
+        else if (outcome == CheckedOutcome.Unknown || WasFlushed) // a flush erases the replicas' request IDs
+        {
+            AnswerResultLost();
+        }
+        else
+        {
+            RunAfterCheck();
+        }
+    }
+
+    /// <summary>The committed attempt need not be the one whose discovery started the check.</summary>
+    private void AnswerCheckedAttempt()
+    {
+        if (_outcomeCheck.CommittedAttempt is { } recorded)
+        {
+            Reply.Clear();
+            Reply.Write(RecordedReply.ReplyOf(recorded));
+        }
+        AppliedRequests.Translate(Reply, Request.Protocol);
+        if (Reply.Length == 0)
+            AnswerResultLost();
+        else
+            AnswerCommitted();
+    }
+
+    /// <summary>
+    /// Continues after a check that found no committed attempt. If another node can still commit one, the result holds
+    /// only under the check's promise, so the quorum read uses that promise.
+    /// </summary>
+    private void RunAfterCheck()
+    {
+        _earlier = _outcomeCheck.AreAllAttemptsGone && IsOnlyCoordinator
+            ? EarlierOutcome.None
+            : EarlierOutcome.NoneBelowCheck;
+        AbandonAttempt();
+        if (!MayCoordinate)
+            OnMovedAway();
+        else
+            Run(null);
+    }
+
+    protected override void OnSending()
+    {
+        base.OnSending();
+        _earlier = EarlierOutcome.Unknown; // this attempt may be committed without this node learning of it
+    }
+
+    public override void OnSuperseded(Version winner)
+    {
+        Shard.Emit(new NodeEvent(NodeEventKind.Restamped, Request.Partition, winner));
+        RetryAbove(winner);
+    }
+
+    protected override void OnAnswering()
+    {
+        _batch.OnAcknowledged();
+        if (_expired != default)
+            Registers.OnExpired(this, _expired);
+    }
+
+    /// <summary>No quorum accepted the write, but some replicas may have it, so retry instead of failing.</summary>
+    public override void OnWriteFailed(int acknowledged, int required) => Wait();
+
+    private void RetryAbove(Version above)
+    {
+        VersionLowerBound = Version.Max(VersionLowerBound, above);
+        Shard.Clock.Observe(above);
+        // Between data centers, an immediate retry always arrives in time to preempt the rival, so neither would ever
+        // finish. Yield instead, except on an update's first preemption, which is usually caused by an old promise
+        // whose write will never come.
+        bool hasRival = !above.IsNone && above.Actor.NodeId != Shard.View.Self;
+        if (hasRival && !Request.HasLocalOrder && (IsRead || _attempts > 0))
+            _yieldsUntilMicros = Shard.Deadline(RivalRoundTrips * Shard.View.SiteRoundTripMs);
+        AbandonAttempt();
+        if (!MayCoordinate)
+            OnMovedAway();
+        else if (++_attempts % AttemptsAtOnceMax == 0)
+            Wait();
+        else
+            Run(null);
+    }
+
+    /// <summary>
+    /// Retries after a page has been loaded. Nothing was written, so a last writer may still skip the read.
+    /// </summary>
+    private void RunAgainWithPage(PageFaultException fault, bool maySkipRead)
+    {
+        Register();
+        AbandonAttempt();
+        _maySkipRead = maySkipRead;
+        WaitForPage(fault);
+    }
+
+    private void Wait()
+    {
+        Register();
+        AbandonAttempt();
+        Park(null);
+    }
+
+    /// <summary>Abandons the current attempt. Late answers to it no longer find the operation.</summary>
+    private void AbandonAttempt()
+    {
+        Phase = UpdatePhase.Local;
+        _maySkipRead = false;
+        _batch.Clear();
+        Writing.Reset();
+        Shard.Operations.Renew(this);
+    }
+
+    /// <summary>
+    /// Starts with a quorum read even if this node wrote last. Nothing has been written, so no attempt can have been
+    /// committed.
+    /// </summary>
+    protected void RunWithRead()
+    {
+        _maySkipRead = false;
+        _earlier = EarlierOutcome.None;
+        Run(null);
+    }
+
+    /// <summary>
+    /// Called when a commit has replaced the lock request, and will write on top of the row that the lock read.
+    /// </summary>
+    protected void OnRequestReplaced()
+    {
+        _earlier = EarlierOutcome.Unknown;
+        _isCounted = false;
+        _attempts = 0;
+        Shard.InDoubt.AssignId(Request);
+    }
+
+    private void Run(ColdRead? finished)
+    {
+        // Promises expire, which is safe only because no operation continues past its deadline (see Promises).
+        bool isLate = IsRegistered && Shard.Now.MonotonicMicros > DeadlineMicros;
+        if (isLate || Shard.Locks.Blocks(RecordKey))
+        {
+            Park(null); // until the next tick times it out, or the write batch is resolved
+            return;
+        }
+        if (!WasSent && Shard.Diverted.MustDivert(Request))
+        {
+            OnMovedAway();
+            return;
+        }
+        if (!IsRead && !Request.MayBeApplied && !MayWrite())
+            return;
+        if (!Shard.LegacyBatches.IsEmpty && Shard.LegacyBatches.BlocksPromise(GateKey, PromiseRequestId))
+        {
+            OnMovedAway(); // the request is deferred until the key's write batch has finished
+            return;
+        }
+        if (!TryRead(finished, out RowView row, out _) || TryKeepTotals(row))
+            return;
+        if (Shard.Now.MonotonicMicros < _yieldsUntilMicros && row.MaxVersion < VersionLowerBound)
+        {
+            Park(null); // until the rival's write arrives
+            return;
+        }
+        if (_earlier == EarlierOutcome.NoneBelowCheck && !HoldsCheckedPromise(row))
+            _earlier = EarlierOutcome.Unknown;
+        if (!IsNew
+            && (Shard.ReplacedRequests.TryFind(RecordKey, row, Request.RequestId, out byte[] answer) || WasFlushed))
+        {
+            OnAlreadyApplied(answer);
+            return;
+        }
+        if (Replicas.Length > 1 && _maySkipRead && IsFresh && !IsRead && !MayBeApplied && LastWriter.MaySkipRead(this, row))
+        {
+            RunAndWrite(row, row.MaxVersion.Following, row.MaxVersion);
+            return;
+        }
+        _maySkipRead = false;
+        if (Replicas.Length == 1)
+        {
+            OnReady(row, Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, row.MaxVersion)));
+            return;
+        }
+        if (Request.Session is null && TryProposeInstead(row))
+            return;
+        _promise = _earlier == EarlierOutcome.NoneBelowCheck ? _outcomeCheck.Promise : NewBallot(row);
+        long appended = Shard.Store.AppendedOffset;
+        PromiseOutcome outcome = Shard.Promises.Give(RecordKey, _promise, finished, Shard.Outbox, out ColdRead? cold);
+        Check.That(outcome != PromiseOutcome.Preempted);
+        if (outcome == PromiseOutcome.Waits)
+        {
+            Park(cold);
+            return;
+        }
+        bool mayHaveMoved = Shard.Store.AppendedOffset != appended;
+        if (mayHaveMoved && !TryRead(finished, out row, out _))
+            return;
+        Phase = UpdatePhase.Reading;
+        Reading.Begin(row, RuleOf(ReadLevel), _promise, PromiseRequestId, checksFlush: !IsNew && ChecksFlush);
+    }
+
+    /// <summary>Replaces the first quorum read of a forwarded command with a proposal, to save a round trip.</summary>
+    private bool TryProposeInstead(in RowView row)
+    {
+        Request request = Request;
+        bool isFirst = !request.Attempt.IsPastOneRound && _earlier == EarlierOutcome.Unknown && CanBatch;
+        request.Attempt.IsPastOneRound = true;
+        if (!isFirst || !Shard.OneRound.CanTakeOver(this, row))
+            return false;
+        request.Attempt.IsCounted = _isCounted;
+        Shard.OneRound.Begin(request, EndForSuccessor());
+        return true;
+    }
+
+    private Version NewBallot(in RowView row)
+    {
+        Version ballot = Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, NewestHere(row)));
+        Shard.TraceStamped(Request, ballot, ballot);
+        return ballot;
+    }
+
+    private Version NewestHere(in RowView row) =>
+        Version.Max(row.MaxVersion, Shard.Promises.MinUpdateVersion(RecordKey));
+
+    /// <summary>
+    /// Whether the outcome check's result still holds: nothing has preempted its promise, and this replica, which gave
+    /// no promise, has accepted no write since it was counted.
+    /// </summary>
+    private bool HoldsCheckedPromise(in RowView row) =>
+        row.MaxVersion == _outcomeCheck.LocalVersion
+        && Version.Max(VersionLowerBound, row.MaxVersion) < _outcomeCheck.Promise
+        && NewestHere(row) <= _outcomeCheck.Promise;
+
+    /// <summary>The version to tag this attempt's reply with, or none for a request's first attempt.</summary>
+    private Version TagOf(Version stamp) =>
+        (MayBeApplied || Request.RequestId.Node == RequestId.ByClient) && Map.Level >= ClusterLevel.AttemptTags
+            ? stamp
+            : Version.None;
+
+    /// <summary>Runs the handler on the row, and writes the result.</summary>
+    /// <param name="row">The merged row of a quorum, or the row that this node wrote last.</param>
+    /// <param name="stamp">The version of the new row.</param>
+    /// <param name="last">
+    /// The version of this node's last write if the quorum read was skipped, and otherwise none.
+    /// </param>
+    private void RunAndWrite(in RowView row, Version stamp, Version last)
+    {
+        Check.That(HoldsKey && !Request.RequestId.IsNone); // the queue orders commands, and the ID makes retries safe
+        Check.That(last.IsNone || !MayBeApplied); // only a quorum read can find an earlier attempt
+        _batch.Clear(); // left over from an attempt that found the log full
+        bool isRelative = false;
+        bool isApplied = BeginChange(row, out ReadOnlySpan<byte> answer);
+        bool isAgreed = IsSettled(row, hasRead: last.IsNone, isApplied);
+        bool changes = !isApplied && TryRunHandler(row, stamp, out isRelative);
+        if (_fault is not null)
+        {
+            RunAgainWithPage(_fault, maySkipRead: !last.IsNone);
+            return;
+        }
+        var earlier = new EarlierAttempt(Request.RequestId, MayBeApplied, IsFresh, WasSent ? Stamp.Stamp : Request.RequestId.Number);
+        if (!IsRead && (earlier.MayBeMergedInto(row) || (isApplied ? answer.IsEmpty : earlier.IsUndecidableFrom(row, changes))))
+        {
+            AnswerResultLost();
+            return;
+        }
+        // Record even a command that changes nothing, if another attempt could otherwise find something to do.
+        bool mustRecord = changes || (!isApplied && !IsRead && (Request.MayBeApplied || Request.RequestId.Node == RequestId.ByClient));
+        // If the reply to a forwarded command is lost, its retry must not run on top of a later command of its client.
+        bool mayBeRetried = !isApplied && !IsRead && Request.Session is null;
+        // Counters with per-node totals always differ among replicas, and a rewrite would lose concurrent increments.
+        if (!mustRecord && (isAgreed || row.HasTotals))
+        {
+            if (mayBeRetried)
+                Shard.InDoubt.AnsweredWithoutWrite(Request, Reply.Written);
+            AnswerCommitted();
+            return;
+        }
+        if (!isRelative && !last.IsNone)
+        {
+            // Only a quorum can say whether a conditional command has anything to do, so do not skip the read.
+            _maySkipRead = false;
+            Run(null);
+            return;
+        }
+        _expired = default;
+        if (!changes)
+            _edit = Registers.Rewrite(this, Delta, stamp, row, out _expired);
+        _row.Clear();
+        AppliedRequests.Write(Shard, Request, row, mustRecord || mayBeRetried ? Reply : null, _requestIds, TagOf(stamp));
+        if (!changes || IsRewriteCommand)
+            MarkAsRewrite(row, stamp);
+        Shard.Conflicts.WriteLineage(Request, row, stamp, changes, _requestIds);
+        RowView newRow;
+        if (_edit is not null)
+        {
+            _edit.AddRequestIds(stamp, _requestIds.Written, out newRow);
+        }
+        else
+        {
+            AddRequestIds(stamp);
+            DecodeDelta(Request, stamp, _row, out newRow);
+            if (changes && CanBatch && Replicas.Length > 1)
+                _batch.Take(ref newRow, stamp, skippedRead: !last.IsNone, _row);
+        }
+        if (Request.Spec.Name == InternalCommands.Head) // WATCH needs the version after the rewrite
+            ReadOperation.Answer(Shard, Request, newRow, Reply);
+        if (!HasRoom(newRow, row))
+            return;
+        PreviousWrite previous = LastWriter.Describe(Shard, row, newRow, last, _edit, _difference);
+        ApplyResult applied = ApplyHere(newRow, row, _batch.Count > 0 ? 0 : Request.Author);
+        if (applied.Outcome != ApplyOutcome.Applied)
+        {
+            OnNotApplied(applied);
+            return;
+        }
+        if (_edit is not null && changes && CanBatch && Replicas.Length > 1)
+            _batch.TakeAsEdits(Writing, skippedRead: !last.IsNone, ref stamp, ref applied, ref previous);
+        _batch.OnSent();
+        Send(stamp, _row, applied, previous);
+    }
+
+    /// <summary>
+    /// Whether a reply may rely on the row without writing it back. In an active-active database, an earlier attempt
+    /// may have reached the quorum inside another data center's row, which bypasses promises and so commits nothing.
+    /// </summary>
+    private bool IsSettled(in RowView row, bool hasRead, bool hasEarlierAttempt) =>
+        (Replicas.Length == 1 || (hasRead && (Reading.IsAgreed || Reading.IsRepaired)))
+        && Shard.Registers.MayShow(this, row)
+        && !(hasEarlierAttempt && Shard.Conflicts.MayHaveBypassedPromises(Request, row));
+
+    /// <summary>
+    /// Clears the previous attempt. Returns true if the row has recorded the request, and takes its reply.
+    /// </summary>
+    private bool BeginChange(scoped in RowView row, out ReadOnlySpan<byte> answer)
+    {
+        Delta.Clear();
+        Reply.Clear();
+        _edit = null;
+        _fault = null;
+        bool isApplied = RowRequestIds.TryFind(row.RequestIds, Request.RequestId, out answer);
+        answer = RecordedReply.ReplyOf(answer);
+        Reply.Write(answer);
+        AppliedRequests.Translate(Reply, Request.Protocol);
+        return isApplied;
+    }
+
+    private ApplyResult ApplyHere(in RowView newRow, in RowView row, long author)
+    {
+        Shard.Rows.Author = author;
+        // The entire row is rewritten even for a new TTL. A write that does not grow the value may use the memory
+        // reserve.
+        bool needsMemory = Request.Spec.Has(CommandFlags.DenyOutOfMemory) || _batch.NeedMemory;
+        ApplyResult applied = needsMemory && IsLonger(newRow, row)
+            ? Shard.Apply(RecordKey, newRow, CompletedRead)
+            : Shard.ApplyReplicated(RecordKey, newRow, CompletedRead);
+        Shard.Rows.Author = 0;
+        return applied;
+    }
+
+    private void AnswerResultLost() =>
+        AnswerUnknown("the command was retried or overlapped a FLUSHDB, and its result is no longer known");
+
+    /// <summary>Runs the command's handler, and returns whether it changed the row.</summary>
+    private bool TryRunHandler(in RowView row, Version stamp, out bool isRelative)
+    {
+        isRelative = false;
+        if (IsRead)
+        {
+            ReadOperation.Answer(Shard, Request, row, Reply);
+            return false;
+        }
+        var context = new WriteContext(Shard, Request, WriteMode.FullRow, Shard.Now, Delta, Reply);
+        context.Found = row;
+        WriteResult result = context.Run(stamp, Faults);
+        _fault = result.Fault;
+        if (_fault is not null)
+            return false;
+        if (!_isCounted)
+            result.Statistics.AddTo(Shard.Keys);
+        _isCounted = true;
+        // No plain write can intervene in a linearizable database.
+        isRelative = result.IsRelative || (result.IsChanged && (Request.IsLinearizable || IsUnconditionalSet));
+        _edit = result.Edit;
+        Events = result.Events;
+        return result.IsChanged;
+    }
+
+    /// <summary>Encodes the row in <see cref="MutationOperation.Delta"/> with the request IDs to record.</summary>
+    protected void WriteWithRequestIds(in RowView row, Version stamp, bool isNew, ByteWriter to)
+    {
+        AppliedRequests.Write(Shard, Request, row, isNew ? Reply : null, _requestIds, TagOf(stamp));
+        DecodeDelta(Request, stamp, Delta, out RowView newRow);
+        RowWriter.WithRequestIds(to, newRow, _requestIds.Written);
+    }
+
+    /// <summary>
+    /// Like <see cref="WriteWithRequestIds"/>, for a row that this node has just computed and so need not validate.
+    /// </summary>
+    private void AddRequestIds(Version stamp) =>
+        RowWriter.WithRequestIds(_row, RowView.OfDecoded(stamp, Delta.Written), _requestIds.Written);
+
+    /// <summary>
+    /// Applies this command on top of a row that is about to be written. Returns false if it must wait for its own
+    /// turn.
+    /// </summary>
+    /// <param name="row">The row that the commands ahead have produced.</param>
+    /// <param name="stamp">The version of the shared write.</param>
+    /// <param name="skippedRead">
+    /// The quorum read was skipped, so only an unconditional update, such as INCR, may join.
+    /// </param>
+    /// <param name="unrecorded">The IDs of the commands just ahead that had nothing to do.</param>
+    /// <param name="changed">The new row, or null if the command changes nothing.</param>
+    internal bool TryApplyOnTop(in RowView row, Version stamp, bool skippedRead, ByteWriter unrecorded, out ByteWriter? changed)
+    {
+        changed = null;
+        if (!TryRunBatched(row, stamp, skippedRead, unrecorded, out bool changes) || _edit is not null)
+            return false;
+        if (!changes)
+            return true;
+        AddRequestIds(stamp);
+        changed = _row;
+        return true;
+    }
+
+    /// <summary>
+    /// Like <see cref="TryApplyOnTop"/>, for a large row that this node has just written. The command is applied locally as
+    /// an edit of its own, which <paramref name="previous"/> describes for the other replicas.
+    /// </summary>
+    internal bool TryEditOnTop(in RowView row, Version stamp, bool skippedRead, ByteWriter unrecorded, out PreviousWrite previous, out ApplyResult applied)
+    {
+        (previous, applied) = (default, default);
+        if (!TryRunBatched(row, stamp, skippedRead, unrecorded, out bool changes))
+            return false;
+        if (!changes)
+            return true;
+        if (_edit is null)
+            return false;
+        _edit.AddRequestIds(stamp, _requestIds.Written, out RowView newRow);
+        previous = LastWriter.Describe(Shard, row, newRow, row.MaxVersion, _edit, _difference);
+        applied = ApplyHere(newRow, row, author: 0);
+        return applied.Outcome == ApplyOutcome.Applied;
+    }
+
+    private bool TryRunBatched(in RowView row, Version stamp, bool skippedRead, ByteWriter unrecorded, out bool changes)
+    {
+        Shard.InDoubt.AssignId(Request);
+        Delta.Clear();
+        Reply.Clear();
+        _row.Clear();
+        changes = TryRunHandler(row, stamp, out bool isRelative);
+        // A forwarded command that changes nothing cannot join, because it might go unrecorded and then be retried by
+        // its node.
+        if (_fault is not null || (skippedRead && !isRelative) || (!changes && Request.Session is null))
+            return false;
+        if (changes)
+            AppliedRequests.WriteBatched(Shard, Request, row, stamp, unrecorded, Reply, _requestIds);
+        else
+            AppliedRequests.WriteOwn(Shard, Request, Reply, unrecorded);
+        return true;
+    }
+}

@@ -1,0 +1,51 @@
+using Torc.Core.Rows;
+using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Paxos;
+
+/// <summary>
+/// Continues a superseded <see cref="WriteOperation"/> as a read-modify-write. Simply repeating the write is unsafe,
+/// because the command that superseded it may have been built on it.
+/// </summary>
+/// <remarks>
+/// Of several writes from one client, a later one may be retried and committed first. The earlier one then counts as
+/// applied just before it, and is not written again (<see cref="SupersededWrites"/>).
+/// </remarks>
+/// <param name="shard">The coordinator's shard.</param>
+/// <param name="order">A timestamp of this node that orders the write among earlier and later writes.</param>
+/// <param name="joined">Earlier writes that share this write's outcome.</param>
+internal sealed class SupersededWriteOperation(Shard shard, Version order, MergedWrites? joined) : ReadModifyWriteOperation(shard)
+{
+    protected override bool HasStartedHere => Request.MayBeApplied;
+
+    protected override WriteRoute Route => WriteRoute.Superseded;
+
+    protected override void OnStart()
+    {
+        if (!Shard.InDoubt.Superseded.IsReplaced(Request))
+        {
+            base.OnStart();
+            return;
+        }
+        Reply.Write(Request.Attempt.SupersededReply);
+        AnswerCommitted();
+    }
+
+    protected override void OnAnswering()
+    {
+        base.OnAnswering();
+        Shard.InDoubt.Superseded.OnCommitted(Request, order, Shard.Now);
+    }
+
+    protected override void OnEnded() => joined?.OnLaterEnded(IsAcknowledged);
+
+    /// <summary>
+    /// Returns whether a later write from this node is in the row, or reached a replica before another node's write
+    /// replaced it.
+    /// </summary>
+    protected override bool IsReplacedBy(in RowView row) => Request.Attempt.IsSupersededLocally
+        ? !RowRequestIds.TryFind(row.RequestIds, Request.RequestId, out _)
+        : Request.Attempt.SupersededVersion is { IsNone: false } superseded && !row.HasRequestIds
+            && row.BaseVersion > superseded && row.BaseVersion.Actor == Shard.Clock.Actor;
+}

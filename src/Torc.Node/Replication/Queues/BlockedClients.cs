@@ -1,0 +1,120 @@
+using Torc.Core.Rows;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Holds;
+
+namespace Torc.Node.Replication.Queues;
+
+/// <summary>
+/// The blocked clients (BLPOP, XREAD BLOCK) that wait at a key's coordinator. Each is a <see cref="HoldOperation"/>, a
+/// request for a hold (an exclusive lock at the coordinator). When <see cref="AwaitedKeys"/> reports a write, the
+/// client that has waited longest is woken and takes the hold. The next client is woken only after the first has taken
+/// its element.
+/// </summary>
+internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
+{
+    private readonly Dictionary<ulong, List<HoldOperation>> _byKey = [];
+    private HashSet<ulong> _cancelled = [], _cancelledBefore = [];
+    private long _rotatedMicros;
+    private long _redirectsUntilMicros;
+
+    public IEnumerable<HoldOperation> All => _byKey.Values.SelectMany(static waiting => waiting);
+
+    public void Add(HoldOperation operation)
+    {
+        if (!_byKey.TryGetValue(operation.GateKey, out List<HoldOperation>? waiting))
+            _byKey.Add(operation.GateKey, waiting = []);
+        int index = waiting.Count;
+        while (index > 0 && operation.CameBefore(waiting[index - 1]))
+            index--;
+        waiting.Insert(index, operation);
+    }
+
+    public void Remove(HoldOperation operation)
+    {
+        List<HoldOperation> waiting = _byKey[operation.GateKey];
+        waiting.Remove(operation);
+        if (waiting.Count == 0)
+            _byKey.Remove(operation.GateKey);
+    }
+
+    /// <summary>Returns the waiting operation with the given hold ID, or null.</summary>
+    public HoldOperation? Find(ulong key, ulong holdId) =>
+        _byKey.TryGetValue(key, out List<HoldOperation>? waiting)
+        ? waiting.Find(operation => operation.LockId == holdId)
+        : null;
+
+    /// <summary>Makes all waits end by the deadline, so that the clients' nodes request them again.</summary>
+    public void EndSoon(long deadlineMicros)
+    {
+        foreach (HoldOperation operation in All)
+            operation.DeadlineMicros = Math.Min(operation.DeadlineMicros, deadlineMicros);
+    }
+
+    /// <summary>
+    /// A key's coordinator also changes without a new map, for example when a node's disk recovers. Clients that stayed
+    /// here would be overtaken by later clients at the new coordinator. So their waits end, and their nodes renew them
+    /// there. This continues for one heartbeat interval, because those nodes may learn of the change later.
+    /// </summary>
+    public void OnViewChanged(Shard shard, ClusterView previous)
+    {
+        if (!shard.View.HasSameCoordinators(previous))
+            _redirectsUntilMicros = shard.Deadline(shard.Options.HeartbeatIntervalMs);
+    }
+
+    /// <summary>Lets the waits for keys with another coordinator expire. See <see cref="OnViewChanged"/>.</summary>
+    public void Redirect(Shard shard)
+    {
+        if (shard.Now.MonotonicMicros >= _redirectsUntilMicros)
+            return;
+        foreach (HoldOperation operation in All)
+        {
+            Request request = operation.Request;
+            int coordinator = Router.Coordinator(
+                shard.View, request.RoutedKind, request.Partition, shard.CanServe(request), request.IsLocal);
+            if (coordinator != shard.View.Self && coordinator != Router.None)
+                operation.DeadlineMicros = shard.Now.MonotonicMicros;
+        }
+    }
+
+    /// <summary>
+    /// Records the release of a hold that has not been granted, because its request is still in flight or queued for
+    /// the key.
+    /// </summary>
+    public void Cancel(ulong key, ulong holdId) => _cancelled.Add(StableHash.Combine(key, holdId));
+
+    public bool IsCancelled(ulong key, ulong holdId) =>
+        (_cancelled.Count > 0 || _cancelledBefore.Count > 0)
+            && StableHash.Combine(key, holdId) is var hash
+            && (_cancelled.Contains(hash) || _cancelledBefore.Contains(hash));
+
+    /// <summary>
+    /// Discards old cancellations. A hold request is never in flight for longer than <paramref name="lifeMicros"/>.
+    /// </summary>
+    public void OnTick(Instant now, long lifeMicros)
+    {
+        if (now.MonotonicMicros - _rotatedMicros < lifeMicros)
+            return;
+        _rotatedMicros = now.MonotonicMicros;
+        (_cancelledBefore, _cancelled) = (_cancelled, _cancelledBefore);
+        _cancelled.Clear();
+    }
+
+    /// <summary>Wakes the first matching waiter of each key that has been written.</summary>
+    public void Wake()
+    {
+        while (awaited.TryTake(out ulong key, out RowKind kind))
+        {
+            if (!_byKey.TryGetValue(key, out List<HoldOperation>? waiting) || waiting.Find(operation => operation.AwaitedKind == kind) is not { } first)
+                continue;
+            // A client that was already woken wakes the next one when it is done, and must not be overtaken.
+            if (gate.WaitersOf(key).First?.Value is HoldOperation { WasWoken: true })
+                continue;
+            Remove(first);
+            first.Wake(gate.EnterFirst(first));
+        }
+    }
+}

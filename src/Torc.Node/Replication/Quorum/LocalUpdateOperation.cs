@@ -1,0 +1,118 @@
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Core.Rows;
+using Torc.Node.Replication.Paxos;
+using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Quorum;
+
+/// <summary>
+/// The weaker read-modify-write that <see cref="RequestDispatcher"/> uses when <see cref="ReadModifyWriteOperation"/>
+/// does not apply, chiefly at the consistency levels of one data center and in clusters below level 4. It holds the
+/// key, reads at quorum, runs the handler and writes, all without Paxos promises.
+/// </summary>
+/// <remarks>
+/// It is atomic only among the commands that one coordinator runs (<see cref="Router"/>). Hints never count toward its
+/// level, because the next update's read quorum must overlap this write, and fallbacks are never read.
+/// </remarks>
+internal sealed class LocalUpdateOperation(Shard shard) : ReadThenWriteOperation(shard)
+{
+    /// <summary>
+    /// The read needs a quorum, which is limited to this data center only if the write's level is also local.
+    /// </summary>
+    protected override ConsistencyLevel ReadLevel => Levels.AtLeastQuorum(Request.WriteLevel);
+
+    protected override WriteRoute Route => WriteRoute.LocalUpdate;
+
+    protected override ulong CountsAbove => Map.Level >= ClusterLevel.Totals && Replicas.Length > 1 ? Shard.GcWatermarks.Of(Request.Partition).Closed + 1 : 0;
+
+    protected override void OnStart()
+    {
+        Shard.Gate.Acquire(this);
+        Run(null);
+    }
+
+    protected override void OnMoved()
+    {
+        if (Phase != UpdatePhase.Reading)
+        {
+            base.OnMoved();
+            return;
+        }
+        EndReading();
+        if (MayCoordinate)
+            Run(null);
+        else
+            OnMovedAway();
+    }
+
+    protected override void OnResume(ColdRead? finished) => Run(finished);
+
+    protected override void OnRead(in RowView row)
+    {
+        if (!TryUpgrade(row))
+            RunUpdate(row);
+    }
+
+    /// <summary>
+    /// Upgrades the update of a chunked row to an atomic read-modify-write. Chunked rows cannot be merged, so their
+    /// updates, like those of collections, need one order across all data centers. Returns true if this operation has
+    /// ended.
+    /// </summary>
+    private bool TryUpgrade(in RowView row)
+    {
+        if (!row.IsChunked || Replicas.Length == 1 || Request.Owner is not null)
+            return false;
+        if (WasSent)
+        {
+            OnReadLost(RuleOf(Request.WriteLevel).Required);
+            return true;
+        }
+        Request.WriteLevel = Levels.AtLeastQuorumOfAll(Request.WriteLevel);
+        Request.Attempt.IsUpgraded = true;
+        Shard.Pool.TakeReadModifyWrite().Begin(Request, isNext: true);
+        End();
+        return true;
+    }
+
+    protected override void OnReadLost(int required) => AnswerTimeout("write", 0, required);
+
+    public override void OnAlreadyApplied(ReadOnlySpan<byte> answer) =>
+        throw new InvariantException("an update without a request ID was reported as applied");
+
+    /// <summary>Restarts on the next tick, because another update of the key has preempted this one.</summary>
+    public override void OnPreempted(Version promised)
+    {
+        EndReading();
+        Shard.Clock.Observe(promised);
+        Park(null);
+    }
+
+    private void EndReading()
+    {
+        Phase = UpdatePhase.Local;
+        Reading.Reset(RetainedBytesMax);
+        Shard.Operations.Renew(this);
+    }
+
+    private void Run(ColdRead? finished)
+    {
+        if (!MayWrite())
+            return;
+        if (!TryRead(finished, out RowView row, out RecordView record) || TryUpgrade(row))
+            return;
+        QuorumRule rule = RuleOf(ReadLevel);
+        if (rule.Required == 1 && !row.LacksValue)
+        {
+            RunLocalUpdate(row, record.Location);
+            return;
+        }
+        Phase = UpdatePhase.Reading;
+        if (rule.Required == 1)
+            Reading.BeginForValue(row);
+        else
+            Reading.Begin(row, rule);
+    }
+}

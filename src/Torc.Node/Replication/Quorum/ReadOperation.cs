@@ -1,0 +1,367 @@
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Trees;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Eviction;
+using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Paxos;
+using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Quorum;
+
+/// <summary>
+/// A read of one key, such as GET or TTL, at the request's consistency level. <see cref="RequestDispatcher"/> starts
+/// it. It reads the row from <see cref="LocalRows"/>, confirms it with other replicas through <see cref="ReadPhase"/>,
+/// and runs the command's handler (<see cref="ReadContext"/>). A read that cannot safely return or repair the row
+/// continues as a <see cref="ReadModifyWriteOperation"/>.
+/// </summary>
+/// <remarks>
+/// Reads of one key that start in the same turn (one batch of the shard's inputs) and find the same local row share one
+/// quorum read. That is safe because the first read's messages are sent only after the turn, when all of the reads have
+/// started.
+/// </remarks>
+internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
+{
+    private const int PreemptionsMax = 4;
+
+    /// <summary>How often a read retries while a large row keeps changing.</summary>
+    private const int RereadsMax = 50;
+
+    private readonly ReadPhase _read;
+    private readonly List<(ReadOperation Operation, ulong Id)> _followers = [];
+    private readonly ByteWriter _earlyReply = new(0); // the reply, built early because a large row may change
+    private ulong _rowDigest;
+    private bool _earlyReplyIsLive, _lackedChunks;
+    private int _followersEnded;
+    private bool _isFollowing;
+    private int _preemptions, _rereads;
+    private Version _seen; // the local version at the previous try
+    private long _asksAllUntilMicros; // when to stop waiting for all replicas (see Registers), or 0
+
+    public ReadOperation(Shard shard)
+        : base(shard) => _read = new ReadPhase(this, this);
+
+    protected override void Reset()
+    {
+        _read.Reset(RetainedBytesMax);
+        _earlyReply.ClearAndKeep(RetainedBytesMax);
+        _followers.Clear();
+        _followersEnded = 0;
+        _isFollowing = _lackedChunks = false;
+        _preemptions = _rereads = 0;
+        _seen = Version.None;
+        _asksAllUntilMicros = 0;
+    }
+
+    protected override void OnMoved()
+    {
+        if (!_read.IsActive && !_isFollowing)
+            return;
+        Reset();
+        Shard.Operations.Renew(this);
+        if (MayCoordinate)
+            Run(null);
+        else
+            Reroute();
+    }
+
+    /// <summary>
+    /// The fast path: answers without an operation if the read needs no other replica and no disk read. Returns false
+    /// otherwise. No other operation may be ahead on the key.
+    /// </summary>
+    public static bool TryAnswer(Shard shard, Request request)
+    {
+        bool isEnough = Levels.Required(request.ReadLevel, shard.View.Map!.ReplicasPerPartition) == 1;
+        if (!isEnough || shard.View.Map!.IsPending(request.Partition))
+            return false;
+        var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
+        var context = new ReadContext(shard, request, shard.Replies.Begin(request));
+        FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out context.Found, out RecordView record, out _);
+        if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
+            return false;
+        if (request.Owner is ExpirySweep || (request.IsLinearizable && Expirations.HasExpiredData(context.Row, shard.Now.WallMs)))
+            return false;
+        context.EvaluateLiveness();
+        if (KeyAccessTracker.IsAccess(request))
+            shard.Store.NoteUse(record.Location, shard.Accesses.Second);
+        else
+            (context.UnusedSeconds, context.Uses) = (shard.Accesses.SecondsSince(shard.Store.LastUse(record.Location)), KeyAccessTracker.FrequencyOf(shard, request));
+        if (LongGet.Read(shard, context, default) is not null)
+            return false;
+        Count(shard, request, context.IsLive);
+        shard.Replies.End(request);
+        return true;
+    }
+
+    /// <summary>Builds the reply from a row, for a read that another operation is running.</summary>
+    public static void Answer(Shard shard, Request request, in RowView row, ByteWriter reply)
+    {
+        reply.Clear();
+        var context = new ReadContext(shard, request, reply);
+        context.Found = row;
+        context.EvaluateLiveness();
+        if (LongGet.Read(shard, context, PageFaults.Blocking) is not null)
+            PageFaults.WriteRetryError(reply);
+    }
+
+    /// <summary>Counts a hit or a miss. The internal reads of commands such as RENAME and COPY do not count.</summary>
+    public static void Count(Shard shard, Request request, bool found)
+    {
+        if (request.Spec.Has(CommandFlags.Internal))
+            return;
+        shard.Keys.CountLookup(found);
+        if (!found && shard.WantedEvents != KeyEventKinds.None)
+            shard.Notify(request, KeyEvents.Missed);
+    }
+
+    protected override void OnStart() => Run(null);
+
+    protected override void OnResume(ColdRead? finished)
+    {
+        if (_preemptions > 0 && !MayCoordinate)
+            ReadAsReadModifyWrite();
+        else
+            Run(finished);
+    }
+
+    public override void OnReadReply(ushort from, in ReadReply reply) => _read.OnReply(from, reply);
+
+    public override void OnWriteReply(ushort from, in WriteReply reply) => _read.OnRepairReply(from, reply);
+
+    public override void OnPeerDown(ushort node) => _read.OnPeerDown(node);
+
+    public override void OnTick()
+    {
+        if (_read.IsActive && _asksAllUntilMicros > 0 && Shard.Now.MonotonicMicros > _asksAllUntilMicros)
+            ReadAsReadModifyWrite();
+        else
+            _read.OnTick();
+    }
+
+    public override void OnTimeout() => AnswerTimeout("read", _read.Answered, _read.Required);
+
+    public void OnRow(in RowView row) => Reply(row, isConfirmed: true);
+
+    private void Reply(in RowView row, bool isConfirmed)
+    {
+        if (_asksAllUntilMicros > 0)
+            Shard.Registers.OnChosen(GateKey, row.MaxVersion);
+        if (!Shard.Registers.MayShow(this, row))
+        {
+            ReadAsReadModifyWrite();
+            return;
+        }
+        bool usesEarlyReply = _earlyReply.Length > 0 && row.Digest == _rowDigest;
+        if (!usesEarlyReply && (_lackedChunks || Shard.Chunks.NeedsLoad(Request, row)))
+        {
+            _isFollowing = _lackedChunks = false;
+            OnPreempted(row.MaxVersion); // the chunks can be loaded once the row is stored here
+            return;
+        }
+        ByteWriter reply = Shard.Replies.Begin(Request);
+        bool isLive = _earlyReplyIsLive;
+        if (usesEarlyReply)
+            reply.Write(_earlyReply.Written);
+        else if (Answer(row, reply, PageFaults.Blocking, out isLive) is not null)
+            PageFaults.WriteRetryError(reply);
+        if (isConfirmed)
+            Count(Shard, Request, isLive);
+        Shard.Replies.End(Request, unconfirmed: isConfirmed ? null : new(row.Digest, isLive));
+        while (NextFollower() is { } follower)
+        {
+            follower.OnRow(row);
+            Shard.Pool.Return(follower);
+        }
+        End();
+    }
+
+    /// <summary>Runs the command's handler: see <see cref="ReadContext.Run"/>.</summary>
+    private PageFaultException? Answer(in RowView row, ByteWriter reply, in PageFaults faults, out bool isLive)
+    {
+        var context = new ReadContext(Shard, Request, reply);
+        context.Found = row;
+        context.EvaluateLiveness();
+        if (Request.Spec.Has(CommandFlags.Passive) && Shard.Store.Find(RecordKey, CompletedRead, out RecordView record, out _) == FindOutcome.Found)
+            (context.UnusedSeconds, context.Uses) = (Shard.Accesses.SecondsSince(Shard.Store.LastUse(record.Location)), KeyAccessTracker.FrequencyOf(Shard, Request));
+        isLive = context.IsLive;
+        return LongGet.Read(Shard, context, faults);
+    }
+
+    /// <summary>
+    /// Builds the reply for a large row before the other replicas are asked, because they only confirm its digest. The
+    /// reads that share this one get new replies too whenever it restarts.
+    /// </summary>
+    private PageFaultException? BuildEarlyReply(in RowView row, in PageFaults faults)
+    {
+        _rowDigest = row.Digest;
+        _earlyReply.Clear();
+        _lackedChunks = Shard.Chunks.NeedsLoad(Request, row);
+        if (row.Large is not null && !_lackedChunks && Answer(row, _earlyReply, faults, out _earlyReplyIsLive) is { } fault)
+            return fault;
+        for (int next = _followersEnded; next < _followers.Count; next++)
+        {
+            (ReadOperation follower, ulong id) = _followers[next];
+            if (Shard.Operations.Find(id) == follower && follower.BuildEarlyReply(row, faults) is { } missed)
+                return missed;
+        }
+        return null;
+    }
+
+    public void OnReadFailed(int required)
+    {
+        if (_asksAllUntilMicros > 0)
+            ReadAsReadModifyWrite();
+        else
+            RefuseAll(QuorumError("the read", Request.ReadLevel, _read.Unusable));
+    }
+
+    public void OnValueOutOfReach() => RefuseAll(ValueOutOfReachError);
+
+    public void OnAlreadyApplied(ReadOnlySpan<byte> answer) =>
+        throw new InvariantException("a plain read was reported as an applied write");
+
+    /// <summary>
+    /// A read-modify-write is in progress, and normally ends by the next tick, so the read waits and retries. If that
+    /// write was abandoned, the read completes it by rewriting the row. Doing so at once would only preempt healthy
+    /// writes. A linearizable read does so at once, because it just queues behind the writes that this node
+    /// coordinates. A read of siblings only retries, because a rewrite would keep a single value.
+    /// </summary>
+    public void OnPreempted(Version promised)
+    {
+        Shard.Clock.Observe(promised);
+        _preemptions++;
+        if (Request.Policy == KeyspacePolicy.Siblings ? MayCoordinate : _preemptions < PreemptionsMax && !Request.IsLinearizable)
+        {
+            _read.Reset(RetainedBytesMax);
+            Shard.Operations.Renew(this);
+            Park(null);
+            return;
+        }
+        ReadAsReadModifyWrite();
+    }
+
+    /// <summary>
+    /// Retries on the next tick when another replica has a different version of a large row. Usually a write is in
+    /// flight, and waiting is faster than fetching the entire row. Returns false if the local row has not changed since
+    /// the last try, which means that one of the replicas really is stale.
+    /// </summary>
+    public bool TryReread(Version localVersion)
+    {
+        if (localVersion == _seen || ++_rereads > RereadsMax)
+            return false;
+        _seen = localVersion;
+        _read.Reset(RetainedBytesMax);
+        Shard.Operations.Renew(this);
+        Park(null);
+        return true;
+    }
+
+    private void ReadAsReadModifyWrite()
+    {
+        while (NextFollower() is { } follower)
+        {
+            follower.ReadAsReadModifyWrite();
+            Shard.Pool.Return(follower);
+        }
+        Request request = Request;
+        bool isStillHere = MayCoordinate;
+        if (isStillHere && HoldsKey)
+        {
+            Shard.Pool.TakeReadModifyWrite().Begin(request, isNext: true); // ahead of the writes that wait for the key
+            End();
+            return;
+        }
+        End();
+        if (isStillHere)
+            Shard.RunReadModifyWrite(request);
+        else
+            Shard.Route(request);
+    }
+
+    private void RefuseAll(string error)
+    {
+        while (NextFollower() is { } follower)
+        {
+            follower.RefuseAll(error);
+            Shard.Pool.Return(follower);
+        }
+        Refuse(error);
+    }
+
+    private void Run(ColdRead? finished)
+    {
+        if (!TryRead(finished, out RowView row, out RecordView record))
+            return;
+        if (KeyAccessTracker.IsAccess(Request))
+            Shard.Store.NoteUse(record.Location, Shard.Accesses.Second);
+        QuorumRule rule = RuleOf(Request.ReadLevel);
+        if (rule.Required > 1 && TryWaitForMove(rule))
+            return;
+        if ((rule.Required > 1 || row.Large is LargeRow { IsPaged: true }) && BuildEarlyReply(row, Faults) is { } fault)
+        {
+            WaitForPage(fault);
+            return;
+        }
+        if (rule.Required == 1)
+        {
+            if (row.LacksValue)
+                _read.BeginForValue(row);
+            else
+                OnRow(row);
+            return;
+        }
+        if (Request.DirectReadEpoch != 0 && CanSenderConfirm(row))
+        {
+            Reply(row, isConfirmed: false);
+            return;
+        }
+        if (Shard.ReadsThisTurn.TryGetValue(GateKey, out ReadOperation? first) && first.TryAdd(this))
+            return;
+        Shard.ReadsThisTurn[GateKey] = this;
+        long waitMicros = Request.IsLinearizable && !Shard.Registers.IsChosen(this, row) ? Registers.WaitForAllMicros(this) : 0;
+        _asksAllUntilMicros = waitMicros == 0 ? 0 : Shard.Now.MonotonicMicros + waitMicros;
+        _read.Begin(row, waitMicros == 0 ? rule : RuleOf(ConsistencyLevel.All));
+    }
+
+    /// <summary>
+    /// Whether this replica may leave the quorum to the sender of a <see cref="DirectRead"/>. A key-miss notification
+    /// could not be taken back if the row turned out to be stale.
+    /// </summary>
+    private bool CanSenderConfirm(in RowView row) =>
+        Request.DirectReadEpoch == Map.EpochOf(Request.Partition) && MayCoordinate && _followers.Count == 0
+        && !row.LacksValue && !Request.IsLinearizable && (Shard.WantedEvents & KeyEventKinds.Missed) == 0;
+
+    /// <summary>The next sharing read that is still waiting. The caller ends it and returns it to the pool.</summary>
+    private ReadOperation? NextFollower()
+    {
+        while (_followersEnded < _followers.Count)
+        {
+            (ReadOperation follower, ulong id) = _followers[_followersEnded++];
+            if (Shard.Operations.Find(id) == follower)
+                return follower;
+        }
+        return null;
+    }
+
+    /// <summary>Lets another read of the same turn share this quorum read.</summary>
+    private bool TryAdd(ReadOperation follower)
+    {
+        bool shares = !IsEnded && Request.ReadLevel == follower.Request.ReadLevel && _rowDigest == follower._rowDigest
+            && Request.Keyspace == follower.Request.Keyspace && Request.Key.SequenceEqual(follower.Request.Key);
+        if (!shares)
+            return false;
+        (follower._isFollowing, follower._asksAllUntilMicros) = (true, 0);
+        follower.Register();
+        follower.RememberObserved();
+        _followers.Add((follower, follower.Id));
+        return true;
+    }
+}

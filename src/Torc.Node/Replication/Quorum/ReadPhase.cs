@@ -1,0 +1,630 @@
+using Torc.Core.Replication;
+using Torc.Core.Rows;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Quorum;
+
+/// <summary>The callbacks through which a <see cref="ReadPhase"/> reports its result.</summary>
+internal interface IReadPhaseOwner
+{
+    /// <summary>The consistency level is met with this row. The view is valid only during the call.</summary>
+    void OnRow(in RowView row);
+
+    /// <summary>Too few replicas are left to meet the consistency level.</summary>
+    void OnReadFailed(int required);
+
+    /// <summary>The key has a value, but no reachable replica stores it.</summary>
+    void OnValueOutOfReach();
+
+    /// <summary>
+    /// A replica reports that another attempt applied this request, and that the row has since been replaced.
+    /// </summary>
+    void OnAlreadyApplied(ReadOnlySpan<byte> answer);
+
+    /// <summary>
+    /// A replica has promised, as in Paxos, to reject writes below a newer timestamp (<see cref="Promises"/>), and so
+    /// refuses this read's promise request or repair.
+    /// </summary>
+    void OnPreempted(Version promised);
+}
+
+/// <summary>
+/// The quorum read of a <see cref="ReadOperation"/> or a <see cref="ReadThenWriteOperation"/>. <see cref="QuorumRead"/>
+/// counts the answers and decides. This class sends the requests (to <see cref="ReplicaRequests"/> on each peer),
+/// merges the rows, and sends read repairs.
+/// </summary>
+/// <remarks>
+/// The local row is copied when the read starts, so that a newer local write that no other replica has yet cannot slip
+/// into the result. For a large row (<see cref="RowView.Large"/>), only the header is copied.
+/// <para>
+/// A replica may have a string's new expiry time but lack the string (<see cref="RowView.LacksValue"/>). "Not found"
+/// would be wrong then, because the expiry was acknowledged for an existing key. So if all replicas that were asked
+/// lack the value, every other replica is asked, in all data centers.
+/// </para>
+/// <para>
+/// Repairs go directly to each replica, even across data centers, because few are needed and a relay would add a hop.
+/// The read before a read-modify-write also requests promises. It sends no repairs, because the write replaces the rows
+/// anyway. The exception is a row from another data center of an active-active database. Writing that row back under a
+/// new timestamp could undo that data center's next write, so it is repaired, which promises do not prevent.
+/// </para>
+/// </remarks>
+internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
+{
+    /// <summary>
+    /// When a replica is known to be late, the delay before a speculative read is divided by this factor.
+    /// </summary>
+    public const int EarlySpeculationFactor = 10;
+
+    private readonly QuorumRead _quorum = new();
+    private readonly ByteWriter _local = new();
+    private readonly ByteWriter _merged = new();
+    private readonly ByteWriter _scratch = new();
+    private Version _localVersion, _mergedVersion, _promise;
+    private RequestId _requestId;
+    private bool _checksFlush;
+    private RequesterWatermarks? _watermarks; // the local GC watermarks at the time the row was read
+    private byte[]? _idsWithRequest; // the request IDs of a peer's row that has this request's ID
+    private bool _hasMerged;
+    private bool _isActive;
+    private bool _asksAll;
+    private bool _isHeaderOnly; // only the header of a large local row was copied
+    private bool _hasUncovered; // another replica has data that this large row may lack
+    private QuorumRule _rule;
+    private ReplicaSet _asked, _skipped;
+    private long _startedMicros;
+    private int _siteRoundTripMs; // to the farthest replica that was asked
+
+    /// <summary>Clears the state of the previous read.</summary>
+    public void Reset(int keptBytesMax)
+    {
+        _local.ClearAndKeep(keptBytesMax);
+        _merged.ClearAndKeep(keptBytesMax);
+        _scratch.ClearAndKeep(keptBytesMax);
+        _hasMerged = _isActive = false;
+    }
+
+    private Shard Shard => operation.Shard;
+
+    /// <summary>The read has started, and its operation has not ended.</summary>
+    public bool IsActive => _isActive && !operation.IsEnded;
+
+    /// <summary>The result is only the header of a large local row, whose elements may have changed since.</summary>
+    public bool LacksElements => _isHeaderOnly;
+
+    /// <summary>Every replica that counted had the same row.</summary>
+    public bool IsAgreed { get; private set; }
+
+    /// <summary>The replicas differed, and a quorum has now received the merged row.</summary>
+    public bool IsRepaired => _quorum.Decision == ReadDecision.Repaired;
+
+    /// <summary>
+    /// Starts the read with the local row as its first answer. The rule must require more than one replica.
+    /// </summary>
+    /// <param name="local">The local row.</param>
+    /// <param name="rule">The quorum to reach.</param>
+    /// <param name="promise">The timestamp that replicas must promise, or none for a plain read.</param>
+    /// <param name="requestId">The request ID, unless no other attempt can have been applied.</param>
+    /// <param name="checksFlush">
+    /// Whether a replica that was flushed after the request began must report that it cannot know the outcome.
+    /// </param>
+    public void Begin(in RowView local, in QuorumRule rule, Version promise = default, RequestId requestId = default, bool checksFlush = false)
+    {
+        _promise = promise;
+        _requestId = requestId;
+        _checksFlush = checksFlush;
+        _idsWithRequest = null;
+        _local.Clear();
+        _isHeaderOnly = local.Large is not null;
+        _hasUncovered = false;
+        _localVersion = RowWriter.Copy(_local, local.WithoutElements);
+        _asksAll = false;
+        _watermarks = Shard.Replicas.Fence.WatermarksToSend(operation.Map, operation.Request.Partition);
+        Begin(rule);
+    }
+
+    /// <summary>Starts a read from all reachable replicas, for a row that lacks its value.</summary>
+    public void BeginForValue(in RowView row)
+    {
+        Shard.Operations.Renew(operation); // answers in flight belong to the previous round
+        _scratch.Clear();
+        _localVersion = RowWriter.Copy(_scratch, row);
+        _local.Clear();
+        _local.Write(_scratch.Written);
+        _asksAll = true;
+        _watermarks = Shard.Replicas.Fence.WatermarksToSend(operation.Map, operation.Request.Partition);
+        _isHeaderOnly = false;
+        ReplicaSet inSync = operation.InSyncReplicas.With(operation.LocalIndex);
+        Begin(QuorumRule.Of(inSync, inSync.Count));
+    }
+
+    /// <summary>Also asks the replicas that the quorum does not need. The read does not wait for them.</summary>
+    public void AskRemaining()
+    {
+        while (_isActive && AskAnother())
+        {
+        }
+    }
+
+    private void Begin(in QuorumRule rule)
+    {
+        ReadOnlySpan<ushort> replicas = operation.Replicas;
+        int localIndex = operation.LocalIndex;
+        _startedMicros = Shard.Now.MonotonicMicros;
+        _isActive = true;
+        _siteRoundTripMs = 0;
+        IsAgreed = false;
+        operation.Register();
+        operation.RememberObserved();
+        RowView local = View(_localVersion, _local);
+        _hasMerged = false;
+        _rule = rule;
+        _asked = ReplicaSet.Single(localIndex);
+        _skipped = ReplicaSet.Empty;
+        _quorum.Begin(replicas.Length, rule, localIndex);
+        for (int i = 0; i < replicas.Length; i++)
+        {
+            // Do not wait for a replica whose answer cannot count.
+            if (i != localIndex && !operation.CanAsk(i))
+                _quorum.Fail(i);
+        }
+        _quorum.Answer(localIndex, local.Digest, local.MaxVersion, inSync: true, hasData: true);
+        while (!rule.IsMetBy(_asked) && AskAnother())
+        {
+        }
+        Decide();
+    }
+
+    public void OnReply(ushort from, in ReadReply reply)
+    {
+        int replica = operation.Replicas.IndexOf(from);
+        if (!_isActive || replica < 0)
+            return;
+        // A refusal may mean that this replica has just learned that it missed a GC watermark, and must reroute.
+        if (reply.Status == ReadStatus.Preempted || (reply.Status == ReadStatus.Refused && !operation.MayCoordinate))
+        {
+            owner.OnPreempted(reply.MaxVersion);
+            return;
+        }
+        if (reply.Status == ReadStatus.Made && !_promise.IsNone)
+        {
+            owner.OnAlreadyApplied(reply.Answer);
+            return;
+        }
+        if (reply.Status != ReadStatus.Answered)
+        {
+            Fail(replica);
+            return;
+        }
+        // In the state Waiting, the replica was considered down after it was asked for its row. Its answer still
+        // counts, so its row must be merged.
+        if (reply.HasData && _quorum.Decision is ReadDecision.FetchData or ReadDecision.Waiting)
+            MergeRow(reply.Row);
+        if (RowRequestIds.TryFind(reply.Row.RequestIds, _requestId, out _))
+            _idsWithRequest = reply.Row.RequestIds.ToArray();
+        bool counts = operation.Counts(replica, reply.IsInSync, reply.IsLocallyInSync);
+        if (counts && _isHeaderOnly && _promise.IsNone && TryEndWithCurrentRow(replica, reply.Digest))
+            return;
+        bool isCovered = _isHeaderOnly && reply.MaxVersion < _localVersion; // a large row covers all its older versions
+        _hasUncovered |= _isHeaderOnly && !isCovered && reply.Digest != View(_localVersion, _local).Digest;
+        _quorum.Answer(replica, reply.Digest, reply.MaxVersion, counts, reply.HasData || isCovered);
+        if (!counts)
+        {
+            _skipped = _skipped.With(replica);
+            AskAnother();
+        }
+        Decide();
+    }
+
+    /// <summary>
+    /// Handles the answer to a repair. Even if the repair was superseded, the replica now has the merged row or a
+    /// successor of it.
+    /// </summary>
+    public void OnRepairReply(ushort from, in WriteReply reply)
+    {
+        int replica = operation.Replicas.IndexOf(from);
+        if (!_isActive || replica < 0)
+            return;
+        if (reply.Status is not (WriteStatus.Applied or WriteStatus.Superseded) && TryEndWithoutRepair())
+            return;
+        if (reply.Status == WriteStatus.Promised && IsFullAndDispensable(replica))
+        {
+            Fail(replica);
+            return;
+        }
+        if (reply.Status is WriteStatus.Promised or WriteStatus.Overlooked
+            || (reply.Status == WriteStatus.Superseded && MayLack(reply.Winner)))
+        {
+            owner.OnPreempted(reply.Winner);
+            return;
+        }
+        if (reply.Status == WriteStatus.Refused)
+        {
+            Fail(replica);
+            return;
+        }
+        _quorum.RepairAcknowledged(replica, operation.Counts(replica, reply.IsInSync, reply.IsLocallyInSync));
+        Decide();
+    }
+
+    /// <summary>A read with a promise does not depend on its repair, because its operation can write back.</summary>
+    private bool TryEndWithoutRepair()
+    {
+        if (_promise.IsNone || _quorum.Decision != ReadDecision.Repair)
+            return false;
+        End(View(_mergedVersion, _merged));
+        return true;
+    }
+
+    private bool IsRemote(Version version, ByteWriter row) =>
+        operation.Request.HasLocalOrder && Shard.Conflicts.IsRemote(operation.Request.Keyspace, View(version, row));
+
+    /// <summary>
+    /// Returns whether a replica has a full disk and the others can form a quorum without it. A repair that a promise
+    /// rejects normally makes the read rewrite the row, but a full disk would refuse that rewrite, so such a replica is
+    /// skipped instead.
+    /// </summary>
+    private bool IsFullAndDispensable(int replica)
+    {
+        ushort node = operation.Replicas[replica];
+        bool isFull = node == Shard.View.Self ? Shard.Store.IsDiskFull : Shard.View.PeerOf(node)?.HasFullDisk == true;
+        return isFull && Shard.IsPersistent && _rule.IsMetBy(operation.InSyncReplicas.Except(_skipped).Without(replica));
+    }
+
+    /// <summary>
+    /// Whether a newer version may have been built without the merged row. A read-modify-write that the next one's
+    /// quorum did not see was never committed, and must not be shown. Versions that its own coordinator wrote right
+    /// after it do include it.
+    /// </summary>
+    private bool MayLack(Version newer) =>
+        View(_mergedVersion, _merged).HasRequestIds && !IsRemote(_mergedVersion, _merged)
+        && (newer.Stamp != _mergedVersion.Stamp || newer.ActorValue - _mergedVersion.ActorValue > ushort.MaxValue);
+
+    /// <summary>
+    /// Ends the read of a large row that has changed since the read began, if the peer has the new row too. A busy
+    /// queue would otherwise never be the same on two replicas for a whole round trip.
+    /// </summary>
+    private bool TryEndWithCurrentRow(int replica, ulong digest)
+    {
+        bool isQuorum = _rule.IsMetBy(ReplicaSet.Single(replica).With(operation.LocalIndex));
+        if (!isQuorum || owner is not ReadOperation || digest == View(_localVersion, _local).Digest)
+            return false;
+        Shard.Rows.Read(operation.RecordKey, operation.CompletedRead, Shard.Outbox, out RowView row, out _);
+        if (row.Large is null || row.Digest != digest)
+            return false;
+        End(row);
+        return true;
+    }
+
+    public void OnPeerDown(ushort node)
+    {
+        int replica = operation.Replicas.IndexOf(node);
+        if (_isActive && replica >= 0)
+            Fail(replica);
+    }
+
+    /// <summary>Sends a speculative read to one more replica when the others are slow.</summary>
+    public void OnTick()
+    {
+        if (_isActive && _quorum.Decision == ReadDecision.FetchData && FetchesFromStalledReplica())
+        {
+            owner.OnPreempted(Version.None); // starts again, with other replicas
+            return;
+        }
+        long waited = Shard.Now.MonotonicMicros - _startedMicros - (_siteRoundTripMs * Instant.MicrosPerMs);
+        long patienceMicros = Shard.Options.SpeculativeReadMs * Instant.MicrosPerMs;
+        if (!_isActive || !MayAskAnother || waited < patienceMicros / EarlySpeculationFactor)
+            return;
+        if (waited < patienceMicros && !HasFasterReplica())
+            return;
+        _startedMicros = Shard.Now.MonotonicMicros;
+        if (AskAnother())
+            Shard.Emit(new NodeEvent(NodeEventKind.SpeculativeRead, operation.Request.Partition));
+    }
+
+    /// <summary>
+    /// Whether a plain read has asked a replica that is late, and an equally near one is not. A busy peer that keeps
+    /// answering is never late, and after a pause of this node all peers are, so load alone rarely adds reads. While
+    /// a replica has a slow disk, the others do its share of the work, and are often late without being frozen.
+    /// </summary>
+    private bool HasFasterReplica()
+    {
+        if (!_promise.IsNone || _quorum.Decision != ReadDecision.Waiting || _asked.Count > _rule.Required)
+            return false;
+        foreach (ushort node in operation.Replicas)
+        {
+            if (Shard.View.HasSlowDisk(node))
+                return false;
+        }
+        int lateDistance = -1, promptDistance = int.MaxValue;
+        foreach (int replica in _rule.Members.Without(operation.LocalIndex))
+        {
+            if (!operation.CanAsk(replica))
+                continue;
+            ushort node = operation.Replicas[replica];
+            int distance = Shard.View.PeerOf(node)!.Distance;
+            bool isLate = Shard.Stalls.IsLate(node, Shard.Now);
+            if (isLate && _asked.Contains(replica))
+                lateDistance = Math.Max(lateDistance, distance);
+            else if (!isLate && !_asked.Contains(replica) && Shard.View.RoutingPenaltyOf(node) == 0)
+                promptDistance = Math.Min(promptDistance, distance);
+        }
+        return promptDistance < int.MaxValue && promptDistance <= lateDistance;
+    }
+
+    /// <summary>Whether a replica has stalled after it sent its digest, and the others could do without it.</summary>
+    private bool FetchesFromStalledReplica()
+    {
+        ReplicaSet stalled = ReplicaSet.Empty;
+        foreach (int replica in _quorum.DataNeeded())
+        {
+            Shard.Stalls.Watch(operation.Replicas[replica]);
+            if (Shard.View.IsStalled(operation.Replicas[replica]))
+                stalled = stalled.With(replica);
+        }
+        return !stalled.IsEmpty && _rule.IsMetBy(operation.InSyncReplicas.Except(_skipped).Except(stalled));
+    }
+
+    public int Answered => _isActive ? _quorum.Answered : 0;
+
+    public int Required => _quorum.Required;
+
+    /// <summary>The replicas that this read has given up on. Some of them may be up again by now.</summary>
+    public ReplicaSet Unusable => _quorum.Unusable;
+
+    /// <summary>
+    /// Whether another replica could help, because the read still needs an answer or an acknowledged repair.
+    /// </summary>
+    private bool MayAskAnother => _quorum.Decision is ReadDecision.Waiting or ReadDecision.Repair;
+
+    private void Fail(int replica)
+    {
+        Skip(replica);
+        Decide();
+    }
+
+    private void Skip(int replica)
+    {
+        _quorum.Fail(replica);
+        _skipped = _skipped.With(replica);
+        if (MayAskAnother)
+            AskAnother();
+    }
+
+    /// <summary>
+    /// Asks the nearest in-sync replica that has not been asked, preferring sets that are short of their quorum. Among
+    /// equally near nodes, it prefers those that this node talks to most. All reads in one turn (batch of inputs) break
+    /// ties in the same way so that they share a network frame, and that choice varies from turn to turn.
+    /// </summary>
+    private bool AskAnother()
+    {
+        ReplicaSet lacking = _rule.Lacking(_asked.Except(_skipped)).Except(_asked);
+        return AskOneOf(lacking) || AskOneOf(_rule.Members.Except(_asked).Except(lacking));
+    }
+
+    private bool AskOneOf(ReplicaSet candidates)
+    {
+        int best = -1, bestDistance = 0;
+        ulong bestRank = 0;
+        // The locks of a partition all ask the same node, so that blocked clients are answered in wake-up order.
+        ulong turn = operation.Request.Kind == CommandKind.Lock ? operation.Request.Partition : Shard.Turn;
+        foreach (int replica in candidates)
+        {
+            if (!operation.CanAsk(replica))
+                continue;
+            ushort node = operation.Replicas[replica];
+            int distance = Shard.View.PeerOf(node)!.Distance;
+            bool isLate = operation.Request.Kind != CommandKind.Lock && Shard.Stalls.IsLate(node, Shard.Now);
+            ulong rank = isLate ? ulong.MaxValue : Shard.Affinities.RankOf(Shard.View, node, turn);
+            if (best >= 0 && (distance > bestDistance || (distance == bestDistance && rank >= bestRank)))
+                continue;
+            best = replica;
+            bestDistance = distance;
+            bestRank = rank;
+        }
+        if (best < 0)
+            return false;
+        _asked = _asked.With(best);
+        if (Shard.View.SiteRoundTripMs > _siteRoundTripMs)
+        {
+            int roundTripMs = Shard.View.PeerOf(operation.Replicas[best])!.SiteRoundTripMs;
+            _siteRoundTripMs = Math.Clamp(roundTripMs, _siteRoundTripMs, Shard.View.SiteRoundTripMs);
+        }
+        Ask(operation.Replicas[best], wantsData: false);
+        return true;
+    }
+
+    private void Ask(ushort node, bool wantsData)
+    {
+        // The local promise counts toward the quorum, so it must survive a restart before any write relies on it.
+        bool waits = !_promise.IsNone && !Shard.IsLogSafe(Shard.Promises.EndOffset);
+        if (waits)
+            Shard.Outbox.Observe(Shard.Promises.EndOffset);
+        PeerBuffer to = waits ? Shard.Outbox.Gated(node) : Shard.Outbox.Immediate(node);
+        Request request = operation.Request;
+        if (_promise.IsNone)
+            ReadMessage.Write(to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _watermarks);
+        else
+            PromiseMessage.Write(
+                to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _promise, _requestId,
+                _checksFlush, _watermarks);
+    }
+
+    private void Decide()
+    {
+        while (!operation.IsEnded)
+        {
+            switch (_quorum.Decision)
+            {
+                case ReadDecision.Waiting:
+                    return;
+                case ReadDecision.Agreed:
+                    IsAgreed = true;
+                    End(View(_localVersion, _local));
+                    return;
+                case ReadDecision.FetchData or ReadDecision.Merge when _isHeaderOnly && owner is ReadOperation reader && reader.TryReread(_localVersion):
+                    return;
+                case ReadDecision.FetchData:
+                    foreach (int replica in _quorum.TakeDataNeeded())
+                        Ask(operation.Replicas[replica], wantsData: true);
+                    return;
+                case ReadDecision.Merge when _isHeaderOnly && !_hasUncovered && !_promise.IsNone
+                    && !IsRemote(_localVersion, _local):
+                    End(View(_localVersion, _local)); // the others are stale, so the write builds on the local row
+                    return;
+                case ReadDecision.Merge:
+                    if (!TryTakeElements())
+                        return;
+                    MergeRow(View(_localVersion, _local));
+                    if (!_promise.IsNone && !IsRemote(_mergedVersion, _merged))
+                    {
+                        End(View(_mergedVersion, _merged));
+                        return;
+                    }
+                    _quorum.Merged(View(_mergedVersion, _merged).Digest);
+                    break;
+                case ReadDecision.Repair:
+                    if (!SendRepairs())
+                        return;
+                    break;
+                case ReadDecision.Repaired:
+                    SendRepairs();
+                    End(View(_mergedVersion, _merged));
+                    return;
+                default:
+                    if (_asksAll)
+                        owner.OnValueOutOfReach();
+                    else
+                        owner.OnReadFailed(_quorum.Required);
+                    return;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Copies the entire large row, because it must be merged. Returns false, and restarts the read, if the row has
+    /// changed.
+    /// </summary>
+    private bool TryTakeElements()
+    {
+        if (!_isHeaderOnly)
+            return true;
+        Shard.Rows.Read(operation.RecordKey, operation.CompletedRead, Shard.Outbox, out RowView row, out _);
+        if (row.MaxVersion != _localVersion)
+        {
+            owner.OnPreempted(Version.Max(_localVersion, row.MaxVersion));
+            return false;
+        }
+        _local.Clear();
+        RowWriter.Copy(_local, row);
+        _isHeaderOnly = false;
+        return true;
+    }
+
+    private void End(in RowView row)
+    {
+        if (!_requestId.IsNone && !IsAgreed && TryFindReplaced(row, out ReadOnlySpan<byte> recorded))
+            owner.OnAlreadyApplied(recorded);
+        else if (!row.LacksValue)
+            owner.OnRow(row);
+        else if (!_asksAll)
+            BeginForValue(row);
+        else if (_rule.Members.Count == operation.Replicas.Length)
+            owner.OnRow(row); // no replica has the value, so it was lost
+        else
+            owner.OnValueOutOfReach();
+    }
+
+    /// <summary>
+    /// Finds an attempt of the request that a plain write has replaced in the merged row, but not yet on every replica.
+    /// The replica that still has the attempt may be this one.
+    /// </summary>
+    private bool TryFindReplaced(scoped in RowView merged, out ReadOnlySpan<byte> recorded)
+    {
+        ReadOnlySpan<byte> older = _idsWithRequest is null ? View(_localVersion, _local).RequestIds : _idsWithRequest;
+        return Shard.ReplacedRequests.TryFindOverwritten(older, merged, _requestId, out recorded);
+    }
+
+    /// <summary>
+    /// Sends the merged row to the stale replicas. Returns true if the local replica was among them, because its
+    /// immediate result may have changed the decision.
+    /// </summary>
+    private bool SendRepairs()
+    {
+        RowView merged = View(_mergedVersion, _merged);
+        bool localChanged = false;
+        int sent = 0;
+        foreach (int replica in _quorum.TakeRepairsNeeded())
+        {
+            ushort node = operation.Replicas[replica];
+            sent++;
+            if (node != Shard.View.Self)
+            {
+                WriteMessage.Write(
+                    Shard.Outbox.Immediate(node), operation.Request.Partition, operation.Id, operation.Request.Keyspace,
+                    operation.Request.Key, _mergedVersion, _merged.Written);
+                continue;
+            }
+            localChanged = true;
+            Shard.Clock.Observe(_mergedVersion);
+            ApplyResult applied = Shard.ApplyReplicated(operation.RecordKey, merged, operation.CompletedRead);
+            operation.RememberObserved();
+            if (applied.Outcome != ApplyOutcome.Applied && TryEndWithoutRepair())
+                return false;
+            bool isPreempted = (applied.Outcome == ApplyOutcome.Promised && !IsFullAndDispensable(replica))
+                || (applied is { Outcome: ApplyOutcome.Applied, Reflected: false }
+                    && (MayLack(applied.Winner)
+                        || OverlookedWrites.IsOverlooked(Shard, operation.RecordKey, merged, operation.CompletedRead)));
+            // A lock is brief. Skipping this replica would make the read depend on a peer that may be frozen or down.
+            // The chunks of a remote row are worth waiting for too, because other local replicas may also lack them.
+            bool mustWait = applied.Outcome == ApplyOutcome.Stalled
+                && (Shard.Locks.Blocks(operation.RecordKey) || operation.Request.HasLocalOrder);
+            if ((isPreempted || mustWait) && _quorum.Decision == ReadDecision.Repair)
+            {
+                owner.OnPreempted(applied.Winner);
+                return false;
+            }
+            if (applied.Outcome == ApplyOutcome.Applied)
+                _quorum.RepairAcknowledged(replica, operation.IsSelfInSync);
+            else
+                Skip(replica);
+        }
+        if (sent > 0)
+            Shard.Emit(new NodeEvent(NodeEventKind.ReadRepaired, operation.Request.Partition, Count: sent));
+        return localChanged;
+    }
+
+    private void MergeRow(in RowView row)
+    {
+        if (!_hasMerged)
+        {
+            _merged.Clear();
+            _mergedVersion = RowWriter.Copy(_merged, row);
+            _hasMerged = true;
+            return;
+        }
+        if (!_promise.IsNone && operation.Request.HasLocalOrder)
+            Shard.Conflicts.CompareAnswers(operation.RecordKey, View(_mergedVersion, _merged), row);
+        _scratch.Clear();
+        MergeOutcome outcome = RowMerge.Merge(View(_mergedVersion, _merged), row, _scratch, out Version max);
+        if (outcome == MergeOutcome.KeptLeft)
+            return;
+        _merged.Clear();
+        if (outcome == MergeOutcome.TookRight)
+            RowWriter.Copy(_merged, row);
+        else
+            _merged.Write(_scratch.Written);
+        _mergedVersion = max;
+    }
+
+    private static RowView View(Version version, ByteWriter bytes)
+    {
+        if (version.IsNone)
+            return RowView.Absent;
+        if (!RowView.TryDecode(version, bytes.Written, out RowView row))
+            throw new InvariantException("a row kept by a read does not decode");
+        return row;
+    }
+}

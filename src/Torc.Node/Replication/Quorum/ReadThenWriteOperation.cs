@@ -1,0 +1,164 @@
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Core.Rows;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Quorum;
+
+/// <summary>
+/// The base class for writes that depend on the old value:
+/// <see cref="Paxos.ReadModifyWriteOperation"/> and <see cref="LocalUpdateOperation"/>. It adds a
+/// <see cref="ReadPhase"/> before the write path of <see cref="MutationOperation"/>, and passes each peer answer to the
+/// current <see cref="UpdatePhase"/>.
+/// </summary>
+internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOwner
+{
+    protected ReadThenWriteOperation(Shard shard)
+        : base(shard) => Reading = new ReadPhase(this, this);
+
+    protected ReadPhase Reading { get; }
+
+    internal UpdatePhase Phase { get; set; }
+
+    /// <summary>
+    /// The level of the read: at least a quorum, and no lower than the write level. A quorum may have missed a delete
+    /// that was local to one data center, and an APPEND at ALL would then resurrect the value or be lost with it.
+    /// </summary>
+    protected abstract ConsistencyLevel ReadLevel { get; }
+
+    protected override bool HasLocalQuorums => Levels.IsLocal(ReadLevel) && Levels.IsLocal(EffectiveWriteLevel);
+
+    /// <summary>Whether an attempt may have been applied, so that a failure cannot be reported as a refusal.</summary>
+    protected virtual bool MayBeApplied => WasSent;
+
+    /// <summary>
+    /// Whether the request is too recent for another node to have completed it. Otherwise its ID might already be gone
+    /// from the local row, and only other replicas would know that it was applied.
+    /// </summary>
+    internal bool IsFresh => Request.RequestId.HasTime
+        && Shard.Now.WallMs - (long)(Request.RequestId.Number >> Version.CounterBits) < Shard.Options.ForwardTimeoutMs / 4
+        && !MayHaveSeenHedge;
+
+    /// <summary>
+    /// Whether this shard's rows may be newer than a hedged (duplicate) attempt of the request at another coordinator.
+    /// </summary>
+    private bool MayHaveSeenHedge => Request.Session is null && Map.Level >= ClusterLevel.StallDetection
+        && Shard.Clock.Latest >= HedgedWrites.MinVersionOf(Request.RequestId).Stamp;
+
+    /// <summary>
+    /// Whether a FLUSHDB has run since the request began. The flush would have erased all evidence of an earlier
+    /// attempt.
+    /// </summary>
+    internal bool WasFlushed => ChecksFlush && Shard.FlushWatermarks.IsAbove(Request.Keyspace, Request.Partition, Request.RequestId);
+
+    /// <summary>
+    /// Whether to check for such a flush. The other replicas check too, because this replica may have missed it.
+    /// </summary>
+    internal bool ChecksFlush => (Request.Session is null || !IsFresh) && Request.RequestId.HasTime;
+
+    protected override void Reset()
+    {
+        base.Reset();
+        Phase = UpdatePhase.Local;
+        Reading.Reset(RetainedBytesMax);
+    }
+
+    protected override void OnSending()
+    {
+        Phase = UpdatePhase.Writing;
+        if (Request.IsUnwrittenHedge)
+            Request.Attempt.IsUnwrittenHedge = false;
+    }
+
+    public override void OnReadReply(ushort from, in ReadReply reply)
+    {
+        if (Phase == UpdatePhase.Reading)
+            Reading.OnReply(from, reply);
+    }
+
+    public override void OnWriteReply(ushort from, in WriteReply reply)
+    {
+        if (Phase == UpdatePhase.Reading)
+            Reading.OnRepairReply(from, reply);
+        else
+            base.OnWriteReply(from, reply);
+    }
+
+    public override void OnPeerDown(ushort node)
+    {
+        if (Phase == UpdatePhase.Reading)
+            Reading.OnPeerDown(node);
+        else
+            base.OnPeerDown(node);
+    }
+
+    public override void OnTick()
+    {
+        if (Phase == UpdatePhase.Reading)
+            Reading.OnTick();
+    }
+
+    public override void OnTimeout()
+    {
+        // During the first read, no write has been sent yet.
+        if (Phase == UpdatePhase.Reading && !WasSent)
+            AnswerTimeout(ReadPhaseNoun, Reading.Answered, Reading.Required);
+        else
+            base.OnTimeout();
+    }
+
+    public void OnRow(in RowView row)
+    {
+        Phase = UpdatePhase.Local;
+        Shard.Operations.Renew(this);
+        if (row.IsChunked
+            && Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView local, out _)
+            == Torc.Storage.FindOutcome.Found
+            && local.Digest == row.Digest)
+            OnRead(local);
+        else if (!Reading.LacksElements)
+            OnRead(row);
+        else if (TryRead(CompletedRead, out RowView large, out _) && large.MaxVersion == row.MaxVersion)
+            OnRead(large);
+        else if (!IsEnded && !IsParked)
+            OnPreempted(large.MaxVersion);
+    }
+
+    /// <summary>Called with the row that the update applies to. The view is valid only during the call.</summary>
+    protected abstract void OnRead(in RowView row);
+
+    public virtual void OnReadFailed(int required)
+    {
+        if (MayBeApplied)
+            OnReadLost(required);
+        else
+            Refuse(QuorumError($"the {ReadPhaseNoun}", ReadLevel, Reading.Unusable));
+    }
+
+    protected override ConsistencyLevel LowestLevel =>
+        AlwaysNeedsQuorum ? ConsistencyLevel.Quorum : ConsistencyLevel.LocalQuorum;
+
+    /// <summary>Blames the read if there is no majority, because a lower write level would not help then.</summary>
+    protected override string UnavailableError() => RuleOf(LowestLevel).IsMetBy(InSyncReplicas)
+        ? base.UnavailableError()
+        : QuorumError($"the {ReadPhaseNoun}", ReadLevel);
+
+    private string ReadPhaseNoun => Request.Spec.IsWrite ? "quorum read before the write" : RequestNoun;
+
+    public virtual void OnValueOutOfReach()
+    {
+        if (MayBeApplied)
+            OnReadLost(RuleOf(Request.WriteLevel).Required);
+        else
+            Refuse(ValueOutOfReachError);
+    }
+
+    /// <summary>Called when the read fails although an earlier attempt may have been applied.</summary>
+    protected abstract void OnReadLost(int required);
+
+    public abstract void OnAlreadyApplied(ReadOnlySpan<byte> answer);
+
+    public abstract void OnPreempted(Version promised);
+}

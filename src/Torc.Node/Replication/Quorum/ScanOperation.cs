@@ -1,0 +1,323 @@
+// Lists a range of one partition's live keys from a read quorum. SCAN, KEYS and RANDOMKEY are built on it.
+//
+// The request is `torc.scan from budget [kind [pattern]]`, where a non-numeric kind means any kind. The reply is an
+// array of the next position ("0" at the end of the partition) and the keys.
+//
+// Each replica lists its rows from that position until its budget runs out (RangeScan). The reply covers the shortest
+// of those ranges, and includes a key if the merge of its rows is live. Scanning a single replica would miss keys that
+// a quorum has acknowledged, and would show deleted ones.
+
+using System.Buffers.Text;
+using Torc.Core.Maps;
+using Torc.Core.Repair;
+using Torc.Core.Replication;
+using Torc.Core.Rows;
+using Torc.Node.Clients.Plans;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Protocols.Resp;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Quorum;
+
+internal sealed class ScanOperation : Operation, IResumable
+{
+    private readonly Request _request;
+    private readonly RangeScan _scan;
+    private readonly ByteWriter _joined = new();
+    private readonly ByteWriter _next = new();
+    private readonly ulong _from;
+    private readonly int _budget;
+
+    /// <summary>The value type to filter by, or null for all types.</summary>
+    private readonly int? _kind;
+    private readonly bool _listsAnyReplica;
+    private ulong _end;
+    private Version _flushWatermark;
+    private bool _hasRange;
+    private ReplicaSet _asked, _failed, _answered;
+    private bool _isEnded;
+    private long _askedMicros;
+
+    public ScanOperation(Shard shard, Request request)
+        : base(shard)
+    {
+        _request = request;
+        _scan = new RangeScan(shard) { Pattern = request.Arguments.Count > 4 ? new GlobPattern(request.Arguments[4]) : null };
+        bool valid = Utf8Parser.TryParse(request.Arguments[1], out _from, out _);
+        valid &= Utf8Parser.TryParse(request.Arguments[2], out _budget, out _);
+        if (!valid || _budget is < 1 or > ScanMessage.BudgetMax)
+            _budget = ScanMessage.BudgetMax;
+        if (request.Arguments.Count > 3 && Utf8Parser.TryParse(request.Arguments[3], out int kind, out _))
+            _kind = kind;
+        _listsAnyReplica = request.Arguments.Count > 3 && request.Arguments[3].SequenceEqual(ScanRequests.OnAnyReplica);
+    }
+
+    private ReadOnlySpan<ushort> Replicas => Shard.View.Map!.MembersOf(_request.Partition);
+
+    private QuorumRule Rule => JointRules.Of(Shard.View.Map!, _request.ReadLevel, _request.Partition, Shard.View.Self);
+
+    public override void OnMapChanged(ClusterMap previous, ClusterMap map)
+    {
+        if (previous.EpochOf(_request.Partition) == map.EpochOf(_request.Partition))
+            return;
+        if (!map.IsReplica(_request.Partition, Shard.View.Self) || !Shard.CanServe(_request))
+        {
+            End();
+            Shard.Route(_request);
+            return;
+        }
+        _asked = _failed = _answered = ReplicaSet.Empty;
+        _hasRange = false;
+        _joined.Clear();
+        _flushWatermark = Version.None;
+        Shard.Operations.Renew(this);
+        Begin();
+    }
+
+    public void Begin()
+    {
+        _asked = _asked.With(Replicas.IndexOf(Shard.View.Self));
+        while (!Rule.IsMetBy(_asked))
+        {
+            if (!AskAnother())
+            {
+                Refuse();
+                return;
+            }
+        }
+        Resume(null);
+    }
+
+    public void Resume(ColdRead? finished)
+    {
+        if (_isEnded)
+            return;
+        ScanOutcome outcome = _scan.Run(_request.Keyspace, _request.Partition, _from, _budget, finished, out ColdRead? cold);
+        if (outcome == ScanOutcome.Cold)
+        {
+            Shard.Park(this, cold);
+            return;
+        }
+        if (_scan.FoundDamage && (Replicas.Length == 1 || !Shard.CanServe(_request)))
+        {
+            if (Replicas.Length == 1)
+            {
+                Shard.Replies.Error(_request, KeyOperation.DamagedError, refused: true);
+                End();
+                return;
+            }
+            // Peers answer instead of this replica.
+            AskInsteadOf(Replicas.IndexOf(Shard.View.Self));
+            return;
+        }
+        RememberObserved();
+        Join(_scan.Entries, _scan.End, Shard.FlushWatermarks.Of(_request.Keyspace, _request.Partition).Version);
+        Answered(Replicas.IndexOf(Shard.View.Self));
+    }
+
+    public override void OnScanReply(ushort from, in ScanReplyView reply)
+    {
+        int replica = Replicas.IndexOf(from);
+        if (replica < 0 || _answered.Contains(replica))
+            return;
+        bool canServe = reply.IsInSync || (reply.IsLocallyInSync && _request.IsLocal);
+        if (reply.Status != ReadStatus.Answered || !Counts(replica, canServe))
+        {
+            AskInsteadOf(replica);
+            return;
+        }
+        Join(reply.Entries, reply.End, reply.FlushVersion);
+        Answered(replica);
+    }
+
+    public override void OnPeerDown(ushort node)
+    {
+        int replica = Replicas.IndexOf(node);
+        if (replica < 0 || !_asked.Contains(replica) || _answered.Contains(replica))
+            return;
+        AskInsteadOf(replica);
+    }
+
+    public override void OnTick()
+    {
+        int patienceMs = Shard.View.WithRoundTrips(Shard.Options.SpeculativeReadMs, _request.IsLocal ? 0 : 1);
+        if (_askedMicros <= Shard.Deadline(-patienceMs) && AskAnother())
+            Shard.Emit(new NodeEvent(NodeEventKind.SpeculativeRead, _request.Partition));
+    }
+
+    public override void OnTimeout()
+    {
+        (ReplicaSet set, int required) = Rule.FirstUnmetBy(_answered);
+        string error = $"TIMEOUT scan: {_answered.And(set).Count} of {required} required replicas answered in time";
+        Shard.Replies.Error(_request, $"{error}; try again", refused: true);
+        End();
+    }
+
+    private void Answered(int replica)
+    {
+        _answered = _answered.With(replica);
+        if (!Rule.IsMetBy(_answered))
+            return;
+        WriteReply();
+        End();
+    }
+
+    private void AskInsteadOf(int replica)
+    {
+        _failed = _failed.With(replica);
+        if (!AskAnother() && !Rule.IsMetBy(_asked.Except(_failed)))
+            Refuse();
+    }
+
+    private bool AskAnother()
+    {
+        QuorumRule rule = Rule;
+        ReplicaSet lacking = rule.Lacking(_asked.Except(_failed)).Except(_asked);
+        return AskOneOf(HealthyAmong(lacking)) || AskOneOf(lacking) || AskOneOf(rule.Members.Except(_asked).Except(lacking));
+    }
+
+    private ReplicaSet HealthyAmong(ReplicaSet candidates)
+    {
+        ReplicaSet healthy = ReplicaSet.Empty;
+        foreach (int replica in candidates)
+        {
+            if (Shard.View.RoutingPenaltyOf(Replicas[replica]) == 0)
+                healthy = healthy.With(replica);
+        }
+        return healthy;
+    }
+
+    private bool AskOneOf(ReplicaSet candidates)
+    {
+        foreach (int replica in candidates)
+        {
+            ushort node = Replicas[replica];
+            if (!CanAsk(replica))
+                continue;
+            _asked = _asked.With(replica);
+            _askedMicros = Shard.Now.MonotonicMicros;
+            new ScanMessage(Id, _request.Keyspace, _from, _budget).Write(Shard.Outbox.Immediate(node), _request.Partition);
+            return true;
+        }
+        return false;
+    }
+
+    /// <summary>
+    /// Returns whether a replica's listing counts toward the quorum. During a move, a new replica counts toward the new
+    /// replica set even while it is catching up; see <see cref="JointRules"/>.
+    /// </summary>
+    private bool Counts(int replica, bool isInSync) =>
+        JointRules.Counts(Shard.View.Map!, _request.Partition, Replicas[replica], isInSync);
+
+    private bool CanAsk(int replica) => Shard.View.IsUp(Replicas[replica])
+        && Counts(replica, Shard.View.CanPeerServe(Replicas[replica], _request.Partition, _request.IsLocal));
+
+    private void Refuse()
+    {
+        ReplicaSet inSync = ReplicaSet.Empty;
+        for (int replica = 0; replica < Replicas.Length; replica++)
+        {
+            bool isSelf = Replicas[replica] == Shard.View.Self;
+            if (isSelf ? Shard.CanServe(_request) : CanAsk(replica))
+                inSync = inSync.With(replica);
+        }
+        var shortage = new ReplicaShortage(Shard.View.Map!, _request.Partition, inSync, _failed);
+        string error = $"UNAVAILABLE the scan of partition {_request.Partition} needs {shortage.Describe(Rule)}";
+        Shard.Replies.Error(_request, $"{error}; {shortage.Remedy(Rule, Shard.View)}", refused: true);
+        End();
+    }
+
+    private void End()
+    {
+        _isEnded = true;
+        Leave();
+        _joined.Dispose();
+        _next.Dispose();
+    }
+
+    /// <summary>
+    /// Merges one replica's sorted range into the result so far, and truncates the result to the shorter range.
+    /// </summary>
+    private void Join(ReadOnlySpan<byte> entries, ulong end, Version flushWatermark)
+    {
+        if (!_listsAnyReplica)
+            _flushWatermark = Version.Max(_flushWatermark, flushWatermark);
+        _end = _hasRange ? HashRange.NearerEnd(_end, end) : end;
+        _next.Clear();
+        var left = new ByteReader(_joined.Written);
+        var right = new ByteReader(entries);
+        bool moreLeft = ScanEntry.TryRead(ref left, out ScanEntry mine);
+        bool moreRight = TryReadWanted(ref right, out ScanEntry theirs);
+        while (moreLeft || moreRight)
+        {
+            int order = !moreLeft ? 1 : !moreRight ? -1 : Compare(mine, theirs);
+            ScanEntry first = order <= 0 ? mine : theirs;
+            if (_end != 0 && first.Hash >= _end)
+                break;
+            if (order == 0)
+                JoinRows(first, theirs.Row);
+            else
+                ScanReply.WriteEntry(_next, first.Hash, first.Key, first.Row);
+            if (order <= 0)
+                moreLeft = ScanEntry.TryRead(ref left, out mine);
+            if (order >= 0)
+                moreRight = TryReadWanted(ref right, out theirs);
+        }
+        _joined.Clear();
+        _joined.Write(_next.Written);
+        _hasRange = true;
+    }
+
+    /// <summary>Reads the next entry that matches the pattern. Peers send their keys unfiltered.</summary>
+    private bool TryReadWanted(ref ByteReader entries, out ScanEntry entry)
+    {
+        while (ScanEntry.TryRead(ref entries, out entry))
+        {
+            if (!_scan.HasPattern || _scan.Wants(entry.Key))
+                return true;
+        }
+        return false;
+    }
+
+    private void JoinRows(in ScanEntry entry, in RowView other)
+    {
+        using var merged = new ByteWriter();
+        MergeOutcome outcome = RowMerge.Merge(entry.Row, other, merged, out Version max);
+        RowView row = outcome == MergeOutcome.KeptLeft ? entry.Row : other;
+        if (outcome == MergeOutcome.Combined && !RowView.TryDecode(max, merged.Written, out row))
+            throw new InvariantException("a merge of two rows does not decode");
+        if (_listsAnyReplica && !row.IsLive(Shard.Now.WallMs))
+            row = other.IsLive(Shard.Now.WallMs) ? other : entry.Row;
+        ScanReply.WriteEntry(_next, entry.Hash, entry.Key, row);
+    }
+
+    private static int Compare(in ScanEntry left, in ScanEntry right)
+    {
+        int order = left.Hash.CompareTo(right.Hash);
+        return order != 0 ? order : left.Key.SequenceCompareTo(right.Key);
+    }
+
+    private void WriteReply()
+    {
+        int live = 0;
+        var counting = new ByteReader(_joined.Written);
+        while (ScanEntry.TryRead(ref counting, out ScanEntry entry))
+            live += IsWanted(entry) ? 1 : 0;
+        ByteWriter reply = Shard.Replies.Begin(_request);
+        reply.ArrayHeader(live + 1);
+        reply.Bulk(_end.ToString(System.Globalization.CultureInfo.InvariantCulture));
+        var reader = new ByteReader(_joined.Written);
+        while (ScanEntry.TryRead(ref reader, out ScanEntry entry))
+        {
+            if (IsWanted(entry))
+                reply.Bulk(entry.Key);
+        }
+        Shard.Replies.End(_request);
+    }
+
+    private bool IsWanted(in ScanEntry entry) =>
+        entry.Row.BaseVersion > _flushWatermark && entry.Row.IsLive(Shard.Now.WallMs) && (_kind is not { } kind || (int)entry.Row.Kind == kind);
+}

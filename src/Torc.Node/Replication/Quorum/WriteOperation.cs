@@ -1,0 +1,143 @@
+using Torc.Core.Replication;
+using Torc.Core.Rows;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Paxos;
+using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Quorum;
+
+/// <summary>
+/// A write that does not depend on the old value, such as a plain SET or the watermark of a FLUSHDB.
+/// <see cref="RequestDispatcher"/> starts it. It reads the local row only to choose a timestamp above it, and then
+/// follows the write path of <see cref="MutationOperation"/>.
+/// </summary>
+/// <remarks>
+/// Writes of one key overlap, but must take effect in arrival order. A superseded write needs a new timestamp, which
+/// would move it behind later writes. So if later writes are in progress, it joins the last of them instead
+/// (<see cref="MergedWrites"/>): it counts as applied just before that write, and shares its outcome.
+/// </remarks>
+internal sealed class WriteOperation(Shard shard) : MutationOperation(shard)
+{
+    private MergedWrites? _merged; // created on first use
+
+    /// <summary>Hints count in a database with sloppy quorums, except at the level ALL.</summary>
+    public override bool HintsCount => Request.WriteLevel != ConsistencyLevel.All && Map.IsSloppy(Request.Keyspace);
+
+    protected override WriteRoute Route => WriteRoute.Plain;
+
+    /// <summary>
+    /// Whether this write came after the other one and overwrites it, so that the other's outcome does not matter.
+    /// </summary>
+    public bool Replaces(WriteOperation other) =>
+        GateKey == other.GateKey && Stamp > other.Stamp && Request.Kind == CommandKind.Write
+            && !SiblingRules.IsPut(Request) && Request.Keyspace == other.Request.Keyspace
+        && Request.WriteLevel == other.Request.WriteLevel && Request.Key.SequenceEqual(other.Request.Key);
+
+    protected override bool TryJoinLater()
+    {
+        if (!IsRegistered || Request.Kind != CommandKind.Write || SiblingRules.IsPut(Request) || Shard.Operations.LastAfter(this) is not { } later)
+            return false;
+        (later._merged ??= new MergedWrites(Shard)).Add(this);
+        return true;
+    }
+
+    protected override void OnEnded() => _merged?.OnLaterEnded(IsAcknowledged);
+
+    public void OnLaterEnded(bool acknowledged)
+    {
+        if (acknowledged)
+            AnswerCommitted();
+        else
+            AnswerUnknown("this write was superseded and merged with a later write, which was not acknowledged");
+    }
+
+    /// <summary>
+    /// Continues as a <see cref="SupersededWriteOperation"/> where possible. The superseding command may have been
+    /// built on this write, and then repeating the write above it would undo an acknowledged command.
+    /// </summary>
+    protected override void Retry()
+    {
+        if (Request.Kind != CommandKind.Write || !MayCoordinate || !RequestRouting.SupportsAtomicUpdate(Map, Request))
+        {
+            base.Retry();
+            return;
+        }
+        Request request = Request;
+        if (WasSent)
+        {
+            request.Attempt.SupersededVersion = Stamp;
+            request.Attempt.IsSupersededLocally = VersionLowerBound.Actor == Shard.Clock.Actor;
+            request.Attempt.SupersededReply = Reply.Written.ToArray();
+            request.RequestId = RequestId.OfWrite(Stamp);
+            request.MayBeApplied = true;
+        }
+        // The key's waiters arrived after this write, unless they are superseded writes too.
+        bool isNext = Shard.Gate.WaitersOf(GateKey).First?.Value is not SupersededWriteOperation;
+        var update = new SupersededWriteOperation(Shard, WasSent ? Stamp : Shard.Clock.Stamp(Shard.Now, VersionLowerBound), _merged);
+        _merged = null;
+        update.Begin(request, isNext);
+        End();
+    }
+
+    protected override void OnStart() => Run(null);
+
+    protected override void OnResume(ColdRead? finished) => Run(finished);
+
+    /// <summary>
+    /// Delays or refuses a write that needs replicas to which this node is still connecting after its start, and for
+    /// which hints will count only later. The sender of a refused write tries another replica.
+    /// </summary>
+    private bool TryWaitForLinks()
+    {
+        bool isConnecting = false;
+        foreach (ushort node in Replicas)
+            isConnecting |= Shard.Hints.IsConnectingTo(node);
+        if (!isConnecting || WasSent || !HintsCount || Map.Nodes.Count <= Map.ReplicasPerPartition
+            || RuleOf(Request.WriteLevel).IsMetBy(InSyncReplicas))
+            return false;
+        if (Request is { Session: null, Owner: null })
+            Refuse("UNAVAILABLE the coordinator is still starting; try again");
+        else
+            Park(null);
+        return true;
+    }
+
+    private void Run(ColdRead? finished)
+    {
+        if ((Shard.Hints.IsConnecting && TryWaitForLinks()) || !MayWrite())
+            return;
+        if (SiblingRules.IsPut(Request))
+            VersionLowerBound = Version.Max(VersionLowerBound, SiblingRules.NewestSeenBy(Request, Shard.Now.WallMs));
+        FindOutcome outcome = Shard.Rows.Read(RecordKey, finished, Shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold);
+        switch (outcome)
+        {
+            case FindOutcome.Cold:
+                Park(cold);
+                break;
+            case FindOutcome.Damaged when Replicas.Length > 1 && !WasSent:
+                Shard.OnDamagedRecord(Request.Partition);
+                Reroute();
+                break;
+            case FindOutcome.Damaged:
+                // The old row cannot be recovered here, so replace it. The clock is above every version that this node
+                // recovered.
+                RunLocalUpdate(RowView.Absent, record.Location);
+                break;
+            default:
+                if (WasSent && IsReplacedBy(row))
+                    AnswerUnknown(ReplacedReason);
+                else
+                    RunLocalUpdate(row, record.Location);
+                break;
+        }
+    }
+
+    /// <summary>
+    /// Returns whether the row has a later write from this node. That write finished first, because a different set of
+    /// replicas acknowledged it.
+    /// </summary>
+    private bool IsReplacedBy(in RowView row) =>
+        Request.Kind == CommandKind.Write && row.Kind == RowKind.String && row.BaseVersion > Stamp && row.BaseVersion.Actor == Shard.Clock.Actor;
+}

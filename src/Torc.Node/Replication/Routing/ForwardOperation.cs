@@ -1,0 +1,429 @@
+using System.Runtime.InteropServices;
+using Torc.Node.Clients.Sessions;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.HotKeys.Coalescing;
+using Torc.Node.Replication.Paxos;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Holds;
+
+namespace Torc.Node.Replication.Routing;
+
+/// <summary>
+/// A sequence of requests that must stay in order: those of one connection or one peer on one key. Keys whose hashes
+/// collide share a sequence.
+/// </summary>
+internal readonly record struct ForwardSequence(Session? Session, ushort Origin, ulong GateKey)
+{
+    public static ForwardSequence Of(Request request) => new(request.Session, request.OriginNode, request.GateKey);
+
+    /// <summary>
+    /// Returns whether the request is a client's write, which its session may overlap with earlier writes.
+    /// </summary>
+    public static bool IsOrdered(Request request) => request.Session is not null
+        && request.Kind is CommandKind.Write or CommandKind.ReadModifyWrite && !RequestRouting.IsCommit(request);
+}
+
+/// <summary>
+/// Waits for another node to coordinate a request, and passes its reply to <see cref="RequestReplies"/>.
+/// <see cref="RequestRouting"/> starts it.
+/// </summary>
+/// <remarks>
+/// A refused request was not applied, so it is offered to another replica (<see cref="RefusedForwards"/>). If the
+/// coordinator fails instead, the request is resent only if it changes nothing or has a request ID
+/// (<see cref="ReadModifyWriteOperation"/>). Any other write ends with TIMEOUT, because it may have been applied, and
+/// resending it could apply it twice. <see cref="StalledForwards"/> acts before the coordinator counts as failed.
+/// </remarks>
+internal sealed class ForwardOperation(Shard shard) : Operation(shard)
+{
+    private readonly List<ushort> _excluded = [];
+    private readonly DirectRead _directRead = new(shard);
+    private Request _request = null!;
+    private long _startedMicros;
+    private ushort _node;
+    private int _forwards;
+    private byte[]? _refusal; // the most recent refusal
+    private DirectRead? _direct; // null unless the current attempt is a direct read
+    private bool _hasRequestId;
+    private bool _wasRetried;
+    private bool _wasLate;
+    private bool _isRerouted;
+    private bool _isHedged;
+    private bool _isOffer;
+    private bool _waitsForMove;
+
+    public ForwardSequence Sequence { get; private set; }
+
+    /// <summary>Whether the request concerns a hold, a transaction's lock at the key's coordinator.</summary>
+    public bool IsForHold { get; private set; }
+
+    /// <summary>
+    /// The first attempt was answered, so nothing refers to the operation, and its state for retries is untouched.
+    /// </summary>
+    public bool IsReusable { get; private set; }
+
+    public override Request? Subject => _request;
+
+    /// <summary>Whether the request waits in <see cref="RefusedForwards"/> instead of being in flight.</summary>
+    public bool IsWaiting { get; private set; }
+
+    public bool ChangesNothing => _request.Kind is CommandKind.Read or CommandKind.Lock or CommandKind.Chunk
+        or CommandKind.PartitionCount or CommandKind.PartitionScan;
+
+    public ushort Coordinator => _node;
+
+    /// <summary>
+    /// The request's age. It includes the time of an earlier attempt with the same request ID, up to the hedging delay.
+    /// </summary>
+    public long AgeMs => (Shard.Now.MonotonicMicros - _startedMicros) / Instant.MicrosPerMs;
+
+    public bool CanHedge =>
+        _hasRequestId && !_isHedged && _request.Session is not null && !RequestRouting.IsCommit(_request);
+
+    /// <summary>
+    /// The first coordinator's reply to a hedged request: null while it is pending, empty if that attempt failed.
+    /// </summary>
+    public byte[]? FirstReply { get; private set; }
+
+    public void Assign(Request request)
+    {
+        _request = request;
+        _startedMicros = Shard.Now.MonotonicMicros;
+        _node = 0;
+        _forwards = 0;
+        _direct = null;
+        _hasRequestId = false;
+        Sequence = ForwardSequence.Of(request);
+        IsForHold = request.Kind == CommandKind.Lock;
+        IsReusable = false;
+    }
+
+    /// <summary>Keeps a pooled operation from holding on to a session or a large reply.</summary>
+    public void Clear()
+    {
+        _directRead.Reset();
+        _request = null!;
+        Sequence = default;
+    }
+
+    public override void Prefetch() => CpuCache.Prefetch(_request, Request.PrefetchBytes);
+
+    /// <summary>
+    /// Gives the write a request ID, so that it is applied only once even if several coordinators run it.
+    /// </summary>
+    public void AssignRequestId()
+    {
+        _hasRequestId = true;
+        if (_request.RequestId is { IsNone: false, HasTime: true } earlier)
+        {
+            long ageMs = Shard.Now.WallMs - (long)(earlier.Number >> Version.CounterBits);
+            _startedMicros -= Math.Clamp(ageMs, 0, HedgedWrites.DelayMs) * Instant.MicrosPerMs;
+        }
+        Shard.InDoubt.AssignId(_request);
+        _request.Attempt.WasForwarded = true;
+    }
+
+    /// <summary>
+    /// Marks the write as rerouted, which makes later writes of its sequence wait (<see cref="RefusedForwards"/>).
+    /// </summary>
+    public void SetRerouted(bool isRerouted)
+    {
+        if (isRerouted == _isRerouted || (isRerouted && !ForwardSequence.IsOrdered(_request)))
+            return;
+        _isRerouted = isRerouted;
+        Shard.RefusedForwards.CountRerouted(Sequence, isRerouted ? 1 : -1);
+    }
+
+    /// <summary>Sends the first attempt, which is the only one that can be a <see cref="DirectRead"/>.</summary>
+    public void Begin(ushort node) => Send(node, _directRead.TryBegin(_request, node, Id) ? _directRead : null);
+
+    /// <summary>
+    /// Sends the write as an offer, which the replica either commits in one round or declines. Later writes of the
+    /// sequence wait, because they could overtake this one at the usual coordinator.
+    /// </summary>
+    public void BeginOffer(ushort proposer)
+    {
+        SetRerouted(true);
+        Send(proposer, isOffer: true);
+    }
+
+    private void Send(ushort node, DirectRead? direct = null, bool isOffer = false)
+    {
+        _isOffer = isOffer;
+        _direct = direct;
+        _node = node;
+        _forwards++;
+        Shard.HoldLocations.OnRouted(_request, node);
+        PeerBuffer to = Shard.Outbox.Immediate(node);
+        if (!_hasRequestId)
+        {
+            ForwardMessage.Write(to, Id, _request, isDirectRead: direct is not null);
+            return;
+        }
+        ulong first = Shard.InDoubt.FirstUnsettledToReport(_request, out ReadOnlySpan<ulong> repeated);
+        IdentifiedForwardMessage.Write(to, Id, _request, first, repeated, isOffer);
+    }
+
+    public override void OnForwardReply(ushort from, in ForwardReply reply)
+    {
+        if (from != _node || IsWaiting)
+            return;
+        if (reply.Unconfirmed is { } row)
+        {
+            _direct?.OnCoordinatorReply(reply.Reply, row);
+            AdvanceDirectRead();
+            return;
+        }
+        _request.MayBeApplied |= reply.MayBeApplied;
+        if (_isHedged)
+            FirstReply = reply.Refused || CoalescedWrites.IsUnknown(reply.Reply) ? [] : reply.Reply.ToArray();
+        else if (_isOffer && reply.Refused)
+            ForwardNormally();
+        else if (!Shard.RefusedForwards.Defer(this, reply))
+            RelayReply(reply);
+        else if (!RetriesOnTick)
+            Shard.RefusedForwards.Resume(Sequence);
+    }
+
+    public override void OnReadReply(ushort from, in ReadReply reply)
+    {
+        _direct?.OnWitnessReply(from, reply);
+        AdvanceDirectRead();
+    }
+
+    private void AdvanceDirectRead()
+    {
+        if (_direct is { IsConfirmed: true })
+        {
+            Shard.Keys.CountLookup(_direct.FoundKey);
+            OnForwardReply(_node, new ForwardReply { Reply = _direct.Reply });
+        }
+        else if (_direct is { HasFailed: true })
+        {
+            ForwardNormally();
+        }
+    }
+
+    /// <summary>Forwards the request in the ordinary way after a direct read or an offer has failed.</summary>
+    private void ForwardNormally()
+    {
+        _forwards--; // this attempt does not count as a refusal
+        Shard.RefusedForwards.Defer(this);
+        Shard.RefusedForwards.Resume(Sequence);
+    }
+
+    /// <summary>
+    /// Whether a write that may have been applied has used up its immediate retries. It is then retried once per tick.
+    /// </summary>
+    private bool RetriesOnTick => _request.MayBeApplied && _forwards >= Shard.Options.ForwardsMax;
+
+    public override void OnTick()
+    {
+        if (!IsWaiting)
+        {
+            Shard.Stalls.Watch(_node);
+            _direct?.OnTick();
+            AdvanceDirectRead();
+        }
+        else if (_waitsForMove || TryWaitForMove())
+        {
+            _waitsForMove = false;
+            _excluded.Clear();
+            _forwards = 0;
+            Shard.RefusedForwards.Resume(Sequence);
+        }
+        else if (RetriesOnTick)
+        {
+            Shard.RefusedForwards.Resume(Sequence);
+        }
+    }
+
+    /// <summary>
+    /// Called when no replica is left to coordinate the request. Returns true if all replicas should be tried again on
+    /// the next tick, because the partition is moving and nodes receive the new map at different times.
+    /// </summary>
+    public bool TryWaitForMove() => _waitsForMove =
+        _refusal.AsSpan().StartsWith("-UNAVAILABLE "u8) && AgeMs < Shard.Options.ForwardTimeoutMs / 2
+        && (Shard.HasJustMoved(_request.Partition)
+            || (Shard.View.Map!.IsPending(_request.Partition) && AgeMs < Shard.Options.MoveSettlingMs));
+
+    /// <summary>
+    /// Moves a read-only request to another coordinator. A request for a hold fails instead, and its transaction asks
+    /// again under a new ID.
+    /// </summary>
+    public void LeaveStalledCoordinator()
+    {
+        if (HoldCommands.IsHold(_request.Spec))
+        {
+            Shard.HoldLocations.OnAbandoned(_request, _node);
+            Shard.Replies.SendReady(_request, HoldCommands.Nothing);
+            End();
+        }
+        else if (CoordinatorWithout(_excluded) is not Router.None and int next && !Shard.View.IsStalled((ushort)next))
+        {
+            _forwards--; // a stall does not count as a refusal
+            Resend(next);
+        }
+    }
+
+    /// <summary>From now on, <see cref="HedgedWrites"/> decides how the request ends.</summary>
+    public void BeginHedging()
+    {
+        _isHedged = true;
+        DeadlineMicros = long.MaxValue;
+        SetRerouted(true);
+    }
+
+    public void EndHedging(ReadOnlySpan<byte> reply, bool isLocal)
+    {
+        if (isLocal)
+            Shard.Outbox.Observe(Shard.Store.AppendedOffset);
+        Shard.Replies.Send(_request, reply, refused: false, isReady: !isLocal);
+        End();
+    }
+
+    public override void OnPeerDown(ushort node)
+    {
+        if (node != _node || IsWaiting)
+        {
+            _direct?.OnPeerDown(node);
+            AdvanceDirectRead();
+            return;
+        }
+        Shard.HoldLocations.OnAbandoned(_request, _node);
+        _excluded.Add(_node);
+        if (_isHedged)
+            FirstReply ??= [];
+        else if (_hasRequestId)
+            TryAnotherCoordinator();
+        else if (ChangesNothing && NextCoordinator() is not Router.None and int next)
+            Resend(next);
+        else
+            Fail($"its coordinator, node {node}, went down");
+    }
+
+    public override void OnTimeout()
+    {
+        if (_hasRequestId && !IsWaiting && !_wasLate)
+        {
+            _wasLate = true;
+            _excluded.Add(_node);
+            DeadlineMicros = Shard.Deadline(Shard.Options.ForwardTimeoutMs);
+            TryAnotherCoordinator();
+            return;
+        }
+        Shard.RefusedForwards.Forget(this);
+        if (!IsWaiting)
+            Shard.HoldLocations.OnAbandoned(_request, _node);
+        if (IsWaiting && _refusal is not null)
+            Refuse();
+        else
+            Fail("its coordinator did not answer in time");
+    }
+
+    /// <summary>
+    /// Retries a write whose coordinator may have applied it but cannot report the outcome. Later requests of the
+    /// sequence follow it to the new coordinator, in order.
+    /// </summary>
+    private void TryAnotherCoordinator()
+    {
+        _request.MayBeApplied = true;
+        Shard.RefusedForwards.Defer(this);
+        Shard.RefusedForwards.Resume(Sequence);
+    }
+
+    /// <summary>
+    /// Suspends the request until it is resent. The refusal is empty if the request was deferred for another reason,
+    /// for example because it overtook an earlier write.
+    /// </summary>
+    public void Wait(ReadOnlySpan<byte> refusal)
+    {
+        IsWaiting = true;
+        _wasRetried = true;
+        _direct = null;
+        SetRerouted(true);
+        Shard.Operations.Renew(this);
+        if (refusal.IsEmpty)
+            return;
+        _refusal = refusal.ToArray();
+        _excluded.Add(_node);
+    }
+
+    /// <summary>Returns the next coordinator to try, which may be this node, or <see cref="Router.None"/>.</summary>
+    public int NextCoordinator()
+    {
+        if (Shard.Diverted.Wants(_request))
+            return Shard.View.Self;
+        int next = _forwards >= Shard.Options.ForwardsMax ? Router.None : CoordinatorWithout(_excluded);
+        return next == Router.None && _request.MayBeApplied ? CoordinatorWithout([]) : next;
+    }
+
+    private int CoordinatorWithout(List<ushort> excluded) => Router.Coordinator(
+        Shard.View, _request.RoutedKind, _request.Partition, Shard.CanServe(_request), _request.IsLocal,
+        CollectionsMarshal.AsSpan(excluded));
+
+    /// <param name="next">The result of <see cref="NextCoordinator"/>.</param>
+    public void Resend(int next)
+    {
+        IsWaiting = false;
+        _wasRetried = true;
+        if (next == Router.None)
+        {
+            Refuse();
+        }
+        else if (next == Shard.View.Self)
+        {
+            SetRerouted(false);
+            Leave();
+            Shard.RunHere(_request);
+        }
+        else
+        {
+            SetRerouted(next != _request.Coordinator);
+            Shard.Operations.Renew(this);
+            Send((ushort)next);
+        }
+    }
+
+    /// <summary>Ends a request that no coordinator will run, with the last refusal or with TIMEOUT.</summary>
+    public void Refuse()
+    {
+        if (_refusal is null || _request.MayBeApplied)
+        {
+            Fail("no other replica can coordinate it");
+            return;
+        }
+        Shard.Replies.Send(_request, _refusal, refused: true);
+        End();
+    }
+
+    /// <summary>
+    /// Passes the coordinator's reply on. The coordinator has already waited for its own log, so the reply need not
+    /// wait for the local log.
+    /// </summary>
+    private void RelayReply(in ForwardReply reply)
+    {
+        Shard.Replies.SendReady(_request, reply.Reply);
+        End();
+        IsReusable = !_wasRetried;
+    }
+
+    public void Fail(string why)
+    {
+        if (!ChangesNothing)
+            Shard.RefusedForwards.RefuseBefore(this);
+        Shard.Emit(new NodeEvent(NodeEventKind.TimedOut, _request.Partition));
+        string error = ChangesNothing
+            ? $"TIMEOUT the {(_request.Spec.IsWrite ? "write" : "read")} did not complete: {why}; try again"
+            : $"TIMEOUT the outcome of the write is not known: {why}; read the key before you retry";
+        Shard.Replies.Error(_request, error, refused: ChangesNothing);
+        End();
+    }
+
+    private void End()
+    {
+        SetRerouted(false);
+        Leave();
+        Shard.RefusedForwards.Resume(Sequence);
+    }
+}

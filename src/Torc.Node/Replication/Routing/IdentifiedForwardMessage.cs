@@ -1,0 +1,78 @@
+using Torc.Core.Rows;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+
+namespace Torc.Node.Replication.Routing;
+
+/// <summary>
+/// A <see cref="ForwardMessage"/> for a read-modify-write. It adds the request ID, which stays the same across all
+/// attempts, and the sender's unsettled requests on the key (<see cref="Paxos.InDoubtRequests"/>),
+/// whose IDs must stay in the row.
+/// </summary>
+/// <remarks>
+/// <code>
+/// may be applied u8 | node u16 | number u64 | first unsettled u64 | count u8 | repeated u64 ... | forward message
+/// </code>
+/// The first byte is 2 for a hedged request (<see cref="HedgedWrites"/>), and 3 for an offer, which the receiver
+/// must either commit in one round or refuse.
+/// </remarks>
+public static class IdentifiedForwardMessage
+{
+    private const int HeadBytes = 20;
+    private const byte HedgeCode = 2, OfferCode = 3;
+
+    /// <param name="to">The outgoing buffer for the coordinator.</param>
+    /// <param name="operation">The ID of the operation that waits for the reply.</param>
+    /// <param name="request">The read-modify-write to forward.</param>
+    /// <param name="firstUnsettled">The ID number of the sender's oldest unanswered request on the key.</param>
+    /// <param name="repeated">The ID numbers of earlier requests that were resent, and so may still be running.</param>
+    /// <param name="isOffer">See <see cref="AttemptState.IsOffer"/>.</param>
+    public static void Write(
+        PeerBuffer to, ulong operation, Request request, ulong firstUnsettled, ReadOnlySpan<ulong> repeated,
+        bool isOffer = false)
+    {
+        ByteWriter body = to.Begin(PeerMessageKind.NamedForward, request.Partition);
+        WriteBody(body, operation, request, firstUnsettled, repeated, isHedge: false, isOffer);
+        to.End();
+    }
+
+    internal static void WriteBody(
+        ByteWriter body, ulong operation, Request request, ulong firstUnsettled, ReadOnlySpan<ulong> repeated,
+        bool isHedge, bool isOffer = false)
+    {
+        body.WriteByte(isHedge ? HedgeCode : isOffer ? OfferCode : request.MayBeApplied ? (byte)1 : (byte)0);
+        body.WriteUInt16(request.RequestId.Node);
+        body.WriteUInt64(request.RequestId.Number);
+        body.WriteUInt64(firstUnsettled);
+        body.WriteByte((byte)repeated.Length);
+        foreach (ulong number in repeated)
+            body.WriteUInt64(number);
+        ForwardMessage.WriteBody(body, operation, request);
+    }
+
+    /// <summary>Returns the embedded forward message, or an empty span if the body is truncated.</summary>
+    public static ReadOnlySpan<byte> ForwardBodyOf(ReadOnlySpan<byte> body)
+    {
+        var reader = new ByteReader(body);
+        reader.Take(HeadBytes - 1);
+        reader.Take(reader.ReadByte() * sizeof(ulong));
+        return reader.TakeRest();
+    }
+
+    /// <summary>Decodes a request. Returns false if it is malformed or this node cannot run it.</summary>
+    public static bool TryRead(in PeerMessage message, CommandTable table, Torc.Core.Maps.ClusterMap map, Request into)
+    {
+        var reader = new ByteReader(message.Body);
+        byte attempt = reader.ReadByte();
+        into.MayBeApplied = attempt is not (0 or OfferCode);
+        into.Attempt.IsOffer = attempt == OfferCode;
+        into.Attempt.IsUnwrittenHedge = attempt == HedgeCode;
+        into.RequestId = new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
+        into.Attempt.FirstUnsettled = reader.ReadUInt64();
+        int count = reader.ReadByte();
+        for (int index = 0; index < count; index++)
+            into.Attempt.Repeated.Add(reader.ReadUInt64());
+        return !reader.Failed && !into.RequestId.IsNone
+            && ForwardMessage.TryRead(new PeerMessage(message.Kind, message.Partition, message.Epoch, reader.TakeRest()), table, map, into);
+    }
+}

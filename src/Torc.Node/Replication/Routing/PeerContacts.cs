@@ -1,0 +1,27 @@
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Routing;
+
+/// <summary>
+/// Records the shard's hybrid clock after each message from a peer. If a request is newer than that, the peer has
+/// neither acknowledged, sent nor read a local row with the request's ID, so the two cannot have formed a quorum for
+/// it. <see cref="Paxos.OutcomeCheck"/> then does not need to wait for a stalled peer.
+/// </summary>
+internal sealed class PeerContacts(Shard shard)
+{
+    private ulong[] _stamps = []; // by node ID; 0 if this process has not heard from the node
+
+    public void OnHandled(ushort from)
+    {
+        if (from >= _stamps.Length)
+            Array.Resize(ref _stamps, from + 1);
+        _stamps[from] = shard.Clock.Latest;
+    }
+
+    public bool HasStalledSinceBefore(ushort node, Request request)
+    {
+        ulong began = request.RequestId.HasTime ? request.RequestId.Number : request.Attempt.SupersededVersion.Stamp;
+        return shard.View.IsStalled(node) && node < _stamps.Length && _stamps[node] > 0 && _stamps[node] < began;
+    }
+}

@@ -1,0 +1,149 @@
+using Torc.Core.Maps;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Queues;
+using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Holds;
+using Torc.Node.Replication.Transactions.LegacyCommits;
+
+namespace Torc.Node.Replication.Routing;
+
+/// <summary>
+/// Starts the right operation for a request that <see cref="RequestRouting"/> has assigned to this node:
+/// <see cref="ReadOperation"/> for a read, <see cref="WriteOperation"/> for a plain write,
+/// <see cref="Paxos.ReadModifyWriteOperation"/> or <see cref="LocalUpdateOperation"/> for an
+/// update, and <see cref="HoldOperation"/> for a hold (a transaction's lock at the coordinator).
+/// </summary>
+/// <remarks>
+/// A request that needs neither a peer nor the disk is answered without an operation, but only while no key is held, so
+/// that it cannot overtake one. A request that cannot start yet waits in <see cref="KeyQueues"/>.
+/// </remarks>
+internal sealed class RequestDispatcher(Shard shard)
+{
+    /// <summary>Runs a request with this node as its coordinator.</summary>
+    public void Run(Request request)
+    {
+        if (shard.Diverted.TryTake(request))
+            return;
+        if (shard.View.Map!.HasFences && (TryJoinWaitingWrites(request) || KeyspaceFence.TryDelay(shard, request)))
+            return;
+        request.ApplyPolicy(shard.View.Map!);
+        if (SiblingRules.Refuses(request))
+        {
+            shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
+            return;
+        }
+        bool isForHeldKey = IsForHeldKey(request);
+        if (!shard.LegacyBatches.IsEmpty && !request.IsPartitionRequest && !isForHeldKey && request.Kind != CommandKind.Chunk && shard.LegacyBatches.TryDefer(request))
+            return;
+        if (!shard.Commits.IsIdle && !isForHeldKey && shard.Commits.TryDefer(request))
+            return;
+        switch (request.Kind)
+        {
+            case CommandKind.Read:
+                if (!shard.Gate.IsEmpty || !ReadOperation.TryAnswer(shard, request))
+                    Begin(shard.Pool.TakeRead(), request);
+                break;
+            case CommandKind.PartitionFlush when TryRefuseFlush(request):
+                break;
+            case CommandKind.Write or CommandKind.PartitionFlush:
+                if (!shard.Gate.IsEmpty || !MutationOperation.TryApply(shard, request))
+                    Begin(shard.Pool.TakeWrite(), request);
+                break;
+            case CommandKind.Lock when ReferenceEquals(request.Spec.Name, HoldCommands.Logged):
+                shard.Outbox.Observe(shard.Store.AppendedOffset);
+                shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
+                break;
+            case CommandKind.Lock:
+                RunLock(request);
+                break;
+            case CommandKind.ReadModifyWrite when CommitKeyCommand.Is(request.Spec)
+                && HoldOperation.TryCommit(shard, request):
+                break;
+            case CommandKind.ReadModifyWrite when CommitBatchCommand.Is(request.Spec):
+                CommitBatchOperation.Run(shard, request);
+                break;
+            case CommandKind.ReadModifyWrite when request.Session is null && shard.OneRound.TryTakeForwarded(request):
+                break;
+            case CommandKind.ReadModifyWrite:
+                if (RequestRouting.NeedsAtomicUpdate(shard.View.Map!, request))
+                    RunReadModifyWrite(request);
+                else if (!shard.Gate.IsEmpty || !MutationOperation.TryApply(shard, request))
+                    Begin(shard.Pool.TakeLocalUpdate(), request);
+                break;
+            case CommandKind.PartitionScan:
+                var scan = new ScanOperation(shard, request);
+                shard.Operations.Add(scan, shard.Deadline(shard.Options.OperationTimeoutMs));
+                scan.Begin();
+                break;
+            case CommandKind.Chunk:
+                ChunkRequest.Begin(shard, request);
+                break;
+            case CommandKind.Tick when ReferenceEquals(request.Spec.Name, InternalCommands.Yield):
+                shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
+                break;
+            case CommandKind.Tick:
+                shard.Operations.Add(new TickOperation(shard, request), shard.Deadline(shard.Options.OperationTimeoutMs));
+                break;
+            case CommandKind.PartitionCount:
+                PartitionCount.Write(shard, request, shard.Replies.Begin(request));
+                shard.Replies.End(request);
+                break;
+            default:
+                throw new InvariantException($"a request of kind {request.Kind} reached a shard");
+        }
+    }
+
+    /// <summary>Runs a write, or a read that found an incomplete write, as an atomic read-modify-write.</summary>
+    public void RunReadModifyWrite(Request request) => Begin(shard.Pool.TakeReadModifyWrite(), request);
+
+    /// <summary>
+    /// Queues the request behind earlier commands on its key that wait for a transaction. While a change of the
+    /// conflict policy fences the database, those commands must reach the fence first.
+    /// </summary>
+    private bool TryJoinWaitingWrites(Request request) =>
+        request.Kind is CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite
+        && shard.Commits.Writes.HasWaiting(request.GateKey) && !IsForHeldKey(request)
+        && shard.Commits.Writes.TryDefer(request);
+
+    /// <summary>
+    /// Rejects the flush of a database that has a change feed. The client's node checks this too, but may not have
+    /// known of a new feed.
+    /// </summary>
+    private bool TryRefuseFlush(Request request)
+    {
+        ClusterMap map = shard.View.Map!;
+        byte database = map.StorageIds.DatabaseOf(FlushWatermarks.KeyspaceOf(request.Key));
+        if (map.Feeds.FindObstacle(database, "be flushed") is not { } obstacle)
+            return false;
+        shard.Replies.Error(request, $"TIMEOUT the flush may have emptied some partitions: {obstacle}", refused: false);
+        return true;
+    }
+
+    private bool IsForHeldKey(Request request) => HoldCommands.IsForHeldKey(request.Spec)
+        || CommitBatchCommand.Is(request.Spec) || HoldOperation.IsLockedFor(shard, request);
+
+    private void RunLock(Request request)
+    {
+        if (HoldCommands.IsRelease(request.Spec))
+            HoldOperation.Release(shard, request);
+        else if (HoldCommands.IsExtend(request.Spec))
+            HoldOperation.Extend(shard, request);
+        else if (RemoteRunCommand.Is(request.Spec))
+            HoldOperation.RunRemote(shard, request);
+        else if (request.Policy == KeyspacePolicy.Siblings)
+            shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
+        else if (HoldCommands.IsNoWait(request) && shard.Gate.IsWantedByTransactions(request.GateKey))
+            shard.Replies.Error(request, ErrorKinds.KeyLocked, refused: false);
+        else
+            Begin(shard.Pool.TakeHold(), request);
+    }
+
+    private void Begin(KeyOperation operation, Request request)
+    {
+        operation.Begin(request);
+        shard.Pool.Return(operation);
+    }
+}

@@ -1,0 +1,131 @@
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Replication.Routing;
+
+/// <summary>
+/// The last step of every request in a shard. It sends the reply to a local client, to a forwarding node in a
+/// <see cref="ForwardReply"/>, or directly to an <see cref="IRequestOwner"/>. Replies collect in the outbox, the output
+/// buffer of the shard's current turn (batch of inputs), which the <see cref="DurabilityGate"/> holds back until the
+/// log is durable.
+/// </summary>
+/// <remarks>
+/// One peer answer or one command can complete very many requests, so <see cref="NodeOptions.ReplyBytesMax"/> limits
+/// the reply bytes of a turn. Further replies are replaced by errors.
+/// </remarks>
+internal sealed class RequestReplies(Shard shard, RequestRouting routing)
+{
+    private readonly int _bytesMax = shard.Options.ReplyBytesMax;
+    private readonly ByteWriter _forwarded = new();
+    private int _start;
+
+    /// <summary>Returns the buffer for a request's reply. <see cref="End"/> sends it.</summary>
+    public ByteWriter Begin(Request request)
+    {
+        ByteWriter target = request.Session is null ? _forwarded : shard.Outbox.ReplyBytes;
+        if (request.Session is null)
+            _forwarded.Clear();
+        _start = target.Length;
+        return target;
+    }
+
+    /// <param name="request">The request to answer.</param>
+    /// <param name="refused">The reply proves that nothing was applied.</param>
+    /// <param name="isReady">The reply reveals no local record, and so need not wait for the log.</param>
+    /// <param name="unconfirmed">See <see cref="ForwardReply.Unconfirmed"/>.</param>
+    public void End(Request request, bool refused = false, bool isReady = false, UnconfirmedRow? unconfirmed = null)
+    {
+        shard.InDoubt.Ended(request);
+        if (request.Session is not null)
+        {
+            Outbox outbox = shard.Outbox;
+            if (request.IsWatched && NotifyWatchers(request, outbox.ReplyBytes.Written[_start..], isReady))
+            {
+                outbox.ReplyBytes.Truncate(_start);
+                return;
+            }
+            if (_start > _bytesMax)
+                Drop(request, outbox.ReplyBytes, _start);
+            (isReady ? outbox.ReadyReplies : outbox.Replies).Add(new SessionReply(request, _start, outbox.ReplyBytes.Length - _start));
+            return;
+        }
+        if (request.Owner is { } owner)
+        {
+            owner.OnEnded(request, _forwarded.Written);
+            return;
+        }
+        int waitingBytes = request.OriginNode == shard.View.Self ? 0 : shard.Outbox.Gated(request.OriginNode).Length;
+        if (waitingBytes > _bytesMax || _forwarded.Length > PeerFrame.PayloadBytesMax)
+            Drop(request, _forwarded, 0);
+        routing.AnswerForwarded(request, refused, _forwarded.Written, isReady, unconfirmed);
+    }
+
+    public void Send(Request request, ReadOnlySpan<byte> reply, bool refused, bool isReady = false)
+    {
+        Begin(request).Write(reply);
+        End(request, refused, isReady);
+    }
+
+    /// <summary>
+    /// Sends a reply to a local client without waiting for the log. Use it only for replies that reveal no local
+    /// record.
+    /// </summary>
+    public void SendReady(Request request, ReadOnlySpan<byte> reply)
+    {
+        if (request.Session is null)
+        {
+            Send(request, reply, refused: false);
+            return;
+        }
+        shard.InDoubt.Ended(request);
+        if (request.IsWatched && NotifyWatchers(request, reply, isReady: true))
+            return;
+        ByteWriter bytes = shard.Outbox.ReplyBytes;
+        shard.Outbox.ReadyReplies.Add(new SessionReply(request, bytes.Length, reply.Length));
+        bytes.Write(reply);
+    }
+
+    /// <param name="request">The request to answer.</param>
+    /// <param name="error">The error message for the client.</param>
+    /// <param name="refused">
+    /// The error proves that nothing was applied, unless another attempt of the request may have been.
+    /// </param>
+    public void Error(Request request, string error, bool refused)
+    {
+        // The client's node retries a refused write at another coordinator. That is unsafe if the write may have been
+        // applied and only this node knows its request ID.
+        if (refused && request is { MayBeApplied: true } and ({ Session: not null } or { Attempt.IsUpgraded: true }))
+            (error, refused) = ($"TIMEOUT the outcome is not known: {error}", false);
+        Begin(request).Error(error);
+        End(request, refused);
+    }
+
+    /// <summary>Replaces a reply with an error, because the replies of this turn exceed the size limit.</summary>
+    private static void Drop(Request request, ByteWriter target, int start)
+    {
+        target.Truncate(start);
+        target.Error(request.Spec.IsWrite
+            ? "TIMEOUT too many large replies were ready at once, so this one was dropped; the write may have been "
+                + "applied, so read the key before you retry"
+            : "BUSY too many large replies were ready at once, so this one was dropped; request less data at a time");
+    }
+
+    /// <summary>
+    /// Passes the reply of a request with <see cref="Request.IsWatched"/> to hot-key sampling and coalescing. Returns
+    /// true for a coalesced request, whose reply goes to no client directly.
+    /// </summary>
+    /// <param name="request">A request that originated on this node.</param>
+    /// <param name="reply">The reply, which is valid only during the call.</param>
+    /// <param name="isReady">Another node coordinated the request, so the reply reveals no local record.</param>
+    private bool NotifyWatchers(Request request, ReadOnlySpan<byte> reply, bool isReady)
+    {
+        if (request.SampleWeight > 0)
+            shard.Sampler.OnReply(request, reply.Length);
+        IReplyListener? listener = request.ReplyListener;
+        request.ReplyListener = null;
+        listener?.OnReply(request, reply, isReady);
+        return request.IsCoalesced;
+    }
+}

@@ -1,0 +1,271 @@
+using System.Text;
+using Torc.Core.Maps;
+using Torc.Node.Clients.ScatterGather;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.ActiveActive;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Paxos;
+using Torc.Node.Replication.Paxos.OneRound;
+using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.Holds;
+using Torc.Node.Replication.Transactions.LegacyCommits;
+
+namespace Torc.Node.Replication.Routing;
+
+/// <summary>
+/// The first step of a request in a shard, whether it comes from a local client or from a peer. It asks
+/// <see cref="Router"/> for the coordinator, and then runs the request here (<see cref="RequestDispatcher"/>), forwards
+/// it (<see cref="ForwardOperation"/>), or refuses it.
+/// </summary>
+/// <remarks>
+/// A forwarded request is forwarded again only if its sender had an older map, so requests cannot loop. Otherwise it is
+/// run or refused, and the client's node tries another replica.
+/// </remarks>
+internal sealed class RequestRouting(Shard shard)
+{
+    /// <summary>
+    /// A shard runs at least once per tick, so a gap this long between its turns means that the process was paused or
+    /// starved.
+    /// </summary>
+    private const int PauseMs = 1_000;
+
+    /// <summary>The time that it takes to read what piled up in the sockets during a pause.</summary>
+    private const int StaleForwardsMs = 200;
+
+    /// <summary>
+    /// The number of holds (transactions' locks on keys) that a shard allows beyond
+    /// <see cref="NodeOptions.OperationsMax"/>. The largest transaction needs two for each key when it is retried,
+    /// because its releases are still in flight.
+    /// </summary>
+    private const int ExtraHoldsMax = 2 * TransactionRow.CountMax;
+
+    private const string BusyError = "BUSY this node has too many commands in progress; try again later";
+
+    private const string NotCoordinatorError =
+        "UNAVAILABLE this replica cannot coordinate the request, because it is catching up, no longer stores the key, "
+        + "or has a wrong clock; try again";
+
+    private const string PausedError =
+        "UNAVAILABLE the coordinator was paused and refused the write, because it may be outdated; try again";
+
+    private readonly TaskDispatcher _tasks = new(shard);
+    private long _freshFromMicros;
+    private long _gatesRepliesUntilMicros;
+
+    /// <summary>The number of requests from other nodes that have not been answered yet.</summary>
+    public int Forwarded { get; private set; }
+
+    /// <summary>
+    /// Detects a pause. A write that was forwarded during the pause may have timed out at its sender, and could undo a
+    /// write that was acknowledged since. So forwarded writes are refused for a moment afterward.
+    /// </summary>
+    public void OnTurn(Instant previous, Instant now)
+    {
+        if (now.MonotonicMicros - previous.MonotonicMicros > PauseMs * Instant.MicrosPerMs && previous.MonotonicMicros > 0)
+            _freshFromMicros = now.MonotonicMicros + StaleForwardsMs * Instant.MicrosPerMs;
+    }
+
+    /// <summary>
+    /// Whether the request needs the protocol of <see cref="ReadModifyWriteOperation"/>. A single replica orders its
+    /// writes by itself, and needs the protocol only to look up an existing request ID or for a linearizable key.
+    /// Levels of one data center use it only in an active-active database. Expiry never does, because its delete has
+    /// no timestamp of its own.
+    /// </summary>
+    public static bool NeedsAtomicUpdate(ClusterMap map, Request request) =>
+        request.Kind == CommandKind.ReadModifyWrite && SupportsAtomicUpdate(map, request)
+            && (map.MembersOf(request.Partition).Length > 1 || !request.RequestId.IsNone || request.IsLinearizable);
+
+    /// <summary>
+    /// Whether that protocol is available for this request, whatever its kind. It is not for siblings, because
+    /// rewriting the entire row would keep only one of them.
+    /// </summary>
+    public static bool SupportsAtomicUpdate(ClusterMap map, Request request) =>
+        map.Level >= ClusterLevel.AtomicUpdates && !StaysInDataCenter(map, request)
+            && request.Owner is null or OrderCommand
+        && request.Keyspace < KeyspaceSettings.DataKeyspacesMax && request.Policy != KeyspacePolicy.Siblings;
+
+    /// <summary>
+    /// Whether the request's local consistency level rules out Paxos promises. Updates still use them if one-round
+    /// commands are enabled, because those bypass the usual coordinator's queue, and only promises can order the two.
+    /// Such a cluster has one data center, so a local quorum is a majority.
+    /// </summary>
+    private static bool StaysInDataCenter(ClusterMap map, Request request) =>
+        request.IsLocal && !ActiveActiveRules.UsesLocalPromises(request)
+        && !(request.Kind == CommandKind.ReadModifyWrite && OneRoundCommands.AreEnabled(map));
+
+    /// <summary>Runs, forwards or refuses a request.</summary>
+    /// <param name="request">A local or forwarded request.</param>
+    /// <param name="mayForwardAgain">
+    /// The sender has an older map, so the request may be forwarded again. Each hop has a newer map, so this ends.
+    /// </param>
+    /// <param name="chosen">A replica to use instead of the usual coordinator.</param>
+    public void Route(Request request, bool mayForwardAgain, int chosen = Router.None)
+    {
+        if ((shard.View.Refusal ?? (IsTooBusyFor(request) ? BusyError : null)) is { } refusal)
+        {
+            shard.Replies.Error(request, refusal, refused: true);
+            return;
+        }
+        if (request.Work is { } work)
+        {
+            work.Start(shard, request);
+            shard.WakeWaiting();
+            return;
+        }
+        if (request.Kind == CommandKind.ShardTask)
+        {
+            _tasks.Take(request);
+            return;
+        }
+        request.ApplyPolicy(shard.View.Map!);
+        bool forwarded = request.Session is null && request.Owner is null;
+        if (chosen == Router.None && request.Kind == CommandKind.Lock)
+            chosen = shard.HoldLocations.Locate(request);
+        int coordinator = chosen != Router.None
+            ? chosen
+            : Router.Coordinator(
+            shard.View, request.RoutedKind, request.Partition, shard.CanServe(request), request.IsLocal);
+        bool runsHere = coordinator == shard.View.Self || request.Kind == CommandKind.Tick
+            || ReferenceEquals(request.Spec.Name, HoldCommands.Logged)
+            || (forwarded && (request.Kind == CommandKind.Chunk || CanRunForwarded(request)));
+        bool mustWait = chosen == Router.None && shard.RefusedForwards.CouldOvertake(request, coordinator);
+        // Behind a write that is still forwarded, this one is forwarded and refused too, which keeps their order.
+        if (!runsHere && !mustWait && shard.Diverted.Wants(request))
+            runsHere = !shard.Operations.IsForwarding(ForwardSequence.Of(request));
+        if (runsHere && !mustWait)
+            shard.RunHere(request);
+        else if (SiblingRules.Refuses(request)) // forwarding would drop its request ID
+            shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
+        else if (forwarded && !(mayForwardAgain && coordinator != Router.None))
+            shard.Replies.Error(request, NotCoordinatorError, refused: true);
+        else if (coordinator == Router.None && (forwarded || !shard.HasJustMoved(request.Partition)))
+            shard.Replies.Error(request, NoCoordinatorError(request), refused: true);
+        else if (request.Arguments.HeldBytes > PeerFrame.PayloadBytesMax)
+            shard.Replies.Error(request, TooLargeError(request), refused: true);
+        else if (coordinator == Router.None)
+            WaitForCoordinator(request);
+        else if (mustWait)
+            shard.RefusedForwards.Defer(NewForward(request));
+        else
+            Forward(request, (ushort)coordinator, chosen == Router.None && coordinator != request.Coordinator);
+    }
+
+    private void WaitForCoordinator(Request request)
+    {
+        ForwardOperation operation = NewForward(request);
+        shard.RefusedForwards.Defer(operation, Encoding.ASCII.GetBytes($"-{NoCoordinatorError(request)}\r\n"));
+        shard.RefusedForwards.Resume(operation.Sequence);
+    }
+
+    /// <summary>Requests that finish a transaction are never refused, because its keys would stay locked.</summary>
+    private bool IsTooBusyFor(Request request)
+    {
+        OperationTable operations = shard.Operations;
+        if (request.Kind != CommandKind.Lock)
+            return operations.IsFull && !IsCommit(request);
+        if (HoldCommands.IsHold(request.Spec))
+            return operations.IsFull || operations.Holds - ExtraHoldsMax >= shard.Options.OperationsMax;
+        return operations.IsFull && request.Work is not null;
+    }
+
+    private static string NoCoordinatorError(Request request) =>
+        $"UNAVAILABLE no replica of this key{(request.IsLocal ? " in this data center" : "")} is up and in sync; "
+        + "wait for nodes to come back (torc status lists them)";
+
+    private static string TooLargeError(Request request) =>
+        $"ERR the command has {request.Arguments.HeldBytes} bytes, and the limit for forwarding it to another node is "
+        + $"{PeerFrame.PayloadBytesMax}; send less at a time";
+
+    public void OnForward(ushort from, in PeerMessage message)
+    {
+        if (!shard.View.IsFormed)
+        {
+            RefuseForward(from, message);
+            return;
+        }
+        Request request = FreeList<Request>.Rent();
+        bool runnable = message.Kind == PeerMessageKind.NamedForward
+            ? IdentifiedForwardMessage.TryRead(message, shard.Commands, shard.View.Map!, request)
+            : ForwardMessage.TryRead(message, shard.Commands, shard.View.Map!, request);
+        if (!runnable)
+        {
+            shard.Emit(new NodeEvent(NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: "malformed forward"));
+            return;
+        }
+        request.OriginNode = from;
+        shard.InDoubt.OnForwarded(request);
+        Forwarded++;
+        if (request.Spec.IsWrite && shard.Now.MonotonicMicros < _freshFromMicros)
+            shard.Replies.Error(request, PausedError, refused: true);
+        else
+            Route(request, mayForwardAgain: !request.IsUnwrittenHedge && shard.Placement.IsStale(from, message));
+    }
+
+    /// <summary>
+    /// Returns whether the request commits a transaction. A commit is never refused as busy, because the transaction's
+    /// other keys may already be written.
+    /// </summary>
+    public static bool IsCommit(Request request) =>
+        CommitKeyCommand.Is(request.Spec) || CommitBatchCommand.Is(request.Spec);
+
+    /// <summary>Refuses a request because this node has no map yet. The sender can try another replica.</summary>
+    private void RefuseForward(ushort from, in PeerMessage message)
+    {
+        var reader = new ByteReader(message.Kind == PeerMessageKind.NamedForward ? IdentifiedForwardMessage.ForwardBodyOf(message.Body) : message.Body);
+        ulong operation = reader.ReadUInt64();
+        if (!reader.Failed)
+            ForwardReply.Write(
+                shard.Outbox.Gated(from), message.Partition, operation, refused: true,
+                "-UNAVAILABLE the coordinator is still starting; try again\r\n"u8);
+    }
+
+    /// <summary>Replies to a forwarded request, and returns the request to its pool.</summary>
+    public void AnswerForwarded(
+        Request request, bool refused, ReadOnlySpan<byte> reply, bool isReady, UnconfirmedRow? unconfirmed)
+    {
+        Forwarded--;
+        // A reply must not overtake a refusal that waits for the log, or the sender would retry out of order.
+        if (refused)
+            _gatesRepliesUntilMicros = shard.Deadline(shard.Options.ForwardTimeoutMs);
+        isReady &= shard.Now.MonotonicMicros >= _gatesRepliesUntilMicros;
+        bool mayBeApplied = request.MayBeApplied && !request.IsUnwrittenHedge;
+        if (request.OriginNode == shard.View.Self)
+            shard.StalledForwards.OnLocalReply(request.OriginOperation, refused, mayBeApplied, reply);
+        else
+            ForwardReply.Write(
+                isReady ? shard.Outbox.Immediate(request.OriginNode) : shard.Outbox.Gated(request.OriginNode),
+                request.Partition, request.OriginOperation, refused, reply, mayBeApplied, unconfirmed);
+        request.Reset();
+        FreeList<Request>.Return(request);
+    }
+
+    private void Forward(Request request, ushort coordinator, bool isRerouted)
+    {
+        ForwardOperation operation = NewForward(request);
+        operation.SetRerouted(isRerouted);
+        operation.Begin(coordinator);
+    }
+
+    /// <summary>Forwards an update to a replica that either commits it in one round or declines it.</summary>
+    public void Offer(Request request, ushort proposer) => NewForward(request).BeginOffer(proposer);
+
+    private ForwardOperation NewForward(Request request)
+    {
+        ForwardOperation operation = shard.Pool.TakeForward();
+        operation.Assign(request);
+        shard.WriteCounts.Count(WriteRoute.Forwarded, request);
+        if (NeedsAtomicUpdate(shard.View.Map!, request) || CommitBatchCommand.Is(request.Spec))
+            operation.AssignRequestId();
+        shard.Operations.Add(operation, shard.Deadline(shard.Options.ForwardTimeoutMs));
+        return operation;
+    }
+
+    /// <summary>
+    /// The sender may judge node health differently, so any in-sync replica runs the requests that it is sent.
+    /// </summary>
+    private bool CanRunForwarded(Request request) =>
+        shard.View.Map!.IsReplica(request.Partition, shard.View.Self) && shard.CanServe(request) && (shard.View.ClockIsTrusted || !request.Spec.IsWrite);
+}

@@ -1,0 +1,105 @@
+using Torc.Core.Maps;
+using Torc.Core.Repair;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.TombstoneGc;
+
+/// <summary>
+/// Raises GC watermarks for a shard that evicts keys, on behalf of <see cref="WatermarkScheduler"/>. Every eviction
+/// leaves a tombstone, so waiting for tombstones to age would fill the memory. Watermarks therefore rise according to
+/// the memory that tombstones take: for several partitions at a time, up to about a second ago, and eventually without
+/// the nodes that are down (<see cref="LeftOutRule"/>).
+/// </summary>
+internal sealed class CacheWatermarks(Shard shard)
+{
+    /// <summary>
+    /// Thresholds for the memory that tombstones take, as divisors of the cache size. Above the first, watermarks are
+    /// raised. Above the second, nodes that are down are left out. Replicas that are catching up are left out only
+    /// above the third, because each watermark without them restarts their catch-up.
+    /// </summary>
+    private const int RaiseDivisor = 64, DownDivisor = 16, CatchingUpDivisor = 8;
+
+    private const int AttemptsMax = 16, PartitionsPerTickMax = 64;
+
+    /// <summary>
+    /// The range of a new watermark's age. Each failed attempt doubles the age, because another node's clock may be
+    /// behind.
+    /// </summary>
+    private const long AgeMsMin = 1_000, AgeMsMax = 8_000;
+
+    /// <summary>The minimum rise of a watermark, and the extra delay per position in the replica list.</summary>
+    private const long StepMs = 250, StaggerMs = 2_000;
+
+    /// <summary>A partition is quiet when no tombstone has arrived for this long.</summary>
+    private const long QuietMs = 5_000;
+
+    private readonly List<ushort> _leftOut = [];
+    private long _ageMs = AgeMsMin;
+    private int _next;
+
+    /// <summary>
+    /// Adjusts the age after an attempt, and returns the delay in milliseconds before the partition's next attempt.
+    /// </summary>
+    public long OnEnded(bool wasRaised)
+    {
+        _ageMs = Math.Clamp(wasRaised ? _ageMs - StepMs : _ageMs * 2, AgeMsMin, AgeMsMax);
+        return StepMs;
+    }
+
+    /// <summary>Called each tick.</summary>
+    public void Run(WatermarkScheduler attempts, ClusterMap map)
+    {
+        if (!shard.Store.Cache.Evicts)
+            return;
+        bool isMemoryShort = TombstonesExceed(RaiseDivisor);
+        int scale = isMemoryShort ? map.PartitionScale : 1;
+        int examinedMax = Math.Min(PartitionsPerTickMax * scale, map.PartitionCount);
+        for (int examined = 0; examined < examinedMax && attempts.InProgress < AttemptsMax * scale; examined++)
+        {
+            _next = (_next + 1) % map.PartitionCount;
+            var partition = (ushort)_next;
+            if ((isMemoryShort || HasLeftovers(partition)) && attempts.MayBegin(map, partition) && TryLeaveOut(map, partition) && IsDue(map, partition))
+                attempts.Begin(partition, _ageMs, [.. _leftOut], WatermarkAttemptKind.Cache);
+        }
+    }
+
+    private bool TombstonesExceed(int divisor) => shard.Tombstones.Young.Bytes > shard.Store.Cache.BytesMax / divisor;
+
+    /// <summary>
+    /// Returns whether a quiet partition needs one more watermark. A replica collects only the tombstones that it had
+    /// when the agreement on a watermark began, so replicas differ in those that arrived during the agreement.
+    /// </summary>
+    private bool HasLeftovers(ushort partition)
+    {
+        long watermarkMs = (long)(shard.GcWatermarks.Of(partition).Floor >> Version.CounterBits), arrivalMs = shard.Tombstones.Young.LastArrivalMs(partition);
+        return watermarkMs > 0 && watermarkMs <= arrivalMs && shard.Now.WallMs - arrivalMs >= QuietMs;
+    }
+
+    private bool IsDue(ClusterMap map, ushort partition)
+    {
+        int rank = 0;
+        foreach (ushort node in map.ReplicasOf(partition)[..map.ReplicasOf(partition).IndexOf(shard.View.Self)])
+            rank += _leftOut.Contains(node) ? 0 : 1;
+        long closedMs = (long)(shard.GcWatermarks.Of(partition).Closed >> Version.CounterBits);
+        return shard.Now.WallMs - _ageMs - closedMs >= StepMs + (rank * StaggerMs) && shard.Tombstones.Young.CountTombstones(partition) > 0;
+    }
+
+    /// <summary>Finds the nodes that cannot take part. Returns false if the attempt has to wait for them.</summary>
+    private bool TryLeaveOut(ClusterMap map, ushort partition)
+    {
+        _leftOut.Clear();
+        foreach (NodeInfo node in map.Nodes)
+        {
+            if (node.Id == shard.View.Self || WatermarkScheduler.IsReady(shard, map, partition, node.Id))
+                continue;
+            PeerState? peer = shard.View.PeerOf(node.Id);
+            if (peer is { IsUp: true } ? peer.MapEpoch != map.Epoch || !TombstonesExceed(CatchingUpDivisor) : !TombstonesExceed(DownDivisor))
+                return false;
+            _leftOut.Add(node.Id);
+        }
+        ReadOnlySpan<ushort> leftOut = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_leftOut);
+        bool mayLoseKeys = !shard.Options.Eviction.NeedsExpiry && map.LinearizableMask == 0;
+        return leftOut.IsEmpty || (LeftOutRule.LeavesMajority(map, partition, leftOut) && (mayLoseKeys || LeftOutRule.KeepsAllWrites(map, partition, leftOut)));
+    }
+}

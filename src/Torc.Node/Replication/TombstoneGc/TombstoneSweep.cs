@@ -1,0 +1,195 @@
+using System.Runtime.InteropServices;
+using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.TombstoneGc;
+
+/// <summary>
+/// Collects tombstones after a partition's GC watermark has risen (<see cref="GcWatermarks"/>). It takes those at or
+/// below the watermark that were in the log before this replica closed that timestamp (the first step of agreeing on a
+/// watermark), because every other replica has them too or has collected them. They leave the key directory, Merkle
+/// tree and log in one step, and compaction frees the space.
+/// </summary>
+/// <remarks>
+/// A tombstone can arrive later with an old version, because an expired or evicted row becomes a delete of its own
+/// versions. Other replicas may not have it yet, so it waits for the next watermark (<see cref="YoungTombstones"/>). So
+/// does whatever is left after a restart.
+/// </remarks>
+internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
+{
+    private const int RecordsPerTickMax = 1_024;
+
+    /// <summary>
+    /// The limit on consecutive repeats of a sweep. While many keys expire, every sweep leaves young tombstones, so the
+    /// repeats would never end.
+    /// </summary>
+    private const int RepeatsMax = 16;
+
+    private readonly SortedDictionary<ushort, (ulong Floor, long Offset)> _toSweep = [];
+    private readonly List<(byte[] Key, Version Version, ulong Digest)> _found = [];
+    private readonly Dictionary<ushort, ulong> _begun = [];
+    private readonly Dictionary<ushort, int> _repeats = []; // consecutive sweeps that left young tombstones
+    private readonly HashSet<ulong> _young = [];
+    private ColdRead? _finished;
+    private ulong _watermark, _from;
+    private long _offset;
+    private ushort _partition;
+    private byte _keyspace;
+    private int _collected;
+    private bool _isSweeping, _isParked, _hasLeftYoung;
+
+    /// <summary>Tombstones collected since the start. Read by other threads.</summary>
+    public long Collected => Volatile.Read(ref _collectedTotal);
+
+    private long _collectedTotal;
+
+    /// <param name="partition">The partition whose watermark has risen.</param>
+    /// <param name="watermark">The watermark now in effect.</param>
+    /// <param name="offset">
+    /// The log offset at which this replica closed the timestamp. Later records may have arrived too late to be
+    /// collected, even if <see cref="YoungTombstones"/> does not list them.
+    /// </param>
+    public void Begin(ushort partition, ulong watermark, long offset)
+    {
+        _toSweep[partition] = (watermark, offset);
+        _begun[partition] = watermark;
+    }
+
+    /// <summary>
+    /// Returns whether this process has swept, or is about to sweep, up to the watermark, and skipped nothing.
+    /// </summary>
+    public bool Covers(ushort partition, ulong watermark) => _begun.GetValueOrDefault(partition) >= watermark;
+
+    /// <summary>
+    /// Cancels a partition's sweep, because the replica's state has changed since the watermark was agreed.
+    /// </summary>
+    public void Abandon(ushort partition)
+    {
+        _toSweep.Remove(partition);
+        _begun.Remove(partition);
+        if (_partition == partition)
+            _isSweeping = false;
+    }
+
+    /// <summary>Called on each tick. A node with many partitions sweeps several small partitions per tick.</summary>
+    public void Run()
+    {
+        int stepsLeft = shard.View.Map!.PartitionScale;
+        do
+            Step();
+        while (--stepsLeft > 0 && _from == 0);
+    }
+
+    private void Step()
+    {
+        if (_isParked || (!_isSweeping && !TryBeginNext()))
+            return;
+        while (_keyspace < KeyspaceSettings.DataKeyspacesMax && !HasTombstones(_keyspace))
+            NextKeyspace();
+        if (_keyspace < KeyspaceSettings.DataKeyspacesMax)
+            SweepRange();
+        else
+            End();
+    }
+
+    public void Resume(ColdRead? finished)
+    {
+        _isParked = false;
+        _finished = finished;
+        if (finished is not null && shard.Store.Cache.Evicts && shard.View.Refusal is null)
+            Step(); // by the next tick other records of the range would have left memory
+    }
+
+    public void Visit(in RecordView record)
+    {
+        if ((record.Flags & RecordFlags.Tombstone) == 0 || record.Version.High > _watermark)
+            return;
+        if (_young.Contains(record.Hash))
+        {
+            _hasLeftYoung = true; // peers that received this tombstone earlier are collecting it now
+            return;
+        }
+        if (record.EndOffset > _offset)
+        {
+            // Compaction may have moved the record, so only the next sweep can prove that it is old.
+            _begun.Remove(_partition);
+            return;
+        }
+        if (!RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row)
+            || !LocalRows.IsTombstone(row))
+            return;
+        shard.Rows.JoinFlushWatermark(_keyspace, _partition, ref row, shard.Outbox);
+        if (row.MaxVersion.Stamp <= _watermark)
+            _found.Add((record.Key.ToArray(), row.MaxVersion, row.Digest));
+    }
+
+    private bool TryBeginNext()
+    {
+        if (_toSweep.Count == 0)
+            return false;
+        // Use round-robin order, because with eviction the watermarks rise again before all partitions have been swept.
+        (_partition, (_watermark, _offset)) = _toSweep.FirstOrDefault(next => next.Key > _partition, _toSweep.First());
+        _toSweep.Remove(_partition);
+        _isSweeping = true;
+        _keyspace = 0;
+        _from = 0;
+        _collected = 0;
+        _hasLeftYoung = false;
+        return true;
+    }
+
+    private bool HasTombstones(byte keyspace)
+    {
+        PartitionCounts counts = shard.Store.Counts(keyspace, _partition);
+        return counts.Records > counts.Live;
+    }
+
+    private void NextKeyspace()
+    {
+        _keyspace++;
+        _from = 0;
+    }
+
+    private void SweepRange()
+    {
+        _found.Clear();
+        shard.Tombstones.Young.CopyHashes(_partition, _young);
+        ScanOutcome outcome = shard.Store.Scan(_keyspace, _partition, _from, RecordsPerTickMax, _finished, this, out ulong end, out ColdRead? cold);
+        ColdRead? finished = _finished;
+        _finished = null;
+        if (outcome == ScanOutcome.Cold)
+        {
+            _isParked = true;
+            shard.Park(this, cold);
+            return;
+        }
+        foreach ((byte[] key, Version version, ulong digest) in _found)
+        {
+            if (shard.Rows.TryForget(new RecordKey(_keyspace, _partition, key), version, digest, finished, shard.Outbox))
+            {
+                _collected++;
+                continue;
+            }
+            shard.Tombstones.Young.OnLeftOver(_partition); // the log may be full
+            _begun.Remove(_partition);
+        }
+        _from = end;
+        if (end == 0)
+            NextKeyspace();
+    }
+
+    private void End()
+    {
+        _isSweeping = false;
+        if (!_hasLeftYoung)
+            _repeats.Remove(_partition);
+        else if (++CollectionsMarshal.GetValueRefOrAddDefault(_repeats, _partition, out _) <= RepeatsMax)
+            _begun.Remove(_partition);
+        Volatile.Write(ref _collectedTotal, _collectedTotal + _collected);
+        if (_collected > 0)
+            shard.Emit(new NodeEvent(NodeEventKind.TombstonesCollected, _partition, Count: _collected));
+    }
+}

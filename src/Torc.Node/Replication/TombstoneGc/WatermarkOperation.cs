@@ -1,0 +1,127 @@
+using Torc.Core.Maps;
+using Torc.Core.Repair;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.TombstoneGc;
+
+internal enum WatermarkAttemptKind
+{
+    Ordinary,
+
+    /// <summary>Started by <see cref="CacheWatermarks"/>.</summary>
+    Cache,
+
+    /// <summary>
+    /// Precedes an attempt that leaves out permanently failed nodes, and ends after the first step, when no node has
+    /// old hints left. The real attempt makes replicas reject old writes, including such a hint, which may be the last
+    /// copy of a failed node's write.
+    /// </summary>
+    DrainHints,
+}
+
+/// <summary>
+/// One attempt to raise a partition's GC watermark, started by <see cref="WatermarkScheduler"/>.
+/// <see cref="WatermarkAgreement"/> decides on the steps, and this class sends them to each node's
+/// <see cref="WatermarkParticipant"/>. A new map, a node failure or a timeout ends the attempt. Nothing has to be
+/// undone, because the steps that nodes have completed are harmless.
+/// </summary>
+internal sealed class WatermarkOperation : Operation
+{
+    private const int AskAgainMs = 100, CacheAsksAgainMs = 30;
+
+    private readonly WatermarkAgreement _agreement;
+    private readonly ushort _partition;
+    private readonly ushort[] _leftOut;
+    private readonly WatermarkAttemptKind _kind;
+    private long _askAgainMicros;
+
+    public WatermarkOperation(
+        Shard shard, ushort partition, ulong stamp, ClusterMap map, ushort[] leftOut, WatermarkAttemptKind kind)
+        : base(shard)
+    {
+        _partition = partition;
+        _leftOut = leftOut;
+        _kind = kind;
+        ushort[] replicas = [.. map.ReplicasOf(partition).ToArray().Except(leftOut)];
+        _agreement = new WatermarkAgreement(stamp, map.Nodes.Select(node => node.Id).Except(leftOut), replicas)
+        {
+            LastStep = kind == WatermarkAttemptKind.DrainHints ? WatermarkStep.Close : WatermarkStep.Raise,
+        };
+    }
+
+    /// <summary>
+    /// The excluded nodes to list in messages. Listing any makes the replicas reject old writes, so the list stays
+    /// empty until the hints are drained.
+    /// </summary>
+    private ushort[] AnnouncedLeftOut => _kind == WatermarkAttemptKind.DrainHints ? [] : _leftOut;
+
+    public void Begin() => Ask();
+
+    public override void OnWatermarkReply(ushort from, in WatermarkReply reply)
+    {
+        bool hasNext = _agreement.Answered(from, reply.Step, reply.Answer);
+        if (_agreement.HasFailed || _agreement.IsFinished)
+            End();
+        else if (hasNext)
+            Ask();
+    }
+
+    public override void OnTick()
+    {
+        if (Shard.Now.MonotonicMicros >= _askAgainMicros)
+            Ask();
+    }
+
+    public override void OnMapChanged(ClusterMap previous, ClusterMap map) => End();
+
+    public override void OnPeerDown(ushort node)
+    {
+        if (!_leftOut.Contains(node))
+            End();
+    }
+
+    public override void OnTimeout() => End();
+
+    /// <summary>
+    /// Sends the current step to the nodes that have not completed it. This node answers synchronously, which may
+    /// advance the agreement by several steps.
+    /// </summary>
+    private void Ask()
+    {
+        _askAgainMicros = Shard.Deadline(_kind == WatermarkAttemptKind.Cache ? CacheAsksAgainMs : AskAgainMs);
+        bool hasNext = true;
+        while (hasNext)
+        {
+            hasNext = _agreement.Awaits(Shard.View.Self)
+                && _agreement.Answered(
+                    Shard.View.Self, _agreement.Step,
+                    Shard.Tombstones.Participant.Answer(_agreement.Step, _partition, _agreement.Stamp, AnnouncedLeftOut));
+        }
+        if (_agreement.HasFailed || _agreement.IsFinished)
+        {
+            End();
+            return;
+        }
+        // This node's own answer must be durable before other nodes act on it.
+        Shard.Outbox.Observe(Shard.GcWatermarks.EndOffset);
+        // Pulls between data centers take seconds. Keep asking the replicas that have finished, or they would start a
+        // competing attempt.
+        bool asksAll = _agreement.Step == WatermarkStep.Hold && Shard.View.SiteRoundTripMs > 0;
+        foreach (ushort node in _agreement.Participants)
+        {
+            if (node != Shard.View.Self && (asksAll || _agreement.Awaits(node)))
+                new WatermarkMessage(Id, _agreement.Step, _agreement.Stamp, AnnouncedLeftOut).Write(Shard.Outbox.Gated(node), _partition);
+        }
+    }
+
+    private void End()
+    {
+        Leave();
+        WatermarkScheduler attempts = Shard.Tombstones.Scheduler;
+        if (_kind == WatermarkAttemptKind.DrainHints && _agreement.IsFinished)
+            attempts.OnHintsDrained(_partition, _agreement.Stamp, _leftOut);
+        else
+            attempts.OnEnded(_partition, _kind == WatermarkAttemptKind.Cache, _agreement.IsFinished);
+    }
+}

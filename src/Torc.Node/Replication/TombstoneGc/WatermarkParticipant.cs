@@ -1,0 +1,256 @@
+using Torc.Core.Maps;
+using Torc.Core.Repair;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Repair;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.TombstoneGc;
+
+/// <summary>
+/// This node's side of every attempt to raise a GC watermark (<see cref="WatermarkOperation"/>). There are three steps.
+/// Close stops new writes and hints at or below the timestamp. Hold pulls from every other replica, and confirms when
+/// that is done. Raise puts the watermark into effect (<see cref="GcWatermarks"/>). A replica that misses the last step
+/// learns the watermark from a peer.
+/// </summary>
+internal sealed class WatermarkParticipant(Shard shard)
+{
+    /// <summary>The timestamp that each partition has most recently closed since the process started.</summary>
+    private readonly Dictionary<ushort, Closing> _closed = [];
+    private readonly Dictionary<ushort, Hold> _holds = [];
+
+    /// <summary>
+    /// The partitions whose Hold step is unfinished. Finished steps are kept too, and are far more numerous.
+    /// </summary>
+    private readonly SortedSet<ushort> _pulling = [];
+
+    /// <summary>
+    /// For each partition that this node does not store, the last timestamp that it was asked to close, and the number
+    /// of the last operation that began before that request.
+    /// </summary>
+    private readonly Dictionary<ushort, (ulong Stamp, ulong LastOperation)> _asked = [];
+    private readonly List<ushort> _walk = [];
+    private int _walkStart;
+
+    public void OnMessage(ushort from, in WatermarkMessage message, ushort partition)
+    {
+        shard.Tombstones.Scheduler.OnAsked(partition);
+        WatermarkAnswer answer = Answer(message.Step, partition, message.Stamp, message.LeftOut ?? []);
+        shard.Outbox.Observe(shard.GcWatermarks.EndOffset);
+        if (message.Operation != HintMessage.NoOperation)
+            new WatermarkReply(message.Operation, message.Step, answer).Write(shard.Outbox.Gated(from), partition);
+    }
+
+    /// <summary>
+    /// Performs one step. The requester must have the same epoch for the partition. A Done result has been logged, and
+    /// may be sent only once the log is durable up to that record.
+    /// </summary>
+    public WatermarkAnswer Answer(WatermarkStep step, ushort partition, ulong stamp, ushort[] leftOut)
+    {
+        ClusterMap map = shard.View.Map!;
+        bool isReplica = map.IsReplica(partition, shard.View.Self);
+        bool canParticipate = !isReplica || shard.IsInSync(partition);
+        // At an older cluster level, this node's repair exchanges would ignore watermarks.
+        if (map.Level < ClusterLevel.GcWatermarks || map.IsPending(partition) || !canParticipate
+            || (leftOut.Length > 0 && !LeftOutRule.LeavesMajority(map, partition, leftOut)))
+            return WatermarkAnswer.Refused;
+        return step switch
+        {
+            WatermarkStep.Close => Close(partition, stamp, isReplica, leftOut),
+            _ when !isReplica => WatermarkAnswer.Refused,
+            WatermarkStep.Hold => RunHold(partition, stamp),
+            _ => Raise(partition, stamp),
+        };
+    }
+
+    /// <summary>
+    /// Returns the timestamp of the partition's Hold step, or 0 if there is none. An exchange that begins now counts
+    /// toward that step.
+    /// </summary>
+    public ulong HoldStampOf(ushort partition) => _holds.TryGetValue(partition, out Hold? hold) ? hold.Stamp : 0;
+
+    /// <summary>
+    /// Records a finished pull from an in-sync peer. It counts only if it began during the current Hold step, which
+    /// <paramref name="holdStamp"/> identifies.
+    /// </summary>
+    public void OnPulled(ushort partition, ushort peer, ulong holdStamp)
+    {
+        if (_holds.TryGetValue(partition, out Hold? hold) && hold.Stamp == holdStamp)
+            hold.Pulled.Add(peer);
+    }
+
+    /// <summary>Handles a watermark that an in-sync peer has already put into effect.</summary>
+    public void OnPeerWatermark(ushort partition, ulong watermark)
+    {
+        ReplicaWatermark own = shard.GcWatermarks.Of(partition);
+        if (watermark <= own.Floor || !shard.CanServe(partition, isLocal: true) || !shard.IsReplicaOf(partition))
+            return;
+        if (own.MayRaise(watermark))
+            PutIntoEffect(partition, watermark);
+        else
+            // The watermark was agreed without this replica, which may still have rows whose tombstones the others have
+            // collected. Catching up drops those rows.
+            shard.SetInSync(partition, false);
+    }
+
+    /// <summary>
+    /// Cancels the agreement because the partition's replicas have changed, or the local replica is out of sync.
+    /// </summary>
+    public void Abandon(ushort partition)
+    {
+        _holds.Remove(partition);
+        _pulling.Remove(partition);
+        _closed.Remove(partition);
+    }
+
+    /// <summary>Called on each tick. Starts the pulls that unfinished Hold steps need.</summary>
+    public void Run(CatchUp catchUp)
+    {
+        _walk.Clear();
+        _walk.AddRange(_pulling);
+        // Start elsewhere each tick, so that pulls that keep failing for lack of space do not starve the others.
+        _walkStart = _walkStart + 1 < _walk.Count ? _walkStart + 1 : 0;
+        for (int index = 0; index < _walk.Count; index++)
+        {
+            ushort partition = _walk[(_walkStart + index) % _walk.Count];
+            if (!_holds.TryGetValue(partition, out Hold? hold) || catchUp.IsInProgress(partition))
+                continue;
+            foreach (ushort peer in shard.View.Map!.ReplicasOf(partition))
+            {
+                if (peer != shard.View.Self && hold.Awaits(peer) && shard.View.IsUp(peer) && shard.Trees.IsReady(partition)
+                    && catchUp.TryPullForWatermark(partition, peer))
+                    break;
+            }
+        }
+    }
+
+    private WatermarkAnswer Close(ushort partition, ulong stamp, bool isReplica, ushort[] leftOut)
+    {
+        // A timestamp in the future comes from a wrong clock, and adopting it would skew this node's clock too.
+        if ((long)(stamp >> Version.CounterBits) > shard.Now.WallMs)
+            return WatermarkAnswer.Refused;
+        if (HasHints(partition, leftOut) || shard.LegacyBatches.HasUpTo(partition, stamp) || (!isReplica && MayStillSend(partition, stamp)))
+            return WatermarkAnswer.NotYet;
+        if (shard.Commits.Parts.HasLock(key =>
+            key.Partition == partition && key.IsWrite && key.Entry.Stamp.Stamp <= stamp))
+            return WatermarkAnswer.NotYet;
+        shard.Clock.Observe(GcWatermarks.VersionOf(stamp));
+        if (!shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Close(stamp)))
+            return WatermarkAnswer.NotYet;
+        if (leftOut.Length > 0)
+            shard.Replicas.Fence.Raise(partition, stamp);
+        YoungTombstones young = shard.Tombstones.Young;
+        if (isReplica && !(_closed.GetValueOrDefault(partition)?.Stamp >= stamp))
+            _closed[partition] = new Closing(stamp, young.MarkOf(partition), young.ListsAll ? long.MaxValue : shard.Store.AppendedOffset, leftOut);
+        return WatermarkAnswer.Done;
+    }
+
+    /// <summary>
+    /// Returns whether hints must be delivered first. Hints for a node that is left out may stay, because their
+    /// coordinators have the writes, and that node will adopt the watermark.
+    /// </summary>
+    private bool HasHints(ushort partition, ushort[] leftOut) =>
+        shard.Store.Counts(KeyspaceSettings.HintsId, partition).Records > 0 && (leftOut.Length == 0 || shard.Hints.WaitingBytes.Keys.Except(leftOut).Any());
+
+    private WatermarkAnswer RunHold(ushort partition, ulong stamp)
+    {
+        _holds.TryGetValue(partition, out Hold? hold);
+        if (hold?.Stamp != stamp)
+        {
+            if (hold?.Stamp > stamp || !_closed.TryGetValue(partition, out Closing? closed) || closed.Stamp != stamp)
+                return WatermarkAnswer.Refused;
+            _holds[partition] = hold = new Hold(closed, shard.Operations.LastNumber);
+            _pulling.Add(partition);
+        }
+        // A later agreement may include a replica that this agreement leaves out. That replica has already pulled from
+        // this node, and would miss the rows that are pulled now.
+        if (!hold.IsHeld && hold.Closed.LeftOut.Length > 0 && shard.GcWatermarks.Of(partition).Closed > stamp)
+        {
+            _holds.Remove(partition);
+            _pulling.Remove(partition);
+            return WatermarkAnswer.Refused;
+        }
+        if (!hold.IsHeld && !TryHold(partition, hold))
+            return WatermarkAnswer.NotYet;
+        // Other replicas collect tombstones based on this answer, so it must survive a power loss, unless the
+        // durability setting leaves syncing to the operating system.
+        return shard.IsOnDisk(hold.SavedOffset) ? WatermarkAnswer.Done : WatermarkAnswer.NotYet;
+    }
+
+    private bool TryHold(ushort partition, Hold hold)
+    {
+        foreach (ushort peer in shard.View.Map!.ReplicasOf(partition))
+        {
+            if (peer != shard.View.Self && hold.Awaits(peer))
+                return false;
+        }
+        // Wait for operations that began before the Hold step, because they may still send writes with old timestamps,
+        // or repairs based on old reads.
+        if (HasOperationsUpTo(hold.LastOperation) || !shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Hold(hold.Stamp)))
+            return false;
+        hold.IsHeld = true;
+        _pulling.Remove(partition);
+        hold.SavedOffset = shard.GcWatermarks.EndOffset;
+        return true;
+    }
+
+    /// <summary>
+    /// Returns whether this node, if it used to be a replica, may still be coordinating a write with an old timestamp.
+    /// Such a write must reach the replicas before their Hold step, because it may be acknowledged.
+    /// </summary>
+    private bool MayStillSend(ushort partition, ulong stamp)
+    {
+        if (!_asked.TryGetValue(partition, out (ulong Stamp, ulong LastOperation) asked) || asked.Stamp != stamp)
+            _asked[partition] = asked = (stamp, shard.Operations.LastNumber);
+        return HasOperationsUpTo(asked.LastOperation);
+    }
+
+    private bool HasOperationsUpTo(ulong lastOperation) => shard.Operations.HasKeyOperation(lastOperation) || shard.Relays.HasWriteOf(lastOperation);
+
+    private WatermarkAnswer Raise(ushort partition, ulong stamp)
+    {
+        ReplicaWatermark own = shard.GcWatermarks.Of(partition);
+        if (own.Floor >= stamp)
+            return WatermarkAnswer.Done;
+        if (own.MayRaise(stamp))
+            return PutIntoEffect(partition, stamp) ? WatermarkAnswer.Done : WatermarkAnswer.NotYet;
+        OnPeerWatermark(partition, stamp);
+        return WatermarkAnswer.Refused;
+    }
+
+    private bool PutIntoEffect(ushort partition, ulong stamp)
+    {
+        if (!shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Raise(stamp)))
+            return false;
+        shard.Emit(new NodeEvent(NodeEventKind.FloorRaised, partition, GcWatermarks.VersionOf(stamp)));
+        // Only the tombstones that this replica had when it closed the timestamp are certain to be on all other
+        // replicas.
+        if (_holds.TryGetValue(partition, out Hold? hold) && hold.Stamp == stamp)
+            shard.Tombstones.Young.OnRaised(partition, stamp, hold.Closed.Mark, hold.Closed.Offset);
+        return true;
+    }
+
+    /// <summary>
+    /// The state at the Close step. Tombstones after the mark (a position in <see cref="YoungTombstones"/>) or after
+    /// the log offset arrived too late for this agreement.
+    /// </summary>
+    private sealed record Closing(ulong Stamp, long Mark, long Offset, ushort[] LeftOut);
+
+    private sealed class Hold(Closing closed, ulong lastOperation)
+    {
+        public ulong Stamp => closed.Stamp;
+
+        public Closing Closed => closed;
+
+        /// <summary>The number of the last operation that began before the Hold step.</summary>
+        public ulong LastOperation => lastOperation;
+
+        public HashSet<ushort> Pulled { get; } = [];
+
+        public bool IsHeld { get; set; }
+
+        /// <summary>The log offset after the record that completed the Hold step.</summary>
+        public long SavedOffset { get; set; }
+
+        public bool Awaits(ushort peer) => !Pulled.Contains(peer) && !closed.LeftOut.Contains(peer);
+    }
+}

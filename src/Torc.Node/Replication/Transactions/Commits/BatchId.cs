@@ -1,0 +1,34 @@
+using Torc.Core.Clocks;
+
+namespace Torc.Node.Replication.Transactions.Commits;
+
+/// <summary>
+/// Identifies a write batch and its commit record: <c>actor u64 | record u32 | home u16 | sequence u64</c>.
+/// </summary>
+/// <param name="Actor">Identifies the coordinator's node and its current process start.</param>
+/// <param name="Record">The coordinator's shard in the high 10 bits, and the number of one of its records.</param>
+/// <param name="Home">The partition that stores the commit record.</param>
+/// <param name="Sequence">Rises with each batch of the coordinator's shard.</param>
+internal readonly record struct BatchId(ulong Actor, uint Record, ushort Home, ulong Sequence)
+{
+    public const int ShardShift = 22;
+
+    public ushort Node => new Actor(Actor).NodeId;
+
+    /// <summary>
+    /// The coordinator's shard. Messages are addressed by partition, and shard i always owns partition i, so this
+    /// number also serves as the shard's address.
+    /// </summary>
+    public ushort Shard => (ushort)(Record >> ShardShift);
+
+    public static BatchId Read(ref ByteReader from) =>
+        new(from.ReadUInt64(), from.ReadUInt32(), from.ReadUInt16(), from.ReadUInt64());
+
+    public void Write(ByteWriter to)
+    {
+        to.WriteUInt64(Actor);
+        to.WriteUInt32(Record);
+        to.WriteUInt16(Home);
+        to.WriteUInt64(Sequence);
+    }
+}

@@ -1,0 +1,48 @@
+using Torc.Core.Maps;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Transactions.Commits;
+
+/// <summary>
+/// Issues write batch IDs, and reuses their commit records so that batches leave no rows behind. After a restart the
+/// node uses new records, because it cannot know whether replicas still need the old ones.
+/// </summary>
+internal sealed class BatchIds(Shard shard)
+{
+    private readonly List<BatchId> _free = [];
+    private ulong _sequence;
+    private uint _records;
+
+    /// <summary>
+    /// Returns a new batch ID. The partition of its commit record (the home) has the same replicas as the given
+    /// partition, so the record is available whenever that partition is.
+    /// </summary>
+    public BatchId Next(ushort partition, bool needsRecord)
+    {
+        _sequence++;
+        for (int index = _free.Count - 1; needsRecord && index >= 0; index--)
+        {
+            BatchId free = _free[index];
+            if (!AreColocated(free.Home, partition))
+                continue;
+            _free.RemoveAt(index);
+            return free with { Sequence = _sequence };
+        }
+        uint number = needsRecord ? ++_records : 0;
+        Check.That(number >> BatchId.ShardShift == 0);
+        uint record = ((uint)shard.Index << BatchId.ShardShift) | number;
+        return new BatchId(shard.Clock.Actor.Value, record, partition, _sequence);
+    }
+
+    public void Release(BatchId batch) => _free.Add(batch);
+
+    private bool AreColocated(ushort home, ushort partition)
+    {
+        ClusterMap map = shard.View.Map!;
+        ReadOnlySpan<ushort> homeNodes = map.MembersOf(home), keyNodes = map.MembersOf(partition);
+        // A peer can accept the commit along with its vote only if the record is in the shard that has the keys.
+        return home == partition || (shard.Node.ShardOf(home) == shard.Node.ShardOf(partition)
+            && homeNodes.Length == keyNodes.Length && !homeNodes.ContainsAnyExcept(keyNodes)
+            && !map.IsPending(home) && !map.IsPending(partition));
+    }
+}

@@ -1,0 +1,85 @@
+using System.Buffers.Binary;
+using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Node.Cluster.Messages;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Transactions.Commits;
+
+/// <summary>
+/// One key of a write batch: the rows that a replica may have for the batch to be valid, and the new row, if any.
+/// <code>
+/// partition u16 | epoch u64 | below 16 | digest u64 | flags u8 | keyspace u8 | version 16 | patched version 16
+///     | key blob | row blob
+/// flags: 1 promised, 2 access (from cluster level 8 on)
+/// </code>
+/// </summary>
+/// <param name="Partition">The key's partition.</param>
+/// <param name="Epoch">The epoch at which the partition last changed in the coordinator's map.</param>
+/// <param name="Below">Any row older than this version is valid.</param>
+/// <param name="Digest">The digest of the row that the transactions read, which is valid too.</param>
+/// <param name="Entry">The key and its new row. The row is empty if the key was only read.</param>
+internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version Below, ulong Digest, BatchEntry Entry)
+{
+    public const int HeaderBytes = FixedBytes + (2 * sizeof(uint));
+
+    private const int FixedBytes = 68, PromisedFlag = 1, AccessFlag = 2;
+
+    public bool IsWrite => Entry.Row.Length > 0;
+
+    /// <summary>A quorum promised the entry's version when the key was read.</summary>
+    public bool IsPromised { get; init; }
+
+    /// <summary>A command such as GET has read the key, which resets its idle time and counts for eviction.</summary>
+    public bool IsAccess { get; init; }
+
+    /// <summary>How many changes the coordinator's statistics count for the key. This is not sent.</summary>
+    public int Changes { get; init; }
+
+    /// <summary>The key is a <see cref="Homes.RequestRecord"/>, which only <see cref="Below"/> constrains.</summary>
+    public bool IsRecord => Entry.Keyspace == KeyspaceSettings.SystemId;
+
+    /// <summary>A hash of the database and the key, which identifies the key in locks and queues.</summary>
+    public ulong GateKey => Entry.GateKey;
+
+    public RecordKey RecordKey => Entry.KeyIn(Partition);
+
+    public int Bytes => HeaderBytes + Entry.Key.Length + Entry.Row.Length;
+
+    public static bool TryRead(ref ByteReader from, out BatchKey key)
+    {
+        ushort partition = from.ReadUInt16();
+        ulong epoch = from.ReadUInt64();
+        Version below = from.ReadVersion();
+        ulong digest = from.ReadUInt64();
+        byte flags = from.ReadByte();
+        byte keyspace = from.ReadByte();
+        Version stamp = from.ReadVersion();
+        Version patched = from.ReadVersion();
+        var entry = new BatchEntry(keyspace, from.ReadBlob().ToArray(), stamp, from.ReadBlob().ToArray(), patched);
+        key = new BatchKey(partition, epoch, below, digest, entry)
+        {
+            IsPromised = (flags & PromisedFlag) != 0,
+            IsAccess = (flags & AccessFlag) != 0,
+        };
+        return !from.Failed && stamp.IsValid && (keyspace < KeyspaceSettings.DataKeyspacesMax || key.IsRecord)
+            && (key.IsWrite ? RowView.TryDecode(stamp, entry.Row, out _) : patched.IsNone);
+    }
+
+    public void Write(ByteWriter to)
+    {
+        BatchEntry entry = Entry;
+        Span<byte> head = to.GetSpan(FixedBytes)[..FixedBytes];
+        BinaryPrimitives.WriteUInt16LittleEndian(head, Partition);
+        BinaryPrimitives.WriteUInt64LittleEndian(head[2..], Epoch);
+        VersionCodec.Write(head[10..], Below);
+        BinaryPrimitives.WriteUInt64LittleEndian(head[26..], Digest);
+        head[34] = (byte)((IsPromised ? PromisedFlag : 0) | (IsAccess ? AccessFlag : 0));
+        head[35] = entry.Keyspace;
+        VersionCodec.Write(head[36..], entry.Stamp);
+        VersionCodec.Write(head[52..], entry.Base);
+        to.Advance(FixedBytes);
+        to.WriteBlob(entry.Key);
+        to.WriteBlob(entry.Row);
+    }
+}

@@ -1,0 +1,102 @@
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Transactions.Commits;
+
+/// <summary>
+/// Sends the commit protocol's messages to any shard of any node, including this node and this shard.
+/// </summary>
+/// <remarks>
+/// No message may reveal a vote that a crash could lose. The durability gate ensures this by delaying "gated" messages
+/// until the log is durable. If that takes a sync, this shard's own votes pass the gate like those of its peers, so
+/// requests can leave at once and all replicas sync in parallel. Otherwise waiting for the log is cheap, so its own
+/// votes count immediately, and every message passes the gate instead.
+/// </remarks>
+internal sealed class CommitLinks(Shard shard)
+{
+    private const int RetainedBytesMax = 64 << 10;
+
+    private readonly Dictionary<ushort, int> _shardCounts = [];
+    private readonly Queue<(PeerMessageKind Kind, ushort Partition, byte[] Body)> _local = new();
+    private readonly ByteWriter _body = new();
+    private (PeerMessageKind Kind, ushort Partition) _header;
+    private PeerBuffer? _open;
+
+    public bool HasLocal => _local.Count > 0;
+
+    /// <summary>Peers are assumed to have as many shards as this node, until a vote says otherwise.</summary>
+    public int ShardOf(ushort node, ushort partition) =>
+        partition % _shardCounts.GetValueOrDefault(node, shard.ShardCount);
+
+    public void SetShardCount(ushort node, int count)
+    {
+        if (count == shard.ShardCount)
+            _shardCounts.Remove(node);
+        else
+            _shardCounts[node] = count;
+    }
+
+    public bool IsLocal(ushort node, ushort partition) => node == shard.View.Self && shard.IsHere(partition);
+
+    /// <summary>Starts a message to the shard that has the partition. Call <see cref="End"/> after the body.</summary>
+    public ByteWriter BeginRequest(ushort node, PeerMessageKind kind, ushort partition)
+    {
+        if (IsLocal(node, partition))
+            return Begin(null, kind, partition);
+        shard.Stalls.OnAsked(node, shard.Now); // gated requests are not tracked automatically
+        return Begin(shard.WaitsForSync ? shard.Outbox.Immediate(node) : Gated(node), kind, partition);
+    }
+
+    /// <summary>Like <see cref="BeginRequest"/>, for a message that must wait until the log is durable.</summary>
+    public ByteWriter BeginReply(ushort node, PeerMessageKind kind, ushort partition) =>
+        Begin(IsLocal(node, partition) && !shard.WaitsForSync ? null : Gated(node), kind, partition);
+
+    public void End()
+    {
+        if (_open is not null)
+        {
+            _open.End();
+            return;
+        }
+        _local.Enqueue((_header.Kind, _header.Partition, _body.Written.ToArray()));
+        _body.ClearAndKeep(RetainedBytesMax);
+    }
+
+    /// <summary>
+    /// Asks the host for another turn (one run of the shard on a batch of inputs), after the inputs that are already
+    /// waiting.
+    /// </summary>
+    public void RequestTurn()
+    {
+        Begin(shard.Outbox.Immediate(shard.View.Self), PeerMessageKind.Wake, (ushort)shard.Index);
+        End();
+    }
+
+    /// <summary>Starts a message that this shard handles only after the host has sent this turn's messages.</summary>
+    public ByteWriter BeginDeferred(PeerMessageKind kind, ushort partition)
+    {
+        RequestTurn();
+        return Begin(shard.Outbox.Immediate(shard.View.Self), kind, partition);
+    }
+
+    /// <summary>Takes the next message that this shard has sent to itself.</summary>
+    public bool TryTakeLocal(out PeerMessage message)
+    {
+        bool hasNext = _local.TryDequeue(out (PeerMessageKind Kind, ushort Partition, byte[] Body) next);
+        message = new PeerMessage(next.Kind, next.Partition, 0, next.Body);
+        return hasNext;
+    }
+
+    private PeerBuffer Gated(ushort node)
+    {
+        shard.Outbox.Observe(shard.Store.AppendedOffset);
+        return shard.Outbox.Gated(node);
+    }
+
+    private ByteWriter Begin(PeerBuffer? to, PeerMessageKind kind, ushort partition)
+    {
+        _open = to;
+        _header = (kind, partition);
+        return to?.Begin(kind, partition) ?? _body;
+    }
+}

@@ -1,0 +1,116 @@
+// The acceptor's side of commit records. A commit record decides, with single-decree Paxos, whether a write batch
+// commits. Its state is two empty rows of the system keyspace in the batch's home partition, which carry their
+// information in their versions:
+//
+//   name     | 0 | 'p' (promised) or 'a' (accepted) | actor u64 | record u32 |
+//   version  | the batch's sequence number | the proposal |
+//
+// Rows merge by their greatest version, so repair, moves and backups carry commit records like any other data. Repair
+// may copy an accepted proposal past a promise. That is safe, because a copy is never counted as an acceptance, and
+// every proposal above a chosen one has the chosen outcome.
+
+using System.Buffers.Binary;
+using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Transactions.Commits;
+
+internal sealed class CommitRecords(Shard shard)
+{
+    private const int NameBytes = 14;
+    private const byte Promised = (byte)'p', Accepted = (byte)'a';
+
+    /// <summary>The name of the row that holds a record's accepted proposal.</summary>
+    public static byte[] AcceptedNameOf(BatchId batch) => KeyOf(batch, Accepted, new byte[NameBytes]).Key.ToArray();
+
+    public void OnBallot(ushort from, in BallotMessage request) => new Acceptor(shard, from, request).Resume(null);
+
+    /// <summary>Accepts the coordinator's commit, if that is possible without waiting.</summary>
+    public bool TryCommit(BatchId batch, ulong epoch)
+    {
+        var request = new BallotMessage(batch, batch.Shard, IsAccept: true, epoch, Proposals.FirstCommit);
+        return shard.IsHere(batch.Home) && shard.IsInSync(batch.Home)
+            && new Acceptor(shard, batch.Node, request).TryAnswer(out BallotReply reply, out _) && reply.IsGranted;
+    }
+
+    private static RecordKey KeyOf(BatchId batch, byte row, Span<byte> name)
+    {
+        name[0] = 0;
+        name[1] = row;
+        BinaryPrimitives.WriteUInt64LittleEndian(name[2..], batch.Actor);
+        BinaryPrimitives.WriteUInt32LittleEndian(name[(2 + sizeof(ulong))..], batch.Record);
+        return new RecordKey(KeyspaceSettings.SystemId, batch.Home, name);
+    }
+
+    /// <summary>One request, which may have to wait for both rows to be read from disk.</summary>
+    private sealed class Acceptor(Shard shard, ushort from, BallotMessage request) : IResumable
+    {
+        private readonly long _deadlineMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
+        private ColdRead? _promisedRead, _acceptedRead;
+
+        public void Resume(ColdRead? finished)
+        {
+            if (TryAnswer(out BallotReply reply, out ColdRead? cold))
+            {
+                reply.Write(shard.Commits.Links.BeginReply(from, PeerMessageKind.BallotReply, request.Shard));
+                shard.Commits.Links.End();
+            }
+            else if (shard.Now.MonotonicMicros < _deadlineMicros)
+            {
+                shard.Park(this, cold);
+            }
+        }
+
+        public bool TryAnswer(out BallotReply reply, out ColdRead? cold)
+        {
+            ushort home = request.Batch.Home;
+            reply = new BallotReply(request, IsGranted: false, IsInSync: false, Version.None, Version.None, []);
+            cold = null;
+            if (!shard.Placement.Agrees(from, home, request.Epoch) || !shard.IsMemberOf(home))
+                return true;
+            if (!TryRead(Promised, ref _promisedRead, out Version promised, out cold)
+                || !TryRead(Accepted, ref _acceptedRead, out Version accepted, out cold))
+                return false;
+            var asked = new Version(request.Batch.Sequence, request.Proposal);
+            Version highest = Version.Max(promised, accepted);
+            bool isGranted = request.IsAccept ? asked >= highest : asked > highest;
+            if (isGranted && !TryWrite(asked))
+                return false;
+            ServedCatchUp[] catchUps = shard.Commits.CatchUps.Of([home]);
+            reply = new BallotReply(request, isGranted, shard.IsInSync(home), promised, accepted, catchUps);
+            return true;
+        }
+
+        private bool TryRead(byte name, ref ColdRead? read, out Version version, out ColdRead? cold)
+        {
+            RecordKey key = KeyOf(request.Batch, name, stackalloc byte[NameBytes]);
+            FindOutcome found = shard.Rows.Read(key, read, shard.Outbox, out RowView row, out cold);
+            if (found == FindOutcome.Damaged)
+                shard.OnDamagedRecord(key.Partition);
+            version = found == FindOutcome.Found ? row.MaxVersion : Version.None;
+            read = cold ?? read;
+            return found != FindOutcome.Cold;
+        }
+
+        /// <summary>
+        /// Stores a promise or an acceptance. It may use the store's reserved space, because keys stay locked until the
+        /// record is written.
+        /// </summary>
+        private bool TryWrite(Version version)
+        {
+            RecordKey key = KeyOf(request.Batch, request.IsAccept ? Accepted : Promised, stackalloc byte[NameBytes]);
+            shard.Delta.Clear();
+            RowWriter.String(shard.Delta, version, default, expiryMs: 0);
+            if (!RowView.TryDecode(version, shard.Delta.Written, out RowView row))
+                return false;
+            shard.Store.Space.IsSpending = true;
+            ApplyResult applied = shard.ApplyReplicated(key, row, request.IsAccept ? _acceptedRead : _promisedRead);
+            shard.Store.Space.IsSpending = false;
+            return applied.Outcome == ApplyOutcome.Applied;
+        }
+    }
+}

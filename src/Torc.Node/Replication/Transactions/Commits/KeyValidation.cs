@@ -1,0 +1,132 @@
+using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.TombstoneGc;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Transactions.Commits;
+
+/// <summary>Decides a replica's vote on one key of a batch, and repairs the differences that it finds.</summary>
+internal sealed class KeyValidation(Shard shard)
+{
+    /// <summary>The minimum interval between two transfers of large rows.</summary>
+    private const int LargeRepairMs = 100;
+
+    private long _nextLargeRepairMicros;
+
+    /// <summary>The vote for a write that storage has answered with this outcome; null if it has to wait.</summary>
+    public static KeyVote? VoteOf(ApplyOutcome outcome) => outcome switch
+    {
+        ApplyOutcome.Applied => KeyVote.Prepared,
+        ApplyOutcome.DiskFull => KeyVote.DiskFull,
+        ApplyOutcome.MemoryFull => KeyVote.MemoryFull,
+        ApplyOutcome.TooLarge => KeyVote.TooLarge,
+        ApplyOutcome.LacksBase => KeyVote.MissingChunks,
+        _ => null,
+    };
+
+    /// <summary>The reason that storage rejected a write; null for other votes.</summary>
+    public static ApplyOutcome? OutcomeOf(KeyVote vote) => vote switch
+    {
+        KeyVote.DiskFull => ApplyOutcome.DiskFull,
+        KeyVote.MemoryFull => ApplyOutcome.MemoryFull,
+        KeyVote.TooLarge => ApplyOutcome.TooLarge,
+        KeyVote.MissingChunks => ApplyOutcome.LacksBase,
+        _ => null,
+    };
+
+    /// <summary>The version that a batch's write must exceed, whatever the key's row is.</summary>
+    public Version LowerBoundOf(in RecordKey key) => Version.Max(
+        Version.Max(shard.Promises.MinUpdateVersion(key), shard.Replicas.Fence.Of(key.Partition)),
+        GcWatermarks.VersionOf(shard.GcWatermarks.Of(key.Partition).Closed));
+
+    /// <summary>
+    /// Runs the checks that do not need the row. If a Paxos promise or a watermark blocks the write, raises
+    /// <paramref name="newest"/> to its version.
+    /// </summary>
+    public KeyVote CheckAccess(PrepareMessage prepare, in BatchKey key, ref Version newest)
+    {
+        if (!shard.Placement.Agrees(prepare.Batch.Node, key.Partition, key.Epoch) || !shard.IsMemberOf(key.Partition))
+            return KeyVote.Misdirected;
+        shard.Commits.Writes.ProtectRunning(key.GateKey);
+        if (shard.Locks.FindConflict(prepare, key) is { } holder)
+        {
+            holder.IsContended = true;
+            return KeyVote.Conflict;
+        }
+        ClusterMap map = shard.View.Map!;
+        if (map.IsFenced(key.Entry.Keyspace) || map.PolicyAt(key.Entry.Keyspace) == KeyspacePolicy.Siblings)
+            return KeyVote.Conflict;
+        if (shard.LegacyBatches.BlocksPromise(key.GateKey, RequestId.None) || shard.Commits.Claims.Refuses(prepare, key))
+            return KeyVote.Conflict;
+        if (key.IsWrite && shard.OneRound.RunningOn(key.GateKey) is { HoldsPromise: true })
+            return KeyVote.Conflict; // preempting the proposal would leave its command in doubt
+        Version bound = (key.IsWrite || key.IsPromised) && !key.IsRecord ? LowerBoundOf(key.RecordKey) : Version.None;
+        if (bound <= key.Entry.Stamp)
+            return KeyVote.Prepared;
+        newest = Version.Max(newest, bound);
+        return KeyVote.Conflict;
+    }
+
+    /// <summary>Compares the local row with the one that the transactions read.</summary>
+    public KeyVote CheckRow(PrepareMessage prepare, in BatchKey key, in RowView row)
+    {
+        if (key.IsRecord)
+            return row.MaxVersion < key.Below ? KeyVote.Prepared : KeyVote.Newer;
+        // A missing row may be a collected tombstone, of any version up to the watermark.
+        Version version = row.IsDeleted ? Version.Max(row.MaxVersion, WatermarkOf(key.Partition)) : row.MaxVersion;
+        // A sole replica never lags, and may delete or evict a row without leaving a tombstone.
+        bool mayLag = shard.View.Map!.MembersOf(key.Partition).Length > 1;
+        bool isValid = (mayLag && version < key.Below) || row.Digest == key.Digest;
+        if (isValid && (!key.Entry.IsPatch || key.Entry.IsFor(row)))
+            return KeyVote.Prepared;
+        // For a key that is only read, an optimistic batch sends the version that it read as the entry's version.
+        bool isBehind = isValid || (!key.IsWrite && !key.IsPromised && version < key.Entry.Stamp);
+        // On a first attempt, a small difference is usually a write that is still on its way.
+        if (isBehind && (key.IsWrite || prepare.Attempt > 0))
+            RequestRow(prepare.Batch.Node, key, isLarge: key.IsWrite || row.Large is not null);
+        else if (!isBehind && prepare.Attempt > 0 && !key.IsPromised)
+            SendRow(prepare.Batch.Node, key, row);
+        return isBehind ? KeyVote.Behind : KeyVote.Newer;
+    }
+
+    /// <summary>Records a read of the key. The coordinator counted it for eviction when it loaded the row.</summary>
+    public void CountAccess(PrepareMessage prepare, in BatchKey key, in RecordLocation place)
+    {
+        shard.Store.NoteUse(place, shard.Accesses.Second);
+        if (prepare.Batch.Node != shard.View.Self)
+            shard.Store.Cache.CountUse(key.RecordKey.Hash);
+    }
+
+    /// <summary>The version of the delete that stands for the partition's collected tombstones.</summary>
+    public Version WatermarkOf(ushort partition) => GcWatermarks.VersionOf(shard.GcWatermarks.InEffect(partition));
+
+    private void RequestRow(ushort coordinator, in BatchKey key, bool isLarge)
+    {
+        int source = coordinator != shard.View.Self && shard.View.Map!.IsReplica(key.Partition, coordinator)
+            ? coordinator
+            : Router.Coordinator(shard.View, CommandKind.Lock, key.Partition, isSelfInSync: false, isLocal: false);
+        if (source != Router.None && source != shard.View.Self && MayRepair(isLarge))
+            shard.Replicas.RequestRow((ushort)source, key.RecordKey, onlyIfChunked: false);
+    }
+
+    private void SendRow(ushort node, in BatchKey key, in RowView row)
+    {
+        bool isWanted = node != shard.View.Self && shard.View.Map!.IsMember(key.Partition, node);
+        if (isWanted && MayRepair(row.Large is not null))
+            shard.Replicas.SendRow(node, key.RecordKey, row);
+    }
+
+    private bool MayRepair(bool isLarge)
+    {
+        if (!isLarge)
+            return true;
+        if (shard.Now.MonotonicMicros < _nextLargeRepairMicros)
+            return false;
+        _nextLargeRepairMicros = shard.Deadline(LargeRepairMs);
+        return true;
+    }
+}

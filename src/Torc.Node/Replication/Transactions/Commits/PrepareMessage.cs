@@ -1,0 +1,118 @@
+using Torc.Node.Cluster.Messages;
+
+namespace Torc.Node.Replication.Transactions.Commits;
+
+/// <summary>
+/// The action that a <see cref="PrepareMessage"/> requests. The numbers are part of the wire and log formats.
+/// </summary>
+internal enum PrepareMode : byte
+{
+    /// <summary>Validate the keys of a read-only batch, without locking or logging.</summary>
+    Validate = 1,
+
+    /// <summary>Validate, lock and log the keys.</summary>
+    Lock = 2,
+
+    /// <summary>
+    /// Like <see cref="Lock"/>, and accept the commit if all keys are valid. The coordinator has prepared every key
+    /// itself, so one more replica completes the majority.
+    /// </summary>
+    LockAndCommit = 3,
+
+    /// <summary>
+    /// Like <see cref="Lock"/>, and report the vote within the replica's site, or data center
+    /// (<see cref="SiteCommit"/>).
+    /// </summary>
+    LockAndReport = 4,
+}
+
+/// <summary>
+/// A part of a write batch: keys that one shard of one node stores. The answer is a <see cref="VoteMessage"/>.
+/// <code>
+/// batch ID | part u16 | mode u8 | attempt u8 | patience ms u32 | home epoch u64 | priority 16
+///     | slow attempts u8 | other bytes u32 | count u32 | keys | site parts u16, only in the mode LockAndReport
+/// </code>
+/// </summary>
+/// <param name="Batch">The batch.</param>
+/// <param name="Part">The number of this part within the batch.</param>
+/// <param name="Mode">What the replica does with the keys.</param>
+/// <param name="Attempt">How often the batch's transactions have been aborted.</param>
+/// <param name="PatienceMs">The value of <see cref="PatienceMsFor"/> on a first attempt.</param>
+/// <param name="HomeEpoch">The epoch of the commit record's partition in the coordinator's map.</param>
+/// <param name="Priority">
+/// The batch's age. It yields to older work that has claimed its keys (<see cref="KeyClaims"/>), unless this is none.
+/// </param>
+/// <param name="Keys">The keys of this part, at least one.</param>
+internal sealed record PrepareMessage(
+    BatchId Batch,
+    ushort Part,
+    PrepareMode Mode,
+    byte Attempt,
+    uint PatienceMs,
+    ulong HomeEpoch,
+    Version Priority,
+    BatchKey[] Keys)
+{
+    private const int BackoffShiftMax = 4;
+
+    /// <summary>See <see cref="BatchProposal.SlowAttempts"/>.</summary>
+    public byte SlowAttempts { get; init; }
+
+    /// <summary>The size of the batch's other parts for the same shard.</summary>
+    public uint OtherBytes { get; init; }
+
+    /// <summary>The number of parts in the receiver's site that must report before the commit is accepted.</summary>
+    public ushort SiteParts { get; init; }
+
+    /// <summary>
+    /// How long other requests wait for the locks before the replica starts a recovery. The time doubles with each slow
+    /// attempt, so that a slow coordinator commits eventually. A stalled coordinator is probably frozen, so its backoff
+    /// begins later. It must begin at some point, because a busy node can stall during every attempt.
+    /// </summary>
+    public long PatienceMsFor(bool isCoordinatorStalled)
+    {
+        int ignoredAttempts = isCoordinatorStalled ? BackoffShiftMax : 0;
+        return (long)PatienceMs << Math.Clamp(SlowAttempts - ignoredAttempts, 0, BackoffShiftMax);
+    }
+
+    /// <summary>Returns null if the bytes are malformed.</summary>
+    public static PrepareMessage? Read(ReadOnlySpan<byte> body)
+    {
+        var from = new ByteReader(body);
+        var header = new PrepareMessage(
+            BatchId.Read(ref from), from.ReadUInt16(), (PrepareMode)from.ReadByte(), from.ReadByte(),
+            from.ReadUInt32(), from.ReadUInt64(), from.ReadVersion(), []);
+        byte slowAttempts = from.ReadByte();
+        uint otherBytes = from.ReadUInt32(), count = from.ReadUInt32();
+        if (count == 0 || count > from.Remaining / BatchKey.HeaderBytes || !Enum.IsDefined(header.Mode))
+            return null;
+        var keys = new BatchKey[count];
+        for (int index = 0; index < keys.Length; index++)
+        {
+            if (!BatchKey.TryRead(ref from, out keys[index]))
+                return null;
+        }
+        ushort siteParts = header.Mode == PrepareMode.LockAndReport ? from.ReadUInt16() : default;
+        return from.Complete
+            ? header with { Keys = keys, SlowAttempts = slowAttempts, OtherBytes = otherBytes, SiteParts = siteParts }
+            : null;
+    }
+
+    public void Write(ByteWriter to)
+    {
+        Batch.Write(to);
+        to.WriteUInt16(Part);
+        to.WriteByte((byte)Mode);
+        to.WriteByte(Attempt);
+        to.WriteUInt32(PatienceMs);
+        to.WriteUInt64(HomeEpoch);
+        to.WriteVersion(Priority);
+        to.WriteByte(SlowAttempts);
+        to.WriteUInt32(OtherBytes);
+        to.WriteUInt32((uint)Keys.Length);
+        foreach (ref readonly BatchKey key in Keys.AsSpan())
+            key.Write(to);
+        if (Mode == PrepareMode.LockAndReport)
+            to.WriteUInt16(SiteParts);
+    }
+}

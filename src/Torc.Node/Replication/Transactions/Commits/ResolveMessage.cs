@@ -1,0 +1,29 @@
+using Torc.Node.Cluster.Messages;
+
+namespace Torc.Node.Replication.Transactions.Commits;
+
+/// <summary>
+/// Notifies a replica of the outcome of a write batch: <c>batch ID | part u16 | committed u8 | author i64</c>. The
+/// replica confirms a commit with the same body, as <see cref="PeerMessageKind.Resolved"/>.
+/// </summary>
+/// <param name="Batch">The batch.</param>
+/// <param name="Part">The number of the batch's part that the replica has prepared.</param>
+/// <param name="IsCommitted">Whether to apply or discard the part.</param>
+/// <param name="Author">The ID of the client that wrote the batch if it is connected to the receiver, or 0.</param>
+internal readonly record struct ResolveMessage(BatchId Batch, ushort Part, bool IsCommitted, long Author)
+{
+    public static bool TryRead(ReadOnlySpan<byte> body, out ResolveMessage message)
+    {
+        var from = new ByteReader(body);
+        message = new ResolveMessage(BatchId.Read(ref from), from.ReadUInt16(), from.ReadByte() != 0, from.ReadInt64());
+        return from.Complete;
+    }
+
+    public void Write(ByteWriter to)
+    {
+        Batch.Write(to);
+        to.WriteUInt16(Part);
+        to.WriteByte(IsCommitted ? (byte)1 : (byte)0);
+        to.WriteInt64(Author);
+    }
+}

@@ -1,0 +1,199 @@
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Queues;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Transactions.Commits;
+
+/// <summary>
+/// One shard's share of the commit protocol, in all three roles: it coordinates batches (<see cref="BatchCommit"/>),
+/// prepares their parts (<see cref="PreparedParts"/>), and stores and decides commit records
+/// (<see cref="CommitRecords"/>, <see cref="CommitDecision"/>). This class passes each message to the right one.
+/// </summary>
+internal sealed class ShardCommits(Shard shard)
+{
+    private readonly Dictionary<BatchId, BatchCommit> _commits = [];
+    private readonly Dictionary<BatchId, CommitDecision> _decisions = [];
+    private readonly Queue<(Action<BatchResult> OnEnded, BatchResult Result)> _results = new();
+
+    public CommitLinks Links { get; } = new(shard);
+
+    public BatchIds Ids { get; } = new(shard);
+
+    public PreparedParts Parts { get; } = new(shard);
+
+    public KeyValidation Validation { get; } = new(shard);
+
+    public CommitRecords Records { get; } = new(shard);
+
+    public SiteVotes SiteVotes { get; } = new(shard);
+
+    public ServedCatchUps CatchUps { get; } = new(shard);
+
+    public KeyClaims Claims { get; } = new(shard);
+
+    public WriteClaims Writes { get; } = new(shard);
+
+    public SeededRandom Random => field ??= new(StableHash.Combine(shard.Clock.Actor.Value, (ulong)shard.Index));
+
+    /// <summary>No key is locked or claimed, so no request has to wait.</summary>
+    public bool IsIdle => shard.Locks.IsEmpty && Claims.IsEmpty;
+
+    public bool HasWork => Links.HasLocal || _results.Count > 0;
+
+    public void Commit(BatchProposal proposal, bool isSecondRound = false)
+    {
+        var commit = new BatchCommit(shard, proposal, isSecondRound);
+        _commits.Add(commit.Id, commit);
+        commit.Begin();
+    }
+
+    public bool Coordinates(BatchId batch) => _commits.ContainsKey(batch);
+
+    public void Remove(BatchCommit commit) => _commits.Remove(commit.Id);
+
+    /// <summary>
+    /// Queues a result for <see cref="Drain"/>, so that the callback never runs while transactions are being grouped
+    /// into a batch.
+    /// </summary>
+    public void Report(Action<BatchResult> onEnded, BatchResult result)
+    {
+        if (result.Outcome != BatchOutcome.Committed)
+            shard.WriteCounts.CountAbort(result.Outcome);
+        _results.Enqueue((onEnded, result));
+    }
+
+    /// <summary>Returns null if this shard is already deciding the batch.</summary>
+    public CommitDecision? TryAddDecision(BatchId batch) =>
+        _decisions.ContainsKey(batch) ? null : _decisions[batch] = new CommitDecision(shard, batch);
+
+    public void OnDecided(BatchId batch, bool isCommitted)
+    {
+        _decisions.Remove(batch);
+        if (_commits.TryGetValue(batch, out BatchCommit? commit))
+            commit.OnDecided(isCommitted);
+        else
+            Parts.OnDecided(batch, isCommitted);
+    }
+
+    /// <summary>Makes a request wait if transactions are using its keys. Returns false if it may run now.</summary>
+    public bool TryDefer(Request request)
+    {
+        switch (request.Kind)
+        {
+            case CommandKind.Write or CommandKind.ReadModifyWrite:
+                return Writes.TryDefer(request);
+            // On a single node, a connection's reads and writes of a key overlap, so they must wait in one queue.
+            case CommandKind.Read when !shard.Node.MayHaveOtherReplicas:
+                return (Writes.HasWaiting(request.GateKey)
+                    || shard.Locks.HolderOf(request.GateKey, onlyWrites: true) is not null) && Writes.TryDefer(request);
+            case CommandKind.Read when shard.Locks.HolderOf(request.GateKey, onlyWrites: true) is { } holder:
+                holder.IsContended = true;
+                shard.Queues.Add(request, WaitReason.Lock);
+                return true;
+            case CommandKind.PartitionScan or CommandKind.PartitionCount
+                when Parts.MustWaitForLocks(PartitionCount.PartitionOf(request)):
+                Parts.WaitForLocks(PartitionCount.PartitionOf(request), new WaitingScan(shard, request));
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    public void Handle(ushort from, in PeerMessage message)
+    {
+        if (shard.View.IsFormed && !TryHandle(from, message))
+            shard.Emit(
+                new(NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: $"malformed {message.Kind}"));
+    }
+
+    /// <summary>Handles the messages that this shard has sent to itself, and reports the batches that ended.</summary>
+    public void Drain()
+    {
+        while (true)
+        {
+            while (Links.TryTakeLocal(out PeerMessage message))
+                Handle(shard.View.Self, message);
+            if (!_results.TryDequeue(out (Action<BatchResult> OnEnded, BatchResult Result) ended))
+                return;
+            if (!shard.WaitsForSync)
+                shard.Outbox.Observe(shard.Store.AppendedOffset); // see CommitLinks
+            ended.OnEnded(ended.Result);
+        }
+    }
+
+    public void OnPeerDown(ushort node)
+    {
+        foreach (CommitDecision decision in _decisions.Values.ToArray())
+            decision.OnPeerDown(node);
+        foreach (BatchCommit commit in _commits.Values.ToArray())
+            commit.OnPeerDown(node);
+    }
+
+    public void OnTick()
+    {
+        foreach (BatchCommit commit in _commits.Count == 0 ? [] : _commits.Values.ToArray())
+            commit.OnTick();
+        foreach ((BatchId batch, CommitDecision decision) in _decisions.ToArray())
+        {
+            if (Coordinates(batch) || Parts.IsWaitingFor(batch))
+                decision.OnTick();
+            else
+                _decisions.Remove(batch);
+        }
+        Parts.OnTick();
+        SiteVotes.OnTick();
+        CatchUps.OnTick();
+        Claims.OnTick();
+        Writes.OnTick();
+    }
+
+    private bool TryHandle(ushort from, in PeerMessage message)
+    {
+        var body = new ByteReader(message.Body);
+        switch (message.Kind)
+        {
+            case PeerMessageKind.Prepare when PrepareMessage.Read(message.Body) is { } prepare && IsValid(prepare):
+                Parts.Prepare(prepare);
+                return true;
+            case PeerMessageKind.Vote when VoteMessage.Read(message.Body) is { } vote:
+                shard.Clock.Observe(vote.Newest);
+                Links.SetShardCount(from, vote.Shards);
+                _commits.GetValueOrDefault(vote.Batch)?.OnVote(from, vote);
+                return true;
+            case PeerMessageKind.Resolve when ResolveMessage.TryRead(message.Body, out ResolveMessage resolve)
+                && IsValid(resolve.Batch):
+                Parts.Resolve(resolve);
+                return true;
+            case PeerMessageKind.Resolved when ResolveMessage.TryRead(message.Body, out ResolveMessage resolved):
+                _commits.GetValueOrDefault(resolved.Batch)?.OnResolved(from, resolved.Part);
+                return true;
+            case PeerMessageKind.Ballot when BallotMessage.Read(ref body) is var ballot && body.Complete
+                && IsValid(ballot.Batch) && ballot.Shard < shard.ClusterPartitionCount:
+                Records.OnBallot(from, ballot);
+                return true;
+            case PeerMessageKind.BallotReply when BallotReply.Read(ref body) is var reply && body.Complete:
+                if (_decisions.TryGetValue(reply.Request.Batch, out CommitDecision? decision))
+                    decision.OnReply(from, reply);
+                else
+                    _commits.GetValueOrDefault(reply.Request.Batch)?.OnEarlyReply(from, reply);
+                return true;
+            case PeerMessageKind.SiteVote when SiteVoteMessage.Read(ref body) is var report && body.Complete
+                && IsValid(report.Batch) && shard.IsHere(report.Batch.Home):
+                SiteVotes.OnReport(report);
+                return true;
+            case PeerMessageKind.Fetch or PeerMessageKind.FetchReply:
+                return shard.Transactions.Fetched.TryHandle(from, message);
+            case PeerMessageKind.Claim:
+                return Claims.TryHandle(from, message.Body);
+            default:
+                return message.Kind == PeerMessageKind.Wake;
+        }
+    }
+
+    private bool IsValid(BatchId batch) => Math.Max(batch.Home, batch.Shard) < shard.ClusterPartitionCount;
+
+    private bool IsValid(PrepareMessage prepare) =>
+        IsValid(prepare.Batch) && Array.TrueForAll(prepare.Keys, key => key.Partition < shard.ClusterPartitionCount);
+}

@@ -1,0 +1,66 @@
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Homes;
+
+namespace Torc.Node.Replication.Transactions.Execution;
+
+/// <summary>
+/// Decides how to run a transaction that needs large rows of other shards. The transaction moves to one of those
+/// shards, its home, which keeps cached copies of the other rows (<see cref="RowMirrors"/>). These mirrors are created
+/// immediately if the keys are busy. Otherwise the transaction falls back to holds (pessimistic reservations of its
+/// keys), until those have cost more than a mirror would.
+/// </summary>
+internal sealed class LargeRowAccess(Shard shard, Workspace workspace, FetchedRows fetched)
+{
+    private (Version Priority, Version At, List<ClaimedKey> Keys) _previous = (default, default, []);
+
+    /// <summary>
+    /// Handles the <see cref="Workspace.LargeRows"/> of the next transaction in a series (one connection's pipelined
+    /// transactions). Returns true if it can wait for mirrors on this shard. Otherwise it cannot run here, and has
+    /// either been rerouted or needs holds.
+    /// </summary>
+    public bool TryMirror(WaitingSeries waiter)
+    {
+        TransactionSeries series = waiter.Series;
+        List<FetchedRow> rows = [.. workspace.LargeRows.Distinct()];
+        FetchedRow? immovable = rows.Find(static row => row.MirrorBytes == 0);
+        HomeRoute route = RouteOf(waiter, rows, immovable);
+        if (!shard.Homes.IsHome(route) && series.TryReroute(route))
+            return false;
+        if (route.IsBusy && immovable is null && shard.Homes.IsHome(route)
+            && rows.TrueForAll(row => fetched.Mirrors.TryReserve(row.GateKey, row.MirrorBytes)))
+        {
+            rows.ForEach(fetched.Drop);
+            return true;
+        }
+        foreach (FetchedRow row in rows.Where(static row => row.MirrorBytes > 0))
+            fetched.Mirrors.CountFallback(row.GateKey, row.MirrorBytes);
+        return false;
+    }
+
+    private HomeRoute RouteOf(WaitingSeries waiter, List<FetchedRow> rows, FetchedRow? immovable)
+    {
+        TransactionSeries series = waiter.Series;
+        workspace.BeginTransaction();
+        series.DeclareKeys(series.Committed, workspace);
+        List<ClaimedKey> keys =
+            [.. rows.Select(static row => new ClaimedKey(row.Partition, row.GateKey)), .. workspace.WantedKeys];
+        DetectContention(waiter, keys);
+        HomeRoute? known = HomeRoute.Better(series.Route, shard.Homes.Routes.Find(keys));
+        return known is not null && (immovable is null || known.IsPinned)
+            ? known
+            : shard.Homes.Routes.OnLargeRow((immovable ?? rows[0]).Partition, canMirror: immovable is null, keys);
+    }
+
+    /// <summary>
+    /// Reports keys as busy if two series need them at the same time. Commit conflicts would not reveal this
+    /// contention, because both series would take holds, and a burst of transactions would just queue for those.
+    /// </summary>
+    private void DetectContention(WaitingSeries waiter, List<ClaimedKey> keys)
+    {
+        if (waiter.Priority != _previous.Priority && waiter.Priority < _previous.At
+            && keys.Intersect(_previous.Keys).Any())
+            shard.Homes.Routes.OnContention(keys, _previous.Keys);
+        _previous = (waiter.Priority, shard.Clock.Stamp(shard.Now, Version.None), keys);
+    }
+}

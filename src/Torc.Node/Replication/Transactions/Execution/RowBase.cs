@@ -1,0 +1,99 @@
+using Torc.Core.Rows;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Paxos;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.TombstoneGc;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Transactions.Execution;
+
+/// <summary>
+/// The facts about the row that a transaction read, which its write batch validates at commit. In the reply to a hold
+/// request (which reserves and reads a key), the encoding is <c>version bound 16 | digest u64 | request IDs</c>.
+/// </summary>
+/// <param name="WriteBelow">
+/// The bound (<see cref="BatchKey.Below"/>) to use if the key is written. A replica's row with a lower version is not a
+/// conflict.
+/// </param>
+/// <param name="ReadBelow">The bound to use if the key is only read.</param>
+/// <param name="ReadVersion">The version of the key's batch entry if the key is only read.</param>
+/// <param name="Digest">The digest of the row.</param>
+/// <param name="RequestIds">
+/// The IDs of the row's recent commands that may still be retried. The new row must keep them, or a retry would run
+/// twice. They include the marker of a rewrite that left the value unchanged, if any (<see cref="RewriteMarks"/>).
+/// </param>
+internal readonly record struct RowBase(
+    Version WriteBelow, Version ReadBelow, Version ReadVersion, ulong Digest, byte[] RequestIds)
+{
+    /// <summary>See <see cref="BatchKey.IsPromised"/>.</summary>
+    public bool IsPromised { get; private init; }
+
+    /// <summary>
+    /// Creates the base for a row that was read from a single replica. A write is valid on this row and on any older
+    /// row that it supersedes. A read is valid only on an identical row, because this row could otherwise be a write
+    /// that never reached a quorum.
+    /// </summary>
+    public static RowBase OfUnconfirmed(Shard shard, in RecordKey key, in RowView row, bool isLive, Version watermark)
+    {
+        Version version = row.IsDeleted ? Version.Max(row.MaxVersion, watermark) : row.MaxVersion;
+        return new RowBase(
+            row.IsDeleted || (!isLive && row.IsSingleVersion) ? version.Next : row.BaseVersion,
+            row.IsDeleted && version == watermark ? version.Next : Version.None,
+            version,
+            row.Digest,
+            RequestIdsOf(shard, key, row, watermark.Stamp));
+    }
+
+    /// <summary>Encodes the base of a held row.</summary>
+    /// <param name="shard">The key's coordinator.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="row">The merged row of a quorum.</param>
+    /// <param name="promised">
+    /// The version below which the quorum has promised to reject writes, or None for a single replica.
+    /// </param>
+    public static byte[] Encode(Shard shard, in RecordKey key, in RowView row, Version promised)
+    {
+        using var bytes = new ByteWriter();
+        // The promise can expire before the batch arrives, so it does not rule out rows that the quorum has not seen.
+        Version collected = GcWatermarks.VersionOf(shard.GcWatermarks.Of(key.Partition).Closed);
+        Version unseen = Version.Max(row.MaxVersion, collected).Next;
+        bytes.WriteVersion(unseen < promised ? unseen : promised);
+        bytes.WriteUInt64(row.Digest);
+        bytes.Write(RequestIdsOf(shard, key, row, shard.GcWatermarks.InEffect(key.Partition)));
+        return bytes.Written.ToArray();
+    }
+
+    /// <summary>Decodes the base of a row whose hold has the given version.</summary>
+    public static RowBase Decode(ReadOnlySpan<byte> bytes, Version stamp)
+    {
+        var from = new ByteReader(bytes);
+        Version below = from.ReadVersion();
+        return new RowBase(below, below, stamp, from.ReadUInt64(), from.TakeRest().ToArray())
+        {
+            IsPromised = !below.IsNone,
+        };
+    }
+
+    private static byte[] RequestIdsOf(Shard shard, in RecordKey key, in RowView row, ulong collectedUpTo)
+    {
+        ByteWriter kept = shard.Delta;
+        kept.Clear();
+        for (ReadOnlySpan<byte> rest = row.RequestIds; RowRequestIds.TryRead(ref rest, out RowRequestEntry change);)
+        {
+            bool isByClient = change.Id.Node == RequestId.ByClient;
+            long lifetimeMs = isByClient ? InDoubtRequests.ClientIdLifetimeMs : shard.Options.UpdateLifetimeMs;
+            bool isSettled =
+                shard.IsHere(key.Partition) && shard.InDoubt.IsSettledHere(Promises.GateOf(key), change.Id);
+            bool isKept = RewriteMarks.IsMark(change)
+                ? RewriteMarks.IsMarkFor(row.MaxVersion, change)
+                : !isSettled && shard.Now.WallMs - change.WrittenMs < lifetimeMs;
+            if (isKept)
+                RowRequestIds.Write(kept, change);
+        }
+        AppliedRequests.WritePlainWrite(shard, row, kept);
+        shard.Conflicts.WriteLineage(key.Keyspace, row, collectedUpTo, kept);
+        return kept.Written.ToArray();
+    }
+}

@@ -1,0 +1,94 @@
+namespace Torc.Node.Replication.Transactions.Execution;
+
+/// <summary>
+/// The memory for the values that a node's transactions load. A transaction with large values reserves its part before
+/// it loads them, and the host then shrinks the stores to make room. Without that, the process would grow by hundreds
+/// of megabytes before the host notices. Large commands on paged values ask for room in the same way.
+/// </summary>
+/// <remarks>
+/// Any thread may use it. Only the totals are exact; a race on the other fields costs at most another poll.
+/// </remarks>
+public sealed class TransactionMemory
+{
+    /// <summary>
+    /// A value is in memory about this many times: as read from disk, at its coordinator, in the transaction, and
+    /// then either in the stages of the reply or as read again for the commit.
+    /// </summary>
+    internal const int CopiesOfValue = 8;
+
+    /// <summary>A transaction that has not polled for this long has stopped waiting.</summary>
+    private const long PollMicrosMax = 100_000;
+
+    private long _reservedBytes, _unusedBytes;
+    private long _wantsRoomUntilMicros;
+    private long _commandBytes, _commandWaitsUntilMicros;
+    private long _oldestWaitMicros, _oldestWaitsUntilMicros;
+
+    /// <summary>The limit for one transaction, and for all reservations together. The host sets it.</summary>
+    public long BytesMax { get; set; } = long.MaxValue;
+
+    /// <summary>How much the process can grow now. The host sets it.</summary>
+    public long RoomBytes { get; set; } = long.MaxValue;
+
+    public long ReservedBytes => Interlocked.Read(ref _reservedBytes);
+
+    /// <summary>The limit on the total size of one transaction's values.</summary>
+    internal long ValueBytesMax => BytesMax / CopiesOfValue;
+
+    internal bool IsLimited => BytesMax != long.MaxValue;
+
+    /// <summary>The memory that the host should make room for.</summary>
+    public long WantedBytes(long nowMicros) =>
+        (nowMicros < _wantsRoomUntilMicros ? Interlocked.Read(ref _unusedBytes) : 0)
+        + (nowMicros < _commandWaitsUntilMicros ? _commandBytes : 0);
+
+    /// <summary>
+    /// Returns whether the process has room for a command that allocates all its memory immediately, and otherwise asks
+    /// the host to make room. Such a command needs no reservation, because the host's next measurement includes its
+    /// memory.
+    /// </summary>
+    internal bool TryTakeRoom(long bytes, long nowMicros)
+    {
+        if (!IsLimited)
+            return true;
+        if (bytes <= RoomBytes)
+        {
+            RoomBytes -= bytes;
+            return true;
+        }
+        _commandBytes = nowMicros < _commandWaitsUntilMicros ? Math.Max(_commandBytes, bytes) : bytes;
+        _commandWaitsUntilMicros = nowMicros + PollMicrosMax;
+        return false;
+    }
+
+    /// <summary>
+    /// Reserves memory. Returns false if an older request is waiting, or other reservations leave too little.
+    /// </summary>
+    internal bool TryReserve(long bytes, long waitsSinceMicros, long nowMicros)
+    {
+        if (nowMicros < _oldestWaitsUntilMicros && _oldestWaitMicros < waitsSinceMicros)
+            return false;
+        long total = Interlocked.Add(ref _reservedBytes, bytes);
+        bool fits = total <= BytesMax || total == bytes;
+        if (!fits)
+            Release(bytes);
+        _oldestWaitMicros = waitsSinceMicros;
+        _oldestWaitsUntilMicros = fits ? 0 : nowMicros + PollMicrosMax;
+        return fits;
+    }
+
+    /// <summary>
+    /// Returns whether the process has room for all reservations, and otherwise asks the host to make room.
+    /// </summary>
+    internal bool PollRoom(long nowMicros)
+    {
+        bool hasRoom = Interlocked.Read(ref _unusedBytes) <= RoomBytes;
+        _wantsRoomUntilMicros = hasRoom ? 0 : nowMicros + PollMicrosMax;
+        return hasRoom;
+    }
+
+    /// <summary>Changes the amount of memory that is reserved but not allocated yet.</summary>
+    internal void AddUnused(long bytes) => Interlocked.Add(ref _unusedBytes, bytes);
+
+    internal void Release(long bytes) => Interlocked.Add(ref _reservedBytes, -bytes);
+}

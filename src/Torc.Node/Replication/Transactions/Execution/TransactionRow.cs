@@ -1,0 +1,648 @@
+using Torc.Core.Rows;
+using Torc.Core.Rows.Chunks;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Trees;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
+using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Paxos;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Holds;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Replication.Transactions.Execution;
+
+/// <summary>
+/// One key of a transaction: the row that was read, and the transaction's changes so far, which nobody
+/// else sees before the commit.
+/// </summary>
+/// <remarks>
+/// The row is either read directly during a turn of a shard (under the shard's lock), or returned by a hold, which
+/// reserves the key at its coordinator.
+/// A large row is not copied. Within a turn of its shard, commands run on a <see cref="LargeDraft"/>, a set of edits
+/// that can be rolled back. Otherwise they are sent to the row's coordinator (<see cref="RemoteCommands"/>). In both
+/// cases the result is a patch.
+/// </remarks>
+internal sealed class TransactionRow : ITurnRow
+{
+    /// <summary>The lowest provisional version. Versions within a transaction only order its own writes.</summary>
+    private static readonly Version FirstVersion = new(1, 0);
+
+    /// <summary>Buffers that have grown beyond this size are freed before the object is reused.</summary>
+    private const int RetainedBytesMax = 4096;
+
+    /// <summary>The most keys that one transaction may use.</summary>
+    public const int CountMax = 100_000;
+
+    private readonly ByteWriter _key = new(32);
+    private ByteWriter _bytes = new(64), _delta = new(64);
+    private Version _version, _commitVersion;
+    private RowKind _kind; // this field and the next three describe the row as it was read
+    private byte[] _value = [];
+    private long _deadlineMs;
+    private ItemAttributes _attributes;
+    private bool _isOnQuorum, _isChanged;
+    private bool _wasExpired; // the key had already expired when it was read
+    private int _readBytes;
+    private int? _changes;
+    private LargeDraft? _draft;
+    private LargeRow? _fetched; // a large row that had to be fetched in full; private to this transaction
+    private bool _isPatch; // the value in _bytes is a patch
+    private Version _rewritten; // the version under which an earlier run of this transaction rewrote the row
+
+    /// <summary>The database number that clients use.</summary>
+    public byte Keyspace { get; private set; }
+
+    /// <summary>
+    /// The keyspace that stores the database's keys. It can differ from the database number after SWAPDB.
+    /// </summary>
+    public byte StorageKeyspace { get; private set; }
+
+    public int Partition { get; private set; }
+
+    /// <summary>
+    /// Whether the database is linearizable. If so, data that a command finds expired must be removed by the commit.
+    /// </summary>
+    public bool IsLinearizable { get; set; }
+
+    public ReadOnlySpan<byte> Key => _key.Written;
+
+    /// <summary>
+    /// The state that the write batch validates. Null below cluster level 7, and on a key's only replica.
+    /// </summary>
+    public RowBase? Base { get; set; }
+
+    /// <summary>
+    /// Records the changes for change feeds, or null if none covers the key. For a hold, it must be set before the row
+    /// arrives.
+    /// </summary>
+    public RowCapture? Capture { get; set; }
+
+    /// <summary>The request ID and reply that the commit has to record in the row, if any.</summary>
+    public byte[]? NewRequest { get; set; }
+
+    /// <summary>The length of the stored row, even of a large one.</summary>
+    public int LengthWhenRead { get; private set; }
+
+    /// <summary>The row's position in its <see cref="Workspace"/>.</summary>
+    public int Number { get; set; }
+
+    public bool IsManifest => ChunkManifest.IsManifest(_bytes.Written);
+
+    byte ITurnRow.Keyspace => StorageKeyspace;
+
+    public Version Stamp => _commitVersion;
+
+    bool ITurnRow.IsPatch => _isPatch;
+
+    int ITurnRow.GrowthBytes => SpaceNeed.ExtraBytes(Key.Length, _bytes.Length, _readBytes);
+
+    /// <summary>The current size of the encoded row.</summary>
+    public int Bytes => _bytes.Length;
+
+    /// <summary>
+    /// Like <see cref="Bytes"/>, but allows for the value that a hold returned, which stays in memory when a command
+    /// replaces it.
+    /// </summary>
+    public int LoadedBytes => Math.Max(_bytes.Length, _value.Length);
+
+    /// <summary>The length of a row that its coordinator had to load whole, even if it sent only a header.</summary>
+    public int StoredBytes => IsSmall ? _readBytes : 0;
+
+    /// <summary>The commands on a large row that stays at its coordinator, or null if the row is here.</summary>
+    public RemoteCommands? Remote { get; private set; }
+
+    /// <summary>Whether commands go to <see cref="Remote"/>. That ends when the transaction replaces the row.</summary>
+    public bool IsRemote => _isPatch && Remote is not null;
+
+    /// <summary>The ID of the most recently requested hold.</summary>
+    public ulong HoldId { get; set; }
+
+    /// <summary>
+    /// The monotonic time at which that hold was requested. The hold's timeout starts no earlier than this.
+    /// </summary>
+    public long HoldRequestedMicros { get; set; }
+
+    /// <summary>
+    /// Whether the row has been read and may be used, either under a hold or within a turn of the shard.
+    /// </summary>
+    public bool IsHeld { get; private set; }
+
+    /// <summary>The sequence number, within the transaction, of the last command that used this row.</summary>
+    public int LastCommand { get; set; }
+
+    /// <summary>
+    /// Whether the commit must write the row. It must if the transaction changed the row or has a request ID to record,
+    /// or if an earlier write may not have reached a quorum and so has to be repeated before a reply reveals it.
+    /// </summary>
+    public bool IsToBeWritten => _isChanged || !_isOnQuorum || NewRequest is not null;
+
+    /// <summary>Whether the transaction has flushed the key's database since the key was held.</summary>
+    public bool IsFlushed { get; private set; }
+
+    /// <summary>Whether the last command found the key, or null if that command did not look it up.</summary>
+    public bool? WasFound { get; private set; }
+
+    /// <summary>
+    /// Set if a command needed a page that is not in memory, or ran out of memory. Its reply is then a placeholder, and
+    /// the run has to be discarded.
+    /// </summary>
+    public PageFaultException? Fault { get; private set; }
+
+    /// <summary>
+    /// Whether the draft of a paged row has used so much of a command's memory budget that no other transaction should
+    /// join the group.
+    /// </summary>
+    public bool IsDraftLarge => _draft?.Paged?.IsDraftLarge == true;
+
+    /// <summary>The changes that INFO counts: one for each command, or one in all if they ran elsewhere.</summary>
+    public int Changes => _changes ?? 1;
+
+    /// <summary>See <see cref="BatchKey.IsAccess"/>.</summary>
+    public bool IsAccessed { get; set; }
+
+    /// <summary>The row's version when it was read, or None if the key did not exist.</summary>
+    public Version Version { get; private set; }
+
+    /// <summary>Like <see cref="Version"/>, but ignores rewrites (<see cref="RewriteMarks"/>).</summary>
+    public Version LastChange => RewriteMarks.LastChangeOf(Version, Base?.RequestIds);
+
+    /// <summary>
+    /// Whether the replicas disagreed on the row when it was held, so that it may be a write that will be lost.
+    /// </summary>
+    public bool MayBeIncomplete => !_isOnQuorum;
+
+    /// <summary>The <see cref="LastChange"/> that a script had used before it flushed the key, if any.</summary>
+    public Version? UsedBeforeFlush { get; set; }
+
+    /// <summary>Takes an object from the pool for the given key. <see cref="Return"/> gives it back.</summary>
+    public static TransactionRow Rent(byte keyspace, byte storageKeyspace, ReadOnlySpan<byte> key, int partition)
+    {
+        TransactionRow row = FreeList<TransactionRow>.Rent();
+        (row.Keyspace, row.StorageKeyspace, row.Partition) = (keyspace, storageKeyspace, partition);
+        row._key.Write(key);
+        return row;
+    }
+
+    /// <summary>Resets the object and returns it to the pool. It must not be used afterward.</summary>
+    public void Return()
+    {
+        _key.ClearAndKeep(RetainedBytesMax);
+        _bytes.ClearAndKeep(RetainedBytesMax);
+        _delta.ClearAndKeep(RetainedBytesMax);
+        (_value, _attributes) = ([], default);
+        (_version, _commitVersion, Version) = (Version.None, Version.None, Version.None);
+        (_kind, _deadlineMs, HoldId, HoldRequestedMicros, LastCommand) = (RowKind.None, 0, 0, 0, 0);
+        (Remote, _draft, _fetched) = (null, null, null);
+        Base = null;
+        Capture = null;
+        NewRequest = null;
+        Fault = null;
+        _rewritten = Version.None;
+        UsedBeforeFlush = null;
+        _changes = null;
+        IsAccessed = IsLinearizable = IsHeld = IsFlushed = _isOnQuorum = _isChanged = _isPatch = _wasExpired = false;
+        FreeList<TransactionRow>.Return(this);
+    }
+
+    /// <summary>Loads the row from the coordinator's reply to <see cref="HoldCommands.Hold"/>.</summary>
+    public void TakeHoldReply(ReadOnlySpan<byte> reply)
+    {
+        var reader = new ReplyReader(reply);
+        int strings = reader.ArrayHeader();
+        _readBytes = (int)reader.BulkNumber();
+        LengthWhenRead = _readBytes;
+        SetOriginal(LockedValue.Read(reader.Bulk(), reader.Bulk()));
+        Version = new Version(reader.BulkNumber(), reader.BulkNumber());
+        _commitVersion = new Version(reader.BulkNumber(), reader.BulkNumber());
+        _isOnQuorum = reader.BulkNumber() != 0 || (!Version.IsNone && Version == _rewritten);
+        Base = strings > 8 ? RowBase.Decode(reader.Bulk(), _commitVersion) : null;
+        Capture?.Expired = strings > 9 ? CapturedChange.Decode(reader.Bulk())[0] : null;
+        IsHeld = true;
+        Undo();
+    }
+
+    /// <summary>Handles the coordinator's reply to <see cref="RemoteRunCommand"/>.</summary>
+    public void TakeRemoteReply(ReadOnlySpan<byte> reply)
+    {
+        if (Remote!.ReadReply(reply))
+            return;
+        SetOriginal(Remote.Value);
+        Undo();
+        _fetched = LargeRow.TryMake(Head, out LargeRow? large) ? large : null;
+    }
+
+    /// <summary>
+    /// Ends a run whose remote commands have all been evaluated, and adopts the value that they produced.
+    /// </summary>
+    public void EndRun()
+    {
+        EndDraft();
+        if (IsRemote && Remote!.ChangesKey)
+            Replace(Remote.Value);
+    }
+
+    /// <summary>
+    /// Loads a row that cannot change before the shard's turn ends. Such a row does not support <see cref="Undo"/>, so
+    /// read it again instead. The caller must call <see cref="EndDraft"/> before the turn ends.
+    /// </summary>
+    public void Read(in RowView row, bool isLive, Version commitVersion, Absence absence)
+    {
+        Absence = absence;
+        Version = isLive ? row.MaxVersion : Version.None;
+        _commitVersion = commitVersion;
+        _bytes.Clear();
+        _draft = isLive && row.Large is LargeRow large ? new LargeDraft(large) : null;
+        _version = isLive && _draft is null ? RowWriter.Copy(_bytes, row) : Version;
+        LengthWhenRead = row.Length;
+        _readBytes = _draft is null ? LengthWhenRead : 0;
+        _wasExpired = !isLive && row.HasValue;
+        _isChanged = _isPatch = false;
+        IsHeld = _isOnQuorum = true;
+    }
+
+    /// <summary>
+    /// Converts the edits of a large row into a patch, and restores the stored row. Call it after the last command of
+    /// the turn.
+    /// </summary>
+    public void EndDraft()
+    {
+        Check.That(Capture is not { Pending.Count: > 0 }); // or a commit would have a change without its feed entry
+        if (_draft is not { } draft)
+            return;
+        RowView head = Head;
+        RowWriter.BeginValue(_bytes, _version, head.Kind, head.ExpiryMs);
+        draft.WritePatch(_bytes);
+        draft.End();
+        (_draft, _isPatch) = (null, true);
+    }
+
+    /// <summary>Records that the key is no longer held.</summary>
+    public void Drop() => IsHeld = false;
+
+    /// <summary>Frees the value of a key that is not held. The next hold fetches it again.</summary>
+    public void FreeValue()
+    {
+        Check.That(!IsHeld);
+        SetOriginal(default(LockedValue));
+        Version = Version.None;
+        Undo();
+        _bytes.ClearAndKeep(RetainedBytesMax);
+        _delta.ClearAndKeep(RetainedBytesMax);
+    }
+
+    /// <summary>Discards the transaction's changes to the row.</summary>
+    public void Undo()
+    {
+        _isChanged = IsFlushed = false;
+        NewRequest = null;
+        _changes = null;
+        _isPatch = Remote is not null;
+        Remote?.BeginRun();
+        _bytes.Clear();
+        _draft?.End();
+        _draft = _fetched is null ? null : new LargeDraft(_fetched);
+        _version = Version.IsNone || _draft is not null ? Version : RowWriter.Value(_bytes, Version, _kind, _value, _deadlineMs, _attributes);
+    }
+
+    /// <summary>Empties the row, because the transaction has flushed its database.</summary>
+    public void Flush()
+    {
+        EndDraft();
+        _bytes.Clear();
+        _version = Version.None;
+        _isChanged = _isPatch = false;
+        IsFlushed = _isOnQuorum = true;
+    }
+
+    /// <summary>Replaces the key's value, or deletes the key.</summary>
+    public void Replace(in LockedValue value)
+    {
+        EndDraft();
+        _bytes.Clear();
+        _version = value.WriteRow(_bytes, Version.Max(_version, FirstVersion).Following);
+        (_isChanged, _isPatch) = (true, value.IsPatch);
+    }
+
+    /// <summary>The chunk manifest if the transaction has stored the value in chunks, and otherwise null.</summary>
+    public ChunkManifest? Manifest => ChunkManifest.IsManifest(_bytes.Written) ? Head.Large!.Manifest : null;
+
+    /// <summary>The value without its header. These are the bytes that are split into chunks.</summary>
+    public ReadOnlySpan<byte> Content => Head.Value[ValuePatch.HeaderBytesOf(Head.Kind, Head.Value)..];
+
+    /// <summary>Whether the write is already chunked, or is too large for one log record.</summary>
+    public bool NeedsChunks(Shard shard) => ChunkManifest.IsManifest(_bytes.Written) || ExceedsRecordSize(shard);
+
+    /// <summary>
+    /// Whether the log would refuse the row even in chunks. This is checked in advance, so that the transaction does
+    /// not write only some of its keys.
+    /// </summary>
+    public bool IsTooLongFor(Shard shard) =>
+        NeedsChunks(shard) && (_isPatch || Head.HasFieldExpiries || Head.Kind == RowKind.Json || (Head.IsChunked && ExceedsRecordSize(shard))
+            || (Manifest?.Trees is null
+                && Head.Length + Key.Length + ChunkedRows.HeadBytes > shard.Chunks.BytesMaxOf(Key)));
+
+    /// <summary>Replaces the value with a chunk manifest.</summary>
+    /// <param name="chunks">The chunks that contain its <see cref="Content"/>.</param>
+    public void StoreInChunks(IReadOnlyList<ChunkId> chunks)
+    {
+        _delta.Clear();
+        new ChunkManifest().With(Head.Value[..^Content.Length].ToArray(), chunks, journalBytes: 0)
+            .WriteManifest(_delta, _bytes.Written[..^Content.Length], Content.Length);
+        (_bytes, _delta) = (_delta, _bytes);
+    }
+
+    /// <summary>Whether the value is here in full, and is not a draft, a patch or a chunk manifest.</summary>
+    public bool IsSmall => _draft is null && !_isPatch && !IsManifest;
+
+    /// <summary>Whether a command has written the row, possibly in an earlier transaction of the same group.</summary>
+    public bool IsChanged => _isChanged;
+
+    /// <summary>What is known about a key that was missing when it was read.</summary>
+    public Absence Absence { get; private set; }
+
+    public bool Is(byte storageKeyspace, ReadOnlySpan<byte> key) => StorageKeyspace == storageKeyspace && Key.SequenceEqual(key);
+
+    /// <summary>Returns true once, after the first command that replaces an expired value.</summary>
+    public bool TakeExpiry()
+    {
+        bool removes = _wasExpired && _isChanged;
+        _wasExpired &= !removes;
+        return removes;
+    }
+
+    /// <summary>The key's entry in a write batch. The draft must have ended.</summary>
+    public BatchKey ToBatchKey(long wallMs, ByteWriter scratch)
+    {
+        RowBase read = Base!.Value;
+        if (!IsToBeWritten)
+        {
+            var unchanged = new BatchEntry(StorageKeyspace, Key.ToArray(), read.ReadVersion, []);
+            return new((ushort)Partition, 0, read.ReadBelow, read.Digest, unchanged)
+            {
+                IsPromised = read.IsPromised,
+                IsAccess = IsAccessed,
+            };
+        }
+        LockedValue value = ValueAt(wallMs);
+        _delta.Clear();
+        bool isRow = RowView.TryDecode(value.WriteRow(_delta, _commitVersion), _delta.Written, out RowView row);
+        Check.That(isRow);
+        scratch.Clear();
+        byte[] ids = _isChanged ? read.RequestIds : RequestIdsOfRewrite(read, wallMs);
+        RowWriter.WithRequestIds(scratch, row, NewRequest is null ? ids : AppliedRequests.Append(ids, NewRequest));
+        var entry = new BatchEntry(StorageKeyspace, Key.ToArray(), _commitVersion, scratch.Written.ToArray(), value.Base);
+        return new BatchKey((ushort)Partition, 0, read.WriteBelow, read.Digest, entry)
+        {
+            IsPromised = read.IsPromised,
+            Changes = Changes,
+        };
+    }
+
+    /// <summary>
+    /// Records that a batch has rewritten the row. If the next hold finds that version, a quorum has it.
+    /// </summary>
+    public void OnRewritten() => _rewritten = _commitVersion;
+
+    /// <summary>
+    /// Returns the request IDs for rewriting an unchanged row, plus a marker that says that the value is the same. A
+    /// rewrite that drops expired data does change the key, so it gets no marker.
+    /// </summary>
+    private byte[] RequestIdsOfRewrite(in RowBase read, long wallMs)
+    {
+        if (Version.IsNone || Expirations.HasExpiredData(Head, wallMs))
+            return read.RequestIds;
+        using var marked = new ByteWriter();
+        marked.Write(read.RequestIds);
+        RewriteMarks.Write(marked, _commitVersion, LastChange);
+        return marked.Written.ToArray();
+    }
+
+    public LockedValue ValueAt(long wallMs) => _isPatch ? LockedValue.OfPatch(Head, Version, wallMs) : LockedValue.Of(Head, wallMs);
+
+    /// <summary>Whether committing the row removes an expired value whose expiry no command has reported.</summary>
+    public bool RemovesExpiredAt(long wallMs) =>
+        IsToBeWritten && (_wasExpired || (!_isChanged && !Version.IsNone && ValueAt(wallMs).Kind == RowKind.None));
+
+    /// <summary>
+    /// Like <see cref="ValueAt"/>, but applies the patch to the fetched row and returns the entire value.
+    /// </summary>
+    public LockedValue FullValueAt(long wallMs)
+    {
+        LockedValue value = ValueAt(wallMs);
+        if (!value.IsPatch)
+            return value;
+        using var whole = new ByteWriter(_value.Length);
+        ValuePatch.Apply(_kind, _value, value.Value, whole);
+        return new LockedValue(_kind, whole.Written.ToArray(), value.DeadlineMs);
+    }
+
+    /// <summary>
+    /// Runs a command on this key, and returns its keyspace notifications. A remote command that has not been evaluated
+    /// yet runs as if the key were missing.
+    /// </summary>
+    public KeyEventList Run(
+        Request request, Instant now, Shard shard, ByteWriter reply, in PageFaults faults = default)
+    {
+        if (_draft?.Paged is not { } paged)
+            return RunCommand(request, now, shard, reply, faults);
+        PageFaults commandFaults = faults.AfterReplies(reply.Length);
+        using PageFaults.Scope scope = commandFaults.Enter(paged.Cache, reply);
+        try
+        {
+            if (Fault is null)
+                View(out _); // applies the previous command's change, which may fault too
+        }
+        catch (PageFaultException fault)
+        {
+            Fault = fault;
+        }
+        KeyEventList events = Fault is null ? RunCommand(request, now, shard, reply, commandFaults) : default;
+        if (Fault is not null)
+            PageFaults.WriteRetryError(reply);
+        return events;
+    }
+
+    private KeyEventList RunCommand(Request request, Instant now, Shard shard, ByteWriter reply, in PageFaults faults)
+    {
+        WasFound = request.Kind == CommandKind.Read ? true : null;
+        if (IsLinearizable && !_isPatch && _draft is null && Expirations.HasExpiredData(Head, now.WallMs))
+            _isOnQuorum = false;
+        bool skipsOldValue = IsRemote && Remote!.IsUnused && InternalCommands.Replaces(request)
+            && (Capture is null
+                || (request.Arguments.ArgumentBytes > OutboxLimits.FullBytes(shard) && !Head.IsExpired(now.WallMs)));
+        if (skipsOldValue)
+            // Run the command locally: it ignores the old value, and its new value would otherwise be sent twice.
+            _isPatch = false;
+        if (IsRemote && Remote!.TryAnswer(request, reply, out KeyEventList remoteEvents))
+            return remoteEvents;
+        if (request.Kind == CommandKind.Read)
+        {
+            var read = new ReadContext(request, now, reply);
+            read.MapSource = shard;
+            View(out read.Found);
+            read.EvaluateLiveness();
+            WasFound = read.IsLive;
+            Fault = read.Run(faults);
+            return default;
+        }
+        _delta.Clear();
+        int replyStart = reply.Length;
+        var context = new WriteContext(shard, request, WriteMode.Transaction, now, _delta, reply);
+        View(out context.Found);
+        if (Capture is not null)
+        {
+            context.HidesExpiredValue = Capture.Expired is not null && !_isChanged;
+            context.StampSalt = StableHash.Combine(_commitVersion.Stamp, _commitVersion.ActorValue);
+        }
+        WriteResult write = context.Run(Version.Max(_version, FirstVersion).Following, faults);
+        Fault = write.Fault;
+        WasFound = write.Statistics.IsHit;
+        if (Fault is not null || IsRemote)
+            return default;
+        if (write.Edit is not null && !shard.Chunks.MayGrow(Key, write.Edit))
+        {
+            reply.Truncate(replyStart);
+            reply.Error($"{ErrorKinds.ValueTooLarge}: the limit is {shard.Chunks.BytesMaxOf(Key)} bytes");
+            return default;
+        }
+        if (skipsOldValue)
+            Capture?.RecordWithoutValues(context, write.Delta);
+        else
+            Fault = Capture?.Record(shard, context, write, isFirstChange: !_isChanged);
+        if (Fault is not null)
+            reply.Truncate(replyStart);
+        if (Fault is not null || !write.IsChanged)
+            return default;
+        (_version, _isChanged) = (write.Version, true);
+        _changes = _changes.GetValueOrDefault() + (write.Statistics.IsChange ? 1 : 0);
+        if (write.Edit is { } edit)
+        {
+            _draft!.AddEdit(edit);
+            return write.Events;
+        }
+        _draft?.End();
+        (_bytes, _delta, _draft) = (_delta, _bytes, null);
+        return write.Events;
+    }
+
+    /// <summary>Pops from a large list without running a command. Returns false if a command has to do it.</summary>
+    public bool TryPop(bool atHead, long wallMs, out ReadOnlySpan<byte> element)
+    {
+        element = default;
+        if (Capture is not null || _draft?.QueueRunAt(_version, wallMs, atHead, pops: true) is not { } run
+            || !run.TryPop(out element))
+            return false;
+        return _isChanged = true;
+    }
+
+    /// <summary>Like <see cref="TryPop"/>, for a push. Near the size limit, it leaves the push to a command.</summary>
+    public bool TryPush(bool atHead, long wallMs, ReadOnlySpan<byte> element, Shard shard)
+    {
+        if (Capture is not null || _draft?.QueueRunAt(_version, wallMs, atHead, pops: false) is not { } run
+            || !shard.Chunks.HasAmpleRoom(Key, run.RowBytes + element.Length, run.PushedBytes + element.Length))
+            return false;
+        run.Push(element);
+        return _isChanged = true;
+    }
+
+    /// <summary>Adds an element to the end of a list that is all in memory, and returns the row's new length.</summary>
+    public int Append(ReadOnlySpan<byte> element)
+    {
+        Check.That(!_isPatch && !IsManifest);
+        View(out RowView row);
+        Version version = Version.Max(_version, FirstVersion).Following;
+        LargeEdit? edit = (row.Large as LargeRow)?.Push(version, expiryMs: 0, atHead: false, element);
+        if (edit is not null)
+            _draft!.AddEdit(edit);
+        else
+            AppendInPlace(row.Value, version, element);
+        _version = version;
+        _isChanged = true;
+        _changes ??= 0;
+        return (int)(edit?.Length ?? _bytes.Length);
+    }
+
+    /// <summary>Copies the list only if its header changes length, so that many appends take linear time.</summary>
+    private void AppendInPlace(ReadOnlySpan<byte> packed, Version version, ReadOnlySpan<byte> element)
+    {
+        var elements = new ElementReader(RowKind.List, packed, wallMs: 0);
+        ReadOnlySpan<byte> content = packed[elements.End..];
+        _delta.Clear();
+        RowWriter.BeginValue(_delta, version, RowKind.List, expiryMs: 0);
+        ElementWriter.Header(_delta, elements.Left + 1);
+        if (_isChanged && _delta.Length + content.Length == _bytes.Length)
+        {
+            _delta.Written.CopyTo(_bytes.Patch(0, _delta.Length));
+        }
+        else
+        {
+            _delta.Write(content);
+            (_bytes, _delta) = (_delta, _bytes);
+        }
+        ElementWriter.Bytes(_bytes, element);
+    }
+
+    /// <summary>
+    /// Whether a commit would remove expired data from a key with a change feed, although no command has changed the
+    /// key.
+    /// </summary>
+    public bool HasUnreportedExpiry(long wallMs) => Capture is not null && IsToBeWritten && !_isChanged
+        && (Capture.Expired is not null || (_isPatch ? Head.IsExpired(wallMs) : Expirations.HasExpiredData(Head, wallMs)));
+
+    /// <summary>
+    /// Returns the key's type when it was read, and its type now. None means that the key does not exist.
+    /// </summary>
+    public (RowKind Read, RowKind Now) KindsAt(long wallMs)
+    {
+        RowKind read = !IsFlushed && (_deadlineMs == 0 || _deadlineMs > wallMs) ? _kind : RowKind.None;
+        return (read, IsRemote ? Remote!.Kind ?? read : ValueAt(wallMs).Kind);
+    }
+
+    /// <summary>The current expiry time, or 0 if there is none or only the coordinator knows it.</summary>
+    public long DeadlineMs => IsRemote ? 0 : Head.ExpiryMs;
+
+    /// <summary>The type of the current value.</summary>
+    public RowKind Kind => _draft?.Kind ?? Head.Kind;
+
+    /// <summary>
+    /// Returns the start of the value, including at least its header, or an empty span if the key is not of the given
+    /// type.
+    /// </summary>
+    public ReadOnlySpan<byte> HeaderOf(RowKind kind) => Head.Kind != kind ? default : _isPatch ? new ValuePatch(Head.Value).Header : Head.Value;
+
+    /// <summary>A view of the current row. For a large value, it has only the summary or the patch.</summary>
+    private RowView Head
+    {
+        get
+        {
+            RowView row = RowView.Absent;
+            bool isRow = _version.IsNone || RowView.TryDecode(_version, _draft is null ? _bytes.Written : _draft.Summary, out row);
+            Check.That(isRow);
+            return row;
+        }
+    }
+
+    private bool ExceedsRecordSize(Shard shard) => _isChanged && Key.Length + Bytes + ChunkedRows.HeadBytes > shard.RecordBytesMax / (_isPatch ? 2 : 1);
+
+    private void View(out RowView row)
+    {
+        if (_draft is not null)
+            _draft.View(_version, out row);
+        else
+            row = _isPatch ? RowView.Absent : Head;
+    }
+
+    private void SetOriginal(in LockedValue value)
+    {
+        (_kind, _value, _deadlineMs, _attributes) = (value.Kind, value.Value.ToArray(), value.DeadlineMs, value.Attributes);
+        _wasExpired = value.IsExpired;
+        Absence = value.Kind == RowKind.None ? Absence.Decode(value.Value) : default;
+        _fetched = null;
+        Remote = value.IsPatch ? new RemoteCommands(_readBytes, Capture) : null;
+    }
+}

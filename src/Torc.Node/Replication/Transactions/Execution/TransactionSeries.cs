@@ -1,0 +1,102 @@
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Homes;
+
+namespace Torc.Node.Replication.Transactions.Execution;
+
+/// <summary>
+/// Transactions that must take effect in order, such as the scripts in one connection's pipeline.
+/// <see cref="TransactionGroups"/> commits as many of them as it can, starting with the first, and the owner runs the
+/// rest in another way. A transaction may run several times, and only its last run takes effect.
+/// Busy keys have a home, the shard that runs all transactions on them. Other nodes send their transactions there in a
+/// message called an envelope.
+/// </summary>
+internal abstract class TransactionSeries
+{
+    /// <summary>The number of transactions. <see cref="TryRun"/> may lower it to end the series early.</summary>
+    public int Count { get; protected set; }
+
+    /// <summary>The number of leading transactions that are committed.</summary>
+    public int Committed { get; set; }
+
+    /// <summary>
+    /// The priority with which the connection's WATCH has claimed its keys, or None to use the time of arrival.
+    /// </summary>
+    public Version Priority { get; protected init; }
+
+    /// <summary>
+    /// Whether all commands are declared read-only, so that the series need not wait for keys that WATCH has claimed.
+    /// </summary>
+    public bool IsReadOnly { get; protected init; }
+
+    /// <summary>
+    /// The key that kept the first transaction from running on the only replica, because another transaction holds it,
+    /// or null.
+    /// </summary>
+    public byte[]? HeldKey { get; set; }
+
+    /// <summary>Whether the client has stopped waiting for the replies, so that retrying is pointless.</summary>
+    public virtual bool IsAbandoned => false;
+
+    /// <summary>The route to the home of the series' keys, if they have one.</summary>
+    public HomeRoute? Route { get; protected set; }
+
+    /// <summary>The partition whose home should run the series, or null if any shard will do.</summary>
+    public ushort? HomePartition { get; protected set; }
+
+    /// <summary>The number of connections that wait for the series if its keys are busy, and otherwise 0.</summary>
+    public virtual int BusyClients => Route is { IsBusy: true } ? 1 : 0;
+
+    /// <summary>The request of the one local client that all of its transactions belong to, if there is one.</summary>
+    public virtual Request? Client => null;
+
+    /// <summary>
+    /// Whether the replies must wait for this shard's log, because the local replica is part of the write quorum.
+    /// </summary>
+    public bool AwaitsLog { get; set; }
+
+    /// <summary>The node that sent the series in an envelope, or null if it belongs to this node's clients.</summary>
+    public virtual ushort? Origin => null;
+
+    /// <summary>
+    /// Offers to run the next transaction at the home of a route, which has a large row that it needs. If this returns
+    /// true, the series ends here.
+    /// </summary>
+    public virtual bool TryReroute(HomeRoute route) => false;
+
+    /// <summary>Writes a transaction as a <see cref="PortableCall"/>. Returns false if only this node can run it.</summary>
+    /// <param name="index">The transaction.</param>
+    /// <param name="traits">The flags that depend on the transaction's position in the envelope.</param>
+    /// <param name="withScripts">Whether to send the source text of scripts instead of their hashes.</param>
+    /// <param name="to">The envelope.</param>
+    public virtual bool TryWriteCall(int index, CallTraits traits, bool withScripts, ByteWriter to) => false;
+
+    /// <summary>Takes the result of a transaction that its home has committed, in place of a run.</summary>
+    public virtual void TakeResult(int index, CallResult result) =>
+        throw new InvariantException("a series that sends no calls got a result");
+
+    /// <summary>
+    /// Returns the request record that must be committed with the first <paramref name="count"/> transactions, so that
+    /// their sender can recover the results. Returns null if none is needed.
+    /// </summary>
+    public virtual BatchKey? RecordOf(int count) => null;
+
+    /// <summary>Called when a batch with some of the series' transactions is aborted by a conflict.</summary>
+    public virtual void OnConflict(BatchResult result)
+    {
+    }
+
+    /// <summary>Calls <see cref="Workspace.Declare"/> for the keys that are known before a transaction runs.</summary>
+    public abstract void DeclareKeys(int index, Workspace workspace);
+
+    /// <summary>Prefetches for transactions after the first one, and returns the index where it stopped.</summary>
+    public virtual int Prefetch(int index, Prefetcher prefetcher) => Count;
+
+    /// <summary>Runs a transaction. Returns false if it cannot finish synchronously on this shard.</summary>
+    public abstract bool TryRun(int index, Workspace workspace);
+
+    /// <summary>Called once, when the series is complete or cannot continue.</summary>
+    /// <param name="unknown">How many transactions after the committed ones have an unknown outcome.</param>
+    public abstract void OnEnded(int unknown);
+}

@@ -1,0 +1,429 @@
+using System.Runtime.InteropServices;
+using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
+using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Holds;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Transactions.Execution;
+
+/// <summary>Why a transaction cannot run in a <see cref="Workspace"/>.</summary>
+internal enum Obstacle
+{
+    None,
+
+    /// <summary>The transaction waits for copies of rows from other shards or nodes.</summary>
+    Fetching,
+
+    /// <summary>Another transaction of this shard has locked or claimed one of the keys first.</summary>
+    Queued,
+
+    /// <summary>Another node, or another kind of work, has locked or claimed one of the keys first.</summary>
+    Contended,
+
+    /// <summary>
+    /// The transaction must reserve its keys pessimistically with holds, for example because a key is large and on
+    /// other nodes.
+    /// </summary>
+    NeedsHolds,
+}
+
+/// <summary>
+/// Working copies (drafts) of a shard's rows and of rows fetched from other shards. A group of transactions runs on
+/// them within a single turn, that is, without releasing the shard's lock.
+/// </summary>
+/// <remarks>
+/// A large row is edited in place and restored afterward, so nothing else may use the shard between the first
+/// <see cref="Find"/> and <see cref="TryEndDrafts"/> or <see cref="Clear"/>.
+/// </remarks>
+internal sealed class Workspace(Shard shard, FetchedRows fetched)
+{
+    /// <summary>Limits on a group's work, which keep turns and messages short.</summary>
+    private const int CommandsMax = 4096, BytesMax = 512 << 10, RowBytesPerByte = 16, StepsPerCommand = 500;
+
+    /// <summary>Up to this number of rows, a linear search is faster than hashing the key.</summary>
+    private const int ComparedRowsMax = 4;
+
+    /// <summary>
+    /// A transaction whose values exceed the memory limit divided by this number runs with holds, which reserve memory.
+    /// </summary>
+    private const int LoadedBytesDivisor = 8 * TransactionMemory.CopiesOfValue;
+
+    private readonly Dictionary<ulong, TransactionRow> _byKey = [];
+    private readonly List<TransactionRow> _rows = [];
+    private readonly HashSet<ulong> _sharedKeys = []; // keys that are read under another batch's read lock
+    private TransactionRow? _placeholder, _last;
+    private long _bytes;
+    private long _loadedBytes; // loaded by the current transaction
+    private int _commands, _rowsBefore, _guessesBefore;
+    private bool _hasAwaitedKey, _isPagedFull;
+
+    public Shard Shard => shard;
+
+    /// <summary>
+    /// Whether this shard has the only replica of each key, so that the group commits within the turn.
+    /// </summary>
+    public bool IsOnlyReplica { get; set; }
+
+    /// <summary>
+    /// Whether the workspace belongs to the relay that drains the pending entries (outboxes) of change feeds. Other
+    /// writers wait while an outbox has a backlog, but the relay must not.
+    /// </summary>
+    public bool EmptiesOutboxes { get; init; }
+
+    /// <summary>
+    /// If set, a row that has not been fetched yet counts as a missing key instead of stopping its transaction, so that
+    /// one run discovers many such rows. The first of them turns the group into a dry run.
+    /// </summary>
+    public bool MayGuess { get; set; }
+
+    /// <summary>The unfetched rows that were treated as missing keys.</summary>
+    public List<FetchedRow> GuessedRows { get; } = [];
+
+    /// <summary>Whether the results depend on a guess, and will be discarded.</summary>
+    public bool IsDryRun => GuessedRows.Count > 0;
+
+    /// <summary>Rises with each command that may have changed a row.</summary>
+    public int Changes { get; private set; }
+
+    /// <summary>
+    /// Whether the current transaction is a plain read command, which can share its keys with other batches.
+    /// </summary>
+    public bool IsReading { get; set; }
+
+    /// <summary>
+    /// Whether to run in spite of other batches' read locks. Across data centers, read-only scripts take locks too, and
+    /// must not queue behind each other, so a first attempt ignores those locks. If it writes the key, it is aborted
+    /// within its own data center.
+    /// </summary>
+    public bool IgnoresReadLocks { get; set; }
+
+    /// <summary>
+    /// Whether only plain read commands have used the rows (<see cref="BatchProposal.ValidatesOnce"/>).
+    /// </summary>
+    public bool HasOnlyReads { get; private set; } = true;
+
+    /// <summary>The priority of the group's oldest transaction; see <see cref="KeyClaims"/>.</summary>
+    public Version Priority { get; set; }
+
+    /// <summary>The most serious obstacle that the current transaction has encountered.</summary>
+    public Obstacle Obstacle { get; private set; }
+
+    /// <summary>The keys that the current transaction has declared, or could not get.</summary>
+    public List<ClaimedKey> WantedKeys { get; } = [];
+
+    /// <summary>Whether the current transaction has changed a row that an earlier transaction uses.</summary>
+    public bool HasChangedSharedRow { get; private set; }
+
+    /// <summary>
+    /// Whether the group should accept no more transactions. Using a key that clients are blocked on also closes the
+    /// group, so that they are served first, as in Redis.
+    /// </summary>
+    public bool IsFull =>
+        _commands >= CommandsMax || _bytes >= Math.Min(BytesMax, shard.RecordBytesMax / 8) || _hasAwaitedKey
+        || _isPagedFull;
+
+    /// <summary>The copies that the current transaction is waiting for.</summary>
+    public List<FetchedRow> MissingRows { get; } = [];
+
+    /// <summary>The current transaction's rows on other shards that are too large to copy.</summary>
+    public List<FetchedRow> LargeRows { get; } = [];
+
+    /// <summary>The current transaction's keys that other work has locked or claimed first.</summary>
+    public List<ClaimedKey> ContendedKeys { get; } = [];
+
+    /// <summary>Whether another node or shard has locked or claimed a key that this shard stores.</summary>
+    public bool IsContendedHere { get; private set; }
+
+    /// <summary>
+    /// On the only replica, a key of the current transaction that another transaction holds, or null.
+    /// </summary>
+    public byte[]? HeldKey { get; private set; }
+
+    public List<TransactionRow> Rows => _rows;
+
+    public void BeginTransaction()
+    {
+        Obstacle = Obstacle.None;
+        IsReading = false;
+        HasChangedSharedRow = false;
+        IsContendedHere = false;
+        HeldKey = null;
+        MissingRows.Clear();
+        LargeRows.Clear();
+        ContendedKeys.Clear();
+        WantedKeys.Clear();
+        _loadedBytes = 0;
+        _rowsBefore = _rows.Count;
+        _guessesBefore = GuessedRows.Count;
+    }
+
+    /// <summary>Checks that a key is free, so that a transaction that has to wait does not run in vain.</summary>
+    public void Declare(byte keyspace, ReadOnlySpan<byte> key)
+    {
+        ulong hash = StableHash.Hash64(key), gateKey = Request.GateKeyOf(keyspace, hash);
+        if (_byKey.ContainsKey(gateKey) && (IsReading || !_sharedKeys.Contains(gateKey)))
+            return;
+        var record = new RecordKey(keyspace, PartitionOf(key), hash, key);
+        AddWantedKey(record, gateKey, Locate(record, gateKey, mayGuess: false));
+    }
+
+    /// <summary>
+    /// Returns the key's row. After an <see cref="Obstacle"/>, it returns an empty placeholder that is not marked as
+    /// held.
+    /// </summary>
+    /// <param name="keyspace">The number under which the database is stored.</param>
+    /// <param name="key">The key.</param>
+    public TransactionRow Find(byte keyspace, ReadOnlySpan<byte> key)
+    {
+        HasOnlyReads &= IsReading;
+        // A script may write a key that it has not declared, and whose lock an earlier reader has shared.
+        bool wasShared = !IsReading && _sharedKeys.Count > 0
+            && _sharedKeys.Contains(Request.GateKeyOf(keyspace, StableHash.Hash64(key)));
+        if (wasShared)
+            Declare(keyspace, key);
+        TransactionRow? row = _last?.Is(keyspace, key) == true ? _last : FindAmongFew(keyspace, key);
+        row ??= FindOrLoad(keyspace, key);
+        if (row is { IsManifest: false } && !(wasShared && Obstacle != Obstacle.None))
+            return _last = row;
+        NoteObstacle(Obstacle == Obstacle.None ? Obstacle.NeedsHolds : Obstacle);
+        _placeholder?.Return();
+        return _placeholder = TransactionRow.Rent(keyspace, keyspace, key, partition: 0);
+    }
+
+    /// <summary>Runs a command on a row from <see cref="Find"/>, and returns its keyspace notifications.</summary>
+    public KeyEventList Run(TransactionRow row, Request request, ByteWriter reply)
+    {
+        int replyStart = reply.Length;
+        KeyEventList events = row.Run(request, shard.Now, shard, reply);
+        if (row.Fault is { } fault)
+        {
+            shard.Paging.Load(new RecordKey(row.StorageKeyspace, (ushort)row.Partition, row.Key), fault);
+            HasChangedSharedRow |= row.Number < _rowsBefore;
+            NoteObstacle(Obstacle.NeedsHolds);
+        }
+        int bytes = request.Arguments.ArgumentBytes + reply.Length - replyStart;
+        CountCommand(row, bytes, mayHaveChanged: request.Kind != CommandKind.Read);
+        return events;
+    }
+
+    /// <summary>
+    /// Counts a command toward the group's limits. <paramref name="bytes"/> is the size of its arguments and reply.
+    /// </summary>
+    public void CountCommand(TransactionRow row, int bytes, bool mayHaveChanged)
+    {
+        row.LastCommand = ++_commands;
+        _bytes += bytes + (row.Bytes / RowBytesPerByte);
+        _isPagedFull |= row.IsDraftLarge;
+        Changes += mayHaveChanged && row.IsChanged ? 1 : 0;
+        HasChangedSharedRow |= mayHaveChanged && row.IsHeld && row.Number < _rowsBefore;
+    }
+
+    /// <summary>Counts a script's own work toward the limits of the group.</summary>
+    public void Charge(long steps, int replyBytes)
+    {
+        _commands += (int)Math.Min(steps / StepsPerCommand, CommandsMax);
+        _bytes += replyBytes;
+    }
+
+    /// <summary>Drops the rows that only the current transaction has used.</summary>
+    public void DiscardTransaction()
+    {
+        _last = null;
+        MissingRows.AddRange(CollectionsMarshal.AsSpan(GuessedRows)[_guessesBefore..]);
+        GuessedRows.RemoveRange(_guessesBefore, GuessedRows.Count - _guessesBefore);
+        foreach (TransactionRow row in CollectionsMarshal.AsSpan(_rows)[_rowsBefore..])
+        {
+            if (_rowsBefore > 0)
+                _byKey.Remove(Request.GateKeyOf(row.StorageKeyspace, StableHash.Hash64(row.Key)));
+            row.EndDraft();
+            row.Return();
+        }
+        _rows.RemoveRange(_rowsBefore, _rows.Count - _rowsBefore);
+        if (_rowsBefore == 0)
+            _byKey.Clear();
+    }
+
+    /// <summary>Turns the drafts into patches. Returns false if a value has to be split into chunks first.</summary>
+    public bool TryEndDrafts()
+    {
+        bool fits = true;
+        foreach (TransactionRow row in _rows)
+        {
+            row.EndDraft();
+            fits &= !row.NeedsChunks(shard);
+        }
+        // A client that blocks on several of the keys is served from the one that was written first.
+        if (!IsOnlyReplica || _hasAwaitedKey)
+            _rows.Sort(static (left, right) => left.LastCommand.CompareTo(right.LastCommand));
+        return fits;
+    }
+
+    public void Clear()
+    {
+        _bytes = _commands = _rowsBefore = _guessesBefore = Changes = 0;
+        GuessedRows.Clear();
+        _hasAwaitedKey = _isPagedFull = false;
+        HasOnlyReads = true;
+        _sharedKeys.Clear();
+        DiscardTransaction();
+    }
+
+    private ushort PartitionOf(ReadOnlySpan<byte> key) => (ushort)shard.View.Map!.PartitionOf(Slots.Of(key));
+
+    private void NoteObstacle(Obstacle obstacle) => Obstacle = obstacle > Obstacle ? obstacle : Obstacle;
+
+    private TransactionRow? FindAmongFew(byte keyspace, ReadOnlySpan<byte> key)
+    {
+        for (int index = 0; _rows.Count <= ComparedRowsMax && index < _rows.Count; index++)
+        {
+            if (_rows[index].Is(keyspace, key))
+                return _rows[index];
+        }
+        return null;
+    }
+
+    private TransactionRow? FindOrLoad(byte keyspace, ReadOnlySpan<byte> name)
+    {
+        ulong hash = StableHash.Hash64(name), gateKey = Request.GateKeyOf(keyspace, hash);
+        if (_byKey.TryGetValue(gateKey, out TransactionRow? row))
+            return row.Is(keyspace, name) ? row : null;
+        var key = new RecordKey(keyspace, PartitionOf(name), hash, name);
+        FetchedRow? copy = Locate(key, gateKey, MayGuess);
+        if (Obstacle != Obstacle.None)
+            AddWantedKey(key, gateKey, copy);
+        if (Obstacle != Obstacle.None || Load(key, copy) is not { } loaded)
+            return null;
+        _hasAwaitedKey |= shard.Awaited.Has(gateKey) && shard.View.Map!.ReplicasPerPartition == 1;
+        _loadedBytes += loaded.Bytes;
+        loaded.Number = _rows.Count;
+        _rows.Add(loaded);
+        _byKey.Add(gateKey, loaded);
+        return loaded;
+    }
+
+    /// <summary>
+    /// Adds a key to those that the transaction will claim if it has to wait. A reader claims a key only if a writer is
+    /// in its way. Otherwise readers would wait for each other's claims, and would never share the key again.
+    /// </summary>
+    private void AddWantedKey(in RecordKey key, ulong gateKey, FetchedRow? copy)
+    {
+        const Claimants writers = Claimants.Hold | Claimants.Writes;
+        if (!IsReading || copy?.State == FetchState.Busy || shard.Locks.ExclusiveHolderOf(gateKey) is not null
+            || shard.Commits.Claims.HasOlder(gateKey, Priority, writers, writers))
+            WantedKeys.Add(new ClaimedKey(key.Partition, gateKey));
+    }
+
+    /// <summary>
+    /// Records any obstacle to using a key, and returns the key's copy if this shard does not store it.
+    /// </summary>
+    private FetchedRow? Locate(in RecordKey key, ulong gateKey, bool mayGuess)
+    {
+        ClusterMap map = shard.View.Map!;
+        KeyspacePolicy policy = map.PolicyAt(key.Keyspace);
+        bool isHere = shard.IsReplicaOf(key.Partition) && shard.IsInSync(key.Partition);
+        bool isSupported = IsOnlyReplica
+            ? isHere && policy != KeyspacePolicy.Siblings && map.MembersOf(key.Partition).Length == 1
+            : policy is KeyspacePolicy.Lww or KeyspacePolicy.ActiveActive;
+        Obstacle contention = isSupported ? ContentionOn(gateKey) : Obstacle.NeedsHolds;
+        NoteObstacle(contention);
+        if (key.Keyspace == KeyspaceSettings.OutboxId && !EmptiesOutboxes && shard.FeedRelays.Outboxes.MustDelay(key))
+            NoteObstacle(Obstacle.Queued);
+        if (IsOnlyReplica && isSupported && shard.Gate.HolderOf(gateKey) is HoldOperation)
+            HeldKey ??= key.Key.ToArray();
+        IsContendedHere |= isHere && contention == Obstacle.Contended;
+        if (contention == Obstacle.Contended)
+            ContendedKeys.Add(new ClaimedKey(key.Partition, gateKey));
+        return isHere || !isSupported ? null : LocateCopy(key, gateKey, mayGuess);
+    }
+
+    private FetchedRow? LocateCopy(in RecordKey key, ulong gateKey, bool mayGuess)
+    {
+        // A row of this node is read at once, and the copy would be outdated by the time that the transaction can run.
+        if (Obstacle >= Obstacle.Queued && fetched.IsOnThisNode(key.Partition))
+            return null;
+        FetchedRow? copy = fetched.FindOrAdd(key, Priority);
+        NoteObstacle(copy?.State switch
+        {
+            FetchState.Ready => Obstacle.None,
+            FetchState.Requested => mayGuess ? Obstacle.None : Obstacle.Fetching,
+            FetchState.InUse => Obstacle.Queued,
+            FetchState.Busy => Obstacle.Contended,
+            _ => Obstacle.NeedsHolds,
+        });
+        if (copy?.State is FetchState.Requested or FetchState.Busy)
+            (copy.State == FetchState.Requested && mayGuess ? GuessedRows : MissingRows).Add(copy);
+        else if (copy?.State == FetchState.TooLarge && !shard.IsReplicaOf(key.Partition))
+            LargeRows.Add(copy);
+        if (copy?.State == FetchState.Busy)
+            ContendedKeys.Add(new ClaimedKey(key.Partition, gateKey));
+        return copy;
+    }
+
+    private TransactionRow? Load(in RecordKey key, FetchedRow? copy)
+    {
+        if (_rows.Count >= TransactionRow.CountMax || (copy is null && !RowBounds.MayRunOn(shard, key)))
+            return null;
+        if (_loadedBytes > shard.Node.TransactionMemory.BytesMax / LoadedBytesDivisor)
+            return null;
+        if (copy is not null)
+            return Draft(key, copy.View(), copy.Bounds);
+        FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out RowView found, out _);
+        if (outcome == FindOutcome.Cold && !IsOnlyReplica) // fetch from this same shard, which waits for the disk
+        {
+            FetchedRow? cold = LocateCopy(key, Promises.GateOf(key), MayGuess);
+            return cold is not null && Obstacle == Obstacle.None ? Draft(key, cold.View(), cold.Bounds) : null;
+        }
+        if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || found.LacksValue || !found.IsLoaded)
+            return null;
+        if (shard.View.Map!.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable && Expirations.CanExpire(found))
+            return null;
+        if (found.HasValue)
+            shard.Store.Cache.CountUse(key.Hash);
+        return Draft(key, found, RowBounds.Of(shard, key, found));
+    }
+
+    private TransactionRow Draft(in RecordKey key, in RowView found, in RowBounds bounds)
+    {
+        bool isLive = found.IsLive(shard.Now.WallMs);
+        TransactionRow row = TransactionRow.Rent(key.Keyspace, key.Keyspace, key.Key, key.Partition);
+        Version stamp = shard.Clock.Stamp(shard.Now, bounds.LowerBound);
+        if (shard.Node.ShardOf(key.Partition) != shard.Index)
+            stamp = stamp with { ActorValue = stamp.Actor.OfShard(shard.Index).Value };
+        row.Read(found, isLive, stamp, bounds.Absence);
+        row.Capture = RowCapture.Of(shard.View.Map!.Feeds, key.Keyspace, key.Key);
+        if (row.Capture is not null && !isLive && found.HasValue)
+            row.Capture.Expired = RowCapture.DescribeExpiredRow(shard, found);
+        if (!IsOnlyReplica)
+            row.Base = RowBase.OfUnconfirmed(shard, key, found, isLive, bounds.Watermark);
+        return row;
+    }
+
+    private Obstacle ContentionOn(ulong gateKey)
+    {
+        if (!IsOnlyReplica)
+            shard.Commits.Writes.ProtectRunning(gateKey);
+        if (shard.Commits.IsIdle)
+            return Obstacle.None;
+        KeyClaims claims = shard.Commits.Claims;
+        PreparedPart? holder = shard.Locks.HolderOf(gateKey);
+        if (holder is not null && IsReading && shard.Locks.ExclusiveHolderOf(gateKey) is null)
+        {
+            _sharedKeys.Add(gateKey);
+            holder = null;
+        }
+        if (IgnoresReadLocks && !IsOnlyReplica && shard.Locks.ExclusiveHolderOf(gateKey) is null)
+            holder = null;
+        holder?.IsContended = true;
+        if ((holder is not null && (holder.Batch.Node, holder.Batch.Shard) != (shard.View.Self, shard.Index))
+            || claims.HasOlder(gateKey, Priority, own: Claimants.Hold | Claimants.Writes))
+            return Obstacle.Contended;
+        bool isQueued = holder is not null || claims.HasOlder(gateKey, Priority, Claimants.Group);
+        return isQueued ? Obstacle.Queued : Obstacle.None;
+    }
+}

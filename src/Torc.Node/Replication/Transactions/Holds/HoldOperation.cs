@@ -1,0 +1,587 @@
+using System.Text;
+using Torc.Core.Feeds;
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Core.Rows;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Paxos;
+using Torc.Node.Replication.Queues;
+using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Node.Replication.Transactions.LegacyCommits;
+using Torc.Protocols.Resp;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Transactions.Holds;
+
+/// <summary>
+/// A hold: the lock that a transaction or script, running elsewhere, takes on one key at the key's coordinator
+/// (<see cref="HoldCommands"/>). It is a <see cref="ReadModifyWriteOperation"/> that pauses in the middle: it reads the
+/// row from a quorum, whose replicas promise to reject older writes, and returns it. The transaction's commit is the
+/// write. Until then, this coordinator lets nothing else read or write the key. A write through another coordinator
+/// preempts the promise.
+/// </summary>
+internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shard)
+{
+    /// <summary>How often a long-held lock renews its promise on the replicas outside its quorum.</summary>
+    private const int RenewAllMs = 4_000;
+
+    private static readonly byte[] KeyLockedReply = Encoding.ASCII.GetBytes($"-{ErrorKinds.KeyLocked}\r\n");
+
+    private readonly ByteWriter _row = new();
+    private readonly HoldClaim _claim = new(shard);
+    private Version _version, _stamp;
+    private AwaitedRow _awaited;
+    private long _renewsAllMicros;
+    private long _sinceMicros; // when the hold was requested, and later when it was granted or extended
+    private ushort _origin;
+    private State _state;
+    private bool _isFromPeer, _isAwaiting;
+    private bool _isLarge; // the row is large and stored locally, so only its header is copied
+    private RequestId _sought; // the ID of a request that the transaction checks for an earlier attempt
+    private byte[]? _soughtReply; // that request's reply, from a replica whose row no longer records it
+    private Request? _confirming; // the pending request to confirm that the hold is still valid
+
+    internal override bool CanBatch => false;
+
+    private enum State
+    {
+        /// <summary>The operation is queued for the key, or is reading the row.</summary>
+        Acquiring,
+
+        /// <summary>A blocked client (BLPOP, for example) waits for the key to receive data.</summary>
+        Waiting,
+
+        /// <summary>The key is held, and its row has been sent to the transaction.</summary>
+        Locked,
+
+        /// <summary>The transaction's write of this key is being committed.</summary>
+        Committing,
+
+        /// <summary>
+        /// The key is being committed in a write batch with other keys. <see cref="CommitBatchOperation"/> ends the
+        /// hold.
+        /// </summary>
+        InBatch,
+    }
+
+    /// <summary>The ID by which the transaction refers to this hold.</summary>
+    public ulong LockId { get; private set; }
+
+    /// <summary>Whether a queued hold is that of a blocked client whose key has received data.</summary>
+    public bool WasWoken => _isAwaiting;
+
+    public RowKind AwaitedKind => _awaited.Kind;
+
+    public override bool BlocksReaders => true;
+
+    /// <summary>
+    /// Whether the transaction may still be waiting for another key. Once it is committing, the hold ends without
+    /// further waits.
+    /// </summary>
+    public bool MayWaitForOthers => _state is not (State.Committing or State.InBatch);
+
+    protected override bool IsUnstarted => _state == State.Acquiring;
+
+    /// <summary>
+    /// The request ID that the transaction checks for an earlier attempt, or else the hold request's own ID, which
+    /// batch recovery sets.
+    /// </summary>
+    protected override RequestId PromiseRequestId =>
+        _sought.IsNone || _soughtReply is not null ? Request.RequestId : _sought;
+
+    /// <summary>
+    /// The row that was read, without its elements if it is large or the transaction needs no value. The view is valid
+    /// until the hold ends.
+    /// </summary>
+    public RowView Row
+    {
+        get
+        {
+            DecodeDelta(Request, _version, _row, out RowView row);
+            return row;
+        }
+    }
+
+    /// <summary>The key's value, in the form that is sent to the transaction.</summary>
+    public LockedValue Value => _isLarge ? LockedValue.Unchanged(Row, Shard.Now.WallMs) : LockedValue.Of(Row, Shard.Now.WallMs);
+
+    /// <summary>
+    /// Commits a write to a held key. Returns false if the hold is lost and an earlier attempt may have been applied,
+    /// in which case the caller must run the request as an ordinary read-modify-write.
+    /// </summary>
+    public static bool TryCommit(Shard shard, Request request)
+    {
+        if (Find(shard, request) is { } held)
+        {
+            held.Commit(request);
+            shard.Pool.Return(held);
+            return true;
+        }
+        if (request.MayBeApplied)
+            return false;
+        // Other writers may have changed the row that the transaction read.
+        shard.Replies.Send(request, "$-1\r\n"u8, refused: false);
+        return true;
+    }
+
+    /// <summary>Returns whether the request commits a key that this shard holds for it.</summary>
+    public static bool IsLockedFor(Shard shard, Request request) =>
+        CommitKeyCommand.Is(request.Spec) && Find(shard, request) is not null;
+
+    public static void Extend(Shard shard, Request request)
+    {
+        if (Find(shard, request) is { } held)
+            held.Confirm(request);
+        else
+            shard.Replies.Send(request, "$-1\r\n"u8, refused: false);
+    }
+
+    /// <summary>Runs one of the transaction's commands on the held row. See <see cref="RemoteRunCommand"/>.</summary>
+    public static void RunRemote(Shard shard, Request request, PageFaults faults = default)
+    {
+        ByteWriter reply = shard.Replies.Begin(request);
+        if (Find(shard, request) is not { } held || !held.TryReadLocked(out RowView row))
+        {
+            reply.Write("$-1\r\n"u8);
+        }
+        else if (!row.IsLoaded)
+        {
+            shard.Chunks.Load(held.RecordKey);
+            shard.Park(new RemoteRunRetry(shard, request, faults), null);
+            return;
+        }
+        else if (RemoteRunCommand.Answer(shard, request, row, reply, faults) is { } fault)
+        {
+            faults.Add(fault, shard.Now);
+            shard.Park(new RemoteRunRetry(shard, request, faults), shard.Paging.Load(held.RecordKey, fault));
+            return;
+        }
+        shard.Replies.End(request);
+    }
+
+    public static void Release(Shard shard, Request request)
+    {
+        HoldOperation? held = Find(shard, request) ?? shard.BlockedClients.Find(request.GateKey, HoldCommands.HoldIdOf(request));
+        if (held is not null)
+        {
+            held.GiveUp();
+            shard.Pool.Return(held);
+        }
+        else
+        {
+            shard.BlockedClients.Cancel(request.GateKey, HoldCommands.HoldIdOf(request));
+        }
+        shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
+    }
+
+    /// <summary>Returns the hold with the given ID if it currently holds the key, otherwise null.</summary>
+    public static HoldOperation? Find(Shard shard, ulong gateKey, ulong holdId) =>
+        shard.Gate.HolderOf(gateKey) is HoldOperation { _state: State.Locked } held && held.LockId == holdId ? held : null;
+
+    /// <summary>Returns the error if the replicas cannot accept a write batch now, otherwise null.</summary>
+    public string? RefusalOf(Request commit)
+    {
+        Request.WriteLevel = commit.WriteLevel;
+        if (!RuleOf(commit.WriteLevel).IsMetBy(InSyncReplicas))
+            return QuorumError("the write", commit.WriteLevel);
+        bool isFull = Shard.View.HasFullPeer && !CanBeStored();
+        return isFull ? ErrorOf(Shard.IsPersistent ? ApplyOutcome.DiskFull : ApplyOutcome.MemoryFull, Shard) : null;
+    }
+
+    /// <summary>Builds this key's entry for a write batch, and transfers the hold to that batch.</summary>
+    /// <param name="commit">The request that commits the batch.</param>
+    /// <param name="value">The new value. A value of kind None deletes the key.</param>
+    public BatchEntry Join(Request commit, in LockedValue value)
+    {
+        _state = State.InBatch;
+        DeadlineMicros = long.MaxValue;
+        (Request.RequestId, Request.Session, Request.OriginNode) = (commit.RequestId, commit.Session, commit.OriginNode);
+        Request.Attempt.FirstUnsettled = commit.Attempt.FirstUnsettled;
+        Delta.Clear();
+        value.WriteRow(Delta, _stamp);
+        Reply.Clear();
+        Reply.Ok();
+        var row = new ByteWriter(Delta.Length + 64);
+        WriteWithRequestIds(Row, _stamp, isNew: true, row);
+        var entry = new BatchEntry(Request.Keyspace, Request.Key.ToArray(), _stamp, row.Written.ToArray(), value.Base);
+        // Send the full row, because the base may have come from other replicas and be missing here.
+        return _isLarge ? entry : entry.WithFullRow(Row);
+    }
+
+    /// <summary>Ends the hold after its write batch has finished or has been left to recovery.</summary>
+    public void EndBatch()
+    {
+        End();
+        Shard.Pool.Return(this);
+    }
+
+    /// <summary>Ends the hold without a write.</summary>
+    public void Unlock()
+    {
+        GiveUp();
+        Shard.Pool.Return(this);
+    }
+
+    /// <summary>Returns whether this blocked client began to wait before another client on the same key.</summary>
+    public bool CameBefore(HoldOperation other) => _awaited.SinceMs < other._awaited.SinceMs;
+
+    /// <summary>Wakes a blocked client because its key may now have data.</summary>
+    public void Wake(KeyGate.Entry entry)
+    {
+        _state = State.Acquiring;
+        DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+        _claim.Make(Request); // otherwise a newer client could take the element on another replica
+        if (entry == KeyGate.Entry.Entered)
+            Start();
+    }
+
+    protected override void Reset()
+    {
+        base.Reset();
+        _row.ClearAndKeep(RetainedBytesMax);
+        _state = State.Acquiring;
+        _sinceMicros = Shard.Now.MonotonicMicros;
+        _stamp = Version.None;
+        _isAwaiting = false;
+        _soughtReply = null;
+    }
+
+    protected override void OnStart()
+    {
+        if (!Shard.Gate.Acquire(this))
+            return;
+        LockId = HoldCommands.HoldIdOf(Request);
+        _isFromPeer = Request.Session is null;
+        _origin = Request.OriginNode;
+        _sought = HoldCommands.SoughtRequestOf(Request);
+        _awaited = AwaitedRow.Of(Request.Arguments);
+        if (!_isAwaiting && _awaited.Kind != RowKind.None)
+        {
+            _isAwaiting = true;
+            Shard.Awaited.Add(GateKey); // register before reading, so that no later write is missed
+        }
+        if (_claim.MustYield(Request, LockId))
+            Park(null);
+        else
+            RunWithRead();
+    }
+
+    protected override void OnResume(ColdRead? finished)
+    {
+        if (_state == State.Acquiring && finished is null)
+            OnStart();
+        else
+            base.OnResume(finished);
+    }
+
+    public override void OnAlreadyApplied(ReadOnlySpan<byte> answer)
+    {
+        if (_sought.IsNone)
+        {
+            base.OnAlreadyApplied(answer);
+            return;
+        }
+        _soughtReply = answer.ToArray();
+        base.OnPreempted(Version.None); // reads again, without the ID
+    }
+
+    protected override void ClaimKey() => _claim.Make(Request);
+
+    protected override void OnReady(in RowView row, Version stamp)
+    {
+        if (_state == State.Committing)
+            base.OnReady(row, stamp);
+        else if (Shard.BlockedClients.IsCancelled(GateKey, LockId))
+            GiveUp();
+        else if (_awaited.IsMetBy(row, row.IsLive(Shard.Now.WallMs)))
+            Grant(row, stamp);
+        else
+            Wait();
+    }
+
+    private void Grant(in RowView row, Version stamp)
+    {
+        Check.That(HoldsKey && !WasSent);
+        Request holdRequest = Request;
+        _stamp = stamp;
+        _sinceMicros = Shard.Now.MonotonicMicros;
+        _renewsAllMicros = Shard.Deadline(RenewAllMs);
+        // A change feed's outbox row is sent in full, so that the transaction can append to it without another round
+        // trip.
+        _isLarge = row is { Large: not null, IsLoaded: true } && holdRequest.Keyspace != FeedKeys.OutboxKeyspace;
+        _state = State.Locked;
+        Shard.WriteCounts.CountHold();
+        Register();
+        DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+        Request = new Request { Spec = holdRequest.Spec, Kind = holdRequest.Kind, Keyspace = holdRequest.Keyspace, WriteLevel = holdRequest.WriteLevel };
+        Request.Arguments.Add(holdRequest.Arguments[0]);
+        Request.Arguments.Add(holdRequest.Key);
+        Request.RouteByKey(1, Map);
+        Request.ApplyPolicy(Map);
+        bool isAgreed = (Replicas.Length == 1 || Reading.IsAgreed || row.HasTotals) && Shard.Registers.MayShowToTransaction(this, row);
+        // If the replicas disagree, the row may have to be written back, which requires its value.
+        bool omitsValue = HoldCommands.IsNoValue(holdRequest) && isAgreed && Request.Policy == KeyspacePolicy.Lww
+            && LockedValue.HasUsableHeader(row, Shard.Now.WallMs);
+        _version = omitsValue
+            ? LockedValue.HeaderOf(row).WriteRow(_row, row.MaxVersion)
+            : RowWriter.Copy(_row, _isLarge ? row.WithoutElements : row);
+        // The transaction reports expired data to the key's change feeds, so it must receive that data too.
+        bool isCovered = Map.Feeds.Covers(holdRequest.Keyspace, holdRequest.Key), hasEnded = row.IsFullyExpired(Shard.Now.WallMs);
+        byte[]? expired = isCovered && hasEnded ? CapturedChange.Encode([RowCapture.DescribeExpiredRow(Shard, row)]) : null;
+        LockedValue value = hasEnded ? LockedValue.Expired
+            : isCovered && row.HasFieldExpiries ? new LockedValue(row.Kind, row.Value, row.ExpiryMs)
+            : Value;
+        if (value.Kind == RowKind.None && Map.Level >= ClusterLevel.Absences)
+        {
+            byte[] absence = Absence.Of(Shard, Request.Keyspace, Request.Partition, row).Encode();
+            value = new LockedValue(RowKind.None, absence, value.DeadlineMs);
+        }
+        Version promised = Replicas.Length > 1 ? stamp : Version.None;
+        byte[]? rowBase =
+            Map.Level >= ClusterLevel.AtomicCommits ? RowBase.Encode(Shard, RecordKey, row, promised) : null;
+        if (!_sought.IsNone)
+            rowBase = [.. rowBase!, .. RecordOfSought(row)];
+        HoldCommands.WriteReply(Shard.Replies.Begin(holdRequest), row, value, stamp, isAgreed, rowBase, expired);
+        Shard.Replies.End(holdRequest);
+        RememberObserved();
+    }
+
+    /// <summary>
+    /// Returns the record of the sought request's earlier attempt if the row has lost it, for example with a collected
+    /// tombstone. A record tagged with an attempt's version predates the key's change feed, and that attempt may never
+    /// have committed, so its reply is omitted.
+    /// </summary>
+    private byte[] RecordOfSought(in RowView row)
+    {
+        byte[]? recorded = Shard.ReplacedRequests.TryFind(RecordKey, row, _sought, out byte[] own) ? own : _soughtReply;
+        if (recorded is null)
+            return [];
+        bool isCommitted = Replicas.Length == 1 || RecordedReply.ReplyOf(recorded).Length == recorded.Length;
+        return AppliedRequests.Encode(_sought, Shard.Now.WallMs, isCommitted ? recorded : []);
+    }
+
+    /// <summary>Releases the key and blocks until it receives data.</summary>
+    private void Wait()
+    {
+        _state = State.Waiting;
+        _claim.Withdraw();
+        Register();
+        Shard.Operations.Renew(this);
+        DeadlineMicros = Shard.Deadline(_awaited.TimeoutMs);
+        Shard.BlockedClients.Add(this);
+        Shard.Gate.Release(this);
+    }
+
+    protected override void OnMoved()
+    {
+        if (_state is State.Waiting or State.Locked)
+            GiveUp();
+        else if (_state != State.InBatch)
+            base.OnMoved();
+    }
+
+    protected override void OnMovedAway()
+    {
+        if (_state is State.Waiting or State.Locked)
+            GiveUp();
+        else
+            base.OnMovedAway();
+    }
+
+    public override void OnPeerDown(ushort node)
+    {
+        bool isFromNode = _state is State.Acquiring or State.Waiting ? Request.Session is null && Request.OriginNode == node : _isFromPeer && _origin == node;
+        if (isFromNode && _state is not (State.Committing or State.InBatch))
+            GiveUp();
+        else if (_state is State.Acquiring or State.Committing || _confirming is not null)
+            base.OnPeerDown(node);
+    }
+
+    public override void OnTick()
+    {
+        if (_isFromPeer && Shard.View.IsStalled(_origin))
+            _claim.Withdraw();
+        else if (HoldsKey)
+            _claim.Make(Request);
+        if (_state == State.Locked && _isFromPeer)
+            Shard.Stalls.Watch(_origin);
+        if (Shard.View.HasStalledPeer && BlocksOthersForStalledNode())
+            GiveUp();
+        else if (MayBeDeadlocked())
+            Answer(KeyLockedReply); // a refusal would make the client's node ask another replica
+        else if (_state is State.Acquiring or State.Committing || _confirming is not null)
+            base.OnTick();
+    }
+
+    /// <summary>
+    /// Returns whether this request may be in a deadlock that lock ordering does not prevent. A blocked client can get
+    /// ahead of a request that must not wait. Two transactions can also get the keys of one partition in opposite
+    /// orders when their requests are rerouted, and nodes of earlier releases use another order altogether. The timeout
+    /// varies with the lock ID, so that one side of a deadlock gives up before the other.
+    /// </summary>
+    private bool MayBeDeadlocked()
+    {
+        if (!IsQueued || Shard.Gate.HolderOf(GateKey) is not HoldOperation { _state: State.Locked } holder)
+            return false;
+        ulong lockId = HoldCommands.HoldIdOf(Request);
+        long timeoutMicros = Shard.Options.OperationTimeoutMs * Instant.MicrosPerMs;
+        long patienceMicros = (timeoutMicros / 4) + (long)(lockId % (ulong)(timeoutMicros / 8));
+        long waitedMicros = Shard.Now.MonotonicMicros - Math.Max(_sinceMicros, holder._sinceMicros);
+        return HoldCommands.IsNoWait(Request)
+            || ((lockId & (HoldClaim.HoldsOthers | HoldClaim.AsksForOthers)) != 0 && waitedMicros > patienceMicros);
+    }
+
+    /// <summary>
+    /// Returns whether the hold should end because its client's node has stalled. A granted hold without waiters stays,
+    /// because that node may only be busy with a long script.
+    /// </summary>
+    private bool BlocksOthersForStalledNode() => _state switch
+    {
+        State.Acquiring or State.Waiting => Request.Session is null && Shard.View.IsStalled(Request.OriginNode),
+        State.Locked => _isFromPeer && Shard.View.IsStalled(_origin)
+            && (Shard.Gate.WaitersOf(GateKey).Count > 0 || Shard.Awaited.Has(GateKey)),
+        _ => false,
+    };
+
+    public override void OnTimeout()
+    {
+        if (_state is State.Waiting or State.Locked)
+            GiveUp(); // if the key is held, the client's node is unreachable or the transaction is too slow
+        else if (_state == State.Committing)
+            base.OnTimeout();
+        else
+            Refuse($"{ErrorKinds.KeyLocked}, or its replicas do not respond; try again later");
+    }
+
+    protected override void OnEnded()
+    {
+        _claim.Withdraw();
+        if (_isAwaiting)
+            Shard.Awaited.Remove(GateKey);
+    }
+
+    /// <summary>Ends the hold without a write, and lets the next blocked client check the key for data.</summary>
+    private void GiveUp()
+    {
+        _claim.Withdraw();
+        if (_state == State.Waiting)
+            Shard.BlockedClients.Remove(this);
+        else if (_awaited.Kind != RowKind.None)
+            Shard.Awaited.MarkReady(GateKey, _awaited.Kind);
+        if (_state != State.Locked)
+            Shard.Replies.Send(Request, HoldCommands.Nothing, refused: false);
+        else if (_confirming is not null)
+            EndConfirming(isHeld: false);
+        End();
+    }
+
+    /// <summary>
+    /// Extends the hold, and confirms with a quorum that it is still valid. While this node is coming up or going down,
+    /// another node may act as the coordinator and write the key. That needs a newer promise from a quorum, so a quorum
+    /// read detects it.
+    /// </summary>
+    private void Confirm(Request request)
+    {
+        DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+        _sinceMicros = Shard.Now.MonotonicMicros;
+        _confirming = request;
+
+        // The read renews the promise on the other replicas. The local one must not lapse during a long script.
+        bool isPromised = Replicas.Length == 1
+            ? Shard.Locks.HolderOf(GateKey) is null
+            : Shard.Promises.Give(RecordKey, _stamp, CompletedRead, Shard.Outbox, out _) == PromiseOutcome.Given;
+        bool isValidLocally = Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView row, out _) is FindOutcome.Found or FindOutcome.NotFound
+            && row.MaxVersion <= _version && isPromised && !Shard.LegacyBatches.BlocksPromise(GateKey, RequestId.None);
+        if (!isValidLocally || Replicas.Length == 1)
+        {
+            EndConfirming(isValidLocally);
+            return;
+        }
+        Phase = UpdatePhase.Reading;
+        Shard.Operations.Renew(this); // a late answer to an earlier read confirms nothing
+        Reading.Begin(row, RuleOf(ConsistencyLevel.Quorum), _stamp);
+        if (Shard.Now.MonotonicMicros < _renewsAllMicros)
+            return;
+        _renewsAllMicros = Shard.Deadline(RenewAllMs);
+        Reading.AskRemaining(); // a replica whose promise has lapsed would vote against the commit
+    }
+
+    private void EndConfirming(bool isHeld)
+    {
+        Request request = _confirming!;
+        _confirming = null;
+        Phase = UpdatePhase.Local;
+        Shard.Replies.Send(request, isHeld ? "+OK\r\n"u8 : "$-1\r\n"u8, refused: false);
+    }
+
+    protected override void OnRead(in RowView row)
+    {
+        if (_confirming is null)
+            base.OnRead(row);
+        else
+            EndConfirming(isHeld: row.MaxVersion <= _version);
+    }
+
+    public override void OnPreempted(Version promised)
+    {
+        if (_confirming is null)
+            base.OnPreempted(promised);
+        else
+            EndConfirming(isHeld: false);
+    }
+
+    public override void OnReadFailed(int required)
+    {
+        if (_confirming is null)
+            base.OnReadFailed(required);
+        else
+            EndConfirming(isHeld: false);
+    }
+
+    public override void OnValueOutOfReach()
+    {
+        if (_confirming is null)
+            base.OnValueOutOfReach();
+        else
+            EndConfirming(isHeld: false);
+    }
+
+    private static HoldOperation? Find(Shard shard, Request request) => Find(shard, request.GateKey, HoldCommands.HoldIdOf(request));
+
+    private void Commit(Request request)
+    {
+        _state = State.Committing;
+        Request = request;
+        DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+        if (Replicas.Length == 1 && TryApply(Shard, request))
+        {
+            End();
+            return;
+        }
+        OnRequestReplaced();
+        if (TryReadLocked(out RowView row))
+            base.OnReady(row, _stamp);
+        else
+            base.OnPreempted(_stamp);
+    }
+
+    /// <summary>
+    /// Gets the full row that the hold read. Returns false if it is a large row that has since changed or left memory.
+    /// </summary>
+    private bool TryReadLocked(out RowView row)
+    {
+        row = Row;
+        return !_isLarge || (Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out row, out _) == FindOutcome.Found && row.Digest == Row.Digest);
+    }
+
+    private sealed class RemoteRunRetry(Shard shard, Request request, PageFaults faults) : IResumable
+    {
+        public void Resume(ColdRead? finished) => RunRemote(shard, request, faults);
+    }
+}

@@ -1,0 +1,125 @@
+using Torc.Core.Feeds;
+using Torc.Core.Maps;
+using Torc.Core.Rows;
+using Torc.Core.Rows.Large;
+using Torc.Core.Rows.Trees;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
+using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Replication.Transactions.Holds;
+
+/// <summary>
+/// The internal command <c>torc.try key hold-id monotonic-time wall-time command*</c>, which runs a transaction's
+/// commands on a large row at its coordinator, so that the row need not be transferred. The transaction must hold (have
+/// reserved) the key. The command uses the transaction's time and writes nothing. Each command argument is the body of
+/// a <see cref="ForwardMessage"/>.
+/// </summary>
+/// <remarks>
+/// For each command, the reply has its result, its keyspace events and the key's type afterward. Then it says whether
+/// the key changed, and gives the new <see cref="LockedValue"/>. Without commands, it has the entire value. A null
+/// reply means that the hold has been lost.
+/// A command that exceeds the memory for a paged value gets an error, and so do all later commands. The request as a
+/// whole does not fail, because a script may not issue that command again once it knows the earlier replies.
+/// If change feeds cover the key, one byte with their <see cref="FeedValues"/> precedes the commands, and the reply
+/// also has each command's <see cref="CapturedChange"/>s.
+/// </remarks>
+internal static class RemoteRunCommand
+{
+    public const string Name = "torc.try";
+
+    private const int TimeIndex = 3, FirstCommandIndex = 5, StringsPerCommand = 3;
+
+    public static CommandSpec Spec => new()
+    {
+        Name = Name,
+        Arity = -FirstCommandIndex,
+        Kind = CommandKind.Lock,
+        Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
+        Keys = KeyPositions.One,
+        Summary = "Evaluates commands on a held key without changing it.",
+    };
+
+    public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
+
+    /// <summary>
+    /// Runs the commands and writes the reply. If they must be retried, for example because a page is not in memory,
+    /// returns the page fault and writes no reply.
+    /// </summary>
+    public static PageFaultException? Answer(
+        Shard shard, Request request, in RowView held, ByteWriter reply, in PageFaults faults)
+    {
+        if (held.Large is not LargeRow { Paged: { } paged })
+            return Run(shard, request, held, reply, faults);
+        using PageFaults.Scope scope = faults.Enter(paged.Cache, reply);
+        try
+        {
+            return Run(shard, request, held, reply, faults) is { } missed ? scope.Abandon(missed) : null;
+        }
+        catch (PageFaultException fault)
+        {
+            return scope.Abandon(fault);
+        }
+    }
+
+    private static PageFaultException? Run(
+        Shard shard, Request request, in RowView held, ByteWriter reply, in PageFaults faults)
+    {
+        CommandBuffer arguments = request.Arguments;
+        var now = new Instant((long)NumberArgument.At(arguments, TimeIndex), (long)NumberArgument.At(arguments, TimeIndex + 1));
+        if (arguments.Count == FirstCommandIndex && !FullValueLimit.Fits(held, reply))
+            return null;
+        RowCapture? capture = arguments.Count > FirstCommandIndex && arguments[FirstCommandIndex] is [byte values]
+            ? new RowCapture([], (FeedValues)values)
+            : null;
+        int extra = capture is null ? 0 : 1, first = FirstCommandIndex + extra;
+        reply.ArrayHeader(((arguments.Count - first) * (StringsPerCommand + extra)) + 1 + LockedValue.StringCount);
+        if (arguments.Count == FirstCommandIndex)
+        {
+            reply.BulkInteger(0);
+            new LockedValue(held.Kind, held.Value, held.ExpiryMs).WriteReply(reply);
+            return null;
+        }
+        TransactionRow row = TransactionRow.Rent(request.Keyspace, request.Keyspace, request.Key, request.Partition);
+        row.Read(held, isLive: true, Version.None, absence: default);
+        row.Capture = capture;
+        using var answer = new ByteWriter();
+        Request command = FreeList<Request>.Rent();
+        for (int at = first; at < arguments.Count && row.Fault is null or { Fault: PageFault.TooLarge }; at++)
+        {
+            answer.Clear();
+            KeyEventList events = default;
+            if (ForwardMessage.TryRead(new PeerMessage(PeerMessageKind.Forward, request.Partition, 0, arguments[at]), shard.Commands, shard.View.Map!, command))
+                events = row.Run(command, now, shard, answer, faults.AfterReplies(reply.Length));
+            else
+                answer.Error("ERR the key's coordinator does not support this command; upgrade that node"u8);
+            if (row.Fault is { Fault: PageFault.TooLarge })
+            {
+                answer.Clear();
+                answer.Error(PageFaults.TooLargeError(shard.Paging.Cache));
+            }
+            reply.Bulk(answer.Written);
+            if (shard.View.Map!.Level < ClusterLevel.Redis8)
+                events = KeyEvents.ForOlderNodes(events);
+            reply.BulkInteger((long)events.Numbers);
+            reply.BulkInteger((int)row.KindsAt(now.WallMs).Now);
+            if (capture is not null)
+                reply.Bulk(CapturedChange.Encode(capture.Pending));
+            capture?.Pending.Clear();
+            command.Reset();
+        }
+        FreeList<Request>.Return(command);
+        row.EndDraft();
+        reply.BulkInteger(row.IsToBeWritten ? 1 : 0);
+        row.ValueAt(now.WallMs).WriteReply(reply);
+        PageFaultException? fault = row.Fault is { Fault: PageFault.TooLarge } ? null : row.Fault;
+        row.Return();
+        return fault;
+    }
+}

@@ -1,0 +1,112 @@
+using Torc.Core.Maps;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Node.Replication.Transactions.Execution;
+
+namespace Torc.Node.Replication.Transactions.Homes;
+
+/// <summary>
+/// Runs an envelope: the transactions (calls) that another node, the origin, has sent to this shard because it is the
+/// home of their keys. The calls are batched like those of a local pipeline, but only one batch may commit any of them,
+/// because that batch writes the <see cref="RequestRecord"/>. The other calls go back to the origin.
+/// </summary>
+internal sealed class GuestSeries : TransactionSeries
+{
+    /// <summary>The record has to hold the results, so a call with a larger reply runs on its origin.</summary>
+    private const int ResultBytesMax = 256 << 10;
+
+    private readonly Shard _shard;
+    private readonly ushort _origin;
+    private readonly EnvelopeHeader _header;
+    private readonly List<(PortableCall Call, IGuestTransaction Transaction)> _calls;
+    private readonly Run[] _runs;
+    private readonly ByteWriter _results = new();
+    private bool _isCanceled;
+
+    public GuestSeries(
+        Shard shard, ushort origin, EnvelopeHeader header,
+        List<(PortableCall Call, IGuestTransaction Transaction)> calls)
+    {
+        _shard = shard;
+        _origin = origin;
+        _header = header;
+        _calls = calls;
+        _runs = new Run[calls.Count];
+        Count = calls.Count;
+        BusyClients = calls.Count(static guest => guest.Call.Has(CallTraits.Busy) && !guest.Call.Has(CallTraits.Follows));
+        IsReadOnly = calls.TrueForAll(static guest =>
+            guest.Call.Commands.TrueForAll(static command => command.Spec.Has(CommandFlags.ReadOnly)));
+    }
+
+    public override int BusyClients { get; }
+
+    public override ushort? Origin => _origin;
+
+    /// <summary>
+    /// Whether the calls must no longer run. An origin that cannot determine the outcome replies TIMEOUT to its
+    /// clients, and the calls must not take effect long after that, for example when a frozen home wakes up.
+    /// </summary>
+    public override bool IsAbandoned => _isCanceled || !_shard.View.IsUp(_origin)
+        || _shard.Now.WallMs - _header.Record.Id.WallMs
+        > _shard.Options.OperationTimeoutMs + _shard.Options.ClockSkewMsMax;
+
+    public override void DeclareKeys(int index, Workspace workspace) =>
+        _calls[index].Transaction.DeclareKeys(workspace);
+
+    public override bool TryRun(int index, Workspace workspace)
+    {
+        (PortableCall call, IGuestTransaction transaction) = _calls[index];
+        Run before = index == 0 ? default : _runs[index - 1];
+        _results.Truncate(before.End);
+        if (before.MustBlock && call.Has(CallTraits.Follows))
+        {
+            CallResult.Write(_results, reply: default, messages: []);
+            _runs[index] = before with { End = _results.Length, WasSkipped = true };
+            return true;
+        }
+        int changes = workspace.Changes;
+        if (!transaction.TryRun(workspace, _results))
+            return false;
+        _runs[index] = new Run(_results.Length, before.HasChanged || workspace.Changes > changes, transaction.MustBlock);
+        return _results.Length <= Math.Min(ResultBytesMax, _shard.RecordBytesMax / 8);
+    }
+
+    /// <summary>Calls that have changed nothing need no record, because running them again is harmless.</summary>
+    public override BatchKey? RecordOf(int count) =>
+        _runs[count - 1].HasChanged ? _header.Record.Commit(ResultsOf(count), _shard.Now.WallMs) : null;
+
+    /// <summary>
+    /// Gives up if a replica has a newer request record, because no retry could commit. Either the origin has canceled
+    /// the envelope, or its clock was further ahead before a restart. In the second case the origin could not cancel
+    /// the envelope either, so the calls are returned to it.
+    /// </summary>
+    public override void OnConflict(BatchResult result) => _isCanceled |= result.Refusals.Any(refusal =>
+        refusal is { Vote: KeyVote.Newer, Key.Entry.Keyspace: KeyspaceSettings.SystemId }
+        && refusal.Key.Entry.Stamp == _header.Record.Id);
+
+    public override void OnEnded(int unknown)
+    {
+        EnvelopeOutcome outcome = Committed > 0 ? EnvelopeOutcome.Committed
+            : unknown > 0 ? EnvelopeOutcome.Unknown
+            : EnvelopeOutcome.Returned;
+        for (int index = 0; index < Committed; index++)
+        {
+            if (!_runs[index].WasSkipped)
+                _calls[index].Transaction.OnCommitted(_shard.Outbox);
+        }
+        _shard.Homes.OnGuestEnded(_origin, _header, outcome, Committed > 0 ? ResultsOf(Committed) : default);
+        _results.Dispose();
+        _calls.ForEach(static guest => guest.Call.Free());
+    }
+
+    private ReadOnlySpan<byte> ResultsOf(int count) => _results.Written[.._runs[count - 1].End];
+
+    /// <param name="End">Where the call's result ends.</param>
+    /// <param name="HasChanged">This call or an earlier one has changed a row.</param>
+    /// <param name="MustBlock">The later calls of its connection must not run yet.</param>
+    private readonly record struct Run(int End, bool HasChanged, bool MustBlock)
+    {
+        public bool WasSkipped { get; init; }
+    }
+}

@@ -1,0 +1,35 @@
+using Torc.Node.Replication.Transactions.Execution;
+
+namespace Torc.Node.Replication.Transactions.Homes;
+
+/// <summary>Turns the calls from other nodes into transactions. Each shard has its own.</summary>
+internal interface IGuestRunner
+{
+    /// <summary>
+    /// Creates the transaction for a call. Returns null if this node cannot run it exactly as the client's node would.
+    /// </summary>
+    /// <param name="call">The call, which the transaction keeps using.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="lacksScript">Set if the call was rejected because this node does not have its script.</param>
+    IGuestTransaction? Prepare(PortableCall call, Instant now, out bool lacksScript);
+}
+
+/// <summary>A transaction that runs for a client of another node.</summary>
+internal interface IGuestTransaction
+{
+    /// <summary>Whether the latest run was a blocking command that found no data.</summary>
+    bool MustBlock { get; }
+
+    void DeclareKeys(Workspace workspace);
+
+    /// <summary>
+    /// Runs the transaction and appends a <see cref="CallResult"/>. Returns false if it cannot finish without waiting.
+    /// </summary>
+    bool TryRun(Workspace workspace, ByteWriter results);
+
+    /// <summary>
+    /// Publishes the keyspace notifications of the latest run, because only the node that ran the transactions knows
+    /// their order.
+    /// </summary>
+    void OnCommitted(Outbox outbox);
+}

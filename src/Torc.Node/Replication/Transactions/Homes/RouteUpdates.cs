@@ -1,0 +1,164 @@
+// Creates, renews and announces the routes of one shard's transactions. A route sends all transactions on a key to one
+// shard, the key's home. Keys are identified by their gate key, a hash of the database and the key.
+//
+// A shard that detects contention gives the contended keys the best route that the transaction's keys have, or a new
+// one, and announces that to all nodes. Each node keeps the best route that it learns of for a key. Transactions that
+// still run on two shards conflict again on a shared key, so the better route spreads until all of them have one home.
+//
+//   message  | gate key u64 | route | ...
+
+using System.Runtime.InteropServices;
+using Torc.Core.Maps;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
+
+namespace Torc.Node.Replication.Transactions.Homes;
+
+internal sealed class RouteUpdates(Shard shard)
+{
+    private const int KeysPerEventMax = 32, KeysPerMessageMax = 1_024;
+
+    /// <summary>
+    /// The age at which a route is no longer renewed. A single transaction can give two busy job queues the same home,
+    /// and the expiry separates them again.
+    /// </summary>
+    private const int AgeMsMax = 60_000;
+
+    private readonly Dictionary<ulong, HomeRoute> _unannounced = [];
+    private readonly Dictionary<ulong, ushort> _lastOrigins = [];
+    private bool _hasAnnouncedSinceTick;
+
+    private RouteTable Table => shard.Node.Routes;
+
+    /// <summary>The best route of these keys, or null.</summary>
+    public HomeRoute? Find(List<ClaimedKey> keys)
+    {
+        HomeRoute? best = null;
+        foreach (ClaimedKey key in Table.IsEmpty ? [] : CollectionsMarshal.AsSpan(keys))
+            best = HomeRoute.Better(best, Table.Find(key.GateKey));
+        return best;
+    }
+
+    /// <summary>
+    /// Assigns a common route to a transaction's contended keys, and to those of its other keys that already have a
+    /// route.
+    /// </summary>
+    public void OnContention(List<ClaimedKey> contended, List<ClaimedKey> others)
+    {
+        if (contended.Count == 0)
+            return;
+        HomeRoute route = HomeRoute.Better(Find(contended), Find(others))
+            ?? NewRoute(contended.MinBy(static key => key.GateKey).Partition, isPinned: false);
+        route = route with { IsBusy = true };
+        IEnumerable<ClaimedKey> routed = others.Where(key => Table.Find(key.GateKey) is not null);
+        foreach (ClaimedKey key in contended.Concat(routed).Take(KeysPerEventMax))
+        {
+            if (Table.Find(key.GateKey) != route || Table.NeedsRenewal(key.GateKey, shard.Now))
+                Announce(key.GateKey, route);
+        }
+    }
+
+    /// <summary>Routes a transaction's keys to the partition of a row that is too large to copy.</summary>
+    public HomeRoute OnLargeRow(ushort partition, bool canMirror, List<ClaimedKey> keys)
+    {
+        HomeRoute route = NewRoute(partition, isPinned: !canMirror) with { IsBusy = Find(keys)?.IsBusy ?? false };
+        foreach (ClaimedKey key in keys.Take(KeysPerEventMax))
+        {
+            if (route.IsBusy)
+                Announce(key.GateKey, route);
+            else
+                Table.Add(key.GateKey, route, shard.Now);
+        }
+        return route;
+    }
+
+    /// <summary>
+    /// Renews the routes of a committed batch's keys for as long as they prevent contention. A route is left to expire
+    /// if a single remote node sends all its transactions, because that node could run them itself and save a round
+    /// trip.
+    /// </summary>
+    /// <param name="keys">The keys of the batch.</param>
+    /// <param name="origin">The node whose clients sent all of its transactions, or null if there are several.</param>
+    public void OnCommitted(BatchKey[] keys, ushort? origin)
+    {
+        if (Table.IsEmpty)
+            return;
+        bool isNeeded = origin is null
+            || (origin == shard.View.Self && Array.Exists(keys, key => !shard.IsHere(key.Partition)));
+        foreach (BatchKey key in keys)
+        {
+            ulong gateKey = key.GateKey;
+            if (Table.Find(gateKey) is not { IsBusy: true } route || !shard.IsHere(route.Partition)
+                || shard.Now.WallMs - route.Since.WallMs > AgeMsMax || !Table.NeedsRenewal(gateKey, shard.Now))
+                continue;
+            if (isNeeded || _lastOrigins.GetValueOrDefault(gateKey, origin!.Value) != origin)
+                Announce(gateKey, route);
+            else
+                _lastOrigins[gateKey] = origin!.Value;
+        }
+    }
+
+    /// <summary>Sends at most one message to each node per tick, however much contention there is.</summary>
+    public void SendAnnouncements()
+    {
+        if (_unannounced.Count == 0 || _hasAnnouncedSinceTick)
+            return;
+        _hasAnnouncedSinceTick = true;
+        foreach (PeerState peer in shard.View.Map!.Level >= ClusterLevel.Homes ? shard.View.Peers : [])
+        {
+            if (peer.IsUp && peer.Node.Id != shard.View.Self)
+                SendTo(peer.Node.Id);
+        }
+        _unannounced.Clear();
+    }
+
+    /// <summary>Handles a peer's announcement. Returns false if it is malformed.</summary>
+    public bool TryHandle(ReadOnlySpan<byte> message)
+    {
+        for (var body = new ByteReader(message); body.Remaining > 0;)
+        {
+            ulong gateKey = body.ReadUInt64();
+            HomeRoute route = HomeRoute.Read(ref body);
+            if (body.Failed || route.Partition >= shard.ClusterPartitionCount)
+                return false;
+            Table.Add(gateKey, route, shard.Now);
+        }
+        return true;
+    }
+
+    public void OnTick()
+    {
+        _hasAnnouncedSinceTick = false;
+        if (shard.Index == 0)
+            Table.RemoveExpired(shard.Now);
+        foreach (ulong gateKey in _lastOrigins.Keys)
+        {
+            if (!Table.NeedsRenewal(gateKey, shard.Now))
+                _lastOrigins.Remove(gateKey);
+        }
+    }
+
+    private HomeRoute NewRoute(ushort partition, bool isPinned) =>
+        new(shard.Clock.Stamp(shard.Now, Version.None), partition, IsBusy: false, isPinned);
+
+    private void Announce(ulong gateKey, HomeRoute route)
+    {
+        Table.Add(gateKey, route, shard.Now);
+        if (_unannounced.Count < KeysPerMessageMax)
+            _unannounced[gateKey] = route;
+    }
+
+    private void SendTo(ushort node)
+    {
+        PeerBuffer to = shard.Outbox.Immediate(node);
+        ByteWriter body = to.Begin(PeerMessageKind.Routes, (ushort)shard.Index);
+        foreach ((ulong gateKey, HomeRoute route) in _unannounced)
+        {
+            body.WriteUInt64(gateKey);
+            route.Write(body);
+        }
+        to.End();
+    }
+}

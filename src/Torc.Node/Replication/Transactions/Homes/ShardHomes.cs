@@ -1,0 +1,166 @@
+// Transactions on busy keys run on one shard, their home, because nodes that take turns on a key spend most of their
+// time on handovers. docs/internals/homes.md explains the design.
+//
+// RouteUpdates decides which keys have a home. The node of a client, the origin, sends its transactions there in
+// messages called envelopes (Envelopes), and the home runs them in its next batch (GuestSeries). A RequestRecord makes
+// them commit at most once, and lets the origin recover their results if the home fails (Settlement).
+
+using Torc.Core.Maps;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Execution;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Replication.Transactions.Homes;
+
+internal sealed class ShardHomes(Shard shard)
+{
+    private readonly Envelopes _envelopes = new(shard);
+
+    public RouteUpdates Routes { get; } = new(shard);
+
+    public UntaggedKeyDetector UntaggedKeys { get; } = new(shard);
+
+    public EnvelopeCounts Counts => _envelopes.Counts;
+
+    /// <summary>The number of envelopes from other shards that have not been answered yet.</summary>
+    public int Guests { get; private set; }
+
+    /// <summary>
+    /// A hash of the settings that a transaction's results depend on. A home with other settings sends the envelope
+    /// back.
+    /// </summary>
+    public ulong SettingsDigest => StableHash.Hash64(
+        shard.View.Map!.StorageIds.All, seed: ReferenceEquals(shard.Options.Dialect, Dialect.Valkey) ? 1UL : 0);
+
+    private IGuestRunner Runner => field ??= shard.Node.NewGuestRunner(shard.Index);
+
+    /// <summary>
+    /// Runs a sequence of local clients' transactions, at its home if it has one, and otherwise on this shard.
+    /// </summary>
+    public void Run(TransactionSeries series)
+    {
+        // An envelope carries no priority, so the transactions would wait behind their own connection's claims.
+        if (!series.Priority.IsNone || RemoteHomeOf(series) is null)
+            shard.Transactions.Add(series);
+        else
+            _envelopes.Add(series, series.HomePartition!.Value);
+    }
+
+    /// <summary>The node to send a series to, or null if it should run on this shard.</summary>
+    public ushort? RemoteHomeOf(TransactionSeries series)
+    {
+        if (series.HomePartition is not { } partition || shard.IsStorageFull()
+            || shard.View is not { Refusal: null, ClockIsTrusted: true, Map.Level: >= ClusterLevel.Homes })
+            return null;
+        int node = HomeOf(partition, series.Route);
+        return node == Router.None || IsThisShard(node, partition) || shard.View.IsStalled((ushort)node)
+            ? null
+            : (ushort)node;
+    }
+
+    /// <summary>Whether a route leads to this shard.</summary>
+    public bool IsHome(HomeRoute route) => IsThisShard(HomeOf(route.Partition, route), route.Partition);
+
+    /// <summary>Sends the pending announcements and envelopes. Returns false if there was nothing to do.</summary>
+    public bool Advance()
+    {
+        Routes.SendAnnouncements();
+        return _envelopes.Advance();
+    }
+
+    public void Handle(ushort from, in PeerMessage message)
+    {
+        bool isValid = !shard.View.IsFormed || message.Kind switch
+        {
+            PeerMessageKind.Envelope => TryHandleEnvelope(from, message),
+            PeerMessageKind.EnvelopeReply => _envelopes.TryHandleReply(from, message.Body),
+            PeerMessageKind.UntaggedKeys => UntaggedKeys.TryHandle(from, message),
+            PeerMessageKind.RecordQuery => TryHandleQuery(from, message),
+            PeerMessageKind.RecordReply => _envelopes.TryHandleRecord(message.Body),
+            _ => Routes.TryHandle(message.Body),
+        };
+        if (!isValid)
+            shard.Emit(
+                new(NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: $"malformed {message.Kind}"));
+    }
+
+    public void OnPeerDown(ushort node) => _envelopes.OnPeerDown(node);
+
+    public void OnTick()
+    {
+        Routes.OnTick();
+        UntaggedKeys.OnTick();
+        _envelopes.OnTick();
+    }
+
+    public void OnGuestEnded(ushort origin, EnvelopeHeader header, EnvelopeOutcome outcome, ReadOnlySpan<byte> results)
+    {
+        Guests--;
+        Reply(origin, header, outcome, results);
+    }
+
+    /// <summary>
+    /// Chooses the home node. Busy keys need a node that all nodes agree on, preferably in the data center that created
+    /// their route. Other keys use this node if it stores them, and otherwise a replica in its data center.
+    /// </summary>
+    private int HomeOf(ushort partition, HomeRoute? route)
+    {
+        bool isInSync = shard.Node.IsInSyncHere(partition);
+        if (route is not { IsBusy: true } && isInSync && shard.View.Map!.IsReplica(partition, shard.View.Self))
+            return shard.View.Self;
+        ushort origin = route is { IsBusy: true } ? route.Since.Actor.NodeId : shard.View.Self;
+        int near = shard.View.IsMultiSite ? Router.FirstInSiteOf(origin, shard.View, partition, isInSync) : Router.None;
+        return near != Router.None
+            ? near
+            : Router.Coordinator(shard.View, CommandKind.ReadModifyWrite, partition, isInSync, isLocal: false);
+    }
+
+    private bool IsThisShard(int node, ushort partition) => node == shard.View.Self && shard.IsHere(partition);
+
+    private bool IsValid(EnvelopeHeader header) =>
+        header.Shard < shard.ClusterPartitionCount && header.Record.IsValid(shard.View.Map!);
+
+    private bool TryHandleQuery(ushort from, in PeerMessage message)
+    {
+        var body = new ByteReader(message.Body);
+        EnvelopeHeader header = EnvelopeHeader.Read(message.Partition, ref body);
+        if (body.Failed || !IsValid(header))
+            return false;
+        new RecordQuery(shard, from, header).Resume(null);
+        return true;
+    }
+
+    private bool TryHandleEnvelope(ushort from, in PeerMessage message)
+    {
+        var body = new ByteReader(message.Body);
+        EnvelopeHeader header = EnvelopeHeader.Read(message.Partition, ref body);
+        if (body.Failed || !IsValid(header))
+            return false;
+        List<(PortableCall, IGuestTransaction)> calls = [];
+        bool lacksScript = false;
+        bool accepts = header.Settings == SettingsDigest && !shard.Operations.IsFull
+            && shard.IsReplicaOf(message.Partition) && shard.IsInSync(message.Partition);
+        while (accepts && body.Remaining > 0 && PortableCall.Read(ref body, shard.Commands) is { } call
+            && Runner.Prepare(call, shard.Now, out lacksScript) is { } transaction)
+            calls.Add((call, transaction));
+        if (calls.Count == 0)
+        {
+            Reply(from, header, lacksScript ? EnvelopeOutcome.UnknownScript : EnvelopeOutcome.Returned, default);
+            return true;
+        }
+        Guests++;
+        shard.Transactions.Add(new GuestSeries(shard, from, header, calls));
+        return true;
+    }
+
+    /// <summary>The reply waits for the log exactly if that of a local client would (see CommitLinks).</summary>
+    private void Reply(ushort origin, EnvelopeHeader header, EnvelopeOutcome outcome, ReadOnlySpan<byte> results)
+    {
+        ByteWriter body = shard.Commits.Links.BeginRequest(origin, PeerMessageKind.EnvelopeReply, header.Shard);
+        new EnvelopeReply(header.Record.Id, outcome, results).Write(body);
+        shard.Commits.Links.End();
+    }
+}

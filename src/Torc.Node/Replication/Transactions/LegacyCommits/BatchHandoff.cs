@@ -1,0 +1,26 @@
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Transactions.LegacyCommits;
+
+/// <summary>
+/// Asks another node to finish an abandoned <see cref="LegacyBatch"/>, because this node is not an in-sync replica of
+/// the partition.
+/// </summary>
+internal sealed class BatchHandoff(Shard shard, LegacyBatch batch) : IRequestOwner
+{
+    public void Begin()
+    {
+        Request request = BatchRecovery.NewRequest(shard, CommitBatchCommand.Name, this);
+        BatchRecovery.BuildCommitRequest(request, batch.WithFullRowsFrom(shard), shard);
+        shard.Route(request);
+    }
+
+    public void OnEnded(Request request, ReadOnlySpan<byte> reply)
+    {
+        if (reply.StartsWith("+OK"u8))
+            shard.LegacyBatches.Forget(batch.Id);
+        else
+            shard.LegacyBatches.OnAttemptEnded(batch.Id);
+    }
+}

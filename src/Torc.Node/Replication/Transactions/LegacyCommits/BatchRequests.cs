@@ -1,0 +1,66 @@
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Commits;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Transactions.LegacyCommits;
+
+/// <summary>
+/// The replica's side of a write batch: handles each <see cref="LegacyBatchMessage"/> that <see cref="ReplicaRequests"/>
+/// receives, using <see cref="PendingBatches"/>.
+/// </summary>
+internal sealed class BatchRequests(Shard shard)
+{
+    /// <summary>Performs the step that a message requests. Returns false if the message is malformed.</summary>
+    public bool TryHandle(ushort from, in PeerMessage message, ColdRead? finished)
+    {
+        if (!LegacyBatchMessage.TryRead(message, out LegacyBatchMessage step))
+            return false;
+        PendingBatches batches = shard.LegacyBatches;
+        switch (step.Step)
+        {
+            case BatchStep.Store:
+                foreach (BatchEntry entry in step.Batch!.Entries)
+                    shard.Clock.Observe(entry.Stamp);
+                Answer(from, message, step, batches.Accept(step.Batch, from, isLocal: false, finished));
+                break;
+            case BatchStep.Apply or BatchStep.ApplyFull:
+                if ((step.Batch ?? batches.Find(step.BatchId)) is { } batch)
+                    Answer(from, message, step, batches.Apply(batch, finished));
+                else
+                    Answer(from, message, step.Operation, WriteStatus.NeedsWhole, Version.None);
+                break;
+            case BatchStep.End when batches.Find(step.BatchId) is { } ended:
+                ApplyResult applied = batches.Apply(ended, finished);
+                if (applied.Outcome == ApplyOutcome.Applied)
+                    batches.Forget(step.BatchId);
+                else
+                    // if the message cannot wait, recovery finishes the batch later
+                    shard.Replicas.TryPark(from, message, applied.Cold);
+                break;
+            case BatchStep.Drop:
+                batches.Forget(step.BatchId);
+                break;
+        }
+        return true;
+    }
+
+    private void Answer(ushort from, in PeerMessage message, in LegacyBatchMessage step, in ApplyResult result)
+    {
+        bool waits = result.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled;
+        if (waits && shard.Replicas.TryPark(from, message, result.Cold))
+            return;
+        WriteStatus status = result.Outcome switch
+        {
+            ApplyOutcome.Applied => WriteStatus.Applied,
+            ApplyOutcome.Promised => WriteStatus.Promised,
+            ApplyOutcome.LacksBase when step.Batch is { HasPatches: true } => WriteStatus.NeedsWhole,
+            _ => WriteStatus.Refused,
+        };
+        Answer(from, message, step.Operation, status, result.Winner);
+    }
+
+    private void Answer(ushort from, in PeerMessage message, ulong operation, WriteStatus status, Version winner) =>
+        new WriteReply(operation, status, shard.IsInSync(message.Partition), winner).Write(shard.Outbox.Gated(from), message.Partition);
+}

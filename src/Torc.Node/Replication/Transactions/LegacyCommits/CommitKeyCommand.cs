@@ -1,0 +1,60 @@
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Transactions.Holds;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Replication.Transactions.LegacyCommits;
+
+/// <summary>
+/// The internal command <c>torc.keep key lock value version new-version</c>, which writes a <see cref="LockedValue"/>
+/// to one locked key and releases it. The reply is null if the key no longer has the version that was read (0 for a
+/// missing key). A newer plain write is ordered after the transaction, so the command then succeeds without writing.
+/// </summary>
+internal static class CommitKeyCommand
+{
+    public const string Name = "torc.keep";
+
+    private const int ValueAt = 3, StampAt = ValueAt + LockedValue.StringCount;
+
+    public static CommandSpec Spec => new()
+    {
+        Name = Name,
+        Arity = 9,
+        Kind = CommandKind.ReadModifyWrite,
+        Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
+        Traits = CommandTraits.MetadataOnly,
+        Keys = KeyPositions.One,
+        Summary = "Changes a held key, and lets it go.",
+        OnWrite = OnCommit,
+    };
+
+    public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
+
+    /// <summary>Adds the arguments that follow the lock ID.</summary>
+    public static void Add(CommandBuffer to, in LockedValue value, Version read, Version written)
+    {
+        value.AddTo(to);
+        NumberArgument.Add(to, read.Stamp);
+        NumberArgument.Add(to, read.ActorValue);
+        NumberArgument.Add(to, written.Stamp);
+        NumberArgument.Add(to, written.ActorValue);
+    }
+
+    private static void OnCommit(ref WriteContext context)
+    {
+        CommandBuffer arguments = context.Arguments;
+        var expected = new Version(NumberArgument.At(arguments, StampAt), NumberArgument.At(arguments, StampAt + 1));
+        var value = LockedValue.Read(arguments[ValueAt], arguments[ValueAt + 1]);
+        if (expected.IsNone ? context.IsLive : context.Row.MaxVersion != expected || (value.IsPatch && !value.IsFor(context.Row)))
+        {
+            var newVersion = new Version(NumberArgument.At(arguments, StampAt + 2), NumberArgument.At(arguments, StampAt + 3));
+            bool isReplaced = !context.Row.HasRequestIds && context.Row.BaseVersion > newVersion;
+            if (isReplaced)
+                context.Reply.Ok();
+            else
+                context.Reply.Null(context.Request.Protocol);
+            return;
+        }
+        value.WriteTo(ref context);
+        context.Reply.Ok();
+    }
+}

@@ -1,0 +1,24 @@
+using System.Globalization;
+
+namespace Torc.Platform.Disks;
+
+internal static class ProcessUser
+{
+    /// <summary>The user's name, or the user ID if it has no name, as is common in a container.</summary>
+    internal static string Name
+    {
+        get
+        {
+            try
+            {
+                if (Environment.UserName is { Length: > 0 } name)
+                    return name;
+            }
+            catch (IOException)
+            {
+                // The user database is missing or cannot be read.
+            }
+            return Libc.UserId().ToString(CultureInfo.InvariantCulture);
+        }
+    }
+}

@@ -1,0 +1,93 @@
+using static Torc.Platform.Settings.SettingTypes;
+
+namespace Torc.Platform.Settings;
+
+public enum CredentialsChoice { Settings, Aws }
+
+public enum AddressingChoice { Auto, Path, VirtualHosted }
+
+/// <summary>
+/// The backup destination and the resource limits of backups. The destination cannot be changed at run time, because
+/// CONFIG SET must not control where nodes write.
+/// </summary>
+public static class BackupSettings
+{
+    internal const string S3Scheme = "s3://";
+    private const string Group = "Backup";
+
+    public static readonly Setting<string> Destination = TextSetting(Group, "backup-place", "",
+        "a directory, or s3://BUCKET/PREFIX",
+        "Backup destination: a shared directory or an S3 address. Use the same value on all nodes. Empty disables "
+        + "backups.", IsDestination)
+        with
+    { IsPath = true };
+
+    public static readonly Setting<string> Endpoint = TextSetting(Group, "backup-s3-endpoint", "",
+        "http://HOST:PORT or https://HOST", "URL of the S3 server. Empty uses the AWS endpoint of the region.",
+        IsEndpoint);
+
+    public static readonly Setting<string> Region = TextSetting(Group, "backup-s3-region", "us-east-1",
+        "letters, digits and hyphens", "Region of the S3 bucket.", static text =>
+        text.Length > 0 && text.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter == '-'));
+
+    public static readonly Setting<AddressingChoice> Addressing = Choice(Group, "backup-s3-addressing",
+        AddressingChoice.Auto,
+        "Whether the bucket's name is in the URL's path or in its host name (virtual-hosted). With auto, it is in the "
+        + "path if backup-s3-endpoint is set.", ("auto", AddressingChoice.Auto), ("path", AddressingChoice.Path),
+        ("virtual-hosted", AddressingChoice.VirtualHosted));
+
+    public static readonly Setting<string> CaFile = TextSetting(Group, "backup-s3-ca-file", "", "a file",
+        "PEM file with the CA certificates to trust for the S3 server. Empty uses the system's.",
+        static text => !text.Any(char.IsControl))
+        with
+    { IsPath = true };
+
+    public static readonly Setting<CredentialsChoice> Credentials = Choice(Group, "backup-s3-credentials",
+        CredentialsChoice.Settings,
+        "Source of the S3 credentials: the next two settings (settings), or the AWS default chain of environment "
+        + "variables, profile, and pod or instance role (aws).", ("settings", CredentialsChoice.Settings),
+        ("aws", CredentialsChoice.Aws));
+
+    public static readonly Setting<string> AccessKey = Secret("backup-s3-access-key", "S3 access key ID.");
+
+    public static readonly Setting<string> SecretKey = Secret("backup-s3-secret-key",
+        "S3 secret access key. Put it in a file or an environment variable, not on the command line.");
+
+    public static readonly Setting<long> BytesPerSecondMax = Size(Group, "backup-bytes-per-second-max", "128mb", "1kb",
+        "64gb", "Maximum rate at which a node writes to and reads from the backup destination. Backups run slower "
+        + "while the node is serving clients.")
+        with
+    { IsLive = true };
+
+    public static readonly Setting<int> ArchiveIntervalMs = Number(Group, "backup-archive-interval-ms", 5_000, 100,
+        3_600_000, " ms", "Interval at which the continuous archive uploads new log data.")
+        with
+    { IsLive = true };
+
+    public static readonly Setting<long> HeldBytesMax = Size(Group, "backup-held-bytes-max", "16gb", "1mb", "64tb",
+        "Disk space for segments that compaction has removed but that have not been uploaded yet, limited to half of "
+        + "the free space. Beyond it, the backup fails and the archive gets a gap.")
+        with
+    { IsLive = true };
+
+    /// <summary>The settings that a command-line tool needs to access the backup destination.</summary>
+    public static IReadOnlyList<Setting> OfDestination { get; } =
+        [Destination, Endpoint, Region, Addressing, CaFile, Credentials, AccessKey, SecretKey];
+
+    public static IReadOnlyList<Setting> All { get; } = [.. OfDestination, BytesPerSecondMax, ArchiveIntervalMs, HeldBytesMax];
+
+    private static Setting<string> Secret(string name, string meaning) =>
+        TextSetting(Group, name, "", "text", meaning, static text => !text.Any(char.IsControl)) with
+        {
+            IsSecret = true,
+            Printer = static value => value.Length == 0 ? "" : "(set)"
+        };
+
+    internal static bool IsDestination(string text) => !text.Any(char.IsControl) && (text.StartsWith(S3Scheme, StringComparison.Ordinal)
+        ? text[S3Scheme.Length..].Split('/')[0] is { Length: > 0 } bucket
+            && bucket.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '.' or '_')
+        : !text.Contains("://", StringComparison.Ordinal));
+
+    private static bool IsEndpoint(string text) =>
+        text.Length == 0 || (Uri.TryCreate(text, UriKind.Absolute, out Uri? address) && address is { Scheme: "http" or "https", UserInfo: "", Query: "" });
+}

@@ -1,0 +1,51 @@
+using System.Diagnostics.CodeAnalysis;
+using Torc.Node;
+using static Torc.Platform.Settings.SettingTypes;
+
+namespace Torc.Platform.Settings;
+
+/// <summary>What counts toward <c>maxmemory</c>.</summary>
+public enum MemoryScope
+{
+    Process,
+    Data,
+}
+
+/// <summary>The memory limit and eviction settings, for using a node as a cache.</summary>
+public static class CacheSettings
+{
+    private const string Group = "Cache";
+
+    public static readonly Setting<long> MaxMemory = Size(Group, "maxmemory", "0", "0", "64tb",
+        "Memory limit for the whole process or for its data, depending on maxmemory-scope. "
+        + "At the limit, keys are evicted according to maxmemory-policy. Keys that cannot be evicted stay on disk; "
+        + "with storage = memory, writes that do not fit are refused with OOM. With 0, only resident-bytes-max "
+        + "applies.")
+        with
+    { IsLive = true };
+
+    public static readonly Setting<MemoryScope> Scope = Choice(Group, "maxmemory-scope", MemoryScope.Process,
+        "What counts toward maxmemory. process: all resident memory, including client buffers and about 100 MB for the "
+        + "runtime. data: only keys and values, so the process needs that much memory in addition.",
+        ("process", MemoryScope.Process), ("data", MemoryScope.Data))
+        with
+    { IsLive = true };
+
+    public static readonly Setting<EvictionPolicy> Policy = new(
+        "maxmemory-policy", EvictionPolicy.None.Name,
+        "Which keys are evicted when memory is full: none, any key (allkeys), or only keys with a TTL (volatile). The "
+            + "suffix chooses the order: least recently used (lru), least frequently used (lfu), random, or soonest to "
+            + "expire (ttl). With storage = log, eviction requires maxmemory. Use the same value on all nodes.",
+        string.Join(" | ", EvictionPolicy.All.Select(static policy => policy.Name)), Group, TryParse, static policy => policy.Name)
+    { IsLive = true };
+
+    /// <summary>Returns <c>maxmemory</c> if it has this scope, and otherwise 0.</summary>
+    internal static long LimitOf(SettingValues settings, MemoryScope scope) =>
+        settings.Get(Scope) == scope ? settings.Get(MaxMemory) : 0;
+
+    private static bool TryParse(string text, [NotNullWhen(true)] out EvictionPolicy? policy)
+    {
+        policy = EvictionPolicy.All.FirstOrDefault(known => known.Name.Equals(text.Trim(), StringComparison.OrdinalIgnoreCase));
+        return policy is not null;
+    }
+}

@@ -1,0 +1,49 @@
+using static Torc.Platform.Settings.SettingTypes;
+
+namespace Torc.Platform.Settings;
+
+/// <summary>
+/// Configures how the autoscaler provisions nodes. The provisioner settings cannot be changed at run time, because
+/// CONFIG SET must not be a way to run shell commands or to choose which servers the node contacts.
+/// </summary>
+public static class ScalingSettings
+{
+    private const string Group = "Scaling";
+
+    public static readonly Setting<string> Command = TextSetting(Group, "autoscale-command", "", "a command for /bin/sh",
+        "Command that starts and stops nodes for 'torc autoscale'. It is called with 'add ORDER COUNT SEEDS' and must "
+        + "then print the peer addresses of the new nodes, or with 'remove ADDRESS...'.", HasNoNul)
+        with
+    { IsSecret = true, Printer = static value => value.Length == 0 ? "" : "(set)" };
+
+    public static readonly Setting<string> StatefulSet = TextSetting(Group, "autoscale-stateful-set", "", "a name",
+        "Kubernetes StatefulSet that this node's pod belongs to. 'torc autoscale' changes its replica count.",
+        IsKubernetesName);
+
+    public static readonly Setting<string> Kubeconfig = TextSetting(Group, "autoscale-kubeconfig", "", "a file",
+        "Kubeconfig file with the API server address, credentials and namespace, for autoscaling and self-healing. "
+        + "Empty uses the pod's service account.",
+        HasNoNul)
+        with
+    { IsPath = true };
+
+    public static readonly Setting<string> Socket = TextSetting(Group, "autoscale-socket", "", "a Unix socket",
+        "Socket on which 'torc dev --auto' accepts requests to start and stop nodes. That command sets it "
+        + "automatically.", HasNoNul)
+        with
+    { IsPath = true };
+
+    public static readonly Setting<int> ProcessorBudget = Number(Group, "processor-budget-percent", 0, 0, 100_000,
+        "; 100: one CPU; 0: as many CPUs as event-loops specifies, or else half of all CPUs",
+        "CPU usage at which 'torc autoscale' considers this node fully loaded. It does not limit the node. Set it if "
+        + "the node has less CPU than its event loops could use.")
+        with
+    { IsLive = true };
+
+    public static IReadOnlyList<Setting> All { get; } = [Command, StatefulSet, Kubeconfig, Socket, ProcessorBudget];
+
+    internal static bool IsKubernetesName(string text) =>
+        text.All(static letter => char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter) || letter is '-' or '.');
+
+    private static bool HasNoNul(string text) => !text.Contains('\0', StringComparison.Ordinal);
+}

@@ -1,0 +1,30 @@
+using static Torc.Platform.Settings.SettingTypes;
+
+namespace Torc.Platform.Settings;
+
+/// <summary>The settings of the port for Redis Sentinel clients.</summary>
+public static class SentinelSettings
+{
+    private const string Group = "Sentinel clients";
+
+    public static readonly Setting<int> Port = Number(Group, "sentinel-port", 0, 0, 65535, "; 0: off",
+        "Port on which the node acts as a Redis Sentinel and directs clients to a live node. The usual port is 26379.");
+
+    public static readonly Setting<int> AdvertisedPort = Number(Group, "advertise-sentinel-port", 0, 0, 65535,
+        "; 0: same as sentinel-port", "Port at which clients reach the Sentinel port, if ports are mapped.");
+
+    public static readonly Setting<string> MasterName = TextSetting(Group, "sentinel-master-name", "mymaster",
+        "names of up to 64 letters, digits, '-', '_', '.', separated by spaces",
+        "Master name that your Sentinel clients ask for. If you list several, they all refer to this cluster. Use the "
+        + "same value on all nodes.",
+        static text => SplitNames(text) is { Length: > 0 } names && names.All(SettingTable.IsLabel));
+
+    public static readonly Setting<SwitchChoice> Auth = Choice(Group, "sentinel-auth", SwitchChoice.On,
+        "Whether the Sentinel port requires the same login as the client port. With no, anyone who can connect can see "
+        + "the addresses of the nodes, but no data.", ("yes", SwitchChoice.On), ("no", SwitchChoice.Off));
+
+    public static IReadOnlyList<Setting> All { get; } = [Port, AdvertisedPort, MasterName, Auth];
+
+    internal static string[] SplitNames(string text) =>
+        [.. text.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries).Distinct()];
+}

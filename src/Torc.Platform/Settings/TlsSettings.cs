@@ -1,0 +1,83 @@
+using static Torc.Platform.Settings.SettingTypes;
+
+namespace Torc.Platform.Settings;
+
+/// <summary>
+/// Whether a port uses TLS. <see cref="Same"/> is valid only in a per-port setting, and means that the port follows
+/// <c>tls-mode</c>.
+/// </summary>
+public enum TlsMode { Same, Off, Optional, Required }
+
+/// <summary>Whether the other side must present a certificate.</summary>
+public enum CertificateRequirement { No, Optional, Yes }
+
+/// <summary>The settings for TLS and protected mode. Settings that also exist in Redis use Redis's names.</summary>
+public static class TlsSettings
+{
+    private const string Group = "TLS and protected mode";
+    private static readonly (string Word, TlsMode Value)[] Modes = [("off", TlsMode.Off), ("optional", TlsMode.Optional), ("required", TlsMode.Required)];
+
+    public static readonly Setting<TlsMode> Mode = Choice(Group, "tls-mode", TlsMode.Off,
+        "TLS mode for all ports. With optional, ports also accept unencrypted connections, so that you can move a "
+        + "running cluster and its clients to TLS.", Modes)
+        with
+    { IsLive = true };
+    public static readonly Setting<TlsMode> Clients = ModeOfPort("tls-clients",
+        "TLS mode for the client ports; same follows tls-mode. A change does not affect existing connections.");
+    public static readonly Setting<TlsMode> Peers = ModeOfPort("tls-peers",
+        "TLS mode for links between nodes, on which both sides present a certificate. required closes existing "
+        + "unencrypted links.");
+    public static readonly Setting<TlsMode> Http =
+        ModeOfPort("tls-http", "TLS mode for the HTTP port.");
+    public static readonly Setting<string> CertificateFile = PemFile("tls-cert-file",
+        "The node's certificate, followed by any intermediate certificates. The certificate, key and CA files are "
+        + "reloaded when they change.");
+    public static readonly Setting<string> KeyFile =
+        PemFile("tls-key-file", "Private key of the node's certificate, RSA or ECDSA, without a passphrase.");
+    public static readonly Setting<string> AuthorityFile = PemFile("tls-ca-cert-file",
+        "Trusted CA certificates for nodes and clients. Include both the old and the new CA while you rotate it.");
+    public static readonly Setting<CertificateRequirement> ClientCertificates = Requirement("tls-auth-clients",
+        "Whether TLS clients must present a certificate from a trusted CA. With optional, a certificate is verified "
+        + "only if the client presents one.");
+    public static readonly Setting<CertificateRequirement> HttpCertificates =
+        Requirement("tls-auth-http", "Like tls-auth-clients, but for the HTTP port.");
+    public static readonly Setting<SwitchChoice> UserOfCertificate = Choice(Group, "tls-auth-clients-user",
+        SwitchChoice.Off,
+        "With CN, a client is logged in as the user named by its certificate's common name, if that user exists.",
+        ("off", SwitchChoice.Off), ("CN", SwitchChoice.On))
+        with
+    { IsLive = true };
+    public static readonly Setting<SwitchChoice> ProtectedMode = Choice(Group, "protected-mode", SwitchChoice.Off,
+        "Whether to refuse clients on other machines while no password is required, unless they present a certificate.",
+        ("no", SwitchChoice.Off), ("yes", SwitchChoice.On))
+        with
+    { IsLive = true };
+
+    /// <summary>The settings from which the TLS policy is built.</summary>
+    internal static IReadOnlyList<Setting> PolicySettings { get; } =
+    [
+        Mode, Clients, Peers, Http, CertificateFile, KeyFile, AuthorityFile, ClientCertificates, HttpCertificates,
+        UserOfCertificate
+    ];
+
+    public static IReadOnlyList<Setting> All { get; } = [.. PolicySettings, ProtectedMode];
+
+    /// <summary>Returns the effective mode of a port, which is never <see cref="TlsMode.Same"/>.</summary>
+    internal static TlsMode ModeOf(SettingValues settings, Setting<TlsMode> port) => settings.Get(EffectiveSetting(settings, port));
+
+    /// <summary>Returns the setting that decides a port's mode: the port's own, or <c>tls-mode</c>.</summary>
+    internal static Setting<TlsMode> EffectiveSetting(SettingValues settings, Setting<TlsMode> port) => settings.Get(port) == TlsMode.Same ? Mode : port;
+
+    private static Setting<TlsMode> ModeOfPort(string name, string description) =>
+        Choice(Group, name, TlsMode.Same, description, [("same", TlsMode.Same), .. Modes]) with { IsLive = true };
+
+    private static Setting<string> PemFile(string name, string description) =>
+        TextSetting(Group, name, "", "a PEM file", description, static _ => true) with { IsLive = true, IsPath = true };
+
+    private static Setting<CertificateRequirement> Requirement(string name, string description) =>
+        Choice(Group, name, CertificateRequirement.No, description, ("no", CertificateRequirement.No),
+            ("optional", CertificateRequirement.Optional), ("yes", CertificateRequirement.Yes)) with
+        {
+            IsLive = true
+        };
+}

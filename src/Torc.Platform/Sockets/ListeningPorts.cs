@@ -1,0 +1,179 @@
+using System.Net;
+using System.Net.Sockets;
+using Torc.Platform.Settings;
+
+namespace Torc.Platform.Sockets;
+
+/// <summary>
+/// The sockets on which a node listens: one for each port and bind address, and the Unix socket. They are opened early,
+/// so that a conflict is reported before recovery starts and no other process can take a port in the meantime.
+/// </summary>
+internal sealed class ListeningPorts : IDisposable
+{
+    private const int Backlog = 4_096;
+    private readonly Dictionary<string, List<Socket>> _sockets = [];
+    private readonly List<BindAddress> _addresses = [];
+    private readonly List<BindAddress> _skipped = [];
+    private readonly SettingValues _settings;
+
+    private ListeningPorts(SettingValues settings) => _settings = settings;
+
+    /// <summary>The port for cluster clients, or 0 if there is none.</summary>
+    internal int ClusterPort { get; private set; }
+
+    /// <summary>Why the automatic cluster port could not be opened, or empty.</summary>
+    internal string ClusterPortProblem { get; private set; } = "";
+
+    /// <summary>The optional bind addresses that this machine does not have.</summary>
+    internal IReadOnlyList<BindAddress> Skipped => _skipped;
+
+    internal static ListeningPorts Take(SettingValues settings)
+    {
+        var ports = new ListeningPorts(settings);
+        try
+        {
+            ports.ChooseAddresses();
+            foreach (Setting<int> setting in SettingTable.Ports.Except([SettingTable.ClusterPort]))
+            {
+                if (settings.Get(setting) is > 0 and int port)
+                    ports.Open(setting, port);
+            }
+            if (settings.ClusterPort > 0)
+                ports.OpenClusterPort(settings.ClusterPort);
+            if (settings.Get(UnixSocketSettings.File).Length > 0)
+                ports._sockets[UnixSocketSettings.File.Name] = [UnixListener.Open(settings, Backlog)];
+            return ports;
+        }
+        catch (SettingException)
+        {
+            ports.Dispose();
+            throw;
+        }
+    }
+
+    internal bool Has(Setting setting) => _sockets.ContainsKey(setting.Name);
+
+    /// <summary>The sockets of a setting, as endpoints that the event loops serve. Empty if it is off.</summary>
+    /// <param name="setting">A port, or the Unix socket.</param>
+    /// <param name="limit">Shared by all ports for the same kind of connection.</param>
+    internal IEnumerable<LoopEndPoint> ForLoops(Setting setting, ConnectionLimit limit) =>
+        _sockets.GetValueOrDefault(setting.Name, []).Select(socket => socket.LocalEndPoint is IPEndPoint local
+            ? new LoopEndPoint(local.Address, local.Port, socket, limit)
+            : new LoopEndPoint(IPAddress.None, 0, socket, limit));
+
+    internal IEnumerable<HttpEndPoint> ForHttp() => _sockets[SettingTable.HttpPort.Name]
+        .Select(static socket => new HttpEndPoint((IPEndPoint)socket.LocalEndPoint!, socket));
+
+    /// <summary>Whether a port is unused on all addresses. Other problems are left for the node to report.</summary>
+    internal static bool IsFree(IEnumerable<BindAddress> addresses, int port) =>
+        addresses.All(address => Probe(address, port) != SocketError.AddressAlreadyInUse);
+
+    public void Dispose()
+    {
+        foreach (Socket socket in _sockets.Values.SelectMany(static sockets => sockets))
+            socket.Dispose();
+    }
+
+    private void ChooseAddresses()
+    {
+        foreach (BindAddress address in BindAddress.WithoutOverlaps(_settings.BindAddresses))
+        {
+            bool isMissing = Probe(address, 0) is SocketError.AddressNotAvailable
+                or SocketError.AddressFamilyNotSupported or SocketError.ProtocolNotSupported;
+            (isMissing ? _skipped : _addresses).Add(address);
+        }
+        bool advertisesBind = _settings.Get(SettingTable.Advertise).Length == 0;
+        BindAddress? needed = _skipped.Find(address => !address.IsOptional || _addresses.Count == 0
+            || (advertisesBind && address.Host == _settings.AdvertisedHost));
+        if (needed is not null)
+        {
+            string message = $"bind ({_settings.SourceOf(SettingTable.Bind)}): this machine has no address "
+                + $"{needed.Host}. Use one of its addresses, or 0.0.0.0.";
+            throw new SettingException(message) { IsTransient = true }; // Its interface may not be up yet.
+        }
+    }
+
+    /// <summary>If the user did not choose the cluster port and it is taken, the node runs without one.</summary>
+    private void OpenClusterPort(int port)
+    {
+        try
+        {
+            if (_settings.AdvertisedClusterPort(port) == _settings.AdvertisedRespPort)
+            {
+                throw new SettingException(
+                    $"cluster-port: cluster clients would be directed to {_settings.AdvertisedRespPort}, which is the "
+                    + "address for ordinary clients. Set --advertise-cluster-port to the external port that maps to "
+                    + $"{port}.");
+            }
+            Open(SettingTable.ClusterPort, port);
+            ClusterPort = port;
+        }
+        catch (SettingException error) when (_settings.Get(SettingTable.ClusterPort) == SettingTypes.AutoPort)
+        {
+            ClusterPortProblem = error.Message;
+        }
+    }
+
+    /// <summary>Opens a port on all addresses or on none.</summary>
+    private void Open(Setting setting, int port)
+    {
+        var sockets = new List<Socket>();
+        foreach (BindAddress address in _addresses)
+        {
+            try
+            {
+                sockets.Add(Listen(address, port));
+            }
+            catch (SocketException error)
+            {
+                sockets.ForEach(static socket => socket.Dispose());
+                string endpoint = _addresses.Count == 1 ? $"{port}" : $"{new HostAndPort(address.Host, port)}";
+                string problem = Explain(setting, endpoint, error.SocketErrorCode);
+                throw new SettingException($"{setting.Name} ({_settings.SourceOf(setting)}): {problem}")
+                {
+                    IsTransient = error.SocketErrorCode != SocketError.AccessDenied,
+                };
+            }
+        }
+        _sockets[setting.Name] = sockets;
+    }
+
+    private static SocketError Probe(BindAddress address, int port)
+    {
+        try
+        {
+            Listen(address, port).Dispose();
+            return SocketError.Success;
+        }
+        catch (SocketException error)
+        {
+            return error.SocketErrorCode;
+        }
+    }
+
+    private static Socket Listen(BindAddress address, int port)
+    {
+        var socket = new Socket(address.Address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            if (address.IsDualStack)
+                socket.DualMode = true;
+            socket.Bind(new IPEndPoint(address.Address, port));
+            socket.Listen(Backlog);
+            return socket;
+        }
+        catch (SocketException)
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    private static string Explain(Setting setting, string endpoint, SocketError error) => error switch
+    {
+        SocketError.AddressAlreadyInUse =>
+            $"{endpoint} is in use by another process. Stop that process, or choose another {setting.Option}.",
+        SocketError.AccessDenied => $"this user may not listen on {endpoint}. Choose a port above 1023.",
+        _ => $"listening on {endpoint} failed: {error}.",
+    };
+}

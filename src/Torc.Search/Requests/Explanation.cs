@@ -1,0 +1,23 @@
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Search.Definitions;
+using Torc.Search.Running;
+
+namespace Torc.Search.Requests;
+
+public static class Explanation
+{
+    /// <summary>
+    /// Parses an FT.EXPLAIN command and writes its reply or error. <paramref name="asLines"/> selects the format of
+    /// FT.EXPLAINCLI.
+    /// </summary>
+    public static void Write(IndexDefinition definition, CommandBuffer command, ByteWriter to, RespProtocol protocol, bool asLines)
+    {
+        if (!SearchQuery.TryParse(definition, command, SearchLimits.Default with { ResultsMax = int.MaxValue }, out IndexQuery? request, out string? error))
+            to.Error(error);
+        else if (asLines)
+            ReplyMap.Write(request.Query.Explain().Split('\n'), to, protocol);
+        else
+            to.Bulk(request.Query.Explain());
+    }
+}

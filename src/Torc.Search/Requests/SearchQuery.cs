@@ -1,0 +1,52 @@
+using System.Diagnostics.CodeAnalysis;
+using Torc.Protocols.Resp;
+using Torc.Search.Definitions;
+using Torc.Search.Queries;
+using Torc.Search.Running;
+using Torc.Search.Words;
+
+namespace Torc.Search.Requests;
+
+/// <summary>A parsed FT.SEARCH command, which returns the number of matches and one page of the top results.</summary>
+public sealed class SearchQuery : IndexQuery
+{
+    private SearchQuery(Query query, SearchOptions options, SearchLimits limits)
+        : base(query)
+    {
+        Options = options;
+        Limits = limits;
+    }
+
+    internal SearchLimits Limits { get; }
+
+    internal SearchOptions Options { get; }
+
+    /// <summary>The fields that the reply leaves out although the hits have them.</summary>
+    internal WordSet? Omitted { get; private init; }
+
+    /// <summary>Parses an FT.SEARCH or FT.PROFILE SEARCH command.</summary>
+    public static bool TryParse(
+        IndexDefinition definition, CommandBuffer command, SearchLimits limits,
+        [NotNullWhen(true)] out IndexQuery? request, [NotNullWhen(false)] out string? error) =>
+        SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out request, out error);
+
+    public override Partial NewPartial() => new SearchPartial(this);
+
+    public override Partial? Decode(ReadOnlySpan<byte> bytes) => SearchPartial.Decode(this, bytes);
+
+    internal static SearchQuery Parse(IndexDefinition definition, CommandBuffer command, SearchLimits limits)
+    {
+        var arguments = new ArgumentReader(command, Profile.QueryAt(command));
+        ReadOnlySpan<byte> text = arguments.Bytes("a query");
+        var options = new SearchOptions(definition, arguments);
+        options.ParseOptions.HasLevel7Syntax = limits.HasLevel7Syntax;
+        var query = Query.Parse(definition, text, options.ParseOptions);
+        options.Resolve(query);
+        return new SearchQuery(query, options, limits);
+    }
+
+    internal override IndexQuery WithStrictFields() =>
+        new SearchQuery(Query, Options, Limits) { Omitted = Options.NamesWithAtSign() };
+
+    protected internal override Collector NewCollector() => new SearchCollector(this);
+}

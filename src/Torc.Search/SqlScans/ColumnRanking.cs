@@ -1,0 +1,109 @@
+using System.Globalization;
+using Torc.Search.Indexing;
+using Torc.Search.Running;
+using Torc.Search.Tables;
+
+namespace Torc.Search.SqlScans;
+
+/// <summary>
+/// Compares the bounds in an ordered index with the filters of a scan, and with the rows that it has found so far.
+/// Bounds are doubles and values may be more precise, so a comparison that is too close to call excludes nothing.
+/// </summary>
+internal sealed class ColumnRanking : IRanking
+{
+    /// <summary>Covers the rounding errors of converting a value to a double.</summary>
+    private const double RelativeSlack = 1e-15;
+
+    /// <summary>Up to this many seconds, a double has microsecond precision.</summary>
+    private const double PreciseSecondsMax = 4e9;
+
+    private readonly FirstRows _topRows;
+    private readonly RowOrder _orderBy;
+    private readonly RowColumn _column;
+    private readonly bool _isOnlySortKey;
+    private readonly bool _acceptsNull;
+    private readonly double _low = double.NegativeInfinity;
+    private readonly double _high = double.PositiveInfinity;
+
+    public ColumnRanking(RowScan scan, FirstRows topRows)
+    {
+        _topRows = topRows;
+        _orderBy = scan.Order[0];
+        _column = scan.Columns[_orderBy.Column];
+        _isOnlySortKey = scan.Order.Count == 1;
+        RowFilter[] filters = [.. scan.Filters.Where(filter => filter.Column == _orderBy.Column)];
+        _acceptsNull = Array.TrueForAll(filters, static filter => filter.Accepts(default));
+        foreach (RowFilter filter in filters)
+        {
+            if (filter.Comparison is Comparison.Greater or Comparison.GreaterOrEqual)
+                _low = double.MaxNumber(_low, CodeOf(Cell.At(filter.Values[0])));
+            else if (filter.Comparison is Comparison.Less or Comparison.LessOrEqual)
+                _high = double.MinNumber(_high, CodeOf(Cell.At(filter.Values[0])));
+        }
+    }
+
+    public double? Rank(in Extremes range)
+    {
+        if (!IsOrdered(range) || StartsWithNull(range))
+            return double.NegativeInfinity;
+        if (range.HasNumbers && !IsClearlyAbove(range.Min, _high) && !IsClearlyAbove(_low, range.Max))
+            return _orderBy.IsDescending ? -range.Max : range.Min;
+        return HasNull(range) ? double.PositiveInfinity : null;
+    }
+
+    public bool Excludes(in Extremes range)
+    {
+        if (!IsOrdered(range) || !_topRows.TryGetLast(out Cell last))
+            return false;
+        bool isBestNull = StartsWithNull(range) || !range.HasNumbers;
+        if (isBestNull || last.IsNull)
+            return isBestNull == last.IsNull ? _isOnlySortKey : last.IsNull == _orderBy.AreNullsFirst;
+        double code = CodeOf(last);
+        double best = _orderBy.IsDescending ? range.Max : range.Min;
+        return best == code ? _isOnlySortKey && IsExact(last, code)
+            : _orderBy.IsDescending ? IsClearlyAbove(code, best)
+            : IsClearlyAbove(best, code);
+    }
+
+    /// <summary>The number that the ordered index would hold for a value, or NaN if it is of another kind.</summary>
+    private double CodeOf(in Cell cell) => (_column.ReadType, cell.Kind) switch
+    {
+        (ReadType.Text, CellKind.Text) => OrderedIndex.CodeOf(cell.Bytes),
+        (ReadType.Time, CellKind.Integer) => cell.Real / StoredValues.MicrosPerSecond,
+        (ReadType.Decimal, CellKind.Decimal) =>
+            double.TryParse(cell.Bytes, CultureInfo.InvariantCulture, out double nearest) ? nearest : double.NaN,
+        (not (ReadType.Text or ReadType.Time), CellKind.Integer or CellKind.Real) => cell.Real,
+        _ => double.NaN,
+    };
+
+    private bool IsClearlyAbove(double one, double other)
+    {
+        double rounding = _column.ReadType == ReadType.Time ? 1 / StoredValues.MicrosPerSecond
+            : _column.Scale is int scale ? Math.Pow(10, -scale)
+            : 0;
+        return one - other > rounding + (Math.Abs(one) * RelativeSlack);
+    }
+
+    /// <summary>Whether all values with this code are equal to the cell.</summary>
+    private bool IsExact(in Cell cell, double code) => _column.ReadType switch
+    {
+        ReadType.Integer or ReadType.Real => Math.Abs(code) < Cell.ExactMax,
+        ReadType.Time => Math.Abs(code) < PreciseSecondsMax && cell.Integer % (long)StoredValues.MicrosPerSecond == 0,
+        _ => false,
+    };
+
+    private bool HasNull(in Extremes range) => _acceptsNull && range.Has(ValueFlags.Missing);
+
+    private bool StartsWithNull(in Extremes range) => _orderBy.AreNullsFirst && HasNull(range);
+
+    /// <summary>
+    /// Whether the bounds are reliable. They are not if SQL may read a value differently from the index, for example
+    /// 2.5 as null in an integer column.
+    /// </summary>
+    private bool IsOrdered(in Extremes range) =>
+        !range.Has(_column.ReadType == ReadType.Integer ? ValueFlags.Unindexed | ValueFlags.Fraction : ValueFlags.Unindexed)
+        && (!range.HasNumbers || (IsReadable(range.Min) && IsReadable(range.Max)));
+
+    private bool IsReadable(double code) => _column.Origin == Origin.Key || _column.ReadType == ReadType.Text
+        || (Math.Abs(code) < Cell.ExactMax && !StoredValues.Read(code, _column.ReadType).IsNull);
+}

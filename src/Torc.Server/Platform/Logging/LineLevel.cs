@@ -1,4 +1,0 @@
-namespace Torc.Server.Platform.Logging;
-
-/// <summary>The severity of a log line.</summary>
-public enum LineLevel { Debug, Info, Warning, Error }

@@ -1,0 +1,28 @@
+using Torc.Core.Maps;
+using Torc.Storage;
+
+namespace Torc.Services.Backups.Repository;
+
+/// <summary>The state of a shard's log between two turns (batches of requests).</summary>
+/// <param name="Segments">The log's segments, oldest first.</param>
+/// <param name="InSync">The partitions for which this shard had an in-sync replica.</param>
+internal sealed record LogState(int Shard, long EndOffset, LogExtent[] Segments, int[] InSync, ClusterMap Map)
+{
+    /// <summary>See <see cref="ShardSnapshot.HintsSettledMs"/>.</summary>
+    internal long HintsSettledMs { get; init; }
+
+    /// <summary>
+    /// How often the node's causal (Lamport) clock had failed to preserve causal order so far, for example by rejecting
+    /// a peer's time.
+    /// </summary>
+    internal long ClockBreaks { get; init; }
+
+    /// <summary>
+    /// Whether the time marks between an earlier state and this one order every effect after its cause.
+    /// </summary>
+    internal bool IsCausalSince(LogState earlier) =>
+        earlier.Map.Level >= ClusterLevel.CausalCuts && ClockBreaks == earlier.ClockBreaks;
+
+    internal ShardSnapshot ToSnapshot(IReadOnlyList<StoredSegment> segments) =>
+        new(Shard, EndOffset, InSync, segments) { HintsSettledMs = HintsSettledMs };
+}

@@ -1,0 +1,273 @@
+using Torc.Commands;
+using Torc.Commands.Administration;
+using Torc.Commands.Search.Indexes;
+using Torc.Core.Maps;
+using Torc.Hosting;
+using Torc.Hosting.Peers;
+using Torc.Hosting.Shards;
+using Torc.Node;
+using Torc.Node.Clients.Monitoring;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Cluster.Messages;
+using Torc.Platform.Metrics;
+using Torc.Services.Backups;
+using Torc.Services.Health;
+using Torc.Services.Scaling;
+using Torc.Storage;
+
+namespace Torc.Services.Monitoring;
+
+/// <summary>Writes the Prometheus metrics of a running node.</summary>
+internal static class NodeMetricsPage
+{
+    internal static void Write(PrometheusWriter to, NodeHost host, NodeMonitor monitor, BackupState? backups)
+    {
+        WriteCommands(to, host.Parts.Node.Metrics);
+        WriteMetrics.Write(to, host.Parts.Node);
+        WriteClients(to, host);
+        WriteStorage(to, host);
+        host.ProcessEnvironment.Encryption?.WriteMetrics(to);
+        backups?.WriteMetrics(to);
+        WriteFlushes(to, host);
+        WriteCluster(to, host);
+        WriteRepair(to, RepairFigures.Of(host.Parts.Node));
+        WriteIndexes(to, host.Parts.Node.Indexes);
+        ScalingHost.WriteMetrics(to, host.Parts.Node);
+        HotKeyMetrics.Write(to, host.Parts.Node.HotKeys);
+        FeedMetrics.Write(to, [.. host.Parts.Node.Shards[0].FeedMonitor.Reports]);
+        LimitMetrics.Write(to, host.Parts.Node);
+        to.Family("torc_events_total", MetricType.Counter,
+            "Events in the node, by kind, such as repairs, timeouts, expirations and speculative reads.");
+        foreach ((NodeEventKind kind, long count) in host.Parts.Events.Counts)
+            to.Sample(count, ("event", SnakeCase(kind.ToString())));
+        WriteProcess(to, host, monitor);
+    }
+
+    private static void WriteCommands(PrometheusWriter to, NodeMetrics metrics)
+    {
+        CommandCounter[] used = [.. metrics.Commands.Where(static command => command.Calls + command.Rejected > 0)];
+        to.Family("torc_commands_total", MetricType.Counter,
+            "Commands answered, by name and outcome; unknown means that the command timed out and may have been "
+            + "applied.");
+        foreach (CommandCounter command in used)
+        {
+            long failed = command.Failed, unknown = command.TimedOut;
+            to.Sample(command.Calls - failed, ("command", command.Name), ("outcome", "ok"));
+            to.Sample(failed - unknown, ("command", command.Name), ("outcome", "error"));
+            to.Sample(unknown, ("command", command.Name), ("outcome", "unknown"));
+            to.Sample(command.Rejected, ("command", command.Name), ("outcome", "rejected"));
+        }
+        to.Family("torc_command_seconds", MetricType.Histogram, "Time from a command's arrival to its reply.");
+        foreach (CommandCounter command in used.Where(static command => command.Calls > 0))
+            to.Log2Histogram(NodeMetrics.LatencyBuckets, command.InBucket, command.Micros, ("command", command.Name));
+        Dictionary<string, long> errors = metrics.Errors.ByCode.ToDictionary();
+        to.Family("torc_failures_total", MetricType.Counter,
+            "Errors caused by the cluster and not by the client, by error code.");
+        foreach (string code in LoadCounts.Faults)
+            to.Sample(errors.GetValueOrDefault(code), ("error", code));
+    }
+
+    private static void WriteIndexes(PrometheusWriter to, NodeIndexes indexes)
+    {
+        SearchIndexStats figures = indexes.Stats;
+        to.Single("torc_indexes", MetricType.Gauge, "Search indexes in the cluster.", indexes.Count);
+        to.Single("torc_index_bytes", MetricType.Gauge, "Memory used by this node's indexes.", figures.Bytes);
+        to.Single("torc_index_documents", MetricType.Gauge, "Documents in this node's indexes.", figures.Documents);
+        to.Single("torc_index_partitions_unbuilt", MetricType.Gauge,
+            "Partitions that this node still has to index, counted once per index.", figures.Unbuilt);
+        to.Single("torc_index_parts_given_up", MetricType.Gauge,
+            "Indexes that did not fit into index-memory-max, counted once per shard.", figures.Unloaded);
+        to.Single("torc_cursors", MetricType.Gauge, "Open FT.AGGREGATE cursors on this node.", indexes.Cursors.Count);
+    }
+
+    private static void WriteClients(PrometheusWriter to, NodeHost host)
+    {
+        to.Single("torc_clients", MetricType.Gauge, "Open client connections.", host.Clients.Count);
+        to.Single("torc_connections_total", MetricType.Counter, "Client connections accepted.", host.Clients.Received);
+        to.Single("torc_connections_rejected_total", MetricType.Counter,
+            "Client connections refused because maxclients was reached.", host.Clients.Rejected);
+        to.Single("torc_client_input_bytes_total", MetricType.Counter, "Bytes read from clients.", host.Clients.InputBytes);
+        to.Single("torc_client_output_bytes_total", MetricType.Counter, "Bytes of replies to clients.", host.Clients.OutputBytes);
+        to.Family("torc_topics", MetricType.Gauge, "Channels and patterns that clients of this node are subscribed to, by kind.");
+        foreach (TopicKind kind in new[] { TopicKind.Channel, TopicKind.Pattern, TopicKind.ShardChannel })
+            to.Sample(host.Parts.Node.Broker.CountOf(kind), ("kind", SnakeCase(kind.ToString())));
+        to.Single("torc_publications_dropped_total", MetricType.Counter,
+            "Times that published messages were dropped for a peer that could not keep up.", host.Broker.Dropped);
+    }
+
+    private static void WriteStorage(PrometheusWriter to, NodeHost host)
+    {
+        StorageTotals totals = host.Totals();
+        to.Single("torc_keys", MetricType.Gauge, "Live keys in this node's replicas.", totals.LiveKeys);
+        to.Single("torc_evicted_keys_total", MetricType.Counter, "Keys that this node evicted to free memory.",
+            host.Parts.Node.Shards.Sum(static shard => shard.Keys.Now.Evicted));
+        to.Single("torc_conflict_lost_writes_total", MetricType.Counter,
+            "Writes of this data center that this node's replicas discarded for a concurrent write in another.",
+            host.Parts.Node.Shards.Sum(static shard => shard.Keys.Now.LostWrites));
+        to.Single("torc_maxmemory_bytes", MetricType.Gauge, "The maxmemory limit; 0 if there is none.",
+            host.Parts.Node.Options.MaxMemoryBytes);
+        to.Single("torc_keys_with_deadline", MetricType.Gauge, "Live keys with a TTL.", totals.KeysWithExpiry);
+        to.Family("torc_hint_waiting_bytes", MetricType.Gauge,
+            "Bytes of hints that this node stores for each replica that is down.");
+        foreach ((ushort target, long bytes) in totals.HintBytes)
+            to.Sample(bytes, ("target", $"{target}"));
+        IReadOnlyList<DataCenterLag> lags = totals.LagsIn(host.View);
+        to.Family("torc_dc_behind_seconds", MetricType.Gauge,
+            "Age of the oldest write coordinated by this node that a replica in another data center has not "
+            + "acknowledged.");
+        foreach (DataCenterLag lag in lags)
+            to.Sample(lag.BehindMicros / 1e6, ("dc", lag.DataCenter));
+        to.Family("torc_dc_hint_bytes", MetricType.Gauge,
+            "Bytes of hints that this node stores for replicas in another data center.");
+        foreach (DataCenterLag lag in lags)
+            to.Sample(lag.HintBytes, ("dc", lag.DataCenter));
+        to.Single("torc_tombstones", MetricType.Gauge, "Tombstones that have not been collected yet.",
+            totals.Tombstones);
+        to.Single("torc_tombstones_collected_total", MetricType.Counter,
+            "Tombstones collected after every replica had received them.", totals.TombstonesCollected);
+        to.Single("torc_garbage_floor_timestamp_seconds", MetricType.Gauge,
+            "Tombstone GC watermark: older tombstones have been collected in every partition that has any; 0 if none "
+            + "has been collected or there are none.", (totals.GcWatermarkMs ?? 0) / 1000);
+        Gauge("torc_records", "Records in the key directories, tombstones included.", static shard => shard.Records);
+        Gauge("torc_live_bytes", "Bytes of live records.", static shard => shard.LiveBytes);
+        Gauge("torc_disk_bytes", "Bytes of segment files.", static shard => shard.DiskBytes);
+        Gauge("torc_segments", "Segments of the logs.", static shard => shard.Segments);
+        Gauge("torc_segments_resident", "Segments in memory.", static shard => shard.SegmentsResident);
+        Gauge("torc_segments_damaged", "Segments with damaged records.", static shard => shard.SegmentsDamaged);
+        Gauge("torc_resident_bytes", "Memory used by segments.", static shard => shard.ResidentBytes);
+        Gauge("torc_directory_bytes", "Memory used by key directories.", static shard => shard.DirectoryBytes);
+        Gauge("torc_unflushed_bytes", "Appended bytes not yet written.", static shard => shard.UnflushedBytes);
+        Gauge("torc_memory_max_bytes",
+            "Memory limit for records and key directories with storage = memory or maxmemory; 0 otherwise.",
+            static shard => shard.MemoryBytesMax);
+        Gauge("torc_memory_full", "1 for each shard that refuses writes for lack of memory.", static shard => shard.IsMemoryFull ? 1 : 0);
+        Gauge("torc_disk_full", "1 for each shard whose disk is full.", static shard => shard.IsDiskFull ? 1 : 0);
+        Counter("torc_appended_bytes_total", "Bytes appended to the logs.", static shard => shard.AppendedBytesTotal);
+        Counter("torc_syncs_total", "Syncs of the logs.", static shard => shard.SyncsTotal);
+        Counter("torc_cold_reads_total", "Reads of records that were not in memory.", static shard => shard.ColdReadsTotal);
+        Counter("torc_damaged_reads_total", "Reads that found a damaged record.", static shard =>
+            shard.DamagedReadsTotal);
+        Counter("torc_compacted_segments_total", "Segments compacted.", static shard => shard.CompactedSegmentsTotal);
+        Counter("torc_compacted_bytes_total", "Live bytes that compaction copied.", static shard => shard.CompactedBytesTotal);
+        Counter("torc_evicted_segments_total", "Segments that were dropped from memory and remain on disk.",
+            static shard => shard.EvictedSegmentsTotal);
+        Counter("torc_eviction_copied_bytes_total", "Bytes of records that were copied to keep them in memory.",
+            static shard => shard.KeptBytesTotal);
+        Counter("torc_stalled_puts_total", "Appends that had to wait for space in the log.", static shard => shard.StalledPutsTotal);
+        PagingMetrics.Write(to, totals.Paging);
+
+        void Gauge(string name, string help, Func<StoreStatistics, long> measure) => Family(name, MetricType.Gauge, help, measure);
+
+        void Counter(string name, string help, Func<StoreStatistics, long> measure) => Family(name, MetricType.Counter, help, measure);
+
+        void Family(string name, MetricType type, string help, Func<StoreStatistics, long> measure)
+        {
+            to.Family(name, type, help);
+            for (int shard = 0; shard < totals.Shards.Count; shard++)
+                to.Sample(measure(totals.Shards[shard]), ("shard", $"{shard}"));
+        }
+    }
+
+    private static void WriteFlushes(PrometheusWriter to, NodeHost host)
+    {
+        to.Family("torc_flush_seconds", MetricType.Histogram,
+            "Time to write one group of log records, including the sync if the durability setting requires one.");
+        foreach (ShardHost shard in host.Shards)
+            to.Histogram(shard.Committer.Flushes, ("shard", $"{shard.Index}"));
+        to.Family("torc_operations", MetricType.Gauge, "Requests in progress that are waiting for peers or storage.");
+        foreach (ShardHost shard in host.Shards)
+            to.Sample(shard.OperationsInProgress, ("shard", $"{shard.Index}"));
+        to.Single("torc_cold_reads_waiting", MetricType.Gauge, "Disk reads that are waiting for a thread.",
+            host.ColdReaders.Waiting);
+    }
+
+    private static void WriteCluster(PrometheusWriter to, NodeHost host)
+    {
+        ClusterView view = host.View;
+        if (view.Map is { } map)
+        {
+            to.Single("torc_map_epoch", MetricType.Gauge, "Epoch of the cluster map.", map.Epoch);
+            to.Single("torc_partitions_incomplete", MetricType.Gauge,
+                "Partitions on this node that are catching up and may lack acknowledged writes.",
+                CountCatchingUp(host, map));
+        }
+        if (ClusterSummaries.Of(view, host.Parts.Node.IsInSyncHere) is { } summary)
+        {
+            to.Single(
+                "torc_partitions_unavailable", MetricType.Gauge,
+                "Partitions with too few replicas up and in sync for the default consistency levels.",
+                summary.PartitionsShort);
+        }
+        to.Single("torc_clock_trusted", MetricType.Gauge, "1 when this node's clock agrees with its peers'.", view.ClockIsTrusted ? 1 : 0);
+        to.Family("torc_peer_up", MetricType.Gauge, "1 for each peer that this node considers up.");
+        foreach (PeerState peer in view.Peers.Where(peer => peer.Node.Id != view.Self))
+            to.Sample(peer.IsUp ? 1 : 0, ("peer", $"{peer.Node.Id}"));
+        to.Family("torc_peer_latency_seconds", MetricType.Gauge, "Recent round-trip time to each peer.");
+        foreach (PeerState peer in view.Peers.Where(peer => peer.Node.Id != view.Self))
+            to.Sample(peer.LatencyMicros / 1e6, ("peer", $"{peer.Node.Id}"));
+        to.Family("torc_peer_waiting_bytes", MetricType.Gauge, "Bytes waiting to be sent to each connected peer.");
+        foreach (PeerLink link in host.Parts.Links.All().Where(static link => !link.IsGuest))
+            to.Sample(link.WaitingBytes, ("peer", $"{link.Node}"));
+    }
+
+    private static void WriteRepair(PrometheusWriter to, RepairFigures repair)
+    {
+        to.Single("torc_repair_requested", MetricType.Gauge, "1 while a manually requested repair is in progress.",
+            repair.IsRequested ? 1 : 0);
+        to.Single("torc_repair_requested_pairs", MetricType.Gauge,
+            "Replica pairs to compare in the current or last manually requested repair.", repair.RequestedPairs);
+        to.Single("torc_repair_requested_pairs_done", MetricType.Gauge,
+            "Replica pairs compared or skipped in the current or last manually requested repair.",
+            repair.RequestedPairsDone);
+        to.Single("torc_repair_pairs", MetricType.Gauge,
+            "Replica pairs to compare in the current or last background repair round.", repair.Pairs);
+        to.Single("torc_repair_pairs_done", MetricType.Gauge,
+            "Replica pairs compared or skipped in the current or last background repair round.", repair.PairsDone);
+        to.Single("torc_repair_pairs_skipped", MetricType.Gauge,
+            "Replica pairs that could not be compared in the current or last background repair round.",
+            repair.PairsSkipped);
+        to.Single("torc_repair_exchanges_total", MetricType.Counter, "Finished comparisons with another replica.",
+            repair.Exchanges);
+        to.Single("torc_repair_rows_compared_total", MetricType.Counter,
+            "Rows that repair had to compare individually.", repair.RowsCompared);
+        to.Single("torc_repair_rows_fetched_total", MetricType.Counter, "Rows that this node lacked and fetched.", repair.RowsFetched);
+        to.Single("torc_repair_compared_bytes_total", MetricType.Counter,
+            "Bytes of Merkle tree hashes and row listings received from other replicas.", repair.BytesCompared);
+        to.Single("torc_repair_rounds_total", MetricType.Counter,
+            "Finished repair rounds, each of which compares all of this node's replicas with their peers.",
+            repair.Rounds);
+    }
+
+    private static void WriteProcess(PrometheusWriter to, NodeHost host, NodeMonitor monitor)
+    {
+        to.Single("torc_uptime_seconds", MetricType.Gauge, "Seconds since the node started.",
+            host.ProcessEnvironment.UptimeSeconds);
+        if (monitor.DiskSpace() is (long free, > 0 and long size))
+        {
+            to.Single("torc_disk_free_bytes", MetricType.Gauge, "Free space on the file system of the data directory.",
+                free);
+            to.Single("torc_disk_size_bytes", MetricType.Gauge, "Size of the file system of the data directory.", size);
+        }
+        to.Single("process_resident_memory_bytes", MetricType.Gauge, "Resident memory of the process.",
+            Environment.WorkingSet);
+        to.Single("process_cpu_seconds_total", MetricType.Counter, "CPU time used by the process.",
+            Environment.CpuUsage.TotalTime.TotalSeconds);
+        to.Single("dotnet_gc_heap_bytes", MetricType.Gauge, "Size of the managed heap.",
+            GC.GetTotalMemory(forceFullCollection: false));
+        to.Single("dotnet_gc_pause_seconds_total", MetricType.Counter,
+            "Time that the process was paused for garbage collection.", GC.GetTotalPauseDuration().TotalSeconds);
+    }
+
+    private static int CountCatchingUp(NodeHost host, ClusterMap map)
+    {
+        int catchingUp = 0;
+        for (int partition = 0; partition < map.PartitionCount; partition++)
+            catchingUp += map.IsReplica(partition, host.View.Self) && !host.Parts.Node.IsInSyncHere(partition) ? 1 : 0;
+        return catchingUp;
+    }
+
+    /// <summary>Converts a name to snake case, for example ReadRepaired to read_repaired.</summary>
+    private static string SnakeCase(string words) =>
+        string.Concat(words.Select(static (letter, index) =>
+            char.IsUpper(letter) ? (index == 0 ? "" : "_") + char.ToLowerInvariant(letter) : letter.ToString()));
+}

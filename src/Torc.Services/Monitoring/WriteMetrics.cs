@@ -1,0 +1,44 @@
+using Torc.Node;
+using Torc.Node.Replication.Shards;
+using Torc.Platform.Metrics;
+
+namespace Torc.Services.Monitoring;
+
+/// <summary>
+/// The metrics for the routes (protocols) that writes take, and for transaction outcomes. A home is the shard that runs
+/// all transactions on a set of busy keys, and an envelope is a message that carries transactions there. A hold makes
+/// other requests queue at a key's coordinator.
+/// </summary>
+internal static class WriteMetrics
+{
+    internal static void Write(PrometheusWriter to, TorcNode node)
+    {
+        var counts = WriteCounters.Of(node.Shards);
+        to.Family("torc_writes_by_route_total", MetricType.Counter,
+            "Single-key writes and transactions, by the route that they took.");
+        foreach ((string route, long count) in counts.Routes)
+            to.Sample(count, ("route", route));
+        to.Family("torc_batch_commits_total", MetricType.Counter,
+            "Batches of transactions that this node committed, by the rounds of messages that they needed.");
+        foreach ((string kind, int rounds, long count) in counts.Commits)
+            to.Sample(count, ("kind", kind), ("rounds", $"{rounds}"));
+        to.Family("torc_batch_aborts_total", MetricType.Counter,
+            "Batches of transactions that this node failed to commit, by reason.");
+        foreach ((string reason, long count) in counts.Aborts)
+            to.Sample(count, ("reason", reason));
+        to.Single("torc_holds_total", MetricType.Counter,
+            "Keys that this node held for transactions and blocking commands.", counts.Holds);
+        to.Family("torc_group_transactions", MetricType.Histogram, "Transactions in each committed group.")
+            .Buckets(counts.GroupSizes, counts.GroupedTransactions);
+        to.Single("torc_routed_keys", MetricType.Gauge,
+            "Keys whose transactions currently run at a home, as far as this node knows.", node.RoutedKeys);
+        to.Single("torc_envelopes_sent_total", MetricType.Counter,
+            "Envelopes with transactions that this node sent to their home.", counts.EnvelopesSent);
+        to.Single("torc_envelopes_returned_total", MetricType.Counter,
+            "Envelopes that their home returned without running them.", counts.EnvelopesReturned);
+        to.Family("torc_envelopes_settled_total", MetricType.Counter,
+            "Envelopes whose outcome this node had to determine without their home, by result.");
+        foreach ((string result, long count) in counts.Settlements)
+            to.Sample(count, ("result", result));
+    }
+}

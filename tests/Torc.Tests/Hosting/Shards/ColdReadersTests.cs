@@ -1,0 +1,51 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Text;
+using Torc.Storage;
+
+namespace Torc.Tests.Hosting.Shards;
+
+public sealed class ColdReadersTests
+{
+    private const int Fillers = 60;
+    private const int FillerBytes = 1 << 20;
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(60);
+
+    /// <summary>
+    /// Covers both paths: a small record may be read inline from the page cache, and a large record always goes to a
+    /// reader thread.
+    /// </summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Records_evicted_from_memory_are_read_from_disk(bool onLoop)
+    {
+        using var shard = new HostedShard(Durability.EverySecond, onLoop: onLoop, residentBytesMax: 4 * HostedShard.SegmentBytes);
+        (IDuplexPipe client, _, _) = shard.Connect(outputBytesMax: 4 * FillerBytes);
+        await AssertReply(client, "SET small value\r\n", "+OK\r\n");
+        string filler = new('f', FillerBytes);
+        for (int i = 0; i < Fillers; i++)
+            await AssertReply(client, $"*3\r\n$3\r\nSET\r\n$3\r\n{100 + i}\r\n${FillerBytes}\r\n{filler}\r\n", "+OK\r\n");
+        SpinWait.SpinUntil(() => StatisticsOf(shard).EvictedSegmentsTotal >= 2, MaxWait).ShouldBeTrue();
+
+        await AssertReply(client, "GET small\r\n", "$5\r\nvalue\r\n");
+        await AssertReply(client, "GET 100\r\n", $"${FillerBytes}\r\n{filler}\r\n");
+        StatisticsOf(shard).ColdReadsTotal.ShouldBe(2);
+        await AssertReply(client, "APPEND small s\r\n", ":6\r\n");
+        StatisticsOf(shard).ColdReadsTotal.ShouldBe(3, "an update reads the record only once");
+    }
+
+    private static StoreStatistics StatisticsOf(HostedShard shard)
+    {
+        lock (shard.Host.Gate)
+            return shard.Host.Store.Statistics;
+    }
+
+    private static async Task AssertReply(IDuplexPipe client, string command, string reply)
+    {
+        await client.Output.WriteAsync(Encoding.ASCII.GetBytes(command));
+        ReadResult read = await client.Input.ReadAtLeastAsync(reply.Length).AsTask().WaitAsync(MaxWait);
+        Encoding.ASCII.GetString(read.Buffer.ToArray()).ShouldBe(reply);
+        client.Input.AdvanceTo(read.Buffer.End);
+    }
+}
