@@ -33,9 +33,9 @@ public sealed class ClusterPageTests
         terminal.Verify("dashboard.md", "torc status", until: "Node 2 is down");
         cluster[1].Kill();
         terminal.Verify("failures.md", "torc cli set", exitCode: 1, until: "UNAVAILABLE");
-        terminal.Verify("changing.md", "torc remove 1 2", exitCode: 1);
-        terminal.Verify("changing.md", "torc recover-voters");
-        terminal.Verify("changing.md", "torc remove 2 1");
+        terminal.Verify("failures.md", "torc remove 1 2", exitCode: 1);
+        terminal.Verify("failures.md", "torc recover-voters");
+        terminal.Verify("failures.md", "torc remove 2 1");
     }
 
     [SystemFact]
@@ -64,10 +64,10 @@ public sealed class ClusterPageTests
         terminal.Run("torc copies dc1:3");
         StartCandidate(terminal, fifth, 5);
         terminal.Run("torc join");
-        terminal.Verify("data-centres.md", "torc copies");
+        terminal.Verify("data-centers.md", "torc copies");
         fifth.Kill();
         Wait.UntilHolds(() => terminal.Run("torc cli set user:1 ada"));
-        terminal.Verify("data-centres.md#monitoring-replication-lag", "torc status", until: @"\d s ");
+        terminal.Verify("data-centers.md#monitoring-replication-lag", "torc status", until: @"\d s ");
     }
 
     [SystemFact]

@@ -20,6 +20,7 @@ public sealed class NodePageTests
         terminal.Alias("11211", $"{memcached}");
 
         terminal.Verify("cli.md", "torc cli --node");
+        terminal.Verify("upgrading.md", "torc cli info");
         terminal.Verify("cli.md", "torc cli hset");
         terminal.Verify("cli.md", "torc cli --json");
         terminal.Verify("cli.md", "torc cli incr", ExitCode.Failed);

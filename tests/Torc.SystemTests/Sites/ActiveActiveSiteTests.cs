@@ -12,7 +12,7 @@ namespace Torc.SystemTests.Sites;
 [Trait(Nightly.Trait, Nightly.Sites)]
 public sealed class ActiveActiveSiteTests(ITestOutputHelper output)
 {
-    private const string Guide = "data-centres.md";
+    private const string Guide = "data-centers.md";
     private const CommandKinds ServedAlone = CommandKinds.All & ~CommandKinds.QueuesAndTransactions;
 
     [SystemFact]

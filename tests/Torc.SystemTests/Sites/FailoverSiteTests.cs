@@ -9,7 +9,7 @@ namespace Torc.SystemTests.Sites;
 [Trait(Nightly.Trait, Nightly.Sites)]
 public sealed class FailoverSiteTests(ITestOutputHelper output) : IDisposable
 {
-    private const string Guide = "data-centres.md";
+    private const string Guide = "data-centers.md";
     private readonly SiteCluster _cluster = new("east:3,west:3", output);
 
     private Site East => _cluster.Sites[0];

@@ -18,7 +18,7 @@ public sealed class StatedFactTests
             Repository.Read("tests/Torc.SystemTests/Processes/ReleasedBuild.cs"), @"new\(""(\w+)"", Level: (\d+)");
 
         releases.ShouldNotBeEmpty();
-        Regex.Matches(Repository.Read("docs/operations/changing.md"), @"\(level \d+, commit \w+\)")
+        Regex.Matches(Repository.Read("docs/operations/upgrading.md"), @"\(level \d+, commit \w+\)")
             .Select(static row => row.Value)
             .ShouldBe(releases.Select(static release => $"(level {release.Groups[2]}, commit {release.Groups[1]})"));
     }
