@@ -13,7 +13,7 @@ COPY LICENSE deploy/container/torc-health /opt/torc/
 ENV PATH=/opt/torc:$PATH
 ENV TORC_BIND=0.0.0.0
 ENV TORC_DATA=/data
-# The base image's user "app", by number: Kubernetes cannot tell of a name that it is not root.
+# The base image's user "app". Kubernetes can verify runAsNonRoot only for a numeric user ID.
 USER 1654:1654
 WORKDIR /data
 VOLUME /data

@@ -1,4 +1,4 @@
-# The cluster of ../kubernetes, which may change its own replicas: docs/operations/scaling.md.
+# Extends ../kubernetes so that the cluster can change its own replica count. See docs/operations/scaling.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,5 +1,5 @@
-# What the controller asks of Kubernetes, and no more. A Role cannot name claims by a pattern: the pods may
-# delete any claim of their namespace, so give Torc a namespace of its own.
+# The minimal permissions for the autoscaler. A Role cannot match volume claims by a pattern, so the pods may delete any
+# claim in their namespace. Give Torc a namespace of its own.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

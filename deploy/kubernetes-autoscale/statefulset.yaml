@@ -3,7 +3,7 @@ kind: StatefulSet
 metadata:
   name: torc
 spec:
-  # Or the next 'kubectl apply' would end pods that hold data.
+  # The count is left unset, because otherwise the next 'kubectl apply' would reset it and stop pods that hold data.
   replicas: null
   template:
     metadata:

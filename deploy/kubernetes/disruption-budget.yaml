@@ -1,4 +1,4 @@
-# Draining machines takes at most one copy of a key away.
+# While machines are drained, at most one replica of a key is unavailable.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,4 +1,4 @@
-# docs/operations/kubernetes.md says how to use it. The Secret "torc" is yours to make.
+# See docs/operations/kubernetes.md. You must create the Secret "torc" yourself.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -8,7 +8,7 @@ resources:
   - statefulset.yaml
   - disruption-budget.yaml
 configMapGenerator:
-  # Its name ends in a hash of the files, so a changed setting restarts one pod after the other.
+  # The ConfigMap's name ends in a hash of the files, so a changed setting causes a rolling restart.
   # No other object may have its name: kustomize would add the hash to the resourceNames of a Role, too.
   - name: torc-settings
     files:

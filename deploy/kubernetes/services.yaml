@@ -5,7 +5,7 @@ metadata:
   name: torc-peers
 spec:
   clusterIP: None
-  # A node is ready when it has met the others, so they need its name before.
+  # A node becomes ready only after it has reached the others, so they need its name before that.
   publishNotReadyAddresses: true
   selector:
     app: torc
@@ -15,7 +15,7 @@ spec:
     - name: http
       port: 8379
 ---
-# Any node that is ready.
+# Routes clients to any node that is ready.
 apiVersion: v1
 kind: Service
 metadata:

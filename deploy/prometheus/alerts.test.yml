@@ -3,7 +3,7 @@ rule_files: [alerts.yml]
 evaluation_interval: 1m
 
 tests:
-  - name: a cluster that is well, with one restart of a minute, raises nothing
+  - name: a healthy cluster with a one-minute restart raises no alert
     interval: 1m
     input_series:
       - {series: 'up{job="torc", instance="a"}', values: 1x30 0 1x30}
@@ -38,7 +38,7 @@ tests:
     promql_expr_test:
       - {expr: 'count_over_time(ALERTS{alertstate="firing"}[1h])', eval_time: 1h, exp_samples: []}
 
-  - name: each trouble raises its alert, once
+  - name: each problem raises its alert once
     interval: 1m
     input_series:
       - {series: 'up{job="torc", instance="a"}', values: 1x60}

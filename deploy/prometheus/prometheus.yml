@@ -9,5 +9,5 @@ scrape_configs:
   - job_name: torc
     static_configs:
       - targets: ["127.0.0.1:8379", "127.0.0.1:8380", "127.0.0.1:8381"]
-    # Where the cluster has users: ACL SETUSER prometheus on >PASSWORD +info
+    # If the cluster has ACL users: ACL SETUSER prometheus on >PASSWORD +info
     # basic_auth: {username: prometheus, password_file: /etc/prometheus/torc-password}

@@ -20,7 +20,7 @@ spec:
     - name: http
       port: 8379
 ---
-# Leads to any node that is ready.
+# Routes clients to any node that is ready.
 apiVersion: v1
 kind: Service
 metadata:
