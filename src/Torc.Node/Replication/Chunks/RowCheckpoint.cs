@@ -15,7 +15,7 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
     /// </summary>
     private const int JournalRatioMax = 2;
 
-    /// <summary>An idle row gets a checkpoint when its journal exceeds 1/N of the row's size.</summary>
+    /// <summary>An idle row gets a checkpoint when that would free more than 1/N of the row's size.</summary>
     private const int IdleDivisor = 8;
 
     /// <summary>A row gets a checkpoint when it has shrunk below 1/N of its last checkpoint.</summary>
@@ -28,9 +28,17 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
         || row.Length < Math.Max(bytesMin / 2, manifest.CheckpointBytes / ShrinkDivisor)
         || manifest.JournalBytes > (JournalRatioMax * manifest.CheckpointBytes) + bytesMin;
 
-    public static bool IsDueWhenIdle(LargeRow row) =>
-        row is { IsLoaded: true, Manifest: { } manifest }
-        && manifest.JournalBytes - manifest.Skipped > row.Length / IdleDivisor;
+    /// <summary>
+    /// A checkpoint hashes the entire row, and frees only the part of the journal that did not make the row grow. So a
+    /// stream that receives large appends, as a change feed does, is not rewritten at every pause.
+    /// </summary>
+    public static bool IsDueWhenIdle(LargeRow row)
+    {
+        if (row is not { IsLoaded: true, Manifest: { } manifest })
+            return false;
+        long growth = Math.Max(row.Length - manifest.CheckpointBytes, 0);
+        return manifest.JournalBytes - manifest.Skipped - growth > row.Length / IdleDivisor;
+    }
 
     protected override IEnumerable<PendingIoWait> Run()
     {

@@ -4,6 +4,7 @@ using Torc.Simulator.Disks;
 using Torc.Storage;
 using Torc.Storage.Disk;
 using Torc.Tests.Commands;
+using Torc.Tests.Node.Replication.Paging;
 
 namespace Torc.Tests.Node.Replication.Chunks;
 
@@ -43,6 +44,38 @@ public sealed class ChunkedRowTests
         cluster.Elapse(10_000);
 
         cluster.ChunksOf(0).ShouldBe(0);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_idle_stream_is_rewritten_only_if_that_frees_space(bool isTrimmed)
+    {
+        const int Entries = 150, EntryBytes = 8_000, AddedEntries = 30;
+        LoopCluster cluster = ChunkedCluster.Of(1);
+        ulong seed = 0;
+        Append(Entries, []);
+        cluster.Elapse(10_000);
+
+        Append(AddedEntries, isTrimmed ? ["MAXLEN", $"{Entries}"] : []);
+        cluster.Elapse(100);
+        JournalBytes().ShouldBeGreaterThan(AddedEntries * EntryBytes);
+        cluster.Elapse(10_000);
+
+        (JournalBytes() < EntryBytes).ShouldBe(isTrimmed, $"the journal has {JournalBytes()} bytes");
+        cluster.Restart();
+        cluster.Ask(0, "XLEN", "s").ShouldBe($":{(isTrimmed ? Entries : Entries + AddedEntries)}");
+
+        long JournalBytes() => cluster.RowOf(0, "s")!.Manifest!.JournalBytes;
+
+        void Append(int count, string[] options)
+        {
+            for (int i = 0; i < count; i++)
+            {
+                string value = ChunkedCluster.Text(EntryBytes, ++seed);
+                cluster.Ask(0, ["XADD", "s", .. options, "*", "field", value]).ShouldStartWith("$");
+            }
+        }
     }
 
     /// <summary>
