@@ -1,10 +1,9 @@
-"""What a backup costs: the rate of a load that takes all it can get, with and without one, on Torc alone.
+"""The `backup` scenario: how much throughput a backup costs under a saturating load. Only Torc is measured.
 
-Windows with a backup and without take turns, and each ratio is of such a pair. Before each backup the last one is removed and all
-keys are written anew, so that there is all of the data to send. The place is a directory on the nodes' own disk, which a real one
-would spare. A window in which the backup ended early does not count. The continuous archive is measured in the same way; it sends all
-that the log gains, and has no goal.
-"""
+Measurement windows with and without a backup alternate, and each ratio compares one such pair. Before each backup, the
+previous one is removed and all keys are rewritten, so that all data must be uploaded. The destination is a directory on
+the nodes' own disk, which adds load that a remote destination would not. A window in which the backup ended early is
+discarded. The continuous archive, which uploads every new log record, is measured in the same way and has no target."""
 import argparse
 import re
 import statistics
@@ -21,10 +20,10 @@ from comparison.processes import Trouble, ask
 KEYS = 2_000_000
 WINDOW_S = 5
 WARM_UP_S = 15
-WINDOW_WARM_UP_S = 4  # a node counts its commands each second, and hears of a backup within another
+WINDOW_WARM_UP_S = 4  # a node needs a second to measure its command rate, and another to learn of a backup
 LOADED_RATE = 1_000
 POLL_S = 0.1
-PATIENCE_S = 600
+TIMEOUT_S = 600
 COST_MAX = 0.10
 CASES = {"set": (1, "everysec", "set"), "get": (1, "everysec", "get"), "always": (1, "always", "set"), "three": (3, "everysec", "mixed")}
 
@@ -43,13 +42,13 @@ def measure_case(nodes: int, durability: str, load: loads.Load, settings: Settin
     name = f"{nodes} x {durability}, {load.name}"
     cluster = Torc(name, settings.base_port, settings.torc, (f"--durability={durability}",), nodes)
     try:
-        place = cluster.path("place")
+        destination = cluster.path("backups")
         for process in cluster.processes:
-            process.arguments.append(f"--backup-place={place}")
+            process.arguments.append(f"--backup-place={destination}")
         machine.wait_until_quiet(settings.wait_s)
         cluster.start()
         loads.fill_with_torc_bench(load, cluster, settings.torc)
-        backup_pair(cluster, load, settings)  # what a backup runs is compiled, too
+        backup_pair(cluster, load, settings)  # warms up the backup code too
         rate(cluster, load, settings, WARM_UP_S)
         tell(f"backup: {name}")
         pairs = [backup_pair(cluster, load, settings) for _ in range(settings.rounds)]
@@ -60,7 +59,7 @@ def measure_case(nodes: int, durability: str, load: loads.Load, settings: Settin
 
 
 def backup_pair(cluster: Contender, load: loads.Load, settings: Settings) -> tuple[float, float] | None:
-    """The rate without a backup, and with one."""
+    """Returns the rates without and with a backup, or None if the backup ended before the window did."""
     loads.fill_with_torc_bench(load, cluster, settings.torc)
     without = rate(cluster, load, settings)
     taken = []
@@ -68,31 +67,31 @@ def backup_pair(cluster: Contender, load: loads.Load, settings: Settings) -> tup
     def take() -> None:
         taken.append(command(cluster, "TAKE").split()[1].decode())
 
-    meanwhile = rate(cluster, load, settings, once_loaded=take)
-    lasted = field(cluster, "under_way") != b""
+    during = rate(cluster, load, settings, once_loaded=take)
+    was_still_running = field(cluster, "under_way") != b""
     wait(lambda: field(cluster, "under_way") == b"", "a backup")
     if field(cluster, "last_complete").decode() != taken[0]:
         raise Trouble(f"{cluster.name}: backup {taken[0]} is not complete: {field(cluster, 'problem').decode()}")
     command(cluster, f"REMOVE {taken[0]}")
-    return (without, meanwhile) if lasted else None
+    return (without, during) if was_still_running else None
 
 
 def archive_pair(cluster: Contender, load: loads.Load, settings: Settings) -> tuple[float, float]:
     without = rate(cluster, load, settings, 2 * WINDOW_S)
     command(cluster, "ARCHIVE ON")
     wait(lambda: all(field(cluster, "archived_until_ms", node) != b"0" for node in range(len(cluster.ports))), "the archive's base")
-    meanwhile = rate(cluster, load, settings, 2 * WINDOW_S)
+    during = rate(cluster, load, settings, 2 * WINDOW_S)
     command(cluster, "ARCHIVE OFF")
     command(cluster, "KEEP 1s")
     wait(lambda: command(cluster, "MOMENTS").startswith(b"*0"), "removing the archive")
     command(cluster, "KEEP FOREVER")
-    return without, meanwhile
+    return without, during
 
 
 def rate(
         cluster: Contender, load: loads.Load, settings: Settings, seconds: int = WINDOW_S, once_loaded: Callable[[], None] | None = None
 ) -> float:
-    """`once_loaded` runs while the client warms up, when a node has counted its commands."""
+    """Measures the rate. `once_loaded` is called during the warm-up, as soon as the first node reports the load."""
     with ThreadPoolExecutor(1) as pool:
         wait(lambda: not is_loaded(cluster), "the end of the load")
         running = pool.submit(loads.torc_bench, load, cluster, 0, settings.torc, ["--seconds", str(seconds)], WINDOW_WARM_UP_S)
@@ -120,20 +119,20 @@ def field(cluster: Contender, name: str, node: int = 0) -> bytes:
     return lines[at][1:] if lines[at].startswith(b":") else lines[at + 1]
 
 
-def wait(is_over: Callable[[], bool], what: str) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while not is_over():
+def wait(is_done: Callable[[], bool], what: str) -> None:
+    deadline = time.monotonic() + TIMEOUT_S
+    while not is_done():
         if time.monotonic() > deadline:
-            raise Trouble(f"{what} took longer than {PATIENCE_S} s")
+            raise Trouble(f"{what} took longer than {TIMEOUT_S} s")
         time.sleep(POLL_S)
 
 
 def cost(pairs: list[tuple[float, float]]) -> float:
-    return 1 - statistics.median(meanwhile / without for without, meanwhile in pairs)
+    return 1 - statistics.median(during / without for without, during in pairs)
 
 
 def print_figures(cases: list[dict[str, Any]]) -> None:
-    print(f"\nbackup: the share of the rate that it costs, {KEYS:,} keys; goal: a backup at most {COST_MAX:.0%}")
+    print(f"\nbackup: loss of throughput, {KEYS:,} keys; target for a backup: at most {COST_MAX:.0%}")
     print(f"  {'':32} {'without, /s':>12} {'a backup':>9} {'pairs':>6} {'archive':>8}")
     for case in cases:
         pairs = case["backup"]

@@ -1,8 +1,7 @@
-"""Two builds of Torc in turn: is there a difference beyond what the older one has to itself?
+"""Compares two builds of Torc, and reports whether they differ by more than the measurement noise.
 
-Three contenders are up at once: this build, the other one, and the other one again. They take turns under each load, and the
-order changes from round to round. What the other build's two instances differ by is the noise of the machine in that hour.
-"""
+Three servers run at once: this build, and two instances of the other build. They take turns under each load, in an
+order that rotates from round to round. The difference between the two instances of the other build is the noise."""
 import math
 import os
 import statistics
@@ -19,7 +18,7 @@ from comparison.processes import Trouble
 
 DLL = "src/Torc.Server/bin/Release/net10.0/torc.dll"
 NAMES = ("this", "other", "other again")
-FIGURES = {"rate": "rate", "cpu_us": "µs of processor", "p99_ms": "p99"}
+FIGURES = {"rate": "rate", "cpu_us": "CPU µs", "p99_ms": "p99"}
 BUILD_TIMEOUT_S = 900
 PORTS_EACH = 20
 
@@ -30,12 +29,12 @@ SETUPS: dict[str, tuple[tuple[str, ...], int, str]] = {
     "quorum": (("--durability=os",), 3, "torc-bench"),
     "large": (("--durability=everysec",), 1, "large"),
 }
-"""Options, nodes and the loading program of each scenario that can be held between builds."""
+"""The node options, node count and load generator of each scenario that can compare builds."""
 
 
 @dataclass(frozen=True)
 class Difference:
-    """Of one figure under one load: ratios of this build, and of the other one again, to the other one, a round each."""
+    """One metric under one load, per round. `ratios` compares the builds, and `noise` the other build with itself."""
 
     load: str
     figure: str
@@ -59,7 +58,7 @@ class Difference:
 
 
 def find_build(named: str) -> str:
-    """The program that `--against` names: a path, or a commit of this repository, which is built in a temporary directory."""
+    """Returns the program for `--against`, which is a path or a commit. A commit is built in a temporary directory."""
     if os.path.isdir(named):
         named = os.path.join(named, DLL)
     if os.path.exists(named):
@@ -83,7 +82,7 @@ def find_build(named: str) -> str:
 
 
 def hold(name: str, other: str, settings: contests.Settings, large_commands: list[str]) -> list[Difference]:
-    """Measures one scenario; see the module's docstring."""
+    """Runs one scenario on both builds, and returns the difference for each load and metric."""
     options, nodes, tool = SETUPS[name]
     if name == scenarios.LARGE:
         loads = list(map(scenarios.large_load, large_commands))
@@ -127,8 +126,8 @@ def difference(load: Load, figure: str, rounds: list[dict[str, contests.Sample]]
 
 
 def print_differences(name: str, differences: list[Difference]) -> None:
-    print(f"\n### {name}: this build beside the other one, and the other one beside itself\n")
-    print("| load | figure | this / other | other / itself | other / itself, farthest | |")
+    print(f"\n### {name}: this build against the other build, and the other build against itself\n")
+    print("| load | figure | this / other | other / itself | other / itself, worst round | |")
     print("| --- | --- | ---: | ---: | ---: | --- |")
     for each in differences:
         noise = f"{statistics.median(each.noise):.3f} | {each.noise_factor:.3f}"

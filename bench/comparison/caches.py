@@ -1,8 +1,8 @@
-"""Torc as a cache: hit ratios beside redis-server's, resident memory against maxmemory, and latencies beside eviction.
+"""The `cache` scenario: hit ratios compared with Redis, resident memory against maxmemory, and latency during eviction.
 
-Hit ratios: every server gets the same maxmemory and the same trace from a client that writes a key when it misses it. The second half of
-a trace counts. Torc's maxmemory covers its runtime and Redis's does not, so the resident memory of both is shown too.
-"""
+For hit ratios, every server gets the same maxmemory and the same request trace, from a client that writes a key after
+each miss. Only the second half of a trace is counted. Torc's maxmemory includes its runtime and Redis's does not, so
+the resident memory of both is shown too."""
 import argparse
 import array
 import json
@@ -24,19 +24,19 @@ from comparison.processes import Trouble, ask
 Figures = dict[str, Any]
 
 PARTS = ("hits", "memory", "latency")
-# By name: the exponent of the Zipfian distribution, and the share of requests that belong to scans of keys which nobody asks for again.
+# Each trace has a Zipfian exponent, and a share of requests that scan keys which are never requested again.
 TRACES = {"zipf 0.99": (0.99, 0.0), "zipf 0.8": (0.8, 0.0), "zipf 0.99, scans": (0.99, 0.3), "zipf 0.8, scans": (0.8, 0.3)}
 POLICIES = ("allkeys-lru", "allkeys-lfu")
-BYTES_BESIDE_VALUE = 80
-KEYS_PER_FITTING = 10
-REQUESTS_PER_FITTING = 20
+KEY_OVERHEAD_BYTES = 80
+KEYS_PER_CAPACITY = 10
+REQUESTS_PER_CAPACITY = 20
 SCANS = 4
 BATCH = 200
 TIMEOUT_S = 60
 
 SAMPLE_S = 0.05
 PHASE_S = 10
-# What the load goes through, over and over: the command, and the bytes of its value.
+# The phases that the memory load cycles through: the command, and the length of its value.
 PHASES = (("SET", 100), ("SET", 4_000), ("HSET", 2_000), ("SET", 200_000), ("SET", 20))
 FIELDS = 16
 BATCH_BYTES = 1 << 20
@@ -54,7 +54,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--cache-mb", type=int, default=1024, help="cache: maxmemory for hits and memory (default 1024)")
     parser.add_argument("--cache-value-bytes", type=int, default=16000, help="cache: length of values for hits (default 16000)")
     parser.add_argument("--cache-minutes", type=float, default=2, help="cache: how long memory is watched under load (default 2)")
-    parser.add_argument("--cache-rest", type=float, default=0, help="cache: that load rests so many times as long as it writes (default 0)")
+    parser.add_argument("--cache-rest", type=float, default=0, help="cache: ratio of idle to write time in that load (default 0)")
     parser.add_argument("--cache-storage", choices=("memory", "log"), default="memory", help="cache: Torc's storage (default memory)")
     parser.add_argument("--cache-nodes", type=int, default=1, help="cache: Torc's nodes for memory (default 1)")
 
@@ -70,7 +70,7 @@ def cache(server: Contender, megabytes: int, policy: str) -> Iterator[Contender]
         server.start()
         for port in server.ports:
             if not ask(port, f"CONFIG SET maxmemory {megabytes}mb maxmemory-policy {policy}").startswith(b"+OK"):
-                raise Trouble(f"{server.name} does not take maxmemory")
+                raise Trouble(f"{server.name} rejected the maxmemory setting")
         yield server
     finally:
         server.end()
@@ -86,14 +86,14 @@ def evicted(server: Contender) -> int:
 
 
 def measure_hits(options: argparse.Namespace, settings: Settings) -> list[Figures]:
-    fitting = (options.cache_mb << 20) // (options.cache_value_bytes + BYTES_BESIDE_VALUE)
+    capacity = (options.cache_mb << 20) // (options.cache_value_bytes + KEY_OVERHEAD_BYTES)
     rows = []
-    for name, (exponent, scanned) in TRACES.items():
-        trace = make_trace(fitting, exponent, scanned)
+    for name, (exponent, scan_share) in TRACES.items():
+        trace = make_trace(capacity, exponent, scan_share)
         for program in ("redis-server", "torc"):
             for policy in POLICIES:
-                made = make_torc(options, settings) if program == "torc" else Redis(program, settings.base_port)
-                with cache(made, options.cache_mb, policy) as server:
+                contender = make_torc(options, settings) if program == "torc" else Redis(program, settings.base_port)
+                with cache(contender, options.cache_mb, policy) as server:
                     rows.append({
                         "trace": name, "server": program, "policy": policy,
                         "hitRatio": replay(server.ports[0], trace, b"v" * options.cache_value_bytes),
@@ -103,22 +103,24 @@ def measure_hits(options: argparse.Namespace, settings: Settings) -> list[Figure
     return rows
 
 
-def make_trace(fitting: int, exponent: float, scanned: float) -> "array.array[int]":
-    """Ranks by the inverse of the continuous distribution. Each scan is one stretch, longer than the cache."""
+def make_trace(capacity: int, exponent: float, scan_share: float) -> "array.array[int]":
+    """Returns Zipfian key ranks, drawn by inverse transform sampling, interrupted by scans that exceed the cache.
+
+    `capacity` is the number of keys that fit into the cache, and `scan_share` the share of requests in scans."""
     draw = random.Random(1).random
-    keys, stretch, power = KEYS_PER_FITTING * fitting, REQUESTS_PER_FITTING * fitting // SCANS, 1 - exponent
+    keys, period, power = KEYS_PER_CAPACITY * capacity, REQUESTS_PER_CAPACITY * capacity // SCANS, 1 - exponent
     least, span = 0.5 ** power, (keys + 0.5) ** power - 0.5 ** power
-    scan = int(stretch * scanned)
+    scan = int(period * scan_share)
     trace = array.array("q")
     for number in range(SCANS):
-        trace.extend(round((least + span * draw()) ** (1 / power)) for _ in range(stretch - scan))
+        trace.extend(round((least + span * draw()) ** (1 / power)) for _ in range(period - scan))
         trace.extend(range(2 * keys + number * scan, 2 * keys + (number + 1) * scan))
     return trace
 
 
 def replay(port: int, trace: "array.array[int]", value: bytes) -> float:
-    """STRLEN uses a key as GET does, and spares the client the value."""
-    hits = asked = 0
+    """Returns the hit ratio. STRLEN counts as an access like GET, but does not transfer the value."""
+    hits = requests = 0
     write = b"*3\r\n$3\r\nSET\r\n$14\r\nkey:%%010d\r\n$%d\r\n" % len(value)
     with socket.create_connection(("127.0.0.1", port), timeout=TIMEOUT_S) as connection:
         for begin in range(0, len(trace), BATCH):
@@ -127,12 +129,12 @@ def replay(port: int, trace: "array.array[int]", value: bytes) -> float:
             missed = {key for key, length in zip(keys, lengths) if length == b":0"}
             call(connection, [b"%b%b\r\n" % (write % key, value) for key in missed])
             if begin >= len(trace) // 2:
-                hits, asked = hits + len(keys) - len(missed), asked + len(keys)
-    return hits / asked
+                hits, requests = hits + len(keys) - len(missed), requests + len(keys)
+    return hits / requests
 
 
 def call(connection: socket.socket, commands: list[bytes]) -> list[bytes]:
-    """Of commands that are answered with one line each. A refused one ends the comparison."""
+    """Pipelines commands that have one-line replies, and returns the replies. Raises on an error reply."""
     connection.sendall(b"".join(commands))
     replies = b""
     while replies.count(b"\n") < len(commands):
@@ -145,7 +147,7 @@ def call(connection: socket.socket, commands: list[bytes]) -> list[bytes]:
 
 
 def measure_memory(options: argparse.Namespace, settings: Settings) -> Figures:
-    """Samples count from the first eviction on, those of every node."""
+    """Samples the resident memory of every node, starting at the first eviction."""
     samples: list[float] = []
     stop = threading.Event()
     with cache(make_torc(options, settings, nodes=options.cache_nodes), options.cache_mb, "allkeys-lfu") as server:
@@ -162,7 +164,7 @@ def measure_memory(options: argparse.Namespace, settings: Settings) -> Figures:
             stop.set()
             watcher.join()
         if not samples:
-            raise Trouble("the cache did not fill in that time: give more --cache-minutes, or less --cache-mb")
+            raise Trouble("the cache did not fill in time: raise --cache-minutes or lower --cache-mb")
         return {
             "minutes": options.cache_minutes, "commands": commands, "evicted": evicted(server),
             "least": min(samples), "median": statistics.median(samples), "most": max(samples),
@@ -170,7 +172,9 @@ def measure_memory(options: argparse.Namespace, settings: Settings) -> Figures:
 
 
 def write_in_phases(server: Contender, memory_bytes: int, end: float, rest: float) -> int:
-    """Half of the keys are new, the others come again. Hashes grow field by field, to twice the size from which they leave the log."""
+    """Writes until `end`, and returns the number of commands. Half of the keys are new, and the others repeat.
+
+    Hashes grow field by field, to twice the size at which Torc starts to store them as large collections."""
     draw = random.Random(1)
     commands = phase = 0
     while time.monotonic() < end:
@@ -178,7 +182,7 @@ def write_in_phases(server: Contender, memory_bytes: int, end: float, rest: floa
         fields = [b"$2\r\n%02d\r\n" % field for field in range(FIELDS)] if name == "HSET" else [b""]
         head = b"*%d\r\n$%d\r\n%b\r\n" % (4 if name == "HSET" else 3, len(name), name.encode())
         value = b"$%d\r\n%b\r\n" % (length, b"v" * length)
-        key_bytes = length * len(fields) + BYTES_BESIDE_VALUE
+        key_bytes = length * len(fields) + KEY_OVERHEAD_BYTES
         count, phase_end = max(1, min(BATCH, BATCH_BYTES // key_bytes)), min(end, time.monotonic() + PHASE_S)
         with socket.create_connection(("127.0.0.1", server.ports[phase % len(server.ports)]), timeout=TIMEOUT_S) as connection:
             while time.monotonic() < phase_end:
@@ -194,23 +198,23 @@ def write_in_phases(server: Contender, memory_bytes: int, end: float, rest: floa
 
 
 def measure_latency(options: argparse.Namespace, settings: Settings) -> list[Figures]:
-    """Two nodes with one policy get one paced load in turn. One has room for a third of the keys, the other for all."""
+    """Alternates a fixed-rate load between two nodes. One has room for a third of the keys, and the other for all."""
     rows = []
     with (cache(make_torc(options, settings), LATENCY_MB, "allkeys-lfu") as evicting,
-          cache(make_torc(options, settings, port_offset=20), 16 * LATENCY_MB, "allkeys-lfu") as roomy):
-        for server in (evicting, roomy):
+          cache(make_torc(options, settings, port_offset=20), 16 * LATENCY_MB, "allkeys-lfu") as baseline):
+        for server in (evicting, baseline):
             bench(server, settings, "--workload", "load", "--pipeline", "16")
         for name, workload in LATENCY_LOADS.items():
-            for server in (evicting, roomy):
+            for server in (evicting, baseline):
                 bench(server, settings, "--workload", workload, "--pipeline", "16", "--requests", str(2 * LATENCY_KEYS))
-            rounds, gone = [], 0
+            rounds, evictions = [], 0
             for seed in range(settings.rounds):
                 machine.wait_until_quiet(settings.wait_s)
                 before = fill_up(evicting)
-                rounds.append([paced_p99(server, settings, workload, seed) for server in (evicting, roomy)])
-                gone += evicted(evicting) - before
+                rounds.append([paced_p99(server, settings, workload, seed) for server in (evicting, baseline)])
+                evictions += evicted(evicting) - before
             rows.append({
-                "load": name, "evicted": gone, "p99MsWith": statistics.median(pair[0] for pair in rounds),
+                "load": name, "evicted": evictions, "p99MsWith": statistics.median(pair[0] for pair in rounds),
                 "p99MsWithout": statistics.median(pair[1] for pair in rounds),
                 "growth": statistics.median(pair[0] / pair[1] for pair in rounds)})
             tell(f"cache: {rows[-1]}")
@@ -218,7 +222,9 @@ def measure_latency(options: argparse.Namespace, settings: Settings) -> list[Fig
 
 
 def fill_up(server: Contender) -> int:
-    """A node at rest gives its keys the memory that a load took. Writes until it evicts again; how many keys it has evicted then."""
+    """Writes until the node evicts again, and returns its eviction count.
+
+    An idle node has room for more keys, because it frees the working memory of the previous load."""
     before = evicted(server)
     with socket.create_connection(("127.0.0.1", server.ports[0]), timeout=TIMEOUT_S) as connection:
         for _ in range(LATENCY_KEYS // BATCH):
@@ -259,7 +265,7 @@ def print_figures(figures: Figures) -> None:
     for row in figures.get("latency", []):
         print(
             f"  {row['load']:<18}{row['p99MsWith']:7.3f} ms{row['p99MsWithout']:7.3f} ms{row['growth']:6.2f}x"
-            f"{row['evicted']:>10,} evicted  {verdict(row['growth'] <= P99_GROWTH_MAX) if row['evicted'] else 'SAYS NOTHING'}")
+            f"{row['evicted']:>10,} evicted  {verdict(row['growth'] <= P99_GROWTH_MAX) if row['evicted'] else 'INCONCLUSIVE'}")
 
 
 def print_hits(rows: list[Figures], megabytes: int) -> None:

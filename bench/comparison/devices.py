@@ -1,7 +1,7 @@
-"""A thousand devices that report a number with two decimals: into a series each of Torc, and into a stream each of Redis.
+"""A time series load: 1,000 devices report values with two decimals. Each has a series in Torc, or a stream in Redis.
 
-Requests are made once, and get their times by one replacement, so that the client keeps up. Rates count samples.
-"""
+Pipelines are encoded in advance, and one string replacement fills in their timestamps, so that the client keeps up.
+Rates are in samples per second."""
 import itertools
 import random
 import socket
@@ -12,8 +12,8 @@ from comparison.units import command, connect, read_all
 
 DEVICES = 1_000
 CONNECTIONS = 10
-SHAPES = 25  # of pipelines for one connection
-ROUND = b"~" * 10  # stands for the first digits of a time
+TEMPLATES = 25  # for each connection
+ROUND = b"~" * 10  # a placeholder for the leading digits of a timestamp
 rounds = itertools.count(1_800_000_000)
 
 
@@ -28,36 +28,36 @@ def fill(ports: list[int], has_series: bool) -> None:
             read_all(connection, len(b":0\r\n+OK\r\n"))
 
 
-def pipelines(devices: range, samples: int, together: int, has_series: bool) -> list[tuple[bytes, int]]:
-    """Each has so many samples, of which `together` are of one device; and the lines of its reply."""
+def pipelines(devices: range, samples: int, per_device: int, has_series: bool) -> list[tuple[bytes, int]]:
+    """Returns pipelines of `samples` samples, in runs of `per_device`, each with the line count of its reply."""
     draw, turns = random.Random(devices.start), itertools.cycle(devices)
-    made = []
-    for _ in range(SHAPES):
-        reports = [[(key(device), ROUND + b"%03d" % (first + place), b"%.2f" % (20 + draw.random())) for place in range(together)]
-                   for first, device in zip(range(0, samples, together), turns)]
+    encoded = []
+    for _ in range(TEMPLATES):
+        reports = [[(key(device), ROUND + b"%03d" % (first + step), b"%.2f" % (20 + draw.random())) for step in range(per_device)]
+                   for first, device in zip(range(0, samples, per_device), turns)]
         if not has_series:
             entries = (command(b"XADD", name, at, b"value", value) for report in reports for name, at, value in report)
-            made.append((b"".join(entries), 2 * samples))
-        elif together == 1:
-            made.append((b"".join(command(b"TS.ADD", *report[0]) for report in reports), samples))
+            encoded.append((b"".join(entries), 2 * samples))
+        elif per_device == 1:
+            encoded.append((b"".join(command(b"TS.ADD", *report[0]) for report in reports), samples))
         else:
-            made.append((b"".join(command(b"TS.MADD", *itertools.chain(*report)) for report in reports), samples + len(reports)))
-    return made
+            encoded.append((b"".join(command(b"TS.MADD", *itertools.chain(*report)) for report in reports), samples + len(reports)))
+    return encoded
 
 
-def run(ports: list[int], has_series: bool, pipeline: int, together: int, requests: int) -> tuple[int, float]:
-    """Samples that were sent, and the seconds that took."""
+def run(ports: list[int], has_series: bool, pipeline: int, per_device: int, requests: int) -> tuple[int, float]:
+    """Returns the number of samples sent, and the elapsed seconds."""
     connections = [connect(ports[number % len(ports)]) for number in range(CONNECTIONS)]
-    shapes = [pipelines(range(number, DEVICES, CONNECTIONS), pipeline, together, has_series) for number in range(CONNECTIONS)]
+    templates = [pipelines(range(number, DEVICES, CONNECTIONS), pipeline, per_device, has_series) for number in range(CONNECTIONS)]
     count = max(requests // (CONNECTIONS * pipeline), 1)
     began = time.monotonic()
     for turn in range(count + 1):
         digits = b"%d" % next(rounds)
-        for connection, own in zip(connections, shapes):
+        for connection, own in zip(connections, templates):
             if turn > 0:
                 read_lines(connection, own[0][1])
             if turn < count:
-                connection.sendall(own[turn % SHAPES][0].replace(ROUND, digits))
+                connection.sendall(own[turn % TEMPLATES][0].replace(ROUND, digits))
     seconds = time.monotonic() - began
     for connection in connections:
         connection.close()

@@ -1,9 +1,8 @@
-"""What a collection of a million elements takes: memory, log and traffic for an update, and the time until it answers after a restart.
+"""The `elements` scenario: memory, log bytes and peer traffic per update, and restart time, for a million elements.
 
-Both servers hold the same collection at the same time. Memory is what each has more than it had with a small one. Bytes hardly
-differ from run to run and are taken once; of restarts the median counts. Time is from exec until an element is answered, with the
-files in the page cache.
-"""
+Torc and Redis hold the same collection at the same time. Memory is the growth from a small collection to the full one.
+Byte counts barely vary and are measured once. Restart time is the median time from process start until an element can
+be read, with the files in the page cache."""
 import re
 import signal
 import socket
@@ -23,15 +22,15 @@ ELEMENTS = 1_000_000
 BATCH = 1_000
 UPDATES = 10_000
 PIPELINE = 16
-STEP = 7_919  # from one updated element to the next: they are all over the collection
-SETTLE_S = 20  # after a burst Torc writes a checkpoint, drops the parts of the former one, and collects what it allocated
+STEP = 7_919  # the stride between updated elements, which spreads the updates over the collection
+SETTLE_S = 20  # after a burst, Torc writes a checkpoint, deletes the previous one's chunks, and collects garbage
 RESTARTS = 3
 NODES = 3
-PATIENCE = "--write-timeout-ms=60000"  # bytes are counted: a busy machine may take its time
-COUNTED_S = 3  # Torc's metrics are some seconds old
-ELEMENTS_ON_NODES = 100_000  # an update sends the same, however many there are
+LONG_TIMEOUT = "--write-timeout-ms=60000"  # only bytes are measured, so a slow machine must not cause timeouts
+METRICS_LAG_S = 3  # Torc's metrics lag by a few seconds
+CLUSTER_ELEMENTS = 100_000  # fewer suffice, because the traffic of an update does not depend on the size
 KEY = b"large"
-NUMBER_BYTES = 9  # of names: 11 bytes each
+NUMBER_BYTES = 9  # the digits in an element's name, which has 11 bytes with its prefix
 VALUE_BYTES = 16
 LOG_BYTES_MAX = 200
 RESTART_S_MAX = 3.0
@@ -48,17 +47,17 @@ def value(number: int) -> bytes:
 
 @dataclass(frozen=True)
 class Kind:
-    """A type of collection: how a batch of elements comes into it, how one is changed, and what is asked after a restart."""
+    """A collection type, with the commands that fill it, update one element, and read one after a restart."""
 
     name: str
     fill: Callable[[range], bytes]
     update: Callable[[int], bytes]
-    question: str
-    answer: bytes
+    read_command: str
+    read_reply: bytes
     payload_bytes: int
-    ratio_max: float  # of Torc's memory to Redis's
-    bytes_beyond_max: float  # beside the payload
-    lines: int = 1  # of the reply to an update
+    ratio_max: float  # the limit for Torc's memory divided by Redis's
+    overhead_bytes_max: float  # the limit per element, in addition to the payload
+    lines: int = 1  # the number of lines in the reply to an update
 
 
 def pairs(batch: range, first: Callable[[int], bytes], second: Callable[[int], bytes]) -> list[bytes]:
@@ -66,7 +65,7 @@ def pairs(batch: range, first: Callable[[int], bytes], second: Callable[[int], b
 
 
 def score(number: int) -> bytes:
-    """Not in the order of the members."""
+    """Returns a score whose order is unrelated to the order of the members."""
     return b"%d" % (number * STEP % ELEMENTS)
 
 
@@ -93,7 +92,7 @@ KINDS = (
 
 @dataclass
 class ElementFigures:
-    """Of one server and one collection. `file_bytes` are the memory with files behind it, which the system takes back when it likes."""
+    """Results for one server and one collection. "File bytes" are file-backed memory, which the OS can reclaim."""
 
     bytes_an_element: float
     file_bytes_an_element: float
@@ -143,17 +142,17 @@ def measure(kind: Kind, settings: Any) -> dict[str, ElementFigures]:
 
 
 def peer_bytes(kind: Kind, settings: Any) -> float:
-    """What the coordinator of an update sends to each other replica, of three nodes."""
-    cluster = torc("torc 3 nodes", "--durability=everysec", PATIENCE, nodes=NODES)(settings.base_port, settings.torc)
+    """Returns the bytes per update that the coordinator sends to each other replica, on three nodes."""
+    cluster = torc("torc 3 nodes", "--durability=everysec", LONG_TIMEOUT, nodes=NODES)(settings.base_port, settings.torc)
     try:
         cluster.start()
-        fill(cluster.ports[0], kind, range(ELEMENTS_ON_NODES))
+        fill(cluster.ports[0], kind, range(CLUSTER_ELEMENTS))
         before = sent_bytes(cluster)
-        update(cluster.ports[0], kind, ELEMENTS_ON_NODES, 0)
+        update(cluster.ports[0], kind, CLUSTER_ELEMENTS, 0)
         sent = [after - earlier for after, earlier in zip(sent_bytes(cluster), before)]
-        coordinator = sent.index(max(sent))  # the others pass an update on to it
+        coordinator = sent.index(max(sent))  # the other nodes forward updates to it
         before = sent_bytes(cluster)
-        update(cluster.ports[coordinator], kind, ELEMENTS_ON_NODES, UPDATES)
+        update(cluster.ports[coordinator], kind, CLUSTER_ELEMENTS, UPDATES)
         return (sent_bytes(cluster)[coordinator] - before[coordinator]) / UPDATES / (NODES - 1)
     finally:
         cluster.end()
@@ -177,12 +176,12 @@ def exchange(connection: socket.socket, request: bytes, lines: int) -> None:
     while lines > 0:
         part = connection.recv(1 << 16)
         if not part or b"-" in part:
-            raise Trouble(f"a change was refused: {part[:200]!r}")
+            raise Trouble(f"a command failed: {part[:200]!r}")
         lines -= part.count(b"\n")
 
 
 def memory(contender: Any) -> tuple[int, int]:
-    """Resident bytes, and those of them that have files behind them."""
+    """Returns the total and the file-backed resident memory, in bytes."""
     with open(f"/proc/{contender.processes[0].process.pid}/status") as status:
         figures = {line.split(":")[0]: int(line.split()[1]) * 1024 for line in status if line.startswith(("VmRSS", "RssFile"))}
     return figures["VmRSS"], figures["RssFile"]
@@ -191,7 +190,7 @@ def memory(contender: Any) -> tuple[int, int]:
 def log_bytes_an_update(contender: Any, kind: Kind) -> float:
     before = log_bytes(contender)
     update(contender.ports[0], kind, ELEMENTS, 0)
-    time.sleep(COUNTED_S)
+    time.sleep(METRICS_LAG_S)
     return (log_bytes(contender) - before) / UPDATES
 
 
@@ -217,20 +216,20 @@ def number_in(text: bytes, pattern: bytes) -> float:
 def restart_seconds(server: Any, kind: Kind) -> float:
     began = time.monotonic()
     server.start()
-    server.wait_until(lambda: kind.answer in ask(server.port, kind.question), "answering for an element")
+    server.wait_until(lambda: kind.read_reply in ask(server.port, kind.read_command), "serving an element")
     seconds = time.monotonic() - began
     server.end(signal.SIGKILL)
     return seconds
 
 
 def verdicts(kind: Kind, figures: dict[str, ElementFigures]) -> list[str]:
-    """What the project holds itself to, and whether it is so."""
+    """Returns each performance target, and whether it was met."""
     own, other = figures[TORC], figures[REDIS]
-    held = []
+    goals = []
     if kind.ratio_max < NO_LIMIT:
-        held.append((f"memory ≤ {kind.ratio_max:g} of Redis's", own.bytes_an_element <= kind.ratio_max * other.bytes_an_element))
-    if kind.bytes_beyond_max < NO_LIMIT:
-        held.append((f"≤ {kind.bytes_beyond_max:g} bytes beyond", own.bytes_an_element - kind.payload_bytes <= kind.bytes_beyond_max))
-    held.append((f"log and peer < {LOG_BYTES_MAX}", max(own.log_bytes_an_update, own.peer_bytes_an_update) < LOG_BYTES_MAX))
-    held.append((f"restart ≤ {RESTART_S_MAX:g} s", own.restart_s <= RESTART_S_MAX))
-    return [f"{what}: {'met' if is_met else 'MISSED'}" for what, is_met in held]
+        goals.append((f"memory ≤ {kind.ratio_max:g} of Redis's", own.bytes_an_element <= kind.ratio_max * other.bytes_an_element))
+    if kind.overhead_bytes_max < NO_LIMIT:
+        goals.append((f"≤ {kind.overhead_bytes_max:g} bytes overhead", own.bytes_an_element - kind.payload_bytes <= kind.overhead_bytes_max))
+    goals.append((f"log and peer < {LOG_BYTES_MAX}", max(own.log_bytes_an_update, own.peer_bytes_an_update) < LOG_BYTES_MAX))
+    goals.append((f"restart ≤ {RESTART_S_MAX:g} s", own.restart_s <= RESTART_S_MAX))
+    return [f"{what}: {'met' if is_met else 'MISSED'}" for what, is_met in goals]

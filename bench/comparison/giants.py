@@ -1,7 +1,7 @@
-"""What a hash of ten million fields and a string of 512 MB take, and what they do to a client that reads another key meanwhile.
+"""The `giants` scenario: the cost of a ten-million-field hash and a 512 MB string, and their effect on other clients.
 
-That client sends a GET each millisecond. A latency counts from when its GET was due, so a pause counts for all that it holds up.
-"""
+A probe client reads another key every millisecond. Latency is measured from the time at which each GET was due, so a
+pause counts for every request that it delays."""
 import os
 import signal
 import subprocess
@@ -24,8 +24,8 @@ from comparison.units import command, connect
 FIELDS = 10_000_000
 STRING_BYTES = 512 << 20
 PROBE_S = 0.001
-REST_S = 12
-SWEPT_S = 8  # the parts of a deleted value go within that
+SETTLE_S = 12
+CLEANUP_S = 8  # the chunks of a deleted value are removed within this time
 STEP_S_MAX = 300
 HASH = elements.KINDS[0]
 LAST_FIELD = f"HGET large {elements.name(FIELDS - 1).decode()}"
@@ -33,7 +33,7 @@ LAST_FIELD = f"HGET large {elements.name(FIELDS - 1).decode()}"
 
 @dataclass
 class Step:
-    """How long something took, the latencies of the other client meanwhile, and the most memory that the first node had."""
+    """The duration of a step, the probe client's latencies during it, and the first node's peak memory."""
 
     what: str
     seconds: float
@@ -55,34 +55,34 @@ def one_node(settings: Any) -> Iterator[Step]:
     with running(settings, nodes=1) as cluster:
         port, node = cluster.ports[0], cluster.processes[0]
         yield watch("hash is filled", cluster, lambda: elements.fill(port, HASH, range(FIELDS)))
-        time.sleep(REST_S)
+        time.sleep(SETTLE_S)
         node.end(signal.SIGKILL)
         node.start()
         node.wait_until(lambda: ask(port, "EXISTS large").startswith(b":1"), "answering")
-        watch("warming up", cluster, lambda: time.sleep(REST_S))
-        yield watch("nothing", cluster, lambda: time.sleep(SWEPT_S))
+        watch("warming up", cluster, lambda: time.sleep(SETTLE_S))
+        yield watch("idle", cluster, lambda: time.sleep(CLEANUP_S))
         yield watch("hash is read from disk", cluster, lambda: expect(port, LAST_FIELD, elements.value(FIELDS - 1)))
-        yield watch("hash is deleted", cluster, lambda: expect(port, "DEL large", b":1", then_s=SWEPT_S))
+        yield watch("hash is deleted", cluster, lambda: expect(port, "DEL large", b":1", pause_s=CLEANUP_S))
 
 
 def three_nodes(settings: Any) -> Iterator[Step]:
     value = os.urandom(STRING_BYTES)
     with running(settings, nodes=3) as cluster:
-        yield watch("three nodes: nothing", cluster, lambda: time.sleep(SWEPT_S))
+        yield watch("three nodes: idle", cluster, lambda: time.sleep(CLEANUP_S))
         yield watch("three nodes: SET of 512 MB", cluster, lambda: write(cluster.ports[0], value))
-        time.sleep(REST_S)
+        time.sleep(SETTLE_S)
         yield watch("three nodes: GET of it", cluster, lambda: read(cluster.ports[0], value))
 
 
 def moving(settings: Any) -> Iterator[Step]:
-    """A second node joins and gets a copy of everything."""
+    """A second node joins, and receives a replica of every key."""
     for what, fill in (("hash", lambda port: elements.fill(port, HASH, range(FIELDS))), ("as many plain keys", fill_plain)):
         with running(settings, nodes=1) as cluster:
             joiner = joins.new_node(cluster, settings)
             try:
                 fill(cluster.ports[0])
                 joiner.start()
-                time.sleep(REST_S)
+                time.sleep(SETTLE_S)
                 yield watch(f"a second node joins: {what}", cluster, lambda: join(cluster.ports[0], settings))
             finally:
                 joiner.end()
@@ -119,13 +119,13 @@ def read(port: int, value: bytes) -> None:
         for _ in range(len(value) >> 20):
             checksum = zlib.crc32(replies.read(1 << 20), checksum)
         if checksum != zlib.crc32(value):
-            raise Trouble("GET answered another value")
+            raise Trouble("GET returned a wrong value")
 
 
-def expect(port: int, question: str, answer: bytes, then_s: float = 0) -> None:
-    if answer not in (reply := ask(port, question)):
-        raise Trouble(f"{question} answered {reply[:200]!r}")
-    time.sleep(then_s)
+def expect(port: int, request: str, expected: bytes, pause_s: float = 0) -> None:
+    if expected not in (reply := ask(port, request)):
+        raise Trouble(f"{request} answered {reply[:200]!r}")
+    time.sleep(pause_s)
 
 
 @contextmanager
@@ -140,18 +140,18 @@ def running(settings: Any, nodes: int) -> Iterator[Any]:
 
 
 def watch(what: str, cluster: Any, work: Callable[[], None]) -> Step:
-    facts = f"/proc/{cluster.processes[0].process.pid}"
-    with open(f"{facts}/clear_refs", "w") as counters:
-        counters.write("5")  # the peak of resident memory begins anew
-    here, there = Pipe()
-    Process(target=probe, args=(cluster.ports[0], there), daemon=True).start()
-    there.close()
+    proc = f"/proc/{cluster.processes[0].process.pid}"
+    with open(f"{proc}/clear_refs", "w") as counters:
+        counters.write("5")  # resets the peak resident memory
+    parent, child = Pipe()
+    Process(target=probe, args=(cluster.ports[0], child), daemon=True).start()
+    child.close()
     began = time.monotonic()
     work()
     seconds = time.monotonic() - began
-    here.send(None)
-    latencies = sorted(here.recv())
-    with open(f"{facts}/status", "rb") as status:
+    parent.send(None)
+    latencies = sorted(parent.recv())
+    with open(f"{proc}/status", "rb") as status:
         peak_kb = elements.number_in(status.read(), rb"VmHWM:\s*(\d+)")
     return Step(what, seconds, 1_000 * latencies[len(latencies) * 99 // 100], 1_000 * latencies[-1], peak_kb / 1024)
 
@@ -170,6 +170,6 @@ def probe(port: int, results: Connection) -> None:
 
 
 def print_steps(steps: list[Step]) -> None:
-    print("\n| meanwhile | seconds | p99 of another key, ms | longest, ms | peak memory, MB |\n| --- | ---: | ---: | ---: | ---: |")
+    print("\n| step | seconds | p99 of another key, ms | longest, ms | peak memory, MB |\n| --- | ---: | ---: | ---: | ---: |")
     for step in steps:
         print(f"| {step.what} | {step.seconds:.1f} | {step.p99_ms:.1f} | {step.longest_ms:.0f} | {step.peak_mb:.0f} |")

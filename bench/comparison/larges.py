@@ -8,7 +8,7 @@ from comparison.units import command, connect, read_all
 ELEMENTS = 1_000_000
 BATCH = 1_000
 TEXT_BYTES = 12_500_000
-SCATTER = 7  # scores are not in the order of the members
+SCATTER = 7  # a multiplier that makes the order of scores differ from that of members
 MEMBER = "member:__rand_int__"
 FIELD = "field:__rand_int__"
 COMMANDS = {

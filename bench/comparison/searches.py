@@ -1,8 +1,8 @@
-"""Indexes on three nodes: look-ups by tag beside MGET, the cost of writes, sums beside PostgreSQL's, and latencies beside scans.
+"""The `search` scenario, on three nodes: tag lookups against MGET, the cost of indexed writes, sums against PostgreSQL,
+and GET latency during scans.
 
-Each figure is a pair that is measured in turn, once a round. Documents are hashes of fixed width, ten for each user, so that the
-answers to look-ups all have one length and the client need not parse them.
-"""
+Each result and its baseline are measured alternately, once per round. Documents are fixed-width hashes, ten for each
+user, so all lookup replies have the same length and the client need not parse them."""
 import io
 import os
 import random
@@ -26,7 +26,7 @@ from comparison.processes import Process, Trouble
 SHOPS = 100
 DOCUMENTS_OF_USER = 10
 BATCH = 500
-QUERIES = 5  # of each sum in a round
+QUERIES = 5  # runs of each aggregation per round
 BUILD_TIMEOUT_S = 1800
 SUM = "FT.AGGREGATE sales * GROUPBY 0 REDUCE SUM 1 @price AS total"
 SUMS_OF_SHOPS = "FT.AGGREGATE sales * GROUPBY 1 @shop REDUCE SUM 1 @price AS total"
@@ -35,7 +35,7 @@ SCRIPT = "return {map = function(_, sale) emit(sale.shop, tonumber(sale.price)) 
 
 @dataclass
 class Pair:
-    """A figure and what it is held against, a sample each round. The median of their ratios may be `bound` at most."""
+    """A measurement and its baseline, with one sample per round. The median ratio must not exceed `bound`."""
 
     name: str
     against: str
@@ -78,11 +78,11 @@ class Client:
                 self.read()
 
     def median_ms(self, commands: list[bytes], seconds: float) -> float:
-        """Of commands whose answers are equally long, one at a time."""
+        """Sends the commands one at a time, and returns the median latency. All replies must have the same length."""
         self.socket.sendall(commands[0])
         first = self.read()
         if len(first) < DOCUMENTS_OF_USER:
-            raise Trouble(f"a look-up found too little: {first}")
+            raise Trouble(f"a lookup returned too few rows: {first}")
         self.socket.sendall(commands[0] + encoded(["PING"]))
         length = sum(map(len, iter(self.replies.readline, b"+PONG\r\n")))
         times: list[float] = []
@@ -96,7 +96,7 @@ class Client:
 
 @dataclass
 class Psql:
-    """Asks a server that speaks PostgreSQL's protocol."""
+    """Runs SQL through psql, on any server that speaks PostgreSQL's protocol."""
 
     port: int
     user: str
@@ -113,12 +113,14 @@ class Psql:
         return done.stdout
 
     def median_ms(self, query: str) -> float:
-        said = self.run("\\timing on\n" + f"{query}\n" * QUERIES)
-        return statistics.median(map(float, re.findall(r"^Time: ([\d.]+) ms", said, re.MULTILINE)))
+        output = self.run("\\timing on\n" + f"{query}\n" * QUERIES)
+        return statistics.median(map(float, re.findall(r"^Time: ([\d.]+) ms", output, re.MULTILINE)))
 
 
 class Postgres(Contender):
-    """One server with its defaults, but for buffers that hold the table. It refuses to run as root, so then it runs as nobody."""
+    """PostgreSQL with default settings, except that its buffers hold the whole table.
+
+    It refuses to run as root, so root runs it as the user "nobody"."""
 
     def __init__(self, port: int) -> None:
         super().__init__("PostgreSQL", port)
@@ -161,7 +163,7 @@ def measure(documents: int, settings: Settings) -> dict[str, Any]:
         built_s = fill(torc, client, postgres, users)
         loads.fill_with_torc_bench(loads.Load("get", 1, "torc-bench", colds.RESIDENT_KEYS), torc, settings.torc)
         busy = machine.wait_until_quiet(settings.wait_s)
-        pairs = [*look_ups(client, users, settings), *sums(client, postgres, settings), *scans(torc, settings)]
+        pairs = [*lookups(client, users, settings), *sums(client, postgres, settings), *scans(torc, settings)]
         pairs.append(writes(torc, client, users, settings))
         return {"documents": users * DOCUMENTS_OF_USER, "builtSeconds": built_s, "busyBefore": busy, "pairs": list(map(vars, pairs)),
                 "postgres": postgres.client.run("SHOW server_version;").strip(), "residentBytes": torc.resident_bytes()}
@@ -171,7 +173,7 @@ def measure(documents: int, settings: Settings) -> dict[str, Any]:
 
 
 def fill(torc: Torc, client: Client, postgres: Postgres, users: int) -> float:
-    """Writes the same rows to both, and sees that both get their sums right. Gives the seconds that the indexes took to build."""
+    """Loads the same rows into both servers and checks their sums. Returns Torc's index build time in seconds."""
     draw = random.Random(1)
     rows = [(number, number % users, draw.randrange(SHOPS), draw.randrange(10_000, 100_000)) for number in range(users * DOCUMENTS_OF_USER)]
     client.write(sale(prefix, *row) for row in rows for prefix in ("sale", "bare"))
@@ -180,8 +182,8 @@ def fill(torc: Torc, client: Client, postgres: Postgres, users: int) -> float:
     client.call(*"FT.CREATE users PREFIX 1 sale: SCHEMA user TAG".split())
     client.call(*"FT.CREATE sales PREFIX 1 sale: SCHEMA shop TAG price NUMERIC".split())
     for process in torc.processes:
-        asker = Client(process.port)
-        process.wait_until(lambda: is_built(asker, len(rows)), "building the indexes", BUILD_TIMEOUT_S)
+        node_client = Client(process.port)
+        process.wait_until(lambda: is_built(node_client, len(rows)), "building the indexes", BUILD_TIMEOUT_S)
     built_s = time.monotonic() - began
     table = io.StringIO()
     totals: Counter[str] = Counter()
@@ -199,12 +201,12 @@ def fill(torc: Torc, client: Client, postgres: Postgres, users: int) -> float:
 
 def is_built(client: Client, documents: int) -> bool:
     time.sleep(0.2)
-    facts = [dict(zip(info[::2], info[1::2])) for info in (client.call("FT.INFO", index) for index in ("users", "sales"))]
-    return all(int(info["indexing"]) == 0 and int(info["num_docs"]) == documents for info in facts)
+    infos = [dict(zip(info[::2], info[1::2])) for info in (client.call("FT.INFO", index) for index in ("users", "sales"))]
+    return all(int(info["indexing"]) == 0 and int(info["num_docs"]) == documents for info in infos)
 
 
 def in_turn(pair: Pair, own: Callable[[], float], other: Callable[[], float], settings: Settings) -> Pair:
-    """The first round warms up."""
+    """Measures both sides alternately, after one warm-up run of each."""
     own()
     other()
     for _ in range(settings.rounds):
@@ -214,7 +216,7 @@ def in_turn(pair: Pair, own: Callable[[], float], other: Callable[[], float], se
     return pair
 
 
-def look_ups(client: Client, users: int, settings: Settings) -> list[Pair]:
+def lookups(client: Client, users: int, settings: Settings) -> list[Pair]:
     draw = random.Random(2)
     searches = [encoded(["FT.SEARCH", "users", f"@user:{{u{draw.randrange(users):08}}}", "DIALECT", "2"]) for _ in range(20_000)]
     gets = [encoded(["MGET", *(f"text:{draw.randrange(users):09}" for _ in range(DOCUMENTS_OF_USER))]) for _ in range(20_000)]
@@ -228,16 +230,16 @@ def sums(client: Client, postgres: Postgres, settings: Settings) -> list[Pair]:
         client.call(*command.split())
         return (time.perf_counter() - began) * 1000
 
-    def beside(name: str, command: str, query: str) -> Pair:
+    def versus(name: str, command: str, query: str) -> Pair:
         return in_turn(Pair(name, "PostgreSQL", "ms", 1),
                        lambda: statistics.median(once(command) for _ in range(QUERIES)), lambda: postgres.client.median_ms(query), settings)
 
-    return [beside("sum over all", SUM, "SELECT sum(price) FROM sales;"),
-            beside(f"sums of {SHOPS} shops", SUMS_OF_SHOPS, "SELECT shop, sum(price) FROM sales GROUP BY shop;")]
+    return [versus("sum over all", SUM, "SELECT sum(price) FROM sales;"),
+            versus(f"sums of {SHOPS} shops", SUMS_OF_SHOPS, "SELECT shop, sum(price) FROM sales GROUP BY shop;")]
 
 
 def scans(torc: Torc, settings: Settings) -> list[Pair]:
-    """The readers and the scans ask the same node. One scan follows the other."""
+    """Measures the p99 of GET on a node, with and without back-to-back scans on that node."""
     scanner = Client(torc.ports[0])
 
     def p99_ms(scan: list[str] | None) -> float:
@@ -248,14 +250,16 @@ def scans(torc: Torc, settings: Settings) -> list[Pair]:
                 scanner.call(*scan)
             return float(colds.latencies(result.result())["p99"])
 
-    def beside(name: str, scan: list[str]) -> Pair:
-        return in_turn(Pair(f"p99 of GET beside {name}", "alone", "ms", 2), lambda: p99_ms(scan), lambda: p99_ms(None), settings)
+    def versus(name: str, scan: list[str]) -> Pair:
+        return in_turn(Pair(f"p99 of GET during {name}", "alone", "ms", 2), lambda: p99_ms(scan), lambda: p99_ms(None), settings)
 
-    return [beside("FT.AGGREGATE", SUMS_OF_SHOPS.split()), beside("TORC.MAPREDUCE", ["TORC.MAPREDUCE", "RUN", SCRIPT, "sale:"])]
+    return [versus("FT.AGGREGATE", SUMS_OF_SHOPS.split()), versus("TORC.MAPREDUCE", ["TORC.MAPREDUCE", "RUN", SCRIPT, "sale:"])]
 
 
 def writes(torc: Torc, client: Client, users: int, settings: Settings) -> Pair:
-    """Processor time of all nodes for an HSET that changes every indexed field. It comes last: users have ten documents no more."""
+    """Measures the CPU time of all nodes for an HSET that changes every indexed field.
+
+    This must run last, because users no longer have exactly ten documents afterward."""
     draw = random.Random(3)
 
     def cost_us(prefix: str) -> float:
@@ -264,10 +268,10 @@ def writes(torc: Torc, client: Client, users: int, settings: Settings) -> Pair:
             for _ in range(int(40_000 * settings.seconds))]
         before = torc.processor_seconds()
         client.write(commands)
-        time.sleep(0.2)  # the third replica has not been waited for
+        time.sleep(0.2)  # lets the third replica finish, which a quorum write does not wait for
         return float(torc.processor_seconds() - before) / len(commands) * 1e6
 
-    pair = Pair("a write with two indexes", "without", "µs of processor", 1.6)
+    pair = Pair("a write with two indexes", "without", "CPU µs", 1.6)
     return in_turn(pair, lambda: cost_us("sale"), lambda: cost_us("bare"), settings)
 
 

@@ -1,10 +1,12 @@
-"""One node in memory, loaded over TLS. Both servers have the same certificate; they are filled and asked whether they are ready plainly."""
+"""The `tls` scenario: one in-memory node against Redis, with the same kind of certificate.
+
+Only the measured load uses TLS. The initial fill and the readiness checks use plain connections."""
 from comparison.contenders import Contender, Redis, Torc, torc_command
 from comparison.contests import Contest
 from comparison.loads import Load, checked
 
 
-def give_certificate(contender: Contender, torc: str, port: int, *options: str) -> Contender:
+def enable_tls(contender: Contender, torc: str, port: int, *options: str) -> Contender:
     directory = contender.path("certificates")
     checked(torc_command(torc) + ["certificates", "localhost", f"--directory={directory}"])
     contender.processes[0].arguments += [
@@ -14,11 +16,11 @@ def give_certificate(contender: Contender, torc: str, port: int, *options: str) 
 
 
 def torc_node(port: int, torc: str) -> Contender:
-    return give_certificate(Torc("torc memory, TLS", port, torc, ["--storage=memory"]), torc, port, "--tls-clients", "optional")
+    return enable_tls(Torc("torc memory, TLS", port, torc, ["--storage=memory"]), torc, port, "--tls-clients", "optional")
 
 
 def redis_server(port: int, torc: str) -> Contender:
-    return give_certificate(Redis("redis memory, TLS", port), torc, port + 1, "--tls-port", str(port + 1), "--tls-auth-clients", "no")
+    return enable_tls(Redis("redis memory, TLS", port), torc, port + 1, "--tls-port", str(port + 1), "--tls-auth-clients", "no")
 
 
 def contests() -> list[Contest]:

@@ -1,4 +1,4 @@
-"""SQL on three nodes beside PostgreSQL: a join, grouped sums and a top ten, over the same rows and both asked by psql."""
+"""The `sql` scenario: joins, grouped sums and a top ten on three nodes and on PostgreSQL, both through psql."""
 import random
 import time
 from typing import Any
@@ -10,8 +10,8 @@ from comparison.processes import Trouble
 
 SHOPS = 1000
 REGIONS = 20
-ROWS_OF_COPY = 10_000
-BOUND = 2
+ROWS_PER_COPY = 10_000
+RATIO_MAX = 2
 TABLES = """CREATE TABLE sales (id integer PRIMARY KEY, shop integer, price integer);
 CREATE TABLE shops (id integer PRIMARY KEY, region text);
 """
@@ -36,13 +36,13 @@ def measure(rows: int, settings: Settings) -> dict[str, Any]:
         torc.start()
         postgres.start()
         theirs = postgres.client
-        script = TABLES + copies(rows)
+        script = TABLES + copy_statements(rows)
         loaded_s = [seconds_of(ours, script), seconds_of(theirs, script + INDEXES)]
         for query in QUERIES.values():
             if ours.run(query) != theirs.run(query):
                 raise Trouble(f"the answers differ: {query}")
         busy = machine.wait_until_quiet(settings.wait_s)
-        pairs = [searches.in_turn(searches.Pair(name, "PostgreSQL", "ms", BOUND),
+        pairs = [searches.in_turn(searches.Pair(name, "PostgreSQL", "ms", RATIO_MAX),
                                   lambda: ours.median_ms(query), lambda: theirs.median_ms(query), settings)
                  for name, query in QUERIES.items()]
         return {"rows": rows, "loadedSeconds": loaded_s, "busyBefore": busy, "pairs": list(map(vars, pairs)),
@@ -52,13 +52,13 @@ def measure(rows: int, settings: Settings) -> dict[str, Any]:
         torc.end()
 
 
-def copies(rows: int) -> str:
-    """No two sales have the same price, so there is one right top ten."""
+def copy_statements(rows: int) -> str:
+    """Returns the COPY statements that load both tables. Prices are unique, so the top ten is unambiguous."""
     draw = random.Random(1)
     sales = [f"{number}\t{draw.randrange(SHOPS)}\t{price}\n" for number, price in enumerate(draw.sample(range(10 * rows), rows))]
     shops = [f"{shop}\tregion {draw.randrange(REGIONS):02}\n" for shop in range(SHOPS)]
-    return "".join(f"COPY {table} FROM STDIN;\n{''.join(lines[first:first + ROWS_OF_COPY])}\\.\n"
-                   for table, lines in (("sales", sales), ("shops", shops)) for first in range(0, len(lines), ROWS_OF_COPY))
+    return "".join(f"COPY {table} FROM STDIN;\n{''.join(lines[first:first + ROWS_PER_COPY])}\\.\n"
+                   for table, lines in (("sales", sales), ("shops", shops)) for first in range(0, len(lines), ROWS_PER_COPY))
 
 
 def seconds_of(client: searches.Psql, script: str) -> float:

@@ -1,7 +1,6 @@
-"""Loads that redis-benchmark cannot express: transactions, and messages to subscribers.
+"""RESP helpers, and two loads that redis-benchmark cannot generate: transactions and pub/sub.
 
-Requests go out in pipelines; of the answers only the length is looked at.
-"""
+Requests are pipelined, and replies are counted in bytes instead of being parsed."""
 import selectors
 import socket
 import time
@@ -26,27 +25,27 @@ def connect(port: int) -> socket.socket:
 
 
 def transactions(port: int, pipeline: int, requests: int) -> float:
-    """MULTI, five SETs of a connection's own keys, EXEC. Gives the seconds that all took."""
-    answer = len(b"+OK\r\n" + b"+QUEUED\r\n" * COMMANDS + b"*5\r\n" + b"+OK\r\n" * COMMANDS) * pipeline
+    """Runs transactions of five SETs on keys that no other connection uses. Returns the elapsed seconds."""
+    reply_bytes = len(b"+OK\r\n" + b"+QUEUED\r\n" * COMMANDS + b"*5\r\n" + b"+OK\r\n" * COMMANDS) * pipeline
     batches = {}
     for number in range(CONNECTIONS):
         batches[connect(port)] = b"".join(
-            transaction(b"unit:%d:%d" % (number, place)) for place in range(pipeline))
-    return exchange(batches, answer, requests // (CONNECTIONS * pipeline))
+            transaction(b"unit:%d:%d" % (number, index)) for index in range(pipeline))
+    return exchange(batches, reply_bytes, requests // (CONNECTIONS * pipeline))
 
 
 def transaction(keys: bytes) -> bytes:
-    changes = b"".join(command(b"SET", b"%b:%d" % (keys, number), b"value") for number in range(COMMANDS))
-    return command(b"MULTI") + changes + command(b"EXEC")
+    writes = b"".join(command(b"SET", b"%b:%d" % (keys, number), b"value") for number in range(COMMANDS))
+    return command(b"MULTI") + writes + command(b"EXEC")
 
 
-def exchange(batches: dict[socket.socket, bytes], answer: int, rounds: int) -> float:
-    """Each connection sends its batch again as soon as the answers to the last one are there."""
+def exchange(batches: dict[socket.socket, bytes], reply_bytes: int, rounds: int) -> float:
+    """Each connection resends its batch as soon as it has all replies. Returns the elapsed seconds."""
     selector = selectors.DefaultSelector()
     left = {}
     for connection in batches:
         selector.register(connection, selectors.EVENT_READ, connection)
-        left[connection] = [answer, rounds]
+        left[connection] = [reply_bytes, rounds]
     began = time.perf_counter()
     for connection, batch in batches.items():
         connection.sendall(batch)
@@ -57,7 +56,7 @@ def exchange(batches: dict[socket.socket, bytes], answer: int, rounds: int) -> f
             state[0] -= read(connection, state[0])
             if state[0] > 0:
                 continue
-            state[0], state[1] = answer, state[1] - 1
+            state[0], state[1] = reply_bytes, state[1] - 1
             if state[1] > 0:
                 connection.sendall(batches[connection])
                 continue
@@ -68,7 +67,7 @@ def exchange(batches: dict[socket.socket, bytes], answer: int, rounds: int) -> f
 
 
 def publications(port: int, pipeline: int, requests: int) -> float:
-    """One publisher, and as many subscribers as a chat room has."""
+    """Publishes from one connection to SUBSCRIBERS subscribers. Returns the elapsed seconds."""
     message = b"x" * 50
     pushed = len(command(b"message", b"room", message)) * pipeline
     subscribers = [connect(port) for _ in range(SUBSCRIBERS)]
@@ -94,8 +93,8 @@ def read_all(connection: socket.socket, count: int) -> None:
         count -= read(connection, count)
 
 
-def read(connection: socket.socket, most: int) -> int:
-    part = connection.recv(min(most, READ_BYTES))
+def read(connection: socket.socket, limit: int) -> int:
+    part = connection.recv(min(limit, READ_BYTES))
     if not part or part[:1] == b"-":
         raise Trouble(f"a command was refused: {part[:200]!r}")
     return len(part)

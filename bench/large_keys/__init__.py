@@ -1,4 +1,4 @@
-"""What `bench/large-keys` is made of.
+"""The modules of `bench/large-keys`.
 
     command    the command line
     trial      the state of a run, and the checks that follow every step

@@ -69,14 +69,14 @@ def run(trial: Trial) -> list[str]:
         except (Trouble, OSError) as trouble:
             for node, process in enumerate(trial.cluster.processes):
                 if process.log:
-                    trial.tell(f"the end of the log of node {node}:\n{process.last_words()}")
+                    trial.log(f"the end of the log of node {node}:\n{process.last_words()}")
             return [*failures, f"{step.__name__}: {trouble}"]
     return failures
 
 
 def main() -> None:
     options = parse()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("bench/large-keys was told to stop"))
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("bench/large-keys was terminated"))
     try:
         contenders.check_built(options.torc, "src/Torc.Server")
         with tempfile.TemporaryDirectory(prefix="torc-large-keys-", dir=options.directory) as directory:
@@ -89,4 +89,4 @@ def main() -> None:
         sys.exit("bench/large-keys was interrupted")
     if failures:
         sys.exit("\n".join(f"FAILED {failure}" for failure in failures))
-    trial.tell("all steps passed")
+    trial.log("all steps passed")

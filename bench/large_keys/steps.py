@@ -23,7 +23,7 @@ def load(trial: Trial) -> list[int]:
     timeout = cluster.configure("write-timeout-ms", LOADING_TIMEOUT_MS)
     port = cluster.ports[cluster.replicas()[0]]
     for name, batches in (("stream", trial.contents.stream_batches()), ("hash", trial.contents.hash_batches())):
-        trial.tell(f"loading {trial.contents.loaded:,} elements into the {name}")
+        trial.log(f"loading {trial.contents.loaded:,} elements into the {name}")
         bulk.pipe(port, trial.watched(batches))
     cluster.configure("write-timeout-ms", timeout)
     trial.writer.start()
@@ -40,12 +40,12 @@ def wipe(trial: Trial) -> list[int]:
 
 
 def restart(trial: Trial, node: int, is_wiped: bool) -> list[int]:
-    trial.tell(f"killing node {node}" + (", and deleting its data" if is_wiped else ""))
+    trial.log(f"killing node {node}" + (", and deleting its data" if is_wiped else ""))
     trial.cluster.kill(node)
     if is_wiped:
         trial.cluster.wipe(node)
     trial.await_writes(MISSED_WRITES)
-    trial.tell(f"starting node {node}")
+    trial.log(f"starting node {node}")
     trial.cluster.start_node(node)
     return [node]
 
@@ -67,7 +67,7 @@ def backup(trial: Trial) -> list[int]:
     if not trial.options.ample_disk:
         replicas = cluster.replicas()
         victim = max(node for node in replicas if node < NODES)
-        trial.tell(f"deleting node {victim} to make room for the backup")
+        trial.log(f"deleting node {victim} to make room for the backup")
         cluster.kill(victim)
         cluster.wipe(victim)
         for node in cluster.up - set(replicas):
@@ -75,7 +75,7 @@ def backup(trial: Trial) -> list[int]:
     trial.await_writes(MISSED_WRITES)
     trial.backed_up_writes = trial.writer.acknowledged
     run_torc(trial, ["backup", "take"])
-    trial.tell(f"the backup has {machine.disk_bytes(trial.backups) / MB:,.0f} MiB")
+    trial.log(f"the backup has {machine.disk_bytes(trial.backups) / MB:,.0f} MiB")
     return [node for node in cluster.replicas() if node in cluster.up][:1]
 
 
@@ -88,7 +88,7 @@ def await_cleanup(trial: Trial, node: int) -> None:
 
 
 def restore(trial: Trial) -> list[int]:
-    """Nothing writes meanwhile, because a restore requires that. It prints its plan when it has copied the backup."""
+    """Restores with writes stopped, as a restore requires. Its "Plan:" line shows that it has copied the backup."""
     def delete_copied_backup(line: str) -> None:
         if line.startswith("Plan:") and not trial.options.ample_disk:
             shutil.rmtree(trial.backups)
@@ -108,7 +108,7 @@ def run_torc(trial: Trial, words: list[str], on_line: Callable[[str], None] = la
 
     def relay() -> None:
         for line in process.stdout or ():
-            trial.tell(f"  {line.rstrip()}")
+            trial.log(f"  {line.rstrip()}")
             on_line(line)
 
     def has_ended() -> bool:
@@ -125,7 +125,7 @@ def run_torc(trial: Trial, words: list[str], on_line: Callable[[str], None] = la
         output.join()
     if process.returncode != 0:
         raise Trouble(f"torc {' '.join(words)} exited with {process.returncode}")
-    trial.tell(f"torc {words[0]} itself had a peak of {peak_bytes / MB:.0f} MiB")
+    trial.log(f"torc {words[0]} itself had a peak of {peak_bytes / MB:.0f} MiB")
 
 
 STEPS = {"kill": (kill,), "wipe": (wipe,), "join": (join,), "backup": (backup, restore)}

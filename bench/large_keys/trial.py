@@ -33,7 +33,7 @@ class Trial:
         self.backed_up_writes = 0
         self.began = time.monotonic()
         self.step_began = self.began
-        self.told_at = self.began
+        self.logged_at = self.began
 
     def new_cluster(self, *options: str) -> Cluster:
         settings = [f"maxmemory={self.options.maxmemory_mb}mb", *self.options.setting]
@@ -50,12 +50,12 @@ class Trial:
         self.cluster = self.new_cluster()
         self.cluster.start()
 
-    def tell(self, line: str) -> None:
-        self.told_at = time.monotonic()
-        print(f"[{self.told_at - self.began:6.0f} s] {line}", flush=True)
+    def log(self, line: str) -> None:
+        self.logged_at = time.monotonic()
+        print(f"[{self.logged_at - self.began:6.0f} s] {line}", flush=True)
 
     def watch(self, activity: str) -> None:
-        """Ends the run if something has gone wrong meanwhile, and shows that it is still alive."""
+        """Raises if a node, the writer, the disk space or the time limit has failed. Otherwise logs the progress."""
         self.cluster.check_running()
         if self.writer.failure:
             raise Trouble(self.writer.failure)
@@ -64,10 +64,10 @@ class Trial:
         if time.monotonic() - self.step_began > self.options.step_minutes * 60:
             raise Trouble(f"the step exceeded --step-minutes while {activity}; "
                           f"the last error of a write was: {self.writer.last_error or 'none'}")
-        if time.monotonic() - self.told_at > PROGRESS_S:
+        if time.monotonic() - self.logged_at > PROGRESS_S:
             self.cluster.note_peaks()
             disks = [machine.disk_bytes(self.cluster.data(node)) // MB for node in sorted(self.cluster.up)]
-            self.tell(f"{activity}; the nodes have {disks} MiB on disk, with {free / MB:,.0f} free; highest peak "
+            self.log(f"{activity}; the nodes have {disks} MiB on disk, with {free / MB:,.0f} free; highest peak "
                       f"{max(self.cluster.peaks.values()) / MB:.0f} MiB; {self.writer.acknowledged:,} writes")
 
     def watched(self, batches: Iterator[bulk.Batch]) -> Iterator[bulk.Batch]:
@@ -75,8 +75,8 @@ class Trial:
             self.watch("loading")
             yield batch
 
-    def wait(self, what: str, is_over: Callable[[], bool]) -> None:
-        while not is_over():
+    def wait(self, what: str, is_done: Callable[[], bool]) -> None:
+        while not is_done():
             self.watch(f"waiting for {what}")
             time.sleep(POLL_S)
 
@@ -86,7 +86,7 @@ class Trial:
 
     def verify(self, affected: list[int]) -> None:
         self.wait("the replicas to be in sync", lambda: all(map(self.cluster.is_in_sync, self.cluster.up)))
-        self.tell("all nodes are in sync")
+        self.log("all nodes are in sync")
         if self.writer.is_alive():
             self.await_writes(WRITES_BEFORE_CHECK)
         for node in affected:
@@ -100,13 +100,13 @@ class Trial:
             if level == "ONE":  # A replica that is in sync may still lack writes that only the others acknowledged.
                 self.wait(f"node {node} to have every write", lambda: self.has_writes(client, acknowledged))
             reads = self.contents.verify(client, acknowledged, lambda: self.writer.started, self.options.samples)
-        self.tell(f"node {node} at {level}: lengths and {reads:,} elements are correct, after {acknowledged:,} writes")
+        self.log(f"node {node} at {level}: lengths and {reads:,} elements are correct, after {acknowledged:,} writes")
 
     def has_writes(self, client: Client, writes: int) -> bool:
         try:
             return min(self.contents.writes_in(client)) >= writes
         except Trouble as trouble:
-            self.tell(str(trouble))
+            self.log(str(trouble))
             time.sleep(1)
             return False
 
@@ -115,13 +115,13 @@ class Trial:
         self.step_began = time.monotonic()
         self.writer.retries = 0
         self.writer.longest_s = 0
-        self.tell(f"== {step.__name__}")
+        self.log(f"== {step.__name__}")
         self.verify(step(self))
         self.watch("verifying")
         peaks = self.cluster.take_peaks()
         limit: float = MEMORY_FACTOR_MAX * self.options.maxmemory_mb * MB
         is_within = max(peaks.values()) <= limit
-        self.tell(f"== {step.__name__} {'passed' if is_within else f'FAILED by exceeding {limit / MB:.0f} MiB'} in "
+        self.log(f"== {step.__name__} {'passed' if is_within else f'FAILED by exceeding {limit / MB:.0f} MiB'} in "
                   f"{time.monotonic() - self.step_began:.0f} s; peak MiB: "
                   + ", ".join(f"node {node} {peak / MB:.0f}" for node, peak in peaks.items())
                   + f"; {self.writer.retries} retries of writes, the slowest write took {self.writer.longest_s:.1f} s")

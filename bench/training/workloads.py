@@ -143,7 +143,7 @@ def search(ports: list[int]) -> None:
 
 def sql(port: int) -> None:
     psql = searches.Psql(port, "default")
-    psql.run(statements.TABLES + statements.copies(3_000))
+    psql.run(statements.TABLES + statements.copy_statements(3_000))
     psql.run("\n".join(statements.QUERIES.values()) * 3)
 
 

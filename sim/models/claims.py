@@ -8,7 +8,7 @@ from .replica import Version
 from .settings import Policy
 
 
-def is_outranked(node: Node, key: str, age: Version) -> bool:
+def has_older_claim(node: Node, key: str, age: Version) -> bool:
     return any(claimed == key and other < age and expiry > node.network.now
                for (claimed, other), expiry in node.memory.claims.items())
 
@@ -43,7 +43,7 @@ class Claim:
 
     def await_turn(self) -> Process[None]:
         for _ in range(self.node.settings.request_ticks):
-            if not any(self.node.replicas[key].lock or is_outranked(self.node, key, self.age) for key in self.keys):
+            if not any(self.node.replicas[key].lock or has_older_claim(self.node, key, self.age) for key in self.keys):
                 return
             self.announce()
             yield

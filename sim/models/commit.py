@@ -2,7 +2,7 @@
 from collections.abc import Collection
 from functools import partial
 
-from .claims import is_outranked
+from .claims import has_older_claim
 from .network import Process, sleep, wait
 from .node import Node
 from .quorum import Round, Voter, granted
@@ -63,7 +63,7 @@ class Commit:
 
     def vote(self, key: str, peer: Node) -> bool | Refusal:
         """Runs on a replica. A vote says whether the replica has also accepted the commit."""
-        if not self.batch.is_held and is_outranked(peer, key, self.batch.age):
+        if not self.batch.is_held and has_older_claim(peer, key, self.batch.age):
             return Refusal()
         if refusal := peer.replicas[key].prepare(self.batch):
             return refusal

@@ -1,4 +1,5 @@
-"""Envelopes: an origin sends commands to a home, and a request record ensures that they take effect at most once."""
+"""Forwarded transactions. A client's node (the origin) sends commands in one message (an envelope) to the node that
+runs all transactions on their keys (the home). A replicated request record ensures that they apply at most once."""
 from functools import partial
 from typing import NamedTuple
 

@@ -1,4 +1,4 @@
-"""Locking before execution: a queue at each key's coordinator, then a promise and a quorum read."""
+"""Holds, which reserve keys before a transaction runs: a queue at each key's coordinator, then a Paxos promise."""
 from functools import partial
 
 from .commands import newest

@@ -8,7 +8,7 @@ from .settings import Policy, Rule, Settings
 
 CLIENTS = 3
 REQUESTS_PER_CLIENT = 4
-PATIENCE_TICKS = 50
+CLIENT_TIMEOUT_TICKS = 50
 
 
 class RandomHistory(Network):
@@ -58,7 +58,7 @@ class RandomHistory(Network):
         for _ in range(REQUESTS_PER_CLIENT):
             yield from sleep(self.random.randint(1, choice([2, 20])))
             requests = self.submit(self.chance(transactions))
-            yield from wait(lambda: all(request.reply for request in requests), PATIENCE_TICKS)
+            yield from wait(lambda: all(request.reply for request in requests), CLIENT_TIMEOUT_TICKS)
         self.clients -= 1
 
     def commands(self, is_transaction: bool) -> str:

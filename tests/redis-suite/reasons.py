@@ -10,7 +10,7 @@ FILE = Path(__file__).with_name("reasons.txt")
 @dataclass(frozen=True)
 class Reason:
     text: str
-    is_for_good: bool  # the tests never pass
+    always_fails: bool
     is_not_run: bool  # the tests would stall their unit; they count as not passed
 
 
@@ -29,8 +29,8 @@ def read(suite: str, nodes: int, file: Path = FILE) -> dict[tuple[str, str], Rea
         named = re.findall(r"(?:redis|valkey)-\d+", condition)
         if named and suite not in named:
             continue
-        is_for_good = "at times" not in condition and "not yet" not in condition
+        always_fails = "sometimes" not in condition and "not yet" not in condition
         for test in tests:
             unit, _, name = test.partition(": ")
-            found[unit, name] = Reason(text, is_for_good, "not run" in condition)
+            found[unit, name] = Reason(text, always_fails, "not run" in condition)
     return found

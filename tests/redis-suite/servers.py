@@ -1,4 +1,4 @@
-"""The servers that the suite meets, each on free ports of loopback and with a folder that is gone afterwards."""
+"""Starts the servers under test, each on free loopback ports and with a temporary data directory."""
 import contextlib
 import os
 import random
@@ -20,8 +20,8 @@ STOP_SECONDS_MAX = 20
 
 
 def free_ports(offsets: list[int]) -> int:
-    """A port that is free, and so are those at the offsets from it."""
-    for first in random.sample(range(PORTS_FIRST, PORTS_LAST), 200):  # at random, since another run may be looking too
+    """Returns a free port for which the ports at the given offsets are free too."""
+    for first in random.sample(range(PORTS_FIRST, PORTS_LAST), 200):  # random, to avoid collisions with a concurrent run
         with contextlib.ExitStack() as held:
             try:
                 for offset in [0, *offsets]:
@@ -45,11 +45,11 @@ def reference(program: str, log: Path) -> Iterator[int]:
 
 @contextlib.contextmanager
 def torc(build: Path, nodes: int, log: Path, options: tuple[str, ...]) -> Iterator[int]:
-    """Torc's Release build, one node or several; gives the port of the first node."""
+    """Runs one or more nodes of a Torc build, and yields the port of the first node."""
     if not build.exists():
         sys.exit("Torc is not built: dotnet build -c Release src/Torc.Server")
-    of_nodes = [kind + node for kind in (0, 10, 20, 10000) for node in range(nodes)]
-    port = free_ports(of_nodes[1:])
+    offsets = [kind + node for kind in (0, 10, 20, 10000) for node in range(nodes)]
+    port = free_ports(offsets[1:])
     with tempfile.TemporaryDirectory(prefix="redis-suite-") as data:
         command = ["dotnet", str(build), "serve" if nodes == 1 else "dev", "--data", data,
                    "--port", str(port), "--peer-port", str(port + 10), "--http-port", str(port + 20), "--durability", "os"]
@@ -62,13 +62,13 @@ def torc(build: Path, nodes: int, log: Path, options: tuple[str, ...]) -> Iterat
 
 @contextlib.contextmanager
 def process(command: list[str], log: Path, ports: list[int]) -> Iterator[None]:
-    """Runs the command while the block runs, which begins when all ports take writes."""
+    """Runs a server for the duration of the `with` block, which starts when all ports accept writes."""
     log.parent.mkdir(parents=True, exist_ok=True)
     with log.open("wb") as out:
         server = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT, start_new_session=True)
     try:
         deadline = time.monotonic() + START_SECONDS_MAX
-        while not all(takes_writes(port) for port in ports):
+        while not all(accepts_writes(port) for port in ports):
             if server.poll() is not None or time.monotonic() > deadline:
                 sys.exit(f"{command[0]} does not start: {log}")
             time.sleep(0.1)
@@ -78,11 +78,11 @@ def process(command: list[str], log: Path, ports: list[int]) -> Iterator[None]:
         with contextlib.suppress(subprocess.TimeoutExpired):
             server.wait(STOP_SECONDS_MAX)
         with contextlib.suppress(ProcessLookupError):
-            os.killpg(server.pid, signal.SIGKILL)  # the session that began here, and nothing else
+            os.killpg(server.pid, signal.SIGKILL)  # the server was started in a process group of its own
         server.wait()
 
 
-def takes_writes(port: int) -> bool:
+def accepts_writes(port: int) -> bool:
     try:
         with socket.create_connection(("127.0.0.1", port), 2) as connection:
             connection.sendall(b"SET redis-suite started\r\n")

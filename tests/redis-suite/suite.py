@@ -16,7 +16,7 @@ from sources import CACHE, Suite
 
 LOGS = CACHE / "logs"
 UNIT_SECONDS_MAX = 900
-# Left out: what needs a server's own files, replicas or memory limits, and what takes minutes.
+# Skips slow tests, and tests that need the server's files, replicas or memory limits.
 OPTIONS = ["--ignore-encoding", "--ignore-digest", "--durable", "--clients", "1", "--timeout", "300", "--tags",
            "-needs:debug -needs:repl -needs:save -needs:config-maxmemory -needs:config-resetstat -needs:reset -slow"]
 REFERENCE = f"reference-{zlib.crc32(repr(OPTIONS).encode()):08x}"
@@ -24,7 +24,7 @@ REFERENCE = f"reference-{zlib.crc32(repr(OPTIONS).encode()):08x}"
 
 @dataclass
 class Outcome:
-    """What a unit told: the tests that passed, once for each time, and the first complaint of each that failed."""
+    """The results of a unit (a test file): how often each test passed, and the first error of each failed test."""
     passed: Counter[str]
     failed: dict[str, str]
     log: Path
@@ -46,7 +46,7 @@ def units(suite: Suite) -> list[str]:
 def run(suite: Suite, unit: str, port: int, log: Path, skipped: Iterable[str] = ()) -> Outcome:
     """Runs a unit against the server at the port, which it empties."""
     log.parent.mkdir(parents=True, exist_ok=True)
-    own = servers.free_ports([-32, 1])  # the suite's two processes talk to each other there
+    own = servers.free_ports([-32, 1])  # for the connection between the suite's two processes
     with log.open("wb") as out:
         command = ["./runtest", "--host", "127.0.0.1", "--port", str(port), "--baseport", str(own), "--single", f"unit/{unit}", *OPTIONS]
         command += [word for name in skipped for word in ("--skiptest", name)]
@@ -55,7 +55,7 @@ def run(suite: Suite, unit: str, port: int, log: Path, skipped: Iterable[str] = 
     try:
         runner.wait(UNIT_SECONDS_MAX)
     except subprocess.TimeoutExpired:
-        pass  # what did not run counts as not reached
+        pass  # the remaining tests are reported as "not reached"
     finally:
         try:
             os.killpg(runner.pid, signal.SIGKILL)  # load generators may outlive their test
@@ -71,8 +71,8 @@ def read(log: Path) -> Outcome:
         sys.exit(f"the suite does not start: {log}")
     passed = Counter(re.findall(r"(?m)^\[ok\]: (.*) \(\d+ ms\)$", text))
     failed: dict[str, str] = {}
-    for name, complaint in re.findall(r"(?ms)^\[err\]: ([^\n]*) in tests/\S+\.tcl\n(.*?)(?=^\[|\Z)", text):
-        lines = complaint.strip().splitlines() or [""]
+    for name, error in re.findall(r"(?ms)^\[err\]: ([^\n]*) in tests/\S+\.tcl\n(.*?)(?=^\[|\Z)", text):
+        lines = error.strip().splitlines() or [""]
         # The first line of an exception lacks its first letters, and the second has them.
         failed.setdefault(name, lines[1] if len(lines) > 1 and lines[1].endswith(lines[0]) else lines[0])
     return Outcome(passed, failed, log)

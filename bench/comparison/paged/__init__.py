@@ -3,6 +3,6 @@
     scenario   the options, and the order of loading, rounds and the restart
     catalog    the loads: how each type is filled, read and written
     clients    the load generator
-    kvrocks    the peer
+    kvrocks    Kvrocks, the server that Torc is compared with
     results    what is measured, and the tables
 """

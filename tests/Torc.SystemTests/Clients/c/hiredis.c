@@ -1,4 +1,4 @@
-/* hiredis in the matrix of clients: a line with the name of a check comes in, a line with its answer goes out. */
+/* The client matrix checks for hiredis. Reads one check name per line, and prints one answer per line. */
 #include <hiredis/hiredis.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -19,7 +19,7 @@ static int is_text(const redisReply *reply, const char *text) {
 }
 
 /* Sends one command and prints its reply: a number, a text, how many items an array has, or "gone" for nil. */
-static void tell(const char *format, ...) {
+static void print_reply(const char *format, ...) {
     va_list arguments;
     va_start(arguments, format);
     redisReply *reply = redisvCommand(client, format, arguments);
@@ -51,29 +51,29 @@ static void open_client(void) {
 }
 
 static void write_keys(void) {
-    int right = 0;
+    int correct = 0;
     for (int index = 0; index < KEYS; index++) {
         redisReply *reply = redisCommand(client, "SET %s %s", keys[index], values[index]);
-        right += is_text(reply, "OK");
+        correct += is_text(reply, "OK");
         freeReplyObject(reply);
     }
-    printf("%d\n", right);
+    printf("%d\n", correct);
 }
 
 static void read_keys(void) {
-    int right = 0;
+    int correct = 0;
     for (int index = 0; index < KEYS; index++) {
         redisReply *reply = redisCommand(client, "GET %s", keys[index]);
-        right += is_text(reply, values[index]);
+        correct += is_text(reply, values[index]);
         freeReplyObject(reply);
     }
-    printf("%d\n", right);
+    printf("%d\n", correct);
 }
 
-/* How many of the keys were found, and how many different ones: each is known by its index. */
+/* Prints how many keys SCAN returned, and how many were distinct. A key's name ends with its index. */
 static void scan(void) {
     char cursor[TEXT] = "0", seen[KEYS] = {0};
-    int found = 0, different = 0, pages = 0;
+    int found = 0, distinct = 0, pages = 0;
     do {
         redisReply *reply = redisCommand(client, "SCAN %s COUNT 7", cursor);
         if (reply == NULL || reply->type != REDIS_REPLY_ARRAY)
@@ -82,29 +82,29 @@ static void scan(void) {
         for (size_t at = 0; at < reply->element[1]->elements; at++) {
             int index = atoi(strrchr(reply->element[1]->element[at]->str, ':') + 1);
             found++;
-            different += !seen[index];
+            distinct += !seen[index];
             seen[index] = 1;
         }
         freeReplyObject(reply);
     } while (strcmp(cursor, "0") != 0 && ++pages < PAGES_MAX);
-    printf("%d %d\n", found, different);
+    printf("%d %d\n", found, distinct);
 }
 
-/* MGET of some keys, each so many after the one before. */
-static void read_at_once(int count, int step) {
+/* Sends an MGET of `count` keys whose indexes are `step` apart, and prints the number of correct values. */
+static void mget(int count, int step) {
     const char *arguments[SPREAD + 1] = {"MGET"};
-    int right = 0;
+    int correct = 0;
     for (int at = 0; at < count; at++)
         arguments[at + 1] = keys[at * step];
     redisReply *reply = redisCommandArgv(client, count + 1, arguments, NULL);
     for (int at = 0; reply != NULL && at < (int)reply->elements; at++)
-        right += is_text(reply->element[at], values[at * step]);
+        correct += is_text(reply->element[at], values[at * step]);
     freeReplyObject(reply);
-    printf("%d\n", right);
+    printf("%d\n", correct);
 }
 
 static void count_in_pipeline(const char *prefix) {
-    int right = 0;
+    int correct = 0;
     for (int index = 0; index < COUNTERS; index++) {
         redisAppendCommand(client, "SET %s:%s:%d %d", name, prefix, index, index);
         redisAppendCommand(client, "INCR %s:%s:%d", name, prefix, index);
@@ -113,10 +113,10 @@ static void count_in_pipeline(const char *prefix) {
         void *reply = NULL;
         if (redisGetReply(client, &reply) != REDIS_OK)
             break;
-        right += at % 2 == 1 && ((redisReply *)reply)->integer == at / 2 + 1;
+        correct += at % 2 == 1 && ((redisReply *)reply)->integer == at / 2 + 1;
         freeReplyObject(reply);
     }
-    printf("%d\n", right);
+    printf("%d\n", correct);
 }
 
 static void answer(const char *check) {
@@ -127,33 +127,33 @@ static void answer(const char *check) {
     } else if (strcmp(check, "read") == 0) {
         read_keys();
     } else if (strcmp(check, "dbsize") == 0) {
-        tell("DBSIZE");
+        print_reply("DBSIZE");
     } else if (strcmp(check, "scan") == 0) {
         scan();
     } else if (strcmp(check, "keys") == 0) {
-        tell("KEYS matrix:*");
+        print_reply("KEYS matrix:*");
     } else if (strcmp(check, "mget") == 0) {
-        read_at_once(SPREAD, 1);
+        mget(SPREAD, 1);
     } else if (strcmp(check, "mget-slot") == 0) {
-        read_at_once(KEYS / SLOTS, SLOTS);
+        mget(KEYS / SLOTS, SLOTS);
     } else if (strcmp(check, "pipeline") == 0) {
         count_in_pipeline("pipeline");
     } else if (strcmp(check, "pipeline-slot") == 0) {
         count_in_pipeline("{pipeline}");
     } else if (strcmp(check, "expire") == 0) {
         call("SET %s:brief x PX 100", name);
-        tell("SET %s:mortal x EX 100", name);
+        print_reply("SET %s:mortal x EX 100", name);
     } else if (strcmp(check, "ttl") == 0) {
-        tell("TTL %s:mortal", name);
+        print_reply("TTL %s:mortal", name);
     } else if (strcmp(check, "gone") == 0) {
         usleep(200000);
-        tell("GET %s:brief", name);
+        print_reply("GET %s:brief", name);
     } else if (strcmp(check, "error") == 0) {
         call("SET %s:word x", name);
-        tell("INCR %s:word", name);
+        print_reply("INCR %s:word", name);
     } else if (strcmp(check, "flush") == 0) {
         call("FLUSHALL");
-        tell("DBSIZE");
+        print_reply("DBSIZE");
     } else {
         printf("no such check\n");
     }

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Compiles hiredis.c and becomes it. The program's file is gone before it runs, so that nothing is left however it ends.
+# Compiles hiredis.c and executes it. The executable is deleted first, so that no file remains even after a kill.
 set -e
 program="$(mktemp)"
 gcc -O1 -Wall -Wextra -o "$program" "$(dirname "$0")/hiredis.c" -lhiredis

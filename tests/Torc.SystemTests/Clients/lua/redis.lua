@@ -1,5 +1,5 @@
--- redis-lua in the matrix of clients: a line with the name of a check comes in, a line with its answer goes out.
--- The script has the name of the module, so its own folder is left out of the search.
+-- The client matrix checks for redis-lua. Reads one check name per line, and prints one answer per line.
+-- This script has the same name as the library, so its own folder is removed from the module search path.
 package.path = package.path:gsub("%./%?%.lua;?", "")
 local redis = require("redis")
 
@@ -9,21 +9,21 @@ local keys = {}
 for index = 0, 299 do
     keys[#keys + 1] = ("matrix:{%d}:%d"):format(index % 100, index)
 end
-local spread = { unpack(keys, 1, 20) }
-local together = { keys[1], keys[101], keys[201] }
+local cross_slot_keys = { unpack(keys, 1, 20) }
+local same_slot_keys = { keys[1], keys[101], keys[201] }
 
-local function count(list, holds)
+local function count(list, predicate)
     local number = 0
     for index, item in ipairs(list) do
-        if holds(item, index) then
+        if predicate(item, index) then
             number = number + 1
         end
     end
     return number
 end
 
-local function right(some, values)
-    return count(some, function(key, index) return values[index] == "value of " .. key end)
+local function count_correct(subset, values)
+    return count(subset, function(key, index) return values[index] == "value of " .. key end)
 end
 
 local function increments(prefix)
@@ -51,22 +51,22 @@ local checks = {
     end,
     dbsize = function() return client:dbsize() end,
     scan = function()
-        -- A cursor may have more digits than this language prints of a number.
-        local cursor, found, different, seen = "0", 0, 0, {}
+        -- The cursor stays a string, because Lua would round a number with that many digits.
+        local cursor, found, distinct, seen = "0", 0, 0, {}
         repeat
             local page = client:scan(cursor, { count = 7 })
             cursor = page[1]
             for _, key in ipairs(page[2]) do
                 found = found + 1
-                different = different + (seen[key] and 0 or 1)
+                distinct = distinct + (seen[key] and 0 or 1)
                 seen[key] = true
             end
         until cursor == "0"
-        return found .. " " .. different
+        return found .. " " .. distinct
     end,
     keys = function() return #client:keys("matrix:*") end,
-    mget = function() return right(spread, client:mget(spread)) end,
-    ["mget-slot"] = function() return right(together, client:mget(together)) end,
+    mget = function() return count_correct(cross_slot_keys, client:mget(cross_slot_keys)) end,
+    ["mget-slot"] = function() return count_correct(same_slot_keys, client:mget(same_slot_keys)) end,
     pipeline = function() return increments(name .. ":pipeline:") end,
     ["pipeline-slot"] = function() return increments(name .. ":{pipeline}:") end,
     expire = function()

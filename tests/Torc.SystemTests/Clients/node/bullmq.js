@@ -7,14 +7,14 @@ const [check, ...ports] = process.argv.slice(2);
 const opened = [];
 const prefix = `bull-${process.pid}`;
 
-/** Connects the next thing that is opened to the next node. */
+/** Returns the connection options for the next BullMQ object, which rotate through the nodes. */
 const connection = () => ({ host: "127.0.0.1", port: Number(ports[opened.length % ports.length]) });
 
 /**
- * Makes a part of BullMQ that is closed at the end.
+ * Creates a BullMQ object that is closed when the check ends.
  * @template T
  * @param {new (...args: any[]) => T} Kind
- * @param {...unknown} args the last is its options
+ * @param {...unknown} args the constructor's arguments, of which the last is the options
  * @returns {T}
  */
 function open(Kind, ...args) {
@@ -25,7 +25,7 @@ function open(Kind, ...args) {
   return part;
 }
 
-/** Resolves when the worker has completed so many jobs, and lists their data in that order. */
+/** Resolves with the jobs' data, in order of completion, when the workers have completed `count` jobs. */
 function completed(workers, count) {
   const done = [];
   return new Promise((resolve, reject) => {
@@ -40,7 +40,7 @@ const counts = (queue) =>
   queue.getJobCounts("wait", "active", "delayed", "completed", "failed", "prioritized", "waiting-children");
 
 const checks = {
-  /** Several workers share the jobs of a queue: each is done once. */
+  /** Several workers share a queue, and each job runs exactly once. */
   async jobs() {
     const queue = open(Queue, "jobs", {});
     const runs = new Map();
@@ -60,7 +60,7 @@ const checks = {
     assert.equal(job.returnvalue, job.data * 2);
   },
 
-  /** One worker takes jobs in the order in which they were added, those of a higher priority first. */
+  /** One worker runs the jobs without a priority in FIFO order, and then the others by priority. */
   async order() {
     const queue = open(Queue, "order", {});
     for (let data = 0; data < 20; data++) await queue.add("plain", data);
@@ -70,7 +70,7 @@ const checks = {
     assert.deepEqual(done, [...Array.from({ length: 20 }, (_, data) => data), "priority 1", "priority 2", "priority 3"]);
   },
 
-  /** Delayed jobs come in time, failed ones again, and repeated ones as often as asked for. */
+  /** Delayed jobs wait for their delay, failed jobs are retried, and scheduled jobs repeat. */
   async later() {
     const queue = open(Queue, "later", {});
     const events = open(QueueEvents, "later", {});
@@ -79,17 +79,17 @@ const checks = {
     const worker = open(Worker, "later", async (job) => {
       seen.push([job.name, Date.now()]);
       if (job.name === "flaky" && job.attemptsMade < 2) throw new Error("not yet");
-      if (job.name === "hopeless") throw new Error("never");
+      if (job.name === "failing") throw new Error("never");
       return `${job.name} done`;
     }, {});
     await worker.waitUntilReady();
     const start = Date.now();
     const delayed = await queue.add("delayed", 0, { delay: 400 });
     const flaky = await queue.add("flaky", 0, { attempts: 3, backoff: { type: "exponential", delay: 50 } });
-    const hopeless = await queue.add("hopeless", 0, {});
+    const failing = await queue.add("failing", 0, {});
     await queue.upsertJobScheduler("tick", { every: 100, limit: 3 }, { name: "tick" });
     assert.equal(await flaky.waitUntilFinished(events), "flaky done");
-    await assert.rejects(hopeless.waitUntilFinished(events), /never/);
+    await assert.rejects(failing.waitUntilFinished(events), /never/);
     assert.equal(await delayed.waitUntilFinished(events), "delayed done");
     const late = seen.find(([name]) => name === "delayed")[1] - start;
     assert.ok(late >= 395, `delayed by ${late} ms`);
@@ -97,7 +97,7 @@ const checks = {
     while (seen.filter(([name]) => name === "tick").length < 3) await new Promise((resolve) => setTimeout(resolve, 10));
   },
 
-  /** The parent of a flow runs when its children are done, and has what they returned. */
+  /** The parent job of a flow runs after its children, and receives their results. */
   async flows() {
     const flow = open(FlowProducer, {});
     const order = [];
@@ -116,7 +116,7 @@ const checks = {
     assert.equal(order.length, 4);
   },
 
-  /** No more jobs start in a time than the limit allows. */
+  /** The rate limiter bounds the number of jobs that start in each period. */
   async limits() {
     const queue = open(Queue, "limits", {});
     const starts = [];
@@ -128,7 +128,7 @@ const checks = {
     assert.ok(starts[14] - added >= 995, `15 jobs in ${starts[14] - added} ms`);
   },
 
-  /** A job whose worker is gone is done by another one. */
+  /** Another worker takes over a job whose worker has died. */
   async stalled() {
     const queue = open(Queue, "stalled", {});
     const lost = open(Worker, "stalled", () => new Promise(() => {}), { lockDuration: 500, skipLockRenewal: true, skipStalledCheck: true });

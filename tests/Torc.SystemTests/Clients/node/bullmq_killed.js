@@ -1,5 +1,6 @@
-// Jobs of BullMQ while a node dies: node bullmq_killed.js PORT... When half of them are done it prints the port of the node that coordinates the queue, which is then to be killed;
-// when all are done, "ok".
+// Runs BullMQ jobs while a node is killed: node bullmq_killed.js PORT...
+// After half of the jobs, it prints the port of the queue's coordinator, which the test kills. At the end it prints
+// "ok".
 "use strict";
 const assert = require("node:assert/strict");
 const { Queue, Worker } = require("bullmq");
@@ -21,7 +22,7 @@ async function master(client) {
   return port;
 }
 
-/** Adds a job until that is known to have worked. Its id makes it one job, however often it is added. */
+/** Adds a job, and retries until that succeeds. The fixed job ID makes the retries idempotent. */
 async function add(queue, id) {
   for (;;) {
     try {

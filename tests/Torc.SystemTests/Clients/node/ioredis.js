@@ -1,7 +1,7 @@
-// ioredis in the matrix of clients.
+// The client matrix checks for ioredis. See session.js for the protocol.
 "use strict";
 const Redis = require("ioredis");
-const { keys, mode, own, ports, right, serve, sleep, spread, together } = require("./session");
+const { keys, mode, ownKey, ports, countCorrect, serve, sleep, crossSlotKeys, sameSlotKeys } = require("./session");
 
 /** @type {any} */
 let client;
@@ -32,7 +32,7 @@ serve({
     return "connected";
   },
   write: async () => (await Promise.all(keys.map((key) => client.set(key, `value of ${key}`)))).filter((reply) => reply === "OK").length,
-  read: async () => right(keys, await Promise.all(keys.map((key) => client.get(key)))),
+  read: async () => countCorrect(keys, await Promise.all(keys.map((key) => client.get(key)))),
   dbsize: size,
   async scan() {
     const found = [];
@@ -41,22 +41,22 @@ serve({
     return `${found.length} ${new Set(found).size}`;
   },
   keys: async () => (await Promise.all(masters().map((node) => node.keys("matrix:*")))).flat().length,
-  mget: async () => right(spread, await client.mget(spread)),
-  "mget-slot": async () => right(together, await client.mget(together)),
-  pipeline: () => increments(Array.from({ length: 50 }, (_, index) => own(`pipeline:${index}`))),
-  "pipeline-slot": () => increments(Array.from({ length: 50 }, (_, index) => own(`{pipeline}:${index}`))),
+  mget: async () => countCorrect(crossSlotKeys, await client.mget(crossSlotKeys)),
+  "mget-slot": async () => countCorrect(sameSlotKeys, await client.mget(sameSlotKeys)),
+  pipeline: () => increments(Array.from({ length: 50 }, (_, index) => ownKey(`pipeline:${index}`))),
+  "pipeline-slot": () => increments(Array.from({ length: 50 }, (_, index) => ownKey(`{pipeline}:${index}`))),
   async expire() {
-    await client.set(own("brief"), "x", "PX", 100);
-    return client.set(own("mortal"), "x", "EX", 100);
+    await client.set(ownKey("brief"), "x", "PX", 100);
+    return client.set(ownKey("mortal"), "x", "EX", 100);
   },
-  ttl: () => client.ttl(own("mortal")),
+  ttl: () => client.ttl(ownKey("mortal")),
   async gone() {
     await sleep(200);
-    return (await client.get(own("brief"))) ?? "gone";
+    return (await client.get(ownKey("brief"))) ?? "gone";
   },
   async error() {
-    await client.set(own("word"), "x");
-    return client.incr(own("word"));
+    await client.set(ownKey("word"), "x");
+    return client.incr(ownKey("word"));
   },
   async flush() {
     await Promise.all(masters().map((node) => node.flushall()));

@@ -1,4 +1,4 @@
-// Libraries that stand on Redis, against the nodes whose ports are the arguments: node libraries.js CHECK PORT...
+// Checks Node.js libraries that are built on Redis: node libraries.js CHECK PORT...
 "use strict";
 const assert = require("node:assert/strict");
 const { createServer } = require("node:http");
@@ -9,14 +9,14 @@ const [check, ...ports] = process.argv.slice(2);
 const closers = [];
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** A client of ioredis for each node. */
+/** Returns an ioredis client for each node. */
 function clients() {
   const nodes = ports.map((port) => new Redis({ host: "127.0.0.1", port: Number(port) }));
   closers.push(() => nodes.forEach((node) => node.disconnect()));
   return nodes;
 }
 
-/** A client of node-redis for the next node. */
+/** Returns a node-redis client for the node with the given index. */
 async function nodeRedis(at = 0) {
   const client = require("redis").createClient({ socket: { host: "127.0.0.1", port: Number(ports[at % ports.length]) } });
   client.on("error", () => {});
@@ -25,7 +25,7 @@ async function nodeRedis(at = 0) {
   return client;
 }
 
-/** The port of an HTTP server that listens on loopback. */
+/** Starts an HTTP server on loopback, and returns its port. */
 async function listen(server) {
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -34,7 +34,7 @@ async function listen(server) {
 }
 
 const checks = {
-  /** Of requests that come at once through all nodes, as many pass as the limit allows. */
+  /** The limiter admits exactly its limit when requests arrive concurrently through all nodes. */
   async rateLimiter() {
     const { BurstyRateLimiter, RateLimiterRedis } = require("rate-limiter-flexible");
     const nodes = clients();
@@ -55,32 +55,32 @@ const checks = {
     await assert.rejects(bursty.consume("bob"), (reason) => reason.msBeforeNext > 0);
   },
 
-  /** Who has the lock is alone. */
+  /** Redlock provides mutual exclusion. */
   async redlock() {
     const Redlock = require("redlock");
     const nodes = clients();
     const locks = nodes.map((node) => new Redlock([node], { retryCount: -1, retryDelay: 20, retryJitter: 20 }));
-    let inside = 0;
+    let holders = 0;
     let total = 0;
     await Promise.all(
       Array.from({ length: 12 }, async (_, index) => {
         const lock = await locks[index % locks.length].lock("lock:till", 20000);
-        assert.equal(++inside, 1);
+        assert.equal(++holders, 1);
         const before = total;
         await sleep(2);
         total = before + 1;
-        inside--;
+        holders--;
         await lock.unlock();
       }),
     );
     assert.equal(total, 12);
     const held = await locks[0].lock(["lock:a", "lock:b"], 20000);
-    const hasty = new Redlock([nodes.at(-1)], { retryCount: 0 });
-    await assert.rejects(hasty.lock("lock:b", 1000), /unable to lock|attempts to lock/i);
+    const noRetries = new Redlock([nodes.at(-1)], { retryCount: 0 });
+    await assert.rejects(noRetries.lock("lock:b", 1000), /unable to lock|attempts to lock/i);
     const extended = await held.extend(40000);
     assert.ok((await nodes[0].pttl("lock:a")) > 20000);
     await extended.unlock();
-    await (await hasty.lock("lock:b", 1000)).unlock();
+    await (await noRetries.lock("lock:b", 1000)).unlock();
   },
 
   /** A visitor's session is the same at every server, whichever node it uses. */
@@ -114,18 +114,18 @@ const checks = {
     assert.deepEqual(await all(1), []);
   },
 
-  /** Browsers at two servers hear each other by publish and subscribe. */
+  /** Socket.IO clients on two servers receive each other's events through pub/sub. */
   socketsByChannels: () =>
     sockets(async (at) => {
       const [publisher, subscriber] = [clients()[at % ports.length], clients()[at % ports.length]];
       return require("@socket.io/redis-adapter").createAdapter(publisher, subscriber, { requestsTimeout: 20000 });
     }),
 
-  /** The same by channels of the shards. */
+  /** The same check with sharded pub/sub. */
   socketsByShards: () =>
     sockets(async (at) => require("@socket.io/redis-adapter").createShardedAdapter(await nodeRedis(at), await nodeRedis(at))),
 
-  /** The same by a stream. */
+  /** The same check with a stream. */
   socketsByStream: () => sockets(async (at) => require("@socket.io/redis-streams-adapter").createAdapter(await nodeRedis(at))),
 };
 
@@ -149,11 +149,11 @@ async function sockets(adapterOf) {
     await once(browser, "connect");
     browsers.push(browser);
   }
-  const heard = browsers.map(() => []);
-  browsers.forEach((browser, at) => browser.on("news", (text) => heard[at].push(text)));
+  const received = browsers.map(() => []);
+  browsers.forEach((browser, at) => browser.on("news", (text) => received[at].push(text)));
   await browsers[1].emitWithAck("join", "readers");
   while ((await servers[0].fetchSockets()).length < 2) await sleep(20);
-  // Who joins a room is told so before the adapter's subscription for it is there.
+  // Joining a room is acknowledged before the adapter has subscribed to it, so wait until an event arrives.
   let isReached = false;
   browsers[1].once("reached", () => (isReached = true));
   while (!isReached) {
@@ -162,10 +162,10 @@ async function sockets(adapterOf) {
   }
   for (let number = 0; number < 50; number++) servers[0].emit("news", number);
   servers[0].to("readers").emit("news", "for readers");
-  while (!heard[1].includes("for readers") || heard[0].length < 50) await sleep(5);
+  while (!received[1].includes("for readers") || received[0].length < 50) await sleep(5);
   const numbers = Array.from({ length: 50 }, (_, number) => number);
-  assert.deepEqual(heard[1], [...numbers, "for readers"]);
-  assert.deepEqual(heard[0], numbers);
+  assert.deepEqual(received[1], [...numbers, "for readers"]);
+  assert.deepEqual(received[0], numbers);
   servers[1].on("question", (answer) => answer("yes"));
   assert.deepEqual(await servers[0].serverSideEmitWithAck("question"), ["yes"]);
 }

@@ -1,13 +1,13 @@
-// node-redis in the matrix of clients.
+// The client matrix checks for node-redis. See session.js for the protocol.
 "use strict";
 const { createClient, createCluster } = require("redis");
-const { keys, mode, own, ports, right, serve, sleep, spread, together } = require("./session");
+const { keys, mode, ownKey, ports, countCorrect, serve, sleep, crossSlotKeys, sameSlotKeys } = require("./session");
 
 /** @type {any} */
 let client;
 
 /**
- * A plain client sends what is called at once as one pipeline; a cluster client does so for each node.
+ * The library pipelines concurrent calls automatically. A cluster client sends one pipeline to each node.
  * @param {string[]} counters
  */
 async function increments(counters) {
@@ -26,7 +26,7 @@ serve({
     return "connected";
   },
   write: async () => (await Promise.all(keys.map((key) => client.set(key, `value of ${key}`)))).filter((reply) => reply === "OK").length,
-  read: async () => right(keys, await Promise.all(keys.map((key) => client.get(key)))),
+  read: async () => countCorrect(keys, await Promise.all(keys.map((key) => client.get(key)))),
   dbsize: () => client.dbSize(),
   async scan() {
     const found = [];
@@ -39,22 +39,22 @@ serve({
     return `${found.length} ${new Set(found).size}`;
   },
   keys: async () => (await client.keys("matrix:*")).length,
-  mget: async () => right(spread, await client.mGet(spread)),
-  "mget-slot": async () => right(together, await client.mGet(together)),
-  pipeline: () => increments(Array.from({ length: 50 }, (_, index) => own(`pipeline:${index}`))),
-  "pipeline-slot": () => increments(Array.from({ length: 50 }, (_, index) => own(`{pipeline}:${index}`))),
+  mget: async () => countCorrect(crossSlotKeys, await client.mGet(crossSlotKeys)),
+  "mget-slot": async () => countCorrect(sameSlotKeys, await client.mGet(sameSlotKeys)),
+  pipeline: () => increments(Array.from({ length: 50 }, (_, index) => ownKey(`pipeline:${index}`))),
+  "pipeline-slot": () => increments(Array.from({ length: 50 }, (_, index) => ownKey(`{pipeline}:${index}`))),
   async expire() {
-    await client.set(own("brief"), "x", { expiration: { type: "PX", value: 100 } });
-    return client.set(own("mortal"), "x", { expiration: { type: "EX", value: 100 } });
+    await client.set(ownKey("brief"), "x", { expiration: { type: "PX", value: 100 } });
+    return client.set(ownKey("mortal"), "x", { expiration: { type: "EX", value: 100 } });
   },
-  ttl: () => client.ttl(own("mortal")),
+  ttl: () => client.ttl(ownKey("mortal")),
   async gone() {
     await sleep(200);
-    return (await client.get(own("brief"))) ?? "gone";
+    return (await client.get(ownKey("brief"))) ?? "gone";
   },
   async error() {
-    await client.set(own("word"), "x");
-    return client.incr(own("word"));
+    await client.set(ownKey("word"), "x");
+    return client.incr(ownKey("word"));
   },
   async flush() {
     await client.flushAll();

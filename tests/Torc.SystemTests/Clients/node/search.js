@@ -10,8 +10,8 @@ const addresses = ports.map((port) => `redis://127.0.0.1:${port}`);
 /** Queries succeed once a quorum has built the index, but FT.INFO counts too few documents until all replicas have. */
 async function infoOnceBuilt(client, index) {
   for (let attempt = 0; attempt < 200; attempt++) {
-    const about = await client.ft.info(index);
-    if (Number(about.indexing) === 0) return about;
+    const info = await client.ft.info(index);
+    if (Number(info.indexing) === 0) return info;
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
   throw new Error(`${index} is still being built`);
@@ -43,11 +43,11 @@ async function nodeRedis(RESP) {
   assert.deepEqual((await three.ft.searchNoContent(index, "silver -birch")).documents, ["js:tree:2"]);
   const STEPS = [{ type: "GROUPBY", REDUCE: { type: "AVG", property: "@height", AS: "mean" } }];
   assert.equal((await one.ft.aggregate(index, "silver", { STEPS })).results[0].mean, "35");
-  const piece = await two.ft.aggregateWithCursor(index, "*", { LOAD: "@height", COUNT: 2 });
-  assert.deepEqual([piece.results.length, (await two.ft.cursorRead(index, piece.cursor)).results.length], [2, 1]);
+  const page = await two.ft.aggregateWithCursor(index, "*", { LOAD: "@height", COUNT: 2 });
+  assert.deepEqual([page.results.length, (await two.ft.cursorRead(index, page.cursor)).results.length], [2, 1]);
 
-  const about = await infoOnceBuilt(three, index);
-  assert.deepEqual([Number(about.num_docs), about.attributes.map(({ attribute }) => attribute)], [3, ["name", "height", "soil"]]);
+  const info = await infoOnceBuilt(three, index);
+  assert.deepEqual([Number(info.num_docs), info.attributes.map(({ attribute }) => attribute)], [3, ["name", "height", "soil"]]);
   assert.ok([...(await one.ft._list())].includes(index));
   assert.deepEqual([...(await two.ft.tagVals(index, "soil"))].sort(), ["loam", "peat", "sand"]);
   assert.equal((await three.ft.spellCheck(index, "brich", { DISTANCE: 2 }))[0].suggestions[0].suggestion, "birch");
@@ -57,7 +57,7 @@ async function nodeRedis(RESP) {
   await one.ft.dropIndex(index, { DD: true });
 }
 
-/** A repository at each node, over documents or over hashes. */
+/** Checks redis-om with one repository per node, which stores objects as JSON documents or as hashes. */
 async function objects(dataStructure) {
   const fields = {
     title: { type: "text" },
@@ -66,14 +66,14 @@ async function objects(dataStructure) {
     shelves: { type: "string[]" },
     isLent: { type: "boolean" },
     bought: { type: "date" },
-    kept: { type: "point" },
+    location: { type: "point" },
   };
   const schema = new Schema("js:book", fields, { dataStructure });
   const [one, two, three] = await Promise.all(addresses.map(async (url) => new Repository(schema, await new Client().open(url))));
   await one.createIndex();
   await two.createIndex();
   const book = (title, author, year, shelves, longitude) =>
-    ({ title, author, year, shelves, isLent: year > 1900, bought: new Date(`${year + 100}-01-01`), kept: { longitude, latitude: 50 } });
+    ({ title, author, year, shelves, isLent: year > 1900, bought: new Date(`${year + 100}-01-01`), location: { longitude, latitude: 50 } });
   const saved = await one.save(book("Walking the coast", "M. O'Neil-Ray", 1890, ["travel", "sea"], 8));
   await two.save(book("A walk at night", "Lu Wen", 1920, ["poems"], 8.01));
   await three.save(book("Tides", "Lu Wen", 1910, ["sea"], 20));
@@ -86,7 +86,7 @@ async function objects(dataStructure) {
   assert.deepEqual(await titles(one.search().where("shelves").contains("sea").and("isLent").is.true()), ["Tides"]);
   assert.deepEqual(await titles(two.search().where("year").between(1915, 1925).or("author").is.not.equalTo("Lu Wen")), ["Walking the coast", "A walk at night"]);
   assert.deepEqual(await titles(three.search().where("bought").after(new Date("2015-01-01"))), ["A walk at night"]);
-  assert.equal(await one.search().where("kept").inRadius((circle) => circle.origin(8, 50).radius(5).kilometers).return.count(), 2);
+  assert.equal(await one.search().where("location").inRadius((circle) => circle.origin(8, 50).radius(5).kilometers).return.count(), 2);
   assert.equal((await two.search().return.max("year")).title, "A walk at night");
   await three.remove(saved[EntityId]);
   const left = await one.search().return.allIds();

@@ -1,4 +1,5 @@
-// What the clients' scripts of the matrix share: a line with the name of a check comes in, a line with its answer goes out.
+// Shared code for the Node.js clients of the client matrix (../Matrix/matrix.json). A client reads one check name per
+// line, and prints one answer per line.
 "use strict";
 const readline = require("node:readline");
 
@@ -9,19 +10,19 @@ exports.mode = mode;
 /** The ports of nodes on loopback. */
 exports.ports = ports.map(Number);
 
-/** The keys that all clients write and read alike: three share each slot. */
+/** The keys that every client writes and reads, three in each slot. */
 exports.keys = Array.from({ length: 300 }, (_, index) => `matrix:{${index % 100}}:${index}`);
-/** Twenty keys of twenty slots. */
-exports.spread = exports.keys.slice(0, 20);
+/** Twenty keys in twenty different slots. */
+exports.crossSlotKeys = exports.keys.slice(0, 20);
 /** The three keys of one slot. */
-exports.together = [0, 100, 200].map((index) => exports.keys[index]);
+exports.sameSlotKeys = [0, 100, 200].map((index) => exports.keys[index]);
 
 /**
  * A key that only this client uses.
  * @param {string} suffix
  * @returns {string}
  */
-exports.own = (suffix) => `${name}:${suffix}`;
+exports.ownKey = (suffix) => `${name}:${suffix}`;
 
 /**
  * How many of the keys have the value that was written.
@@ -29,7 +30,7 @@ exports.own = (suffix) => `${name}:${suffix}`;
  * @param {(string | null)[]} values
  * @returns {number}
  */
-exports.right = (keys, values) => keys.filter((key, index) => values[index] === `value of ${key}`).length;
+exports.countCorrect = (keys, values) => keys.filter((key, index) => values[index] === `value of ${key}`).length;
 
 /**
  * @param {number} ms

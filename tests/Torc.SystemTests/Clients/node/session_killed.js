@@ -1,5 +1,5 @@
-// A visitor of a web application while a node dies: node session_killed.js PORT... After some visits it prints the port of the node that coordinates the session, which is then to be
-// killed; after as many more, "ok".
+// Counts visits in a web session while a node is killed: node session_killed.js PORT...
+// Halfway through, it prints the port of the session's coordinator, which the test kills. At the end it prints "ok".
 "use strict";
 const assert = require("node:assert/strict");
 const { once } = require("node:events");
@@ -21,7 +21,7 @@ async function run() {
     request.session.count = (request.session.count ?? 0) + 1;
     response.send(`${request.session.count} ${request.sessionID}`);
   });
-  let unsaved = 0; // visits that were answered, and whose session could not be stored: express-session tells that afterwards
+  let unsaved = 0; // visits whose session could not be stored, which express-session reports after the response
   app.use((error, request, response, next) => {
     unsaved++;
     return response.headersSent ? next(error) : response.status(503).send(error.message);
@@ -32,21 +32,21 @@ async function run() {
   let cookie = "";
   let last = 0;
   let refused = 0;
-  let unclear = 0; // visits since the last answer that may have counted or not
-  let known = 0; // those of "unsaved" from before the last answer
+  let uncertain = 0; // failed visits since the last success, which may or may not have been counted
+  let unsavedBefore = 0; // the value of `unsaved` before the last successful visit
   while (last < VISITS) {
     const before = unsaved;
     const answer = await globalThis.fetch(`http://127.0.0.1:${server.address().port}/`, { headers: { cookie } });
     const [count, id] = (await answer.text()).split(" ");
     if (!answer.ok) {
       refused++;
-      unclear++;
+      uncertain++;
       await new Promise((resolve) => setTimeout(resolve, 50));
       continue;
     }
-    assert.ok(Number(count) > last - (unsaved - known) && Number(count) <= last + 1 + unclear, `${count} after ${last}, ${unsaved - known} were not saved`);
-    unclear = 0;
-    known = before;
+    assert.ok(Number(count) > last - (unsaved - unsavedBefore) && Number(count) <= last + 1 + uncertain, `${count} after ${last}, ${unsaved - unsavedBefore} were not saved`);
+    uncertain = 0;
+    unsavedBefore = before;
     cookie = answer.headers.get("set-cookie")?.split(";")[0] ?? cookie;
     if (last < VISITS / 2 && Number(count) >= VISITS / 2) {
       const key = `sess:${id}`;

@@ -107,7 +107,7 @@ async function checkJobs(client) {
   return completed;
 }
 
-/** Checks and returns the node's own copy of the data. */
+/** Checks and returns the node's own replica of the data. */
 async function checkReplica(port) {
   const client = connect(Number(port));
   try {
@@ -133,7 +133,7 @@ const requests = {
     return "ok";
   },
 
-  /** Stops the visitors and the producers. The workers go on. */
+  /** Stops the visitors and the producers. The workers keep running. */
   async stop() {
     isStopping = true;
     await Promise.all(loops);

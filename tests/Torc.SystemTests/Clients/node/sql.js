@@ -1,4 +1,4 @@
-// pg against the nodes whose ports for PostgreSQL are the arguments: node sql.js PORT... It sends its parameters as text, and without types.
+// Checks node-postgres, which sends parameters as untyped text, against the nodes' SQL ports: node sql.js PORT...
 "use strict";
 const assert = require("node:assert/strict");
 const { Pool } = require("pg");

@@ -1,4 +1,4 @@
-# Perl's Redis in the matrix of clients: a line with the name of a check comes in, a line with its answer goes out.
+# The client matrix checks for Perl's Redis module. Reads one check name per line, and prints one answer per line.
 use strict;
 use warnings;
 use Redis;
@@ -9,26 +9,26 @@ my ($mode, $name, @ports) = @ARGV;
 my @keys = map { 'matrix:{' . $_ % 100 . "}:$_" } 0 .. 299;
 my $client;
 
-sub right {
+sub count_correct {
     my ($keys, @values) = @_;
     return scalar grep { ($values[$_] // '') eq "value of $keys->[$_]" } 0 .. $#$keys;
 }
 
 sub increments {
     my @counters = map { "$_[0]:$_" } 0 .. 49;
-    my $right = 0;
+    my $correct = 0;
     for my $index (0 .. $#counters) {
         $client->set($counters[$index], $index, sub { });
-        $client->incr($counters[$index], sub { $right++ if ($_[0] // 0) == $index + 1 });
+        $client->incr($counters[$index], sub { $correct++ if ($_[0] // 0) == $index + 1 });
     }
     $client->wait_all_responses;
-    return $right;
+    return $correct;
 }
 
 my %checks = (
     'connect' => sub { $client = Redis->new(server => "127.0.0.1:$ports[0]"); $client->ping && 'connected' },
     'write' => sub { scalar grep { $client->set($_, "value of $_") eq 'OK' } @keys },
-    'read' => sub { right(\@keys, map { scalar $client->get($_) } @keys) },
+    'read' => sub { count_correct(\@keys, map { scalar $client->get($_) } @keys) },
     'dbsize' => sub { $client->dbsize },
     'scan' => sub {
         my ($cursor, @found) = (0);
@@ -36,12 +36,12 @@ my %checks = (
             ($cursor, my $page) = $client->scan($cursor, 'COUNT', 7);
             push @found, @$page;
         } while $cursor;
-        my %different = map { $_ => 1 } @found;
-        @found . ' ' . keys %different;
+        my %distinct = map { $_ => 1 } @found;
+        @found . ' ' . keys %distinct;
     },
     'keys' => sub { scalar(my @found = $client->keys('matrix:*')) },
-    'mget' => sub { my @some = @keys[0 .. 19]; right(\@some, $client->mget(@some)) },
-    'mget-slot' => sub { my @some = @keys[0, 100, 200]; right(\@some, $client->mget(@some)) },
+    'mget' => sub { my @subset = @keys[0 .. 19]; count_correct(\@subset, $client->mget(@subset)) },
+    'mget-slot' => sub { my @subset = @keys[0, 100, 200]; count_correct(\@subset, $client->mget(@subset)) },
     'pipeline' => sub { increments("$name:pipeline") },
     'pipeline-slot' => sub { increments("$name:{pipeline}") },
     'expire' => sub { $client->set("$name:brief", 'x', 'PX', 100); $client->set("$name:mortal", 'x', 'EX', 100) },

@@ -1,5 +1,6 @@
 <?php
-// What applications of Laravel keep in Redis, through all nodes: laravel.php CLIENT CHECK PORT... CLIENT is phpredis or predis. Each step uses another node than the one before where it can.
+// Checks Laravel's Redis features: laravel.php phpredis|predis CHECK PORT...
+// Each check gets a unique key prefix and two connections, to the first and the last node, and alternates between them.
 declare(strict_types=1);
 
 use Illuminate\Broadcasting\BroadcastServiceProvider;
@@ -23,7 +24,7 @@ use Illuminate\Support\Facades\Redis;
 error_reporting(E_ALL & ~E_DEPRECATED);
 require_once 'Illuminate/autoload.php';
 
-/** Counts how often it ran, and fails as often as it was told to. */
+/** A job that fails its first $failures attempts, and then counts its runs in Redis. */
 final class CountedJob implements ShouldQueue
 {
     use Illuminate\Bus\Queueable;
@@ -95,14 +96,14 @@ function application(string $client, array $ports): Application
     return $app;
 }
 
-function same(mixed $actual, mixed $expected, string $what): void
+function assertSame(mixed $actual, mixed $expected, string $what): void
 {
     if ($actual !== $expected) {
-        throw new RuntimeException("$what: " . var_export($actual, true) . ' in place of ' . var_export($expected, true));
+        throw new RuntimeException("$what: " . var_export($actual, true) . ' instead of ' . var_export($expected, true));
     }
 }
 
-/** Reads one reply of RESP. */
+/** Reads one RESP reply. */
 function reply($stream): mixed
 {
     $line = rtrim(fgets($stream) ?: throw new RuntimeException('no reply'));
@@ -113,7 +114,7 @@ function reply($stream): mixed
     };
 }
 
-/** Lets a worker do what is there, and gives how many jobs are left. */
+/** Runs a worker until the queue is empty or the time is up, and returns the number of jobs left. */
 function work(Application $app, string $connection, string $queue, float $seconds = 0): int
 {
     $until = microtime(true) + $seconds;
@@ -125,164 +126,165 @@ function work(Application $app, string $connection, string $queue, float $second
 }
 
 $checks = [
-    'cache' => function (string $own, string $here, string $there): void {
-        [$here, $there] = [Cache::store($here), Cache::store($there)];
-        same($here->put("$own:user", ['name' => 'ada'], 60), true, 'put');
-        same($there->get("$own:user"), ['name' => 'ada'], 'get');
-        same($there->add("$own:user", 'bob', 60), false, 'add of a key that is there');
-        same($there->add("$own:new", 'bob', 60), true, 'add');
-        $many = array_combine(array_map(fn (int $index): string => "$own:$index", range(0, 99)), range(0, 99));
-        same($here->putMany($many, 60), true, 'putMany');
-        same(array_map('intval', $there->many(array_keys($many))), $many, 'many');
-        $here->forever("$own:count", 1);
-        same((int) $there->increment("$own:count", 5), 6, 'increment');
-        same((int) $here->decrement("$own:count", 2), 4, 'decrement');
-        same($there->remember("$own:made", 60, fn (): string => 'once'), 'once', 'remember');
-        same($here->remember("$own:made", 60, fn (): string => 'twice'), 'once', 'remember again');
-        same($here->pull("$own:made"), 'once', 'pull');
-        same($there->has("$own:made"), false, 'has after pull');
-        $here->tags(["$own:people", "$own:artists"])->put('john', 'lennon', 60);
-        $there->tags(["$own:people"])->put('anne', 'frank', 60);
-        same($there->tags(["$own:people", "$own:artists"])->get('john'), 'lennon', 'get by tags');
-        $there->tags(["$own:artists"])->flush();
-        same($here->tags(["$own:people", "$own:artists"])->get('john'), null, 'get after a flush of its tag');
-        same($here->tags(["$own:people"])->get('anne'), 'frank', 'get after a flush of another tag');
+    'cache' => function (string $prefix, string $first, string $last): void {
+        [$first, $last] = [Cache::store($first), Cache::store($last)];
+        assertSame($first->put("$prefix:user", ['name' => 'ada'], 60), true, 'put');
+        assertSame($last->get("$prefix:user"), ['name' => 'ada'], 'get');
+        assertSame($last->add("$prefix:user", 'bob', 60), false, 'add of an existing key');
+        assertSame($last->add("$prefix:new", 'bob', 60), true, 'add');
+        $many = array_combine(array_map(fn (int $index): string => "$prefix:$index", range(0, 99)), range(0, 99));
+        assertSame($first->putMany($many, 60), true, 'putMany');
+        assertSame(array_map('intval', $last->many(array_keys($many))), $many, 'many');
+        $first->forever("$prefix:count", 1);
+        assertSame((int) $last->increment("$prefix:count", 5), 6, 'increment');
+        assertSame((int) $first->decrement("$prefix:count", 2), 4, 'decrement');
+        assertSame($last->remember("$prefix:made", 60, fn (): string => 'once'), 'once', 'remember');
+        assertSame($first->remember("$prefix:made", 60, fn (): string => 'twice'), 'once', 'remember again');
+        assertSame($first->pull("$prefix:made"), 'once', 'pull');
+        assertSame($last->has("$prefix:made"), false, 'has after pull');
+        $first->tags(["$prefix:people", "$prefix:artists"])->put('john', 'lennon', 60);
+        $last->tags(["$prefix:people"])->put('anne', 'frank', 60);
+        assertSame($last->tags(["$prefix:people", "$prefix:artists"])->get('john'), 'lennon', 'get by tags');
+        $last->tags(["$prefix:artists"])->flush();
+        assertSame($first->tags(["$prefix:people", "$prefix:artists"])->get('john'), null, 'get after a flush of its tag');
+        assertSame($first->tags(["$prefix:people"])->get('anne'), 'frank', 'get after a flush of another tag');
     },
-    'locks' => function (string $own, string $here, string $there): void {
-        $lock = Cache::store($here)->lock("$own:lock", 20);
-        same($lock->get(), true, 'lock');
-        same(Cache::store($there)->lock("$own:lock", 20)->get(), false, 'lock that another has');
-        same(Cache::store($there)->lock("$own:lock", 20)->release(), false, 'release by another');
-        same(Cache::store($there)->restoreLock("$own:lock", $lock->owner())->release(), true, 'release by its owner elsewhere');
-        same(Cache::store($there)->lock("$own:lock", 20)->block(2, fn (): string => 'mine'), 'mine', 'block');
-        $limiter = new RateLimiter(Cache::store($here));
-        $other = new RateLimiter(Cache::store($there));
+    'locks' => function (string $prefix, string $first, string $last): void {
+        $lock = Cache::store($first)->lock("$prefix:lock", 20);
+        assertSame($lock->get(), true, 'lock');
+        assertSame(Cache::store($last)->lock("$prefix:lock", 20)->get(), false, 'lock held by another owner');
+        assertSame(Cache::store($last)->lock("$prefix:lock", 20)->release(), false, 'release by another');
+        assertSame(Cache::store($last)->restoreLock("$prefix:lock", $lock->owner())->release(), true, 'release by its owner elsewhere');
+        assertSame(Cache::store($last)->lock("$prefix:lock", 20)->block(2, fn (): string => 'mine'), 'mine', 'block');
+        $limiter = new RateLimiter(Cache::store($first));
+        $other = new RateLimiter(Cache::store($last));
         foreach (range(1, 5) as $hit) {
-            same((int) ($hit % 2 ? $limiter : $other)->hit("$own:calls", 60), $hit, 'hit');
+            assertSame((int) ($hit % 2 ? $limiter : $other)->hit("$prefix:calls", 60), $hit, 'hit');
         }
-        same($other->tooManyAttempts("$own:calls", 5), true, 'tooManyAttempts');
-        same($limiter->remaining("$own:calls", 8), 3, 'remaining');
-        same($other->availableIn("$own:calls") > 50, true, 'availableIn');
-        $limiter->clear("$own:calls");
-        same((int) $other->attempts("$own:calls"), 0, 'attempts after clear');
+        assertSame($other->tooManyAttempts("$prefix:calls", 5), true, 'tooManyAttempts');
+        assertSame($limiter->remaining("$prefix:calls", 8), 3, 'remaining');
+        assertSame($other->availableIn("$prefix:calls") > 50, true, 'availableIn');
+        $limiter->clear("$prefix:calls");
+        assertSame((int) $other->attempts("$prefix:calls"), 0, 'attempts after clear');
         $passed = 0;
         foreach (range(1, 6) as $try) {
-            Redis::connection($try % 2 ? $here : $there)->throttle("$own:throttle")->block(0)->allow(4)->every(60)->then(function () use (&$passed): void { $passed++; }, fn () => null);
+            Redis::connection($try % 2 ? $first : $last)->throttle("$prefix:throttle")->block(0)->allow(4)->every(60)->then(function () use (&$passed): void { $passed++; }, fn () => null);
         }
-        same($passed, 4, 'throttle');
+        assertSame($passed, 4, 'throttle');
         $inner = 'not run';
-        Redis::connection($here)->funnel("$own:funnel")->limit(1)->block(0)->then(function () use ($own, $there, &$inner): void {
-            Redis::connection($there)->funnel("$own:funnel")->limit(1)->block(0)->then(function () use (&$inner): void { $inner = 'let in'; }, function () use (&$inner): void { $inner = 'kept out'; });
+        Redis::connection($first)->funnel("$prefix:funnel")->limit(1)->block(0)->then(function () use ($prefix, $last, &$inner): void {
+            Redis::connection($last)->funnel("$prefix:funnel")->limit(1)->block(0)->then(function () use (&$inner): void { $inner = 'admitted'; }, function () use (&$inner): void { $inner = 'rejected'; });
         });
-        same($inner, 'kept out', 'funnel');
+        assertSame($inner, 'rejected', 'funnel');
     },
-    'sessions' => function (string $own, string $here, string $there, Application $app): void {
+    'sessions' => function (string $prefix, string $first, string $last, Application $app): void {
         $session = $app->make('session')->driver();
         $session->start();
         $session->put('visits', 3);
         $session->flash('status', 'saved');
         $session->save();
-        $app->make('config')->set('session.connection', $there);
+        $app->make('config')->set('session.connection', $last);
         $again = (new Illuminate\Session\SessionManager($app))->driver();
         $again->setId($session->getId());
         $again->start();
-        same([$again->get('visits'), $again->get('status')], [3, 'saved'], 'a session at another node');
+        assertSame([$again->get('visits'), $again->get('status')], [3, 'saved'], 'a session at another node');
         $again->invalidate();
         $again->save();
         $session->start();
-        same($session->getHandler()->read($session->getId()), '', 'a session that has ended');
+        assertSame($session->getHandler()->read($session->getId()), '', 'a session that has ended');
     },
-    'queue' => function (string $own, string $here, string $there, Application $app): void {
+    'queue' => function (string $prefix, string $first, string $last, Application $app): void {
         foreach (range(1, 20) as $number) {
-            Queue::connection($number % 2 ? $here : $there)->push(new CountedJob($own), '', $own);
+            Queue::connection($number % 2 ? $first : $last)->push(new CountedJob($prefix), '', $prefix);
         }
-        Queue::connection($here)->push(new CountedJob($own, failures: 2), '', $own);
-        Queue::connection($here)->later(1, new CountedJob($own), '', $own);
-        Queue::connection($there)->bulk([new CountedJob($own), new CountedJob($own)], '', $own);
-        same(Queue::connection($there)->size($own), 24, 'size');
-        $job = Queue::connection($there)->pop($own);
-        same($job->attempts(), 1, 'attempts');
+        Queue::connection($first)->push(new CountedJob($prefix, failures: 2), '', $prefix);
+        Queue::connection($first)->later(1, new CountedJob($prefix), '', $prefix);
+        Queue::connection($last)->bulk([new CountedJob($prefix), new CountedJob($prefix)], '', $prefix);
+        assertSame(Queue::connection($last)->size($prefix), 24, 'size');
+        $job = Queue::connection($last)->pop($prefix);
+        assertSame($job->attempts(), 1, 'attempts');
         $job->release(0);
-        same(work($app, $there, $own, 20), 0, 'jobs left');
-        $done = Redis::connection($here)->hgetall("$own:done");
-        same([count($done), array_sum($done)], [24, 24], 'jobs done, and how often in all');
-        Queue::connection($here)->push(new CountedJob($own), '', $own);
-        same(Queue::connection($there)->pop($own)->getJobId() !== null, true, 'a worker that dies with its job');
-        same(Queue::connection($here)->pop($own), null, 'nothing while that may come back');
+        assertSame(work($app, $last, $prefix, 20), 0, 'jobs left');
+        $done = Redis::connection($first)->hgetall("$prefix:done");
+        assertSame([count($done), array_sum($done)], [24, 24], 'distinct jobs and total runs');
+        Queue::connection($first)->push(new CountedJob($prefix), '', $prefix);
+        assertSame(Queue::connection($last)->pop($prefix)->getJobId() !== null, true, 'a worker that dies with its job');
+        assertSame(Queue::connection($first)->pop($prefix), null, 'no job before retry_after');
         sleep(3);
-        $job = Queue::connection($here)->pop($own);
-        same($job->attempts(), 2, 'the job after retry_after');
+        $job = Queue::connection($first)->pop($prefix);
+        assertSame($job->attempts(), 2, 'the job after retry_after');
         $job->delete();
-        Queue::connection($here)->push(new CountedJob($own), '', $own);
-        same(Queue::connection($there)->clear($own), 1, 'clear');
-        same(Queue::connection($here)->size($own), 0, 'size after clear');
+        Queue::connection($first)->push(new CountedJob($prefix), '', $prefix);
+        assertSame(Queue::connection($last)->clear($prefix), 1, 'clear');
+        assertSame(Queue::connection($first)->size($prefix), 0, 'size after clear');
     },
-    'redis' => function (string $own, string $here, string $there): void {
-        [$here, $there] = [Redis::connection($here), Redis::connection($there)];
-        $replies = $here->pipeline(function ($pipe) use ($own): void {
+    'redis' => function (string $prefix, string $first, string $last): void {
+        [$first, $last] = [Redis::connection($first), Redis::connection($last)];
+        $replies = $first->pipeline(function ($pipe) use ($prefix): void {
             foreach (range(0, 99) as $index) {
-                $pipe->set("$own:$index", $index);
+                $pipe->set("$prefix:$index", $index);
             }
-            $pipe->get("$own:7");
+            $pipe->get("$prefix:7");
         });
-        same([count($replies), end($replies)], [101, '7'], 'pipeline');
-        $replies = $there->transaction(function ($unit) use ($own): void {
-            $unit->incrby("$own:7", 3);
-            $unit->rpush("$own:list", 'a', 'b');
-            $unit->get("$own:8");
+        assertSame([count($replies), end($replies)], [101, '7'], 'pipeline');
+        $replies = $last->transaction(function ($transaction) use ($prefix): void {
+            $transaction->incrby("$prefix:7", 3);
+            $transaction->rpush("$prefix:list", 'a', 'b');
+            $transaction->get("$prefix:8");
         });
-        same($replies, [10, 2, '8'], 'transaction');
-        same($here->command('lrange', ["$own:list", 0, -1]), ['a', 'b'], 'command');
-        same($here->eval("return redis.call('incr', KEYS[1]) + ARGV[1]", 1, "$own:7", 5), 16, 'eval');
-        $here->zadd("$own:scores", ['ada' => 3, 'bob' => 1]);
-        same($there->zrange("$own:scores", 0, -1), ['bob', 'ada'], 'zrange');
-        $here->hmset("$own:hash", ['name' => 'ada', 'year' => '1815']);
-        same($there->hmget("$own:hash", ['name', 'year']), ['ada', '1815'], 'hmget');
-        same($there->set("$own:once", 'v', 'EX', 60, 'NX') ? 1 : 0, 1, 'set with options');
-        same($here->set("$own:once", 'w', 'EX', 60, 'NX') ? 1 : 0, 0, 'set of what is there');
-        same($there->blpop(["$own:list"], 1)[1], 'a', 'blpop');
-        $there->flushdb();
-        same($here->get("$own:8") ?: null, null, 'get after flushdb');
+        assertSame($replies, [10, 2, '8'], 'transaction');
+        assertSame($first->command('lrange', ["$prefix:list", 0, -1]), ['a', 'b'], 'command');
+        assertSame($first->eval("return redis.call('incr', KEYS[1]) + ARGV[1]", 1, "$prefix:7", 5), 16, 'eval');
+        $first->zadd("$prefix:scores", ['ada' => 3, 'bob' => 1]);
+        assertSame($last->zrange("$prefix:scores", 0, -1), ['bob', 'ada'], 'zrange');
+        $first->hmset("$prefix:hash", ['name' => 'ada', 'year' => '1815']);
+        assertSame($last->hmget("$prefix:hash", ['name', 'year']), ['ada', '1815'], 'hmget');
+        assertSame($last->set("$prefix:once", 'v', 'EX', 60, 'NX') ? 1 : 0, 1, 'set with options');
+        assertSame($first->set("$prefix:once", 'w', 'EX', 60, 'NX') ? 1 : 0, 0, 'SET NX of an existing key');
+        assertSame($last->blpop(["$prefix:list"], 1)[1], 'a', 'blpop');
+        $last->flushdb();
+        assertSame($first->get("$prefix:8") ?: null, null, 'get after flushdb');
     },
-    'broadcast' => function (string $own, string $here, string $there, Application $app, array $ports): void {
+    'broadcast' => function (string $prefix, string $first, string $last, Application $app, array $ports): void {
         $listener = stream_socket_client('tcp://127.0.0.1:' . end($ports), timeout: 10);
-        fwrite($listener, "SUBSCRIBE laravel:$own\r\n");
-        same(reply($listener), ['subscribe', "laravel:$own", 1], 'subscribe');
-        Broadcast::connection()->broadcast([$own], 'OrderShipped', ['order' => 7]);
-        $told = json_decode(reply($listener)[2], true);
-        same([$told['event'], $told['data']], ['OrderShipped', ['order' => 7]], 'what a subscriber hears');
+        fwrite($listener, "SUBSCRIBE laravel:$prefix\r\n");
+        assertSame(reply($listener), ['subscribe', "laravel:$prefix", 1], 'subscribe');
+        Broadcast::connection()->broadcast([$prefix], 'OrderShipped', ['order' => 7]);
+        $message = json_decode(reply($listener)[2], true);
+        assertSame([$message['event'], $message['data']], ['OrderShipped', ['order' => 7]], 'the published event');
     },
-    // Half-way it prints the port of a node without connections, which is then to be killed. What it coordinated goes on.
-    'killed' => function (string $own, string $here, string $there, Application $app, array $ports): void {
-        $asked = [];
-        $counted = $unclear = 0;
+    // Prints the port of a node that it is not connected to, which the test kills. That node's keys must stay
+    // available.
+    'killed' => function (string $prefix, string $first, string $last, Application $app, array $ports): void {
+        $enqueued = [];
+        $counted = $uncertain = 0;
         foreach (range(0, 89) as $number) {
             if ($number === 30) {
                 echo $ports[1], "\n";
             }
             try {
-                $asked[] = Queue::connection($number % 2 ? $here : $there)->push(new CountedJob("$own:" . $number % 4), '', "$own:" . $number % 4);
-                Cache::store($here)->increment("$own:" . $number % 4);
+                $enqueued[] = Queue::connection($number % 2 ? $first : $last)->push(new CountedJob("$prefix:" . $number % 4), '', "$prefix:" . $number % 4);
+                Cache::store($first)->increment("$prefix:" . $number % 4);
                 $counted++;
             } catch (Exception $error) {
                 fwrite(STDERR, "job $number: {$error->getMessage()}\n");
-                $unclear++;
+                $uncertain++;
             }
             usleep(10_000);
         }
         $done = $count = 0;
         foreach (range(0, 3) as $queue) {
-            same(work($app, $there, "$own:$queue", 20), 0, 'jobs left');
-            $done += Redis::connection($here)->hlen("$own:$queue:done");
-            $count += (int) Cache::store($there)->get("$own:$queue");
+            assertSame(work($app, $last, "$prefix:$queue", 20), 0, 'jobs left');
+            $done += Redis::connection($first)->hlen("$prefix:$queue:done");
+            $count += (int) Cache::store($last)->get("$prefix:$queue");
         }
-        same($done >= count($asked) && $done <= 90, true, "$done jobs done of " . count($asked));
-        same($count >= $counted && $count <= $counted + $unclear, true, "$count increments of $counted, and $unclear unclear ones");
+        assertSame($done >= count($enqueued) && $done <= 90, true, "$done jobs done of " . count($enqueued));
+        assertSame($count >= $counted && $count <= $counted + $uncertain, true, "$count increments of $counted, and $uncertain uncertain ones");
     },
 ];
 
 [, $client, $check] = $argv;
 $ports = array_map('intval', array_slice($argv, 3));
-$own = "$check-" . bin2hex(random_bytes(6));
-$checks[$check]($own, 'node0', 'node' . count($ports) - 1, application($client, $ports), $ports);
+$prefix = "$check-" . bin2hex(random_bytes(6));
+$checks[$check]($prefix, 'node0', 'node' . count($ports) - 1, application($client, $ports), $ports);
 echo "ok\n";

@@ -1,20 +1,20 @@
 <?php
-// phpredis in the matrix of clients.
+// The client matrix checks for phpredis. See session.php for the protocol.
 declare(strict_types=1);
 
 require __DIR__ . '/session.php';
 
 $client = null;
 
-/** The client that the check "connect" made last. */
+/** Returns the client from the most recent "connect" check. */
 function client(): mixed
 {
     global $client;
     return $client;
 }
 
-/** What a server or the library refuses is an exception in some commands, false in others. */
-function told(mixed $reply): mixed
+/** Throws if the reply is an error. The library throws for some commands, but returns false for others. */
+function checked(mixed $reply): mixed
 {
     if ($reply === false && client()->getLastError() !== null) {
         $error = client()->getLastError();
@@ -29,16 +29,16 @@ function readReplicas(bool $read): void
     client()->setOption(RedisCluster::OPT_SLAVE_FAILOVER, $read ? RedisCluster::FAILOVER_DISTRIBUTE : RedisCluster::FAILOVER_NONE);
 }
 
-/** One answer of each master: a cluster client is asked for one node at a time. */
-function ofMasters(callable $ask): array
+/** Runs a command on each master and returns the replies, because a cluster client addresses one node per call. */
+function onEachMaster(callable $command): array
 {
     global $mode;
-    return $mode === 'plain' ? [$ask([])] : array_map(fn (array $master): mixed => $ask([$master]), client()->_masters());
+    return $mode === 'plain' ? [$command([])] : array_map(fn (array $master): mixed => $command([$master]), client()->_masters());
 }
 
 function size(): int
 {
-    return array_sum(ofMasters(fn (array $node): int => client()->dbsize(...$node)));
+    return array_sum(onEachMaster(fn (array $node): int => client()->dbsize(...$node)));
 }
 
 function increments(array $counters): int
@@ -69,7 +69,7 @@ function read(): int
 {
     global $keys, $mode;
     try {
-        return right($keys, array_map(fn (string $key): mixed => told(client()->get($key)), $keys));
+        return countCorrect($keys, array_map(fn (string $key): mixed => checked(client()->get($key)), $keys));
     } catch (RedisClusterException $problem) {
         if ($mode === 'replicas') {
             connect();
@@ -80,15 +80,15 @@ function read(): int
 
 serve([
     'connect' => connect(...),
-    'write' => fn (): int => count(array_filter($keys, fn (string $key): bool => told(client()->set($key, "value of $key")))),
+    'write' => fn (): int => count(array_filter($keys, fn (string $key): bool => checked(client()->set($key, "value of $key")))),
     'read' => read(...),
     'dbsize' => size(...),
     'scan' => function () use ($mode): string {
-        // It would send each page to another node of a shard, and cursors belong to the node that gave them.
+        // With replica reads, each page could go to a different node, but a cursor is valid only on its own node.
         if ($mode === 'replicas') {
             readReplicas(false);
         }
-        $found = array_merge(...ofMasters(function (array $node): array {
+        $found = array_merge(...onEachMaster(function (array $node): array {
             [$found, $cursor] = [[], null];
             do {
                 $page = client()->scan($cursor, ...[...$node, null, 7]);
@@ -102,9 +102,9 @@ serve([
         return count($found) . ' ' . count(array_unique($found));
     },
     'keys' => fn (): int => count(client()->keys('matrix:*')),
-    'mget' => fn (): int => right($spread, client()->mget($spread)),
-    'mget-slot' => fn (): int => right($together, client()->mget($together)),
-    // In a cluster it has transactions, and no pipelines.
+    'mget' => fn (): int => countCorrect($crossSlotKeys, client()->mget($crossSlotKeys)),
+    'mget-slot' => fn (): int => countCorrect($sameSlotKeys, client()->mget($sameSlotKeys)),
+    // In cluster mode, the library supports transactions but not pipelines.
     'pipeline' => fn (): int|string => $mode === 'plain' ? increments(counters("$name:pipeline")) : 'not offered',
     'pipeline-slot' => fn (): int|string => $mode === 'plain' ? increments(counters("$name:{pipeline}")) : 'not offered',
     'expire' => function () use ($name): string {
@@ -118,10 +118,10 @@ serve([
     },
     'error' => function () use ($name): int {
         client()->set("$name:word", 'x');
-        return told(client()->incr("$name:word"));
+        return checked(client()->incr("$name:word"));
     },
     'flush' => function (): int {
-        ofMasters(fn (array $node): bool => client()->flushall(...$node));
+        onEachMaster(fn (array $node): bool => client()->flushall(...$node));
         return size();
     },
 ]);

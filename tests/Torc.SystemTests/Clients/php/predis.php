@@ -1,5 +1,5 @@
 <?php
-// Predis in the matrix of clients.
+// The client matrix checks for Predis. See session.php for the protocol.
 declare(strict_types=1);
 
 require 'Predis/autoload.php';
@@ -7,7 +7,7 @@ require __DIR__ . '/session.php';
 
 $client = null;
 
-/** The client that the check "connect" made last. */
+/** Returns the client from the most recent "connect" check. */
 function client(): mixed
 {
     global $client;
@@ -44,7 +44,7 @@ serve([
         return 'connected';
     },
     'write' => fn (): int => count(array_filter($keys, fn (string $key): bool => (string) client()->set($key, "value of $key") === 'OK')),
-    'read' => fn (): int => right($keys, array_map(fn (string $key): ?string => client()->get($key), $keys)),
+    'read' => fn (): int => countCorrect($keys, array_map(fn (string $key): ?string => client()->get($key), $keys)),
     'dbsize' => size(...),
     'scan' => function (): string {
         $found = [];
@@ -54,8 +54,8 @@ serve([
         return count($found) . ' ' . count(array_unique($found));
     },
     'keys' => fn (): int => array_sum(array_map(fn (Predis\Client $node): int => count($node->keys('matrix:*')), masters())),
-    'mget' => fn (): int => right($spread, client()->mget($spread)),
-    'mget-slot' => fn (): int => right($together, client()->mget($together)),
+    'mget' => fn (): int => countCorrect($crossSlotKeys, client()->mget($crossSlotKeys)),
+    'mget-slot' => fn (): int => countCorrect($sameSlotKeys, client()->mget($sameSlotKeys)),
     'pipeline' => fn (): int => increments(counters("$name:pipeline")),
     'pipeline-slot' => fn (): int => increments(counters("$name:{pipeline}")),
     'expire' => function () use ($name): string {

@@ -1,5 +1,6 @@
 <?php
-// What the PHP clients of the matrix share: a line with the name of a check comes in, a line with its answer goes out.
+// Shared code for the PHP clients of the client matrix (../Matrix/matrix.json). A client reads one check name per line,
+// and prints one answer per line.
 declare(strict_types=1);
 
 error_reporting(E_ALL & ~E_DEPRECATED & ~E_WARNING);
@@ -7,11 +8,11 @@ error_reporting(E_ALL & ~E_DEPRECATED & ~E_WARNING);
 [, $mode, $name] = $argv;
 $ports = array_map('intval', array_slice($argv, 3));
 $keys = array_map(fn (int $index): string => 'matrix:{' . $index % 100 . "}:$index", range(0, 299));
-$spread = array_slice($keys, 0, 20);
-$together = [$keys[0], $keys[100], $keys[200]];
+$crossSlotKeys = array_slice($keys, 0, 20);
+$sameSlotKeys = [$keys[0], $keys[100], $keys[200]];
 
 /** How many of the keys have the value that was written. */
-function right(array $keys, array $values): int
+function countCorrect(array $keys, array $values): int
 {
     return count(array_filter($keys, fn (int $index): bool => $values[$index] === "value of $keys[$index]", ARRAY_FILTER_USE_KEY));
 }
@@ -21,7 +22,7 @@ function counters(string $prefix): array
     return array_map(fn (int $index): string => "$prefix:$index", range(0, 49));
 }
 
-/** Of replies to SET and INCR in turn, how many increments are right. */
+/** Counts the correct INCR results in a list of alternating SET and INCR replies. */
 function incremented(array $counters, array $replies): int
 {
     return count(array_filter(array_keys($counters), fn (int $index): bool => $replies[2 * $index + 1] === $index + 1));

@@ -1,4 +1,4 @@
-"""Celery, whose worker uses another node than those who ask: celery_jobs.py PORT..."""
+"""Checks Celery with producers on the worker's node and on another node: celery_jobs.py PORT..."""
 import os
 import subprocess
 import sys
@@ -6,7 +6,7 @@ import uuid
 
 import celery
 
-PATIENCE_S = 45
+TIMEOUT_S = 45
 QUEUE = "TORC_CELERY_QUEUE"
 
 
@@ -29,13 +29,13 @@ def make_tasks(app):
     def divide(one, other):
         return one / other
 
-    @app.task(name="third_time", bind=True, max_retries=5)
-    def third_time(self):
+    @app.task(name="fails_twice", bind=True, max_retries=5)
+    def fails_twice(self):
         if self.request.retries < 2:
             raise self.retry(countdown=0.1)
         return self.request.retries
 
-    return add, total, divide, third_time
+    return add, total, divide, fails_twice
 
 
 def work(port):
@@ -44,15 +44,15 @@ def work(port):
     app.worker_main(["worker", "--pool=solo", "--loglevel=ERROR", f"--hostname={os.environ[QUEUE]}"])
 
 
-def ask(port):
-    add, total, divide, third_time = make_tasks(make_app(port))
-    assert celery.group(add.s(number, 1) for number in range(20))().get(PATIENCE_S) == list(range(1, 21))
-    assert celery.chain(add.s(1, 2), add.s(3), add.s(4))().get(PATIENCE_S) == 10
-    assert celery.chord(add.s(number) for number in range(10))(total.s()).get(PATIENCE_S) == 45
-    assert add.apply_async((1, 1), countdown=1).get(PATIENCE_S) == 2
-    assert third_time.delay().get(PATIENCE_S) == 2
+def run_tasks(port):
+    add, total, divide, fails_twice = make_tasks(make_app(port))
+    assert celery.group(add.s(number, 1) for number in range(20))().get(TIMEOUT_S) == list(range(1, 21))
+    assert celery.chain(add.s(1, 2), add.s(3), add.s(4))().get(TIMEOUT_S) == 10
+    assert celery.chord(add.s(number) for number in range(10))(total.s()).get(TIMEOUT_S) == 45
+    assert add.apply_async((1, 1), countdown=1).get(TIMEOUT_S) == 2
+    assert fails_twice.delay().get(TIMEOUT_S) == 2
     failed = divide.delay(1, 0)
-    assert isinstance(failed.get(PATIENCE_S, propagate=False), ZeroDivisionError)
+    assert isinstance(failed.get(TIMEOUT_S, propagate=False), ZeroDivisionError)
     assert failed.state == "FAILURE"
 
 
@@ -60,9 +60,9 @@ def main(ports):
     os.environ[QUEUE] = f"queue-{uuid.uuid4()}"
     worker = subprocess.Popen([sys.executable, "-B", __file__, "work", ports[0]], stdout=subprocess.DEVNULL)
     try:
-        ask(ports[0])
+        run_tasks(ports[0])
         print("half-way", flush=True)
-        ask(ports[-1])
+        run_tasks(ports[-1])
     finally:
         worker.terminate()
         worker.wait()

@@ -1,4 +1,4 @@
-"""Libraries of Python that stand on Redis, against the nodes whose ports are the arguments: libraries.py CHECK PORT..."""
+"""Checks Python libraries that are built on Redis: libraries.py CHECK PORT..."""
 import datetime
 import operator
 import sys
@@ -8,29 +8,29 @@ import redis
 
 
 def jobs(ports):
-    """RQ: jobs, one that follows another, one for later, and one that fails. Each step uses another node."""
+    """Checks RQ with plain, dependent, scheduled and failing jobs, which are enqueued through different nodes."""
     import rq
     from rq.registry import ScheduledJobRegistry
 
     name = f"queue-{uuid.uuid4()}"
     queues = [rq.Queue(name, connection=redis.Redis(port=port)) for port in ports]
-    asked = [queues[number % len(queues)].enqueue(operator.neg, number) for number in range(12)]
-    follower = queues[0].enqueue(operator.neg, 100, depends_on=asked[-1])
+    enqueued = [queues[number % len(queues)].enqueue(operator.neg, number) for number in range(12)]
+    dependent = queues[0].enqueue(operator.neg, 100, depends_on=enqueued[-1])
     failing = queues[-1].enqueue(operator.truediv, 1, 0)
-    later = queues[0].enqueue_in(datetime.timedelta(hours=1), operator.neg, 7)
+    scheduled = queues[0].enqueue_in(datetime.timedelta(hours=1), operator.neg, 7)
     worker = rq.SimpleWorker([queues[-1]], connection=redis.Redis(port=ports[-1]))
     worker.log.disabled = True
     assert worker.work(burst=True, logging_level="CRITICAL")
-    assert [job.result for job in asked] == [-number for number in range(12)]
-    assert follower.result == -100
+    assert [job.result for job in enqueued] == [-number for number in range(12)]
+    assert dependent.result == -100
     assert failing.get_status(refresh=True) == "failed"
     assert failing.id in queues[0].failed_job_registry
-    assert later.id in ScheduledJobRegistry(queue=queues[-1])
+    assert scheduled.id in ScheduledJobRegistry(queue=queues[-1])
     assert queues[0].count == 0
 
 
 def django(ports):
-    """The cache and the sessions of Django, by django-redis. What one server writes another one reads."""
+    """Checks Django's cache and sessions with django-redis, writing through one node and reading through another."""
     import django
     from django.conf import settings
 

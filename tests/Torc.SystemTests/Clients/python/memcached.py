@@ -1,4 +1,4 @@
-"""Debian's pymemcache against the nodes whose ports for memcached clients are the arguments."""
+"""Checks pymemcache against the nodes' memcached ports: memcached.py PORT..."""
 import sys
 
 from pymemcache import serde
@@ -16,7 +16,7 @@ def check(first: Client, second: Client, third: Client) -> None:
     assert first.cas("none", "value", cas) is None
     assert not second.add("text", "again", noreply=False)
     for number in range(100):
-        third.append("text", f" {number}")  # without replies, as the library does unless it is told otherwise
+        third.append("text", f" {number}")  # uses noreply, the library's default
     assert third.get("text") == "grüße " + " ".join(map(str, range(100)))
     assert first.delete("text", noreply=False) and second.get("text") is None
     assert first.version().startswith(b"1.6") and first.stats()[b"cmd_set"] > 0

@@ -30,7 +30,7 @@ cluster = redis.RedisCluster(port=int(cluster_port), **tls)
 for number in range(20):
     assert cluster.set(f"py:{number}", number) and int(client.get(f"py:{number}")) == number
 
-# TLS 1.2, the checks of newer Pythons, and an end that has to be announced in TLS.
+# Uses TLS 1.2 and the strict certificate checks of newer Python versions, and requires a close_notify alert.
 context = ssl.create_default_context(cafile=authority)
 context.maximum_version = ssl.TLSVersion.TLSv1_2
 context.verify_flags |= ssl.VERIFY_X509_STRICT

@@ -1,4 +1,4 @@
-"""redis-py in the matrix of clients: a line with the name of a check comes in, a line with its answer goes out."""
+"""The client matrix checks for redis-py. Reads one check name per line, and prints one answer per line."""
 import sys
 import time
 from typing import Any, Callable, List

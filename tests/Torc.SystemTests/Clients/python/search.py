@@ -60,7 +60,7 @@ def documents(nodes):
 
 
 def queries(nodes):
-    """Half of the documents are there before the index is."""
+    """Checks queries on an index that is created after half of the documents have been written."""
     one, two, three = (node.ft("py:boats") for node in nodes)
     for number in (0, 1):
         nodes[1].json().set(f"py:boat:{number}", "$", BOATS[number])
@@ -77,8 +77,8 @@ def queries(nodes):
     expect(ids(two.search("%canoo%")), ["py:boat:1"])
     expect(ids(three.search("@name:gan* | @name:nothing")), ["py:boat:2"])
     expect(ids(one.search("light -@kind:{paddle}")), ["py:boat:0"])
-    middling = NumericFilter("price", 450, 7000, maxExclusive=True)
-    expect(ids(two.search(Query("*").add_filter(middling).sort_by("price", asc=False))), ["py:boat:0", "py:boat:1"])
+    mid_price = NumericFilter("price", 450, 7000, maxExclusive=True)
+    expect(ids(two.search(Query("*").add_filter(mid_price).sort_by("price", asc=False))), ["py:boat:0", "py:boat:1"])
     nearby = GeoFilter("at", 13.4, 52.5, 50)
     expect(ids(three.search(Query("*").add_filter(nearby).sort_by("price").paging(1, 5).no_content())), ["py:boat:0"])
     cheap = Query("@kind:{$kind} @price:[0 $most]").return_field("$.name", as_field="called").dialect(2)
@@ -99,7 +99,7 @@ def queries(nodes):
     expect(two.spellcheck("kayek")["kayek"][0]["suggestion"], "kayak")
     try:
         three.search("@price:[1 cheap]")
-        raise AssertionError("a wrong query was taken")
+        raise AssertionError("an invalid query was accepted")
     except redis.ResponseError as error:
         assert "offset" in str(error), error
     expect(one.dropindex(delete_documents=True), "OK")

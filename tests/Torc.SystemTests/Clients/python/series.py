@@ -18,13 +18,13 @@ def one_series(one, two, three):
     expect(three.range("py:hall", 0, 9999, filter_by_ts=[250, 500], filter_by_min_value=5, filter_by_max_value=6), [(500, 5.0)])
     expect(one.delete("py:hall", 0, 999), 4)
     expect(two.alter("py:hall", retention_msecs=1000), True)
-    about = three.info("py:hall")
-    expect((about.total_samples, about.retention_msecs, about.labels["room"]), (5, 1000, "hall"))
-    expect((about.rules[0][:3], one.info("py:hall:avg").source_key), (["py:hall:avg", 1000, "AVG"], "py:hall"))
+    info = three.info("py:hall")
+    expect((info.total_samples, info.retention_msecs, info.labels["room"]), (5, 1000, "hall"))
+    expect((info.rules[0][:3], one.info("py:hall:avg").source_key), (["py:hall:avg", 1000, "AVG"], "py:hall"))
     expect(one.deleterule("py:hall", "py:hall:avg"), True)
     try:
         two.create("py:hall")
-        raise AssertionError("a series was made twice")
+        raise AssertionError("creating an existing series succeeded")
     except redis.ResponseError as error:
         expect(str(error), "TSDB: key already exists")
 

@@ -1,4 +1,4 @@
-"""psycopg2 against the nodes whose ports for PostgreSQL are the arguments: python3 sql.py PORT... It sends no parameters apart."""
+"""Checks psycopg2, which inlines parameters into the SQL text, against the nodes' SQL ports: sql.py PORT..."""
 import datetime
 import decimal
 import io

@@ -1,4 +1,4 @@
-"""A person at `torc sql`, on a terminal of 40 columns. The arguments are the command line that starts it."""
+"""Types into an interactive `torc sql` on a 40-column terminal. The arguments are its command line."""
 import fcntl
 import os
 import pty
@@ -8,21 +8,21 @@ import struct
 import sys
 import termios
 
-PATIENCE_S = 30
+TIMEOUT_S = 30
 
 child, terminal = pty.fork()
 if child == 0:
-    signal.signal(signal.SIGINT, signal.SIG_DFL)  # a job in the background inherits that it is ignored
+    signal.signal(signal.SIGINT, signal.SIG_DFL)  # a background job inherits an ignored SIGINT
     os.execvpe(sys.argv[1], sys.argv[1:], {**os.environ, "TERM": "dumb"})
 fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 40, 0, 0))
 
 
-def enter(keys: str, *awaited: str) -> None:
+def enter(keys: str, *expected: str) -> None:
     os.write(terminal, keys.encode())
     seen = b""
-    for text in awaited:
+    for text in expected:
         while text.encode() not in seen:
-            assert select.select([terminal], [], [], PATIENCE_S)[0], f"after {keys!r} no {text!r} in {seen[-2000:]!r}"
+            assert select.select([terminal], [], [], TIMEOUT_S)[0], f"after {keys!r} no {text!r} in {seen[-2000:]!r}"
             seen += os.read(terminal, 4096)
         seen = seen.split(text.encode(), 1)[1]
 

@@ -1,4 +1,4 @@
-# redis-rb in the matrix of clients: a line with the name of a check comes in, a line with its answer goes out.
+# The client matrix checks for redis-rb. Reads one check name per line, and prints one answer per line.
 require "redis"
 
 $stdout.sync = true
@@ -21,7 +21,7 @@ class Checks
 
   def write = KEYS.count { |key| @client.set(key, "value of #{key}") == "OK" }
 
-  def read = right(KEYS, KEYS.map { |key| @client.get(key) })
+  def read = count_correct(KEYS, KEYS.map { |key| @client.get(key) })
 
   def dbsize = @client.dbsize
 
@@ -32,11 +32,11 @@ class Checks
 
   def keys = @client.keys("matrix:*").size
 
-  def mget = right(KEYS[0, 20], @client.mget(KEYS[0, 20]))
+  def mget = count_correct(KEYS[0, 20], @client.mget(KEYS[0, 20]))
 
   def mget_slot
     keys = [0, 100, 200].map { |index| KEYS[index] }
-    right(keys, @client.mget(keys))
+    count_correct(keys, @client.mget(keys))
   end
 
   def pipeline = increments((0...50).map { |index| "#{NAME}:pipeline:#{index}" })
@@ -67,7 +67,7 @@ class Checks
 
   private
 
-  def right(keys, values) = keys.zip(values).count { |key, value| value == "value of #{key}" }
+  def count_correct(keys, values) = keys.zip(values).count { |key, value| value == "value of #{key}" }
 
   def increments(counters)
     replies = @client.pipelined do |pipeline|
