@@ -19,9 +19,9 @@ public sealed class ReplyTests
 
     [Theory]
     [InlineData("replies")]
-    [InlineData("words")]
-    [InlineData("mistakes")]
-    [InlineData("distances")]
+    [InlineData("full-text")]
+    [InlineData("errors")]
+    [InlineData("proximity")]
     [InlineData("syntax")]
     [InlineData("languages")]
     [InlineData("vamana")]
