@@ -27,8 +27,8 @@ public sealed record CommandLine
           --provoke NAME      use the faults and settings that expose a defect, but not the defect: the run must not fail
           --changes           change the cluster's members in every run, not only with some seeds
           --rebalance         like --changes, with frequent rebalances; with --capacity: rebalance before measuring
-          --units             add transactions, and clients that block on lists, to every run
-          --only-units        like --units, without the other clients, which makes a run cheaper
+          --transactions      add transactions, and clients that block on lists, to every run (alias: --units)
+          --only-transactions like --transactions, without the other clients, so it is cheaper (alias: --only-units)
           --healthy           no faults: transactions compete while nodes join and leave, and none may fail or stall
           --feeds             write keys that change feeds cover, and check the feeds and their consumers
           --nodes N           start with N nodes in one data center, with up to three replicas and no rolling upgrade
@@ -57,8 +57,8 @@ public sealed record CommandLine
           --node-down         with --capacity: measure while one node is down
           --any-node          with --capacity: send each request to a random node instead of the key's first replica
           --recovery 6,12     instead: measure how long clusters of these sizes take to remove a dead node
-          --shrink-seconds S  how long to make a failing run smaller (default 60, 0: not at all)
-          --verbose           say what each run exercised
+          --shrink-seconds S  the time limit for shrinking a failing run (default 60; 0 turns shrinking off)
+          --verbose           print what each run exercised
 
         The same seed and minutes print the same event hash. Exit code 1: an invariant was broken.
         """;
@@ -211,7 +211,8 @@ public sealed record CommandLine
             string value = index + 1 < arguments.Count ? arguments[index + 1] : "";
             if (line.With(arguments[index], value) is not { } next)
             {
-                problem = $"'{arguments[index]} {value}' makes no sense; defects: {string.Join(", ", Enum.GetNames<Defect>())}";
+                problem = $"invalid option or value '{arguments[index]} {value}'; "
+                    + $"the defects are: {string.Join(", ", Enum.GetNames<Defect>())}";
                 return null;
             }
             line = next;
@@ -240,8 +241,8 @@ public sealed record CommandLine
         "--reshard" => this with { Reshards = true },
         "--feeds" => this with { Feeds = true },
         "--healthy" => this with { Healthy = true },
-        "--units" => this with { Transactions = true },
-        "--only-units" => this with { Transactions = true, OnlyTransactions = true },
+        "--transactions" or "--units" => this with { Transactions = true },
+        "--only-transactions" or "--only-units" => this with { Transactions = true, OnlyTransactions = true },
         "--order-writes" => this with { Ordered = OrderedCommands.All },
         _ => null,
     };

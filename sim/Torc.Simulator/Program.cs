@@ -127,7 +127,7 @@ foreach ((RunResult result, double seconds) in seeds.AsParallel().AsOrdered().Wi
 if (line.LastSeed > line.FirstSeed)
 {
     Console.WriteLine($"{line.LastSeed - line.FirstSeed + 1} seeds, {failures} failed; "
-        + $"{simulatedSeconds / 3600:F1} hours of a cluster's life in {all.Elapsed.TotalSeconds:F0} s, {simulatedSeconds / all.Elapsed.TotalSeconds:F0}x");
+        + $"{simulatedSeconds / 3600:F1} simulated hours in {all.Elapsed.TotalSeconds:F0} s, {simulatedSeconds / all.Elapsed.TotalSeconds:F0}x");
     Console.WriteLine(paging);
 }
 if (line.Feeds)

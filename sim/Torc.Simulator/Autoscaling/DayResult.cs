@@ -34,7 +34,7 @@ public sealed record DayResult(
         get
         {
             foreach ((int number, DayPart part) in Parts.Index().Where(part => part.Item.P99Micros > Plan.GoalMs * 1_000L))
-                yield return $"part {number}: p99 is {Ms(part.P99Micros)} ms, and the goal {Plan.GoalMs}";
+                yield return $"part {number}: p99 is {Ms(part.P99Micros)} ms, above the goal of {Plan.GoalMs} ms";
             if (NodesFactor > NodesFactorMax)
                 yield return string.Create(CultureInfo.InvariantCulture, $"{NodesFactor:F2} times the nodes of a perfect forecast");
             if (Reversals != 1 || Sizes[^1] != Sizes[0])
@@ -51,7 +51,7 @@ public sealed record DayResult(
             text.AppendLine(CultureInfo.InvariantCulture,
                 $"{number,4}  {part.PerSecond,10:F0}  {Ms(part.P99Micros),6}  {part.Failed,6}  "
                 + $"{part.Nodes,5:F1}  {part.ForecastNodes,8:F1}");
-        foreach (string line in withNotes ? Notes.Concat(CapacityBySize.Select(static size => $"{size.Key} nodes carry {size.Value:F0} requests a second")) : [])
+        foreach (string line in withNotes ? Notes.Concat(CapacityBySize.Select(static size => $"{size.Key} nodes handle {size.Value:F0} requests/s")) : [])
             text.AppendLine(line);
         text.AppendLine(CultureInfo.InvariantCulture,
             $"seed {Plan.Seed}: p99 at most {Ms(Parts.Max(static part => part.P99Micros))} of {Plan.GoalMs} ms, "
@@ -60,5 +60,5 @@ public sealed record DayResult(
         return text.AppendJoin("", Failures.Select(static failure => $"FAILED: {failure}\n")).ToString();
     }
 
-    private static string Ms(long micros) => micros == long.MaxValue ? "never" : $"{micros / 1_000}";
+    private static string Ms(long micros) => micros == long.MaxValue ? "inf" : $"{micros / 1_000}";
 }

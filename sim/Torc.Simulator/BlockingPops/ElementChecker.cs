@@ -18,15 +18,15 @@ internal static class ElementChecker
         var seen = new HashSet<string>();
         IEnumerable<(string List, string Element, string By)> found = calls.Where(static call => call.Taken is not null)
             .Select(static call => (call.Taken!.Value.List, call.Taken.Value.Element, call.ToString()))
-            .Concat(remaining.SelectMany(static list => list.Value.Select(element => (list.Key, element, $"the end of the run in {list.Key}"))));
+            .Concat(remaining.SelectMany(static list => list.Value.Select(element => (list.Key, element, $"the final read of {list.Key}"))));
         foreach ((string list, string element, string by) in found)
         {
             if (!remaining.ContainsKey(list))
                 continue; // a fault may have destroyed this list's data
             if (!pushes.TryGetValue(element, out ListCall? push) || push.Lists[0] != list || push.Outcome == OperationOutcome.Refused)
-                yield return new Violation(Invariant, $"{element}, found by {by}, was never pushed to {list}", list);
+                yield return new Violation(Invariant, $"{element}, returned by {by}, was never pushed to {list}", list);
             else if (!seen.Add(element))
-                yield return new Violation(Invariant, $"{element} was taken before, and is found again by {by}", list);
+                yield return new Violation(Invariant, $"{element} was already popped, but was returned by {by}", list);
         }
         ListCall[] lost = [.. pushes.Values
             .Where(push => push.Outcome == OperationOutcome.Done
@@ -34,7 +34,7 @@ internal static class ElementChecker
         if (FindUnexplained(lost, [.. calls.Where(static call => call.Pushed is null && call.IsOpen)], [.. remaining.Keys]) is { } lists)
             yield return new Violation(
                 Invariant,
-                $"more elements are gone from {string.Join(' ', lists)} than clients without an answer can have taken: "
+                $"more elements are missing from {string.Join(' ', lists)} than unanswered pops can explain: "
                     + $"{string.Join("; ", lost.Where(push => lists.Contains(push.Lists[0])))}",
                 lists[0]);
     }

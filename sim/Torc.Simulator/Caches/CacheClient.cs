@@ -93,8 +93,8 @@ internal sealed class CacheClient(CallerContext context, CacheWorkload workload,
         }
         else if (reply.Text != key.Value && !key.Unknown.Contains(reply.Text))
         {
-            reportViolation(key.Name, $"at {context.Queue.NowMicros} us {key.Name} shows write {reply.Text.TrimEnd('.')}, "
-                + $"and was {key.Value?.TrimEnd('.') ?? "evicted"}");
+            reportViolation(key.Name, $"at {context.Queue.NowMicros} us {key.Name} returned {reply.Text.TrimEnd('.')}, "
+                + $"but its last known state is {key.Value?.TrimEnd('.') ?? "evicted"}");
         }
     }
 

@@ -41,7 +41,7 @@ internal sealed record Counterexample(IReadOnlyList<Operation> Operations, long 
 
     public override string ToString()
     {
-        var text = new StringBuilder($"no order of these operations on {Operations[0].Key} explains what clients were told:");
+        var text = new StringBuilder($"no order of these operations on {Operations[0].Key} explains their replies:");
         foreach (Operation operation in Operations)
             text.Append("\n    ").Append(Describe(operation));
         return text.ToString();
@@ -77,7 +77,7 @@ internal sealed record Counterexample(IReadOnlyList<Operation> Operations, long 
     {
         bool isAnswered = OrderSearch.IsAnswered(operation, UntilMicros);
         string end = isAnswered ? Seconds(operation.CompletedMicros) + "]" : "...     )";
-        string answer = isAnswered ? AnswerOf(operation) : operation.Outcome == OperationOutcome.Unknown ? "unknown" : "not answered by then";
+        string answer = isAnswered ? AnswerOf(operation) : operation.Outcome == OperationOutcome.Unknown ? "unknown" : "still pending";
         return string.Create(
             CultureInfo.InvariantCulture,
             $"[{Seconds(operation.InvokedMicros)}, {end} client {operation.Observer}: {CommandOf(operation)} -> {answer}");
@@ -93,7 +93,7 @@ internal sealed record Counterexample(IReadOnlyList<Operation> Operations, long 
         OperationKind.Append => $"APPEND {Tokens.Shorten(operation.Value)}",
         OperationKind.Delete => "DEL",
         OperationKind.Increment => "INCR",
-        OperationKind.ChangeElement or OperationKind.Unit => operation.Value!,
+        OperationKind.ChangeElement or OperationKind.Transaction => operation.Value!,
         OperationKind.ReadAndDelete => "GETDEL",
         _ => operation.Kind.ToString(),
     };
@@ -101,10 +101,10 @@ internal sealed record Counterexample(IReadOnlyList<Operation> Operations, long 
     private static string AnswerOf(Operation operation) => operation.Kind switch
     {
         OperationKind.Read => Tokens.Shorten(operation.Value),
-        OperationKind.Unit => operation.Answer ?? "",
+        OperationKind.Transaction => operation.Answer ?? "",
         OperationKind.ReadAndDelete or OperationKind.ChangeElement => Tokens.Shorten(operation.Answer),
         OperationKind.Delete => operation.Outcome == OperationOutcome.Done ? "1" : "0",
         OperationKind.WriteIfAbsent when operation.Outcome == OperationOutcome.NotApplied => "(nil)",
-        _ => operation.Outcome == OperationOutcome.NotApplied ? "not possible" : operation.Answer ?? "OK",
+        _ => operation.Outcome == OperationOutcome.NotApplied ? "not applied" : operation.Answer ?? "OK",
     };
 }

@@ -49,7 +49,7 @@ internal static class KeyModel
                     ? StreamModel.Run(operation.Value!, value, operation.Answer)
                     : CollectionModel.Run(operation.Value!, value);
                 return (OperationOutcome.Done, answer, next);
-            case OperationKind.Unit:
+            case OperationKind.Transaction:
                 (string replies, string? nextState) = Torc.Simulator.Transactions.TransactionModel.Run(operation, value);
                 return (OperationOutcome.Done, replies, nextState);
             default:

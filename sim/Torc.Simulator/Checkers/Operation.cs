@@ -36,7 +36,7 @@ public enum OperationKind
     /// A transaction on a group of keys. The operation's key is the name of the group (see
     /// <see cref="Torc.Simulator.Transactions.TransactionModel"/>).
     /// </summary>
-    Unit,
+    Transaction,
 }
 
 public enum OperationOutcome

@@ -55,7 +55,7 @@ public static class OrderChecker
             OrderVerdict.Ordered => null,
             OrderVerdict.TooHard => new Violation(
                 Invariant,
-                $"{operations.Length} operations on {key} are too many to find their order in {options.StepsMax} steps",
+                $"the order search for {operations.Length} operations on {key} exceeded {options.StepsMax} steps",
                 key),
             _ => new Violation(Invariant, Counterexample.Find(operations, untilMicros, options.StepsMax).ToString(), key),
         };

@@ -60,7 +60,7 @@ public sealed class QuorumChecker
                 Report(write, $"counted node {node}, which is not a replica");
             else if (!write.Sets.IsNewcomer(node) && !WasInSync(node, write, isLocal: false)
                 && !(Levels.IsLocal(write.Level) && WasInSync(node, write, isLocal: true)))
-                Report(write, $"counted node {node}, which was incomplete");
+                Report(write, $"counted node {node}, which was catching up");
             if (!nodes.Add(node))
                 Report(write, $"counted node {node} twice");
         }

@@ -25,10 +25,10 @@ public sealed class StampChecker
     public void Issued(StampIssued stamp)
     {
         if (!_issued.TryAdd((stamp.Partition, stamp.Version), stamp))
-            _violations.Add(new Violation(2, $"stamp issued twice: {_issued[(stamp.Partition, stamp.Version)]} and {stamp}"));
+            _violations.Add(new Violation(2, $"timestamp issued twice: {_issued[(stamp.Partition, stamp.Version)]} and {stamp}"));
         (int, ulong) actor = (stamp.Partition, stamp.Version.Low);
         if (_newest.TryGetValue(actor, out StampIssued before) && stamp.Version < before.Version)
-            _violations.Add(new Violation(2, $"an actor's stamp is below one that it issued before: {before}, then {stamp}"));
+            _violations.Add(new Violation(2, $"a node's timestamps went backward: {before}, then {stamp}"));
         _newest[actor] = stamp;
     }
 }

@@ -19,7 +19,7 @@ public static class TreeChecker
         {
             string where = $"partition {tree.Partition} keyspace {tree.Keyspace}";
             if (tree.Root != tree.OfRows)
-                yield return new Violation(7, $"the tree of {where} on node {tree.Node} is {tree.Root:x16}, its rows are {tree.OfRows:x16}");
+                yield return new Violation(7, $"the tree of {where} on node {tree.Node} is {tree.Root:x16}, but its rows hash to {tree.OfRows:x16}");
             if (first.TryAdd((tree.Partition, tree.Keyspace), tree))
                 continue;
             ReplicaTree other = first[(tree.Partition, tree.Keyspace)];

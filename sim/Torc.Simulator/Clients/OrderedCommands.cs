@@ -10,7 +10,7 @@ public enum OrderedCommands
     None,
 
     /// <summary>GET and the read-modify-write commands: INCR, APPEND, SET NX and GETDEL.</summary>
-    Changes,
+    Updates,
 
     /// <summary>The commands of <see cref="Changes"/>, and also SET and DEL.</summary>
     All,

@@ -84,7 +84,7 @@ internal sealed record ClusterContext(
 
     /// <summary>
     /// The versions of writes that an injected defect prevents from being stored
-    /// (<see cref="Defects.UnfinishedRegisters"/>).
+    /// (<see cref="Defects.SkippedWriteBacks"/>).
     /// </summary>
     public HashSet<Unsigned128> UnstoredWrites { get; } = [];
 

@@ -481,9 +481,9 @@ internal sealed class NodeHost
         }
         if (outcome != OpenOutcome.Opened)
             throw new InvariantException($"node {Id} cannot open shard {index}: {outcome}: {report!.Refusal}");
-        if (_context.Defect == Defect.FloorForgotten)
+        if (_context.Defect == Defect.FlushWatermarkForgotten)
             ForgottenWatermarks.Run(store!, disk, Node.PartitionCount);
-        if (_context.Defect is Defect.PromiseNotLogged or Defect.StampUsedAgain)
+        if (_context.Defect is Defect.PromiseNotLogged or Defect.TimestampReused)
             ForgottenWatermarks.ForgetPromises(store!, disk);
         var shard = new ShardHost(
             this, Node.OpenShard(index, store!, report!, disk, options), disk, DurabilityGate.ModeFor(options), DefectOfGate);

@@ -19,9 +19,11 @@ internal sealed class SimulatedHost(NodeHost host) : INodeHost
 
     public IReadOnlyDictionary<string, string> Configuration { get; } = new Dictionary<string, string>();
 
-    public string? Configure(IReadOnlyList<KeyValuePair<string, string>> changes) => throw new NotSupportedException("simulated clients change no settings");
+    public string? Configure(IReadOnlyList<KeyValuePair<string, string>> changes) =>
+        throw new NotSupportedException("simulated clients cannot change settings");
 
-    public string? RewriteConfiguration() => throw new NotSupportedException("simulated clients change no settings");
+    public string? RewriteConfiguration() =>
+        throw new NotSupportedException("simulated clients cannot change settings");
 
     public IReadOnlyList<byte[]> Passwords => [];
 
@@ -44,7 +46,7 @@ internal sealed class SimulatedHost(NodeHost host) : INodeHost
         return request.Number;
     }
 
-    public void Stop(string reason) => throw new NotSupportedException("simulated clients stop no nodes");
+    public void Stop(string reason) => throw new NotSupportedException("simulated clients cannot stop nodes");
 
     public void ResetStatistics()
     {

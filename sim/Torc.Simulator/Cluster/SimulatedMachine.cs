@@ -254,7 +254,7 @@ internal sealed class SimulatedMachine
         _starts++;
         if (_context.Settings.Reshards && PersistedMap is { } map)
             Reshard(map.PartitionCount);
-        ulong incarnation = ((ulong)_birth << 16) | (_context.Defect is Defect.ActorReused or Defect.StampUsedAgain ? (ushort)1 : _starts);
+        ulong incarnation = ((ulong)_birth << 16) | (_context.Defect is Defect.ActorReused or Defect.TimestampReused ? (ushort)1 : _starts);
         NodeInfo self = Describe(Id, _context.Settings.DataCenters, _birth) with { Id = FindNodeId(), Weight = _context.Settings.Weight };
         var identity = new NodeIdentity(self, incarnation, PersistedMap, Disks.Count, _context.Defect == Defect.VoteForgotten ? null : SavedVote);
         LevelMax = _context.Settings.IsUpgraded && !_hasStarted && Id < _context.Formation.FirstNodes.Count ? ClusterLevel.Oldest : _context.Settings.LevelMax;

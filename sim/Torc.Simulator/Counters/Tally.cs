@@ -13,5 +13,5 @@ internal sealed class Tally(string key)
     /// <summary>The counter's final value, or null until it has been read.</summary>
     public long? Found { get; set; }
 
-    public override string ToString() => $"{key} is {Found}: {Acknowledged} were acknowledged, and {Sent} sent";
+    public override string ToString() => $"{key} is {Found}, with {Acknowledged} acknowledged and {Sent} sent";
 }

@@ -74,7 +74,7 @@ internal sealed class BrokenCommitRecords(Defect defect) : FrameTampering
                 shard.Commits.OnDecided(batch, isCommitted: false);
                 return;
             case Defect.FinishedBatchKept when Version.Max(reply.Promised, reply.Accepted).Stamp > batch.Sequence:
-            case Defect.NewcomerNotCounted when !reply.IsInSync && shard.View.Map!.IsNewcomer(batch.Home, from):
+            case Defect.NewReplicaNotCounted when !reply.IsInSync && shard.View.Map!.IsNewcomer(batch.Home, from):
             case Defect.RecoveryNeedsSyncedReplicas when !reply.IsInSync:
                 return;
         }

@@ -36,7 +36,7 @@ internal sealed class BrokenLocks(Defect defect) : FrameTampering
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
-        if (defect == Defect.UnitKeyUnwritten && message.Kind == PeerMessageKind.NamedForward)
+        if (defect == Defect.TransactionKeyUnwritten && message.Kind == PeerMessageKind.NamedForward)
             Write(to, message, WithoutWrite(message.Body));
         else if (message.Kind == PeerMessageKind.ForwardReply && ForwardReply.TryRead(message.Body, out ForwardReply reply)
             && _waits.Remove(reply.Operation) && reply.Reply[0] == '*')

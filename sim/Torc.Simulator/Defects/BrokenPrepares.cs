@@ -29,7 +29,7 @@ internal sealed class BrokenPrepares(Defect defect) : FrameTampering
         else
             body.Write(message.Body);
         shard.OnPeerMessage(from, new PeerMessage(message.Kind, message.Partition, message.Epoch, body.Written));
-        if (defect == Defect.BatchInOneSet && message.Kind == PeerMessageKind.Vote)
+        if (defect == Defect.BatchIgnoresNewReplicas && message.Kind == PeerMessageKind.Vote)
             VoteForNewcomers(shard, VoteMessage.Read(message.Body)!);
     }
 

@@ -14,7 +14,7 @@ internal sealed class BrokenPromises(Defect defect) : FrameTampering
     {
         if (defect == Defect.PromiseNotGiven && message.Kind == PeerMessageKind.Promise && PromiseMessage.TryRead(message.Body, out PromiseMessage promise))
             WriteRead(to, message, promise.Read);
-        else if (defect == Defect.PromisedIsApplied && message.Kind == PeerMessageKind.WriteReply
+        else if (defect == Defect.PreemptedWriteCounts && message.Kind == PeerMessageKind.WriteReply
             && WriteReply.TryRead(message.Body, out WriteReply reply) && reply.Status == WriteStatus.Promised)
             Write(to, message, reply with { Status = WriteStatus.Applied });
         else

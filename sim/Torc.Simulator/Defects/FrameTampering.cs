@@ -23,33 +23,35 @@ internal abstract class FrameTampering
     /// <summary>Returns the injector for a defect, or null if there is no defect or it is injected elsewhere.</summary>
     public static FrameTampering? For(Defect defect, NodeHost host, ClusterContext context) => defect switch
     {
-        Defect.IncompleteCounts or Defect.OutrankedIsApplied or Defect.HintDroppedBeforeAck
-            or Defect.UnreadableIsNotFound or Defect.WipedCopyVotes => new PatchedReplies(defect),
-        Defect.RepairRestamps or Defect.ExpiryStampedAfresh or Defect.RepairNotStored or Defect.SumStored
-            or Defect.SiblingsDropped => new ChangedWrites(defect, host),
+        Defect.UnsyncedReplicaCounts or Defect.SupersededWriteCounts or Defect.HintDroppedBeforeAck
+            or Defect.UnreadableIsNotFound or Defect.WipedReplicaVotes => new PatchedReplies(defect),
+        Defect.RepairAssignsNewVersion or Defect.ExpiryGetsNewVersion or Defect.RepairNotStored or Defect.CounterTotalsCollapsed
+            or Defect.SiblingsDropped => new AlteredWrites(defect, host),
         Defect.LateAckCounts => new RecycledIds(host),
         Defect.DigestAlwaysMatches => new EchoedDigests(host, PeerMessageKind.Read),
         Defect.AcceptedRowIgnored => new EchoedDigests(host, PeerMessageKind.Promise),
-        Defect.ReadNotFinished or Defect.ExpiryNotDecided => new UnfinishedRegisters(defect, context.UnstoredWrites),
+        Defect.ReadNotWrittenBack or Defect.ExpiryNotDecided => new SkippedWriteBacks(defect, context.UnstoredWrites),
         Defect.RootsAlwaysMatch => new EchoedRoots(host),
         Defect.ForwardRunTwice => new RepeatedForwards(),
         Defect.StaleEpochAccepted => new StaleEpochs(host),
-        Defect.QuorumInOneSet or Defect.RegisterInOneSet => new OneSet(host),
+        Defect.QuorumIgnoresNewReplicas or Defect.PaxosIgnoresNewReplicas => new IgnoredNewReplicas(host),
         Defect.LeafNotUpdated => new SkippedMerkleUpdates(host),
-        Defect.PromiseNotGiven or Defect.PromisedIsApplied => new BrokenPromises(defect),
-        Defect.ChangesUnnamed or Defect.ChangeRenamed or Defect.SettledTooEarly => new LostRequestIds(defect),
-        Defect.AddLost or Defect.RemovalUndone or Defect.OrderLost or Defect.PopForgotten or Defect.ScoreKept or Defect.FieldKept => new WrongElements(defect),
+        Defect.PromiseNotGiven or Defect.PreemptedWriteCounts => new BrokenPromises(defect),
+        Defect.RequestIdsNotReplicated or Defect.RetryGetsNewRequestId or Defect.RequestIdsDroppedEarly =>
+            new LostRequestIds(defect),
+        Defect.AddLost or Defect.RemovalUndone or Defect.OrderLost or Defect.PopForgotten or Defect.StaleScoreKept
+            or Defect.StaleFieldKept => new WrongElements(defect),
         Defect.EntryLost or Defect.DeliveryForgotten => new WrongStreams(defect),
-        Defect.UnitKeyUnwritten or Defect.WakeUpForgotten => new BrokenLocks(defect),
+        Defect.TransactionKeyUnwritten or Defect.WakeUpForgotten => new BrokenLocks(defect),
         Defect.NoEffectNotConfirmed => new EchoedDigests(host, PeerMessageKind.Read) { OnlyOneRound = true },
-        Defect.IndexEntryKept => new KeptEntries(host),
-        Defect.QueryMarksAlwaysMatch => new EchoedQueryRoots(host),
-        Defect.RoundJoinedLate => new LateJoins(host),
+        Defect.StaleIndexEntryKept => new StaleIndexEntries(host),
+        Defect.QueryDigestsAlwaysMatch => new EchoedQueryRoots(host),
+        Defect.SharedReadJoinedLate => new LateSharedReads(host),
         Defect.BulkLoadOvertaken or Defect.PipelineOutlivesTimeout => new BrokenPipelines(defect),
         Defect.MultiKeyReadNotValidated => new BrokenPrepares(Defect.ReadsNotValidated),
         Defect.OutboxWrittenBeforeCommit or Defect.OutboxNotValidated or Defect.ReportsNotRepeated
             or Defect.StartBarrierSkipped => new BrokenFeedMessages(defect),
-        Defect.SetTorn => new TornBatches(),
+        Defect.WriteBatchTorn => new TornBatches(),
         _ => WithoutHost(defect),
     };
 
@@ -65,7 +67,7 @@ internal abstract class FrameTampering
         Defect.HoldsNotConfirmed or Defect.HoldsNotReleased => new BrokenHolds(defect),
         >= Defect.RequestRecordNotWritten and <= Defect.OtherSettingsAccepted => new BrokenEnvelopes(defect),
         Defect.EarlyCommitBeforeSync => new UnsyncedEarlyCommits(),
-        Defect.HeldReadNotRewritten => new AgreedHolds(),
+        Defect.HeldReadNotRewritten => new FalseHoldAgreement(),
         Defect.RestartedVoterCounts => new ResentPrepares(),
         Defect.EarlyCommitDuringMove or Defect.EarlyCommitAfterWipe => new BrokenEarlyCommits(defect),
         Defect.PromisedBallotNotCopied or Defect.AcceptedBallotNotCopied => new UncopiedBallots(defect),

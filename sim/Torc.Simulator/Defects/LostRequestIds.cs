@@ -18,7 +18,7 @@ internal sealed class LostRequestIds(Defect defect) : FrameTampering
     {
         if (message.Kind == PeerMessageKind.NamedForward)
             Write(to, message, Forward(message.Body.ToArray()));
-        else if (defect == Defect.ChangesUnnamed && message.Kind is PeerMessageKind.Write or PeerMessageKind.Follow)
+        else if (defect == Defect.RequestIdsNotReplicated && message.Kind is PeerMessageKind.Write or PeerMessageKind.Follow)
             WriteWithoutRequestIds(to, message);
         else
             Write(to, message, message.Body);
@@ -27,9 +27,9 @@ internal sealed class LostRequestIds(Defect defect) : FrameTampering
     private byte[] Forward(byte[] body)
     {
         bool isRepeated = body[0] != 0;
-        if (defect == Defect.ChangeRenamed && isRepeated)
+        if (defect == Defect.RetryGetsNewRequestId && isRepeated)
             body[RequestNumberOffset] ^= 1;
-        if (defect == Defect.SettledTooEarly)
+        if (defect == Defect.RequestIdsDroppedEarly)
             BinaryPrimitives.WriteUInt64LittleEndian(body.AsSpan(OldestPendingOffset), ulong.MaxValue);
         return body;
     }

@@ -10,7 +10,8 @@ namespace Torc.Simulator.Defects;
 /// </summary>
 internal sealed class PatchedReplies(Defect defect) : FrameTampering
 {
-    private bool ClaimsInSync => defect is Defect.IncompleteCounts or Defect.UnreadableIsNotFound or Defect.WipedCopyVotes;
+    private bool ClaimsInSync =>
+        defect is Defect.UnsyncedReplicaCounts or Defect.UnreadableIsNotFound or Defect.WipedReplicaVotes;
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
@@ -37,7 +38,7 @@ internal sealed class PatchedReplies(Defect defect) : FrameTampering
 
     private WriteReply Falsify(in WriteReply reply) => defect switch
     {
-        Defect.OutrankedIsApplied when reply.Status is WriteStatus.Superseded or WriteStatus.Overlooked =>
+        Defect.SupersededWriteCounts when reply.Status is WriteStatus.Superseded or WriteStatus.Overlooked =>
             reply with { Status = WriteStatus.Applied },
         _ => reply with { IsInSync = ClaimsInSync || reply.IsInSync },
     };

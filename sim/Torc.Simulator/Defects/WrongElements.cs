@@ -18,8 +18,8 @@ internal sealed class WrongElements(Defect defect) : FrameTampering
     private RowKind Kind => defect switch
     {
         Defect.AddLost or Defect.RemovalUndone => RowKind.Set,
-        Defect.ScoreKept => RowKind.SortedSet,
-        Defect.FieldKept => RowKind.Hash,
+        Defect.StaleScoreKept => RowKind.SortedSet,
+        Defect.StaleFieldKept => RowKind.Hash,
         _ => RowKind.List,
     };
 
@@ -54,7 +54,7 @@ internal sealed class WrongElements(Defect defect) : FrameTampering
                 break;
             case Defect.PopForgotten when old.Count == elements.Count + 1:
                 return before;
-            case Defect.RemovalUndone or Defect.ScoreKept or Defect.FieldKept:
+            case Defect.RemovalUndone or Defect.StaleScoreKept or Defect.StaleFieldKept:
                 RestoreOld(ref elements, ref old);
                 break;
         }
@@ -71,9 +71,9 @@ internal sealed class WrongElements(Defect defect) : FrameTampering
             int newIndex = elements.Find(old.Name(oldIndex));
             if (newIndex < 0 && defect == Defect.RemovalUndone)
                 elements.Add(old.Name(oldIndex));
-            else if (newIndex >= 0 && defect == Defect.ScoreKept)
+            else if (newIndex >= 0 && defect == Defect.StaleScoreKept)
                 elements.SetScore(newIndex, old.Score(oldIndex));
-            else if (newIndex >= 0 && defect == Defect.FieldKept)
+            else if (newIndex >= 0 && defect == Defect.StaleFieldKept)
                 elements.SetValue(newIndex, old.Value(oldIndex));
         }
     }

@@ -65,7 +65,7 @@ public sealed class CrashableDisk : IDisk
         Calls = Calls with { Creates = Calls.Creates + 1 };
         file = null;
         if (_names.ContainsKey(name))
-            throw new DiskFailedException($"file '{name}' is there already");
+            throw new DiskFailedException($"file '{name}' already exists");
         if (length > FreeBytes)
             return DiskOutcome.Full;
         var content = new FileContent();

@@ -41,7 +41,8 @@ public static class FeedRuns
     ];
 
     /// <summary>Returns whether the defect can only be exercised by feed runs.</summary>
-    public static bool Exercises(Defect defect) => defect is >= Defect.ChangeNotCaptured and <= Defect.DropLeavesOutboxes;
+    public static bool Exercises(Defect defect) =>
+        defect is >= Defect.WriteNotCaptured and <= Defect.DropLeavesOutboxes;
 
     public static RunSettings Draw(ulong seed, Defect provoked = Defect.None)
     {
@@ -195,7 +196,7 @@ public static class FeedRuns
             settings with { Waits = new WaitWorkload { PauseMeanMicros = 200_000 }, Queues = new QueueWorkload() },
         _ => settings with
         {
-            Ordered = OrderedCommands.Changes,
+            Ordered = OrderedCommands.Updates,
             OrderedWorkload = WorkloadOptions.Ordered with { Keys = 1, PauseMeanMicros = 120_000, StreamShare = 0.15 },
         },
     };

@@ -100,6 +100,6 @@ internal static class IndexChecker
 
     private sealed class NoRows : IDocumentSource
     {
-        public DocumentRead Read(ReadOnlySpan<byte> key, out Document document) => throw new InvariantException("a list of keys reads no row");
+        public DocumentRead Read(ReadOnlySpan<byte> key, out Document document) => throw new InvariantException("a key-only query must not read rows");
     }
 }

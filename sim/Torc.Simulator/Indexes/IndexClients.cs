@@ -66,7 +66,7 @@ internal sealed class IndexClients
         Answered++;
         ILookup<string, long> shown = found.ToLookup(static one => one.Key, static one => one.Number, StringComparer.Ordinal);
         foreach (IGrouping<string, long> duplicate in shown.Where(numbers => numbers.Count() > 1 || !_documents.ContainsKey(numbers.Key)))
-            Report("", $"{query} shows {duplicate.Key} {duplicate.Count()} times");
+            Report("", $"{query} returned {duplicate.Key} {duplicate.Count()} times");
         foreach (DocumentHistory document in _documents.Values)
         {
             HashSet<long> possible = document.PossibleSince(beganMicros);
@@ -76,8 +76,8 @@ internal sealed class IndexClients
                 // The document may have changed between the match and the read of its fields.
                 : possible.Contains(number) && (matches(number) || possible.Count > 1);
             if (!isRight)
-                Report(document.Key, $"{query}, sent at {beganMicros} us, shows write {number} of {document.Key}, "
-                    + $"and not one of {string.Join(' ', possible.Order())} (0: none)");
+                Report(document.Key, $"{query}, sent at {beganMicros} us, returned write {number} of {document.Key}, "
+                    + $"instead of one of {string.Join(' ', possible.Order())} (0: none)");
         }
     }
 

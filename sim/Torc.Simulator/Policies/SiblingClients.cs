@@ -144,7 +144,7 @@ internal sealed class SiblingClients
             ulong lost = Acknowledged & ~found.Aggregate(0UL, static (all, value) => all | value);
             return Resolved != found.LastOrDefault() ? $"GET gives {Resolved:x}, which is not the newest value"
                 : mayHaveLost ? null
-                : lost != 0 ? $"the items {lost:x} were acknowledged and are in no value"
+                : lost != 0 ? $"the items {lost:x} were acknowledged but are in no sibling"
                 : found.Any(Replaced.Contains) ? $"{found.First(Replaced.Contains):x} was replaced and is still there"
                 : null;
         }

@@ -31,7 +31,7 @@ internal static class CommitProvocation
             or Defect.AcceptedBallotNotCopied =>
             On(Accounts, FaultKind.Wipe, FaultKind.CutBothWays),
         Defect.RestartedVoterCounts => On(Accounts, FaultKind.Wipe, FaultKind.Kill),
-        Defect.StaleEpochPrepared or Defect.BatchInOneSet or Defect.EarlyCommitDuringMove => Moving(),
+        Defect.StaleEpochPrepared or Defect.BatchIgnoresNewReplicas or Defect.EarlyCommitDuringMove => Moving(),
         Defect.LocksNotLogged => On(Accounts, FaultKind.PowerLossEverywhere, FaultKind.CutBothWays),
         Defect.RecoveryNeedsSyncedReplicas => On(Accounts, FaultKind.Wipe, FaultKind.PowerLossEverywhere),
         Defect.FinishedBatchKept or Defect.RecordReusedAfterRestart => On(Accounts, FaultKind.Kill),

@@ -5,9 +5,7 @@ namespace Torc.Simulator.Runs;
 /// messages, disks and clocks, without changing the production code.
 /// </summary>
 /// <remarks>
-/// The names are the values of <c>--defect</c>, and some use their own terms: a "unit" is a transaction, a "change" is
-/// a read-modify-write and its "name" is its request ID, a "copy" is a replica, and a "register" is a key in a
-/// linearizable database.
+/// The names are the values of <c>--defect</c>.
 /// <para>In the descriptions, a promise is a replica's Paxos commitment to reject older writes, and a base is the row
 /// that an update was computed from. A hold reserves a key at its coordinator for a transaction. A commit record is the
 /// replicated decision on a write batch. An envelope forwards transactions to their home, the shard that runs all
@@ -33,16 +31,16 @@ public enum Defect
     WipeUnnoticed,
 
     /// <summary>Every replica claims to be in sync, even after it has lost data.</summary>
-    IncompleteCounts,
+    UnsyncedReplicaCounts,
 
     /// <summary>A replica reports a write as applied although a newer version supersedes it.</summary>
-    OutrankedIsApplied,
+    SupersededWriteCounts,
 
     /// <summary>The wall clock of every node stands still, so that nothing expires.</summary>
     StoppedWallClock,
 
     /// <summary>Hints count toward the consistency level in databases without sloppy quorums.</summary>
-    HintCountedInStrict,
+    HintCountsInStrictQuorum,
 
     /// <summary>A fallback node acknowledges hints without storing them.</summary>
     HintDroppedBeforeAck,
@@ -57,13 +55,13 @@ public enum Defect
     ReadBeforeSync,
 
     /// <summary>A repair gives the copied row a new version.</summary>
-    RepairRestamps,
+    RepairAssignsNewVersion,
 
     /// <summary>A replica acknowledges repairs and stores nothing.</summary>
     RepairNotStored,
 
     /// <summary>A replica gives each expiry time that it receives a new version.</summary>
-    ExpiryStampedAfresh,
+    ExpiryGetsNewVersion,
 
     /// <summary>
     /// A late acknowledgment for a finished operation counts for the operation that has reused its slot.
@@ -97,13 +95,13 @@ public enum Defect
     StaleEpochAccepted,
 
     /// <summary>While a partition moves, its new replicas count toward quorums without storing the writes.</summary>
-    QuorumInOneSet,
+    QuorumIgnoresNewReplicas,
 
     /// <summary>A voter that restarts has forgotten its vote.</summary>
     VoteForgotten,
 
     /// <summary>A restarted node has lost its flush watermarks, the timestamps of its last FLUSHDBs.</summary>
-    FloorForgotten,
+    FlushWatermarkForgotten,
 
     /// <summary>A node keeps acting as a member after it learns that it was removed.</summary>
     RemovedNotFenced,
@@ -112,18 +110,18 @@ public enum Defect
     PromiseNotGiven,
 
     /// <summary>A write that a replica rejects because of a promise counts as applied.</summary>
-    PromisedIsApplied,
+    PreemptedWriteCounts,
 
     /// <summary>Rows are replicated without the request IDs of their updates.</summary>
-    ChangesUnnamed,
+    RequestIdsNotReplicated,
 
     /// <summary>An update gets a new request ID when it is retried at another coordinator.</summary>
-    ChangeRenamed,
+    RetryGetsNewRequestId,
 
     /// <summary>
     /// Coordinators drop the request IDs of a key's earlier updates, although those may still be retried.
     /// </summary>
-    SettledTooEarly,
+    RequestIdsDroppedEarly,
 
     /// <summary>Replicas store a set without its newest member.</summary>
     AddLost,
@@ -138,10 +136,10 @@ public enum Defect
     PopForgotten,
 
     /// <summary>Replicas keep the old scores of a sorted set.</summary>
-    ScoreKept,
+    StaleScoreKept,
 
     /// <summary>Replicas keep the old values of a hash.</summary>
-    FieldKept,
+    StaleFieldKept,
 
     /// <summary>Replicas store a stream without its newest entry.</summary>
     EntryLost,
@@ -150,10 +148,10 @@ public enum Defect
     DeliveryForgotten,
 
     /// <summary>A transaction reports success, but does not write some of its keys.</summary>
-    UnitKeyUnwritten,
+    TransactionKeyUnwritten,
 
     /// <summary>Replicas apply only the first key of a transaction's write batch for their partition.</summary>
-    SetTorn,
+    WriteBatchTorn,
 
     /// <summary>A client that is blocked on a key is not woken when an element arrives.</summary>
     WakeUpForgotten,
@@ -162,16 +160,16 @@ public enum Defect
     /// Replicas store only the sum of a counter that several data centers increment, and lose the separate totals that
     /// a merge needs.
     /// </summary>
-    SumStored,
+    CounterTotalsCollapsed,
 
     /// <summary>A replica stores a document, but its index keeps the old entry.</summary>
-    IndexEntryKept,
+    StaleIndexEntryKept,
 
     /// <summary>The replicas that a query compares always seem to agree.</summary>
-    QueryMarksAlwaysMatch,
+    QueryDigestsAlwaysMatch,
 
     /// <summary>Reads of a hot key join a shared quorum read that began before they arrived.</summary>
-    RoundJoinedLate,
+    SharedReadJoinedLate,
 
     /// <summary>A prefix watcher is not notified of deleted keys.</summary>
     WatchOmitsDeletes,
@@ -219,16 +217,16 @@ public enum Defect
     /// <summary>
     /// A restarted node has lost its promises and reuses its actor ID, so it gives two updates the same timestamp.
     /// </summary>
-    StampUsedAgain,
+    TimestampReused,
 
     /// <summary>A linearizable read returns a partly replicated write without writing it back to a quorum.</summary>
-    ReadNotFinished,
+    ReadNotWrittenBack,
 
     /// <summary>A linearizable key that has expired by one node's clock is not deleted on the other replicas.</summary>
     ExpiryNotDecided,
 
-    /// <summary>Like <see cref="QuorumInOneSet"/>, in a linearizable database.</summary>
-    RegisterInOneSet,
+    /// <summary>Like <see cref="QuorumIgnoresNewReplicas"/>, in a linearizable database.</summary>
+    PaxosIgnoresNewReplicas,
 
     /// <summary>
     /// An update uses its coordinator's row as the base, and ignores newer rows on the replicas that promised.
@@ -236,7 +234,7 @@ public enum Defect
     AcceptedRowIgnored,
 
     /// <summary>A wiped replica takes part in Paxos quorums before it has caught up.</summary>
-    WipedCopyVotes,
+    WipedReplicaVotes,
 
     /// <summary>A replica acknowledges that it has accepted an update before its log is synced.</summary>
     AcceptanceNotLogged,
@@ -278,7 +276,7 @@ public enum Defect
     StaleEpochPrepared,
 
     /// <summary>While a partition moves, a batch does not wait for the votes of its new replicas.</summary>
-    BatchInOneSet,
+    BatchIgnoresNewReplicas,
 
     /// <summary>The rows of a batch lack the request IDs of their bases, so a retry runs twice.</summary>
     BatchDropsRequestIds,
@@ -356,7 +354,7 @@ public enum Defect
     FinishedBatchKept,
 
     /// <summary>A move's new replicas do not count for a commit record until they are in sync.</summary>
-    NewcomerNotCounted,
+    NewReplicaNotCounted,
 
     /// <summary>A recovery waits for replicas to catch up, although they wait for its locks.</summary>
     RecoveryNeedsSyncedReplicas,
@@ -442,7 +440,7 @@ public enum Defect
     RetiredTreeForgotten,
 
     /// <summary>APPEND changes a key that a change feed covers, without adding an entry to its outbox.</summary>
-    ChangeNotCaptured,
+    WriteNotCaptured,
 
     /// <summary>The retry of a covered write is not recognized by its request ID.</summary>
     CapturedRetryRunsAgain,

@@ -149,7 +149,7 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
         foreach (ShardHost shard in host.Shards)
         {
             Queues.Sampled(new QueueSample(
-                queue.NowMicros, node, "operations under way", shard.Shard.OperationsInProgress, settings.Node.OperationsMax));
+                queue.NowMicros, node, "operations in progress", shard.Shard.OperationsInProgress, settings.Node.OperationsMax));
         }
     }
 

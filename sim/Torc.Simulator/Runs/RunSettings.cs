@@ -97,7 +97,7 @@ public sealed record RunSettings
     public WorkloadOptions OrderedWorkload { get; init; } = WorkloadOptions.Ordered;
 
     /// <summary>The commands that <see cref="OrderedWorkload"/> uses.</summary>
-    public OrderedCommands Ordered { get; init; } = OrderedCommands.Changes;
+    public OrderedCommands Ordered { get; init; } = OrderedCommands.Updates;
 
     /// <summary>
     /// The number of clients of <see cref="OrderedWorkload"/>. It is 0 where Torc does not guarantee linearizability:

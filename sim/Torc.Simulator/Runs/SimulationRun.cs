@@ -101,7 +101,7 @@ public sealed class SimulationRun
         _nodes = new NodeChecker(_machines, _injector.IsCorrupted);
         FormationSettings formation = plan.Defect switch
         {
-            Defect.HintCountedInStrict => (settings with { Sloppy = true }).Formation,
+            Defect.HintCountsInStrictQuorum => (settings with { Sloppy = true }).Formation,
             Defect.PolicyIgnored => (settings with { HasPolicies = false }).Formation,
             _ => settings.Formation,
         };

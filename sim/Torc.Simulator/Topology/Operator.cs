@@ -85,11 +85,12 @@ internal sealed class Operator
             case ChangeKind.Weight:
                 Submit(random, ChangeKind.Weight, _ => new OperatorRequest.Change(new ChangeRequest.Weight(Pick(random, map).Id, 1 + random.Below(4))));
                 break;
-            case ChangeKind.Copies:
-                Submit(random, ChangeKind.Copies, _ => new OperatorRequest.Change(new ChangeRequest.ReplicationFactor(DrawReplicationFactor(random, map))));
+            case ChangeKind.ReplicationFactor:
+                Submit(random, ChangeKind.ReplicationFactor, _ => new OperatorRequest.Change(
+                    new ChangeRequest.ReplicationFactor(DrawReplicationFactor(random, map))));
                 break;
-            case ChangeKind.Keyspace:
-                Submit(random, ChangeKind.Keyspace, view => view.Map!.KeyspaceOf(0) is not { } keyspace ? null : new OperatorRequest.Change(
+            case ChangeKind.ConsistencyLevels:
+                Submit(random, ChangeKind.ConsistencyLevels, view => view.Map!.KeyspaceOf(0) is not { } keyspace ? null : new OperatorRequest.Change(
                     new ChangeRequest.Keyspaces([keyspace with { Read = DrawLevel(random), Write = DrawLevel(random) }])));
                 break;
             case ChangeKind.Rebalance:

@@ -19,10 +19,10 @@ public enum ChangeKind
     Weight,
 
     /// <summary>Changes the replication factor, either for the whole cluster or per data center.</summary>
-    Copies,
+    ReplicationFactor,
 
     /// <summary>Changes a database's default consistency levels.</summary>
-    Keyspace,
+    ConsistencyLevels,
 
     /// <summary>Cancels the change that is in progress.</summary>
     Cancel,

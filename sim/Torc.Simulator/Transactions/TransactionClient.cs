@@ -137,7 +137,7 @@ internal sealed class TransactionClient
         Id = _history.NextId,
         Observer = _index,
         Key = plan.Group,
-        Kind = OperationKind.Unit,
+        Kind = OperationKind.Transaction,
         Value = plan.Commands,
         InvokedMicros = _context.Queue.NowMicros,
     });

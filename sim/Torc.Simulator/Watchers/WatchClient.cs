@@ -124,7 +124,7 @@ internal sealed class WatchClient(CallerContext context, int index, string prefi
                 ? $"it {(_copy.ContainsKey(unmatchedKey) ? "still has" : "lacks")} {unmatchedKey}"
             : _copy.Zip(replies.Skip(1))
                 .Where(static both => both.First.Value.Value != TextOf(both.First.Value.Type, both.Second))
-                .Select(static both => $"it has another value of {both.First.Key}").FirstOrDefault();
+                .Select(static both => $"wrong value for {both.First.Key}").FirstOrDefault();
         if (Difference is not null)
             Start();
     });

@@ -17,6 +17,15 @@ public class CommandLineTests
     }
 
     [Theory]
+    [InlineData("--transactions", false)]
+    [InlineData("--units", false)]
+    [InlineData("--only-transactions", true)]
+    [InlineData("--only-units", true)]
+    public void Transaction_options_and_their_aliases_are_parsed(string option, bool isOnly) =>
+        CommandLine.TryParse([option], out _)
+            .ShouldBe(new CommandLine { Transactions = true, OnlyTransactions = isOnly });
+
+    [Theory]
     [InlineData("--seed", "x")]
     [InlineData("--seeds", "9..3")]
     [InlineData("--minutes", "0")]

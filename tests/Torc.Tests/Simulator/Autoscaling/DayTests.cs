@@ -31,7 +31,7 @@ public sealed class DayTests(ITestOutputHelper output)
             CapacityBySize = new Dictionary<int, double>()
         };
         day.Failures.ShouldBe(
-            [$"part 0: p99 is never ms, and the goal {DayPlan.Short.GoalMs}",
+            [$"part 0: p99 is inf ms, above the goal of {DayPlan.Short.GoalMs} ms",
             "1.33 times the nodes of a perfect forecast",
             "the cluster did not grow once and shrink back once: 3 4 3 4 3", "lost"]);
     }

@@ -24,7 +24,7 @@ public sealed class ElementCheckerTests
         Pop("a", "q");
         Pop("a", "q");
 
-        Check(("q", [])).ShouldHaveSingleItem().What.ShouldContain("was taken before");
+        Check(("q", [])).ShouldHaveSingleItem().What.ShouldContain("was already popped");
     }
 
     [Fact]
@@ -42,7 +42,7 @@ public sealed class ElementCheckerTests
         Push("a", "q");
         Push("b", "r");
         _calls.Add(new ListCall(1, ["q", "r"], 0) { Outcome = OperationOutcome.Unknown });
-        Check(("q", []), ("r", [])).ShouldHaveSingleItem().What.ShouldContain("more elements are gone");
+        Check(("q", []), ("r", [])).ShouldHaveSingleItem().What.ShouldContain("more elements are missing");
 
         _calls.Add(new ListCall(2, ["r"], 0) { Outcome = OperationOutcome.Unknown });
         Check(("q", []), ("r", [])).ShouldBeEmpty();

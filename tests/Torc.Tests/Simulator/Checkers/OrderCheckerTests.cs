@@ -200,7 +200,7 @@ public class OrderCheckerTests
         for (int index = 0; index < 12; index++)
             _history.Unknown(OperationKind.Append, 0, $"{(char)('a' + index)}");
         _history.Get(1, 2, "zz");
-        _history.Violations(new OrderOptions { StepsMax = 100 }).ShouldHaveSingleItem().ShouldContain("too many to find their order in 100 steps");
+        _history.Violations(new OrderOptions { StepsMax = 100 }).ShouldHaveSingleItem().ShouldContain("exceeded 100 steps");
     }
 
     [Fact]
@@ -213,11 +213,11 @@ public class OrderCheckerTests
         _history.Increment(6_000, 8_000, 1, client: 6);
         _history.Increment(7_000, 9_000, 7, client: 7);
         _history.Violations().ShouldHaveSingleItem().Split('\n').ShouldBe([
-            "invariant 5: no order of these operations on key explains what clients were told:",
+            "invariant 5: no order of these operations on key explains their replies:",
             "    [0.002000, 0.003000] client 4: INCR -> 1",
             "    [0.005500, ...     ) client 5: APPEND 5 -> unknown",
             "    [0.006000, 0.008000] client 6: INCR -> 1",
-            "    [0.007000, ...     ) client 7: INCR -> not answered by then",
+            "    [0.007000, ...     ) client 7: INCR -> still pending",
         ]);
     }
 

@@ -16,7 +16,7 @@ public sealed class FeedRunTests
     /// <summary>For each deliberate change feed defect, text that the violation report must contain.</summary>
     private static readonly Dictionary<Defect, string> Findings = new()
     {
-        [Defect.ChangeNotCaptured] = "is missing from the feed",
+        [Defect.WriteNotCaptured] = "is missing from the feed",
         [Defect.CapturedRetryRunsAgain] = "is in the feed twice",
         [Defect.TransactionIdNotShared] = "lacks the ID of its transaction",
         [Defect.ExpiryNotCaptured] = "but the store has",

@@ -17,11 +17,11 @@ public sealed class ActiveActiveRunTests
 
     [Theory]
     [InlineData(Defect.PromiseNotGiven, SiteChecker.AtomicityInvariant)]
-    [InlineData(Defect.ChangeRenamed, SiteChecker.AtomicityInvariant)]
+    [InlineData(Defect.RetryGetsNewRequestId, SiteChecker.AtomicityInvariant)]
     [InlineData(Defect.BaseUnchecked, SiteChecker.AtomicityInvariant)]
     [InlineData(Defect.PolicyIgnored, SiteChecker.AvailabilityInvariant)]
     // This defect also drops the write history in each row, which is needed to report lost writes.
-    [InlineData(Defect.ChangesUnnamed, SiteChecker.ReportInvariant)]
+    [InlineData(Defect.RequestIdsNotReplicated, SiteChecker.ReportInvariant)]
     [InlineData(Defect.RootsAlwaysMatch, ActiveActiveRun.ConvergenceInvariant)]
     public void A_deliberate_defect_is_caught(Defect defect, int invariant)
     {

@@ -12,7 +12,7 @@ public class OrderedKeysTests
     private const long DurationMicros = 5_000_000;
 
     [Theory]
-    [InlineData(OrderedCommands.Changes)]
+    [InlineData(OrderedCommands.Updates)]
     [InlineData(OrderedCommands.All)]
     public void Without_faults_every_key_is_linearizable(OrderedCommands commands)
     {
@@ -25,7 +25,7 @@ public class OrderedKeysTests
     [Fact]
     public void Updates_that_run_twice_violate_linearizability()
     {
-        RunResult result = Run(OrderedCommands.Changes, Defect.ForwardRunTwice);
+        RunResult result = Run(OrderedCommands.Updates, Defect.ForwardRunTwice);
 
         result.Violations.ShouldContain(violation => violation.Invariant == OrderInvariant && violation.What.Contains("no order of these operations"));
     }

@@ -87,7 +87,7 @@ public sealed class TransactionCheckerTests
         Id = _history.NextId,
         Observer = (int)_history.NextId,
         Key = Group,
-        Kind = OperationKind.Unit,
+        Kind = OperationKind.Transaction,
         Value = commands,
         InvokedMicros = fromMicros,
     });

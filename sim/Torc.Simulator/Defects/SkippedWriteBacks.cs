@@ -14,7 +14,7 @@ namespace Torc.Simulator.Defects;
 /// </summary>
 /// <param name="defect">Selects whether write-backs or the deletes of expired rows are dropped.</param>
 /// <param name="unstored">The versions of the writes to drop, shared by all nodes.</param>
-internal sealed class UnfinishedRegisters(Defect defect, HashSet<Unsigned128> unstored) : FrameTampering
+internal sealed class SkippedWriteBacks(Defect defect, HashSet<Unsigned128> unstored) : FrameTampering
 {
     private readonly Dictionary<string, RequestId> _promised = [];
     private readonly HashSet<(ushort Partition, ulong Operation)> _acknowledged = [], _reads = [];

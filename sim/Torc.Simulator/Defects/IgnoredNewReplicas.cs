@@ -8,7 +8,7 @@ namespace Torc.Simulator.Defects;
 /// Injects a defect: while a partition moves, only its old replica set has to meet the consistency level. The new
 /// replicas discard the writes that they receive, but are counted as having stored them.
 /// </summary>
-internal sealed class OneSet(NodeHost host) : FrameTampering
+internal sealed class IgnoredNewReplicas(NodeHost host) : FrameTampering
 {
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {

@@ -11,7 +11,7 @@ namespace Torc.Simulator.Defects;
 /// Injects a defect: a replica stores a document, but its index keeps the old entry. To simulate this, the entry is
 /// reset to its previous version when the next frame arrives.
 /// </summary>
-internal sealed class KeptEntries(NodeHost host) : FrameTampering
+internal sealed class StaleIndexEntries(NodeHost host) : FrameTampering
 {
     private readonly List<(IndexPart Part, byte[] Key, DocumentVersion Version)> _before = [];
 

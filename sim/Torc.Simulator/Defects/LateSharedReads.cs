@@ -13,7 +13,7 @@ namespace Torc.Simulator.Defects;
 /// correctly wait for the next round, which is sent as soon as the previous round is answered. To simulate the defect,
 /// that next round reports the row as unchanged, whatever the replicas have.
 /// </summary>
-internal sealed class LateJoins(NodeHost host) : FrameTampering
+internal sealed class LateSharedReads(NodeHost host) : FrameTampering
 {
     private readonly Dictionary<(int Shard, ulong Operation), (ulong Key, bool IsLate)> _rounds = [];
     // For each key, the time of the last reply that was not tampered with.

@@ -12,7 +12,7 @@ namespace Torc.Simulator.Defects;
 /// if its timestamp comes from a node other than the sender, or if its operation has read before. Read-modify-writes
 /// also read first, so workloads must avoid them where the distinction matters.
 /// </summary>
-internal sealed class ChangedWrites(Defect defect, NodeHost host) : FrameTampering
+internal sealed class AlteredWrites(Defect defect, NodeHost host) : FrameTampering
 {
     private readonly HashSet<(ushort From, int Shard, ulong Operation)> _reads = [];
 
@@ -34,9 +34,9 @@ internal sealed class ChangedWrites(Defect defect, NodeHost host) : FrameTamperi
         using var row = new ByteWriter();
         Version version = defect switch
         {
-            Defect.RepairRestamps when isRepair => Restamp(write.Delta, row),
-            Defect.ExpiryStampedAfresh when write.Delta.HasExpiry && !write.Delta.BaseVersion.IsNone => StampExpiry(write.Delta, row),
-            Defect.SumStored or Defect.SiblingsDropped when write.Delta.HasTotals || !write.Delta.SiblingsVersion.IsNone =>
+            Defect.RepairAssignsNewVersion when isRepair => Restamp(write.Delta, row),
+            Defect.ExpiryGetsNewVersion when write.Delta.HasExpiry && !write.Delta.BaseVersion.IsNone => StampExpiry(write.Delta, row),
+            Defect.CounterTotalsCollapsed or Defect.SiblingsDropped when write.Delta.HasTotals || !write.Delta.SiblingsVersion.IsNone =>
                 RowWriter.Value(row, write.Delta.MaxVersion, write.Delta.Kind, write.Delta.Value, write.Delta.ExpiryMs),
             _ => RowWriter.Copy(row, write.Delta),
         };

@@ -11,7 +11,7 @@ namespace Torc.Simulator.Defects;
 /// Injects a defect: when a transaction holds (reserves) a key at its coordinator, the reply always claims that a
 /// quorum of replicas agreed on the key's row.
 /// </summary>
-internal sealed class AgreedHolds : FrameTampering
+internal sealed class FalseHoldAgreement : FrameTampering
 {
     /// <summary>The index of the "replicas agreed" flag in the reply to <see cref="HoldCommands.Hold"/>.</summary>
     private const int AgreedAt = 7;
