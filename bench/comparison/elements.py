@@ -229,7 +229,8 @@ def verdicts(kind: Kind, figures: dict[str, ElementFigures]) -> list[str]:
     if kind.ratio_max < NO_LIMIT:
         goals.append((f"memory ≤ {kind.ratio_max:g} of Redis's", own.bytes_an_element <= kind.ratio_max * other.bytes_an_element))
     if kind.overhead_bytes_max < NO_LIMIT:
-        goals.append((f"≤ {kind.overhead_bytes_max:g} bytes overhead", own.bytes_an_element - kind.payload_bytes <= kind.overhead_bytes_max))
+        goals.append((f"≤ {kind.overhead_bytes_max:g} bytes overhead",
+                      own.bytes_an_element - kind.payload_bytes <= kind.overhead_bytes_max))
     goals.append((f"log and peer < {LOG_BYTES_MAX}", max(own.log_bytes_an_update, own.peer_bytes_an_update) < LOG_BYTES_MAX))
     goals.append((f"restart ≤ {RESTART_S_MAX:g} s", own.restart_s <= RESTART_S_MAX))
     return [f"{what}: {'met' if is_met else 'MISSED'}" for what, is_met in goals]

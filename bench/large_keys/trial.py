@@ -68,7 +68,7 @@ class Trial:
             self.cluster.note_peaks()
             disks = [machine.disk_bytes(self.cluster.data(node)) // MB for node in sorted(self.cluster.up)]
             self.log(f"{activity}; the nodes have {disks} MiB on disk, with {free / MB:,.0f} free; highest peak "
-                      f"{max(self.cluster.peaks.values()) / MB:.0f} MiB; {self.writer.acknowledged:,} writes")
+                     f"{max(self.cluster.peaks.values()) / MB:.0f} MiB; {self.writer.acknowledged:,} writes")
 
     def watched(self, batches: Iterator[bulk.Batch]) -> Iterator[bulk.Batch]:
         for batch in batches:
@@ -122,7 +122,7 @@ class Trial:
         limit: float = MEMORY_FACTOR_MAX * self.options.maxmemory_mb * MB
         is_within = max(peaks.values()) <= limit
         self.log(f"== {step.__name__} {'passed' if is_within else f'FAILED by exceeding {limit / MB:.0f} MiB'} in "
-                  f"{time.monotonic() - self.step_began:.0f} s; peak MiB: "
-                  + ", ".join(f"node {node} {peak / MB:.0f}" for node, peak in peaks.items())
-                  + f"; {self.writer.retries} retries of writes, the slowest write took {self.writer.longest_s:.1f} s")
+                 f"{time.monotonic() - self.step_began:.0f} s; peak MiB: "
+                 + ", ".join(f"node {node} {peak / MB:.0f}" for node, peak in peaks.items())
+                 + f"; {self.writer.retries} retries of writes, the slowest write took {self.writer.longest_s:.1f} s")
         return is_within
