@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""A lock with a fencing token, a leader, a unique name and a transfer, in a linearizable keyspace. docs/guides/recipes.md explains them.
+"""A lock with a fencing token, a leader, a unique name and a transfer, in a linearizable database.
+docs/guides/recipes.md explains them.
 
     torc keyspace --db 1 --policy linearizable
     python3 samples/Recipes/recipes.py redis://localhost:6379/1
@@ -38,36 +39,36 @@ return 1
 
 
 def acquire(torc: Any, lock: str, owner: str, lease_ms: int) -> Optional[int]:
-    """The fencing token, or None while another holds the lock. Its holder calls this again to keep it, and keeps its token."""
+    """Returns the fencing token, or None if the lock is taken. The holder can call this again to renew its lease."""
     token: Optional[int] = torc.eval(ACQUIRE, 2, f"{{{lock}}}:holder", f"{{{lock}}}:token", owner, lease_ms)
     return token
 
 
 def release(torc: Any, lock: str, owner: str) -> bool:
-    """False: the lease was over, and the lock may be another's."""
+    """Returns False if the lease had already expired, in which case another client may hold the lock."""
     return bool(torc.execute_command("DELEX", f"{{{lock}}}:holder", "IFEQ", owner))
 
 
 def write_fenced(torc: Any, resource: str, token: int, value: str) -> bool:
-    """What a guarded resource has to do, wherever it is: refuse a token below the highest that it has seen."""
+    """Writes unless a higher token has been seen. Every resource that the lock guards must make this check."""
     return bool(torc.eval(WRITE_FENCED, 1, resource, token, value))
 
 
 def leader(torc: Any, election: str) -> Optional[str]:
-    """Who holds the lock of that name leads, and its token is its term."""
+    """Returns the leader, which is the holder of the election's lock. Its fencing token is its term."""
     holder: Optional[str] = torc.get(f"{{{election}}}:holder")
     return holder
 
 
 def claim(torc: Any, name: str, user: str) -> bool:
-    """Whether the name is this user's, since now or since before."""
+    """Reserves a unique name. Returns whether the user owns it, which makes a retry safe."""
     return torc.execute_command("SET", f"name:{name}", user, "NX", "GET", get=True) in (None, user)
 
 
 def transfer(torc: Any, bank: str, source: str, target: str, amount: int, order: str) -> bool:
-    """False: the source has too little. Sent again with the same order, it moves nothing more."""
+    """Returns False if the source has insufficient funds. A retry with the same order ID has no further effect."""
     if amount <= 0:
-        raise ValueError("an amount is above 0")
+        raise ValueError("the amount must be positive")
     return bool(torc.eval(TRANSFER, 3, f"{{{bank}}}:{source}", f"{{{bank}}}:{target}", f"{{{bank}}}:order:{order}", amount))
 
 
