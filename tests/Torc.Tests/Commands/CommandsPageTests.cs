@@ -8,6 +8,22 @@ namespace Torc.Tests.Commands;
 /// <summary>The command reference is generated from the specs. Set TORC_REWRITE_GOLDEN=1 to regenerate it.</summary>
 public sealed class CommandsPageTests
 {
+    private const string Introduction = "# Commands\n\n"
+        + "Replies and errors match [Redis 7.2](../start/coming-from-redis.md#redis-versions) unless a description "
+        + "says otherwise. Later commands, those of Redis's modules and Torc's own are under "
+        + "[Beyond Redis 7.2](#beyond-redis-72).\n\n"
+        + """
+        A command's kind decides its guarantees. Administrative commands, and those with their own rules, have none.
+
+        | Kind | With the default settings |
+        | --- | --- |
+        | Read | Sees acknowledged writes, but may read [several keys](guarantees.md#reads-of-several-keys) separately |
+        | Write | A [plain write](guarantees.md#writes-of-one-key). Of two concurrent ones, the later wins |
+        | Update | An atomic [read-modify-write](guarantees.md#read-modify-write-commands) of one key |
+        | Transaction | Changes [all of its keys or none](guarantees.md#transactions-and-scripts) |
+
+        """;
+
     private static readonly CommandTable Table = CommandFamilies.CreateTable();
 
     [Fact]
@@ -27,18 +43,7 @@ public sealed class CommandsPageTests
             .ToDictionary(static line => line[0], static line => line[1].Split(' '));
         CommandSpec[] all = [.. Table.All.Where(static spec => !spec.Has(CommandFlags.Internal))];
         string[] known = [.. redisGroups.Values.SelectMany(static names => names)];
-        var page = new StringBuilder();
-        page.Append(
-            """
-            # Commands
-
-            This page lists the commands that Torc supports, in the groups that Redis uses. Replies and errors match
-            Redis 7.2 unless a description says otherwise; `COMMAND DOCS` returns the same descriptions. Commands from
-            later versions of Redis and from its modules, and Torc's own commands, are under
-            [Beyond Redis 7.2](#beyond-redis-72). [Redis versions](../start/coming-from-redis.md#redis-versions)
-            explains which version Torc implements and which it reports.
-
-            """);
+        var page = new StringBuilder(Introduction);
         foreach ((string group, string[] names) in redisGroups)
         {
             CommandSpec[] supported = [.. all.Where(spec => names.Contains(spec.Name))];
@@ -55,13 +60,36 @@ public sealed class CommandsPageTests
 
     private static void Add(StringBuilder page, CommandSpec[] specs)
     {
-        if (specs.Length > 0)
-            page.Append("\n| Command | Description |\n| --- | --- |\n");
-        foreach (CommandSpec spec in specs.SelectMany(static spec => spec.Subcommands.Count > 0
-            ? spec.Subcommands.Where(static subcommand => !subcommand.Name.EndsWith("|help", StringComparison.Ordinal))
-            : [spec]))
-            page.Append(
-                $"| `{$"{spec.Name.ToUpperInvariant().Replace('|', ' ')} {spec.Syntax}".TrimEnd().Replace("|", "\\|")}`"
-                + $" | {spec.Summary.Replace("|", "\\|")} |\n");
+        if (specs.Length == 0)
+            return;
+        CommandSpec[] rows = [.. specs.SelectMany(static spec => spec.Subcommands.Count > 0 ? spec.Subcommands : [spec])
+            .Where(static spec => !spec.Name.EndsWith("|help", StringComparison.Ordinal))];
+        bool hasKinds = rows.Any(static spec => KindOf(spec).Length > 0);
+        page.Append(hasKinds
+            ? "\n| Command | Kind | Description |\n| --- | --- | --- |\n"
+            : "\n| Command | Description |\n| --- | --- |\n");
+        foreach (CommandSpec spec in rows)
+        {
+            string usage = $"{spec.Name.ToUpperInvariant().Replace('|', ' ')} {spec.Syntax}".TrimEnd();
+            string kind = hasKinds ? $" {KindOf(spec)} |" : "";
+            page.Append($"| `{usage.Replace("|", "\\|")}` |{kind} {spec.Summary.Replace("|", "\\|")} |\n");
+        }
     }
+
+    /// <summary>Derives the kind from the spec, and names the commands whose spec does not tell.</summary>
+    private static string KindOf(CommandSpec spec) => spec switch
+    {
+        _ when spec.Has(CommandFlags.Admin) || spec.Name == "torc.put" => "",
+        { Name: "set" or "torc.mcset" } => "Write; update if it depends on the old value",
+        { Name: "sort" or "georadius" or "georadiusbymember" } => "Read; transaction if it stores",
+        { Name: "ts.add" or "ts.incrby" or "ts.decrby" or "ts.del" or "torc.request" } => "Update",
+        { Name: "exec" or "mset" } or { IsScript: true } => "Transaction",
+        { IsTransaction: not null } or { OnTransaction: not null } or { Blocking.IsOptional: false } => "Transaction",
+        { IsWrite: true } when spec.Has(CommandTraits.AtomicAtQuorum) => "Update; transaction on several keys",
+        { Kind: CommandKind.ReadModifyWrite } => "Update",
+        { Kind: CommandKind.Write } => "Write",
+        { Kind: CommandKind.Read } => "Read",
+        { Kind: CommandKind.Plan } when spec.Has(CommandFlags.ReadOnly) => "Read",
+        _ => "",
+    };
 }

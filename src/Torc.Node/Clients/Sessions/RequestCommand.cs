@@ -30,7 +30,8 @@ internal static class RequestCommand
             Syntax = "id command [argument ...]",
             Summary = "Runs a single-key write exactly once per request ID. If you send it again within a minute, "
                 + "through any node, you get the original reply, so you can retry safely after a lost connection or a "
-                + "TIMEOUT. The ID can be any string that the same user has not used for another write to the key.",
+                + "TIMEOUT. The ID can be any string that the same user has not used for another write to the key. "
+                + "A key remembers its last 256 IDs.",
         },
     ];
 
