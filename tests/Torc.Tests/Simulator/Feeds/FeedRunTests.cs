@@ -67,6 +67,7 @@ public sealed class FeedRunTests
     }
 
     [Theory]
+    [Trait("Category", "Nightly")]
     [MemberData(nameof(Defects))]
     public void A_deliberate_defect_fails_a_run_that_passes_without_it(Defect defect)
     {

@@ -16,6 +16,7 @@ public sealed class ActiveActiveRunTests
     }
 
     [Theory]
+    [Trait("Category", "Nightly")]
     [InlineData(Defect.PromiseNotGiven, SiteChecker.AtomicityInvariant)]
     [InlineData(Defect.RetryGetsNewRequestId, SiteChecker.AtomicityInvariant)]
     [InlineData(Defect.BaseUnchecked, SiteChecker.AtomicityInvariant)]

@@ -15,6 +15,7 @@ public sealed class LocalCatchUpRunTests
     private const long Second = 1_000_000;
 
     [Theory]
+    [Trait("Category", "Nightly")]
     [InlineData(1, 6, ConsistencyLevel.LocalQuorum)]
     [InlineData(2, 4, ConsistencyLevel.LocalQuorum)]
     [InlineData(3, 6, ConsistencyLevel.Quorum)]

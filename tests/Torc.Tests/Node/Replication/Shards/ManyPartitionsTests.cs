@@ -83,6 +83,7 @@ public sealed class ManyPartitionsTests(ITestOutputHelper output)
     }
 
     [Theory]
+    [Trait("Category", "Nightly")]
     [InlineData(2)] // a slow network
     [InlineData(4)]
     [InlineData(8)]
