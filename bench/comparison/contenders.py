@@ -240,3 +240,8 @@ def versions(torc, redis_server):
 def check_built(program, project):
     if not os.path.exists(program):
         raise Trouble(f"{program} is missing: dotnet build -c Release {project}")
+    runtime_options = os.path.splitext(program)[0] + ".runtimeconfig.json"
+    if os.path.exists(runtime_options):
+        with open(runtime_options, encoding="utf-8") as file:
+            if "Torc.QuickBuild" in file.read():
+                raise Trouble(f"{program} is not precompiled: dotnet build -c Release {project}")

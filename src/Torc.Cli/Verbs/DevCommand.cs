@@ -4,6 +4,7 @@ using Torc.Cli.Client;
 using Torc.Cli.Dev;
 using Torc.Cli.Terminal;
 using Torc.Platform.Data;
+using Torc.Platform.Runtime;
 using Torc.Platform.Settings;
 
 namespace Torc.Cli.Verbs;
@@ -79,6 +80,8 @@ internal static class DevCommand
             plans = DevClusterName.AddTo(plans, devOptions.Root);
         foreach (string note in notes)
             Screen.Console.WriteLine(note);
+        if (BuildInfo.IsQuickBuild)
+            Screen.Console.WriteLine("This build is not precompiled. For full speed, run: dotnet build -c Release");
         using var cluster = new DevCluster(Screen.Console, plans, devOptions.Access) { Provisioner = provisioner };
         return await cluster.Run();
     }
