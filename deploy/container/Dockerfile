@@ -1,7 +1,8 @@
-# In the root of a checkout: docker build -f deploy/container/Dockerfile -t localhost/torc:0.1.0 .
+# In the root of a checkout: docker build -f deploy/container/Dockerfile -t localhost/torc:0.2.0 .
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 WORKDIR /source
-COPY .editorconfig Directory.Build.props Directory.Packages.props README.md ./
+COPY .editorconfig Directory.Build.props Directory.Packages.props LICENSE README.md ./
+COPY deploy/THIRD-PARTY-NOTICES.txt deploy/
 COPY src src
 RUN dotnet publish src/Torc.Server -c Release -p:RestoreLockedMode=true -p:RunAnalyzers=false -o out
 
@@ -9,7 +10,7 @@ FROM mcr.microsoft.com/dotnet/aspnet:10.0
 LABEL org.opencontainers.image.title="Torc" org.opencontainers.image.licenses="MIT"
 RUN install -d -o 1654 -g 1654 -m 0750 /data
 COPY --from=build /source/out /opt/torc
-COPY LICENSE deploy/container/torc-health /opt/torc/
+COPY deploy/container/torc-health /opt/torc/
 ENV PATH=/opt/torc:$PATH
 ENV TORC_BIND=0.0.0.0
 ENV TORC_DATA=/data

@@ -9,9 +9,9 @@ namespace Torc.SystemTests.Deploy;
 /// <summary>
 /// Tests the Debian package by unpacking it, without installing it. <c>TORC_NIGHTLY=1</c> also runs lintian.
 /// </summary>
-[Collection(SingleFileTests.Name)]
-[Trait(Nightly.Trait, Nightly.Packaging)]
-public sealed class DebianTests(SingleFile single) : IDisposable
+[Collection(ReleaseFileTests.Name)]
+[Trait(Nightly.Trait, Nightly.Release)]
+public sealed class DebianTests(ReleaseFiles release) : IDisposable
 {
     private const string UnitPath = "/lib/systemd/system/torc.service";
     private static readonly bool IsNightly = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1";
@@ -24,8 +24,7 @@ public sealed class DebianTests(SingleFile single) : IDisposable
     [SystemFact]
     public void The_service_stays_within_the_sandbox_of_its_systemd_unit()
     {
-        string[] build = [Checkout.Sub("deploy/debian/build"), "--architecture", "amd64", "--program", single.Program, "--output", _work.Path];
-        string package = Tool.Run("env", ["DPKG_DEB_COMPRESSOR_TYPE=gzip", "DPKG_DEB_COMPRESSOR_LEVEL=1", .. build]).ShouldSucceed().Output.Trim();
+        string package = release.DebianPackage;
         Tool.Run("dpkg-deb", "--raw-extract", package, Root).ShouldSucceed();
         if (IsNightly)
             Tool.Run("lintian", "--fail-on", "error,warning", package).ShouldSucceed();
@@ -73,7 +72,7 @@ public sealed class DebianTests(SingleFile single) : IDisposable
     }
 
     [SystemFact]
-    public void The_single_file_can_assume_the_role_of_a_pod() => Backups.WebIdentityTests.Check(single.Program);
+    public void The_single_file_can_assume_the_role_of_a_pod() => Backups.WebIdentityTests.Check(release.SingleFile);
 
     /// <summary>Runs the preinst script against a real cluster.</summary>
     [SystemFact]

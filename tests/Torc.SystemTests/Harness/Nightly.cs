@@ -7,8 +7,11 @@ internal static class Nightly
 {
     internal const string Trait = "Nightly";
 
-    /// <summary>Tests that publish or pack the server.</summary>
+    /// <summary>Tests of the container image and the Aspire sample.</summary>
     internal const string Packaging = "packaging";
+
+    /// <summary>Tests of the files that <c>deploy/release</c> builds.</summary>
+    internal const string Release = "release";
 
     /// <summary>Tests that drive a real browser.</summary>
     internal const string Browser = "browser";

@@ -50,6 +50,7 @@ public sealed class StructureTests
     public void Documents_have_no_broken_links()
     {
         string[] documents = [.. Directory.EnumerateFiles(Repository.Root, "*.md")
+            .Concat(Directory.EnumerateFiles(Path.Combine(Repository.Root, ".github"), "*.md"))
             .Concat(Directory.Exists(Path.Combine(Repository.Root, "docs"))
                 ? Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md", SearchOption.AllDirectories)
                 : [])];
