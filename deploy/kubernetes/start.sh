@@ -2,9 +2,13 @@
 # Starts the node of a StatefulSet's pod. The Helm chart and the Kustomize manifests have identical copies.
 set -eu
 
-# Exports a variable, unless the operator has chosen the setting in the environment or in torc.conf.
+# Succeeds if the operator has chosen the setting in the environment or in torc.conf.
+is_set() { # is_set SETTING VARIABLE
+    printenv "$2" > /dev/null || grep -qiE "^[[:space:]]*$1[[:space:]=]" "$TORC_CONFIG"
+}
+
 default() { # default SETTING VARIABLE VALUE
-    printenv "$2" > /dev/null || grep -qiE "^[[:space:]]*$1[[:space:]=]" "$TORC_CONFIG" || export "$2=$3"
+    is_set "$1" "$2" || export "$2=$3"
 }
 
 # The image's TORC_BIND covers only IPv4, and would override torc.conf.
@@ -15,7 +19,9 @@ default bind TORC_BIND "0.0.0.0 -::*"
 # The remaining quarter is for the page cache, and for commands that run through kubectl exec.
 default maxmemory TORC_MAXMEMORY "$((POD_MEMORY_BYTES * 3 / 4))"
 # DOTNET_PROCESSOR_COUNT is rounded up, so it would overstate the budget of a pod with a fraction of a CPU.
-if [ "$POD_MILLICPUS" -gt 0 ] && [ "$POD_MILLICPUS" -lt 1000 ]; then
+if [ "$POD_MILLICPUS" -gt 0 ] && [ "$POD_MILLICPUS" -lt 1000 ] &&
+    ! is_set cpu-budget-percent TORC_CPU_BUDGET_PERCENT; then
+    # This is the setting's old name, which images of every version accept.
     default processor-budget-percent TORC_PROCESSOR_BUDGET_PERCENT "$(((POD_MILLICPUS + 9) / 10))"
 fi
 if [ -n "${ZONE_FILE:-}" ]; then

@@ -2,7 +2,7 @@
 """A lock with a fencing token, a leader, a unique name and a transfer, in a linearizable database.
 docs/guides/recipes.md explains them.
 
-    torc keyspace --db 1 --policy linearizable
+    torc database --db 1 --policy linearizable
     python3 samples/Recipes/recipes.py redis://localhost:6379/1
 """
 import sys

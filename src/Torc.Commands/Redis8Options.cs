@@ -16,7 +16,7 @@ internal static class Redis8Options
         if (request.Session?.View.Map is not { Level: < ClusterLevel.Redis8 } map)
             return true;
         reply.Error($"ERR {feature} requires cluster level {ClusterLevel.Redis8}, but the cluster is at level "
-            + $"{map.Level}; upgrade all nodes or raise level-max");
+            + $"{map.Level}; upgrade all nodes or raise cluster-level-max");
         return false;
     }
 }

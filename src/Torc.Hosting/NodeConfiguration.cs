@@ -161,7 +161,10 @@ internal static class NodeConfiguration
             ["dir"] = settings.Get(SettingTable.Data),
         };
         foreach (Setting setting in SettingTable.All)
-            shown[setting.Name] = setting.Show(effective.GetValueOrDefault(setting) ?? settings.Written(setting).Value);
+        {
+            foreach (string name in setting.ReportedNames)
+                shown[name] = setting.Show(effective.GetValueOrDefault(setting) ?? settings.Written(setting).Value);
+        }
         shown[SettingTable.ClusterPort.Name] = SettingTable.ClusterPort.Show(clusterPort);
         return shown.ToFrozenDictionary(StringComparer.Ordinal);
     }

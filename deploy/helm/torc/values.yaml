@@ -14,7 +14,7 @@ image:
 replicas: 3
 
 # Number of replicas of each key. That many pods create the cluster, and any others wait for "torc join".
-# Keep this value after the installation, and use "torc copies" to change the number of replicas.
+# Keep this value after the installation, and use "torc replicas" to change the number of replicas.
 replicationFactor: 3
 
 # An existing Secret with the keys cluster-secret and password. Empty uses the name of the StatefulSet.
@@ -76,7 +76,7 @@ tls:
 
 backup:
   # s3://BUCKET/PREFIX, or a shared directory that you mount with extraVolumes. Empty disables backups.
-  place: ""
+  destination: ""
   s3:
     region: us-east-1
     # Empty uses AWS.

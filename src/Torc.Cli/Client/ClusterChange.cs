@@ -52,7 +52,7 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
         if (arguments is not [string keyspace] || isPlan)
             throw new RefusedException(
                 "a conflict policy cannot be combined with consistency levels or --plan. Use, for example: "
-                    + "torc keyspace --db 1 --policy linearizable");
+                    + "torc database --db 1 --policy linearizable");
         if (policy is not null)
             node.Call(["TORC.CLUSTER", "POLICY", keyspace, policy]);
         Screen.Console.WriteLine(

@@ -86,7 +86,7 @@ internal sealed class DevJoin
     private static string ReadSetting(HostAndPort member, NodeAccess access, Setting setting)
     {
         using NodeConnection node = NodeConnection.Open($"{member}", access);
-        return node.Call("CONFIG", "GET", setting.Name)[setting.Name]?.Text ?? "";
+        return node.Call("CONFIG", "GET", setting.CompatibleName)[setting.CompatibleName]?.Text ?? "";
     }
 
     private static HashSet<string> Candidates(NodeConnection member)

@@ -87,10 +87,11 @@ internal static class DevPlanner
     {
         int dataCenters = dev.DataCenters;
         if (dataCenters < 1 || dataCenters > nodes)
-            throw new SettingException($"--dcs must be from 1 to {nodes}, the number of nodes, not {dataCenters}.");
+            throw new SettingException(
+                $"--data-centers must be from 1 to {nodes}, the number of nodes, not {dataCenters}.");
         if (dataCenters > 1 && dev.Given.ContainsKey(SettingTable.DataCenter.Name))
             throw new SettingException(
-                $"--dcs and {SettingTable.DataCenter.Name} cannot be used together, because both set a "
+                $"--data-centers and {SettingTable.DataCenter.Name} cannot be used together, because both set a "
                     + "node's data center.");
         string[] names = dataCenters == 1
             ? [dev.Settings.Get(SettingTable.DataCenter)]
@@ -100,7 +101,7 @@ internal static class DevPlanner
             if (!names.Contains(center.DataCenter))
                 throw new SettingException(
                     $"{SettingTable.ReplicationFactor.Name} lists data center {center.DataCenter}, which would have no "
-                        + $"nodes. Choose from {string.Join(", ", names)}, or use --dcs.");
+                        + $"nodes. Choose from {string.Join(", ", names)}, or use --data-centers.");
         }
     }
 

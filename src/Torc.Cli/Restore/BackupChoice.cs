@@ -18,7 +18,7 @@ internal sealed record ChosenBackup(BackupFolder Folder, RestorePoint Point, str
     internal string Skipped { get; init; } = "";
 
     /// <summary>The command-line options that select exactly this backup, even after newer ones are taken.</summary>
-    internal string Options => $"--cluster {Folder.Cluster} --{Kind} {Name}";
+    internal string Options => $"--cluster {Folder.Cluster} --{Kind.Replace(' ', '-')} {Name}";
 }
 
 /// <summary>Specifies which backup or point in time the user wants from a backup destination.</summary>
@@ -43,7 +43,7 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? TimeM
     ];
 
     internal static BackupChoice Of(string? cluster, string? backup, string? moment) => backup is not null && moment is not null
-        ? throw new SettingException("--backup and --moment cannot be used together.")
+        ? throw new SettingException("--backup and --point-in-time cannot be used together.")
         : new BackupChoice(cluster, backup, moment is null ? null : ParseTime(moment));
 
     internal static string TextOf(long wallMs) => DateTimeOffset.FromUnixTimeMilliseconds(wallMs)
@@ -77,7 +77,7 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? TimeM
     }
 
     /// <summary>
-    /// Parses the value of <c>--moment</c>. The time zone is required, because a wrong guess could silently drop hours
+    /// Parses <c>--point-in-time</c>. The time zone is required, because a wrong guess could silently drop hours
     /// of writes.
     /// </summary>
     private static long ParseTime(string text)
@@ -91,7 +91,7 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? TimeM
         return hasZone && DateTimeOffset.TryParseExact(text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTimeOffset time)
             ? time.ToUnixTimeMilliseconds()
             : throw new SettingException(
-                $"--moment '{text}' is not a time with a time zone. Use a time such as 2026-12-26T06:00:00.250Z or "
+                $"--point-in-time '{text}' is not a time with a time zone. Use 2026-12-26T06:00:00.250Z or "
                     + $"2026-12-26T07:00+01:00, Unix milliseconds, or {Latest}.");
     }
 
@@ -130,7 +130,11 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? TimeM
                 ? $"later points in time up to {TextOf(moments[0])}, for which the archive has too few replicas"
                 : "";
             if (TimeMs == moment || point.Uncovered.Count == 0)
-                return new ChosenBackup(folder, point, "moment", TextOf(moment)) { IsNamed = TimeMs == moment, Skipped = newer };
+                return new ChosenBackup(folder, point, "point in time", TextOf(moment))
+                {
+                    IsNamed = TimeMs == moment,
+                    Skipped = newer,
+                };
         }
         if (periods.Length > 0)
             alternatives.Add($"The archive of cluster {folder.Cluster} begins after "

@@ -35,10 +35,11 @@ internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, B
         chosen.Options + (request.Keyspace is { } only ? $" --db {only.From} --into {only.Into}" : "");
 
     /// <summary>
-    /// <see cref="Options"/> as the cluster stores them during a restore. The stored form keeps the older name of
-    /// <c>--db</c>, so that any version can resume a restore that another version began.
+    /// <see cref="Options"/> as the cluster stores them during a restore. The stored form keeps the old names of
+    /// the options, so that any version can resume a restore that another version began.
     /// </summary>
-    internal string StoredOptions => Options.Replace(" --db ", " --keyspace ", StringComparison.Ordinal);
+    internal string StoredOptions => Options.Replace(" --db ", " --keyspace ", StringComparison.Ordinal)
+        .Replace(" --point-in-time ", " --moment ", StringComparison.Ordinal);
 
     internal string Source => $"{chosen.Kind} {chosen.Name} of cluster {chosen.Folder.Cluster} "
         + $"({RestoreText.Topology(Map.Nodes.Count, Map.PartitionCount, Map.ReplicasPerPartition)})";

@@ -17,8 +17,8 @@ internal static class AutoscaleCommand
         "torc autoscale suggest            only report what the autoscaler would do",
         "torc autoscale on                 scale automatically; also: pause, resume, off",
         "torc autoscale bounds 3 12        the minimum and maximum number of nodes",
-        "torc autoscale goal 20            the target p99 latency, in milliseconds",
-        "torc autoscale processor 60       the limit for average CPU usage, in percent",
+        "torc autoscale latency-target 20  the target p99 latency, in milliseconds",
+        "torc autoscale cpu-target 60      the target for average CPU usage, in percent",
         "torc autoscale cool-down 600      seconds of low load before nodes are removed",
     ];
 
@@ -32,9 +32,19 @@ internal static class AutoscaleCommand
         ["resume"] = [],
         ["off"] = [],
         ["bounds"] = ["MIN", "MAX"],
-        ["goal"] = ["MILLISECONDS"],
-        ["processor"] = ["PERCENT"],
+        ["latency-target"] = ["MILLISECONDS"],
+        ["cpu-target"] = ["PERCENT"],
         ["cool-down"] = ["SECONDS"],
+    };
+
+    /// <summary>
+    /// The names that some actions had in Torc 0.1. They are accepted as aliases, and they are what the node receives,
+    /// because nodes of every version understand them.
+    /// </summary>
+    private static readonly Dictionary<string, string> OldNames = new(StringComparer.OrdinalIgnoreCase)
+    {
+        ["latency-target"] = "goal",
+        ["cpu-target"] = "processor",
     };
 
     internal static Command Make()
@@ -53,7 +63,8 @@ internal static class AutoscaleCommand
             string[] arguments = parsed.GetValue(words) is { Length: > 0 } given ? given : ["status"];
             Check(arguments);
             using NodeConnection node = NodeConnection.Open(parsed.GetValue(address)!, access.Read(parsed));
-            RespValue reply = node.Call(["TORC.AUTOSCALE", .. arguments]);
+            string action = OldNames.GetValueOrDefault(arguments[0], arguments[0]);
+            RespValue reply = node.Call(["TORC.AUTOSCALE", action, .. arguments[1..]]);
             if (reply.Kind == RespKind.SimpleString)
                 ShowPolicy(node.Call("TORC.AUTOSCALE", "STATUS"));
             else
@@ -65,7 +76,9 @@ internal static class AutoscaleCommand
 
     private static void Check(string[] arguments)
     {
-        if (!Actions.TryGetValue(arguments[0], out string[]? numbers))
+        string? renamed =
+            OldNames.FirstOrDefault(pair => pair.Value.Equals(arguments[0], StringComparison.OrdinalIgnoreCase)).Key;
+        if (!Actions.TryGetValue(renamed ?? arguments[0], out string[]? numbers))
         {
             string advice = NearestName.Of(arguments[0], Actions.Keys) is { } meant
                 ? $"Did you mean {meant}?"

@@ -27,7 +27,7 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
 
     internal static string[] Examples { get; } =
     [
-        "torc backup take                  take a backup now; every node needs the backup-place setting",
+        "torc backup take                  take a backup now; every node needs the backup-destination setting",
         "torc backup schedule 6h",
         "torc backup keep 7d",
         "torc backup archive on            enable point-in-time restore from now on",

@@ -13,6 +13,16 @@ internal static class ClusterChangeCommands
 {
     private const string NodeId = "ID of a node, as 'torc status' shows it.";
 
+    /// <summary>
+    /// The names that some commands had in Torc 0.1. They are accepted as aliases, and they are what the node receives,
+    /// because nodes of every version understand them.
+    /// </summary>
+    private static readonly Dictionary<string, string> OldNames = new(StringComparer.Ordinal)
+    {
+        ["replicas"] = "copies",
+        ["database"] = "keyspace",
+    };
+
     internal static IEnumerable<Command> Make() =>
     [
         Change("join", "Add nodes that were started with --seeds to the cluster.",
@@ -26,9 +36,9 @@ internal static class ClusterChangeCommands
         Change("weight", "Change a node's share of the data.",
             Words("number", "ID of the node, then its new weight.", 2, "node weight")),
         Change("rebalance", "Move replicas to neighbors in a ring, so that each node has few peers.", words: null),
-        Change("copies", "Change the replication factor.",
+        Change("replicas", "Change the replication factor.",
             Words("number", "Replicas of each key, in total or per data center: dc1:3,dc2:2.", 1, "number")),
-        Keyspace(),
+        Database(),
         Cancel(),
         Progress(),
         FailoverCommands.Failover(),
@@ -59,13 +69,15 @@ internal static class ClusterChangeCommands
         Option<string> address = AccessOptions.Node(ConnectionOptions.LocalRedisAddress);
         var planOnly = new Option<bool>("--plan") { Description = "Only show the plan and its warnings." };
         var command = new Command(name, description) { planOnly, address };
+        if (OldNames.TryGetValue(name, out string? oldName))
+            command.Aliases.Add(oldName);
         if (words is not null)
             command.Arguments.Add(words);
         var access = new AccessOptions(command);
         command.SetAction((parsed, _) => RunReportingErrors(async cancelled =>
         {
             string[] given = words is null ? [] : readWords?.Invoke(parsed) ?? parsed.GetValue(words)!;
-            string[] request = [name.ToUpperInvariant(), .. given];
+            string[] request = [(oldName ?? name).ToUpperInvariant(), .. given];
             using NodeConnection node = NodeConnection.Open(parsed.GetValue(address)!, access.Read(parsed));
             await run(new ClusterChange(node, cancelled), parsed, request, parsed.GetValue(planOnly));
         }));
@@ -80,7 +92,7 @@ internal static class ClusterChangeCommands
             await change.Run(request);
     }
 
-    private static Command Keyspace()
+    private static Command Database()
     {
         Argument<string[]> words = Words(
             "word", "The default consistency levels and pipeline order to set. Without any, the conflict policy is "
@@ -96,7 +108,7 @@ internal static class ClusterChangeCommands
             HelpName = "POLICY",
         };
         Command command = Change(
-            "keyspace", "Change the default consistency levels of a database, or the conflict policy of an empty one.",
+            "database", "Change the default consistency levels of a database, or the conflict policy of an empty one.",
             words, Run, ReadWords);
         command.Options.Insert(0, db);
         command.Options.Insert(1, policy);

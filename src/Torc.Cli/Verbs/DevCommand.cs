@@ -30,7 +30,7 @@ internal static class DevCommand
                 + "has; with --join, 1.",
             HelpName = "NUMBER",
         };
-        var dataCenters = new Option<int>("--dcs")
+        var dataCenters = new Option<int>("--data-centers", "--dcs")
         {
             Description = "How many data centers. Nodes are assigned to them in turn, and each data center gets three "
                 + "replicas of each key unless you use --replicas. Default 1.",
@@ -65,7 +65,7 @@ internal static class DevCommand
             devOptions = DevTls.AddTo(devOptions, parsed.GetValue(tls), parsed.GetValue(join));
             if (parsed.GetValue(auto) && (parsed.GetValue(join) || devOptions.DataCenters > 1))
                 throw new SettingException(
-                    "--auto cannot be combined with --join or --dcs, because it starts a new cluster in "
+                    "--auto cannot be combined with --join or --data-centers, because it starts a new cluster in "
                         + "one data center.");
             using DevProvisioner? provisioner = parsed.GetValue(auto) ? new DevProvisioner(devOptions) : null;
             return parsed.GetValue(join) ? await Join(devOptions, cancelled) : await Start(provisioner?.Options ?? devOptions, provisioner);

@@ -151,7 +151,8 @@ internal sealed class HelpWriter : SynchronousCommandLineAction
     private static (string Left, string Right) Describe(Setting setting)
     {
         string defaultText = setting.Default.Length == 0 ? "" : $" Default {setting.Default}.";
-        return ($"{setting.Option} VALUE", $"{setting.Meaning}{defaultText} ({setting.Range})");
+        string oldName = setting.OldName is null ? "" : $" Old name: --{setting.OldName}.";
+        return ($"{setting.Option} VALUE", $"{setting.Meaning}{oldName}{defaultText} ({setting.Range})");
     }
 
     private static string Usage(Command command, string name)

@@ -18,7 +18,7 @@ internal sealed class RestoreCommand
     [
         "torc restore /mnt/backups --plan                 show what the newest backup would restore",
         "torc restore /mnt/backups --node db1:6379        restore into an empty cluster",
-        "torc restore /mnt/backups --moment 2026-12-26T06:00:00Z --replace",
+        "torc restore /mnt/backups --point-in-time 2026-12-26T06:00:00Z --replace",
         "torc restore s3://bucket/torc --db 0 --into 9",
     ];
 
@@ -31,9 +31,12 @@ internal sealed class RestoreCommand
     private readonly Option<string> _node = AccessOptions.Node(ConnectionOptions.LocalHttpAddress);
     private readonly Option<string> _backup = VerbOptions.Text("--backup", "ID",
         "The backup, as 'torc backup list' shows it. Default: the newest complete backup.");
-    private readonly Option<string> _pointInTime = VerbOptions.Text("--moment", "TIME",
-        "Restore this point in time from the continuous archive: "
-            + $"2026-12-26T06:00:00.250Z, Unix milliseconds, or {BackupChoice.Latest}.");
+    private readonly Option<string> _pointInTime = new("--point-in-time", "--moment")
+    {
+        Description = "Restore this point in time from the continuous archive: "
+            + $"2026-12-26T06:00:00.250Z, Unix milliseconds, or {BackupChoice.Latest}.",
+        HelpName = "TIME",
+    };
     private readonly Option<string> _cluster = VerbOptions.Text("--cluster", "ID",
         "The source cluster, if the destination has backups of several clusters.");
     private readonly Option<string> _keyspace = new("--db", "--keyspace")

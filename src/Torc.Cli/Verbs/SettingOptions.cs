@@ -25,8 +25,8 @@ internal sealed class SettingOptions
             if (without.Contains(setting))
                 continue;
             var option = new SettingOption(setting);
-            if (setting.Alias.Length > 0)
-                option.Aliases.Add("--" + setting.Alias);
+            foreach (string alias in setting.AcceptedNames.Skip(1))
+                option.Aliases.Add("--" + alias);
             command.Add(option);
             _options.Add((setting, option));
         }

@@ -1,3 +1,4 @@
+using System.Text;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -92,26 +93,30 @@ internal static class CommandCommand
         for (int i = 2; i < context.Arguments.Count; i++)
         {
             if (context.Table.FindPublic(context.Arguments[i]) is { } spec)
-                CommandDescriptions.WriteInfo(context.Reply, spec, context.Request.Protocol);
+                CommandDescriptions.WriteInfo(context.Reply, spec, context.Request.Protocol, NameAt(context, i));
             else
                 context.Reply.NullArray(context.Request.Protocol);
         }
     }
 
+    /// <summary>A command's name as the client gave it, which may be an alias, in lower case.</summary>
+    private static string NameAt(in SessionContext context, int index) =>
+        context.Arguments[index].Text().ToLowerInvariant();
+
     private static void OnDocs(in SessionContext context)
     {
-        var specs = new List<CommandSpec>();
+        var specs = new List<(string, CommandSpec)>();
         if (context.Arguments.Count == 2)
-            specs.AddRange(Visible(context));
+            specs.AddRange(CommandDescriptions.UnderEachName(Visible(context)));
         for (int i = 2; i < context.Arguments.Count; i++)
         {
             if (context.Table.FindPublic(context.Arguments[i]) is { } spec)
-                specs.Add(spec);
+                specs.Add((NameAt(context, i), spec));
         }
         context.Reply.MapHeader(specs.Count, context.Request.Protocol);
-        foreach (CommandSpec spec in specs)
+        foreach ((string name, CommandSpec spec) in specs)
         {
-            context.Reply.Bulk(spec.Name);
+            context.Reply.Bulk(name);
             CommandDescriptions.WriteDocumentation(context.Reply, spec, context.Request.Protocol);
         }
     }
@@ -119,7 +124,7 @@ internal static class CommandCommand
     private static void OnList(in SessionContext context)
     {
         CommandBuffer arguments = context.Arguments;
-        CommandSpec[] specs = [.. context.Table.Public];
+        (string Name, CommandSpec Spec)[] specs = CommandDescriptions.UnderEachName(context.Table.Public);
         if (arguments.Count != 2 && (arguments.Count != 5 || !arguments[2].Is("FILTERBY"u8)))
         {
             context.Reply.Error(CommandErrors.Syntax);
@@ -130,17 +135,19 @@ internal static class CommandCommand
             ReadOnlySpan<byte> filter = arguments[3];
             if (filter.Is("MODULE"u8))
             {
-                specs = Modules.CategoryOf(arguments[4].Text()) is { } category ? [.. specs.Where(spec => spec.Categories.Contains(category))] : [];
+                specs = Modules.CategoryOf(arguments[4].Text()) is { } category
+                    ? [.. specs.Where(entry => entry.Spec.Categories.Contains(category))]
+                    : [];
             }
             else if (filter.Is("ACLCAT"u8))
             {
                 string category = arguments[4].Text().ToLowerInvariant();
-                specs = [.. specs.Where(spec => spec.Categories.Contains(category))];
+                specs = [.. specs.Where(entry => entry.Spec.Categories.Contains(category))];
             }
             else if (filter.Is("PATTERN"u8))
             {
                 var pattern = new GlobPattern(arguments[4], ignoreCase: true);
-                specs = [.. specs.Where(spec => pattern.Matches(spec.NameBytes))];
+                specs = [.. specs.Where(entry => pattern.Matches(Encoding.ASCII.GetBytes(entry.Name)))];
             }
             else
             {
@@ -149,8 +156,8 @@ internal static class CommandCommand
             }
         }
         context.Reply.ArrayHeader(specs.Length);
-        foreach (CommandSpec spec in specs)
-            context.Reply.Bulk(spec.Name);
+        foreach ((string name, _) in specs)
+            context.Reply.Bulk(name);
     }
 
     private static void OnGetKeys(in SessionContext context)

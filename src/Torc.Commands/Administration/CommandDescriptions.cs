@@ -18,10 +18,10 @@ internal static class CommandDescriptions
     ];
 
     /// <summary>COMMAND INFO's ten elements: name, arity, flags, first key, last key, step, categories, tips, key specifications, subcommands.</summary>
-    public static void WriteInfo(ByteWriter reply, CommandSpec spec, RespProtocol protocol)
+    public static void WriteInfo(ByteWriter reply, CommandSpec spec, RespProtocol protocol, string? name = null)
     {
         reply.ArrayHeader(10);
-        reply.Bulk(spec.Name);
+        reply.Bulk(name ?? spec.Name);
         reply.Integer(spec.Arity);
         WriteWords(reply, FlagNames.Where(flag => spec.Has(flag.Flag)).Select(flag => flag.Name), protocol);
         reply.Integer(spec.Keys.First);
@@ -32,10 +32,15 @@ internal static class CommandDescriptions
         foreach (string tip in spec.Tips)
             reply.Bulk(tip);
         WriteKeySpecifications(reply, spec, protocol);
-        reply.SetHeader(spec.Subcommands.Count, protocol);
-        foreach (CommandSpec subcommand in spec.Subcommands)
-            WriteInfo(reply, subcommand, protocol);
+        (string, CommandSpec)[] subcommands = UnderEachName(spec.Subcommands);
+        reply.SetHeader(subcommands.Length, protocol);
+        foreach ((string subcommandName, CommandSpec subcommand) in subcommands)
+            WriteInfo(reply, subcommand, protocol, subcommandName);
     }
+
+    /// <summary>Lists each command once for each name by which clients can call it.</summary>
+    public static (string Name, CommandSpec Spec)[] UnderEachName(IEnumerable<CommandSpec> specs) =>
+        [.. specs.SelectMany(static spec => spec.AcceptedNames.Select(name => (name, spec)))];
 
     public static void WriteWords(ByteWriter reply, IEnumerable<string> words, RespProtocol protocol)
     {
@@ -66,10 +71,11 @@ internal static class CommandDescriptions
         if (spec.Subcommands.Count == 0)
             return;
         reply.Bulk("subcommands"u8);
-        reply.MapHeader(spec.Subcommands.Count, protocol);
-        foreach (CommandSpec subcommand in spec.Subcommands)
+        (string, CommandSpec)[] subcommands = UnderEachName(spec.Subcommands);
+        reply.MapHeader(subcommands.Length, protocol);
+        foreach ((string name, CommandSpec subcommand) in subcommands)
         {
-            reply.Bulk(subcommand.Name);
+            reply.Bulk(name);
             WriteDocumentation(reply, subcommand, protocol);
         }
     }

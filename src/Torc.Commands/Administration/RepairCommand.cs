@@ -21,7 +21,7 @@ internal static class RepairCommand
         "START [partition ...]", "    Compare this node's partitions (all, or those named) with their other replicas "
             + "and fetch missing writes.",
         "STATUS", "    Show the progress of the repair, and the totals since this node started.",
-        "ROOTS",
+        "HASHES",
         "    Show a recent hash of each partition on this node. Replicas with the same data have the same hash.",
     ];
 
@@ -39,7 +39,11 @@ internal static class RepairCommand
                 Make("status", 2, OnStatus, "",
                     "Reports the progress of the repair, and the totals since this node started."),
                 Make("roots", 2, OnRoots, "",
-                    "Returns a hash of each partition on this node. Replicas with the same data have the same hash."),
+                    "Returns a hash of each partition on this node. Replicas with the same data have the same hash.")
+                    with
+                {
+                    PreferredName = "torc.repair|hashes",
+                },
                 HelpCommand.Make("torc.repair", "", CategoryNames.Administration, Help, "server"),
             ],
         },

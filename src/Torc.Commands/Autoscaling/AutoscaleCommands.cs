@@ -44,13 +44,14 @@ internal static class AutoscaleCommands
             static (policy, numbers) => policy with { NodesMin = numbers[0], NodesMax = numbers[1] }, "least most", 1, ClusterMap.NodesMax),
         new("goal",
             "Sets the target for 99th-percentile latency.",
-            static (policy, numbers) => policy with { P99GoalMs = numbers[0] }, "milliseconds", 1, ScalingPolicy.P99GoalMsMax),
+            static (policy, numbers) => policy with { P99GoalMs = numbers[0] }, "milliseconds",
+            1, ScalingPolicy.P99GoalMsMax, Alias: "latency-target"),
         new("cool-down",
             "Sets how long load must stay low before nodes are removed. Nodes are added after a fifth of that time.",
             static (policy, numbers) => policy with { CoolDownSeconds = numbers[0] }, "seconds", 1, ScalingPolicy.CoolDownSecondsMax),
         new("processor", "Sets the target for the average CPU usage of the nodes.",
             static (policy, numbers) => policy with { ProcessorPercent = numbers[0] }, "percent",
-            ScalingPolicy.ProcessorPercentMin, ScalingPolicy.ProcessorPercentMax),
+            ScalingPolicy.ProcessorPercentMin, ScalingPolicy.ProcessorPercentMax, Alias: "cpu-target"),
     ];
 
     public static IEnumerable<CommandSpec> Specs =>
@@ -145,15 +146,25 @@ internal static class AutoscaleCommands
     /// The names of the numeric arguments, each of which ranges from <paramref name="Min"/> to
     /// <paramref name="Max"/>.
     /// </param>
-    private sealed record PolicySubcommand(string Name, string Summary, PolicyChange Change, string Syntax = "", int Min = 0, int Max = 0)
+    /// <param name="Alias">A second name, which help and messages prefer.</param>
+    private sealed record PolicySubcommand(
+        string Name, string Summary, PolicyChange Change, string Syntax = "", int Min = 0, int Max = 0,
+        string? Alias = null)
     {
+        public string ShownName => Alias ?? Name;
+
         private string[] Numbers => Syntax.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
-        public string[] Help => [Name.ToUpperInvariant() + string.Concat(Numbers.Select(static number => $" <{number}>")), "    " + Summary];
+        public string[] Help =>
+        [
+            ShownName.ToUpperInvariant() + string.Concat(Numbers.Select(static number => $" <{number}>")),
+            "    " + Summary,
+        ];
 
         public CommandSpec Spec => new()
         {
             Name = "torc.autoscale|" + Name,
+            PreferredName = Alias is null ? null : "torc.autoscale|" + Alias,
             Arity = 2 + Numbers.Length,
             Kind = CommandKind.Plan,
             MakePlan = () => new Plan(this),
@@ -177,7 +188,8 @@ internal static class AutoscaleCommands
                 context.Finish();
                 return;
             }
-            string command = string.Join(' ', numbers.Select(static number => $"{number}").Prepend(subcommand.Name));
+            string command =
+                string.Join(' ', numbers.Select(static number => $"{number}").Prepend(subcommand.ShownName));
             var note = new ScalingNote(context.Session.Now.WallMs, $"Set by the operator: {command}.");
             Submit(context, new OperatorRequest.ChangeScaling(policy => subcommand.Change(policy, numbers) ?? policy, note));
         }

@@ -66,16 +66,22 @@ internal static class BackupCommands
                 .. Subcommands.Select(static entry => new CommandSpec
                 {
                     Name = $"{Container}|{entry.Name}", Arity = entry.Arity, Kind = CommandKind.Plan, MakePlan = () => new BackupPlan(entry.Name),
+                    PreferredName = AliasOf(entry.Name) is { } alias ? $"{Container}|{alias}" : null,
                     Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti | CommandFlags.Stale,
                     Categories = CategoryNames.Administration, Group = Group, Syntax = entry.Syntax, Summary = entry.Summary,
                 }),
                 HelpCommand.Make(Container, "", CategoryNames.Administration,
-                    [.. Subcommands.SelectMany(static entry =>
-                    (string[])[$"{entry.Name.ToUpperInvariant()} {entry.Syntax}".TrimEnd(), "    " + entry.Summary])],
+                    [.. Subcommands.SelectMany(static entry => (string[])
+                    [
+                        $"{(AliasOf(entry.Name) ?? entry.Name).ToUpperInvariant()} {entry.Syntax}".TrimEnd(),
+                        "    " + entry.Summary,
+                    ])],
                     Group),
             ],
         },
     ];
+
+    private static string? AliasOf(string subcommand) => subcommand == "moments" ? "archive-ranges" : null;
 
     internal sealed class BackupPlan(string subcommand) : CommandPlan, IUnblockable
     {
@@ -94,7 +100,7 @@ internal static class BackupCommands
                 Refuse(session.Host.Storage.Mode == "memory"
                     ? "ERR this node keeps its data in memory only, but backups are made from the logs on disk; change "
                         + "the storage setting"
-                    : "ERR this node has no backup destination; start every node with the backup-place setting");
+                    : "ERR this node has no backup destination; start every node with the backup-destination setting");
             }
             else if (arguments.Count > ArgumentsMax || arguments[^1].Length > ArgumentBytesMax)
             {

@@ -12,7 +12,8 @@ namespace Torc.Commands.Cluster;
 internal static class ChangeArguments
 {
     public const string Syntax = "JOIN [address ...] | LEAVE node [node ...] | REMOVE node [node ...] | REPLACE node [address] | WEIGHT node weight | "
-        + "REBALANCE | COPIES number-or-dc:number,... | KEYSPACE keyspace [READ level] [WRITE level] | "
+        + "REBALANCE | REPLICAS number-or-dc:number,... | "
+        + "DATABASE db [READ level] [WRITE level] [PIPELINE-ORDER order] | "
         + "FAILOVER dc [FORCE] | FAILBACK dc [FORGET]";
 
     /// <summary>
@@ -39,9 +40,9 @@ internal static class ChangeArguments
                     ? new ChangeRequest.Weight((ushort)node, (int)weight) : null;
             case "REBALANCE" when count == 0:
                 return new ChangeRequest.Rebalance();
-            case "COPIES" when count == 1:
+            case "REPLICAS" or "COPIES" when count == 1:
                 return ParseReplicationFactor(arguments[at + 1].Text(), out problem);
-            case "KEYSPACE" when count is 3 or 5 or 7:
+            case "DATABASE" or "KEYSPACE" when count is 3 or 5 or 7:
                 return Keyspace(arguments, at + 1, view, out problem);
             case "FAILBACK" when count == 1:
                 return Failback(arguments[at + 1].Text(), view);
@@ -151,7 +152,7 @@ internal static class ChangeArguments
             problem = $"ERR database {id} does not exist";
             return null;
         }
-        const string expected = "expected KEYSPACE keyspace [READ level] [WRITE level] [PIPELINE-ORDER order]";
+        const string expected = "expected DATABASE db [READ level] [WRITE level] [PIPELINE-ORDER order]";
         HashSet<string> given = [];
         problem = "";
         for (at++; at < arguments.Count; at += 2)

@@ -30,10 +30,11 @@ internal static class ChangeCommands
         "    Give all replicas of <node> to a node that is waiting to join, and remove <node>.",
         "WEIGHT <node> <weight>", "    Change a node's share of the data.",
         "REBALANCE", "    Move replicas to neighbors in a ring, so that each node has few peers.",
-        "COPIES <number> | <dc>:<number>[,<dc>:<number> ...]",
+        "REPLICAS <number> | <dc>:<number>[,<dc>:<number> ...]",
         "    Change the replication factor, for the cluster or for each data center.",
-        "KEYSPACE <keyspace> [READ <level>] [WRITE <level>]", "    Change a database's default consistency levels.",
-        "POLICY <keyspace> [lww | linearizable | siblings | active-active]",
+        "DATABASE <db> [READ <level>] [WRITE <level>] [PIPELINE-ORDER <order>]",
+        "    Change a database's default consistency levels and pipeline order.",
+        "POLICY <db> [lww | linearizable | siblings | active-active]",
         "    Show a database's conflict policy, or change it if the database is empty.",
         "FAILOVER <dc> [FORCE]", "    Declare an unreachable data center lost, and continue without it.",
         "FAILBACK <dc> [FORGET]", "    Add a lost data center again, or stop waiting for it.",
@@ -68,10 +69,16 @@ internal static class ChangeCommands
                 Make("weight", 4, OnChange, "node weight", "Changes a node's share of the data."),
                 Make("rebalance", 2, OnChange, "",
                     "Moves replicas to neighbors in a ring, as in a new cluster, so that each node has few peers."),
-                Make("copies", 3, OnChange, "number", "Changes the replication factor."),
-                Make("keyspace", -5, OnChange, "keyspace [READ level] [WRITE level] [PIPELINE-ORDER order]",
-                    "Changes a database's default consistency levels and pipeline order."),
-                Make("policy", -3, null, "keyspace [lww | linearizable | siblings | active-active]",
+                Make("copies", 3, OnChange, "number", "Changes the replication factor.") with
+                {
+                    PreferredName = "torc.cluster|replicas",
+                },
+                Make("keyspace", -5, OnChange, "db [READ level] [WRITE level] [PIPELINE-ORDER order]",
+                    "Changes a database's default consistency levels and pipeline order.") with
+                {
+                    PreferredName = "torc.cluster|database",
+                },
+                Make("policy", -3, null, "db [lww | linearizable | siblings | active-active]",
                     "Returns a database's conflict policy, or changes it if the database is empty. A change returns "
                         + "after every running node has applied it.") with
                 {

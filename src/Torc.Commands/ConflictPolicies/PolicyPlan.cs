@@ -40,7 +40,7 @@ internal sealed class PolicyPlan : CommandPlan
     {
         CommandBuffer arguments = request.Arguments;
         if (arguments.Count > 4)
-            reply.Error("ERR wrong number of arguments; expected POLICY keyspace [policy]"u8);
+            reply.Error("ERR wrong number of arguments; expected POLICY db [policy]"u8);
         else if (!ArgumentText.TryKeyspace(arguments[2], out _, out _))
             reply.Error($"ERR database {arguments[2].Text()} does not exist; use a number from 0 to "
                 + $"{KeyspaceSettings.UserKeyspacesMax - 1}");
@@ -71,7 +71,7 @@ internal sealed class PolicyPlan : CommandPlan
         byte level = context.Session.View.Map!.Level, required = KeyspacePolicies.LevelOf(_policy);
         if (level < required)
             Fail(context, $"ERR the policy {KeyspacePolicies.NameOf(_policy)} requires cluster level {required}, but "
-                + $"the cluster is at level {level}; upgrade all nodes or raise level-max");
+                + $"the cluster is at level {level}; upgrade all nodes or raise cluster-level-max");
         else if (context.Session.View.Map!.Feeds.FindObstacle(_keyspace, "change its policy") is { } obstacle)
             Fail(context, $"ERR {obstacle}");
         else

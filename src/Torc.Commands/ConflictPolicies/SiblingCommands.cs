@@ -53,7 +53,7 @@ internal static class SiblingCommands
         if (request.Session!.View.Map!.Keyspaces[request.Keyspace].Policy == KeyspacePolicy.Siblings)
             return true;
         reply.Error($"ERR database {request.Keyspace} does not use the siblings policy; SELECT a database that does, "
-            + "or set the policy of an empty one with 'torc keyspace N --policy siblings'");
+            + "or set the policy of an empty one with 'torc database N --policy siblings'");
         return false;
     }
 

@@ -75,7 +75,7 @@ internal abstract class UserChange() : MapPlan("the users")
         if (map.Level < ClusterLevel.RateLimits && after?.All.Any(static user => !user.Limits.IsNone) == true)
         {
             error = $"rate limits require cluster level {ClusterLevel.RateLimits}, but the cluster is at level "
-                + $"{map.Level}; upgrade all nodes or raise level-max";
+                + $"{map.Level}; upgrade all nodes or raise cluster-level-max";
         }
         byte[]? users = after?.Encode();
         _error = users is { Length: > ClusterMap.UsersBytesMax }

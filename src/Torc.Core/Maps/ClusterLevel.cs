@@ -9,7 +9,7 @@ namespace Torc.Core.Maps;
 /// A node supports all levels from <see cref="Oldest"/> to its newest, so different releases work together at the lower
 /// level. When every member supports a higher level, the cluster raises it automatically
 /// (<see cref="Topology.ChangeSteps.RaiseLevel"/>). The level never decreases, because data in the newer formats
-/// persists. To keep a downgrade possible, an operator pins the level with <c>level-max</c>.
+/// persists. To keep a downgrade possible, an operator pins the level with <c>cluster-level-max</c>.
 /// <list type="table">
 /// <item><term>2</term><description>Cluster maps with states, voters and moves.</description></item>
 /// <item><term>3</term><description>Nodes report their supported levels in handshakes and heartbeats. A replication

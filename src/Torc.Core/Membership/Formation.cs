@@ -250,7 +250,7 @@ public sealed class Formation
 
     private static string LevelProblem(string feature, byte required, byte level) =>
         $"{feature} requires cluster level {required}, but these nodes are limited to level {level}. "
-        + "Upgrade all nodes, or raise level-max.";
+        + "Upgrade all nodes, or raise cluster-level-max.";
 
     /// <summary>Hashes a node's description. The result is never 0, which means "unknown".</summary>
     private static ulong IdentityOf(Greeting greeting)

@@ -60,7 +60,7 @@ public static class ChangePlanner
 
     private static string LevelRefusal(ClusterMapDraft draft, byte level, string feature) =>
         $"{feature} requires cluster level {level}, but the cluster is at level {draft.Level}. "
-            + "Upgrade all nodes, or raise level-max.";
+            + "Upgrade all nodes, or raise cluster-level-max.";
 
     private static string? Join(ClusterMap map, ClusterMapDraft draft, IReadOnlyList<NodeInfo> joining)
     {

@@ -31,10 +31,10 @@ public static class FailbackRules
         {
             return $"Too few nodes of data center {dataCenter} are waiting to join: {nodes} of at least {needed}. Stop "
                 + "its nodes, move their data directories aside, and start them with the same commands. Start new "
-                + $"machines with --dc {dataCenter} and --seeds.";
+                + $"machines with --data-center {dataCenter} and --seeds.";
         }
         if (WithReplicasOf(failover, draft.WantedReplicas) is not { } factor)
-            return $"A key can have at most {ReplicaSet.ReplicasMax} replicas. Lower the count with 'torc copies'.";
+            return $"A key can have at most {ReplicaSet.ReplicasMax} replicas. Lower the count with 'torc replicas'.";
         draft.WantedReplicas = factor;
         return Forget(draft, dataCenter);
     }

@@ -56,7 +56,8 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCenter, IReadOnly
         ];
         int replicas = Partitions.Sum(partition => SurvivorsOf(partition).Length);
         if (replicas < map.PartitionCount * first.WantedReplicas.Total)
-            risks = [.. risks, $"Some keys will have too few replicas until you run 'torc copies {first.WantedReplicas}'."];
+            risks = [.. risks,
+                $"Some keys will have too few replicas until you run 'torc replicas {first.WantedReplicas}'."];
         return new PlacementPlan(null, first, changes, replicas, risks);
     }
 
@@ -84,7 +85,7 @@ public sealed class FailoverPlanner(ClusterMap map, string dataCenter, IReadOnly
         if (ListNodes(Survivors.Where(node => node.DataCenter == dataCenter)) is { Length: > 0 } reachable)
         {
             return $"Data center {dataCenter} is still reachable ({reachable}). Stop all of its nodes, and ask a node "
-                + "of another data center. To retire a working data center, use 'torc copies' and 'torc leave'.";
+                + "of another data center. To retire a working data center, use 'torc replicas' and 'torc leave'.";
         }
         if (Lost.All(node => map.IsLost(node.Id)))
             return "The failover is already in progress. Watch it with 'torc progress'.";

@@ -15,12 +15,12 @@ public static class BackupSettings
     internal const string S3Scheme = "s3://";
     private const string Group = "Backup";
 
-    public static readonly Setting<string> Destination = TextSetting(Group, "backup-place", "",
+    public static readonly Setting<string> Destination = TextSetting(Group, "backup-destination", "",
         "a directory, or s3://BUCKET/PREFIX",
         "Backup destination: a shared directory or an S3 address. Use the same value on all nodes. Empty disables "
         + "backups.", IsDestination)
         with
-    { IsPath = true };
+    { IsPath = true, OldName = "backup-place" };
 
     public static readonly Setting<string> Endpoint = TextSetting(Group, "backup-s3-endpoint", "",
         "http://HOST:PORT or https://HOST", "URL of the S3 server. Empty uses the AWS endpoint of the region.",
@@ -64,11 +64,11 @@ public static class BackupSettings
         with
     { IsLive = true };
 
-    public static readonly Setting<long> HeldBytesMax = Size(Group, "backup-held-bytes-max", "16gb", "1mb", "64tb",
+    public static readonly Setting<long> HeldBytesMax = Size(Group, "backup-backlog-bytes-max", "16gb", "1mb", "64tb",
         "Disk space for segments that compaction has removed but that have not been uploaded yet, limited to half of "
         + "the free space. Beyond it, the backup fails and the archive gets a gap.")
         with
-    { IsLive = true };
+    { IsLive = true, OldName = "backup-held-bytes-max" };
 
     /// <summary>The settings that a command-line tool needs to access the backup destination.</summary>
     public static IReadOnlyList<Setting> OfDestination { get; } =

@@ -4,17 +4,17 @@ using static Torc.Platform.Settings.SettingTypes;
 namespace Torc.Platform.Settings;
 
 /// <summary>
-/// The switch for request coalescing on hot keys, which the setting's name calls "taming". Coalescing needs no tuning,
-/// so the switch exists only to measure its benefit.
+/// The switch for request coalescing on hot keys. Coalescing needs no tuning, so the switch exists only to measure
+/// its benefit.
 /// </summary>
 public static class HotKeySettings
 {
     public static readonly Setting<SwitchChoice> Coalescing = Choice(
-        "Hot keys", "hot-key-taming", SwitchChoice.On,
+        "Hot keys", "hot-key-coalescing", SwitchChoice.On,
             "Whether concurrent requests for a hot key are coalesced into one round trip to the replicas. With off, "
             + "hot keys are only detected and reported.",
         ("on", SwitchChoice.On), ("off", SwitchChoice.Off)) with
-    { IsLive = true };
+    { IsLive = true, OldName = "hot-key-taming" };
 
     internal static HotKeyOptions Options(SettingValues settings) => new() { Coalesces = settings.Get(Coalescing) == SwitchChoice.On };
 }

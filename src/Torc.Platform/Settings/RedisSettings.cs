@@ -13,7 +13,7 @@ internal static class RedisSettings
     private const string EachWrite = "every write is in the log before it is acknowledged";
     private const string ByLevel =
         "the write consistency level decides how many replicas must have a write before it is acknowledged; see torc "
-        + "keyspace and TORC.CONSISTENCY";
+        + "database and TORC.CONSISTENCY";
     private const string NoMaster = "every node accepts writes";
 
     private static readonly (string Name, string Value, string Why)[] Table =

@@ -33,12 +33,12 @@ public static class ScalingSettings
         with
     { IsPath = true };
 
-    public static readonly Setting<int> ProcessorBudget = Number(Group, "processor-budget-percent", 0, 0, 100_000,
+    public static readonly Setting<int> ProcessorBudget = Number(Group, "cpu-budget-percent", 0, 0, 100_000,
         "; 100: one CPU; 0: as many CPUs as event-loops specifies, or else half of all CPUs",
         "CPU usage at which 'torc autoscale' considers this node fully loaded. It does not limit the node. Set it if "
         + "the node has less CPU than its event loops could use.")
         with
-    { IsLive = true };
+    { IsLive = true, OldName = "processor-budget-percent" };
 
     public static IReadOnlyList<Setting> All { get; } = [Command, StatefulSet, Kubeconfig, Socket, ProcessorBudget];
 

@@ -18,10 +18,24 @@ public abstract record Setting(string Name, string Default, string Meaning, stri
 
     public string Option => "--" + Name;
 
-    public string EnvironmentName => EnvironmentPrefix + Name.Replace('-', '_').ToUpperInvariant();
+    public string EnvironmentName => VariableFor(Name);
 
-    /// <summary>An alternative name for the setting, or empty.</summary>
-    public string Alias { get; init; } = "";
+    /// <summary>
+    /// The setting's name in Torc 0.1, or null if it has not been renamed. It is accepted wherever the name is.
+    /// </summary>
+    public string? OldName { get; init; }
+
+    /// <summary>Other spellings that are accepted as input, but never shown.</summary>
+    public IReadOnlyList<string> Aliases { get; init; } = [];
+
+    /// <summary>The names that CONFIG GET reports: the current name, and any old name.</summary>
+    public IEnumerable<string> ReportedNames => OldName is null ? [Name] : [Name, OldName];
+
+    /// <summary>Every name that selects this setting, starting with the current name.</summary>
+    public IEnumerable<string> AcceptedNames => ReportedNames.Concat(Aliases);
+
+    /// <summary>The name to use where an earlier version of Torc may read it.</summary>
+    public string CompatibleName => OldName ?? Name;
 
     /// <summary>The error message of CONFIG SET for a value that does not parse.</summary>
     public string Refusal
@@ -59,6 +73,9 @@ public abstract record Setting(string Name, string Default, string Meaning, stri
     /// ignored.
     /// </summary>
     public bool IsFixed => HowToChange != ReadAtStart;
+
+    /// <summary>Converts a setting's name to the name of its environment variable.</summary>
+    internal static string VariableFor(string name) => EnvironmentPrefix + name.Replace('-', '_').ToUpperInvariant();
 
     /// <summary>Parses a value. Returns null if the text is invalid.</summary>
     public abstract object? Parse(string text);

@@ -31,6 +31,7 @@ public static class SettingSources
         if (!string.IsNullOrEmpty(configFile))
             AddFile(configFile, draft);
         AddEnvironment(environment, draft);
+        CheckRenamedVariables(environment, draft);
         foreach ((string name, string text) in options.OrderBy(static option => option.Key, StringComparer.Ordinal))
             draft.Add(name, ValueText.Plain(text), $"option --{name}");
         return SettingValues.From(draft, configFile ?? "");
@@ -72,6 +73,22 @@ public static class SettingSources
                     $"the environment variable {variable} is not a setting and is ignored. Did you mean "
                     + $"{suggestion.EnvironmentName}?");
             // A variable that resembles no setting is assumed to belong to other software.
+        }
+    }
+
+    /// <summary>
+    /// Rejects variables that give a renamed setting different values under its names. Variables have no order, so
+    /// neither can override the other.
+    /// </summary>
+    private static void CheckRenamedVariables(IReadOnlyDictionary<string, string> environment, SettingDraft draft)
+    {
+        foreach (Setting setting in SettingTable.All.Where(static setting => setting.OldName is not null))
+        {
+            string[] given = [.. setting.AcceptedNames.Select(Setting.VariableFor).Where(environment.ContainsKey)];
+            if (given.DistinctBy(variable => ParseVariable(setting, environment[variable]).Value).Count() > 1)
+                draft.Mistakes.Add(
+                    $"the environment variables {string.Join(" and ", given)} are names of the same setting, but "
+                    + "have different values. Keep only one of them.");
         }
     }
 

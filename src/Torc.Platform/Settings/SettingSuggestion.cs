@@ -31,10 +31,6 @@ internal static class SettingSuggestion
         ["peers"] = SettingTable.FirstNodes,
         ["cluster-nodes"] = SettingTable.FirstNodes,
         ["join"] = SettingTable.Seeds,
-        ["datacenter"] = SettingTable.DataCenter,
-        ["datacentre"] = SettingTable.DataCenter,
-        ["data-center"] = SettingTable.DataCenter,
-        ["data-centre"] = SettingTable.DataCenter,
         ["zone"] = SettingTable.Rack,
         ["copies"] = SettingTable.ReplicationFactor,
         ["max-memory"] = CacheSettings.MaxMemory,
@@ -65,7 +61,9 @@ internal static class SettingSuggestion
 
     /// <summary>Returns the setting whose name has the smallest edit distance, or null if none is close.</summary>
     internal static Setting? Mistyped(string name) =>
-        NearestName.Of(name, SettingTable.All.Select(static setting => setting.Name)) is { } nearest ? SettingTable.Find(nearest) : null;
+        NearestName.Of(name, SettingTable.All.SelectMany(static setting => setting.ReportedNames)) is { } nearest
+            ? SettingTable.Find(nearest)
+            : null;
 
     /// <summary>
     /// Returns the setting with the longest name whose words all occur in the given name, such as <c>data</c> for
@@ -75,7 +73,7 @@ internal static class SettingSuggestion
     {
         string[] words = name.Split('-');
         return SettingTable.All
-            .Where(setting => setting.Name.Split('-').All(words.Contains))
+            .Where(setting => setting.ReportedNames.Any(known => known.Split('-').All(words.Contains)))
             .MaxBy(static setting => setting.Name.Length);
     }
 }

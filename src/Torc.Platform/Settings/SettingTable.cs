@@ -36,7 +36,7 @@ public static class SettingTable
     private const int PartitionsMax = 16384;
     private const int HourMs = 3_600_000;
     private const string ChangedByKeyspace =
-        "the cluster has stored its own value since it was created; change it with 'torc keyspace', or for one "
+        "the cluster has stored its own value since it was created; change it with 'torc database', or for one "
         + "connection with TORC.CONSISTENCY";
 
     private const string FixedWithCluster = "it was fixed when the cluster was created";
@@ -108,10 +108,10 @@ public static class SettingTable
         text.Length <= 512)
         with
     { IsLive = true, IsSecret = true, Printer = MaskSecret };
-    public static readonly Setting<string> DataCenter = TextSetting(Cluster, "dc", "dc1",
+    public static readonly Setting<string> DataCenter = TextSetting(Cluster, "data-center", "dc1",
         "1 to 64 letters, digits, '-', '_', '.'", "Data center of this node.", IsLabel)
         with
-    { HowToChange = FixedOnJoin };
+    { HowToChange = FixedOnJoin, OldName = "dc", Aliases = ["datacenter", "data-centre", "datacentre"] };
     public static readonly Setting<string> Rack = TextSetting(Cluster, "rack", "rack1",
         "1 to 64 letters, digits, '-', '_', '.'",
         "Rack of this node, which is its failure domain within the data center.", IsLabel)
@@ -130,13 +130,18 @@ public static class SettingTable
     { HowToChange = FixedWithCluster };
     public static readonly Setting<ReplicationFactor> ReplicationFactor = Replication(Cluster, "replication-factor", "3",
         "Number of replicas of each key, in total or per data center. Use the same value on all first nodes, and torc "
-        + "copies to change it in a running cluster. Alias: --replicas.")
+        + "replicas to change it in a running cluster. Alias: --replicas.")
         with
-    { HowToChange = "the cluster has stored its own value since it was created; change it with 'torc copies'", Alias = "replicas" };
-    public static readonly Setting<int> LevelMax = Number(Cluster, "level-max", ClusterLevel.Newest,
+    {
+        HowToChange = "the cluster has stored its own value since it was created; change it with 'torc replicas'",
+        Aliases = ["replicas"],
+    };
+    public static readonly Setting<int> LevelMax = Number(Cluster, "cluster-level-max", ClusterLevel.Newest,
         ClusterLevel.Oldest, ClusterLevel.Newest, "",
         "Highest cluster level that this node accepts. Keep it at the old level during a rolling upgrade if you want "
-        + "to be able to roll back.");
+        + "to be able to roll back. Torc 0.1 knows this setting only as level-max.")
+        with
+    { OldName = "level-max" };
     public static readonly Setting<int> HeartbeatIntervalMs =
         Number(Cluster, "heartbeat-interval-ms", 250, 10, 60_000, " ms", "Interval between heartbeats to each peer.");
     public static readonly Setting<int> PeerDownMs = Number(Cluster, "peer-down-ms", 2_500, 100, HourMs, " ms",
@@ -311,14 +316,16 @@ public static class SettingTable
         "When a script has run for this long, the node answers BUSY to other commands until the script ends, as Redis "
             + "does. With 0, only commands on the script's keys wait for it.")
         with
-    { IsLive = true, Alias = "lua-time-limit" };
+    { IsLive = true, Aliases = ["lua-time-limit"] };
 
-    public static readonly Setting<ProcessorChoice> ProcessorPolicy = Choice(Operation, "processor-policy",
+    public static readonly Setting<ProcessorChoice> ProcessorPolicy = Choice(Operation, "cpu-scheduling-policy",
         ProcessorChoice.Batch,
         "Linux scheduling policy. With batch (SCHED_BATCH), a new request does not preempt another program, so the "
         + "node handles more requests at once and needs less CPU time. normal gives lower latency when other programs "
         + "keep every CPU busy. If the process was started with a policy other than SCHED_OTHER, it keeps that policy.",
-        ("batch", ProcessorChoice.Batch), ("normal", ProcessorChoice.Normal));
+        ("batch", ProcessorChoice.Batch), ("normal", ProcessorChoice.Normal))
+        with
+    { OldName = "processor-policy" };
     public static readonly Setting<LineLevel> LogLevel = Choice(Operation, "log-level", LineLevel.Info,
         "Minimum severity of the messages that are logged to standard error.", ("debug", LineLevel.Debug),
         ("info", LineLevel.Info), ("warning", LineLevel.Warning), ("error", LineLevel.Error))
@@ -394,17 +401,15 @@ public static class SettingTable
     internal static IReadOnlyList<Setting<int>> Ports { get; } =
         [Port, PeerPort, HttpPort, ClusterPort, MemcachedSettings.Port, SqlSettings.Port, SentinelSettings.Port];
 
-    private static readonly Dictionary<string, Setting> ByName = All.ToDictionary(static setting => setting.Name, StringComparer.Ordinal);
-
-    private static readonly Dictionary<string, Setting> ByAlias = All
-        .Where(static setting => setting.Alias.Length > 0)
-        .ToDictionary(static setting => setting.Alias, StringComparer.Ordinal);
+    private static readonly Dictionary<string, Setting> ByName = All
+        .SelectMany(static setting => setting.AcceptedNames.Select(name => KeyValuePair.Create(name, setting)))
+        .ToDictionary(StringComparer.Ordinal);
 
     /// <summary>
     /// Finds a setting by its name or alias, ignoring case and accepting underscores for hyphens. Returns null if there
     /// is none.
     /// </summary>
-    public static Setting? Find(string name) => ByName.GetValueOrDefault(Normalize(name)) ?? ByAlias.GetValueOrDefault(Normalize(name));
+    public static Setting? Find(string name) => ByName.GetValueOrDefault(Normalize(name));
 
     /// <summary>Converts a setting name to its canonical form: lowercase, with hyphens.</summary>
     internal static string Normalize(string name) => name.Replace('_', '-').ToLowerInvariant();

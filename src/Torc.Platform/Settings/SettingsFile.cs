@@ -74,7 +74,8 @@ internal static class SettingsFile
 
     /// <summary>
     /// Returns the text with new values for the given settings, and everything else unchanged. An existing line keeps
-    /// its comment, and settings that have no line are appended.
+    /// its comment, and settings that have no line are appended. A renamed setting is written under its old name,
+    /// unless the file already uses the new name, so that an earlier version can still read the file after a rollback.
     /// </summary>
     private static string Rewrite(string text, IReadOnlyDictionary<string, string> values)
     {
@@ -87,13 +88,17 @@ internal static class SettingsFile
                 || !missing.Remove(setting.Name, out string? value))
                 continue;
             string comment = found.Text.Comment.Length == 0 ? "" : " " + found.Text.Comment;
-            lines[index] = $"{setting.Name} = {ValueText.Write(value)}{comment}{EndingOf(lines[index])}";
+            string name = SettingTable.Normalize(found.Name) == setting.Name ? setting.Name : setting.CompatibleName;
+            lines[index] = $"{name} = {ValueText.Write(value)}{comment}{EndingOf(lines[index])}";
         }
         var rewritten = new StringBuilder(string.Concat(lines));
         if (missing.Count > 0 && rewritten.Length > 0 && rewritten[^1] is not ('\n' or '\r'))
             rewritten.Append(lineEnd);
         foreach ((string name, string value) in missing)
-            rewritten.Append(name).Append(" = ").Append(ValueText.Write(value)).Append(lineEnd);
+        {
+            rewritten.Append(SettingTable.Find(name)!.CompatibleName)
+                .Append(" = ").Append(ValueText.Write(value)).Append(lineEnd);
+        }
         return rewritten.ToString();
     }
 

@@ -21,7 +21,8 @@ public static class ValkeySettings
     public static readonly Setting<string> AvailabilityZone = TextSetting(Group, "availability-zone", "",
         "up to 64 letters, digits, '-', '_', '.'",
         "Zone that HELLO and INFO report, for clients that prefer a node in their own zone. It does not affect where "
-        + "replicas are placed; dc and rack do that.", static text => text.Length == 0 || SettingTable.IsLabel(text))
+        + "replicas are placed; data-center and rack do that.",
+        static text => text.Length == 0 || SettingTable.IsLabel(text))
         with
     { IsLive = true };
 

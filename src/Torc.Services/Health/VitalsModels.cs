@@ -82,7 +82,7 @@ public sealed record NodeVitals
     /// </summary>
     public bool HasUnfinishedImport { get; init; }
 
-    /// <summary>The backup status, or null if the node has no backup destination (<c>backup-place</c>).</summary>
+    /// <summary>The backup status, or null if the node has no backup destination (<c>backup-destination</c>).</summary>
     public BackupVitals? Backup { get; init; }
 
     /// <summary>The running operations, followed by the most recently finished ones, newest first.</summary>

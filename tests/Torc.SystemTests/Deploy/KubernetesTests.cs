@@ -63,6 +63,7 @@ public sealed class KubernetesTests : IDisposable
     [InlineData("", 250, "3000/25")]
     [InlineData("maxmemory-policy = allkeys-lru\n# maxmemory = 1gb", 4000, "3000/")]
     [InlineData("MaxMemory 1gb\nprocessor-budget-percent=70", 250, "/")]
+    [InlineData("cpu-budget-percent = 70", 250, "3000/")]
     public void A_pod_derives_the_limits_that_its_settings_do_not_specify(string settings, int milliCpus, string limits) =>
         Start("torc-0", settings, milliCpus, "echo $TORC_MAXMEMORY/$TORC_PROCESSOR_BUDGET_PERCENT").ShouldBe([limits]);
 

@@ -18,8 +18,10 @@ public sealed class ChartTests
     [InlineData("storage.size=20", "/storage/size")]
     [InlineData("resources.requests.cpu=null", "/resources/requests")]
     [InlineData("selfHealing.afterSeconds=0", "/selfHealing/afterSeconds")]
+    [InlineData("backup.destination=bucket", "/backup/destination")]
+    [InlineData("backup.destination=s3://a,backup.place=s3://b", "Remove backup.place")]
     [InlineData("backup.place=bucket", "/backup/place")]
-    [InlineData("backup.s3.secretName=keys", "unless backup.place is s3://")]
+    [InlineData("backup.s3.secretName=keys", "unless backup.destination is s3://")]
     [InlineData("tls.certManager.enabled=true", "requires tls.enabled")]
     [InlineData("settings.requirepass=secret", "would be stored in a ConfigMap")]
     [InlineData("settings.port=6380", "settings.port is set by the chart")]
@@ -40,7 +42,8 @@ public sealed class ChartTests
     public void S3_credentials_come_from_a_Secret_or_else_from_the_role(string secret, string source)
     {
         Manifests chart = Render(
-            $"backup.place=s3://bucket/torc,backup.s3.secretName={secret},serviceAccount.annotations.role=backups");
+            $"backup.destination=s3://bucket/torc,"
+            + $"backup.s3.secretName={secret},serviceAccount.annotations.role=backups");
 
         chart.One("ConfigMap").GetProperty("data").GetProperty("torc.conf").GetString()
             .ShouldNotBeNull().ShouldContain($"backup-s3-credentials = \"{source}\"");

@@ -24,7 +24,7 @@ public sealed class ReportedSettingsTests
         restarted.ShouldSatisfyAllConditions(
             () => restarted.Errors.ShouldContain("TORC_PASSWORD is not a setting and is ignored. Did you mean TORC_REQUIREPASS?"),
             () => restarted.Errors.ShouldContain("read-consistency is quorum, not one (option --read-consistency): "
-                + "the cluster has stored its own value since it was created; change it with 'torc keyspace'"),
+                + "the cluster has stored its own value since it was created; change it with 'torc database'"),
             () => client.Call("CONFIG", "GET", "read-consistency")["read-consistency"]!.Text.ShouldBe("quorum"));
     }
 

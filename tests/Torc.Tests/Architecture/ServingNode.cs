@@ -24,7 +24,8 @@ public sealed class ServingNode : IAsyncLifetime
         [
             Path.Combine(AppContext.BaseDirectory, "torc.dll"), "serve", "--stop-with-input",
             "--port", $"{ports[0]}", "--peer-port", $"{ports[1]}", "--http-port", $"{ports[2]}",
-            "--cluster-port", "off", "--data", _directory.File("data"), "--backup-place", _directory.File("backups"),
+            "--cluster-port", "off", "--data", _directory.File("data"),
+            "--backup-destination", _directory.File("backups"),
         ];
         var start = new ProcessStartInfo("dotnet", arguments)
         {

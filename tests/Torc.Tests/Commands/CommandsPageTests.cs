@@ -70,11 +70,14 @@ public sealed class CommandsPageTests
             : "\n| Command | Description |\n| --- | --- |\n");
         foreach (CommandSpec spec in rows)
         {
-            string usage = $"{spec.Name.ToUpperInvariant().Replace('|', ' ')} {spec.Syntax}".TrimEnd();
+            string usage = $"{AsTyped(spec.PreferredName ?? spec.Name)} {spec.Syntax}".TrimEnd();
+            string oldName = spec.PreferredName is null ? "" : $" Old name: `{AsTyped(spec.Name)}`.";
             string kind = hasKinds ? $" {KindOf(spec)} |" : "";
-            page.Append($"| `{usage.Replace("|", "\\|")}` |{kind} {spec.Summary.Replace("|", "\\|")} |\n");
+            page.Append($"| `{usage.Replace("|", "\\|")}` |{kind} {spec.Summary.Replace("|", "\\|")}{oldName} |\n");
         }
     }
+
+    private static string AsTyped(string name) => name.ToUpperInvariant().Replace('|', ' ');
 
     /// <summary>Derives the kind from the spec, and names the commands whose spec does not tell.</summary>
     private static string KindOf(CommandSpec spec) => spec switch

@@ -44,9 +44,9 @@ public sealed class FixedSettingsTests
             "rack is r1, not r9 (option --rack): it was stored when the node joined; to change it, restart with "
                 + "move-on-rack-change = on",
             "read-consistency is quorum, not one (option --read-consistency): the cluster has stored its own value "
-                + "since it was created; change it with 'torc keyspace', or for one connection with TORC.CONSISTENCY",
+                + "since it was created; change it with 'torc database', or for one connection with TORC.CONSISTENCY",
             "replication-factor is 1, not 3 (option --replication-factor): the cluster has stored its own value "
-                + "since it was created; change it with 'torc copies'",
+                + "since it was created; change it with 'torc replicas'",
             "sloppy-quorum is on, not off (option --sloppy-quorum): it was fixed when the cluster was created",
             "weight is 100, not 200 (option --weight): the cluster has stored the weight since the node joined; change it with 'torc weight'",
         ]);

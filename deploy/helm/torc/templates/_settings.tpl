@@ -1,13 +1,19 @@
-{{/* The settings that follow from other values. */}}
+{{/* backup.place is the old name of backup.destination. */}}
+{{- define "torc.backupDestination" -}}
+{{ .Values.backup.destination | default .Values.backup.place | default "" }}
+{{- end }}
+
+{{/* The settings that follow from other values, under the names that images of every version accept. */}}
 {{- define "torc.derivedSettings" -}}
 bind: "0.0.0.0 -::*"
 data: /data
 replication-factor: {{ .Values.replicationFactor }}
+{{- $destination := include "torc.backupDestination" . }}
 {{- with .Values.backup }}
-{{- if .place }}
-backup-place: {{ .place | quote }}
+{{- if $destination }}
+backup-place: {{ $destination | quote }}
 {{- end }}
-{{- if hasPrefix "s3://" .place }}
+{{- if hasPrefix "s3://" $destination }}
 backup-s3-region: {{ .s3.region | quote }}
 backup-s3-credentials: {{ empty .s3.secretName | ternary "aws" "settings" }}
 {{- with .s3.endpoint }}

@@ -61,7 +61,7 @@ spec:
         || object.metadata.?annotations['torc/replication-factor'].orValue(variables.oldFactor) == variables.oldFactor
       messageExpression: >-
         'replicationFactor must stay ' + variables.oldFactor + ', because it names the pods that created the cluster. '
-        + 'Use torc copies to change the number of replicas'
+        + 'Use torc replicas to change the number of replicas'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -17,13 +17,17 @@
 {{- if and $values.tls.certManager.enabled (not (and $values.tls.enabled $values.tls.certManager.issuerRef.name)) }}
   {{- fail "tls.certManager.enabled requires tls.enabled and tls.certManager.issuerRef.name." }}
 {{- end }}
+{{- $destination := include "torc.backupDestination" . }}
+{{- if and $values.backup.place (ne $destination (toString $values.backup.place)) }}
+  {{- fail "backup.place is the old name of backup.destination, but has a different value. Remove backup.place." }}
+{{- end }}
 {{- $s3 := $values.backup.s3 }}
-{{- if and (or $s3.secretName $s3.endpoint) (not (hasPrefix "s3://" $values.backup.place)) }}
-  {{- fail "backup.s3 has no effect unless backup.place is s3://BUCKET/PREFIX." }}
+{{- if and (or $s3.secretName $s3.endpoint) (not (hasPrefix "s3://" $destination)) }}
+  {{- fail "backup.s3 has no effect unless backup.destination is s3://BUCKET/PREFIX." }}
 {{- end }}
 
-{{- if and (hasPrefix "/" $values.backup.place) (not $values.extraVolumeMounts) }}
-  {{- fail "backup.place is a directory, so mount a volume that all pods share there, with extraVolumeMounts." }}
+{{- if and (hasPrefix "/" $destination) (not $values.extraVolumeMounts) }}
+  {{- fail "backup.destination is a directory, so mount a volume that all pods share there, with extraVolumeMounts." }}
 {{- end }}
 
 {{- $secrets := list "requirepass" "requirepass-previous" "cluster-secret" "cluster-secret-previous"
@@ -31,6 +35,9 @@
 {{- $reserved := concat (include "torc.derivedSettings" . | fromYaml | keys) (list "port" "peer-port" "http-port"
     "cluster-port" "advertise" "first-nodes" "seeds" "tls-mode" "tls-cert-file" "tls-key-file" "tls-ca-cert-file"
     "tls-http" "tls-auth-http") }}
+{{- if $destination }}
+  {{- $reserved = append $reserved "backup-destination" }}
+{{- end }}
 {{- range $setting, $value := $values.settings }}
   {{- if has $setting $secrets }}
     {{- fail (printf "settings.%s would be stored in a ConfigMap. Use secretName or backup.s3.secretName." $setting) }}
@@ -50,7 +57,7 @@
   {{- $factor := get (.metadata.annotations | default dict) "torc/replication-factor" }}
   {{- if and $factor (ne $factor (toString $values.replicationFactor)) }}
     {{- fail (cat "replicationFactor must stay" $factor "because it names the pods that created the cluster."
-        "Use 'torc copies' to change the number of replicas.") }}
+        "Use 'torc replicas' to change the number of replicas.") }}
   {{- end }}
   {{- /* A node that has left the cluster is not ready, so a ready pod is still a member. */}}
   {{- range untilStep (include "torc.replicas" $ | atoi) (int .spec.replicas) 1 }}

@@ -134,7 +134,7 @@ internal static class CommandGate
         {
             reply.Error(
                 $"ERR '{request.Spec.Name}' requires cluster level {request.Spec.Level}, "
-                + $"but the cluster is at level {map.Level}; upgrade all nodes or raise level-max");
+                + $"but the cluster is at level {map.Level}; upgrade all nodes or raise cluster-level-max");
             return false;
         }
         bool staysLocal = Levels.IsLocal(request.WriteLevel)

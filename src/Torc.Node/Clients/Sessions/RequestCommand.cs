@@ -71,7 +71,7 @@ internal static class RequestCommand
         string? problem = request.Kind != CommandKind.ReadModifyWrite ? NotSingleKeyWriteError
             : map.Level < ClusterLevel.AtomicUpdates
                 ? $"ERR TORC.REQUEST requires cluster level {ClusterLevel.AtomicUpdates}, but the cluster is at level "
-                    + $"{map.Level}; upgrade all nodes or raise level-max"
+                    + $"{map.Level}; upgrade all nodes or raise cluster-level-max"
             : request.IsLocal && map.Keyspaces[request.Keyspace].Policy != KeyspacePolicy.ActiveActive
                 ? "ERR TORC.REQUEST requires a write level that spans all data centers; set one with TORC.CONSISTENCY"
             : null;

@@ -94,7 +94,7 @@ public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, Clust
                 + $"level {peer.NewestLevel}; upgrade it or raise its --level-max";
         return peer.LevelOfCluster > own.NewestLevel
             ? $"the cluster is at level {peer.LevelOfCluster} but this node supports at most level {own.NewestLevel}; "
-                + "upgrade it or raise its --level-max"
+                + "upgrade it or raise its --cluster-level-max"
             : null;
     }
 

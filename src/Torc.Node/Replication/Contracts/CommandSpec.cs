@@ -138,6 +138,15 @@ public sealed record CommandSpec
     /// <summary>Lower case, as Redis prints it; a subcommand is "container|sub".</summary>
     public required string Name { get; init; }
 
+    /// <summary>
+    /// A second, clearer name for a subcommand, in the form of <see cref="Name"/>, which help and documentation show
+    /// instead. ACL rules, statistics and the audit log keep using <see cref="Name"/>, which all versions know.
+    /// </summary>
+    public string? PreferredName { get; init; }
+
+    /// <summary>The names by which clients can call the command, starting with the preferred name.</summary>
+    public IEnumerable<string> AcceptedNames => PreferredName is null ? [Name] : [PreferredName, Name];
+
     /// <summary>The name in ASCII, for building internal requests.</summary>
     public byte[] NameBytes => field ??= Encoding.ASCII.GetBytes(Name);
 
@@ -328,6 +337,8 @@ public sealed record CommandSpec
         foreach (CommandSpec subcommand in Subcommands)
         {
             if (Ascii.EqualsIgnoreCase(name, subcommand.Name.AsSpan(Name.Length + 1)))
+                return subcommand;
+            if (subcommand.PreferredName is { } alias && Ascii.EqualsIgnoreCase(name, alias.AsSpan(Name.Length + 1)))
                 return subcommand;
         }
         return null;

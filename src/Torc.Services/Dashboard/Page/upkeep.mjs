@@ -21,7 +21,7 @@ export function scalingSummary() {
 export function backupSummary() {
   const told = state.cluster.nodes.map(node => node.vitals?.backup).filter(Boolean);
   if (told.length === 0)
-    return summary("Backups", "idle", "none", "No node has a ", h("code", "backup-place"), ".");
+    return summary("Backups", "idle", "none", "No node has a ", h("code", "backup-destination"), ".");
   const lastMs = Math.max(...told.map(backup => backup.lastCompleteMs)), archivedMs = Math.min(...told.map(backup => backup.archivedUntilMs)), { everyMs } = told[0];
   const [severity, word] = told.some(backup => backup.problem) ? ["warning", "has a problem"] : told.some(backup => backup.isUnderWay) ? ["notice", "in progress"]
     : everyMs > 0 ? ["well", `every ${span(everyMs / 1000)}`] : ["idle", "no schedule"];

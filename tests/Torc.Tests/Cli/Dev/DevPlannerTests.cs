@@ -71,31 +71,35 @@ public sealed class DevPlannerTests
     public void Data_centers_are_assigned_round_robin_and_get_three_replicas_each_by_default()
     {
         IReadOnlyList<DevNodePlan> plans = Plan(6, [], dataCenters: 2);
-        plans.Select(static plan => plan.Arguments.Single(static argument => argument.StartsWith("--dc=", StringComparison.Ordinal)))
-            .ShouldBe(["--dc=dc1", "--dc=dc2", "--dc=dc1", "--dc=dc2", "--dc=dc1", "--dc=dc2"]);
+        plans.Select(static plan => plan.Arguments.Single(
+                static argument => argument.StartsWith("--data-center=", StringComparison.Ordinal)))
+            .ShouldBe(["--data-center=dc1", "--data-center=dc2", "--data-center=dc1",
+                "--data-center=dc2", "--data-center=dc1", "--data-center=dc2"]);
         plans.ShouldAllBe(static plan => plan.Arguments.Contains("--replication-factor=6"));
         Plan(6, new() { ["replication-factor"] = "4" }, dataCenters: 2)
             .ShouldAllBe(static plan => plan.Arguments.Contains("--replication-factor=4"));
         Plan(6, new() { ["replicas"] = "dc2:2,dc1:3" }, dataCenters: 2)
             .ShouldAllBe(static plan => plan.Arguments.Contains("--replicas=dc2:2,dc1:3"));
-        Plan(6, []).ShouldAllBe(static plan => !plan.Arguments.Any(static argument => argument.StartsWith("--dc", StringComparison.Ordinal)));
+        Plan(6, []).ShouldAllBe(static plan => !plan.Arguments.Any(
+            static argument => argument.StartsWith("--data-center", StringComparison.Ordinal)));
     }
 
     [Theory]
     [InlineData(3, 0)]
     [InlineData(3, 4)]
     public void Data_centers_without_nodes_are_refused(int nodes, int dataCenters) =>
-        Should.Throw<SettingException>(() => Plan(nodes, [], dataCenters)).Message.ShouldStartWith("--dcs");
+        Should.Throw<SettingException>(() => Plan(nodes, [], dataCenters)).Message.ShouldStartWith("--data-centers");
 
     [Fact]
     public void Replicas_in_a_nonexistent_data_center_are_refused() =>
         Should.Throw<SettingException>(() => Plan(4, new() { ["replicas"] = "dc1:2,dc3:1" }, dataCenters: 2)).Message
             .ShouldBe("replication-factor lists data center dc3, which would have no nodes. "
-                + "Choose from dc1, dc2, or use --dcs.");
+                + "Choose from dc1, dc2, or use --data-centers.");
 
     [Fact]
     public void The_dc_setting_conflicts_with_the_dcs_option() =>
-        Should.Throw<SettingException>(() => Plan(4, new() { ["dc"] = "home" }, dataCenters: 2)).Message.ShouldStartWith("--dcs and dc");
+        Should.Throw<SettingException>(() => Plan(4, new() { ["data-center"] = "home" }, dataCenters: 2))
+            .Message.ShouldStartWith("--data-centers and data-center");
 
     [Fact]
     public void A_port_in_use_is_skipped_and_reported_and_ports_stay_in_node_order()

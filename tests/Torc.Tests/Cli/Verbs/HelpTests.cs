@@ -38,6 +38,12 @@ public sealed class HelpTests
     public void Usage_shows_which_arguments_are_optional_or_repeat(string command, string usage) =>
         Help([.. command.Split(' '), "--help"]).ShouldContain($"Usage: {usage}");
 
+    [Theory]
+    [InlineData("copies", "replicas")]
+    [InlineData("keyspace", "database")]
+    public void An_old_command_name_selects_the_renamed_command(string oldName, string name) =>
+        Help(oldName, "--help").ShouldContain($"Usage: torc {name} ");
+
     [Fact]
     public void Arguments_are_described() =>
         Help("join", "--help").ShouldMatch(@"Arguments:\n +\[address\.\.\.\] +Peer");
@@ -64,7 +70,7 @@ public sealed class HelpTests
         clients.Length.ShouldBeGreaterThan(30);
         clients.Where(static command => !Names(command).Contains("--node") || !Names(command).Contains("--timeout"))
             .Select(static command => command.Name).ShouldBeEmpty();
-        all.Where(static command => command.Name is "cli" or "restore" or "keyspace" or "get")
+        all.Where(static command => command.Name is "cli" or "restore" or "database" or "get")
             .Where(static command => !Names(command).Contains("--db"))
             .Select(static command => command.Name).ShouldBeEmpty();
     }

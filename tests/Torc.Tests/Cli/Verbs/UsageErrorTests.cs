@@ -44,5 +44,18 @@ public sealed class UsageErrorTests
     [InlineData("copies 3 --yes --help")]
     public void Other_words_that_begin_with_a_dash_are_accepted(string line) => FindError(line).ShouldBeNull();
 
+    [Theory]
+    [InlineData("restore", "--point-in-time", "--moment")]
+    [InlineData("restore", "--backup-destination", "--backup-place")]
+    [InlineData("dev", "--data-centers", "--dcs")]
+    [InlineData("serve", "--data-center", "--dc")]
+    [InlineData("serve", "--data-center", "--data-centre")]
+    public void An_option_accepts_either_of_its_names_but_not_both(string command, string name, string alias)
+    {
+        FindError($"{command} {name} 1").ShouldBeNull();
+        FindError($"{command} {alias} 1").ShouldBeNull();
+        FindError($"{command} {name} 1 {alias} 2").ShouldNotBeNull().ShouldContain(name);
+    }
+
     private static string? FindError(string line) => UsageErrors.Find(TorcCommands.Make().Parse(line.Split(' ')));
 }

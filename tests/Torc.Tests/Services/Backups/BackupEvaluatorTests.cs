@@ -75,7 +75,8 @@ public sealed class BackupEvaluatorTests
         using var directory = new TemporaryDirectory();
         (BackupFolder folder, ClusterMap map) = (Samples.FolderIn(directory), Samples.Map(2));
         await UploadSnapshot(folder, map, 0);
-        (await new BackupEvaluator(folder, Request).Evaluate(View(map), Hour, 5)).ShouldNotBeNull().Nodes[1].Problem.ShouldContain("set the same backup-place");
+        (await new BackupEvaluator(folder, Request).Evaluate(View(map), Hour, 5)).ShouldNotBeNull()
+            .Nodes[1].Problem.ShouldContain("set the same backup-destination");
     }
 
     [Fact]

@@ -11,7 +11,7 @@ public sealed class DestinationTests
     public async Task A_directory_stores_files()
     {
         using var directory = new TemporaryDirectory();
-        using IBackupDestination destination = Open(new() { ["backup-place"] = directory.Path });
+        using IBackupDestination destination = Open(new() { ["backup-destination"] = directory.Path });
         await AssertStoresFiles(destination);
     }
 
@@ -38,7 +38,7 @@ public sealed class DestinationTests
 
     [Theory]
     [InlineData("backup-s3-access-key", "other-id", "403 InvalidAccessKeyId")]
-    [InlineData("backup-place", "s3://other", "404 NoSuchBucket")]
+    [InlineData("backup-destination", "s3://other", "404 NoSuchBucket")]
     public async Task A_bucket_error_is_not_mistaken_for_a_missing_file(string setting, string value, string expected)
     {
         using var server = new S3StandIn();
@@ -82,8 +82,8 @@ public sealed class DestinationTests
     }
 
     [Theory]
-    [InlineData("backup-place", "ftp://host/x", "backup-place")]
-    [InlineData("backup-place", "s3://", "backup-place")]
+    [InlineData("backup-destination", "ftp://host/x", "backup-destination")]
+    [InlineData("backup-destination", "s3://", "backup-destination")]
     [InlineData("backup-s3-endpoint", "http://user:word@127.0.0.1:1", "backup-s3-endpoint")]
     [InlineData("backup-s3-secret-key", "", "requires credentials")]
     [InlineData("backup-s3-ca-file", "/nowhere/ca.pem", "backup-s3-ca-file: /nowhere/ca.pem does not exist")]

@@ -75,7 +75,7 @@ internal sealed class S3StandIn : IDisposable
     /// <summary>The node settings that send backups to this server.</summary>
     internal Dictionary<string, string> Settings => new()
     {
-        ["backup-place"] = $"s3://{Bucket}/some/prefix",
+        ["backup-destination"] = $"s3://{Bucket}/some/prefix",
         ["backup-s3-endpoint"] = _web.Urls.Single(),
         ["backup-s3-region"] = Region,
         ["backup-s3-access-key"] = AccessKey,

@@ -150,7 +150,7 @@ public sealed class S3Tests
             await socket.ConnectAsync(IPAddress.Loopback, server.Address.Port, cancelled);
             return new NetworkStream(socket, ownsSocket: true);
         };
-        return new S3Destination(values["backup-place"], settings, handler);
+        return new S3Destination(values["backup-destination"], settings, handler);
     }
 
     private static X509Certificate2 Issue(string name, X509Certificate2? issuer)

@@ -73,7 +73,8 @@ public sealed class UploadTests : IDisposable
         WriteRounds(6);
 
         Directory.GetFiles(_directory.File("backup"), "segment*", SearchOption.AllDirectories).ShouldBeEmpty();
-        (await Should.ThrowAsync<BackupException>(() => Send(NewSender(), snapshot))).Message.ShouldContain("backup-held-bytes-max");
+        (await Should.ThrowAsync<BackupException>(() => Send(NewSender(), snapshot)))
+            .Message.ShouldContain("backup-backlog-bytes-max");
     }
 
     [Fact]

@@ -45,7 +45,8 @@ public sealed class DayTests(ITestOutputHelper output)
             scaled.Autoscale(words.Split(' ')).Text.ShouldBe("OK");
         scaled.Autoscale("BOUNDS", "5", "4").Text.ShouldBe("ERR the lower bound 5 is above the upper bound 4. Use BOUNDS 4 5");
         scaled.Autoscale("BOUNDS", "1", "2").Text.ShouldStartWith("ERR the upper bound 2 is below the replication factor 3.");
-        scaled.Autoscale("PROCESSOR", "100").Text.ShouldBe("ERR '100' is not a number from 10 to 95. Usage: PROCESSOR <percent>");
+        scaled.Autoscale("PROCESSOR", "100").Text
+            .ShouldBe("ERR '100' is not a number from 10 to 95. Usage: CPU-TARGET <percent>");
 
         foreach (SimulatedMachine machine in scaled.Cluster.Machines.All)
         {

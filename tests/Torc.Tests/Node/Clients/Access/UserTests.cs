@@ -28,6 +28,31 @@ public sealed class UserTests
         _cluster[2].CallPipelined("AUTH ada one", "GET bob:1").ShouldBe($"+OK {NoKey}", "even before it reaches a peer");
     }
 
+    [Theory]
+    [InlineData("torc.cluster|replicas", "torc.cluster|copies", " 2")]
+    [InlineData("torc.cluster|database", "torc.cluster|keyspace", " 0 READ ONE")]
+    [InlineData("torc.repair|hashes", "torc.repair|roots", "")]
+    [InlineData("torc.backup|archive-ranges", "torc.backup|moments", "")]
+    [InlineData("torc.autoscale|latency-target", "torc.autoscale|goal", " 20")]
+    [InlineData("torc.autoscale|cpu-target", "torc.autoscale|processor", " 60")]
+    public void A_rule_covers_both_names_of_a_subcommand_and_is_stored_under_the_old_name(
+        string name, string oldName, string arguments)
+    {
+        Change(0, $"ACL SETUSER ada on >one +@all +{oldName} -{name}").ShouldBe("+OK");
+        Change(0, $"ACL SETUSER bob -{name} +{oldName}").ShouldBe("+OK");
+
+        string users = _cluster[1].Call("ACL", "LIST");
+        users.ShouldContain($"+@all -{oldName}");
+        users.ShouldContain($"-@all +{oldName}");
+        foreach (string called in (string[])[name, oldName])
+        {
+            string command = called.Replace('|', ' ') + arguments;
+            _cluster[2].CallPipelined("AUTH ada one", command).ShouldStartWith("+OK -NOPERM");
+            _cluster[1].CallPipelined($"ACL DRYRUN bob {command}").ShouldBe("+OK");
+            _cluster[1].Call("COMMAND", "DOCS", called).ShouldContain(called);
+        }
+    }
+
     [Fact]
     public void Rules_of_newer_servers_are_kept_unless_Torc_cannot_enforce_them()
     {

@@ -208,11 +208,21 @@ public class ClusterChangeTests
     }
 
     [Theory]
+    [InlineData("REPLICAS 2", "COPIES 2")]
+    [InlineData("DATABASE 1 READ ONE", "KEYSPACE 1 READ ONE")]
+    public void A_change_has_the_same_plan_under_its_old_name(string change, string oldChange)
+    {
+        string plan = _cluster[0].CallPipelined($"TORC.CLUSTER PLAN {change}");
+        plan.ShouldStartWith("*");
+        _cluster[0].CallPipelined($"TORC.CLUSTER PLAN {oldChange}").ShouldBe(plan);
+    }
+
+    [Theory]
     [InlineData("WEIGHT 0 99999999", "-ERR The weight must be from 1 to 10000, but is 99999999.")]
     [InlineData("WEIGHT 0 0", "-ERR The weight must be from 1 to 10000, but is 0.")]
-    [InlineData("KEYSPACE 0 READ ONE READ TWO", "-ERR READ is given twice; expected KEYSPACE keyspace [READ level] [WRITE level] "
+    [InlineData("KEYSPACE 0 READ ONE READ TWO", "-ERR READ is given twice; expected DATABASE db [READ level] [WRITE level] "
         + "[PIPELINE-ORDER order]")]
-    [InlineData("KEYSPACE 0 WRITE ONE WRITE ONE", "-ERR WRITE is given twice; expected KEYSPACE keyspace [READ level] [WRITE level] "
+    [InlineData("KEYSPACE 0 WRITE ONE WRITE ONE", "-ERR WRITE is given twice; expected DATABASE db [READ level] [WRITE level] "
         + "[PIPELINE-ORDER order]")]
     public void Invalid_arguments_are_refused_before_anything_is_decided(string arguments, string refusal)
     {
