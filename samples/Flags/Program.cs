@@ -9,6 +9,7 @@ builder.Services.AddHealthChecks().AddTorc();
 
 WebApplication shop = builder.Build();
 shop.MapGet("/", static async (IFeatureManager flags, IConfiguration configuration) =>
-    $"{configuration["Greeting"] ?? "Welcome"}. {(await flags.IsEnabledAsync("Sale") ? "All is half price." : "Prices are as usual.")}\n");
+    $"{configuration["Greeting"] ?? "Welcome"}. "
+    + $"{(await flags.IsEnabledAsync("Sale") ? "Everything is half price." : "Prices are as usual.")}\n");
 shop.MapHealthChecks("/health");
 shop.Run();

@@ -16,7 +16,7 @@ internal static class BenchReport
         console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"{result.OperationsPerSecond:N0} operations/s: {result.Operations:N0} in {result.ElapsedSeconds:0.00} s, "
-            + $"{result.Misses:N0} found no key"));
+            + $"{result.Misses:N0} misses"));
         Table table = Screen.Table("latency, ms", "count", "mean", "p50", "p90", "p99", "p99.9", "p99.99", "max");
         foreach ((string name, BenchLatency latency) in result.LatencyMs)
         {

@@ -95,7 +95,7 @@ internal sealed record ClientTlsOptions
         if (!IsEnabled)
             return NodeAccess.Plain;
         TlsClient tls = CaFile.Length == 0
-            ? new TlsClient(null, "those of the system; specify it with --cacert", ReadClientCertificate())
+            ? new TlsClient(null, "the system's trusted CAs; specify it with --cacert", ReadClientCertificate())
             : new TlsClient(PemFile.Read("--cacert", CaFile).Certificates(), $"those in {CaFile}", ReadClientCertificate());
         tls = tls with { ServerName = ServerName, SkipsVerification = IsInsecure };
         return new NodeAccess(OnlyPorts == HttpPorts ? null : tls, OnlyPorts == ClientPorts ? null : tls);

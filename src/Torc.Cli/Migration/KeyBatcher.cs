@@ -43,7 +43,7 @@ internal sealed class KeyBatcher(
         }
         else if (limits.ExceededSetting(value) is { } setting)
         {
-            Skip(from, value.Key, $"its {Screen.Count(value.Bytes.Length)} bytes are too many for the cluster's "
+            Skip(from, value.Key, $"its {Screen.Count(value.Bytes.Length)} bytes exceed the cluster's "
                 + $"setting {setting}");
         }
         else

@@ -14,10 +14,10 @@ namespace Torc.Cli.Restore;
 /// </summary>
 internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, BackupContent content)
 {
-    private const string CoveredByReplicas = "The other replicas make up for that.";
+    private const string CoveredByReplicas = "The other replicas contain that data.";
 
     private const string UnrecordedHints =
-        "The other replicas make up for that, except for sloppy writes whose hints were being delivered at that time: "
+        "The other replicas contain that data, except for sloppy quorum writes whose hints were being delivered: "
         + "the version that took this backup did not record hint deliveries.";
 
     private readonly SavedDefinitions _definitions = new(content.Cluster);
@@ -135,7 +135,7 @@ internal sealed class RestorePlan(RestoreOptions request, ChosenBackup chosen, B
         }
         bool isIntact = ReportProblems() && _reported.Count == 0 && malformed == 0;
         Console.Out.WriteLine($"{(isIntact ? "Intact" : "Not intact")}: "
-            + $"{RestoreText.Of(root.Keys, "key")}, {ByteSize.Format(bytes)}, root {root.HashText}.");
+            + $"{RestoreText.Of(root.Keys, "key")}, {ByteSize.Format(bytes)}, checksum {root.HashText}.");
         return isIntact;
     }
 

@@ -94,10 +94,10 @@ internal sealed class RestoreVerifier(RestoreTarget target, ExpectedRoots expect
         {
             Console.Out.WriteLine($"Verified: all {RestoreText.Of(_replicas, "replica")} of "
                 + $"{RestoreText.Of(target.Partitions, "partition")} match the backup: "
-                + $"{RestoreText.Of(_verified.Keys, "key")}, root {_verified.HashText}.");
+                + $"{RestoreText.Of(_verified.Keys, "key")}, checksum {_verified.HashText}.");
             if (expected.All.Keys > _verified.Keys)
                 Console.Out.WriteLine($"Not compared: {RestoreText.Of(expected.All.Keys - _verified.Keys, "key")} that "
-                    + "expired or will expire soon, or with a field that does.");
+                    + "expired or will expire soon, or that have such a hash field.");
             return;
         }
         Console.Out.WriteLine(

@@ -54,7 +54,7 @@ internal sealed class BenchCommand
         "Send WAIT for this many replicas after each pipeline, and count its writes as done only then.");
     private readonly Option<bool> _waitEach = new("--wait-each")
     {
-        Description = "Send that WAIT after each operation instead of each pipeline.",
+        Description = "With --wait-replicas: send WAIT after each operation instead of each pipeline.",
     };
     private readonly Option<int> _readPercent = Make("--read-percent", "NUMBER", 50,
         "The percentage of reads in the mixed workload.");

@@ -10,7 +10,7 @@ internal static class FailoverCommands
     {
         var lost = new Option<string>("--lost")
         {
-            Description = "The data center to give up.",
+            Description = "The data center to declare lost.",
             HelpName = "DC",
             Required = true,
         };

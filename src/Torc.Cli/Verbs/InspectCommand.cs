@@ -99,7 +99,7 @@ internal static class InspectCommand
             if (_seen++ >= recordsMax)
                 return;
             if (_seen == 1)
-                to.WriteLine($"{"offset",12} {"bytes",9} {"kind",-10} {"keyspace",8} {"partition",9} {"row",9} key");
+                to.WriteLine($"{"offset",12} {"bytes",9} {"kind",-10} {"database",8} {"partition",9} {"row",9} key");
             string flags = record.Flags == RecordFlags.None ? "" : $" [{record.Flags}]";
             to.WriteLine($"{record.Offset,12} {record.Bytes,9} {record.Kind,-10} {record.Keyspace,8} "
                 + $"{record.Partition,9} {record.RowLength,9} {FormatKey(record.Key)}{flags}");

@@ -8,7 +8,8 @@ internal static class ServeCommand
 {
     internal static Command Make()
     {
-        var command = new Command("serve", "Run one node. Without --first-nodes it is a cluster of one.");
+        var command = new Command("serve",
+            "Run one node. Without --first-nodes or --seeds, it forms a single-node cluster.");
         var settings = new SettingOptions(command);
         var stopWithInput = new Option<bool>(ServerProcess.StopWithInputOption) { Hidden = true };
         command.Add(stopWithInput);

@@ -41,7 +41,7 @@ internal static class AutoscaleCommands
             static (policy, _) => policy with { Mode = ScalingMode.Off, IsPaused = false }),
         new("bounds",
             "Sets the minimum and maximum number of nodes.",
-            static (policy, numbers) => policy with { NodesMin = numbers[0], NodesMax = numbers[1] }, "least most", 1, ClusterMap.NodesMax),
+            static (policy, numbers) => policy with { NodesMin = numbers[0], NodesMax = numbers[1] }, "min max", 1, ClusterMap.NodesMax),
         new("goal",
             "Sets the target for 99th-percentile latency.",
             static (policy, numbers) => policy with { P99GoalMs = numbers[0] }, "milliseconds",

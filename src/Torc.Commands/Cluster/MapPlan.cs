@@ -12,9 +12,8 @@ namespace Torc.Commands.Cluster;
 /// slightly different times, so the reply waits until every running node has it. A client that sees the reply then
 /// finds the change on every node.
 /// </summary>
-/// <param name="subject">The subject of error messages, such as "the databases".</param>
-/// <param name="verbSuffix">Text that follows the verb "change" in error messages, such as " their policies".</param>
-internal abstract class MapPlan(string subject, string verbSuffix = "") : CommandPlan
+/// <param name="subject">The subject of error messages, such as "the users".</param>
+internal abstract class MapPlan(string subject) : CommandPlan
 {
     /// <summary>
     /// The time limit for the change. A running node that takes longer to adopt the map either has a full disk or is
@@ -53,7 +52,7 @@ internal abstract class MapPlan(string subject, string verbSuffix = "") : Comman
     protected virtual void OnDone(PlanContext context) => context.Reply.Ok();
 
     /// <summary>Writes the reply if the change was refused or its outcome is unknown.</summary>
-    protected virtual void OnRefused(PlanContext context, string reason) => context.Reply.Error($"TIMEOUT {subject} may not have changed{verbSuffix}: {reason}");
+    protected virtual void OnRefused(PlanContext context, string reason) => context.Reply.Error($"TIMEOUT {subject} may not have changed: {reason}");
 
     protected virtual void Finish(PlanContext context) => context.Finish();
 
@@ -76,12 +75,12 @@ internal abstract class MapPlan(string subject, string verbSuffix = "") : Comman
         else if (_epoch > 0 && !IsAnyBehind(view, _epoch) && context.Session.Node.MapEpochInShards >= _epoch)
             OnDone(context);
         else if (ReplyReader.IsError(tick)) // this node is rejecting requests, so polling would only add load
-            context.Reply.Error($"TIMEOUT {subject} may still change{verbSuffix}: {ReplyReader.ErrorText(tick).Text()}");
+            context.Reply.Error($"TIMEOUT {subject} may still change: {ReplyReader.ErrorText(tick).Text()}");
         else if (isLate)
             context.Reply.Error(_isDecided
-                ? $"TIMEOUT {subject} have changed{verbSuffix}, but not all nodes have applied the change yet; check the "
+                ? $"TIMEOUT {subject} have changed, but not all nodes have applied the change yet; check the "
                     + "nodes with torc status"
-                : $"TIMEOUT {subject} may still change{verbSuffix}: the voters have not decided yet");
+                : $"TIMEOUT {subject} may still change: the voters have not decided yet");
         else
             return false;
         return true;

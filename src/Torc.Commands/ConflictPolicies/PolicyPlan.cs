@@ -235,7 +235,7 @@ internal sealed class PolicyPlan : CommandPlan
     }
 
     /// <summary>Proposes one of the two cluster maps and waits for it. Writes a reply only on failure.</summary>
-    private sealed class MapStep(PolicyPlan owner, OperatorRequest request) : MapPlan("the databases", " their policies")
+    private sealed class MapStep(PolicyPlan owner, OperatorRequest request) : MapPlan("the conflict policies")
     {
         private bool _isDone;
 

@@ -43,7 +43,7 @@ internal static class SwapCommand
         return false;
     }
 
-    private sealed class Plan() : MapPlan("the databases", " places")
+    private sealed class Plan() : MapPlan("the database numbers")
     {
         public override void Start(PlanContext context)
         {

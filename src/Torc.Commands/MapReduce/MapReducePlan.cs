@@ -63,7 +63,7 @@ internal sealed class MapReducePlan : CommandPlan
         else
             _answers.Enqueue((part, reply.ToArray()));
         if (_progress!.IsCancelled)
-            End(context, "ERR the map-reduce was cancelled");
+            End(context, "ERR the map-reduce job was canceled");
         else if (_progress.ElapsedMs(context.Session.Now) >= _call.TimeoutMs)
             End(context, ScatterGatherQuery.TimeoutError(_call.TimeoutMs, _call.TimeLimit));
         else if (hasStepped && ReplyReader.IsError(reply))

@@ -23,7 +23,7 @@ internal static class MigrateCommands
             Syntax = "host port key destination-db timeout [COPY] [REPLACE] [AUTH password | AUTH2 username password] "
                 + "[KEYS key [key ...]]",
             Summary = "Moves keys to a Redis server or another Torc cluster, without TLS. Other clients keep working, "
-                + "and a key that changes meanwhile is sent again before it is deleted here.",
+                + "and a key that changes during the move is sent again before it is deleted here.",
         },
         new()
         {

@@ -32,7 +32,7 @@ internal sealed class NodesLoad : CommandPlan
         else if (lengths.Min() == 0)
             context.Reply.Error(RestoreCommands.ValueError);
         else if (lengths.Max() > bytesMax)
-            context.Reply.Error($"ERR a node of {lengths.Max()} bytes is too large for this cluster's segment-bytes");
+            context.Reply.Error($"ERR a page of {lengths.Max()} bytes is too large for this cluster's segment-bytes");
         else
             IssueMore(context);
         if (context.Outstanding == 0)

@@ -95,7 +95,7 @@ internal sealed class PagedLoad : CommandPlan
                 context.Reply.Integer(0);
                 break;
             case AuditState.Incomplete:
-                context.Reply.Error("ERR a replica cannot get or store all nodes of the value; check that the disks "
+                context.Reply.Error("ERR a replica cannot get or store all pages of the value; check that the disks "
                     + "have room, and send the value again");
                 break;
             case AuditState.Unsupported:

@@ -40,7 +40,7 @@ internal static class RestoreCommands
         "NOTE [<text>]",
         "    Show or set the progress note of a restore. An empty text means that no restore is running.",
         "PAGED <key> <head> <manifest>", "    Write the value whose nodes were stored. Repeat while the reply is 0.",
-        "ROOTS <partition> <ms> <keyspace> [<keyspace> ...]",
+        "ROOTS <partition> <ms> <db> [<db> ...]",
         "    Show each replica's count and hash of the keys that have not expired by <ms>.",
         "TARGET [<command> ...]",
         "    Describe this cluster for a restore, and list which commands this user cannot run on all keys.",
@@ -89,7 +89,7 @@ internal static class RestoreCommands
                     MakeJob = static () => new AuditJob(),
                     Complexity = "O(N) in the size of the value",
                 },
-                Make("roots", -5, static () => new RootsPlan(), "partition unix-time-milliseconds keyspace [keyspace ...]",
+                Make("roots", -5, static () => new RootsPlan(), "partition unix-time-milliseconds db [db ...]",
                     "For each replica of a partition, counts the keys that have not expired by the given time, and "
                         + "hashes their names and values.") with
                 {

@@ -51,8 +51,8 @@ internal sealed record PlacementPart(string? DataCenter, int[] Members, NodeInfo
             warnings.Add($"Data center {DataCenter} has no replicas: "
                 + "its nodes store no data and reject local consistency levels.");
         else if (ReplicaCount < Wanted)
-            warnings.Add($"Data center {DataCenter} should have {Wanted} replicas of each key but has only "
-                + $"{Nodes.Count(node => !node.IsDeparting)} nodes, so each key has {ReplicaCount} there.");
+            warnings.Add($"Data center {DataCenter} should have {Wanted} replicas of each key but its node count is "
+                + $"{Nodes.Count(node => !node.IsDeparting)}, so each key has {ReplicaCount} there.");
         if (ReplicaCount > 0)
             warnings.AddRange(PlacementWarnings.Of(Nodes, sets, ReplicaCount, ReplicaCount, byWeight, tolerance, priorityReason)
                 .Select(warning => $"Data center {DataCenter}: {warning}"));

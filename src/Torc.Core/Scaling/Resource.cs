@@ -7,9 +7,9 @@ internal sealed record Resource(string Adjective, double Limit, Func<NodeLoad, d
 {
     private const double FillLimit = 0.8;
 
-    public static Resource Memory { get; } = new("full in memory", FillLimit, static load => load.MemoryFill);
+    public static Resource Memory { get; } = new("full (memory)", FillLimit, static load => load.MemoryFill);
 
-    public static Resource Disk { get; } = new("full on disk", FillLimit, static load => load.DiskFill);
+    public static Resource Disk { get; } = new("full (disk)", FillLimit, static load => load.DiskFill);
 
     public static Resource Processor(ScalingPolicy policy) => new("busy", policy.ProcessorPercent / 100.0, static load => load.Processor);
 

@@ -37,6 +37,6 @@ internal abstract record ScalingDecision(string Why)
 
     public sealed record MoveWeight(string Why, ChangeRequest.MoveWeight Request) : ScalingDecision(Why)
     {
-        public override string ActionText => $"move {Request.Amount} of weight from node {Request.From} to node {Request.To}";
+        public override string ActionText => $"move {Request.Amount} weight units from node {Request.From} to node {Request.To}";
     }
 }

@@ -30,7 +30,7 @@ internal static class ClusterMembershipCheck
             return null; // The code that loads the map reports this error.
         int members = map.Nodes.Count + map.Removed.Count;
         return count <= Math.Max(members, 1) ? null
-            : $"{path} belongs to another cluster: that cluster never had more members than {members}, but "
+            : $"{path} belongs to another cluster: its member count never exceeded {members}, but "
                 + $"--first-nodes lists {count}. {Unchanged} "
             + "To keep this data, start without --first-nodes and add the other nodes with --seeds and torc join. To "
             + "create a new cluster from the listed nodes, use an empty --data directory.";

@@ -17,11 +17,11 @@ internal static class Driver
 
         local job = script()
         if type(job) ~= 'table' or type(job.map) ~= 'function' then
-          fail('the script has to return a table with a function map: return {map = function(key, value) emit(key, 1) end}')
+          fail('the script must return a table with a map function: return {map = function(key, value) emit(key, 1) end}')
         end
         for name, step in pairs(job) do
           if name ~= 'map' and name ~= 'combine' and name ~= 'reduce' or type(step) ~= 'function' then
-            fail('the table that the script returns may only have the functions map, combine and reduce, and has ' .. tostring(name) .. ', a ' .. type(step))
+            fail('the table that the script returns may only have the functions map, combine and reduce, but has ' .. tostring(name) .. ', a ' .. type(step))
           end
         end
         local map, reduce = job.map, job.reduce
@@ -31,11 +31,11 @@ internal static class Driver
           if value == nil then fail('emit takes a key and a value that is not nil') end
           local held = values[key]
           if held == nil then
-            if type(key) ~= 'string' and (type(key) ~= 'number' or key ~= key) then fail('the key of emit has to be a string or a number, and is ' .. tostring(key)) end
+            if type(key) ~= 'string' and (type(key) ~= 'number' or key ~= key) then fail('the key of emit must be a string or a number, but is ' .. tostring(key)) end
             if combine then values[key] = value else values[key] = {value} end
           elseif combine then
             value = combine(held, value, key)
-            if value == nil then fail('combine has to return a value') end
+            if value == nil then fail('combine must return a value') end
             values[key] = value
           else
             held[#held + 1] = value

@@ -43,7 +43,7 @@ internal sealed class Budget(AggregateLimits limits)
     {
         WorkDone += work;
         if (WorkDone > _rowEnd)
-            Fail($"one row takes too much work: the limit is {RowWorkMax * BytesPerUnit / 1_000_000} MB of text read "
+            Fail($"a row is too costly to process: the limit is {RowWorkMax * BytesPerUnit / 1_000_000} MB of text read "
                 + "and written, or the equivalent in group operations");
         return Error is null;
     }

@@ -46,7 +46,7 @@ internal static class LocalVolumes
             V1NodeList machines = await session.Client.CoreV1.ListNodeAsync(
                 labelSelector: labels, fieldSelector: fields, limit: 1, cancellationToken: session.Cancelled);
             if (machines.Items.Count > 0 || !string.IsNullOrEmpty(machines.Metadata?.ContinueProperty))
-                return $"the machine of {claim.Name()} has a Node";
+                return $"the machine of {claim.Name()} is still a Kubernetes Node";
         }
         return null;
     }

@@ -27,17 +27,17 @@ internal static class WriteMetrics
         foreach ((string reason, long count) in counts.Aborts)
             to.Sample(count, ("reason", reason));
         to.Single("torc_holds_total", MetricType.Counter,
-            "Keys that this node held for transactions and blocking commands.", counts.Holds);
+            "Keys that this node locked for transactions and blocking commands.", counts.Holds);
         to.Family("torc_group_transactions", MetricType.Histogram, "Transactions in each committed group.")
             .Buckets(counts.GroupSizes, counts.GroupedTransactions);
         to.Single("torc_routed_keys", MetricType.Gauge,
-            "Keys whose transactions currently run at a home, as far as this node knows.", node.RoutedKeys);
+            "Busy keys whose transactions this node currently routes to one shard (their home).", node.RoutedKeys);
         to.Single("torc_envelopes_sent_total", MetricType.Counter,
-            "Envelopes with transactions that this node sent to their home.", counts.EnvelopesSent);
+            "Batches of transactions that this node forwarded to another node.", counts.EnvelopesSent);
         to.Single("torc_envelopes_returned_total", MetricType.Counter,
-            "Envelopes that their home returned without running them.", counts.EnvelopesReturned);
+            "Forwarded batches of transactions that were returned without being run.", counts.EnvelopesReturned);
         to.Family("torc_envelopes_settled_total", MetricType.Counter,
-            "Envelopes whose outcome this node had to determine without their home, by result.");
+            "Forwarded batches of transactions whose outcome this node had to determine without a reply, by result.");
         foreach ((string result, long count) in counts.Settlements)
             to.Sample(count, ("result", result));
     }

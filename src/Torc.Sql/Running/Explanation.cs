@@ -57,7 +57,7 @@ internal static class Explanation
             yield return "  Filter: " + string.Join(" AND ", reader.Conditions.Select(static condition => $"{condition.Column.Name} {FormatComparison(condition)}"));
         if (reader.Aggregates.Count > 0)
         {
-            yield return $"  Aggregated where the rows are: {string.Join(", ", reader.Aggregates.Select(static sum =>
+            yield return $"  Aggregated on each shard: {string.Join(", ", reader.Aggregates.Select(static sum =>
                 sum.Column is null ? "count(*)" : $"{sum.Summing.ToString().ToLowerInvariant()}({sum.Column.Name})"))}"
                 + (reader.OutputColumns.Count == 0 ? "" : $" by {string.Join(", ", reader.OutputColumns.Select(static column => column.Name))}");
         }

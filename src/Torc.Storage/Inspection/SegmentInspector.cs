@@ -64,8 +64,8 @@ public sealed class FileInspection
     private readonly List<Damage> _problems = [];
 
     /// <summary>
-    /// The type of the file: "segment", "hint" (a segment's index), "spare" (a future segment), "roster" (the list of
-    /// segments), "reached" (the durable offset) or "unknown".
+    /// The type of the file: "segment", "hint" (a segment's index), "spare" (a future segment), "segment list",
+    /// "durable offset" (how far the log has been synced) or "unknown".
     /// </summary>
     public string Role { get; internal set; } = "unknown";
 
@@ -124,11 +124,11 @@ public static class SegmentInspector
                 inspection.Role = "spare";
                 break;
             case FileRole.Manifest:
-                inspection.Role = "roster";
+                inspection.Role = "segment list";
                 InspectManifest(disk, name, inspection);
                 break;
             case FileRole.DurableOffset:
-                inspection.Role = "reached";
+                inspection.Role = "durable offset";
                 InspectDurableOffset(disk, name, inspection);
                 break;
             default:
@@ -148,7 +148,7 @@ public static class SegmentInspector
         }
         inspection.AddField("log id", manifest.LogId.ToString("x16", CultureInfo.InvariantCulture));
         foreach (long sequence in manifest.Sequences)
-            inspection.AddField("names", FileNames.Segment(sequence));
+            inspection.AddField("segment", FileNames.Segment(sequence));
     }
 
     private static void InspectDurableOffset(IDisk disk, string name, FileInspection inspection)
@@ -235,7 +235,8 @@ public static class SegmentInspector
         uint stored = BinaryPrimitives.ReadUInt32LittleEndian(record), computed = Base.Crc32C.Compute(record[4..], seed);
         string key = Encoding.Latin1.GetString(RecordCodec.Key(record)[..Math.Min(KeyPreviewBytes, header.KeyLength)]);
         string advice = isAtEnd ? "; this may be old data in a recycled file, a torn write, or corruption" : "";
-        return $"{bad.Length} bytes: a {header.Kind} record of {header.Size} bytes, keyspace {header.Keyspace}, partition {header.Partition}, key \"{key}\", "
+        return $"{bad.Length} bytes: a {header.Kind} record of {header.Size} bytes, database {header.Keyspace}, "
+            + $"partition {header.Partition}, key \"{key}\", "
             + $"whose checksum is {stored:x8} and should be {computed:x8}{advice}";
     }
 
@@ -280,8 +281,8 @@ public static class SegmentInspector
         inspection.AddField("format", SegmentIndex.Format);
         inspection.AddField("sequence", sequence);
         inspection.AddField("end of the segment", index.End);
-        inspection.AddField("forget and drop records", index.ControlRecords);
-        inspection.AddField("named durable offset", index.KnownDurableOffset);
+        inspection.AddField("key and partition removals", index.ControlRecords);
+        inspection.AddField("known durable offset", index.KnownDurableOffset);
         inspection.Records = index.Count;
         inspection.End = index.End;
         for (int entryIndex = 0; visitor != null && entryIndex < index.Count; entryIndex++)

@@ -87,7 +87,7 @@ public sealed class ProviderTests
         (Get("/"), Get("/health")).ShouldBe(("Welcome. Prices are as usual.\n", "Healthy"));
         Write(cluster[0], ["SET", "flags:Sale", "true"]);
 
-        Wait.Until("the flag is on", () => Get("/") == "Welcome. All is half price.\n");
+        Wait.Until("the flag is on", () => Get("/") == "Welcome. Everything is half price.\n");
     }
 
     internal static void UseLongStartTimeout(TorcConfigurationSource source) => source.StartTimeout = Wait.Timeout;

@@ -51,7 +51,7 @@ public sealed class MapReduceKillTests(ITestOutputHelper output)
         const string Endless = "return {map = function() while true do end end}";
         Begin(client, Endless, "NAME", "endless");
         Wait.Until("it is cancelled", () => other.Call("TORC.MAPREDUCE", "CANCEL", "endless").Integer == 1);
-        client.ReadReply().Text.ShouldBe("ERR the map-reduce was cancelled");
+        client.ReadReply().Text.ShouldBe("ERR the map-reduce job was canceled");
 
         Begin(client, Endless, "TIMEOUT", "100");
         client.ReadReply().Text.ShouldStartWith("TIMEOUT the query did not finish within 100 ms (TIMEOUT)");

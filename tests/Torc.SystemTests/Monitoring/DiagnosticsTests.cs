@@ -68,7 +68,7 @@ public sealed class DiagnosticsTests
         using var stranger = new TcpClient("127.0.0.1", joiner.PeerPort);
         int port = ((IPEndPoint)stranger.Client.LocalEndPoint!).Port;
         stranger.Client.Send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"u8);
-        AwaitLog(joiner, $"peer refused: not a greeting .*127.0.0.1.?:{port}");
+        AwaitLog(joiner, $"peer refused: not a Torc handshake .*127.0.0.1.?:{port}");
     }
 
     private static void AwaitLog(TorcNode node, string pattern) =>

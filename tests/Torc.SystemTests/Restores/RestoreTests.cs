@@ -113,7 +113,7 @@ public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<Backe
 
         File.Delete(LargestIn(nodes[0]));
         terminal.Verify("restore.md#damaged-backups", "torc restore", exitCode: 1, varies: IdPattern + @"|shard .*");
-        restore.RunVerified(node).ShouldContain("The other replicas make up for that.");
+        restore.RunVerified(node).ShouldContain("The other replicas contain that data.");
         BackedUpCluster.ReadAll(node).ShouldBe(_expected);
 
         foreach (string piece in Directory.GetFiles(nodes[1]))

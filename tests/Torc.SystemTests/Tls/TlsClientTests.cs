@@ -169,7 +169,7 @@ public sealed class TlsClientTests(TlsCluster shared) : IClassFixture<TlsCluster
     {
         First.TryGet("/readyz").ShouldNotBeNull().Item1.ShouldBe(HttpStatusCode.Forbidden);
         Fails(ExitCode.NoConnection, "requires TLS", "cli", "-p", $"{First.Port}", "ping");
-        Fails(ExitCode.NoConnection, "which is not among those of the system", "cli", "--tls", "-p", $"{First.Port}", "ping");
+        Fails(ExitCode.NoConnection, "which is not among the system's trusted CAs", "cli", "--tls", "-p", $"{First.Port}", "ping");
         Fails(ExitCode.Failed, "requires TLS", "status", "--node", $"127.0.0.1:{First.Port}");
         Fails(ExitCode.Failed, "requires a client certificate", "progress", "--at", $"127.0.0.1:{First.Port}", "--cacert", Files.Authority);
         Fails(ExitCode.Usage, "does not match the certificate", "serve", "--storage=memory", "--tls-clients=required",

@@ -101,7 +101,7 @@ public sealed class TableTests : IDisposable
     [InlineData("SELECT * FROM sales s WHERE shop = 's1'", "sales s: index sales on shop (rows read: 86);  Filter: shop = ?")]
     [InlineData("SELECT shop, avg(price) FROM \"sales:\" GROUP BY 1",
         "sales:: all keys of the prefix sales: (rows read: 600);  "
-        + "Aggregated where the rows are: sum(price), count(price) by shop")]
+        + "Aggregated on each shard: sum(price), count(price) by shop")]
     [InlineData("SELECT * FROM sales ORDER BY price DESC LIMIT 10", "sales: all rows of index sales (rows read: 600);  First 10 of each shard by price DESC")]
     [InlineData("DELETE FROM sales WHERE price = 3", "sales: index sales on price")]
     public void EXPLAIN_shows_the_access_path(string query, string plan)

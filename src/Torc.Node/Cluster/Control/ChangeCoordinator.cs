@@ -120,7 +120,7 @@ public sealed class ChangeCoordinator
             return;
         }
         if (_savedRequest is not null)
-            Report(_savedRequest, ClusterRequestState.Decided, "decided on the operator's authority");
+            Report(_savedRequest, ClusterRequestState.Decided, "forced by the operator, without a vote");
         _savedRequest = null;
         bool isStuck = map.Voters.Contains(_self) && ChangeDriver.IsStuck(map, _reports);
         _stuckSinceMicros = isStuck ? _stuckSinceMicros ?? now.MonotonicMicros : null;
@@ -327,7 +327,7 @@ public sealed class ChangeCoordinator
                 "The remaining voters are a majority, so no recovery is needed. "
                 + "Remove the lost nodes with torc remove.";
         Report(request, objection is null ? ClusterRequestState.Decided : ClusterRequestState.Refused,
-            objection ?? "decided on the operator's authority");
+            objection ?? "forced by the operator, without a vote");
         if (objection is not null)
             return null;
         ClusterMap recovered = ChangeSteps.RecoverVoters(map, lost);

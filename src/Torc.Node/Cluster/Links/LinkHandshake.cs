@@ -94,7 +94,7 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
 
     /// <summary>The error to report if the peer closes the connection at this stage.</summary>
     public string ProblemWhenClosed => Peer is null
-        ? "the peer closed the connection before it sent a greeting"
+        ? "the peer closed the connection before the handshake"
         : $"{Peer.Name} closed the connection instead of proving the cluster secret; do both nodes have the same one?";
 
     private bool IsDialer => expected is not null || dialsAnyone;

@@ -74,7 +74,7 @@ public sealed record LinkPolicy(NodeInfo Self, MembershipState Membership, Clust
         bool isPlausible = peer.Node != own.Node && (peer.ClusterId != 0 || peer.Node < FirstNodes || Map?.IndexOf(peer.Node) >= 0);
         return isPlausible
             ? null
-            : $"the peer claims to be node {peer.Node}, which is impossible; "
+            : $"the peer claims to be node {peer.Node}, which is this node or an unknown ID; "
                 + "check --first-nodes for a duplicate address";
     }
 

@@ -137,7 +137,7 @@ public sealed record PeerGreeting(
     /// </summary>
     public static PeerGreeting? TryDecode(ReadOnlySpan<byte> bytes, out string problem)
     {
-        problem = "not a greeting of a Torc node";
+        problem = "not a Torc handshake";
         var reader = new ByteReader(bytes);
         ReadOnlySpan<byte> magic = "TORCPEER"u8;
         if (!magic.StartsWith(bytes[..Math.Min(bytes.Length, magic.Length)]))
@@ -155,14 +155,14 @@ public sealed record PeerGreeting(
         int length = LengthOf(bytes);
         if (bytes.Length < length)
             return null;
-        problem = "a greeting with a wrong checksum";
+        problem = "the handshake has a wrong checksum";
         if (reader.ReadUInt16() != length
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes[(length - sizeof(uint))..])
             != Crc32C.Compute(bytes[..(length - sizeof(uint))]))
             return null;
         PeerGreeting greeting = Decode(ref reader, out int flags);
         bool isValid = flags <= (SecretFlag | DistrustsLogFlag) && greeting.OldestLevel <= greeting.NewestLevel && reader.Remaining >= sizeof(uint);
-        problem = isValid ? "" : "a greeting with invalid fields";
+        problem = isValid ? "" : "the handshake has invalid fields";
         return isValid ? greeting : null;
     }
 

@@ -247,7 +247,8 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
     private HintResult RefuseOverBudget(ushort target, ushort partition, long waiting)
     {
         if (_overBudget.Add(target))
-            shard.Emit(new NodeEvent(NodeEventKind.HintBudgetSpent, partition, Node: target, Detail: $"{waiting} bytes wait in shard {shard.Index}"));
+            shard.Emit(new NodeEvent(NodeEventKind.HintBudgetSpent, partition, Node: target,
+                Detail: $"with {waiting} bytes stored in shard {shard.Index}"));
         return Refuse(target, partition);
     }
 

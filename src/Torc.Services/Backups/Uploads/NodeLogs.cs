@@ -56,7 +56,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments retained, int seg
         Func<ShardHost, LogState, LogState> underLock, CancellationToken cancelled)
     {
         var states = new LogState[Count];
-        await Until(() => TryCaptureAll(states, underLock), "end its turn and apply the cluster map", cancelled);
+        await Until(() => TryCaptureAll(states, underLock), "finish its work and apply the cluster map", cancelled);
         return Array.ConvertAll(states, WithLinkedSegments);
     }
 

@@ -104,7 +104,7 @@ public sealed class SwapTests
         _cluster[0].Call("SET", "k", "v").ShouldBe("+OK");
         _cluster.Kill(1);
         _cluster.Kill(2);
-        Swap(0, () => _cluster[0].Call("SWAPDB", "0", "1")).ShouldStartWith("-TIMEOUT the databases may");
+        Swap(0, () => _cluster[0].Call("SWAPDB", "0", "1")).ShouldStartWith("-TIMEOUT the database numbers may");
     }
 
     private void Swap(int node, string one, string other) => Swap(node, () => _cluster[node].Call("SWAPDB", one, other)).ShouldBe("+OK");

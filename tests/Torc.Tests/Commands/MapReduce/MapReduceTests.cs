@@ -136,7 +136,7 @@ public sealed class MapReduceTests
         BeginAndWait(script);
         _cluster.CallOnNewConnection(0, "TORC.MAPREDUCE CANCEL other").Integer.ShouldBe(0);
         _cluster.CallOnNewConnection(0, "TORC.MAPREDUCE CANCEL long").Integer.ShouldBe(1);
-        _cluster.Await(0).Text.ShouldBe("ERR the map-reduce was cancelled");
+        _cluster.Await(0).Text.ShouldBe("ERR the map-reduce job was canceled");
         AssertAllWorkStops();
 
         Run(script, "sale:", "TIMEOUT", "30").ShouldStartWith("(error) TIMEOUT the query did not finish within 30 ms (TIMEOUT)");
@@ -184,13 +184,13 @@ public sealed class MapReduceTests
 
     [Theory]
     [InlineData("return {", "Error compiling script")]
-    [InlineData("return 1", "has to return a table with a function map")]
-    [InlineData("return {map = type, reducer = type}", "and has reducer, a function")]
+    [InlineData("return 1", "must return a table with a map function")]
+    [InlineData("return {map = type, reducer = type}", "but has reducer, a function")]
     [InlineData("return {\nmap = function(key, value) emit(key, value.a.b) end}", "user_script:2: attempt to index field 'a' (a nil value)")]
     [InlineData("return {map = function(key, value) error('no') end}", "(key 'k')")]
-    [InlineData("return {map = function(key) emit({}, 1) end}", "has to be a string or a number")]
+    [InlineData("return {map = function(key) emit({}, 1) end}", "must be a string or a number")]
     [InlineData("return {map = function(key) emit(key) end}", "a value that is not nil")]
-    [InlineData("return {map = function(key) emit(1, 1) emit(1, 1) end, combine = function() end}", "combine has to return a value")]
+    [InlineData("return {map = function(key) emit(1, 1) emit(1, 1) end, combine = function() end}", "combine must return a value")]
     [InlineData("return {map = function(key) emit(key, type) end}", "a function cannot be emitted")]
     [InlineData("return {map = function(key) local t = {} t[1] = t emit(key, t) end}", "or contains itself")]
     [InlineData("return {map = function(key) pcall(redis.call, 'DEL', key) end}", "cannot call commands")]

@@ -182,7 +182,7 @@ public sealed class PagedRestoreTests
         byte[] leaf = trees.Nodes.Single();
         var roots = Torc.Core.Rows.Trees.TreeAudit.ReadManifest(trees.Manifest())!.Manifest!.Trees!;
 
-        Commit(target, value, trees.Manifest()).Text.ShouldContain("cannot get or store all nodes");
+        Commit(target, value, trees.Manifest()).Text.ShouldContain("cannot get or store all pages");
         channel.Require(0, "TORC.RESTORE", "NODES", value.Key, leaf);
         byte[] miscounted =
             ValueTrees.ManifestOf(RowKind.List, [6], roots with { Main = roots.Main with { Count = 3 } }, 4);

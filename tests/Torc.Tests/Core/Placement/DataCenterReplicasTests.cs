@@ -86,13 +86,13 @@ public sealed class DataCenterReplicasTests(ITestOutputHelper output)
     {
         ClusterMap map = Planner.Create(ThreeNodesInTwoSites(), 8, ParseFactor("dc1:2,dc2:3"), [], out IReadOnlyList<string> few);
         few.ShouldHaveSingleItem().ShouldBe(
-            "Data center dc2 should have 3 replicas of each key but has only 1 nodes, so each key has 1 there.");
+            "Data center dc2 should have 3 replicas of each key but its node count is 1, so each key has 1 there.");
         map.ReplicationFactor.ShouldBe(5);
         map.ReplicasPerPartition.ShouldBe(3);
         Planner.Create(ThreeNodesInTwoSites(), 8, ParseFactor("dc1:2"), [], out IReadOnlyList<string> none);
         none.ShouldHaveSingleItem().ShouldContain("dc2 has no replicas");
         PlacementPlan last = ChangePlanner.Plan(map, new ChangeRequest.Leave([2]));
-        last.Warnings.ShouldHaveSingleItem().ShouldContain("has only 0 nodes, so each key has 0 there");
+        last.Warnings.ShouldHaveSingleItem().ShouldContain("its node count is 0, so each key has 0 there");
         last.ReplicasMoved.ShouldBe(0, "the replicas of dc2 are not recreated in another data center");
     }
 

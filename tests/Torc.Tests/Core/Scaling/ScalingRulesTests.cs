@@ -86,7 +86,7 @@ public sealed class ScalingRulesTests
 
         cluster.Calls.ShouldBeEmpty();
         cluster.State.Notes[1].Text.ShouldMatch(
-            @"^Node 2 is 88 % busy, and node \d is at 55 %\. Decided to move \d+ of weight from node 2 to node \d\.$");
+            @"^Node 2 is 88 % busy, and node \d is at 55 %\. Decided to move \d+ weight units from node 2 to node \d\.$");
         cluster.Map.Nodes.Sum(static node => node.Weight).ShouldBe(600);
         (3.3 * 1.6 * cluster.Map.CountReplicasOn(2) / 192).ShouldBeLessThan(0.7);
         cluster.State.Notes.Length.ShouldBeLessThan(6, "the weights must converge");
@@ -112,8 +112,8 @@ public sealed class ScalingRulesTests
     }
 
     [Theory]
-    [InlineData(true, "full in memory")]
-    [InlineData(false, "full on disk")]
+    [InlineData(true, "full (memory)")]
+    [InlineData(false, "full (disk)")]
     public void Memory_or_disk_usage_adds_nodes_and_prevents_their_removal(bool isMemory, string words)
     {
         var cluster = new ModelCluster(3) { Demand = 0.1 };
@@ -132,7 +132,7 @@ public sealed class ScalingRulesTests
     {
         var cluster = new ModelCluster(3) { AdjustLoad = static (node, load) => load with { DiskFill = load.Processor * (node == 0 ? 2.7 : 0.3) } };
         cluster.Run(CoolDown);
-        cluster.State.Notes[1].Text.ShouldBe("Node 0 is 90 % full on disk, the limit is 80 %, and no weight can be moved. Decided to add 1 node.");
+        cluster.State.Notes[1].Text.ShouldBe("Node 0 is 90 % full (disk), the limit is 80 %, and no weight can be moved. Decided to add 1 node.");
     }
 
     [Fact]

@@ -69,8 +69,8 @@ public sealed class PeerLinkTests
     [Theory]
     [InlineData(2, 1, 1ul, "node 2 answers at the address of node 1")]
     [InlineData(1, 1, 9ul, "node 1 was started with different first nodes")]
-    [InlineData(0, null, 1ul, "the peer claims to be node 0, which is impossible")]
-    [InlineData(7, null, 1ul, "the peer claims to be node 7, which is impossible")]
+    [InlineData(0, null, 1ul, "the peer claims to be node 0, which is this node or an unknown ID")]
+    [InlineData(7, null, 1ul, "the peer claims to be node 7, which is this node or an unknown ID")]
     public async Task A_peer_with_a_wrong_id_or_different_first_nodes_is_refused(int node, int? expected, ulong digest, string why)
     {
         Task<PeerGreeting> left = PeerHandshake.Greet(
@@ -102,7 +102,7 @@ public sealed class PeerLinkTests
     {
         Task<PeerGreeting> left = PeerHandshake.Greet(_pipes.Left, new LinkHandshake(Greeting(0), null, 1, Policy(3)), null, CancellationToken.None);
         await _pipes.Right.Output.WriteAsync("*1\r\n$4\r\nPING\r\n and much more than enough"u8.ToArray());
-        (await left.ShouldThrowAsync<PeerRefusedException>()).Message.ShouldBe("not a greeting of a Torc node");
+        (await left.ShouldThrowAsync<PeerRefusedException>()).Message.ShouldBe("not a Torc handshake");
     }
 
     [Fact]

@@ -179,7 +179,7 @@ public sealed class AggregateTests
         bench.Ask("* GROUPBY 0 REDUCE TOLIST 1 @price").ShouldContain("search-memory-max");
         bench.Limits = SearchLimits.Default;
         string list = $"split('{string.Join(',', Enumerable.Repeat('x', 1000))}')";
-        bench.Ask($"* APPLY {list} AS a APPLY @a AS b APPLY @a AS c GROUPBY 3 @a @b @c").ShouldContain("one row takes too much work");
+        bench.Ask($"* APPLY {list} AS a APPLY @a AS b APPLY @a AS c GROUPBY 3 @a @b @c").ShouldContain("a row is too costly to process");
     }
 
     [Fact]

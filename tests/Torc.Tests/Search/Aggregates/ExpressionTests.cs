@@ -100,7 +100,7 @@ public sealed class ExpressionTests
 
     [Fact]
     public void String_growth_is_limited() =>
-        _bench.Ask("* " + string.Concat(Enumerable.Repeat("APPLY format('%s%s%s%s',@t,@t,@t,@t) AS t ", 100))).ShouldContain("one row takes too much work");
+        _bench.Ask("* " + string.Concat(Enumerable.Repeat("APPLY format('%s%s%s%s',@t,@t,@t,@t) AS t ", 100))).ShouldContain("a row is too costly to process");
 
     [Fact]
     public void Random_input_gives_a_value_or_an_error()

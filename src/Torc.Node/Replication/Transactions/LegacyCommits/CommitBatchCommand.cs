@@ -23,7 +23,7 @@ internal static class CommitBatchCommand
         Kind = CommandKind.ReadModifyWrite,
         Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
         Keys = KeyPositions.One,
-        Summary = "Changes several held keys, and lets them go.",
+        Summary = "Writes several keys that a transaction holds, and releases them.",
         OnWrite = static (ref context) => throw new InvariantException("a write batch was run as a single-key write"),
     };
 

@@ -23,7 +23,7 @@ internal static class CommitKeyCommand
         Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
         Traits = CommandTraits.MetadataOnly,
         Keys = KeyPositions.One,
-        Summary = "Changes a held key, and lets it go.",
+        Summary = "Writes a key that a transaction holds, and releases it.",
         OnWrite = OnCommit,
     };
 

@@ -175,7 +175,7 @@ public sealed class LinkHandshakeTests
         Side acceptor = Acceptor(Secret);
         acceptor.Receive("GET"u8.ToArray());
         acceptor.Outcome.ShouldBe(LinkHandshakeOutcome.Refused);
-        acceptor.Machine.Problem.ShouldBe("not a greeting of a Torc node");
+        acceptor.Machine.Problem.ShouldBe("not a Torc handshake");
 
         Side other = Acceptor(Secret);
         other.Receive([.. "TORCPEER"u8, 1, 0]);

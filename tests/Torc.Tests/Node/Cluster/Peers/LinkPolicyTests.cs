@@ -23,8 +23,8 @@ public class LinkPolicyTests
     [InlineData(5, 105, true, null)]
     [InlineData(1023, 9, true, null)] // a wiped member, which has a new birth and is readmitted
     [InlineData(7, 107, true, null)] // a member that only a newer map lists
-    [InlineData(7, 107, false, "the peer claims to be node 7, which is impossible")]
-    [InlineData(0, 100, true, "the peer claims to be node 0, which is impossible")]
+    [InlineData(7, 107, false, "the peer claims to be node 7, which is this node or an unknown ID")]
+    [InlineData(0, 100, true, "the peer claims to be node 0, which is this node or an unknown ID")]
     public void A_member_accepts_links_from_other_members(int node, int birth, bool isMember, string? problem) =>
         ShouldBe(Member().FindProblem(Own(), Peer(node, birth, isMember ? Map.ClusterId : 0)), problem);
 

@@ -103,7 +103,7 @@ public class PeerFrameTests
         PeerGreeting.TryDecode(damaged, out problem).ShouldBeNull();
         problem.ShouldContain("protocol version 9");
         PeerGreeting.TryDecode("GET / HTTP/1.1\r\nHost: localhost:7379\r\n"u8, out problem).ShouldBeNull();
-        problem.ShouldContain("not a greeting");
+        problem.ShouldContain("not a Torc handshake");
     }
 
     [Fact]
