@@ -51,7 +51,7 @@ public sealed class ClusterPageTests
         terminal.Verify("changing.md", "torc join");
         terminal.Verify("sizing.md", "torc ring");
         terminal.Verify("changing.md", "torc weight");
-        terminal.Verify("changing.md", "torc keyspace");
+        terminal.Verify("changing.md", "torc database");
         third.Kill();
         terminal.Run("torc cli torc.cluster weight 3 200");
         Wait.UntilHolds(() => terminal.Run("torc cli torc.cluster status").ShouldContain("Node 3 must receive replicas but is down"));
@@ -61,10 +61,10 @@ public sealed class ClusterPageTests
         terminal.Verify("changing.md", "torc replace");
         terminal.Verify("changing.md", "torc leave");
 
-        terminal.Run("torc copies dc1:3");
+        terminal.Run("torc replicas dc1:3");
         StartCandidate(terminal, fifth, 5);
         terminal.Run("torc join");
-        terminal.Verify("data-centers.md", "torc copies");
+        terminal.Verify("data-centers.md", "torc replicas");
         fifth.Kill();
         Wait.UntilHolds(() => terminal.Run("torc cli set user:1 ada"));
         terminal.Verify("data-centers.md#monitoring-replication-lag", "torc status", until: @"\d s ");

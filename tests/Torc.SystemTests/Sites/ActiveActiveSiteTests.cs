@@ -21,7 +21,7 @@ public sealed class ActiveActiveSiteTests(ITestOutputHelper output)
         using var cluster = new SiteCluster("east:3,west:3", output);
         cluster.StartAll();
         using PageTerminal terminal = cluster.OpenTerminal();
-        terminal.Verify(Guide, "torc keyspace");
+        terminal.Verify(Guide, "torc database");
         using var application = new SiteApplication(cluster, hasStickySessions: true);
         application.ShouldServeEverything(cluster.Sites);
 
