@@ -100,7 +100,9 @@ internal sealed class NodeHost : IDisposable
             OnNeeded = peer => _control!.OnLinkNeeded(peer),
         };
         _parts = new HostParts(node, clients, links, new EventSink(_log), new OutboxPool(), fatalErrors);
-        _control = new ControlHost(_parts, _log, map => Save(() => _storage.SaveMap(map)), vote => Save(() => _storage.SaveVote(vote)));
+        var retry = new DiskFullRetry(_log, _stopping.Token);
+        _control = new ControlHost(_parts, _log,
+            map => retry.Run(() => _storage.SaveMap(map)), vote => retry.Run(() => _storage.SaveVote(vote)));
         _broker = new BrokerHost(_parts, transport.LoopFor(0));
         _parts.PublishKeyEvents = _broker.OnKeyEvents;
         ProcessEnvironment.Control = _control;
@@ -394,29 +396,6 @@ internal sealed class NodeHost : IDisposable
         ? "Restart the node. If that does not help, start it with an empty --data directory, on another disk if this "
             + "one has failed, and it will fetch its data from the other replicas."
         : "Use another --data directory, or the Torc version that created this one.";
-
-    /// <summary>
-    /// Saves a cluster map or vote, retrying while the disk is full. The node keeps using its current map until the
-    /// save succeeds.
-    /// </summary>
-    private void Save(Action save)
-    {
-        const int pauseMs = 1_000;
-        while (true)
-        {
-            try
-            {
-                save();
-                return;
-            }
-            catch (DataDirectoryException)
-            {
-                _log.MapNotSaved();
-                if (_stopping.Token.WaitHandle.WaitOne(pauseMs))
-                    return;
-            }
-        }
-    }
 
     private void ReserveDiskSpace()
     {

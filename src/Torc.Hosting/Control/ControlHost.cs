@@ -253,6 +253,11 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
             }
             while (Interlocked.Decrement(ref _persisting) > 0);
         }
+        catch (OperationCanceledException)
+        {
+            // The node is shutting down with a full disk. The count stays above zero, so nothing later is saved or
+            // reported either, as after a crash.
+        }
         catch (Exception error)
         {
             parts.FatalErrors.Fail(error);
