@@ -169,7 +169,7 @@ internal static class BaseLibrary
             index = call.Count + index;
         if (index < 1)
             throw call.ArgumentError(1, "index out of range");
-        for (int at = index + 1; at <= call.Count; at++)
+        for (int at = Math.Min(index, call.Count) + 1; at <= call.Count; at++)
             call.Push(call[at]);
         return call.Return();
     }
@@ -178,7 +178,8 @@ internal static class BaseLibrary
     {
         int radix = call.Integer(2, 10);
         if (radix == 10)
-            return call.Return(NumberText.TryConvert(call.Any(1), out double number) ? number : LuaValue.Nil);
+            return call.Return(
+                NumberText.TryConvert(call.Any(1), call.Heap, out double number) ? number : LuaValue.Nil);
         LuaString text = call.Text(1);
         if (radix is < 2 or > 36)
             throw call.ArgumentError(2, "base out of range");

@@ -8,6 +8,7 @@ namespace Torc.Scripts.Library;
 internal static class PatternLibrary
 {
     private const int MatcherStepsPerStep = 2;
+    private const int PlainPrefixBytes = 256;
 
     private static readonly SearchValues<byte> Specials = SearchValues.Create("^$*+?.([%-"u8);
 
@@ -41,15 +42,47 @@ internal static class PatternLibrary
     /// </summary>
     private static int Search(NativeCall call, ref PatternMatcher matcher, ref int start, int length, bool isAnchored)
     {
-        int end = -1;
-        for (; start <= length; start++)
+        long stepsBefore = matcher.Steps; // gsub uses one matcher for all its searches
+        try
         {
-            end = matcher.Match(start, isAnchored ? 1 : 0);
-            if (end >= 0 || isAnchored)
-                break;
+            for (; start <= length; start++)
+            {
+                int end = matcher.Match(start, isAnchored ? 1 : 0);
+                if (end >= 0 || isAnchored)
+                    return end;
+            }
+            return -1;
         }
-        call.ChargeSteps(matcher.Steps / MatcherStepsPerStep);
-        return end;
+        finally
+        {
+            call.ChargeSteps((matcher.Steps - stepsBefore + 1) / MatcherStepsPerStep);
+        }
+    }
+
+    /// <summary>
+    /// Returns the offset of a plain substring, or -1. A search in repetitive text can take quadratic time, so a long
+    /// substring is located by its start, and each comparison of the whole is charged and limited.
+    /// </summary>
+    private static int FindPlain(NativeCall call, ReadOnlySpan<byte> text, ReadOnlySpan<byte> wanted)
+    {
+        if (wanted.Length <= PlainPrefixBytes)
+            return text.IndexOf(wanted);
+        long steps = 0;
+        for (int at = 0; at <= text.Length - wanted.Length; at++)
+        {
+            int skipped = text[at..].IndexOf(wanted[..PlainPrefixBytes]);
+            if (skipped < 0)
+                break;
+            at += skipped;
+            int equal = text[at..].CommonPrefixLength(wanted);
+            if (equal == wanted.Length)
+                return at;
+            call.ChargeSteps(equal / PatternMatcher.ComparedBytesPerStep);
+            steps += equal / PatternMatcher.ComparedBytesPerStep;
+            if (steps > PatternMatcher.StepsMaxFor(text.Length))
+                throw new LuaError("pattern too complex");
+        }
+        return -1;
     }
 
     private static int PushCaptures(NativeCall call, ref PatternMatcher matcher, int start, int end, bool defaultsToMatch)
@@ -67,7 +100,7 @@ internal static class PatternLibrary
         start = Math.Clamp(start < 0 ? text.Length + start : start - 1, 0, text.Length);
         if (isFind && (call[4].IsTrue || !pattern.ContainsAny(Specials)))
         {
-            int found = text[start..].IndexOf(pattern);
+            int found = FindPlain(call, text[start..], pattern);
             call.ChargeSteps((found < 0 ? text.Length - start : found + pattern.Length) / 64);
             return found < 0 ? call.Return(LuaValue.Nil) : call.Return(start + found + 1, start + found + pattern.Length);
         }

@@ -11,6 +11,12 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
 {
     public const int CapturesMax = 32;
 
+    /// <summary>The number of bytes that one step compares in bulk.</summary>
+    public const int ComparedBytesPerStep = 256;
+
+    /// <summary>The number of bytes of a set, such as <c>[a-z]</c>, that one step scans.</summary>
+    private const int SetBytesPerStep = 64;
+
     private const int PositionCapture = -2;
     private const int Unfinished = -1;
     private const long StepsMin = 1_000_000;
@@ -18,7 +24,7 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
 
     private readonly ReadOnlySpan<byte> _text = text;
     private readonly ReadOnlySpan<byte> _pattern = pattern;
-    private readonly long _stepsMax = StepsMin + text.Length * (long)StepsPerByte;
+    private readonly long _stepsMax = StepsMaxFor(text.Length);
     private CaptureArray _starts;
     private CaptureArray _lengths;
 
@@ -45,6 +51,9 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
     }
 
     public readonly ReadOnlySpan<byte> TextOf(int start, int end) => _text[start..end];
+
+    /// <summary>Returns the number of steps after which a search in a text of this length fails.</summary>
+    public static long StepsMaxFor(int textBytes) => StepsMin + textBytes * (long)StepsPerByte;
 
     private int MatchFrom(int at, int patternAt)
     {
@@ -179,25 +188,29 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
         return -1;
     }
 
-    private readonly int MatchBackReference(int at, int digit)
+    private int MatchBackReference(int at, int digit)
     {
         int index = digit - '1';
         if (index < 0 || index >= CaptureCount || _lengths[index] == Unfinished)
             throw new LuaError("invalid capture index");
         int length = Math.Max(_lengths[index], 0);
-        bool isSame = _text.Length - at >= length && _text.Slice(_starts[index], length).SequenceEqual(_text.Slice(at, length));
-        return isSame ? at + length : -1;
+        if (_text.Length - at < length)
+            return -1;
+        int equal = _text.Slice(_starts[index], length).CommonPrefixLength(_text[at..]);
+        Steps += equal / ComparedBytesPerStep;
+        return equal == length ? at + length : -1;
     }
 
     private readonly int Next(int patternAt) => patternAt + 1 < _pattern.Length ? _pattern[patternAt + 1] : 0;
 
-    private readonly int ClassEnd(int patternAt)
+    private int ClassEnd(int patternAt)
     {
         byte first = _pattern[patternAt++];
         if (first == '%')
             return patternAt < _pattern.Length ? patternAt + 1 : throw new LuaError("malformed pattern (ends with '%')");
         if (first != '[')
             return patternAt;
+        int start = patternAt;
         if (patternAt < _pattern.Length && _pattern[patternAt] == '^')
             patternAt++;
         do // a leading ] is a literal member of the set
@@ -207,10 +220,11 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
             if (_pattern[patternAt++] == '%' && patternAt < _pattern.Length)
                 patternAt++;
         } while (patternAt >= _pattern.Length || _pattern[patternAt] != ']');
+        Steps += (patternAt - start) / SetBytesPerStep;
         return patternAt + 1;
     }
 
-    private readonly bool MatchesOne(int at, int patternAt, int next)
+    private bool MatchesOne(int at, int patternAt, int next)
     {
         if (at >= _text.Length)
             return false;
@@ -223,8 +237,9 @@ internal ref struct PatternMatcher(ReadOnlySpan<byte> text, ReadOnlySpan<byte> p
         };
     }
 
-    private readonly bool MatchesSet(byte letter, int patternAt, int end)
+    private bool MatchesSet(byte letter, int patternAt, int end)
     {
+        Steps += (end - patternAt) / SetBytesPerStep;
         bool isMember = true;
         if (_pattern[patternAt + 1] == '^')
         {

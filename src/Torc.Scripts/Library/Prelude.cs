@@ -12,7 +12,7 @@ namespace Torc.Scripts.Library;
 internal sealed class Prelude
 {
     private const string Source = """
-        local scan, join, slice, fail, isAnchored, compile = ...
+        local scan, join, slice, fail, isAnchored, compile, toInteger = ...
 
         local function replaceOne(replacement, start, next, ...)
           if not start then return end
@@ -113,12 +113,26 @@ internal sealed class Prelude
           return compile(join(parts), name or '=(load)')
         end
 
-        return replace, sort, forEach, forEachItem, load
+        local function insert(t, position, value)
+          position = toInteger(position)
+          for at = #t, position, -1 do rawset(t, at + 1, rawget(t, at)) end
+          rawset(t, position, value)
+        end
+
+        local function remove(t, position)
+          position = toInteger(position)
+          local last, removed = #t, rawget(t, position)
+          for at = position, last - 1 do rawset(t, at, rawget(t, at + 1)) end
+          rawset(t, last, nil)
+          return removed
+        end
+
+        return replace, sort, forEach, forEachItem, load, insert, remove
         """;
 
     private static readonly Prototype Compiled = StatementCompiler.Compile(System.Text.Encoding.ASCII.GetBytes(Source), "");
 
-    private readonly LuaValue[] _functions = new LuaValue[5];
+    private readonly LuaValue[] _functions = new LuaValue[7];
 
     public Prelude(LuaState state)
     {
@@ -140,6 +154,10 @@ internal sealed class Prelude
 
     public LuaValue Load => _functions[4];
 
+    public LuaValue Insert => _functions[5];
+
+    public LuaValue Remove => _functions[6];
+
     /// <summary>Runs the source, passing it the native helpers, and stores the functions that it returns.</summary>
     public void Run(LuaState state, Calls calls, Interpreter interpreter)
     {
@@ -149,6 +167,7 @@ internal sealed class Prelude
         [
             new LuaClosure(state.Heap, Compiled), Native(PatternLibrary.Scan), Native(TableLibrary.Concat), Native(StringLibrary.Slice),
             Native(Fail), Native(call => call.Return(PatternLibrary.IsAnchored(call.Text(1).Bytes))), Native(BaseLibrary.LoadString),
+            Native(call => call.Return(call.Integer(1))),
         ];
         thread.Ensure(arguments.Length);
         arguments.CopyTo(thread.Stack.AsSpan());

@@ -96,7 +96,7 @@ internal static class RedisLibrary
     {
         if (call.Count != 1)
             throw Error($"{call.State.Dialect.ScriptApiName}.setresp() requires one argument.", call.Heap);
-        NumberText.TryConvert(call[1], out double version);
+        NumberText.TryConvert(call[1], call.Heap, out double version);
         if ((int)version is not (2 or 3))
             throw Error("RESP version must be 2 or 3.", call.Heap);
         call.State.Protocol = (RespProtocol)(int)version;
@@ -111,7 +111,7 @@ internal static class RedisLibrary
     {
         if (call.Count != 1)
             throw Error($"{call.State.Dialect.ScriptApiName}.set_repl() requires one argument.", call.Heap);
-        NumberText.TryConvert(call[1], out double flags);
+        NumberText.TryConvert(call[1], call.Heap, out double flags);
         if (((int)flags & ~3) != 0)
             throw Error("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.", call.Heap);
         return 0;
@@ -121,7 +121,7 @@ internal static class RedisLibrary
     {
         if (call.Count < 2)
             throw Error($"{call.State.Dialect.ScriptApiName}.log() requires two arguments or more.", call.Heap);
-        if (!NumberText.TryConvert(call[1], out double level))
+        if (!NumberText.TryConvert(call[1], call.Heap, out double level))
             throw Error("First argument must be a number (log level).", call.Heap);
         if ((int)level < 0 || (int)level >= LogLevels.Length)
             throw Error(call.State.Dialect.LogLevelMessage, call.Heap);

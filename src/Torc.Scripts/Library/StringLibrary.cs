@@ -6,7 +6,7 @@ namespace Torc.Scripts.Library;
 /// <summary>Lua's <c>string</c> library, except for pattern matching.</summary>
 internal static class StringLibrary
 {
-    private const int BytesPerStep = 64;
+    private const int BytesPerStep = 64, ResultsPerStep = 4;
 
     /// <summary>
     /// The signature of Lua bytecode. <c>string.dump</c> returns only this, because scripts cannot load bytecode
@@ -75,6 +75,7 @@ internal static class StringLibrary
         call.CheckRoom(end - start, "string slice too long");
         for (int at = start; at <= end; at++)
             call.Push(text.Bytes[at - 1]);
+        call.ChargeSteps(Math.Max(end - start, 0) / ResultsPerStep);
         return call.Return();
     }
 

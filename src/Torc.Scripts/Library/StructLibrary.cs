@@ -99,6 +99,7 @@ internal static class StructLibrary
         var values = new List<LuaValue>();
         while (format.Next())
         {
+            call.Heap.Charge(NativeCall.ListedResultBytes);
             at += format.Padding(at);
             ReadOnlySpan<byte> bytes = Take(call, data, at, format.Size);
             at += format.Size;
@@ -115,7 +116,7 @@ internal static class StructLibrary
                 case 'c':
                     if (format.Size == 0)
                     {
-                        bytes = Take(call, data, at, TakeSize(values));
+                        bytes = Take(call, data, at, TakeSize(values, call.Heap));
                         at += bytes.Length;
                     }
                     values.Add(call.Heap.NewString(bytes));
@@ -142,9 +143,9 @@ internal static class StructLibrary
     /// <summary>
     /// Removes and returns the previously unpacked number, which the option <c>c0</c> uses as its length.
     /// </summary>
-    private static long TakeSize(List<LuaValue> values)
+    private static long TakeSize(List<LuaValue> values, Heap heap)
     {
-        if (values.Count == 0 || !NumberText.TryConvert(values[^1], out double size))
+        if (values.Count == 0 || !NumberText.TryConvert(values[^1], heap, out double size))
             throw new LuaError("format 'c0' needs a previous size");
         values.RemoveAt(values.Count - 1);
         return LuaArithmetic.ToInt64(size);

@@ -8,14 +8,17 @@ internal static class TableLibrary
 {
     private const int ItemsPerStep = 4;
 
+    /// <summary>Longer strings are sorted in Lua, which charges each comparison by length and can pause.</summary>
+    private const int SortedTextBytesMax = 1024;
+
     public static void Add(LibraryTable table, Prelude prelude) => table
         .Add("concat", Concat)
         .Add("foreach", call => call.Table(1) is not null && call.Function(2) is not null ? NativeFunction.Forward : 0, upvalue: prelude.ForEach)
         .Add("foreachi", call => call.Table(1) is not null && call.Function(2) is not null ? NativeFunction.Forward : 0, upvalue: prelude.ForEachItem)
         .Add("getn", call => call.Return(call.Table(1).Length()))
-        .Add("insert", Insert)
+        .Add("insert", Insert, upvalue: prelude.Insert)
         .Add("maxn", FindLargestKey)
-        .Add("remove", Remove)
+        .Add("remove", Remove, upvalue: prelude.Remove)
         .Add("setn", call => call.Table(1) is null ? 0 : throw new LuaError("'setn' is obsolete"))
         .Add("sort", Sort, upvalue: prelude.Sort);
 
@@ -27,6 +30,8 @@ internal static class TableLibrary
         using var to = new TextBuilder(call.Heap);
         for (int at = first; at <= last; at++)
         {
+            if (at % ItemsPerStep == 0)
+                call.ChargeSteps(1);
             LuaValue value = table[at];
             if (value.IsNumber)
                 to.Advance(NumberText.Format(value.Number, to.GetSpan(40)));
@@ -38,7 +43,7 @@ internal static class TableLibrary
                 break; // also avoids an overflow if last is int.MaxValue
             to.Write(separator.Bytes);
         }
-        call.ChargeSteps(((long)last - first) / ItemsPerStep + to.Length / 64);
+        call.ChargeSteps(to.Length / 64);
         return call.Return(call.Heap.NewString(to.Written));
     }
 
@@ -52,7 +57,9 @@ internal static class TableLibrary
             position = call.Integer(2);
         end = Math.Max(end, position);
         call.WritableTable(1);
-        call.ChargeSteps(Math.Min((long)end - position, 1 << 26) / ItemsPerStep);
+        if (HasHole(table, position, end))
+            return NativeFunction.Forward;
+        call.ChargeSteps((end - position) / ItemsPerStep);
         for (int at = end; at > position; at--)
             table[at] = table[at - 1];
         table[position] = call[call.Count];
@@ -66,12 +73,28 @@ internal static class TableLibrary
         if (position < 1 || position > end)
             return 0;
         call.WritableTable(1);
+        if (HasHole(table, position, end))
+            return NativeFunction.Forward;
         LuaValue removed = table[position];
         call.ChargeSteps((end - position) / ItemsPerStep);
         for (int at = position; at < end; at++)
             table[at] = table[at + 1];
         table[end] = default;
         return call.Return(removed);
+    }
+
+    /// <summary>
+    /// Whether an index from <paramref name="first"/> up to, but not including, <paramref name="end"/> has no value.
+    /// Such a range can span billions of indexes in a tiny table, so it is shifted in Lua, which can pause.
+    /// </summary>
+    private static bool HasHole(LuaTable table, int first, int end)
+    {
+        for (int at = first; at < end; at++)
+        {
+            if (table[at].IsNil)
+                return true;
+        }
+        return false;
     }
 
     private static int FindLargestKey(NativeCall call)
@@ -90,7 +113,7 @@ internal static class TableLibrary
     }
 
     /// <summary>
-    /// Sorts an array of only numbers or only strings natively, because the result cannot depend on the algorithm.
+    /// Sorts an array of only numbers or short strings natively, because the result cannot depend on the algorithm.
     /// Other cases, including a custom comparator, are forwarded to the Lua implementation in <see cref="Prelude"/>.
     /// </summary>
     private static int Sort(NativeCall call)
@@ -103,13 +126,17 @@ internal static class TableLibrary
         if (!call[2].IsNil || count < 2 || count > table.ArrayPart.Length)
             return NativeFunction.Forward;
         ReadOnlySpan<LuaValue> items = table.ArrayPart[..count];
+        call.ChargeSteps(count / ItemsPerStep);
         bool areNumbers = items[0].IsNumber;
         foreach (ref readonly LuaValue item in items)
         {
-            if (areNumbers ? !item.IsNumber || double.IsNaN(item.Number) : item.Text is null)
+            bool isSortable = areNumbers
+                ? item.IsNumber && !double.IsNaN(item.Number)
+                : item.Text is { Length: <= SortedTextBytesMax };
+            if (!isSortable)
                 return NativeFunction.Forward;
         }
-        call.ChargeSteps((long)count * (1 + System.Numerics.BitOperations.Log2((uint)count)) / ItemsPerStep);
+        call.ChargeSteps((long)count * System.Numerics.BitOperations.Log2((uint)count) / ItemsPerStep);
         LuaValue[] sorted = items.ToArray();
         if (areNumbers)
             sorted.AsSpan().Sort(static (left, right) => left.Number.CompareTo(right.Number));

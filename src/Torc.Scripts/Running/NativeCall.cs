@@ -14,6 +14,9 @@ internal sealed class NativeCall(LuaState state)
     private static readonly LuaString TrueText = LuaString.Constant("true");
     private static readonly LuaString FalseText = LuaString.Constant("false");
 
+    /// <summary>The memory of a result that a function collects in a list, including spare capacity.</summary>
+    public const int ListedResultBytes = 32;
+
     private const int ValuesMax = 8000;
     private const int BytesPerStep = 256;
 
@@ -99,7 +102,8 @@ internal sealed class NativeCall(LuaState state)
         return text;
     }
 
-    public double Number(int argument) => NumberText.TryConvert(this[argument], out double number) ? number : throw TypeError(argument, "number");
+    public double Number(int argument) =>
+        NumberText.TryConvert(this[argument], Heap, out double number) ? number : throw TypeError(argument, "number");
 
     public double Number(int argument, double defaultValue) => this[argument].IsNil ? defaultValue : Number(argument);
 

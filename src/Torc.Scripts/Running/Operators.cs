@@ -104,7 +104,8 @@ internal sealed class Operators
 
     public void Arithmetic(int operation, in LuaValue left, in LuaValue right, int result)
     {
-        if (NumberText.TryConvert(left, out double leftNumber) && NumberText.TryConvert(right, out double rightNumber))
+        if (NumberText.TryConvert(left, _state.Heap, out double leftNumber)
+            && NumberText.TryConvert(right, _state.Heap, out double rightNumber))
         {
             _state.Thread.Stack[result] = LuaArithmetic.Compute(operation, leftNumber, rightNumber);
             return;
@@ -113,13 +114,15 @@ internal sealed class Operators
         if (handler.IsNil)
             handler = Metamethod(right, MetaNames.Arithmetic[operation]);
         if (handler.IsNil)
-            throw NumberText.TryConvert(left, out _) ? _state.TypeError("perform arithmetic on", right, 1) : _state.TypeError("perform arithmetic on", left, 0);
+            throw NumberText.TryConvert(left, _state.Heap, out _)
+                ? _state.TypeError("perform arithmetic on", right, 1)
+                : _state.TypeError("perform arithmetic on", left, 0);
         CallHandler(handler, left, right, new Destination(result, 1));
     }
 
     public void Negate(in LuaValue value, int result)
     {
-        if (NumberText.TryConvert(value, out double number))
+        if (NumberText.TryConvert(value, _state.Heap, out double number))
             _state.Thread.Stack[result] = -number;
         else if (Metamethod(value, MetaNames.Negate) is { IsNil: false } handler)
             CallHandler(handler, value, value, new Destination(result, 1));

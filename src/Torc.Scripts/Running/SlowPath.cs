@@ -135,12 +135,12 @@ internal sealed class SlowPath(LuaState state, Calls calls, Operators operators)
         calls.Deliver(thread.Stack.AsSpan(start - count, count), new Destination(start + i.A, i.B - 1));
     }
 
-    private static void PrepareLoop(Span<LuaValue> loop)
+    private void PrepareLoop(Span<LuaValue> loop)
     {
         ReadOnlySpan<string> names = ["initial value", "limit", "step"];
         for (int part = 0; part < 3; part++)
         {
-            if (!NumberText.TryConvert(loop[part], out double number))
+            if (!NumberText.TryConvert(loop[part], state.Heap, out double number))
                 throw new LuaError($"'for' {names[part]} must be a number");
             loop[part] = number;
         }

@@ -10,6 +10,8 @@ namespace Torc.Scripts.Values;
 /// </summary>
 internal sealed class LuaTable : LuaObject
 {
+    private const int SlotsPerStep = 4;
+
     private readonly Heap _heap;
     private LuaValue[] _array = [];
     private TableNodes _nodes;
@@ -183,6 +185,7 @@ internal sealed class LuaTable : LuaObject
         int at = 1;
         while (!this[at].IsNil)
             at++;
+        _heap.ChargeSteps(at / SlotsPerStep);
         return at - 1;
     }
 
@@ -191,6 +194,7 @@ internal sealed class LuaTable : LuaObject
     /// </summary>
     private void Rehash(in LuaValue extra)
     {
+        _heap.ChargeSteps(_array.Length / SlotsPerStep);
         var integerKeys = new IntegerKeys();
         for (int at = 0; at < _array.Length; at++)
         {

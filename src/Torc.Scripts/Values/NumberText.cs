@@ -35,10 +35,14 @@ internal static class NumberText
     }
 
     /// <summary>Converts a number or a numeric string to a number.</summary>
-    public static bool TryConvert(in LuaValue value, out double number)
+    public static bool TryConvert(in LuaValue value, Heap heap, out double number)
     {
+        const int bytesPerStep = 8;
         number = value.Number;
-        return value.IsNumber || (value.Object is LuaString text && TryParse(text.Bytes, out number));
+        if (value.Object is not LuaString text)
+            return value.IsNumber;
+        heap.ChargeSteps(text.Length / bytesPerStep);
+        return TryParse(text.Bytes, out number);
     }
 
     /// <summary>
