@@ -15,7 +15,7 @@ internal sealed class LostReplyException(string message) : IOException(message);
 
 /// <summary>
 /// The shell's connection to a server. It connects on demand, fails over to another node of the cluster, and follows
-/// MOVED and ASK redirects. A command that may have been executed is never resent.
+/// MOVED and ASK redirects outside transactions. A command that may have been executed is never resent.
 /// </summary>
 /// <param name="first">The server that the user specified.</param>
 /// <param name="session">The session state to replay on each new connection.</param>
@@ -61,7 +61,7 @@ internal sealed class ServerLink(HostAndPort first, SessionState session, Action
     /// </summary>
     internal RespValue Call(CommandBuffer command, Action<RespValue> onPush)
     {
-        if (session.IsInTransaction && !IsConnected)
+        if (session.NeedsSameConnection && !IsConnected)
         {
             Close();
             throw new LostReplyException("the open transaction was discarded with the connection, and was not resent");
@@ -70,10 +70,10 @@ internal sealed class ServerLink(HostAndPort first, SessionState session, Action
         using var bytes = new ByteWriter();
         bytes.Command(command);
         RespValue reply = Exchange(bytes, onPush);
-        for (int redirects = 0; redirects < RedirectsMax && TryRedirect(reply); redirects++)
+        int redirectsMax = session.NeedsSameConnection ? 0 : RedirectsMax;
+        for (int redirects = 0; redirects < redirectsMax && TryRedirect(reply); redirects++)
             reply = Exchange(bytes, onPush);
-        if (!reply.IsError)
-            session.OnDone(command);
+        session.OnReply(command, reply);
         return reply;
     }
 

@@ -14,6 +14,10 @@ internal sealed class SessionState
 {
     private readonly List<(string Name, byte[] Command)> _setup = [];
 
+    /// <summary>For each command that was queued since MULTI, its effect on this state.</summary>
+    private readonly List<Action?> _queued = [];
+    private bool _isWatching;
+
     internal SessionState(ShellOptions options)
     {
         if (options.Password is { } password)
@@ -52,41 +56,77 @@ internal sealed class SessionState
     /// </summary>
     internal IEnumerable<(byte[] Command, bool IsNeeded)> SetupCommands => _setup.Select(static entry => (entry.Command, entry.Name == "select"));
 
-    /// <summary>A transaction ends with its connection.</summary>
-    internal void OnNewConnection() => IsInTransaction = false;
+    /// <summary>Whether MULTI or WATCH is in effect, so that a command must not move to another connection.</summary>
+    internal bool NeedsSameConnection => IsInTransaction || _isWatching;
 
-    /// <summary>Updates the state after a command has succeeded.</summary>
-    internal void OnDone(CommandBuffer command)
+    /// <summary>A transaction ends with its connection.</summary>
+    internal void OnNewConnection() => EndTransaction();
+
+    /// <summary>Updates the state after the server has answered a command.</summary>
+    internal void OnReply(CommandBuffer command, RespValue reply)
     {
         string name = Encoding.ASCII.GetString(command[0]).ToLowerInvariant();
-        switch (name)
+        if (IsInTransaction && name == "exec")
         {
-            case "auth" or "hello":
-                Record(name, command);
-                break;
-            case "select" when command.Count == 2:
-                Record(name, command);
-                Database = Encoding.ASCII.GetString(command[1]);
-                break;
-            case "torc.consistency" when command.Count > 1:
-                // Each command may set a different level, so keep all distinct commands, in order.
-                Record(Encoding.Latin1.GetString(Encode(command)), command);
-                break;
-            case "reset":
-                _setup.Clear();
-                Database = "0";
-                IsInTransaction = false;
-                break;
-            case "multi":
-                IsInTransaction = true;
-                break;
-            case "exec" or "discard":
-                IsInTransaction = false;
-                break;
+            // EXEC ends the transaction even if it fails, in which case its reply has no items.
+            foreach ((Action? effect, RespValue result) in _queued.Zip(reply.Items))
+            {
+                if (!result.IsError)
+                    effect?.Invoke();
+            }
+            EndTransaction();
+        }
+        else if (IsInTransaction && reply.Bytes.Span.SequenceEqual("QUEUED"u8))
+        {
+            _queued.Add(EffectOf(name, command));
+        }
+        else if (!reply.IsError)
+        {
+            EffectOf(name, command)?.Invoke();
         }
     }
 
-    private void Record(string name, CommandBuffer command) => Record(name, Encode(command));
+    /// <summary>Returns the change that a command makes to this state if it succeeds, or null if it has none.</summary>
+    private Action? EffectOf(string name, CommandBuffer command) => name switch
+    {
+        "auth" or "hello" when command.Count > 1 => RecordLater(name, Encode(command)),
+        "select" when command.Count == 2 => SelectLater(Encoding.ASCII.GetString(command[1])),
+        // Each command may set a different level, so keep all distinct commands, in order.
+        "torc.consistency" when command.Count > 1 =>
+            RecordLater(Encoding.Latin1.GetString(Encode(command)), Encode(command)),
+        "watch" or "unwatch" => () => _isWatching = name == "watch",
+        "multi" => BeginTransaction,
+        "discard" => EndTransaction,
+        "reset" => Reset,
+        _ => null,
+    };
+
+    private Action RecordLater(string name, byte[] command) => () => Record(name, command);
+
+    private Action SelectLater(string database) => () =>
+    {
+        Record("select", ["SELECT", database]);
+        Database = database;
+    };
+
+    private void BeginTransaction()
+    {
+        _queued.Clear();
+        IsInTransaction = true;
+    }
+
+    private void EndTransaction()
+    {
+        IsInTransaction = false;
+        _isWatching = false;
+    }
+
+    private void Reset()
+    {
+        _setup.Clear();
+        Database = "0";
+        EndTransaction();
+    }
 
     private static byte[] Encode(CommandBuffer command)
     {

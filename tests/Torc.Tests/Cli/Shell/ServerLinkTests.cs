@@ -85,6 +85,41 @@ public sealed class ServerLinkTests
         _warnings.ShouldBe(["ERR no password is set"]);
     }
 
+    [Theory]
+    [InlineData("EXEC", "*2\r\n:1\r\n+OK\r\n", "3")]
+    [InlineData("EXEC", "*2\r\n:1\r\n-ERR DB index is out of range\r\n", "0")]
+    [InlineData("EXEC", "*-1\r\n", "0")]
+    [InlineData("EXEC", "-EXECABORT Transaction discarded because of previous errors.\r\n", "0")]
+    [InlineData("DISCARD", Ok, "0")]
+    public void A_queued_SELECT_is_remembered_only_if_it_ran(string end, string reply, string database)
+    {
+        var server = new ScriptedServer([Pong, Ok, "+QUEUED\r\n", "+QUEUED\r\n", reply]);
+        var session = new SessionState(ShellOptions.Read([], static _ => null));
+        using var link = new ServerLink(server.Address, session, _warnings.Add);
+        Call(link, "MULTI");
+        Call(link, "INCR", "n");
+        Call(link, "SELECT", "3");
+        Call(link, end);
+        session.IsInTransaction.ShouldBeFalse();
+        session.Database.ShouldBe(database);
+        session.SetupCommands.Count().ShouldBe(database == "0" ? 0 : 1);
+    }
+
+    [Theory]
+    [InlineData("MULTI", "DISCARD")]
+    [InlineData("WATCH k", "UNWATCH")]
+    public void A_redirect_is_not_followed_during_a_transaction(string begin, string end)
+    {
+        var owner = new ScriptedServer([Pong, ":1\r\n"]);
+        string moved = $"-MOVED 866 {owner.Address}\r\n";
+        var server = new ScriptedServer([Pong, Ok, moved, Ok, moved]);
+        using ServerLink link = Link(server.Address);
+        Call(link, begin.Split(' '));
+        Call(link, "INCR", "n").IsError.ShouldBeTrue();
+        Call(link, end);
+        Call(link, "INCR", "n").Integer.ShouldBe(1);
+    }
+
     private ServerLink Link(HostAndPort address, params string[] options) =>
         new(address, new SessionState(ShellOptions.Read(options, static _ => null)), _warnings.Add);
 
