@@ -153,7 +153,7 @@ public sealed record CommandLine
     public RunPlan PlanOf(ulong seed)
     {
         long micros = (long)((Minutes ?? (Feeds ? FeedRuns.Minutes : 1)) * TimeSpan.MicrosecondsPerMinute);
-        RunSettings drawn = Feeds ? FeedRuns.Draw(seed, Provoked)
+        RunSettings drawn = Feeds ? FeedRuns.ForDuration(FeedRuns.Draw(seed, Provoked), micros)
             : Healthy ? (SiteReplicas is null ? HealthyRuns.Draw(seed) : SiteRuns.Healthy(seed))
             : RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Transactions, Cache, Indexes, Policies, Paging).Settings;
         RunSettings settings = drawn with { LevelMax = Level ?? drawn.LevelMax };

@@ -1,4 +1,6 @@
 using Torc.Base;
+using Torc.Core.Rows.Trees;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Simulator.BlockingPops;
 using Torc.Simulator.Clients;
@@ -22,14 +24,16 @@ public static class FeedRuns
 {
     public const double Minutes = 0.1;
 
+    private const long DefaultMicros = (long)(Minutes * TimeSpan.MicrosecondsPerMinute);
+
     /// <summary>
     /// Faults start late, because a feed can only start once the cluster has formed and all nodes are up.
     /// </summary>
     private const long FirstFaultMicros = 1_000_000;
 
     /// <summary>
-    /// These sizes limit how large a stream can grow before it is paged, and must leave room for the feed that retains
-    /// all entries.
+    /// These sizes limit how large an unpaged stream can grow, and must leave room for all entries of a run of the
+    /// default length.
     /// </summary>
     private const int SegmentBytesMin = 1 << 16, ChunkBytes = 4 << 10;
 
@@ -61,6 +65,29 @@ public static class FeedRuns
             settings = settings with { Storage = settings.Storage with { Durability = Durability.EverySecond } };
         return hasOtherClients ? WithOtherClients(settings, random) : settings;
     }
+
+    /// <summary>
+    /// Lets the streams of a run that is longer than the default be paged, as they are on a real node. The default
+    /// pages do not fit in the simulator's small records, and an unpaged stream is trimmed at as little as 150 KB.
+    /// </summary>
+    public static RunSettings ForDuration(RunSettings settings, long micros)
+    {
+        if (micros <= DefaultMicros || settings.Paging.IsAny)
+            return settings;
+        PagingOptions paging = settings.Node.Paging with
+        {
+            RowBytesMin = SegmentBytesMin / 2,
+            UnpagedBytesMax = SegmentBytesMin / 2,
+            Shape = new TreeShape(LeafBytesMax: SegmentBytesMin / 32, ChildrenMax: 64),
+        };
+        return settings with { Node = settings.Node with { Paging = paging } };
+    }
+
+    /// <summary>
+    /// The additional time for the audits of a run that is longer than the default. Each audit reads every key that was
+    /// ever written, and the writers keep moving to new keys.
+    /// </summary>
+    internal static long ExtraAuditMicros(long runMicros) => 2 * Math.Max(runMicros - DefaultMicros, 0);
 
     /// <summary>
     /// Without synced logs, a killed replica restarts out of sync. If another one is wiped or removed before it has

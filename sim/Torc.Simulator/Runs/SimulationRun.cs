@@ -323,7 +323,8 @@ public sealed class SimulationRun
     private bool CheckFeeds(FeedClients feeds)
     {
         feeds.BeginCheck();
-        if (!Converge("the feed did not start, or could not be read", () => feeds.IsChecked))
+        long microsMax = ConvergenceMicrosMax + FeedRuns.ExtraAuditMicros(_plan.DurationMicros);
+        if (!Converge("the feed did not start, or could not be read", () => feeds.IsChecked, microsMax))
             _violations.Add(new Violation(ConvergenceInvariant, feeds.LastFailures));
         _violations.AddRange(feeds.Violations);
         foreach ((FaultKind kind, int count) in _injector.Counts)

@@ -5,6 +5,7 @@ using Torc.Simulator.Faults;
 using Torc.Simulator.Feeds;
 using Torc.Simulator.Network;
 using Torc.Simulator.Runs;
+using Torc.Simulator.Topology;
 
 namespace Torc.Tests.Simulator.Feeds;
 
@@ -78,6 +79,23 @@ public sealed class FeedRunTests
             .FirstOrDefault(plan => Report(plan with { Defect = defect }).Contains(finding, StringComparison.Ordinal));
 
         Report(caught.ShouldNotBeNull()).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void The_full_feed_of_a_long_run_can_outgrow_the_size_limit_of_an_unpaged_stream()
+    {
+        Assert.SkipUnless(Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1", "runs in .ci/nightly feed-seeds");
+        RunSettings settings = FeedRuns.Draw(202612310002) with
+        {
+            Nodes = 1,
+            Faults = FaultOptions.None,
+            Changes = ChangeOptions.None,
+            Feeds = new FeedWorkload { Writers = 14, Families = "s", PauseMeanMicros = 20_000 },
+        };
+        const long micros = 8_000_000;
+
+        Report(RunPlan.Of(1, settings, micros)).ShouldContain("FEEDGAP");
+        Report(RunPlan.Of(1, FeedRuns.ForDuration(settings, micros), micros)).ShouldBeEmpty();
     }
 
     private static RunPlan PlanOf(int seed, Defect targetDefect) =>
