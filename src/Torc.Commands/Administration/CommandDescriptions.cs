@@ -99,7 +99,7 @@ internal static class CommandDescriptions
             if (isKey)
             {
                 reply.Bulk("key_spec_index"u8);
-                reply.Integer(spec.KeyUses.Count > 1 && argument.Name is ("newkey" or "destination") ? 1 : 0);
+                reply.Integer(KeySpecificationIndex(spec, argument));
             }
             if (argument.Token is not null)
                 WritePair(reply, "token", argument.Token);
@@ -117,14 +117,36 @@ internal static class CommandDescriptions
     }
 
     /// <summary>
+    /// Key specifications are in the order of the key arguments, except that a key after a keyword, such as the STORE
+    /// destination of SORT, has the last one.
+    /// </summary>
+    private static int KeySpecificationIndex(CommandSpec spec, SyntaxArgument key)
+    {
+        int last = Math.Max(CountKeySpecifications(spec).Total - 1, 0);
+        int position = KeyNames(SyntaxArgument.Parse(spec.Syntax)).TakeWhile(name => name != key.Name).Count();
+        return key.Token is null ? Math.Min(position, last) : last;
+    }
+
+    private static IEnumerable<string> KeyNames(IEnumerable<SyntaxArgument> arguments) =>
+        arguments.SelectMany(static argument => argument.Type == "key" ? [argument.Name] : KeyNames(argument.Parts));
+
+    /// <summary>Counts the specifications of keys at fixed positions, after a count and at unknown positions.</summary>
+    private static (int Plain, int Counted, int Unknown, int Total) CountKeySpecifications(CommandSpec spec)
+    {
+        int counted = spec.Keys.CountAt > 0 ? 1 : 0;
+        int unknown = spec.KeyUses.Count(static use => use[0] == KeySpecFlags.UnknownPosition);
+        int plain = spec.Keys.First == 0 ? 0 : Math.Max(spec.KeyUses.Count - counted - unknown, 1);
+        return (plain, counted, unknown, plain + counted + unknown + (spec.Keys.Word is null ? 0 : 1));
+    }
+
+    /// <summary>
     /// Writes one key specification for all keys, or one per key if the keys are accessed differently.
     /// </summary>
     private static void WriteKeySpecifications(ByteWriter reply, CommandSpec spec, RespProtocol protocol)
     {
         KeyPositions keys = spec.Keys;
-        int counted = keys.CountAt > 0 ? 1 : 0, unknown = spec.KeyUses.Count(static use => use[0] == KeySpecFlags.UnknownPosition);
-        int plain = keys.First == 0 ? 0 : Math.Max(spec.KeyUses.Count - counted - unknown, 1);
-        reply.SetHeader(plain + counted + unknown + (keys.Word is null ? 0 : 1), protocol);
+        (int plain, int counted, int unknown, int total) = CountKeySpecifications(spec);
+        reply.SetHeader(total, protocol);
         for (int index = 0; index < plain; index++)
         {
             bool isLast = index == plain - 1;

@@ -102,7 +102,8 @@ internal sealed record SyntaxArgument(string Name, string Type, string? Token, b
 
     private static string TypeOf(string word) => word switch
     {
-        "key" or "key1" or "key2" or "newkey" or "source" or "destination" => "key",
+        "key" or "key1" or "key2" or "newkey" or "source" or "destination" or "sourcekey" or "destkey" or "src"
+            or "dst" => "key",
         "pattern" => "pattern",
         "unix-time-seconds" or "unix-time-milliseconds" => "unix-time",
         "seconds" or "milliseconds" or "count" or "cursor" or "increment" or "decrement" or "offset" or "start" or "end" or "index" or "slot"

@@ -172,7 +172,8 @@ internal static class HashCommands
         ExtendedFloat old = default;
         int index = fields.Find(context.Arguments[2]);
         bool isNumber = index < 0 || ExtendedFloat.TryParse(fields.Value(index), out old);
-        Check.That(ExtendedFloat.TryParse(context.Arguments[3], out ExtendedFloat increment));
+        // The increment was validated, but perhaps by an older node, which accepts numbers that underflow.
+        _ = ExtendedFloat.TryParse(context.Arguments[3], out ExtendedFloat increment);
         ExtendedFloat sum = old + increment;
         if (!isNumber || !sum.IsFinite)
         {

@@ -77,6 +77,7 @@ internal static class SortCommand
     {
         private readonly List<byte[]> _elements = [];
         private SortOptions _options = null!;
+        private List<SortKeyPattern> _keyPatterns = []; // the GET patterns that need a read
         private Step _step;
         private byte[]?[] _found = []; // first the BY weights, and later the GET values
         private RowKind _kind;
@@ -102,7 +103,7 @@ internal static class SortCommand
                     _options.By!.IssueRead(context, _elements[part]);
                     break;
                 case Step.ReadGetValues:
-                    _options.Get[part % _options.Get.Count].IssueRead(context, _elements[part / _options.Get.Count]);
+                    _keyPatterns[part % _keyPatterns.Count].IssueRead(context, _elements[part / _keyPatterns.Count]);
                     break;
                 default:
                     _result!.Put(context, context.Arguments[_options.StoreAt], context.Call.Keyspace, onlyIfMissing: false);
@@ -169,14 +170,11 @@ internal static class SortCommand
             (int first, int count) = _options.Limit(_elements.Count);
             _elements.RemoveRange(first + count, _elements.Count - first - count);
             _elements.RemoveRange(0, first);
-            if (_options.Get.TrueForAll(static key => key.IsElement) || _elements.Count == 0)
-            {
-                int each = Math.Max(_options.Get.Count, 1);
-                _found = [.. _elements.SelectMany(element => Enumerable.Repeat(element, each))];
+            _keyPatterns = _options.Get.FindAll(static pattern => pattern.NamesKey);
+            if (_keyPatterns.Count == 0 || _elements.Count == 0)
                 Answer(context);
-                return;
-            }
-            Begin(context, Step.ReadGetValues, _elements.Count * _options.Get.Count);
+            else
+                Begin(context, Step.ReadGetValues, _elements.Count * _keyPatterns.Count);
         }
 
         private bool TrySort()
@@ -210,13 +208,20 @@ internal static class SortCommand
             return true;
         }
 
+        /// <summary>Returns the value of each GET pattern for each element.</summary>
+        private IEnumerable<byte[]?> PatternValues()
+        {
+            int read = 0;
+            foreach (byte[] element in _elements)
+            {
+                foreach (SortKeyPattern pattern in _options.Get)
+                    yield return pattern.NamesKey ? _found[read++] : pattern.IsElement ? element : null;
+            }
+        }
+
         private void Answer(PlanContext context)
         {
-            for (int part = 0; part < _found.Length && _options.Get.Count > 0; part++)
-            {
-                if (_options.Get[part % _options.Get.Count].IsElement)
-                    _found[part] = _elements[part / _options.Get.Count];
-            }
+            _found = _options.Get.Count == 0 ? [.. _elements] : [.. PatternValues()];
             _count = _found.Length;
             if (_options.StoreAt == 0)
             {

@@ -9,7 +9,7 @@ internal sealed class SortOptions
 {
     public SortKeyPattern? By { get; private set; }
 
-    /// <summary>Whether the BY pattern has no asterisk, which disables sorting.</summary>
+    /// <summary>Whether any BY pattern has no asterisk, which disables sorting.</summary>
     public bool KeepsOrder { get; private set; }
 
     public List<SortKeyPattern> Get { get; } = [];
@@ -68,7 +68,7 @@ internal sealed class SortOptions
 
     private void SetBy(ReadOnlySpan<byte> pattern)
     {
-        KeepsOrder = !pattern.Contains((byte)'*');
+        KeepsOrder |= !pattern.Contains((byte)'*');
         By = KeepsOrder ? null : new SortKeyPattern(pattern);
     }
 }
@@ -77,7 +77,6 @@ internal sealed class SortOptions
 internal sealed class SortKeyPattern
 {
     private readonly byte[] _before, _after, _field;
-    private readonly bool _hasAsterisk;
 
     public SortKeyPattern(ReadOnlySpan<byte> pattern)
     {
@@ -86,21 +85,21 @@ internal sealed class SortKeyPattern
         int arrow = asterisk < 0 ? -1 : pattern[asterisk..].IndexOf("->"u8) + asterisk;
         bool hasField = arrow > asterisk && arrow + 2 < pattern.Length;
         _field = hasField ? pattern[(arrow + 2)..].ToArray() : [];
-        _hasAsterisk = asterisk >= 0;
-        _before = _hasAsterisk ? pattern[..asterisk].ToArray() : [];
-        _after = _hasAsterisk ? pattern[(asterisk + 1)..(hasField ? arrow : pattern.Length)].ToArray() : [];
+        NamesKey = asterisk >= 0;
+        _before = NamesKey ? pattern[..asterisk].ToArray() : [];
+        _after = NamesKey ? pattern[(asterisk + 1)..(hasField ? arrow : pattern.Length)].ToArray() : [];
     }
 
     public bool IsElement { get; }
 
-    /// <summary>
-    /// Requests the key or hash field that the pattern names for an element. A pattern without an asterisk requests the
-    /// empty key name.
-    /// </summary>
+    /// <summary>Whether the pattern has an asterisk. As in Redis, other patterns except # yield nil.</summary>
+    public bool NamesKey { get; }
+
+    /// <summary>Requests the key or hash field that the pattern names for an element.</summary>
     public void IssueRead(PlanContext context, ReadOnlySpan<byte> element)
     {
         Request request = context.NewRequest(_field.Length > 0 ? "hget" : "get");
-        request.Arguments.Add(_hasAsterisk ? [.. _before, .. element, .. _after] : []);
+        request.Arguments.Add([.. _before, .. element, .. _after]);
         if (_field.Length > 0)
             request.Arguments.Add(_field);
         context.Issue(request);

@@ -98,7 +98,12 @@ internal static class BoundedIncrementCommand
             context.Reply.Error(isNumber ? "ERR value cannot be Infinity"u8 : CommandErrors.NotFloat);
             return;
         }
-        options.ParseFloats(context.Arguments, out BoundedIncrement<ExtendedFloat> increment);
+        // The increment was validated, but perhaps by an older node, which accepts numbers that underflow.
+        if (options.ParseFloats(context.Arguments, out BoundedIncrement<ExtendedFloat> increment) is { } error)
+        {
+            context.Reply.Error(error);
+            return;
+        }
         ExtendedFloat sum = old + increment.Amount;
         bool isHigh = sum.IsAbove(increment.Upper), isLow = increment.Lower.IsAbove(sum);
         bool applies = options.Saturates || (sum.IsFinite && !isHigh && !isLow);

@@ -127,8 +127,8 @@ internal static class CounterCommands
             context.Reply.Error(CommandErrors.NotFloat);
             return;
         }
-        bool valid = ExtendedFloat.TryParse(context.Arguments[2], out ExtendedFloat increment);
-        Check.That(valid);
+        // The increment was validated, but perhaps by an older node, which accepts numbers that underflow.
+        _ = ExtendedFloat.TryParse(context.Arguments[2], out ExtendedFloat increment);
         ExtendedFloat sum = old + increment;
         if (!sum.IsFinite)
         {

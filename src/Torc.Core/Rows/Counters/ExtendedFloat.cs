@@ -18,8 +18,11 @@ public readonly struct ExtendedFloat
     /// <summary>Redis's limit on the length of a long double as text.</summary>
     private const int TextBytesMax = 5 * 1024;
 
-    /// <summary>Finite values are below 2^16384. The smallest positive long double is above 10^-5000.</summary>
+    /// <summary>Finite values are below 2^16384.</summary>
     private const int ExponentMax = 16_384;
+
+    /// <summary>Values below 2^-16446, which is half of the smallest positive long double, underflow to zero.</summary>
+    private const int UnderflowExponent = -16_446;
 
     private const int DecimalExponentMax = 12_000;
 
@@ -88,7 +91,7 @@ public readonly struct ExtendedFloat
             value = Round(number * BigInteger.Pow(10, (int)scale), BigInteger.One, 0);
         else
             value = Round(number, BigInteger.Pow(10, (int)-scale), 0);
-        return value.IsFinite;
+        return value.IsFinite && value._exponent + MantissaBits > UnderflowExponent;
     }
 
     /// <summary>Appends the value with up to 17 decimal places and no trailing zeros.</summary>
