@@ -53,6 +53,9 @@ public sealed class SqlException(string code, string message, int at = -1) : Exc
     /// <summary>Advice on how to fix the error.</summary>
     public string? Hint { get; init; }
 
+    /// <summary>Whether the text ended inside a string, a quoted identifier or a comment.</summary>
+    internal bool IsUnterminated { get; init; }
+
     /// <summary>Quotes user-supplied text for an error message, truncating it if it is long.</summary>
     public static string Quote(string text) => text.Length <= QuotedMax ? $"\"{text}\""
         : $"\"{text[..(char.IsLowSurrogate(text[QuotedMax]) ? QuotedMax - 1 : QuotedMax)]}…\"";

@@ -19,6 +19,9 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
         "percentile_disc",
     ];
 
+    /// <summary>The only restricted clause in which aggregates are still allowed.</summary>
+    private const string WindowClause = "a window function";
+
     public static bool IsAggregate(string name) => Aggregates.Contains(name);
 
     /// <summary>
@@ -42,7 +45,7 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
 
     public Typed Bind(Call call)
     {
-        if (scope.Clause is { } clause && (call.Over is not null || clause != "a window function"))
+        if (scope.Clause is { } clause && (call.Over is not null || clause != WindowClause))
             throw new SqlException(call.Over is null ? SqlState.Grouping : SqlState.Windowing,
                 $"{(call.Over is null ? "aggregate" : "window")} functions are not allowed in {clause}", call.At);
         if (call.Over is not null && (call.IsDistinct || call.Order.Length > 0))
@@ -54,7 +57,7 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
         if (TryBindPartial(call) is { } pushedDown)
             return pushedDown;
         int ungrouped = scope.Ungrouped.Count;
-        Typed bound = expressions.Within(call.Over is null ? "an aggregate" : "a window function", () => BindInSqlite(call));
+        Typed bound = expressions.Within(call.Over is null ? "an aggregate" : WindowClause, () => BindInSqlite(call));
         if (call.Over is null)
             scope.Ungrouped.RemoveRange(ungrouped, scope.Ungrouped.Count - ungrouped);
         scope.HasOtherAggregates |= call.Over is null;

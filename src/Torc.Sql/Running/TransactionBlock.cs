@@ -44,9 +44,7 @@ internal sealed class TransactionBlock(SqlSession session)
                     Hint = "Commit more often, or run the statement outside of BEGIN.",
                 };
         }
-        if (session.Pending.Rows.Sum(static row =>
-            (long)row.Key.Length + (row.Before?.Length ?? 0) + (row.After?.Length ?? 0))
-            > session.Host.Limits.MemoryBytesMax)
+        if (session.Pending.Bytes > session.Host.Limits.MemoryBytesMax)
             throw new SqlException(SqlState.OutOfMemory,
                 $"the transaction holds more than {session.Host.Limits.MemoryBytesMax} bytes of rows (sql-memory-max)")
             {

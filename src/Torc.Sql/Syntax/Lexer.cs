@@ -91,7 +91,7 @@ internal sealed class Lexer(string text, int at = 0)
         do
         {
             if (_at >= text.Length)
-                throw SyntaxError("unterminated /* comment", start);
+                throw Unterminated("/* comment", start);
             int step = (text[_at], Ahead(1)) switch { ('/', '*') => 1, ('*', '/') => -1, _ => 0 };
             depth += step;
             _at += step == 0 ? 1 : 2;
@@ -136,7 +136,7 @@ internal sealed class Lexer(string text, int at = 0)
         for (int start = _at++; ; _at++)
         {
             if (_at >= text.Length)
-                throw SyntaxError(quote == '"' ? "unterminated quoted identifier" : "unterminated quoted string", start);
+                throw Unterminated(quote == '"' ? "quoted identifier" : "quoted string", start);
             if (hasEscapes && text[_at] == '\\')
                 Unescape(value);
             else if (text[_at] != quote || (++_at < text.Length && text[_at] == quote))
@@ -195,10 +195,13 @@ internal sealed class Lexer(string text, int at = 0)
             throw SyntaxError("syntax error at or near \"$\"", start);
         int first = _at + 1, end = text.IndexOf(tag, first, StringComparison.Ordinal);
         if (end < 0)
-            throw SyntaxError("unterminated dollar-quoted string", start);
+            throw Unterminated("dollar-quoted string", start);
         _at = end + tag.Length;
         return text[first..end];
     }
+
+    private static SqlException Unterminated(string token, int at) =>
+        new(SqlState.Syntax, $"unterminated {token}", at) { IsUnterminated = true };
 
     private static SqlException SyntaxError(string message, int at) => new(SqlState.Syntax, message, at);
 }

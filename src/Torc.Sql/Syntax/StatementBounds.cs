@@ -24,7 +24,7 @@ public readonly record struct StatementBounds(int Start, int End, bool IsTermina
                 if (token is { Kind: TokenKind.End } or { Kind: TokenKind.Symbol, Text: ";" })
                     return new StatementBounds(start, token.At, token.Kind == TokenKind.Symbol);
             }
-            catch (SqlException unclosed) when (unclosed.Message.StartsWith("unterminated", StringComparison.Ordinal))
+            catch (SqlException unclosed) when (unclosed.IsUnterminated)
             {
                 int end = unclosed.At > lastEnd && text[unclosed.At - 1] is 'e' or 'E' && text[unclosed.At] == '\'' ? unclosed.At - 1 : unclosed.At;
                 return new StatementBounds(Math.Min(start, end), end, IsTerminated: false);

@@ -20,6 +20,8 @@ internal sealed record PendingRow(byte[] Key, DocumentKind Kind, byte[]? Before,
 {
     /// <summary>The kind of <see cref="Before"/>. It differs if a table of another type reuses a deleted key.</summary>
     public DocumentKind KindBefore { get; init; } = Kind;
+
+    public long Bytes => (long)Key.Length + (Before?.Length ?? 0) + (After?.Length ?? 0);
 }
 
 internal sealed class Transaction(Store store)
@@ -30,6 +32,9 @@ internal sealed class Transaction(Store store)
     private Dictionary<byte[], PendingRow> _rows = new(BytesComparer.Instance);
 
     public IReadOnlyCollection<PendingRow> Rows => _rows.Values;
+
+    /// <summary>The total size of the keys and documents in <see cref="Rows"/>.</summary>
+    public long Bytes { get; private set; }
 
     /// <summary>Reads keys as this session sees them, including its uncommitted changes.</summary>
     public Stored[] Read(DocumentKind kind, IReadOnlyList<byte[]> keys)
@@ -43,12 +48,24 @@ internal sealed class Transaction(Store store)
             : new Stored(null, IsWrongType: true))];
     }
 
-    public void Add(PendingRow row) => _rows[row.Key] = _rows.TryGetValue(row.Key, out PendingRow? earlier)
-        ? earlier with { Kind = row.Kind, After = row.After, IsReplaced = earlier.IsReplaced || earlier.After is null }
-        : row;
+    public void Add(PendingRow row)
+    {
+        if (_rows.TryGetValue(row.Key, out PendingRow? earlier))
+        {
+            bool isReplaced = earlier.IsReplaced || earlier.After is null;
+            row = earlier with { Kind = row.Kind, After = row.After, IsReplaced = isReplaced };
+            Bytes -= earlier.Bytes;
+        }
+        _rows[row.Key] = row;
+        Bytes += row.Bytes;
+    }
 
     /// <summary>Replaces the buffered changes with the given ones, for a rollback.</summary>
-    public void Restore(IEnumerable<PendingRow> rows) => _rows = rows.ToDictionary(static row => row.Key, BytesComparer.Instance);
+    public void Restore(IEnumerable<PendingRow> rows)
+    {
+        _rows = rows.ToDictionary(static row => row.Key, BytesComparer.Instance);
+        Bytes = Rows.Sum(static row => row.Bytes);
+    }
 
     /// <summary>
     /// Writes the rows atomically, and returns null on success. After a conflict, nothing is written, and it returns
