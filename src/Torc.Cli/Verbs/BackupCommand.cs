@@ -174,7 +174,7 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
         RespValue backup = await Await(id, static backup => backup["verifying"]!.Integer == 0);
         if (backup["verified_ms"]!.Integer == beforeMs)
             throw new RefusedException(
-                "the backup destination failed before the whole backup was read; see 'torc backup status'");
+                "the backup destination failed before the whole backup was read; the node's log has the reason");
         IReadOnlyList<RespValue> found = backup["found"]!.Items;
         foreach (RespValue problem in found)
             Console.Out.WriteLine(problem.Text);

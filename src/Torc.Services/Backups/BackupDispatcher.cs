@@ -13,7 +13,7 @@ namespace Torc.Services.Backups;
 /// Runs TORC.BACKUP on the thread pool. A backup ID from a client is untrusted, so it is used only after it has matched
 /// an ID in the catalog.
 /// </summary>
-internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupDispatcher
+internal sealed class BackupDispatcher(BackupHost host, KeyRing keys, ILogger log) : IBackupDispatcher
 {
     internal const int TimeoutMs = 25_000;
 
@@ -22,7 +22,7 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupD
     /// </summary>
     private const int CallsMax = 8;
 
-    private readonly BackupVerifier _verifier = new(keys);
+    private readonly BackupVerifier _verifier = new(keys, log.BackupTrouble);
     private int _calls, _changes;
 
     public void Begin(BackupCall call)
@@ -106,7 +106,7 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupD
                     ? throw new BackupException($"backup {request.Id} is in progress; try again when it has finished")
                     : (await reader.RequestBackup(catalog, HostClock.Now.WallMs, isScheduled: false)).Id;
             case ["verify", string id]:
-                _verifier.Begin(reader, FindFinished(catalog, id), host.Throttle);
+                _ = _verifier.Begin(reader, FindFinished(catalog, id), host.Throttle);
                 break;
             case ["remove", string id]:
                 // Use the listing, so that a backup with an unreadable manifest can be removed too.

@@ -56,7 +56,7 @@ internal sealed class BackupHost : IDisposable
             usedBytes => Math.Min(host.Settings.Now.Get(BackupSettings.HeldBytesMax), (directory.FreeBytes + usedBytes) / 2));
         directory.Retiring = _retained.Retire;
         Throttle = new BackupThrottle(() => host.Settings.Now.Get(BackupSettings.BytesPerSecondMax), IsBusy);
-        Dispatcher = new BackupDispatcher(this, directory.Encryption.Keys);
+        Dispatcher = new BackupDispatcher(this, directory.Encryption.Keys, log);
     }
 
     internal IBackupDestination Destination { get; }

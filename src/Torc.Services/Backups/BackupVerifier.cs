@@ -8,9 +8,10 @@ namespace Torc.Services.Backups;
 
 /// <summary>
 /// Verifies a backup by reading back the snapshots of all nodes, and stores the result in the destination. If the
-/// destination itself fails, no result is stored, because that does not mean that the backup is damaged.
+/// destination itself fails, <paramref name="onFailure"/> receives the reason and no result is stored, because that
+/// does not mean that the backup is damaged.
 /// </summary>
-internal sealed class BackupVerifier(KeyRing keys)
+internal sealed class BackupVerifier(KeyRing keys, Action<string> onFailure)
 {
     private const int ProblemsMax = 100;
     private volatile string _runningId = "";
@@ -19,13 +20,13 @@ internal sealed class BackupVerifier(KeyRing keys)
     internal string RunningId => _runningId;
 
     /// <summary>Starts a verification in the background. Calls must not overlap.</summary>
-    internal void Begin(BackupCatalogReader reader, Manifest backup, BackupThrottle throttle)
+    internal Task Begin(BackupCatalogReader reader, Manifest backup, BackupThrottle throttle)
     {
         if (_runningId.Length > 0)
             throw new BackupException(
                 $"this node is already verifying backup {_runningId}; try again when it has finished");
         _runningId = backup.Id;
-        _ = Task.Run(async () =>
+        return Task.Run(async () =>
         {
             try
             {
@@ -35,6 +36,10 @@ internal sealed class BackupVerifier(KeyRing keys)
                 if ((await reader.Read()).Backups.Any(kept => kept.Id == backup.Id))
                     await reader.Folder.Write(BackupFolder.FileOf(BackupFolder.Verifications, backup.Id), result);
                 await reader.NotifyChanged();
+            }
+            catch (Exception error)
+            {
+                onFailure($"the verification of {backup.Id} did not finish: {error.Message.ReplaceLineEndings(" ")}");
             }
             finally
             {

@@ -20,8 +20,14 @@ public sealed class ChangeCoordinator
     /// <summary>A request is refused after losing this many consecutive times to other proposals.</summary>
     private const int LostMax = 16;
 
-    /// <summary>The maximum number of waiting requests, and of retained reports.</summary>
+    /// <summary>The maximum number of waiting requests.</summary>
     private const int RequestsMax = 16;
+
+    /// <summary>
+    /// The maximum number of retained reports. It is far above <see cref="RequestsMax"/>, so that after a burst of
+    /// requests each client can still read its outcome.
+    /// </summary>
+    private const int ReportsMax = 256;
 
     /// <summary>
     /// Partition moves that have been stuck for this long are postponed. A brief suspicion, as right after a node
@@ -373,8 +379,10 @@ public sealed class ChangeCoordinator
     private void Report(ClusterRequest request, ClusterRequestState state, string text)
     {
         ImmutableArray<ClusterRequestReport> kept = Reports.RemoveAll(report => report.Number == request.Number);
-        if (kept.Length == RequestsMax)
-            kept = kept.RemoveAt(0);
+        if (kept.Length == ReportsMax)
+            kept = kept.Remove(kept.FirstOrDefault(IsFinished) ?? kept[0]);
         Reports = kept.Add(new ClusterRequestReport(request.Number, state, text));
+
+        static bool IsFinished(ClusterRequestReport report) => report.State != ClusterRequestState.Deciding;
     }
 }

@@ -240,6 +240,15 @@ public class ClusterChangeTests
             report.Text).ShouldBe(["Node 7 is not a member of the cluster.", "No cluster change is in progress."]);
     }
 
+    [Fact]
+    public void Refused_requests_do_not_displace_the_reports_of_waiting_ones()
+    {
+        for (int request = 0; request < 300; request++)
+            Submit(0, new ChangeRequest.Keyspaces([Strong]));
+        _cluster[0].Node.Control.Requests.ShouldContain(static report => report.Number == 1);
+        ReportOf(0).State.ShouldBe(ClusterRequestState.Refused);
+    }
+
     private ClusterMap MapOf(int node) => _cluster[node].Node.View.Map!;
 
     private ClusterRequestReport ReportOf(int node) => _cluster[node].Node.Control.Requests[^1];
