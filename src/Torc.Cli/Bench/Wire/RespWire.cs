@@ -68,6 +68,8 @@ internal sealed class RespWire : IWireProtocol
     {
         number = 0;
         error = "";
+        if (input.IsEmpty)
+            return WireReply.NeedMore;
         if (!_isWithinReply)
         {
             if (input.StartsWith(OkReply))

@@ -22,6 +22,9 @@ internal sealed record BenchOptions
     internal const int ThreadsMax = 256;
     internal const int PipelineMax = 10_000;
     internal const int ValueBytesMax = 16 * 1024 * 1024;
+
+    /// <summary>An etcd request is sent as one HTTP/2 frame, which holds at most 16,384 bytes.</summary>
+    private const int EtcdValueBytesMax = 16_000;
     internal const long KeysMax = 999_999_999_999;
     internal const long RequestsMax = 1_000_000_000_000;
     internal const double SecondsMax = 7 * 24 * 3600;
@@ -120,6 +123,9 @@ internal sealed record BenchOptions
             throw new SettingException($"--wait-replicas and --password are for --protocol resp, not for {name}.");
         if (Protocol == BenchProtocol.Etcd && Tls is not null)
             throw new SettingException("--protocol etcd does not support TLS. Omit --tls.");
+        if (Protocol == BenchProtocol.Etcd && ValueBytes > EtcdValueBytesMax)
+            throw new SettingException(
+                $"--protocol etcd supports values of up to {EtcdValueBytesMax} bytes. Lower --value-bytes.");
         if (Protocol == BenchProtocol.Etcd && Pipeline > 1)
             throw new SettingException(
                 "--protocol etcd sends one request at a time on a connection. "

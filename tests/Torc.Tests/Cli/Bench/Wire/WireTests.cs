@@ -88,6 +88,20 @@ public sealed class WireTests
         new EtcdWire("h:1").Read(ref etcd, new(), out _, out _).ShouldBe(WireReply.Broken);
     }
 
+    [Fact]
+    public void Reading_empty_input_does_not_make_the_next_resp_reply_allocate()
+    {
+        var wire = new RespWire(10);
+        var output = new ArrayBufferWriter<byte>();
+        ReadOnlySpan<byte> input = [];
+        wire.Read(ref input, output, out _, out _).ShouldBe(WireReply.NeedMore);
+        input = "$10\r\nvvvvvvvvvv\r\n"u8;
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        WireReply reply = wire.Read(ref input, output, out _, out _);
+        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBe(0);
+        reply.ShouldBe(WireReply.Done);
+    }
+
     private static void AssertParses(Func<IWireProtocol> make, byte[] input, params (WireReply, long, string)[] expected)
     {
         for (int cut = 0; cut <= input.Length; cut++)

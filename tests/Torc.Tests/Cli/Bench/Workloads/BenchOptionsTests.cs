@@ -30,6 +30,7 @@ public sealed class BenchOptionsTests
         Refused(Good with { Rate = -1 }, "--rate");
         Refused(Good with { Connections = 1, Targets = [.. Good.Targets, .. Good.Targets] }, "--connections");
         Refused(Good with { Protocol = BenchProtocol.Etcd, Pipeline = 2 }, "--protocol");
+        Refused(Good with { Protocol = BenchProtocol.Etcd, Pipeline = 1, ValueBytes = 16_384 }, "--protocol");
         Refused(Good with { Protocol = BenchProtocol.Memcached, Workload = Workload.Find("e")! }, "--workload");
         Refused(Good with { Protocol = BenchProtocol.Memcached, WaitReplicas = 1 }, "--wait-replicas");
     }

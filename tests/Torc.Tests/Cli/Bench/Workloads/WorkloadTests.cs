@@ -42,9 +42,11 @@ public sealed class WorkloadTests
     }
 
     [Fact]
-    public void Scan_lengths_are_between_one_and_the_maximum()
+    public void Scans_stay_within_the_keys_and_the_maximum_length()
     {
-        WorkloadSource source = Source("e", keys: 300, seed: 2);
+        var keys = new KeySpace(300, inFlightMax: 0);
+        Workload workload = Workload.Find("e")!;
+        var source = new WorkloadSource(workload, workload.Distribution, keys, new SeededRandom(2));
         int longest = 0;
         for (int i = 0; i < 20_000; i++)
         {
@@ -52,6 +54,7 @@ public sealed class WorkloadTests
             if (step.Operation != Operation.Scan)
                 continue;
             step.Count.ShouldBeGreaterThan(0);
+            (step.Key + step.Count).ShouldBeLessThanOrEqualTo(keys.ReadableCount);
             longest = Math.Max(longest, step.Count);
         }
         longest.ShouldBe(WorkloadSource.ScanKeysMax);
