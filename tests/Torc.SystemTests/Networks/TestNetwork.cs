@@ -14,6 +14,13 @@ internal sealed class TestNetwork : IDisposable
     private const string Prefix = "torctest";
     private const int SubnetsMax = 250;
     private const string Chain = "in";
+
+    /// <summary>
+    /// The interface group ("torc" in ASCII) of the links that this class creates. No other link is ever deleted,
+    /// because link names are too short to prove who owns them.
+    /// </summary>
+    private const string LinkGroup = "1953460835";
+
     private static readonly int Pid = Environment.ProcessId;
     private static readonly string Bridge = string.Create(CultureInfo.InvariantCulture, $"tb{Pid}");
     private readonly int _nodes;
@@ -24,7 +31,7 @@ internal sealed class TestNetwork : IDisposable
         RemoveLeftovers();
         try
         {
-            Ip($"link add {Bridge} type bridge");
+            Ip($"link add {Bridge} group {LinkGroup} type bridge");
             Ip($"addr add {Address(SubnetsMax)}/24 dev {Bridge}");
             Ip($"link set {Bridge} up");
             for (int node = 0; node < nodes; node++)
@@ -92,7 +99,7 @@ internal sealed class TestNetwork : IDisposable
     {
         string name = NamespaceOf(node), outside = string.Create(CultureInfo.InvariantCulture, $"tv{Pid}-{node}");
         Ip($"netns add {name}");
-        Ip($"link add {outside} type veth peer name eth0 netns {name}");
+        Ip($"link add {outside} group {LinkGroup} type veth peer name eth0 netns {name}");
         Ip($"link set {outside} master {Bridge} up");
         Ip($"-n {name} addr add {AddressOf(node)}/24 dev eth0");
         Ip($"-n {name} link set eth0 up");
@@ -107,8 +114,7 @@ internal sealed class TestNetwork : IDisposable
     {
         IEnumerable<string> ofNamespaces = Namespaces().Select(static name => name.Split('-'))
             .Where(static parts => parts.Length == 3).Select(static parts => parts[1]);
-        IEnumerable<string> ofLinks = Links().Where(static name => name.StartsWith("tv", StringComparison.Ordinal))
-            .Select(static name => name[2..].Split('-')[0]);
+        IEnumerable<string> ofLinks = Links().Select(static name => name[2..].Split('-')[0]);
         int[] ownerPids = [.. ofNamespaces.Concat(ofLinks)
             .Select(static text => int.TryParse(text, CultureInfo.InvariantCulture, out int ownerPid) ? ownerPid : 0).Where(static ownerPid => ownerPid > 0).Distinct()];
         foreach (int ownerPid in ownerPids)
@@ -125,14 +131,21 @@ internal sealed class TestNetwork : IDisposable
         // Delete the links explicitly, because a connection that is still closing keeps its namespace and the
         // namespace's links alive.
         string links = string.Create(CultureInfo.InvariantCulture, $"tv{ownerPid}-");
-        foreach (string name in Links().Where(name => name.StartsWith(links, StringComparison.Ordinal)))
+        string bridge = string.Create(CultureInfo.InvariantCulture, $"tb{ownerPid}");
+        foreach (string name in Links().Where(one => one == bridge || one.StartsWith(links, StringComparison.Ordinal)))
             Tool.Run("ip", "link", "del", name);
         foreach (string name in Namespaces().Where(name => name.StartsWith(own, StringComparison.Ordinal)))
             Tool.Run("ip", "netns", "del", name);
-        Tool.Run("ip", "link", "del", string.Create(CultureInfo.InvariantCulture, $"tb{ownerPid}"));
     }
 
-    private static string[] Links() => [.. Directory.EnumerateFileSystemEntries("/sys/class/net").Select(static path => Path.GetFileName(path))];
+    /// <summary>Lists the links that this class has created, in any process.</summary>
+    private static string[] Links() =>
+    [
+        // A line looks like "7: tv123-0@if2: <BROADCAST,UP> mtu 1500 group 1953460835".
+        .. Tool.Run("ip", "-oneline", "link", "show").Output.Split('\n')
+            .Where(static line => line.Contains($" group {LinkGroup}", StringComparison.Ordinal))
+            .Select(static line => line.Split(':', '@')[1].Trim()),
+    ];
 
     private static IEnumerable<string> Namespaces() =>
         Tool.Run("ip", "netns", "list").Output.Split('\n').Select(static line => line.Split(' ')[0])

@@ -233,12 +233,12 @@ internal sealed class LoopNode
 
     public ushort[] ReplicasOf(string key) => Node.View.Map!.ReplicasOf(PartitionOf(key)).ToArray();
 
-    /// <summary>Returns the number of live keys of database 0 in this node's stores.</summary>
-    public long LiveRecords()
+    /// <summary>Returns the number of live keys of a database in this node's stores.</summary>
+    public long LiveRecords(byte keyspace = 0)
     {
         long live = 0;
         for (ushort partition = 0; partition < _cluster.Partitions; partition++)
-            live += Node.Shards[Node.ShardOf(partition)].Store.Counts(0, partition).Live;
+            live += Node.Shards[Node.ShardOf(partition)].Store.Counts(keyspace, partition).Live;
         return live;
     }
 

@@ -52,7 +52,6 @@ public class TransientReadFailureTests
         PutWhileUnreadable(harness);
         EvictFromMemory(harness);
         long compacted = harness.Store.Statistics.CompactedSegmentsTotal;
-        harness.Options = harness.Options with { CompactionLiveRatioMax = 0.9 };
         for (int round = 0; round < 4; round++)
         {
             for (int other = 1; other < Others; other++)

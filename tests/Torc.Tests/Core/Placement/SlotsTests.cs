@@ -16,16 +16,14 @@ public sealed class SlotsTests
     [InlineData("{user1000}.following", "user1000")]
     [InlineData("foo{bar}{zap}", "bar")]
     [InlineData("foo{{bar}}zap", "{bar")]
-    [InlineData("a{b", "a{b")]
-    [InlineData("foo{}{bar}", "foo{}{bar}")]
     [InlineData("}{x}", "x")]
-    public void A_slot_depends_only_on_the_hash_tag(string key, string tag)
-    {
-        if (tag == key)
-            Of(key).ShouldNotBe(Of("bar"));
-        else
-            Of(key).ShouldBe(Of(tag));
-    }
+    public void A_slot_depends_only_on_the_hash_tag(string key, string tag) => Of(key).ShouldBe(Of(tag));
+
+    [Theory]
+    [InlineData("a{b", 13340)]
+    [InlineData("foo{}{bar}", 8363)]
+    [InlineData("a}b{", 6027)]
+    public void A_key_without_a_valid_hash_tag_is_hashed_whole(string key, int slot) => Of(key).ShouldBe(slot);
 
     private static int Of(string key) => Slots.Of(Encoding.ASCII.GetBytes(key));
 }

@@ -365,6 +365,25 @@ public sealed class ClientConnectionTests : IDisposable
         await served.WaitAsync(MaxWait);
     }
 
+    [Fact]
+    public async Task A_pending_command_is_answered_despite_the_idle_timeout_and_a_shutdown()
+    {
+        (IDuplexPipe client, Task served, ClientConnection connection) = _shard.Connect();
+        await client.Output.WriteAsync("SET a 1\r\n"u8.ToArray());
+        (await ReadText(client, 5)).ShouldBe("+OK\r\n");
+        Task held = _shard.Disk.HoldWrites();
+        await client.Output.WriteAsync("SET a 2\r\n"u8.ToArray());
+        await held.WaitAsync(MaxWait);
+        SpinWait.SpinUntil(() => connection.Session.Outstanding > 0, MaxWait).ShouldBeTrue();
+
+        _shard.Clients.EndOverdue(HostClock.MonotonicMicros + 120_000_000, idleSecondsMax: 60, stallSecondsMax: 600);
+        connection.Finish();
+        _shard.Disk.ReleaseWrites();
+
+        (await ReadText(client, 5)).ShouldBe("+OK\r\n");
+        await served.WaitAsync(MaxWait);
+    }
+
     private static async Task<string> ReadText(IDuplexPipe client, int count)
     {
         ReadResult read = await client.Input.ReadAtLeastAsync(count).AsTask().WaitAsync(MaxWait);

@@ -214,7 +214,10 @@ public class MoveTests
         string key = KeyIn(map, 0);
         cluster.Cut(current[0], current[1]);
         cluster.Cut(current[0], current[2]);
+        cluster.Cut(current[1], current[0]);
         cluster[current[1]].Call("SET", key, "not there").ShouldBe("+OK");
+        cluster.Lose(current[1], current[0]); // The remaining replica misses the write.
+        cluster.Heal(current[1], current[0]);
         ClusterMapDraft draft = ClusterMapDraft.After(map);
         draft.WantedReplicas = 1;
         draft.Moves[0] = new ReplicaMove(MoveStage.Planned, [current[0]]);

@@ -334,10 +334,9 @@ public class ReplicationTests
         _cluster.Cut(0, 1);
         _cluster.Cut(1, 0);
         _cluster.Elapse(200);
-        _cluster[2].Call("see", "key3");
+        string immediateReply = _cluster[2].Call("see", "key3");
         _cluster.Elapse(3_000);
-        string replyDuringCatchUp = _cluster[2].TakeOutput();
-        replyDuringCatchUp.ShouldNotStartWith("_");
+        (immediateReply + _cluster[2].TakeOutput()).ShouldMatch("^-(TIMEOUT|UNAVAILABLE) ");
 
         _cluster.Heal(0, 1);
         _cluster.Heal(1, 0);

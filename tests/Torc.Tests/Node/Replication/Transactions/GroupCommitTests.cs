@@ -1,5 +1,6 @@
 using System.Text;
 using Torc.Base;
+using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Rows;
@@ -106,10 +107,11 @@ public sealed class GroupCommitTests
     public void Commit_records_are_reused()
     {
         var cluster = new LoopCluster(3, shards: 1);
+        // A transaction needs two keys to get a commit record.
         for (int count = 1; count <= 200; count++)
-            Run(cluster, 0, [$"{Increment} a"]).ShouldBe($":{count}");
+            Run(cluster, 0, [$"MSET a {count} b {count}"]).ShouldBe("+OK");
 
-        cluster[1].LiveRecords().ShouldBeLessThan(10);
+        cluster[1].LiveRecords(KeyspaceSettings.SystemId).ShouldBeInRange(1, 9);
     }
 
     [Fact]
