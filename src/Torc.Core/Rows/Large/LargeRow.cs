@@ -48,7 +48,7 @@ public sealed class LargeRow : LargeValue
     public ChunkManifest? Journal { get; private set; }
 
     /// <summary>Records every difference while a cached copy of this row is being kept up to date.</summary>
-    public ChangeFeed? Feed { get; set; }
+    public DifferenceLog? DifferenceLog { get; set; }
 
     /// <summary>
     /// Whether the content can be read. An unloaded row still accepts differences, patches and TTL changes.
@@ -58,7 +58,8 @@ public sealed class LargeRow : LargeValue
     public override long Length => _summary.Length + Content.Length;
 
     /// <summary>The estimated memory use.</summary>
-    public long MemoryBytes => Content.MemoryBytes + _flattened.Capacity + (Journal?.EncodedBytes ?? 0) + (Feed?.Bytes ?? 0)
+    public long MemoryBytes => Content.MemoryBytes + _flattened.Capacity + (Journal?.EncodedBytes ?? 0)
+        + (DifferenceLog?.Bytes ?? 0)
         + (Unsorted?.MemoryBytes ?? 0)
         + (Paged is { } paged ? PagedOverheadBytes + paged.DirtyBytes + paged.PinnedBytes : 0);
 
@@ -202,7 +203,7 @@ public sealed class LargeRow : LargeValue
     public void Open(NodeCache cache, INodeSource source)
     {
         Replay = new JournalReplay(Kind, _manifest!, cache, source);
-        Feed = null;
+        DifferenceLog = null;
         Unsorted = null;
         Content = Replay.BacklogBytes == 0 && Kind != RowKind.Stream
             ? Replay.Value.Content
@@ -475,8 +476,8 @@ public sealed class LargeRow : LargeValue
             if (isApplied)
                 return;
         }
-        if (Feed?.TryAppend(difference) == false)
-            Feed = null;
+        if (DifferenceLog?.TryAppend(difference) == false)
+            DifferenceLog = null;
         ApplyUnrecorded(difference);
     }
 

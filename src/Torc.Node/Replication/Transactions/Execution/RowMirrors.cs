@@ -9,9 +9,9 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// Cached copies (mirrors) of large rows that other shards or nodes store. Without them, transactions on large rows of
 /// two shards, such as a job queue and its event stream, would always need holds, which reserve the keys
 /// pessimistically. A mirror is copied once, and every later fetch transfers only the differences recorded in the row's
-/// <see cref="ChangeFeed"/>. A mirror may be stale, so the commit validates it like any other copy.
+/// <see cref="DifferenceLog"/>. A mirror may be stale, so the commit validates it like any other copy.
 /// <code>
-/// position  feed 16 | number u64
+/// position  log ID 16 | number u64
 /// update    from position | to position | digest u64 | checksum u32 | difference blobs, or the row if from is zero
 /// </code>
 /// </summary>
@@ -20,7 +20,7 @@ internal sealed class RowMirrors(Shard shard)
     /// <summary>Copying a longer row would block the event loop noticeably.</summary>
     private const int RowBytesMax = 4 << 20;
 
-    private const int TotalBytesMax = 16 << 20, FeedBytesMax = 256 << 10, CountMax = 1024, IdleMs = 10_000;
+    private const int TotalBytesMax = 16 << 20, LogBytesMax = 256 << 10, CountMax = 1024, IdleMs = 10_000;
 
     /// <summary>
     /// Running a transaction with holds costs about as much as copying this many bytes. A row is mirrored once such
@@ -38,7 +38,7 @@ internal sealed class RowMirrors(Shard shard)
 
     public static void WritePosition(ByteWriter to, Position position)
     {
-        to.WriteVersion(position.Feed);
+        to.WriteVersion(position.LogId);
         to.WriteUInt64(position.Number);
     }
 
@@ -46,10 +46,11 @@ internal sealed class RowMirrors(Shard shard)
     public void WriteUpdate(ByteWriter to, in RowView row, Position from)
     {
         var large = (LargeRow)row.Large!;
-        ChangeFeed feed = large.Feed ??= new ChangeFeed(shard.Clock.Stamp(shard.Now, Version.None), FeedBytesMax);
-        IEnumerable<byte[]>? differences = feed.ReadFrom(from.Feed, from.Number);
+        DifferenceLog log =
+            large.DifferenceLog ??= new DifferenceLog(shard.Clock.Stamp(shard.Now, Version.None), LogBytesMax);
+        IEnumerable<byte[]>? differences = log.ReadFrom(from.LogId, from.Number);
         WritePosition(to, differences is null ? default : from);
-        WritePosition(to, new Position(feed.Id, feed.End));
+        WritePosition(to, new Position(log.Id, log.End));
         to.WriteUInt64(row.Digest);
         to.WriteUInt32(large.Checksum);
         foreach (byte[] difference in differences ?? [])
@@ -147,8 +148,8 @@ internal sealed class RowMirrors(Shard shard)
         return total <= TotalBytesMax;
     }
 
-    /// <summary>How far a mirror has followed a feed. The default means that it has no row yet.</summary>
-    internal readonly record struct Position(Version Feed, ulong Number);
+    /// <summary>How far a mirror has followed a difference log. The default means that it has no row yet.</summary>
+    internal readonly record struct Position(Version LogId, ulong Number);
 
     private sealed class Mirror
     {

@@ -2,11 +2,11 @@ namespace Torc.Core.Rows.Large;
 
 /// <summary>
 /// A bounded log of the latest differences (binary diffs) of a <see cref="LargeRow"/>, from which a cached copy of the
-/// row can catch up. It is unrelated to the change feeds that users create.
+/// row can catch up.
 /// </summary>
-/// <param name="id">Distinguishes the feed from all others, including earlier feeds of the same key.</param>
+/// <param name="id">Distinguishes the log from all others, including earlier logs of the same key.</param>
 /// <param name="bytesMax">Older differences are dropped beyond this size.</param>
-public sealed class ChangeFeed(Version id, int bytesMax)
+public sealed class DifferenceLog(Version id, int bytesMax)
 {
     private readonly Queue<byte[]> _differences = new();
     private long _unreadBytes;
@@ -18,7 +18,7 @@ public sealed class ChangeFeed(Version id, int bytesMax)
 
     public long Bytes { get; private set; }
 
-    /// <summary>Returns false if nobody has read the feed for so long that it is no longer worth keeping.</summary>
+    /// <summary>Returns false if nobody has read the log for so long that it is no longer worth keeping.</summary>
     public bool TryAppend(ReadOnlySpan<byte> difference)
     {
         _unreadBytes += difference.Length;
@@ -32,11 +32,11 @@ public sealed class ChangeFeed(Version id, int bytesMax)
         return true;
     }
 
-    /// <summary>Returns the differences after a position, or null if the feed does not have all of them.</summary>
-    public IEnumerable<byte[]>? ReadFrom(Version feed, ulong position)
+    /// <summary>Returns the differences after a position, or null if the log does not have all of them.</summary>
+    public IEnumerable<byte[]>? ReadFrom(Version log, ulong position)
     {
         _unreadBytes = 0;
-        bool hasAll = feed == id && position <= End && End - position <= (ulong)_differences.Count;
+        bool hasAll = log == id && position <= End && End - position <= (ulong)_differences.Count;
         return hasAll ? _differences.Skip(_differences.Count - (int)(End - position)) : null;
     }
 }
