@@ -66,7 +66,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private Action<bool>? _onValidated;
     private TransactionChunks? _chunks;
     private HeldCommit? _commit;
-    private TransactionCommit? _legacyCommit;
+    private LegacyCommit? _legacyCommit;
     private Transaction? _afterFlush;
     private int _pausePart;
     private long? _lastMemoryWaitMicros;
@@ -648,12 +648,12 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     {
         Release(_rows.Held.Where(static row => !row.IsToBeWritten));
         _phase = Phase.CommittingByPartition;
-        _legacyCommit = new TransactionCommit(_context, transaction.Now);
+        _legacyCommit = new LegacyCommit(_context, transaction.Now);
         _legacyCommit.Begin(_rows.ToBeWritten);
         EndLegacyCommit(_legacyCommit);
     }
 
-    private void EndLegacyCommit(TransactionCommit commit)
+    private void EndLegacyCommit(LegacyCommit commit)
     {
         if (!commit.IsOver)
             return;

@@ -1,7 +1,7 @@
 // This folder is the commit protocol below cluster level 7, which is atomic only within a partition. It exists for
 // rolling upgrades, and for logs and backups written before them. To drop it, delete the folder and these hooks:
 //
-//   - Clients/Transactions/TransactionCommit, the client's side, and its use in HeldRun
+//   - Clients/Transactions/LegacyCommit, the client's side, and its use in HeldRun
 //   - HoldOperation's states Committing and InBatch, with TryCommit, IsLockedFor, RefusalOf, Join and EndBatch
 //   - Shard.LegacyBatches and the checks that use it, and PeerMessageKind.ChangeSet in ReplicaRequests and PeerInputs
 //   - WaitReason.LegacyBatch

@@ -15,7 +15,7 @@ namespace Torc.Node.Clients.Transactions;
 /// the transaction can then run again. Otherwise the batch is sent once more, and the next coordinator writes it if its
 /// keys are unchanged since they were read.
 /// </remarks>
-internal sealed class TransactionCommit(PlanContext context, Instant now)
+internal sealed class LegacyCommit(PlanContext context, Instant now)
 {
     /// <summary>
     /// The maximum size of a batch, which is also limited to half a log record. Larger changes are sent key by key.
