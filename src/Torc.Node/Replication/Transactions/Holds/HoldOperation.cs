@@ -1,10 +1,8 @@
 using System.Text;
-using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Queues;
@@ -43,8 +41,7 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
     private State _state;
     private bool _isFromPeer, _isAwaiting;
     private bool _isLarge; // the row is large and stored locally, so only its header is copied
-    private RequestId _sought; // the ID of a request that the transaction checks for an earlier attempt
-    private byte[]? _soughtReply; // that request's reply, from a replica whose row no longer records it
+    private FeedHold _feed;
     private Request? _confirming; // the pending request to confirm that the hold is still valid
 
     internal override bool CanBatch => false;
@@ -92,8 +89,7 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
     /// The request ID that the transaction checks for an earlier attempt, or else the hold request's own ID, which
     /// batch recovery sets.
     /// </summary>
-    protected override RequestId PromiseRequestId =>
-        _sought.IsNone || _soughtReply is not null ? Request.RequestId : _sought;
+    protected override RequestId PromiseRequestId => _feed.IsSeeking ? _feed.Sought : Request.RequestId;
 
     /// <summary>
     /// The row that was read, without its elements if it is large or the transaction needs no value. The view is valid
@@ -249,7 +245,7 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
         _sinceMicros = Shard.Now.MonotonicMicros;
         _stamp = Version.None;
         _isAwaiting = false;
-        _soughtReply = null;
+        _feed.SoughtReply = null;
     }
 
     protected override void OnStart()
@@ -259,7 +255,7 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
         LockId = HoldCommands.HoldIdOf(Request);
         _isFromPeer = Request.Session is null;
         _origin = Request.OriginNode;
-        _sought = HoldCommands.SoughtRequestOf(Request);
+        _feed.Sought = HoldCommands.SoughtRequestOf(Request);
         _awaited = AwaitedRow.Of(Request.Arguments);
         if (!_isAwaiting && _awaited.Kind != RowKind.None)
         {
@@ -282,12 +278,12 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
 
     public override void OnAlreadyApplied(ReadOnlySpan<byte> answer)
     {
-        if (_sought.IsNone)
+        if (_feed.Sought.IsNone)
         {
             base.OnAlreadyApplied(answer);
             return;
         }
-        _soughtReply = answer.ToArray();
+        _feed.SoughtReply = answer.ToArray();
         base.OnPreempted(Version.None); // reads again, without the ID
     }
 
@@ -312,9 +308,7 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
         _stamp = stamp;
         _sinceMicros = Shard.Now.MonotonicMicros;
         _renewsAllMicros = Shard.Deadline(RenewAllMs);
-        // A change feed's outbox row is sent in full, so that the transaction can append to it without another round
-        // trip.
-        _isLarge = row is { Large: not null, IsLoaded: true } && holdRequest.Keyspace != FeedKeys.OutboxKeyspace;
+        _isLarge = row is { Large: not null, IsLoaded: true } && !FeedHold.NeedsFullRow(holdRequest);
         _state = State.Locked;
         Shard.WriteCounts.CountHold();
         Register();
@@ -331,12 +325,7 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
         _version = omitsValue
             ? LockedValue.HeaderOf(row).WriteRow(_row, row.MaxVersion)
             : RowWriter.Copy(_row, _isLarge ? row.WithoutElements : row);
-        // The transaction reports expired data to the key's change feeds, so it must receive that data too.
-        bool isCovered = Map.Feeds.Covers(holdRequest.Keyspace, holdRequest.Key), hasEnded = row.IsFullyExpired(Shard.Now.WallMs);
-        byte[]? expired = isCovered && hasEnded ? CapturedChange.Encode([RowCapture.DescribeExpiredRow(Shard, row)]) : null;
-        LockedValue value = hasEnded ? LockedValue.Expired
-            : isCovered && row.HasFieldExpiries ? new LockedValue(row.Kind, row.Value, row.ExpiryMs)
-            : Value;
+        LockedValue value = FeedHold.ValueToSend(this, row, out byte[]? expired);
         if (value.Kind == RowKind.None && Map.Level >= ClusterLevel.Absences)
         {
             byte[] absence = Absence.Of(Shard, Request.Keyspace, Request.Partition, row).Encode();
@@ -345,25 +334,11 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
         Version promised = Replicas.Length > 1 ? stamp : Version.None;
         byte[]? rowBase =
             Map.Level >= ClusterLevel.AtomicCommits ? RowBase.Encode(Shard, RecordKey, row, promised) : null;
-        if (!_sought.IsNone)
-            rowBase = [.. rowBase!, .. RecordOfSought(row)];
+        if (!_feed.Sought.IsNone)
+            rowBase = [.. rowBase!, .. _feed.RecordOfSought(this, row)];
         HoldCommands.WriteReply(Shard.Replies.Begin(holdRequest), row, value, stamp, isAgreed, rowBase, expired);
         Shard.Replies.End(holdRequest);
         RememberObserved();
-    }
-
-    /// <summary>
-    /// Returns the record of the sought request's earlier attempt if the row has lost it, for example with a collected
-    /// tombstone. A record tagged with an attempt's version predates the key's change feed, and that attempt may never
-    /// have committed, so its reply is omitted.
-    /// </summary>
-    private byte[] RecordOfSought(in RowView row)
-    {
-        byte[]? recorded = Shard.ReplacedRequests.TryFind(RecordKey, row, _sought, out byte[] own) ? own : _soughtReply;
-        if (recorded is null)
-            return [];
-        bool isCommitted = Replicas.Length == 1 || RecordedReply.ReplyOf(recorded).Length == recorded.Length;
-        return AppliedRequests.Encode(_sought, Shard.Now.WallMs, isCommitted ? recorded : []);
     }
 
     /// <summary>Releases the key and blocks until it receives data.</summary>

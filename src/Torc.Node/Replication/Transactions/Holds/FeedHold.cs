@@ -1,0 +1,58 @@
+using Torc.Core.Feeds;
+using Torc.Core.Rows;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Feeds;
+using Torc.Node.Replication.Paxos;
+
+namespace Torc.Node.Replication.Transactions.Holds;
+
+/// <summary>
+/// The special cases of a <see cref="HoldOperation"/> for change feeds. A write of a key that a feed covers runs as a
+/// transaction. That transaction must report the key's expired data to the feed. If the write has a request ID, the
+/// transaction must also find out whether an earlier attempt was applied, so that a retry does not apply it twice.
+/// </summary>
+internal struct FeedHold
+{
+    /// <summary>The ID of the request that the transaction checks for an earlier attempt, if any.</summary>
+    public RequestId Sought { get; set; }
+
+    /// <summary>That request's reply, from a replica whose row no longer records it.</summary>
+    public byte[]? SoughtReply { get; set; }
+
+    /// <summary>Whether the replicas still have to be asked about the sought request.</summary>
+    public readonly bool IsSeeking => !Sought.IsNone && SoughtReply is null;
+
+    /// <summary>
+    /// Whether the key is an outbox, the row with a feed's pending entries. It is sent in full even if it is large, so
+    /// that the transaction can append to it without another round trip.
+    /// </summary>
+    public static bool NeedsFullRow(Request request) => request.Keyspace == FeedKeys.OutboxKeyspace;
+
+    /// <summary>Returns the value for the transaction. If a feed covers the key, it includes expired fields.</summary>
+    /// <param name="expired">The encoded expiry to report, if a feed covers the key and all of it has expired.</param>
+    public static LockedValue ValueToSend(HoldOperation hold, scoped in RowView row, out byte[]? expired)
+    {
+        bool isCovered = hold.Map.Feeds.Covers(hold.Request.Keyspace, hold.Request.Key);
+        expired = null;
+        if (!row.IsFullyExpired(hold.Shard.Now.WallMs))
+            return isCovered && row.HasFieldExpiries ? new LockedValue(row.Kind, row.Value, row.ExpiryMs) : hold.Value;
+        if (isCovered)
+            expired = CapturedChange.Encode([RowCapture.DescribeExpiredRow(hold.Shard, row)]);
+        return LockedValue.Expired;
+    }
+
+    /// <summary>
+    /// Returns the record of the sought request's earlier attempt if the row has lost it, for example with a collected
+    /// tombstone. A record tagged with an attempt's version predates the key's change feed, and that attempt may never
+    /// have committed, so its reply is omitted.
+    /// </summary>
+    public readonly byte[] RecordOfSought(HoldOperation hold, in RowView row)
+    {
+        byte[]? recorded =
+            hold.Shard.ReplacedRequests.TryFind(hold.RecordKey, row, Sought, out byte[] own) ? own : SoughtReply;
+        if (recorded is null)
+            return [];
+        bool isCommitted = hold.Replicas.Length == 1 || RecordedReply.ReplyOf(recorded).Length == recorded.Length;
+        return AppliedRequests.Encode(Sought, hold.Shard.Now.WallMs, isCommitted ? recorded : []);
+    }
+}
