@@ -1,4 +1,5 @@
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Paxos.OneRound;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;

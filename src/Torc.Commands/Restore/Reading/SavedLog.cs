@@ -1,5 +1,6 @@
 using Torc.Core.Clocks;
 using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.TombstoneGc;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Node.Replication.Transactions.Execution;

@@ -2,6 +2,7 @@ using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;

@@ -2,7 +2,7 @@ namespace Torc.Node.Replication.Contracts;
 
 /// <summary>
 /// Where a command runs, and what it needs from the cluster before its handler is called.
-/// <see cref="Routing.Router"/> chooses the coordinator by this kind, and <see cref="Routing.RequestDispatcher"/>
+/// <see cref="Routing.Router"/> chooses the coordinator by this kind, and <see cref="Shards.RequestDispatcher"/>
 /// chooses the operation. Nodes send these numbers to each other, so they must not change.
 /// </summary>
 public enum CommandKind

@@ -5,6 +5,7 @@ using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Queues;
 using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Contracts;

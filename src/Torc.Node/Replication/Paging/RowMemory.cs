@@ -1,6 +1,7 @@
 using Torc.Core.Rows.Large;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;

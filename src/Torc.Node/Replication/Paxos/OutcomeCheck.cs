@@ -20,7 +20,7 @@ internal enum CheckedOutcome
 
 /// <summary>
 /// Finds out whether an earlier attempt of a request was committed, after a plain write has replaced the row that
-/// recorded it. It asks all replicas. Each answers from <see cref="Rows.ReplacedRequests"/>, or from its row if the
+/// recorded it. It asks all replicas. Each answers from <see cref="Paxos.ReplacedRequests"/>, or from its row if the
 /// plain write has not reached it.
 /// </summary>
 /// <remarks>

@@ -2,6 +2,7 @@ using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 

@@ -2,6 +2,7 @@ using Torc.Core.Maps;
 using Torc.Core.Rows.Siblings;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
+using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Quorum;
 

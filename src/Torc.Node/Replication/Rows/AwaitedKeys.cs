@@ -1,4 +1,5 @@
 using Torc.Core.Rows;
+using Torc.Node.Replication.Paxos;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;

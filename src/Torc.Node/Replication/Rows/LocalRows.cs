@@ -29,6 +29,7 @@ using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Feeds.Relay;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.TombstoneGc;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;

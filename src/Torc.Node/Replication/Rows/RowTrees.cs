@@ -1,6 +1,7 @@
 using Torc.Core.Maps;
 using Torc.Core.Repair;
 using Torc.Core.Rows;
+using Torc.Node.Replication.Repair;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;

@@ -2,6 +2,7 @@ using Torc.Base;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
 using Torc.Core.Rows;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;

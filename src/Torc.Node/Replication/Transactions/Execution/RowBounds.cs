@@ -1,6 +1,7 @@
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;

@@ -4,6 +4,7 @@ using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;

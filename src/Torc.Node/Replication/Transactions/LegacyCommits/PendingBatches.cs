@@ -26,6 +26,7 @@ using System.Buffers.Binary;
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Queues;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;

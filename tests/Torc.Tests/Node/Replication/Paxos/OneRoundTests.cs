@@ -4,6 +4,7 @@ using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Paxos.OneRound;
 using Torc.Node.Replication.Rows;
 using Torc.Storage;

@@ -1,5 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Core.Placement;
+using Torc.Node.Replication.Quorum;
 using Torc.Node.Replication.Routing;
 using Torc.Tests.Core.Placement;
 

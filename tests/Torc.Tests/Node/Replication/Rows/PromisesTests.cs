@@ -1,5 +1,6 @@
 using System.Text;
 using Torc.Node;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;

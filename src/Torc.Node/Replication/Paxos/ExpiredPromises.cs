@@ -1,4 +1,6 @@
-namespace Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Rows;
+
+namespace Torc.Node.Replication.Paxos;
 
 /// <summary>
 /// Upper bounds on the Paxos promises (commitments to reject older writes of a key) that <see cref="Promises"/> no

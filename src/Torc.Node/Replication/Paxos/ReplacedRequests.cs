@@ -1,7 +1,8 @@
 using Torc.Core.Rows;
+using Torc.Node.Replication.Rows;
 using Torc.Storage;
 
-namespace Torc.Node.Replication.Rows;
+namespace Torc.Node.Replication.Paxos;
 
 /// <summary>
 /// Remembers, for a while, the request IDs and replies that were lost from local rows. A plain write or FLUSHDB does

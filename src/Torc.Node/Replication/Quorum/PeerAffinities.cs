@@ -1,7 +1,8 @@
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Routing;
 
-namespace Torc.Node.Replication.Routing;
+namespace Torc.Node.Replication.Quorum;
 
 /// <summary>
 /// Grades the peers by how much of this node's traffic the cluster map sends their way. A read asks the peer with the

@@ -1,7 +1,7 @@
-using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Shards;
 
-namespace Torc.Node.Replication.Paxos;
+namespace Torc.Node.Replication.Quorum;
 
 /// <summary>
 /// Plain writes that were superseded while a later write of the same key was in progress. A retry would reorder them,

@@ -1,10 +1,11 @@
 using Torc.Core.Maps;
 using Torc.Core.Rows;
-using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Repair;
+using Torc.Node.Replication.Rows;
 using Torc.Storage;
 using Torc.Storage.Disk;
 
-namespace Torc.Node.Replication.Rows;
+namespace Torc.Node.Replication.Shards;
 
 /// <summary>
 /// Prepares a shard from its recovered log before it serves: loads the flush watermarks (the versions up to which

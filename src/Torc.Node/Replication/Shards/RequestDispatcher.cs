@@ -3,12 +3,12 @@ using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Queues;
 using Torc.Node.Replication.Quorum;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Holds;
 using Torc.Node.Replication.Transactions.LegacyCommits;
 
-namespace Torc.Node.Replication.Routing;
+namespace Torc.Node.Replication.Shards;
 
 /// <summary>
 /// Starts the right operation for a request that <see cref="RequestRouting"/> has assigned to this node:

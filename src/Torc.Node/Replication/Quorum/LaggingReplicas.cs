@@ -1,4 +1,6 @@
-namespace Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Rows;
+
+namespace Torc.Node.Replication.Quorum;
 
 /// <summary>
 /// The nodes that recently lacked the row that an edit was based on (<see cref="Cluster.Messages.EditMessage"/>). Their

@@ -19,13 +19,14 @@
 using System.Buffers.Binary;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;
 using Torc.Storage.Copying;
 using Torc.Storage.Disk;
 
-namespace Torc.Node.Replication.Rows;
+namespace Torc.Node.Replication.Paxos;
 
 /// <summary>The result of asking for a promise.</summary>
 internal enum PromiseOutcome

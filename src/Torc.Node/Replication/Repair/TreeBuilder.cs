@@ -1,9 +1,10 @@
 using Torc.Core.Repair;
 using Torc.Core.Rows;
+using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
-namespace Torc.Node.Replication.Rows;
+namespace Torc.Node.Replication.Repair;
 
 /// <summary>
 /// Builds the Merkle trees (<see cref="RowTrees"/>) that are too shallow, or missing after a start, a flush or

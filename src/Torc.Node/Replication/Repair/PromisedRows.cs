@@ -16,10 +16,12 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Paxos;
+using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
-namespace Torc.Node.Replication.Rows;
+namespace Torc.Node.Replication.Repair;
 
 internal sealed class PromisedRows(Shard shard) : IRequestOwner
 {

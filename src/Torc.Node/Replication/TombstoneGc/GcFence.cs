@@ -2,11 +2,11 @@ using Torc.Core.Maps;
 using Torc.Core.Repair;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.TombstoneGc;
 using Torc.Storage;
 
-namespace Torc.Node.Replication.Rows;
+namespace Torc.Node.Replication.TombstoneGc;
 
 /// <summary>
 /// Protects a partition from a replica that was left out of a GC watermark (<see cref="LeftOutRule"/>) and does not

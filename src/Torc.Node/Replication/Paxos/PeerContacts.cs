@@ -1,7 +1,8 @@
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
 
-namespace Torc.Node.Replication.Routing;
+namespace Torc.Node.Replication.Paxos;
 
 /// <summary>
 /// Records the shard's hybrid clock after each message from a peer. If a request is newer than that, the peer has

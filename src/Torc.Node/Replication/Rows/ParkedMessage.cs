@@ -1,9 +1,10 @@
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;
 
-namespace Torc.Node.Replication.Shards;
+namespace Torc.Node.Replication.Rows;
 
 /// <summary>
 /// A copy of a peer's message that <see cref="Rows.ReplicaRequests"/> cannot handle yet, because it needs a disk read,
