@@ -513,7 +513,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             if (_rows.ToBeWritten.Any() && _rows.Held.All(static row => row.Base is not null))
                 BeginBatch(Phase.Committing);
             else if (!TryExtend())
-                CommitByPartition();
+                EndWithoutBatch();
         }
     }
 
@@ -644,9 +644,17 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         return true;
     }
 
-    private void CommitByPartition()
+    /// <summary>Ends a read-only transaction, or commits one that writes with the legacy protocol.</summary>
+    private void EndWithoutBatch()
     {
         Release(_rows.Held.Where(static row => !row.IsToBeWritten));
+        if (!_rows.ToBeWritten.Any())
+        {
+            _rows.Drop();
+            BeginRound();
+            OnCommitted();
+            return;
+        }
         _phase = Phase.CommittingByPartition;
         _legacyCommit = new LegacyCommit(_context, transaction.Now);
         _legacyCommit.Begin(_rows.ToBeWritten);
