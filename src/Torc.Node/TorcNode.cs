@@ -265,6 +265,9 @@ public sealed class TorcNode
     /// </summary>
     internal bool MayHaveOtherReplicas => View.Map!.Nodes.Count > 1;
 
+    /// <inheritdoc cref="Shard.WaitsForSync"/>
+    internal bool WaitsForSync => Shards[0].WaitsForSync;
+
     /// <summary>Whether this node remains in a partition's shrinking replica set and has not caught up yet.</summary>
     public bool IsBehindHere(int partition) => _shards[ShardOf(partition)] is { } shard && shard.IsBehind(partition);
 
@@ -377,6 +380,8 @@ public sealed class TorcNode
     internal IGuestRunner NewGuestRunner(int shard) => new GuestRunner(this, shard);
 
     internal static IBackgroundCommands NewBackgroundCommands(Shard shard) => new BackgroundSessions(shard);
+
+    internal static Action<Request> NewTaskRunner(Shard shard) => new TaskDispatcher(shard).Take;
 
     /// <summary>Adopts the partition count of the node's first map. Call it before that map is published.</summary>
     internal void AdoptPartitionCount(int count)

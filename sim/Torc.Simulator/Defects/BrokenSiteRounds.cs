@@ -27,12 +27,13 @@ internal sealed class BrokenSiteRounds(Defect defect) : FrameTampering
             || !ChainedProposals.TryRead(chain.Proposal, out ChainedProposals.Header header))
             return false;
         if (chain.Acceptor == shard.View.Self)
-            return defect == Defect.ChainAcceptedAfterWipe && ChainedProposals.TryAccept(shard, chain, finished: null);
+            return defect == Defect.ChainAcceptedAfterWipe
+                && ChainedProposals.TryAccept(shard.For.Paxos, chain, finished: null);
         switch (defect)
         {
             case Defect.ChainBaseIgnored:
                 shard.Promises.Give(header.Key, header.Version, finished: null, shard.Outbox, out _);
-                ChainedProposals.Forward(shard, chain[chain.IndexOf(shard.View.Self) + 1], message);
+                ChainedProposals.Forward(shard.For.Paxos, chain[chain.IndexOf(shard.View.Self) + 1], message);
                 return true;
             case Defect.ChainNotPromised:
                 shard.OnPeerMessage(from, message);

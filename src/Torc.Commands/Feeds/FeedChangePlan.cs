@@ -110,7 +110,7 @@ internal abstract class FeedChangePlan() : MapPlan("the feeds")
             End(context, error);
         }
         else if (_finalEpoch is { } epoch && !IsAnyBehind(view, epoch)
-            && FeedLifecycle.IsAdopted(context.Session.Node, epoch))
+            && FeedLifecycle.IsAdopted(context.Session.Node.View, context.Session.Node.MapEpochInShards, epoch))
         {
             context.Reply.Ok();
             context.Finish();

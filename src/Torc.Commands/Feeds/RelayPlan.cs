@@ -72,7 +72,8 @@ internal sealed class RelayPlan : PartsPlan
         context.Finish();
     }
 
-    private static int BytesMax(PlanContext context) => RelaySteps.BytesMaxOf(context.Session.Node.Shards[0]);
+    private static int BytesMax(PlanContext context) =>
+        RelaySteps.BytesMaxOf(context.Session.Node.Shards[0].RecordBytesMax);
 
     private static Request OnOutbox(PlanContext context, string command, int at, int number)
     {

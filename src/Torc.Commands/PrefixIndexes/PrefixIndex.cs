@@ -98,9 +98,9 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
         this[partition].Set(key, scope.FingerprintOf(key, row, payload), expiryMs, payload);
     }
 
-    private sealed class BuildScan(Shard shard, PrefixIndex index) : PendingIo(shard)
+    private sealed class BuildScan(Shard shard, PrefixIndex index) : PendingIo(shard.For.Chunks)
     {
-        private PagedReader Pages => field ??= new PagedReader(Shard);
+        private PagedReader Pages => field ??= new PagedReader(shard);
 
         protected override IEnumerable<PendingIoWait> Run() => index.Partitions.SelectMany(BuildPartition).TakeWhile(_ => index.AbandonReason is null);
 
@@ -110,9 +110,9 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
             while (!partitionIndex.IsBuilt)
             {
                 int resets = partitionIndex.Resets;
-                var walk = new RowWalk(Shard, index.Keyspace, partition, key => key.StartsWith(index.Scope.Prefix),
+                var walk = new RowWalk(shard, index.Keyspace, partition, key => key.StartsWith(index.Scope.Prefix),
                     (ReadOnlySpan<byte> key, in RowView row) => index.OnScanned(partition, key, row));
-                while (!walk.IsFinished && Shard.Store.Counts(index.Keyspace, partition).Records > 0)
+                while (!walk.IsFinished && shard.Store.Counts(index.Keyspace, partition).Records > 0)
                     yield return walk.Step(Finished) ?? PendingIoWait.Yield;
                 partitionIndex.IsBuilt = partitionIndex.Resets == resets;
             }
@@ -121,7 +121,7 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
                 PagedRead read = Load(partition, key);
                 if (read.Error is { } error)
                 {
-                    partitionIndex.Failure = (error, Shard.Now.MonotonicMicros);
+                    partitionIndex.Failure = (error, shard.Now.MonotonicMicros);
                     yield break; // the next query starts another attempt
                 }
                 yield return read.Wait ?? PendingIoWait.Yield;
@@ -132,14 +132,14 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
         private PagedRead Load(ushort partition, byte[] name)
         {
             var key = new RecordKey(index.Keyspace, partition, name);
-            FindOutcome found = Shard.Rows.Read(key, Finished, Shard.Outbox, out RowView row, out ColdRead? cold);
+            FindOutcome found = shard.Rows.Read(key, Finished, shard.Outbox, out RowView row, out ColdRead? cold);
             if (found == FindOutcome.Cold)
                 return new PagedRead(new PendingIoWait(cold), null);
             if (found == FindOutcome.Damaged)
-                Shard.OnDamagedRecord(partition);
+                shard.OnDamagedRecord(partition);
             if (!row.IsLoaded && index.Scope.Includes(row.Kind))
             {
-                Shard.Chunks.Load(key);
+                shard.Chunks.Load(key);
                 return new PagedRead(PendingIoWait.Later, null);
             }
             PagedRead read = Pages.Read(key, row, index.VisitorFor(partition));

@@ -123,7 +123,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     internal Tombstones Tombstones => _shard.Tombstones;
 
     /// <summary>Statistics of paged collections. Requires <see cref="Gate"/>.</summary>
-    internal PagingFigures Paging => PagingFigures.Of(_shard);
+    internal PagingFigures Paging => _shard.ReadPagingFigures();
 
     internal IReadOnlyList<bool> InSyncPartitions => _shard.InSyncPartitions;
 

@@ -32,9 +32,6 @@ public sealed class NodeLayerTests
         "Replication/Quorum/ScanOperation.cs",
         "Replication/Transactions/Holds/HoldCommands.cs",
 
-        // Parts of transactions and of scatter-gather queries that run inside a shard.
-        "Replication/Routing/RequestRouting.cs",
-
         // Hides hot keys from users who may not read them.
         "Replication/HotKeys/HotKey.cs",
     ];

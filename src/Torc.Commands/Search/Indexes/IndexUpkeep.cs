@@ -11,7 +11,7 @@ namespace Torc.Commands.Search.Indexes;
 /// maintenance. Each tick grants a budget of rows, and the work yields between steps. One scan of a partition serves
 /// all indexes that still need it.
 /// </summary>
-internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo(shard)
+internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo(shard.For.Chunks)
 {
     /// <summary>
     /// The work yields after RowsPerStep rows. Every BytesPerRow bytes of a value count as one more row.
@@ -49,7 +49,8 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
 
     public void OnTick()
     {
-        long perTick = Math.Max((long)Shard.Options.Search.BuildRowsPerSecondMax * Shard.Options.TickIntervalMs / 1_000 / Shard.ShardCount, 1);
+        long perTick = Math.Max((long)shard.Options.Search.BuildRowsPerSecondMax * shard.Options.TickIntervalMs
+            / 1_000 / shard.ShardCount, 1);
         _rowsLeft = Math.Min(_rowsLeft, 0) + perTick;
         if (!_sleeps || _rowsLeft <= 0)
             return;
@@ -81,9 +82,9 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
 
     private IEnumerable<PendingIoWait> RefreshStale()
     {
-        if (!indexes.Stale.IsAnyDue(Shard.Now.WallMs))
+        if (!indexes.Stale.IsAnyDue(shard.Now.WallMs))
             yield break;
-        foreach (StaleKey stale in indexes.Stale.Due(Shard.Now.WallMs).Take(StalePerTickMax).ToArray())
+        foreach (StaleKey stale in indexes.Stale.Due(shard.Now.WallMs).Take(StalePerTickMax).ToArray())
         {
             int bytes = indexes.Refresh(stale, null, out ColdRead? cold);
             while (cold is not null)
@@ -100,7 +101,8 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
     {
         if (!indexes.All.Any(static index => index is { Unbuilt: > 0, Unloaded: null }))
             return null;
-        for (int visited = 0; visited < Shard.ClusterPartitionCount; visited++, _next = (ushort)((_next + 1) % Shard.ClusterPartitionCount))
+        for (int visited = 0; visited < shard.ClusterPartitionCount;
+            visited++, _next = (ushort)((_next + 1) % shard.ClusterPartitionCount))
         {
             if (indexes.All.Any(index => index.Unloaded is null && index.StateOf(_next) != BuildState.Built))
                 return _next;
@@ -116,27 +118,28 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : PendingIo
             index.Part.RemovePartition(partition);
             index.Set(partition, BuildState.Building);
         }
-        var walk = new RowWalk(Shard, indexes.Keyspace, partition, key => IsCovered(building, key), (ReadOnlySpan<byte> key, in RowView row) =>
-            indexes.IndexRow(key, partition, row, defers: row.Large is not null || row.Length > BuiltBytesMax || IsPathBudgetSpent, isBuildScan: true));
-        ColdRead? finished = null;
-        while (building.Any(index => index.StateOf(partition) == BuildState.Building && indexes.All.Contains(index)))
-        {
-            long before = Shard.Store.ScannedTotal;
-            if (walk.Step(finished) is { } disk)
+        var walk = new RowWalk(shard, indexes.Keyspace, partition, key => IsCovered(building, key),
+            (ReadOnlySpan<byte> key, in RowView row) =>
+                indexes.IndexRow(key, partition, row, defers: row.Large is not null || row.Length > BuiltBytesMax || IsPathBudgetSpent, isBuildScan: true));
+            ColdRead? finished = null;
+            while (building.Any(index => index.StateOf(partition) == BuildState.Building && indexes.All.Contains(index)))
             {
-                yield return disk;
-                finished = Finished;
-                continue;
+                long before = shard.Store.ScannedTotal;
+                if (walk.Step(finished) is { } disk)
+                {
+                    yield return disk;
+                    finished = Finished;
+                    continue;
+                }
+                finished = null;
+                long rows = shard.Store.ScannedTotal - before;
+                _rowsLeft -= rows;
+                foreach (ShardIndex index in walk.IsFinished ? building.Where(index => index.StateOf(partition) == BuildState.Building) : [])
+                    index.Set(partition, BuildState.Built);
+                indexes.KeepWithinMemory();
+                if (_rowsLeft <= 0 || ShouldYield(rows + 1))
+                    yield return _rowsLeft <= 0 ? Sleep : PendingIoWait.Yield;
             }
-            finished = null;
-            long rows = Shard.Store.ScannedTotal - before;
-            _rowsLeft -= rows;
-            foreach (ShardIndex index in walk.IsFinished ? building.Where(index => index.StateOf(partition) == BuildState.Building) : [])
-                index.Set(partition, BuildState.Built);
-            indexes.KeepWithinMemory();
-            if (_rowsLeft <= 0 || ShouldYield(rows + 1))
-                yield return _rowsLeft <= 0 ? Sleep : PendingIoWait.Yield;
-        }
     }
 
     private static bool IsCovered(ShardIndex[] building, ReadOnlySpan<byte> key)

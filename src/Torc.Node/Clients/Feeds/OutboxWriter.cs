@@ -6,7 +6,6 @@ using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Execution;
 
 namespace Torc.Node.Clients.Feeds;
@@ -39,10 +38,10 @@ internal sealed class OutboxWriter(Transaction transaction)
     public OutboxOverflow Overflow { get; private set; }
 
     public byte[] TooLargeError => Encoding.ASCII.GetBytes(
-        $"ERR a transaction or script can add at most {OutboxLimits.BytesMax(Limits)} bytes of entries for one key "
-        + "to a change feed; split it into batches");
+        $"ERR a transaction or script can add at most {OutboxLimits.BytesMax(RecordBytesMax)} bytes of entries "
+        + "for one key to a change feed; split it into batches");
 
-    private Shard Limits => transaction.Context.Session.Node.Shards[0];
+    private int RecordBytesMax => transaction.Context.Session.Node.Shards[0].RecordBytesMax;
 
     /// <summary>Appends the pending changes of a row.</summary>
     /// <param name="row">A row whose key a change feed covers.</param>
@@ -103,7 +102,7 @@ internal sealed class OutboxWriter(Transaction transaction)
         FeedEntry.WriteField(entry, "event"u8, EventOf(request, change));
         FeedEntry.WriteField(entry, "time"u8, transaction.Now.WallMs);
         FeedEntry.WriteField(entry, "txn"u8, _id);
-        string type = Limits.Commands.ChangeFormat!.TypeNameOf(change.Kind);
+        string type = transaction.Context.Session.Node.Commands.ChangeFormat!.TypeNameOf(change.Kind);
         FeedEntry.WriteField(entry, "type"u8, Encoding.ASCII.GetBytes(type));
         if (change.ExpiryMs != 0)
             FeedEntry.WriteField(entry, "expires"u8, change.ExpiryMs);
@@ -120,7 +119,7 @@ internal sealed class OutboxWriter(Transaction transaction)
         byte[]? old = wanted.HasFlag(FeedValues.Old) ? change.Values.Old : [];
         byte[]? now = wanted.HasFlag(FeedValues.New) ? change.Values.New : [];
         if (old is null || now is null || change.Values.Deleted is not { } deleted
-            || old.Length + deleted.Length + now.Length > OutboxLimits.ValueBytes(Limits))
+            || old.Length + deleted.Length + now.Length > OutboxLimits.ValueBytes(RecordBytesMax))
         {
             FeedEntry.WriteField(entry, "truncated"u8, "1"u8);
             return;
@@ -136,9 +135,10 @@ internal sealed class OutboxWriter(Transaction transaction)
             return; // the transaction will run again
         int bytes = outbox.Append(entry);
         transaction.Workspace?.CountCommand(outbox, entry.Length, mayHaveChanged: true);
-        if (bytes - outbox.LengthWhenRead > OutboxLimits.BytesMax(Limits))
+        if (bytes - outbox.LengthWhenRead > OutboxLimits.BytesMax(RecordBytesMax))
             Overflow = OutboxOverflow.TooLarge;
-        else if (bytes > OutboxLimits.BytesMax(Limits) || outbox.LengthWhenRead > OutboxLimits.FullBytes(Limits))
+        else if (bytes > OutboxLimits.BytesMax(RecordBytesMax)
+            || outbox.LengthWhenRead > OutboxLimits.FullBytes(RecordBytesMax))
             Overflow = OutboxOverflow.Full;
     }
 }

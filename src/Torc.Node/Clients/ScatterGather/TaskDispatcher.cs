@@ -42,7 +42,7 @@ internal sealed class TaskDispatcher(Shard shard)
         else if (task.Purpose == TaskPurpose.Conflicts)
             ListConflicts(request, int.CreateSaturating(task.Subject));
         else if (shard.Commits.Parts.MustWaitForLocks(partition: null))
-            shard.Commits.Parts.WaitForLocks(partition: null, new WaitingScan(shard, request));
+            shard.Commits.Parts.WaitForLocks(partition: null, new WaitingScan(shard.For.Commits, request));
         else if (task.Purpose is TaskPurpose.SurveyKeys or TaskPurpose.SurveyRecords)
             ShardSurvey.Answer(shard, request, task);
         else
@@ -67,7 +67,8 @@ internal sealed class TaskDispatcher(Shard shard)
 
     private void ListConflicts(Request request, int count)
     {
-        ConflictListing.Of(shard.Node.Shards, count).Write(shard.Replies.Begin(request));
+        ConflictLog[] logs = [.. shard.Node.Shards.Select(static each => each.Conflicts.Log)];
+        ConflictListing.Of(logs, count).Write(shard.Replies.Begin(request));
         shard.Replies.End(request);
     }
 
@@ -113,7 +114,7 @@ internal sealed class TaskDispatcher(Shard shard)
     /// A task that was forwarded to another node. It may run for a long time, so the wait fails only if that node goes
     /// down or the task's own time limit passes.
     /// </summary>
-    private sealed class Remote(Shard shard, Request request, ushort target) : Operation(shard)
+    private sealed class Remote(Shard shard, Request request, ushort target) : Operation(shard.For.Core)
     {
         /// <summary>
         /// Extra time after the task's limit, in which the other node's own timeout error can arrive.
@@ -122,28 +123,28 @@ internal sealed class TaskDispatcher(Shard shard)
 
         public void Send(int msLeft)
         {
-            if (!Shard.View.IsUp(target))
+            if (!shard.View.IsUp(target))
             {
                 OnPeerDown(target);
                 return;
             }
             if (request.Arguments.HeldBytes > PeerFrame.PayloadBytesMax)
             {
-                TaskReply.WriteFailed(Shard.Replies.Begin(request),
+                TaskReply.WriteFailed(shard.Replies.Begin(request),
                     $"ERR the command exceeds the limit of {PeerFrame.PayloadBytesMax} bytes for forwarding to another "
                     + "node; split it into smaller commands");
-                Shard.Replies.End(request);
+                shard.Replies.End(request);
                 return;
             }
-            Shard.Operations.Add(this, Shard.Deadline(msLeft) + (GraceMs * Instant.MicrosPerMs));
-            ForwardMessage.Write(Shard.Outbox.Immediate(target), Id, request);
+            shard.Operations.Add(this, shard.Deadline(msLeft) + (GraceMs * Instant.MicrosPerMs));
+            ForwardMessage.Write(shard.Outbox.Immediate(target), Id, request);
         }
 
         public override void OnForwardReply(ushort from, in ForwardReply reply)
         {
             if (from != target)
                 return;
-            Shard.Replies.SendReady(request, reply.Reply);
+            shard.Replies.SendReady(request, reply.Reply);
             Leave();
         }
 
@@ -153,14 +154,14 @@ internal sealed class TaskDispatcher(Shard shard)
                 End($"UNAVAILABLE node {target} went down");
         }
 
-        public override void OnTick() => Shard.Stalls.Watch(target);
+        public override void OnTick() => shard.Stalls.Watch(target);
 
         public override void OnTimeout() => End($"TIMEOUT node {target} did not answer");
 
         private void End(string error)
         {
-            Shard.Replies.Begin(request).Error(error);
-            Shard.Replies.End(request);
+            shard.Replies.Begin(request).Error(error);
+            shard.Replies.End(request);
             Leave();
         }
     }

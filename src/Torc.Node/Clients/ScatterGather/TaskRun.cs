@@ -18,7 +18,8 @@ namespace Torc.Node.Clients.ScatterGather;
 /// <param name="request">The request to reply to.</param>
 /// <param name="task">The task that the request carries.</param>
 /// <param name="job">The work to run, or null for <see cref="TaskPurpose.Confirm"/>.</param>
-internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request request, TaskRequest task, ShardJob? job) : Operation(shard), IResumable, IDisposable
+internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request request, TaskRequest task, ShardJob? job)
+    : Operation(shard.For.Core), IResumable, IDisposable
 {
     private const string CatchingUpError = "UNAVAILABLE a replica is still catching up";
     private const string MovingError = "UNAVAILABLE partitions are moving";
@@ -68,7 +69,8 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
         bool hasMoreSteps = _steps!.MoveNext() && job.Error is null;
         // Take the roots in the first step, before other writes can run.
         if (task.Purpose == TaskPurpose.ComputeAndMark && !IsRegistered)
-            TaskDigests.WriteRoots(_digests, Shard, job.Keyspace, hasMoreSteps || !job.HasDigests ? task.Partitions : []);
+            TaskDigests.WriteRoots(
+                _digests, shard, job.Keyspace, hasMoreSteps || !job.HasDigests ? task.Partitions : []);
         if (hasMoreSteps)
             WaitFor(_steps.Current);
         else if ((_repair?.Refusal ?? CheckInSync()) is { } late)
@@ -103,7 +105,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
     {
         if (task.Purpose == TaskPurpose.Mark && openJob.Refusal(_refused) is null)
             openJob.TryDigest();
-        TaskDigests.WriteRoots(_digests, Shard, openJob.Keyspace, openJob.HasDigests ? [] : task.Partitions);
+        TaskDigests.WriteRoots(_digests, shard, openJob.Keyspace, openJob.HasDigests ? [] : task.Partitions);
         if (CheckInSync() is { } why)
             Refuse(why);
         else
@@ -119,11 +121,11 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
         }
         if (!IsRegistered)
         {
-            Shard.Operations.Add(this, Shard.Deadline(task.MsLeft));
+            shard.Operations.Add(this, shard.Deadline(task.MsLeft));
             dispatcher.OnWaiting(task.Id, this);
         }
         if (!wait.IsForPeers)
-            Shard.Park(this, wait.Cold);
+            shard.Park(this, wait.Cold);
     }
 
     /// <summary>
@@ -132,7 +134,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
     /// </summary>
     private string? CheckEpoch()
     {
-        ClusterMap map = Shard.View.Map!;
+        ClusterMap map = shard.View.Map!;
         if (map.Epoch < task.NeededEpoch)
             return MovingError;
         for (int next = 0; map.Epoch > task.KnownEpoch && next < task.Partitions.Length; next++)
@@ -148,7 +150,7 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
         _refused.Clear();
         foreach (ushort partition in task.Partitions)
         {
-            if (!Shard.IsInSync(partition))
+            if (!shard.IsInSync(partition))
                 _refused.Add(partition);
         }
         return _refused.Count > 0 ? CatchingUpError : null;
@@ -162,17 +164,18 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
             ?? (_payload.Length + _digests.Length > PeerFrame.PayloadBytesMax - PeerFrame.LengthTarget
                 ? $"ERR one shard's part of the result exceeds {PeerFrame.PayloadBytesMax >> 20} MB; narrow the query"
                 : null);
-        Shard.Outbox.Observe(Shard.Store.AppendedOffset);
+        shard.Outbox.Observe(shard.Store.AppendedOffset);
         if (error is not null)
-            TaskReply.WriteFailed(Shard.Replies.Begin(request), error);
+            TaskReply.WriteFailed(shard.Replies.Begin(request), error);
         else
-            TaskReply.WriteDone(Shard.Replies.Begin(request), _digests.Written, _payload.Written);
+            TaskReply.WriteDone(shard.Replies.Begin(request), _digests.Written, _payload.Written);
         End();
     }
 
     private void Refuse(string why)
     {
-        TaskReply.WriteRefused(Shard.Replies.Begin(request), _refused.Count > 0 ? CollectionsMarshal.AsSpan(_refused) : task.Partitions, why);
+        TaskReply.WriteRefused(shard.Replies.Begin(request),
+            _refused.Count > 0 ? CollectionsMarshal.AsSpan(_refused) : task.Partitions, why);
         End();
     }
 
@@ -183,6 +186,6 @@ internal sealed class TaskRun(Shard shard, TaskDispatcher dispatcher, Request re
             dispatcher.OnEnded(task.Id);
         Leave();
         Dispose();
-        Shard.Replies.End(request);
+        shard.Replies.End(request);
     }
 }

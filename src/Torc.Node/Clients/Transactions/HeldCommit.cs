@@ -1,7 +1,6 @@
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Node.Replication.Transactions.Execution;
 using Torc.Node.Replication.Transactions.Holds;
@@ -19,7 +18,7 @@ internal sealed class HeldCommit : IShardWork
     private readonly Transaction _transaction;
     private readonly RowCapture?[] _captures; // the change feed state of each key in the proposal
     private Departures _departures;
-    private Shard _shard = null!;
+    private ShardForExecution _shard = null!;
     private Request _request = null!;
 
     public HeldCommit(Transaction transaction, int attempts, int slowAttempts)
@@ -55,7 +54,7 @@ internal sealed class HeldCommit : IShardWork
             _transaction.Context.Session.Broker.AddEvents(_transaction.PendingEvents);
     }
 
-    public void Start(Shard shard, Request request)
+    public void Start(ShardForExecution shard, Request request)
     {
         _shard = shard;
         _request = request;

@@ -498,7 +498,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             row.EndRun();
         if (transaction.Flushes.HasFlushed)
             Release(_rows.Held.Where(static row => row is { IsFlushed: true, IsChanged: false }));
-        if (_rows.Held.Any(row => row.IsTooLongFor(Session.Node.Shards[0])))
+        if (_rows.Held.Any(row => row.IsTooLongFor(Session.Node.Shards[0].For.Execution)))
         {
             FailIfValid(Encoding.ASCII.GetBytes(
                 $"{ErrorKinds.ValueTooLarge}: a transaction or script can add at most a quarter of a segment "
@@ -537,7 +537,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private bool TrySendChunks()
     {
         Shard limits = Session.Node.Shards[0];
-        foreach (TransactionRow row in _rows.Held.Where(row => row.NeedsChunks(limits)))
+        foreach (TransactionRow row in _rows.Held.Where(row => row.NeedsChunks(limits.For.Core)))
         {
             if (!body.HasStoredChunks || !row.IsManifest)
                 (_chunks ??= new TransactionChunks(_context)).Add(row, limits);

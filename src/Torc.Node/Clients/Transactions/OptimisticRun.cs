@@ -25,7 +25,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
 {
     private readonly List<Transaction> _transactions;
     private readonly bool _isOnlyReplica;
-    private Shard _shard = null!;
+    private ShardForExecution _shard = null!;
     private Request _request = null!;
     private int _unknown;
     private HomeRoute? _detour;
@@ -110,7 +110,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         }
     }
 
-    public void Start(Shard shard, Request request)
+    public void Start(ShardForExecution shard, Request request)
     {
         _shard = shard;
         _request = request;
@@ -144,7 +144,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     public override bool TryReroute(HomeRoute route)
     {
         Transaction next = _transactions[Committed];
-        bool canReach = _shard.Node.IsInSyncHere(route.Partition)
+        bool canReach = _shard.IsInSyncOnNode(route.Partition)
             || (_shard.View.Map!.Level >= ClusterLevel.Homes && PortableTransactions.IsPortable(next));
         // Rerouting only ever picks a better route, so it cannot form a cycle.
         bool isBetter = HomeRoute.Better(next.Detour, route) != next.Detour;

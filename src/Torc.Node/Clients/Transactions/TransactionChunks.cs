@@ -111,7 +111,7 @@ internal sealed class TransactionChunks(PlanContext context)
         long nowMicros = context.Session.Now.MonotonicMicros;
         if (nowMicros < _journalFreshUntilMicros)
             return;
-        _journalFreshUntilMicros = nowMicros + (ChunkSweep.UnusedGraceMs(limits) / 2 * Instant.MicrosPerMs);
+        _journalFreshUntilMicros = nowMicros + (ChunkSweep.UnusedGraceMs(limits.For.Core) / 2 * Instant.MicrosPerMs);
         _known.ExceptWith(moved.Journal.Select(chunk => (row, chunk)));
     }
 

@@ -137,7 +137,8 @@ internal sealed class TransactionExecutor(Transaction transaction, KeyUsage? usa
             OnRead(request, row);
         int replyStart = reply.Length;
         KeyEventList events =
-            transaction.Workspace?.Run(row, request, reply) ?? row.Run(request, transaction.Now, Session.Node.Shards[0], reply);
+            transaction.Workspace?.Run(row, request, reply)
+            ?? row.Run(request, transaction.Now, Session.Node.Shards[0].For.Execution, reply);
         if (row.Capture is { Pending.Count: > 0 })
             transaction.Outboxes.Append(row, request);
         if (IsInTurn && row.TakeExpiry() && (Session.Node.Broker.WantedEvents & KeyEventKinds.Expired) != 0)

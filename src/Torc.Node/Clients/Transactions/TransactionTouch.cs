@@ -2,7 +2,6 @@ using Torc.Core.Replication;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Execution;
 using Torc.Storage;
 
@@ -15,7 +14,7 @@ namespace Torc.Node.Clients.Transactions;
 internal static class TransactionTouch
 {
     /// <summary>Resets the key's idle time. The caller must have the shard's lock.</summary>
-    public static void Apply(Shard shard, TransactionRow row, Request touch)
+    public static void Apply(ShardForExecution shard, TransactionRow row, Request touch)
     {
         if (!row.IsHeld)
             return; // the transaction will run again when it has the row
@@ -30,9 +29,9 @@ internal static class TransactionTouch
     }
 
     /// <summary>Sends the command to the shard that answers this node's reads, and ignores the reply.</summary>
-    private static void Forward(Shard shard, TransactionRow row, Request touch)
+    private static void Forward(ShardForExecution shard, TransactionRow row, Request touch)
     {
-        bool isHere = shard.Node.IsInSyncHere(touch.Partition);
+        bool isHere = shard.IsInSyncOnNode(touch.Partition);
         int node = Router.Coordinator(shard.View, CommandKind.Read, touch.Partition, isHere, isLocal: false);
         if (node < 0)
             return;

@@ -3,7 +3,6 @@ using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Core.Rows.Counters;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.ActiveActive;
@@ -21,11 +20,11 @@ internal readonly record struct LostWrites(int Count, ulong LastStamp);
 /// Only the losing data center reports a write. A local quorum stored it, so a replica there must replace it some day.
 /// The winning side may never receive the loser, or receive it many times.
 /// </remarks>
-internal sealed class ConflictDetector(Shard shard)
+internal sealed class ConflictDetector(ShardForActiveActive shard)
 {
     private readonly Lineage _older = new(), _newer = new();
 
-    public ConflictLog Log { get; } = new(shard.Node.Identity.ShardCount);
+    public ConflictLog Log { get; } = new(shard.Identity.ShardCount);
 
     private uint OwnSite => SiteOf(shard.View.Self);
 

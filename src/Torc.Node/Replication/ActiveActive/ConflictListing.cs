@@ -1,5 +1,4 @@
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.ActiveActive;
@@ -12,10 +11,10 @@ namespace Torc.Node.Replication.ActiveActive;
 /// </remarks>
 internal sealed record ConflictListing(bool HasOverflowed, List<Conflict> Conflicts)
 {
-    public static ConflictListing Of(IReadOnlyList<Shard> shards, int count) => new(
-        shards.Any(static shard => shard.Conflicts.Log.HasOverflowed),
+    public static ConflictListing Of(IReadOnlyList<ConflictLog> logs, int count) => new(
+        logs.Any(static log => log.HasOverflowed),
         [
-            .. shards.SelectMany(static shard => shard.Conflicts.Log.Entries)
+            .. logs.SelectMany(static log => log.Entries)
                 .OrderByDescending(static conflict => (conflict.LastStamp, conflict.Id)).Take(count),
         ]);
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Torc.Node.Replication.Paxos;
-using Torc.Node.Replication.Rows;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.ActiveActive;

@@ -19,6 +19,7 @@ internal sealed class ChunkCall : Operation
         ChunkFlags flags = ChunkFlags.None)
         : base(task.Shard)
     {
+        Shard = task.Shard;
         (_task, _node) = (task, node);
         var request = new Request { Kind = CommandKind.Chunk };
         request.Arguments.Add(ChunkCommand.NameBytes);
@@ -29,6 +30,8 @@ internal sealed class ChunkCall : Operation
         ForwardMessage.Write(Shard.Outbox.Immediate(node), Id, request);
         request.Arguments.Dispose();
     }
+
+    private ShardForChunks Shard { get; }
 
     public bool IsOver { get; private set; }
 

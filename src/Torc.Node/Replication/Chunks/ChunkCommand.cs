@@ -64,7 +64,7 @@ internal static class ChunkCommand
     /// </summary>
     public static int InFlightMaxFor(Session session, bool stores)
     {
-        bool waits = (stores && session.Node.Shards[0].WaitsForSync)
+        bool waits = (stores && session.Node.WaitsForSync)
             || session.View.Peers.Any(static peer => peer.IsUp && peer.LatencyMicros > NearMicrosMax);
         return waits ? InFlightMax : NearInFlightMax;
     }

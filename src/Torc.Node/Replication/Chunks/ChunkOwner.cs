@@ -4,7 +4,6 @@ using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Chunks;
@@ -13,7 +12,7 @@ namespace Torc.Node.Replication.Chunks;
 /// The chunks that this node stores for one key, and the <see cref="PendingIo"/> tasks that are running for that key.
 /// Each chunk is a record in the key's partition, named <c>id 20 | keyspace u8 | key</c>.
 /// </summary>
-internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, byte[] name) : IChunkStore
+internal sealed class ChunkOwner(ShardForChunks shard, byte keyspace, ushort partition, byte[] name) : IChunkStore
 {
     public const int KeyOffset = ChunkId.Bytes + 1;
 
@@ -24,7 +23,7 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
 
     private OwnedTrees? _trees;
 
-    public Shard Shard => shard;
+    public ShardForChunks Shard => shard;
 
     public OwnedTrees Trees => _trees ??= new OwnedTrees(this);
 

@@ -3,7 +3,6 @@ using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Quorum;
-using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 using Torc.Storage;
@@ -19,7 +18,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
     private readonly ChunkId _chunk = ChunkCommand.ChunkIdOf(request);
     private readonly IChunkStore _store = ChunkCommand.Has(request, ChunkFlags.Node) ? owner.Trees : owner;
 
-    public static void Begin(Shard shard, Request request)
+    public static void Begin(ShardForChunks shard, Request request)
     {
         ChunkOwner owner = shard.Chunks.OwnerOf(new RecordKey(ChunkCommand.KeyspaceOf(request), request.Partition, request.KeyHash, request.Key));
         owner.RunNow(new ChunkRequest(owner, request));

@@ -13,7 +13,7 @@ namespace Torc.Node.Replication.Chunks;
 /// Compares each key's chunks with its row. It deletes the chunks that the row no longer refers to, after a grace
 /// period, and starts a repair if the row lacks any. The first sweep after a start discovers which chunks exist.
 /// </summary>
-internal sealed class ChunkSweep(Shard shard, bool discovers) : PendingIo(shard), IScanVisitor
+internal sealed class ChunkSweep(ShardForChunks shard, bool discovers) : PendingIo(shard), IScanVisitor
 {
     public const int IntervalMs = 1_000;
 
@@ -25,13 +25,13 @@ internal sealed class ChunkSweep(Shard shard, bool discovers) : PendingIo(shard)
     /// How long a chunk is retained after the row stops referring to it, because another replica or a client may be
     /// about to ask for it.
     /// </summary>
-    public static int ReleasedGraceMs(Shard shard) => 2 * shard.Options.OperationTimeoutMs;
+    public static int ReleasedGraceMs(ShardCore shard) => 2 * shard.Options.OperationTimeoutMs;
 
     /// <summary>
     /// How long a chunk is retained if no row has referred to it yet. It is also the most that a reader can extend a
     /// chunk's retention.
     /// </summary>
-    public static int UnusedGraceMs(Shard shard) => 30 * shard.Options.OperationTimeoutMs;
+    public static int UnusedGraceMs(ShardCore shard) => 30 * shard.Options.OperationTimeoutMs;
 
     public void Visit(in RecordView record) =>
         Shard.Chunks.OwnerOf(new RecordKey(record.Key[ChunkId.Bytes], _partition, record.Key[ChunkOwner.KeyOffset..]))

@@ -18,12 +18,11 @@ using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Chunks;
 
-internal sealed class ChunkedRows(Shard shard)
+internal sealed class ChunkedRows(ShardForChunks shard)
 {
     /// <summary>The room that a record needs in addition to its key and value, some request IDs included.</summary>
     public const int HeadBytes = 512;

@@ -46,12 +46,12 @@ internal sealed class LongGet : CommandPlan
     public static ReadOnlySpan<byte> TooLongError =>
         "-ERR the value is too long for this command; read it with GET or GETRANGE\r\n"u8;
 
-    public static bool AppliesTo(Shard shard, Request request, in RowView row) =>
+    public static bool AppliesTo(ShardCore shard, Request request, in RowView row) =>
         row.IsChunked && row.Length > shard.RecordBytesMax && row.Kind == RowKind.String
         && request.Spec.Has(CommandTraits.ReturnsString);
 
     /// <summary>Like <see cref="ReadContext.Run"/>, but answers a long string with its manifest.</summary>
-    public static PageFaultException? Read(Shard shard, in ReadContext context, in PageFaults faults)
+    public static PageFaultException? Read(ShardCore shard, in ReadContext context, in PageFaults faults)
     {
         if (context.Row.Large is null || !context.IsLive || !AppliesTo(shard, context.Request, context.Row))
             return context.Run(faults);

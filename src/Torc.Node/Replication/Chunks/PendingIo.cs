@@ -25,11 +25,11 @@ internal readonly record struct PendingIoWait(ColdRead? Cold, bool IsForPeers = 
 /// A long-running task of a shard, written as an iterator that yields whenever it has to wait, because a shard cannot
 /// block or await. Any state may have changed when the iterator resumes.
 /// </summary>
-internal abstract class PendingIo(Shard shard) : IResumable
+internal abstract class PendingIo(ShardForChunks shard) : IResumable
 {
     private IEnumerator<PendingIoWait>? _steps;
 
-    public Shard Shard => shard;
+    public ShardForChunks Shard => shard;
 
     public bool IsOver { get; private set; }
 

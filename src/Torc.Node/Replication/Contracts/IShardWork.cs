@@ -1,4 +1,4 @@
-using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Execution;
 
 namespace Torc.Node.Replication.Contracts;
 
@@ -9,5 +9,5 @@ namespace Torc.Node.Replication.Contracts;
 internal interface IShardWork
 {
     /// <summary>Starts the work, which answers the request when it has ended.</summary>
-    void Start(Shard shard, Request request);
+    void Start(ShardForExecution shard, Request request);
 }

@@ -220,7 +220,7 @@ public static class InternalCommands
         if (context.IsLive || request.Arguments.Count == 2)
             OnRow(context);
         else
-            context.Reply.Bulk(Absence.Of(context.Shard!, request.Keyspace, request.Partition, context.Row).Encode());
+            context.Reply.Bulk(context.Shard!.AbsenceOf(request.Keyspace, request.Partition, context.Row).Encode());
     }
 
     private static void OnRemove(ref WriteContext context)

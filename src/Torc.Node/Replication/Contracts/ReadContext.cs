@@ -23,7 +23,7 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     private RowView _row;
 
     /// <summary>An object initializer would build this large struct in a temporary, and copying that is slow.</summary>
-    internal ReadContext(Shard shard, Request request, ByteWriter reply)
+    internal ReadContext(ShardForHandlers shard, Request request, ByteWriter reply)
         : this(request, shard.Now, reply) => Shard = shard;
 
     public readonly Request Request { get; } = request;
@@ -48,10 +48,10 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     public int? Uses { readonly get; internal set; }
 
     /// <summary>The shard that read the row. Null in transactions and coalesced reads.</summary>
-    internal Shard? Shard { get; }
+    internal ShardForHandlers? Shard { get; }
 
     /// <summary>Provides the cluster map where <see cref="Shard"/> is null.</summary>
-    internal Shard? MapSource { private readonly get; set; }
+    internal ShardCore? MapSource { private readonly get; set; }
 
     internal readonly byte ClusterLevel => (Shard ?? MapSource)!.View.Map?.Level ?? 0;
 

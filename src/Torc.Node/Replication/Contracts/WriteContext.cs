@@ -10,7 +10,6 @@ using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Paging;
-using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Contracts;
@@ -35,12 +34,13 @@ public ref struct WriteContext
     private const int GapDivisor = 4;
 
     private readonly ByteWriter _delta;
-    private readonly Shard _shard;
+    private readonly ShardForHandlers _shard;
     private readonly WriteMode _mode;
     private RowView _row;
     private Version _stamp;
 
-    internal WriteContext(Shard shard, Request request, WriteMode mode, Instant now, ByteWriter delta, ByteWriter reply)
+    internal WriteContext(
+        ShardForHandlers shard, Request request, WriteMode mode, Instant now, ByteWriter delta, ByteWriter reply)
     {
         _shard = shard;
         _mode = mode;

@@ -33,7 +33,7 @@ internal sealed class KeyAccessTracker
     /// <summary>
     /// Returns the approximate access frequency of the request's key, or null unless the eviction policy is LFU.
     /// </summary>
-    public static int? FrequencyOf(Shard shard, Request request) =>
+    public static int? FrequencyOf(ShardCore shard, Request request) =>
         shard.Options.Eviction.Order == EvictionOrder.Frequency ? shard.Store.Cache.UsesOf(request.KeyHash) : null;
 
     /// <summary>Returns the idle time since an access, or null if the key was never accessed (0).</summary>

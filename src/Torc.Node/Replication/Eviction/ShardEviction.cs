@@ -11,7 +11,6 @@ using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 using Torc.Storage.Eviction;
 
@@ -20,14 +19,14 @@ namespace Torc.Node.Replication.Eviction;
 /// <summary>Keeps a shard within its share of the node's memory.</summary>
 public sealed class ShardEviction : IKeyOwner
 {
-    private readonly Shard _shard;
+    private readonly ShardForEviction _shard;
     private readonly ByteWriter _delete = new();
     private long _bytesMax, _usedBytes, _largeBytes;
     private long _largeBytesMax = long.MaxValue;
     private long _spareHeapBytes = long.MaxValue;
     private bool _needsExpiry, _isConfigured;
 
-    internal ShardEviction(Shard shard) => _shard = shard;
+    internal ShardEviction(ShardForEviction shard) => _shard = shard;
 
     /// <summary>
     /// The memory limit of this shard's store from the next tick on, or 0 for the limit in the store's options. Any

@@ -15,7 +15,7 @@ namespace Torc.Node.Replication.Feeds;
 /// A scan notes the earliest expiry time of a covered key, and later writes lower it. The partition is not read again
 /// before that time.
 /// </remarks>
-internal sealed class ColdExpirySweep(Shard shard, ExpirySweep sweep) : IScanVisitor, IResumable
+internal sealed class ColdExpirySweep(ShardCore shard, ExpirySweep sweep) : IScanVisitor, IResumable
 {
     private const int RecordsPerTickMax = 256;
 

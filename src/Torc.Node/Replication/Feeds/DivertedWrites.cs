@@ -8,12 +8,11 @@
 
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Execution;
 
 namespace Torc.Node.Replication.Feeds;
 
-internal sealed class DivertedWrites(Shard shard)
+internal sealed class DivertedWrites(ShardForFeeds shard)
 {
     public const string Reason = "a change feed began to cover the key during the command";
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Text;
 using Torc.Core.Feeds;
 using Torc.Core.Maps;
-using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Feeds;
@@ -15,13 +14,13 @@ public sealed class FeedMonitor
 {
     private const int IntervalMs = 5_000;
 
-    private readonly Shard _shard;
+    private readonly ShardForFeeds _shard;
     private volatile ImmutableSortedDictionary<ulong, FeedReport> _reports =
         ImmutableSortedDictionary<ulong, FeedReport>.Empty;
     private long _dueMicros;
     private int _unanswered;
 
-    internal FeedMonitor(Shard shard) => _shard = shard;
+    internal FeedMonitor(ShardForFeeds shard) => _shard = shard;
 
     /// <summary>The host enables the monitor of one shard.</summary>
     public bool IsEnabled { get; set; }

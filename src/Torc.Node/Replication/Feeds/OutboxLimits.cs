@@ -1,5 +1,4 @@
 using Torc.Core.Feeds;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds;
 
@@ -12,13 +11,13 @@ internal static class OutboxLimits
     private const int TransactionBytesMax = 4 << 20;
 
     /// <summary>See <see cref="FeedEntry.ValueBytesMax"/>.</summary>
-    public static int ValueBytes(Shard shard) => Math.Min(FeedEntry.ValueBytesMax, shard.RecordBytesMax / 16);
+    public static int ValueBytes(int recordBytesMax) => Math.Min(FeedEntry.ValueBytesMax, recordBytesMax / 16);
 
     /// <summary>
     /// The outbox size above which a transaction waits until the entries have been moved to the feed's stream.
     /// </summary>
-    public static int FullBytes(Shard shard) => Math.Min(FeedEntry.OutboxBytesMax, shard.RecordBytesMax / 8);
+    public static int FullBytes(int recordBytesMax) => Math.Min(FeedEntry.OutboxBytesMax, recordBytesMax / 8);
 
     /// <summary>The hard limit on an outbox's size after a transaction.</summary>
-    public static int BytesMax(Shard shard) => Math.Min(TransactionBytesMax, shard.RecordBytesMax / 4);
+    public static int BytesMax(int recordBytesMax) => Math.Min(TransactionBytesMax, recordBytesMax / 4);
 }

@@ -5,7 +5,6 @@ using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Paging;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds;
 
@@ -57,7 +56,7 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
     /// <summary>
     /// Describes a stored row that has expired entirely. For a short paged value, this may block on a disk read.
     /// </summary>
-    public static CapturedChange DescribeExpiredRow(Shard shard, in RowView row)
+    public static CapturedChange DescribeExpiredRow(ShardForFeeds shard, in RowView row)
     {
         if (row.Large is not LargeRow { Paged: { } paged })
             return DescribeExpiry(shard, row, shard.Now.WallMs);
@@ -66,7 +65,8 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
     }
 
     /// <summary>Records a command that has run. Returns a fault, and records nothing, if a page is missing.</summary>
-    public PageFaultException? Record(Shard shard, in WriteContext context, in WriteResult write, bool isFirstChange)
+    public PageFaultException? Record(
+        ShardForFeeds shard, in WriteContext context, in WriteResult write, bool isFirstChange)
     {
         long wallMs = context.Now.WallMs;
         try
@@ -97,20 +97,21 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
     public void RecordWithoutValues(in WriteContext context, in RowView after) => Pending.Add(new CapturedChange(
         KeyEvents.ForFeed(context, after), after.Kind, after.ExpiryMs, SnapshotFeed: 0, ChangeValues.Truncated));
 
-    private static CapturedChange DescribeExpiry(Shard shard, in RowView row, long wallMs)
+    private static CapturedChange DescribeExpiry(ShardForFeeds shard, in RowView row, long wallMs)
     {
         var change = new ValueChange(row, beforeMs: 0, row.IsFullyExpired(wallMs) ? RowView.Absent : row, wallMs);
         byte keyEvent = row.IsExpired(wallMs) ? KeyEvents.Expired : KeyEvents.FieldsExpired;
         return Describe(shard, keyEvent, change, FeedValues.Old);
     }
 
-    private static CapturedChange Describe(Shard shard, byte keyEvent, in ValueChange change, FeedValues wanted)
+    private static CapturedChange Describe(ShardForFeeds shard, byte keyEvent, in ValueChange change, FeedValues wanted)
     {
         ChangeValues described = ChangeValues.Truncated;
         try
         {
             if (wanted != FeedValues.None)
-                described = shard.Commands.ChangeFormat!.Describe(change, wanted, OutboxLimits.ValueBytes(shard));
+                described = shard.Commands.ChangeFormat!.Describe(
+                    change, wanted, OutboxLimits.ValueBytes(shard.RecordBytesMax));
         }
         catch (PageFaultException fault) when (!fault.IsTemporary)
         {
@@ -119,7 +120,7 @@ internal sealed class RowCapture(FeedDefinition[] feeds, FeedValues values)
         return new CapturedChange(keyEvent, change.After.Kind, change.After.ExpiryMs, SnapshotFeed: 0, described);
     }
 
-    private void RecordChange(Shard shard, in WriteContext context, in RowView delta)
+    private void RecordChange(ShardForFeeds shard, in WriteContext context, in RowView delta)
     {
         long wallMs = context.Now.WallMs;
         bool isLive = delta.IsLive(wallMs);

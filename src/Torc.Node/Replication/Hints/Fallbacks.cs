@@ -1,7 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Quorum;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Hints;
 
@@ -15,7 +14,7 @@ namespace Torc.Node.Replication.Hints;
 /// center come first, then <see cref="FallbackOrder"/> decides. A node that has refused hints for a target is skipped
 /// for a while.
 /// </remarks>
-internal sealed class Fallbacks(Shard shard)
+internal sealed class Fallbacks(ShardForHints shard)
 {
     public const int None = -1;
 

@@ -18,7 +18,8 @@ namespace Torc.Node.Replication.Hints;
 /// into it in the meantime.
 /// </remarks>
 internal sealed class HintDelivery(
-    Shard shard, ushort partition, ushort target, byte[] name, Version version, byte[] row, ulong digest) : Operation(shard), IResumable
+    ShardForHints shard, ushort partition, ushort target, byte[] name, Version version, byte[] row, ulong digest)
+    : Operation(shard), IResumable
 {
     private ushort[] _owners = [];
     private ReplicaSet _answered;
@@ -26,6 +27,8 @@ internal sealed class HintDelivery(
     private bool _isRemoving;
     private bool _isDelivered;
     private bool _hasEnded;
+
+    private ShardForHints Shard { get; } = shard;
 
     public void Begin()
     {

@@ -15,7 +15,7 @@ namespace Torc.Node.Replication.Hints;
 /// cannot be delivered stays for the next scan. Hints for a node that is no longer a replica go to the current
 /// replicas.
 /// </remarks>
-internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
+internal sealed class HintReplay(ShardForHints shard) : IScanVisitor, IResumable
 {
     private const int ScansPerTickMax = 16;
     private const int RowsPerScan = 32;

@@ -21,7 +21,6 @@ using Torc.Core.Rows;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 using Torc.Storage.Disk;
 
@@ -36,7 +35,7 @@ internal readonly record struct HintResult(WriteStatus Status, Version Winner, b
     public static HintResult Refused => new(WriteStatus.Refused, Version.None);
 }
 
-internal sealed class HintStore(Shard shard) : IScanVisitor
+internal sealed class HintStore(ShardForHints shard) : IScanVisitor
 {
     private const int NameHeaderBytes = 3;
     private const int RecordsPerScan = 256;

@@ -1,6 +1,5 @@
 using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Paging;
@@ -14,7 +13,7 @@ namespace Torc.Node.Replication.Paging;
 /// keys wait here in log order, so only the first has to be watched, and data that fits into memory costs nothing. The
 /// queue is bounded and not persisted. A key that was dropped from it is detected on its second read from disk.
 /// </remarks>
-internal sealed class ColdRecords(Shard shard, PagedRows paging)
+internal sealed class ColdRecords(ShardForChunks shard, PagedRows paging)
 {
     /// <summary>The maximum number of concurrent conversions. More would delay requests.</summary>
     private const int RunningMax = 8;

@@ -1,7 +1,6 @@
 using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Paging;
 
@@ -10,7 +9,7 @@ namespace Torc.Node.Replication.Paging;
 /// are then deleted unless a live tree shares them. Marking the live nodes takes time proportional to the value's size,
 /// so a key is swept only when its garbage is a sizable fraction of that size, or after a minute.
 /// </summary>
-internal sealed class NodeCollector(Shard shard)
+internal sealed class NodeCollector(ShardForChunks shard)
 {
     private const int GarbageThresholdDivisor = 8;
     private const int DeletesPerYield = 128;
@@ -50,7 +49,7 @@ internal sealed class NodeCollector(Shard shard)
         return now >= trees.InUseUntilMicros && oldest < (isWorthwhile ? now : shard.Deadline(-ChunkSweep.UnusedGraceMs(shard)));
     }
 
-    private sealed class Sweep(Shard shard, ChunkOwner[] owners) : PendingIo(shard)
+    private sealed class Sweep(ShardForChunks shard, ChunkOwner[] owners) : PendingIo(shard)
     {
         private int _lookups; // since the last yield; a delete counts as several
         private long _writtenBytes = shard.Paging.WrittenBytes;

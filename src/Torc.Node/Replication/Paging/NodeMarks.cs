@@ -4,7 +4,6 @@ using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Paging;
@@ -58,7 +57,7 @@ internal sealed class NodeMarks : IDisposable
 
     public int ReachedCount => _reached.Count;
 
-    private Shard Shard => _owner.Shard;
+    private ShardForChunks Shard => _owner.Shard;
 
     public void Claim(ChunkId node)
     {

@@ -2,7 +2,6 @@ using Torc.Core.Maps;
 using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Paging;
@@ -16,7 +15,7 @@ namespace Torc.Node.Replication.Paging;
 /// <param name="isLogDamaged">
 /// Recovery has skipped corrupt records. A row may then have lost all of its nodes, so the rows are read too, once.
 /// </param>
-internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
+internal sealed class NodeScrub(ShardForChunks shard, bool isLogDamaged)
 {
     private const int NodesPerStep = 16;
 
@@ -33,7 +32,7 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
     public void Request(ushort partition)
     {
         if (shard.Store.Counts(KeyspaceSettings.NodesId, partition).Records > 0
-            || (isLogDamaged && !_hasStarted && shard.Node.ShardOf(partition) == shard.Index))
+            || (isLogDamaged && !_hasStarted && shard.ShardOf(partition) == shard.Index))
             Schedule(partition);
     }
 
@@ -64,7 +63,7 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
     private void Schedule(ushort partition) =>
         _dueMicros.TryAdd(partition, shard.Deadline(2 * ChunkSweep.ReleasedGraceMs(shard)));
 
-    private sealed class Pass(Shard shard, ushort partition, bool readsRows) : PendingIo(shard), IScanVisitor
+    private sealed class Pass(ShardForChunks shard, ushort partition, bool readsRows) : PendingIo(shard), IScanVisitor
     {
         private readonly List<byte[]> _names = [];
         private readonly Dictionary<ChunkOwner, (NodeMarks Marks, int Seen)> _keys = [];

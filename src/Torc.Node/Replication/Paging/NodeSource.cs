@@ -2,7 +2,6 @@ using Torc.Core.Maps;
 using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Paging;
@@ -11,7 +10,7 @@ namespace Torc.Node.Replication.Paging;
 /// Reads the tree nodes of one paged collection from the shard's store. A node that the operating system has cached
 /// costs one system call, so it is read in the middle of a command instead of suspending the command.
 /// </summary>
-internal sealed class NodeSource(Shard shard, scoped in RecordKey key) : INodeSource
+internal sealed class NodeSource(ShardForChunks shard, scoped in RecordKey key) : INodeSource
 {
     private readonly byte[] _name = [.. new byte[ChunkId.Bytes], key.Keyspace, .. key.Key];
     private readonly ushort _partition = key.Partition;

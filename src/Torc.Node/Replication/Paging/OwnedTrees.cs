@@ -2,7 +2,6 @@ using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Large;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Paging;
@@ -63,7 +62,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     public bool IsIdle => Leases.Count == 0 && Marks.Count == 0
         && Shard.Now.MonotonicMicros > Math.Max(InUseUntilMicros, NextPagingMicros);
 
-    private Shard Shard => owner.Shard;
+    private ShardForChunks Shard => owner.Shard;
 
     /// <summary>Protects trees for the given time, after which their unshared nodes are deleted.</summary>
     public void AddLease(TreeRoots roots, int ms, bool isComplete = true)

@@ -5,7 +5,6 @@ using Torc.Core.Rows.Large;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Paging;
@@ -28,17 +27,17 @@ internal sealed class PagedRows
     private const int ChildBytesMax = 64;
     private const int DiscardedBytesMax = 16 << 10;
 
-    private readonly Shard _shard;
+    private readonly ShardForChunks _shard;
     private readonly ByteWriter _discarded = ByteWriter.Small();
 
-    public PagedRows(Shard shard, PagingOptions options, bool isLogDamaged)
+    public PagedRows(ShardForChunks shard, PagingOptions options, bool isLogDamaged)
     {
         _shard = shard;
         Options = options;
         Memory = new RowMemory(shard, this);
         Cache = new NodeCache(options.Shape)
         {
-            ShouldThrottle = bytes => shard.Node.MemoryBrake(bytes),
+            ShouldThrottle = bytes => shard.ShouldThrottle(bytes),
             TryReserveMemory = Memory.TryTakeRoom,
         };
         Records = new ColdRecords(shard, this);
@@ -136,7 +135,7 @@ internal sealed class PagedRows
     public void ReadAhead(in RecordKey key, Request request)
     {
         _discarded.ClearAndKeep(DiscardedBytesMax);
-        var context = new ReadContext(_shard, request, _discarded);
+        var context = new ReadContext(_shard.ForHandlers, request, _discarded);
         _shard.Rows.Read(key, null, _shard.Outbox, out context.Found, out _);
         if (context.Row.Large is not LargeRow { Paged: not null, IsLoaded: true } row
             || request.Spec.Has(CommandFlags.Internal))

@@ -1,5 +1,5 @@
 using Torc.Core.Maps;
-using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Chunks;
 
 namespace Torc.Node.Replication.Paging;
 
@@ -27,7 +27,7 @@ public sealed record PagingFigures
     public long EditedBytes { get; init; }
 
     /// <summary>Collects one shard's statistics. The caller must hold the shard's lock.</summary>
-    public static PagingFigures Of(Shard shard)
+    internal static PagingFigures Of(ShardForChunks shard)
     {
         long storedBytes = 0;
         for (int partition = shard.Index; partition < shard.ClusterPartitionCount; partition += shard.ShardCount)

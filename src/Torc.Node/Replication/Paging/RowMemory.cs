@@ -3,7 +3,6 @@ using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 using Torc.Storage.Large;
 
@@ -16,7 +15,7 @@ namespace Torc.Node.Replication.Paging;
 /// the budget is exceeded and such work is in progress, and while the garbage collector has fallen so far behind them
 /// that the process is above its limit.
 /// </summary>
-internal sealed class RowMemory(Shard shard, PagedRows paging)
+internal sealed class RowMemory(ShardForChunks shard, PagedRows paging)
 {
     /// <summary>
     /// The cache always gets the budget divided by this number, and up to half of the budget while it is evicting.
@@ -87,7 +86,7 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     /// <summary>See <see cref="NodeCache.TryReserveMemory"/>.</summary>
     public bool TryTakeRoom(long bytes)
     {
-        if (shard.Node.TransactionMemory.TryTakeRoom(bytes, shard.Now.MonotonicMicros))
+        if (shard.TransactionMemory.TryTakeRoom(bytes, shard.Now.MonotonicMicros))
             return true;
         _delayedDeadlineMaxMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
         return false;

@@ -1,7 +1,6 @@
 using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Paging;
 
@@ -26,7 +25,7 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool remindsPe
     /// <summary>A node that no replica had.</summary>
     public ChunkId? Missing { get; private set; }
 
-    private Shard Shard => owner.Shard;
+    private ShardForChunks Shard => owner.Shard;
 
     /// <param name="wanted">The trees to complete.</param>
     /// <param name="complete">Trees that are known to be complete, if any.</param>

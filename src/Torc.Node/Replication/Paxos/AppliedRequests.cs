@@ -23,7 +23,8 @@ internal static class AppliedRequests
     /// <param name="to">Receives the encoded list.</param>
     /// <param name="attempt">The version to tag the reply with (<see cref="RecordedReply"/>), or none.</param>
     public static void Write(
-        Shard shard, Request request, in RowView row, ByteWriter? reply, ByteWriter to, Version attempt = default)
+        ShardForPaxos shard, Request request, in RowView row, ByteWriter? reply, ByteWriter to,
+        Version attempt = default)
     {
         to.Clear();
         ReadOnlySpan<byte> recorded = row.RequestIds;
@@ -50,7 +51,7 @@ internal static class AppliedRequests
     /// changed nothing. That buffer is then cleared.
     /// </remarks>
     public static void WriteBatched(
-        Shard shard, Request request, in RowView row, Version stamp, ByteWriter unrecorded, ByteWriter reply,
+        ShardForPaxos shard, Request request, in RowView row, Version stamp, ByteWriter unrecorded, ByteWriter reply,
         ByteWriter to)
     {
         to.Clear();
@@ -82,7 +83,7 @@ internal static class AppliedRequests
     /// Records the plain write that made the row, if it is recent. Its coordinator may find it superseded and retry it,
     /// without knowing that the new row was built on it.
     /// </summary>
-    public static void WritePlainWrite(Shard shard, in RowView row, ByteWriter to)
+    public static void WritePlainWrite(ShardCore shard, in RowView row, ByteWriter to)
     {
         bool isRecent = shard.Now.WallMs - row.MaxVersion.WallMs < shard.Options.UpdateLifetimeMs;
         if (!isRecent || row.Kind != RowKind.String || row.HasRequestIds)
@@ -92,7 +93,7 @@ internal static class AppliedRequests
     }
 
     public static void WriteOwn(
-        Shard shard, Request request, ByteWriter reply, ByteWriter to, Version attempt = default)
+        ShardCore shard, Request request, ByteWriter reply, ByteWriter to, Version attempt = default)
     {
         bool fits = reply.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax;
         RowRequestIds.Write(

@@ -15,12 +15,11 @@ using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.LegacyCommits;
 
 namespace Torc.Node.Replication.Paxos;
 
-internal sealed class InDoubtRequests(Shard shard)
+internal sealed class InDoubtRequests(ShardForPaxos shard)
 {
     /// <summary>
     /// The maximum number of resent requests per key that are reported individually to a coordinator.

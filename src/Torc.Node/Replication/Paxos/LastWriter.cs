@@ -30,9 +30,9 @@ internal static class LastWriter
     /// version to another coordinator. The update reuses the row's timestamp, so that timestamp must not be so old that
     /// tombstone collection has passed it, or that an index ignores it.
     /// </summary>
-    public static bool MaySkipRead(KeyOperation operation, in RowView row)
+    public static bool MaySkipRead(ReadModifyWriteOperation operation, in RowView row)
     {
-        Shard shard = operation.Shard;
+        ShardForPaxos shard = operation.Shard;
         if (!row.IsSingleVersion || LocalRows.IsUnstampedDelete(row) || operation.Map.DataCenterCount > 1 || operation.Map.IsPending(operation.Request.Partition))
             return false;
         if (operation.Request.Policy == KeyspacePolicy.ActiveActive)
@@ -59,7 +59,8 @@ internal static class LastWriter
     /// <param name="last">The version of this node's last write if the quorum read was skipped, otherwise none.</param>
     /// <param name="edit">The edit, if the row is large.</param>
     /// <param name="difference">Receives the difference between the rows, if one is sent.</param>
-    public static PreviousWrite Describe(Shard shard, in RowView row, in RowView newRow, Version last, LargeEdit? edit, ByteWriter difference)
+    public static PreviousWrite Describe(
+        ShardCore shard, in RowView row, in RowView newRow, Version last, LargeEdit? edit, ByteWriter difference)
     {
         difference.Clear();
         if (edit is not null)

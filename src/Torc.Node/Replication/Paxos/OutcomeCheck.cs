@@ -1,8 +1,6 @@
 using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Quorum;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Paxos;
@@ -37,7 +35,7 @@ internal enum CheckedOutcome
 /// before the request began, and the request would have to overwrite them.
 /// </para>
 /// </remarks>
-internal sealed class OutcomeCheck(KeyOperation operation)
+internal sealed class OutcomeCheck(ReadModifyWriteOperation operation)
 {
     private readonly List<Attempt> _attempts = [];
     private QuorumRule _rule;
@@ -133,7 +131,7 @@ internal sealed class OutcomeCheck(KeyOperation operation)
     /// <summary>Recounts the local replica, which has given no promise and may have accepted writes since.</summary>
     private void CountLocal()
     {
-        (Shard shard, int local) = (operation.Shard, operation.LocalIndex);
+        (ShardForPaxos shard, int local) = (operation.Shard, operation.LocalIndex);
         FindOutcome found =
             shard.Rows.Read(operation.RecordKey, operation.CompletedRead, shard.Outbox, out RowView row, out _);
         LocalVersion = row.MaxVersion;

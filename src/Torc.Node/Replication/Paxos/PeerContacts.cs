@@ -1,5 +1,4 @@
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Paxos;
@@ -9,7 +8,7 @@ namespace Torc.Node.Replication.Paxos;
 /// neither acknowledged, sent nor read a local row with the request's ID, so the two cannot have formed a quorum for
 /// it. <see cref="Paxos.OutcomeCheck"/> then does not need to wait for a stalled peer.
 /// </summary>
-internal sealed class PeerContacts(Shard shard)
+internal sealed class PeerContacts(ShardCore shard)
 {
     private ulong[] _stamps = []; // by node ID; 0 if this process has not heard from the node
 

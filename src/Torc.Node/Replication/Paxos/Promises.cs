@@ -19,7 +19,6 @@
 using System.Buffers.Binary;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;

@@ -80,8 +80,14 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         None,
     }
 
-    public ReadModifyWriteOperation(Shard shard)
-        : base(shard) => (_outcomeCheck, _batch) = (new OutcomeCheck(this), new BatchedUpdates(this));
+    public ReadModifyWriteOperation(ShardForPaxos shard)
+        : base(shard.ForQuorum)
+    {
+        Shard = shard;
+        (_outcomeCheck, _batch) = (new OutcomeCheck(this), new BatchedUpdates(this));
+    }
+
+    public new ShardForPaxos Shard { get; }
 
     protected override ConsistencyLevel ReadLevel => Request.HasLocalOrder
         ? ConsistencyLevel.LocalQuorum
@@ -602,7 +608,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
                 _batch.Take(ref newRow, stamp, skippedRead: !last.IsNone, _row);
         }
         if (Request.Spec.Name == InternalCommands.Head) // WATCH needs the version after the rewrite
-            ReadOperation.Answer(Shard, Request, newRow, Reply);
+            ReadOperation.Answer(Shard.ForQuorum, Request, newRow, Reply);
         if (!HasRoom(newRow, row))
             return;
         PreviousWrite previous = LastWriter.Describe(Shard, row, newRow, last, _edit, _difference);
@@ -665,10 +671,10 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         isRelative = false;
         if (IsRead)
         {
-            ReadOperation.Answer(Shard, Request, row, Reply);
+            ReadOperation.Answer(Shard.ForQuorum, Request, row, Reply);
             return false;
         }
-        var context = new WriteContext(Shard, Request, WriteMode.FullRow, Shard.Now, Delta, Reply);
+        var context = new WriteContext(Shard.ForHandlers, Request, WriteMode.FullRow, Shard.Now, Delta, Reply);
         context.Found = row;
         WriteResult result = context.Run(stamp, Faults);
         _fault = result.Fault;

@@ -80,7 +80,7 @@ internal sealed class Registers
     /// </summary>
     public static long WaitForAllMicros(KeyOperation operation)
     {
-        Shard shard = operation.Shard;
+        ShardCore shard = operation.Shard;
         if (operation.Map.IsPending(operation.Request.Partition) || operation.InSyncReplicas.Count < operation.Replicas.Length)
             return 0;
         long farthest = 0;

@@ -1,5 +1,4 @@
 using Torc.Core.Rows;
-using Torc.Node.Replication.Rows;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Paxos;

@@ -15,7 +15,8 @@ namespace Torc.Node.Replication.Paxos;
 /// <param name="shard">The coordinator's shard.</param>
 /// <param name="order">A timestamp of this node that orders the write among earlier and later writes.</param>
 /// <param name="joined">Earlier writes that share this write's outcome.</param>
-internal sealed class SupersededWriteOperation(Shard shard, Version order, MergedWrites? joined) : ReadModifyWriteOperation(shard)
+internal sealed class SupersededWriteOperation(ShardForPaxos shard, Version order, MergedWrites? joined)
+    : ReadModifyWriteOperation(shard)
 {
     protected override bool HasStartedHere => Request.MayBeApplied;
 

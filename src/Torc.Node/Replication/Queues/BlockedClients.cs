@@ -59,14 +59,14 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
     /// here would be overtaken by later clients at the new coordinator. So their waits end, and their nodes renew them
     /// there. This continues for one heartbeat interval, because those nodes may learn of the change later.
     /// </summary>
-    public void OnViewChanged(Shard shard, ClusterView previous)
+    public void OnViewChanged(ShardCore shard, ClusterView previous)
     {
         if (!shard.View.HasSameCoordinators(previous))
             _redirectsUntilMicros = shard.Deadline(shard.Options.HeartbeatIntervalMs);
     }
 
     /// <summary>Lets the waits for keys with another coordinator expire. See <see cref="OnViewChanged"/>.</summary>
-    public void Redirect(Shard shard)
+    public void Redirect(ShardForQueues shard)
     {
         if (shard.Now.MonotonicMicros >= _redirectsUntilMicros)
             return;

@@ -10,7 +10,6 @@
 
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Node.Replication.Queues;
@@ -34,7 +33,7 @@ internal enum WaitReason
     Transactions,
 }
 
-internal sealed class KeyQueues(Shard shard)
+internal sealed class KeyQueues(ShardForQueues shard)
 {
     public string UnfinishedBatchError =>
         "UNAVAILABLE this key belongs to an unfinished transaction, and too few replicas respond to finish it; "

@@ -8,7 +8,6 @@
 // RequestDispatcher checks the fence before it starts an operation.
 
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Holds;
 using Torc.Node.Replication.Transactions.LegacyCommits;
 
@@ -17,7 +16,7 @@ namespace Torc.Node.Replication.Queues;
 internal static class KeyspaceFence
 {
     /// <summary>Queues the request if it must wait for the fence. Returns false if it may run now.</summary>
-    public static bool TryDelay(Shard shard, Request request)
+    public static bool TryDelay(ShardForQueues shard, Request request)
     {
         if (!shard.View.Map!.IsFenced(request.Keyspace) || !IsNewWork(shard, request))
             return false;
@@ -26,7 +25,7 @@ internal static class KeyspaceFence
     }
 
     /// <summary>Whether a request from before the fence may still write to the database.</summary>
-    public static bool IsDraining(Shard shard, byte keyspace) =>
+    public static bool IsDraining(ShardForQueues shard, byte keyspace) =>
         shard.View.Map!.IsFenced(keyspace)
         && (shard.Operations.HasKeyOperationIn(keyspace) || shard.LegacyBatches.HasAnyIn(keyspace)
             || shard.Commits.Parts.HasLock(key => key.Entry.Keyspace == keyspace));
@@ -35,12 +34,12 @@ internal static class KeyspaceFence
     /// Whether the request starts new work, as opposed to continuing work from before the fence. Reads are delayed like
     /// writes, so that the commands of a pipeline keep their order.
     /// </summary>
-    private static bool IsNewWork(Shard shard, Request request) => request.Owner is null && request.Kind switch
+    private static bool IsNewWork(ShardForQueues shard, Request request) => request.Owner is null && request.Kind switch
     {
         CommandKind.Read or CommandKind.Write => true,
         CommandKind.Lock => request.Spec.Name == HoldCommands.Hold,
         CommandKind.ReadModifyWrite when CommitBatchCommand.Is(request.Spec) => request.MayBeApplied,
-        CommandKind.ReadModifyWrite => !HoldOperation.IsLockedFor(shard, request),
+        CommandKind.ReadModifyWrite => !HoldOperation.IsLockedFor(shard.ForHolds, request),
         _ => false,
     };
 }

@@ -1,6 +1,5 @@
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Queues;
 
@@ -13,7 +12,7 @@ namespace Torc.Node.Replication.Queues;
 /// entered its key's queue, so nobody can read the key ahead of it. But a transaction that holds the key has already
 /// read it, and could then read a key that a later command of the pipeline has written.
 /// </remarks>
-internal sealed class PipelinesBehindHolds(Shard shard) : IReplyListener
+internal sealed class PipelinesBehindHolds(ShardForQueues shard) : IReplyListener
 {
     private readonly Dictionary<long, List<Request>> _bySession = [];
     private readonly Queue<long> _answered = new();

@@ -24,7 +24,7 @@ namespace Torc.Node.Replication.Quorum;
 /// itself to the <see cref="OperationPool"/>, because its methods are still on the stack when it ends, so its last
 /// caller does that.
 /// </remarks>
-internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
+internal abstract class KeyOperation(ShardForQuorum shard) : Operation(shard), IResumable
 {
     /// <summary>A larger buffer is freed before the operation is reused.</summary>
     protected const int RetainedBytesMax = 16 * 1024;
@@ -46,6 +46,8 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     private LinkedListNode<KeyOperation>? _queueNode;
     private PageFaults _faults;
     private bool _hasReadAhead;
+
+    public ShardForQuorum Shard { get; } = shard;
 
     public Request Request { get; protected set; } = null!;
 

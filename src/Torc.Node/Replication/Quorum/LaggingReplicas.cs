@@ -1,5 +1,3 @@
-using Torc.Node.Replication.Rows;
-
 namespace Torc.Node.Replication.Quorum;
 
 /// <summary>

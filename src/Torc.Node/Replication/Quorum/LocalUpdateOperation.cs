@@ -17,7 +17,7 @@ namespace Torc.Node.Replication.Quorum;
 /// It is atomic only among the commands that one coordinator runs (<see cref="Router"/>). Hints never count toward its
 /// level, because the next update's read quorum must overlap this write, and fallbacks are never read.
 /// </remarks>
-internal sealed class LocalUpdateOperation(Shard shard) : ReadThenWriteOperation(shard)
+internal sealed class LocalUpdateOperation(ShardForQuorum shard) : ReadThenWriteOperation(shard)
 {
     /// <summary>
     /// The read needs a quorum, which is limited to this data center only if the write's level is also local.

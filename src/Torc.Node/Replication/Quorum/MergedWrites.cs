@@ -1,4 +1,3 @@
-using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Quorum;
@@ -7,7 +6,7 @@ namespace Torc.Node.Replication.Quorum;
 /// Plain writes that were superseded while a later write of the same key was in progress. A retry would reorder them,
 /// so they count as applied just before that later <see cref="WriteOperation"/>, and share its outcome.
 /// </summary>
-internal sealed class MergedWrites(Shard shard)
+internal sealed class MergedWrites(OperationTable operations, OperationPool pool)
 {
     private readonly List<ulong> _operations = [];
 
@@ -17,10 +16,10 @@ internal sealed class MergedWrites(Shard shard)
     {
         foreach (ulong id in _operations)
         {
-            if (shard.Operations.Find(id) is not WriteOperation earlier)
+            if (operations.Find(id) is not WriteOperation earlier)
                 continue;
             earlier.OnLaterEnded(isAcknowledged);
-            shard.Pool.Return(earlier);
+            pool.Return(earlier);
         }
         _operations.Clear();
     }

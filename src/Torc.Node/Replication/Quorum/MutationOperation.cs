@@ -40,7 +40,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     private int _restamps;
     private bool _wasSent, _knowsNewest;
 
-    protected MutationOperation(Shard shard)
+    protected MutationOperation(ShardForQuorum shard)
         : base(shard) => _write = new WritePhase(this, this);
 
     /// <summary>
@@ -48,7 +48,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// disk read. Returns false if nothing was done, and an operation must run or refuse the request. No other
     /// operation may be ahead on the key.
     /// </summary>
-    public static bool TryApply(Shard shard, Request request)
+    public static bool TryApply(ShardForQuorum shard, Request request)
     {
         if (request.Policy != KeyspacePolicy.Lww || shard.View.Map!.ReplicasPerPartition > 1
             || shard.View.Map!.IsPending(request.Partition) || !shard.IsInSync(request.Partition)
@@ -57,7 +57,8 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
         ByteWriter reply = shard.Replies.Begin(request);
         int replyStart = reply.Length;
-        var context = new WriteContext(shard, request, WriteMode.OnlyReplica, shard.Now, shard.Delta, reply);
+        var context =
+            new WriteContext(shard.ForHandlers, request, WriteMode.OnlyReplica, shard.Now, shard.Delta, reply);
         FindOutcome found = shard.Rows.Read(
             key, null, shard.Outbox, out context.Found, out RecordView record, out _,
             request.Spec.Has(CommandFlags.UpdatesRange));
@@ -274,7 +275,10 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         _delta.Clear();
         _reply.Clear();
         WriteMode mode = isLocal && Replicas.Length == 1 ? WriteMode.OnlyReplica : WriteMode.Delta;
-        var context = new WriteContext(Shard, Request, mode, Shard.Now, _delta, _reply) { CounterStampMin = CountsAbove };
+        var context = new WriteContext(Shard.ForHandlers, Request, mode, Shard.Now, _delta, _reply)
+        {
+            CounterStampMin = CountsAbove,
+        };
         context.Found = row;
         WriteResult result = context.Run(stamp, Faults);
         if (result.Fault is { } fault)
@@ -394,15 +398,15 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     }
 
     /// <summary>The client's error for a write that storage has rejected.</summary>
-    public static string ErrorOf(ApplyOutcome outcome, Shard shard) => outcome switch
+    public static string ErrorOf(ApplyOutcome outcome, ShardCore shard) => outcome switch
     {
         ApplyOutcome.DiskFull => DiskFullError,
         ApplyOutcome.MemoryFull => CommandErrors.MemoryFull,
         ApplyOutcome.LacksBase =>
             "UNAVAILABLE no replica that is up has all chunks of this value; wait for nodes to come back",
         _ => $"{ErrorKinds.ValueTooLarge}: the limit for a key and its value or elements is "
-            + $"{shard.Chunks.BytesMaxOf(default)} bytes, and one command can write {shard.RecordBytesMax} bytes or "
-            + "add half of that; send less at a time, or split the value over several keys",
+            + $"{shard.Rows.Chunks.BytesMaxOf(default)} bytes, and one command can write {shard.RecordBytesMax} bytes "
+            + "or add half of that; send less at a time, or split the value over several keys",
     };
 
     /// <summary>Refuses the request, and returns false, if too many replicas are full.</summary>

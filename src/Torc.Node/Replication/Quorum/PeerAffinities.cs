@@ -1,6 +1,5 @@
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Control;
-using Torc.Node.Replication.Routing;
 
 namespace Torc.Node.Replication.Quorum;
 

@@ -46,7 +46,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     private Version _seen; // the local version at the previous try
     private long _asksAllUntilMicros; // when to stop waiting for all replicas (see Registers), or 0
 
-    public ReadOperation(Shard shard)
+    public ReadOperation(ShardForQuorum shard)
         : base(shard) => _read = new ReadPhase(this, this);
 
     protected override void Reset()
@@ -77,13 +77,13 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     /// The fast path: answers without an operation if the read needs no other replica and no disk read. Returns false
     /// otherwise. No other operation may be ahead on the key.
     /// </summary>
-    public static bool TryAnswer(Shard shard, Request request)
+    public static bool TryAnswer(ShardForQuorum shard, Request request)
     {
         bool isEnough = Levels.Required(request.ReadLevel, shard.View.Map!.ReplicasPerPartition) == 1;
         if (!isEnough || shard.View.Map!.IsPending(request.Partition))
             return false;
         var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
-        var context = new ReadContext(shard, request, shard.Replies.Begin(request));
+        var context = new ReadContext(shard.ForHandlers, request, shard.Replies.Begin(request));
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out context.Found, out RecordView record, out _);
         if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;
@@ -102,10 +102,10 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     }
 
     /// <summary>Builds the reply from a row, for a read that another operation is running.</summary>
-    public static void Answer(Shard shard, Request request, in RowView row, ByteWriter reply)
+    public static void Answer(ShardForQuorum shard, Request request, in RowView row, ByteWriter reply)
     {
         reply.Clear();
-        var context = new ReadContext(shard, request, reply);
+        var context = new ReadContext(shard.ForHandlers, request, reply);
         context.Found = row;
         context.EvaluateLiveness();
         if (LongGet.Read(shard, context, PageFaults.Blocking) is not null)
@@ -113,7 +113,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     }
 
     /// <summary>Counts a hit or a miss. The internal reads of commands such as RENAME and COPY do not count.</summary>
-    public static void Count(Shard shard, Request request, bool found)
+    public static void Count(ShardForQuorum shard, Request request, bool found)
     {
         if (request.Spec.Has(CommandFlags.Internal))
             return;
@@ -186,7 +186,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     /// <summary>Runs the command's handler: see <see cref="ReadContext.Run"/>.</summary>
     private PageFaultException? Answer(in RowView row, ByteWriter reply, in PageFaults faults, out bool isLive)
     {
-        var context = new ReadContext(Shard, Request, reply);
+        var context = new ReadContext(Shard.ForHandlers, Request, reply);
         context.Found = row;
         context.EvaluateLiveness();
         if (Request.Spec.Has(CommandFlags.Passive) && Shard.Store.Find(RecordKey, CompletedRead, out RecordView record, out _) == FindOutcome.Found)

@@ -4,7 +4,6 @@ using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Quorum;
 
@@ -87,7 +86,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _hasMerged = _isActive = false;
     }
 
-    private Shard Shard => operation.Shard;
+    private ShardForQuorum Shard => operation.Shard;
 
     /// <summary>The read has started, and its operation has not ended.</summary>
     public bool IsActive => _isActive && !operation.IsEnded;

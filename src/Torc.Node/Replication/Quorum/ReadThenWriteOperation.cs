@@ -3,7 +3,6 @@ using Torc.Core.Replication;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Routing;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Quorum;
 
@@ -15,7 +14,7 @@ namespace Torc.Node.Replication.Quorum;
 /// </summary>
 internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOwner
 {
-    protected ReadThenWriteOperation(Shard shard)
+    protected ReadThenWriteOperation(ShardForQuorum shard)
         : base(shard) => Reading = new ReadPhase(this, this);
 
     protected ReadPhase Reading { get; }

@@ -18,7 +18,7 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Quorum;
 
-internal sealed class Relays(Shard shard)
+internal sealed class Relays(ShardCore shard)
 {
     /// <summary>
     /// The maximum size of the writes that a shard remembers. Further writes go to each replica directly.

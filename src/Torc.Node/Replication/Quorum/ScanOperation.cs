@@ -41,11 +41,15 @@ internal sealed class ScanOperation : Operation, IResumable
     private bool _isEnded;
     private long _askedMicros;
 
-    public ScanOperation(Shard shard, Request request)
+    public ScanOperation(ShardForQuorum shard, Request request)
         : base(shard)
     {
+        Shard = shard;
         _request = request;
-        _scan = new RangeScan(shard) { Pattern = request.Arguments.Count > 4 ? new GlobPattern(request.Arguments[4]) : null };
+        _scan = new RangeScan(shard.ForRows)
+        {
+            Pattern = request.Arguments.Count > 4 ? new GlobPattern(request.Arguments[4]) : null,
+        };
         bool valid = Utf8Parser.TryParse(request.Arguments[1], out _from, out _);
         valid &= Utf8Parser.TryParse(request.Arguments[2], out _budget, out _);
         if (!valid || _budget is < 1 or > ScanMessage.BudgetMax)
@@ -54,6 +58,8 @@ internal sealed class ScanOperation : Operation, IResumable
             _kind = kind;
         _listsAnyReplica = request.Arguments.Count > 3 && request.Arguments[3].SequenceEqual(ScanRequests.OnAnyReplica);
     }
+
+    private ShardForQuorum Shard { get; }
 
     private ReadOnlySpan<ushort> Replicas => Shard.View.Map!.MembersOf(_request.Partition);
 

@@ -18,7 +18,7 @@ namespace Torc.Node.Replication.Quorum;
 /// would move it behind later writes. So if later writes are in progress, it joins the last of them instead
 /// (<see cref="MergedWrites"/>): it counts as applied just before that write, and shares its outcome.
 /// </remarks>
-internal sealed class WriteOperation(Shard shard) : MutationOperation(shard)
+internal sealed class WriteOperation(ShardForQuorum shard) : MutationOperation(shard)
 {
     private MergedWrites? _merged; // created on first use
 
@@ -39,7 +39,7 @@ internal sealed class WriteOperation(Shard shard) : MutationOperation(shard)
     {
         if (!IsRegistered || Request.Kind != CommandKind.Write || SiblingRules.IsPut(Request) || Shard.Operations.LastAfter(this) is not { } later)
             return false;
-        (later._merged ??= new MergedWrites(Shard)).Add(this);
+        (later._merged ??= new MergedWrites(Shard.Operations, Shard.Pool)).Add(this);
         return true;
     }
 
@@ -75,7 +75,8 @@ internal sealed class WriteOperation(Shard shard) : MutationOperation(shard)
         }
         // The key's waiters arrived after this write, unless they are superseded writes too.
         bool isNext = Shard.Gate.WaitersOf(GateKey).First?.Value is not SupersededWriteOperation;
-        var update = new SupersededWriteOperation(Shard, WasSent ? Stamp : Shard.Clock.Stamp(Shard.Now, VersionLowerBound), _merged);
+        var update = new SupersededWriteOperation(
+            Shard.ForPaxos, WasSent ? Stamp : Shard.Clock.Stamp(Shard.Now, VersionLowerBound), _merged);
         _merged = null;
         update.Begin(request, isNext);
         End();

@@ -4,7 +4,6 @@ using Torc.Core.Rows.Chunks;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Hints;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Quorum;
 
@@ -62,7 +61,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
 
     public void Reset() => _isActive = false;
 
-    private Shard Shard => operation.Shard;
+    private ShardForQuorum Shard => operation.Shard;
 
     /// <summary>The delta has been sent, and the outcome is not decided yet.</summary>
     public bool IsActive => _isActive;

@@ -1,5 +1,4 @@
 using Torc.Core.Maps;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Repair;
 
@@ -13,7 +12,7 @@ namespace Torc.Node.Replication.Repair;
 /// compares only Merkle trees, which takes two small messages for equal replicas. A round that an operator has
 /// requested does not pause between pairs, and lists rows where there is no tree.
 /// </remarks>
-internal sealed class AntiEntropy(Shard shard, CatchUp catchUp)
+internal sealed class AntiEntropy(ShardForRepair shard, CatchUp catchUp)
 {
     private RepairRequest? _request;
     private int _partition, _replica, _inProgress;

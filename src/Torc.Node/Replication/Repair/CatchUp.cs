@@ -16,10 +16,10 @@ namespace Torc.Node.Replication.Repair;
 /// the local Merkle trees, which take no messages to build, so that only the differences are transferred.
 /// <para>
 /// A partition that is moving here starts out of sync. It pulls from a read quorum of the current replicas, and then
-/// from the others that are up. So a topology change only has to wait for <see cref="Shard.IsInSync"/>.
+/// from the others that are up. So a topology change only has to wait for <see cref="ShardCore.IsInSync"/>.
 /// </para>
 /// </remarks>
-internal sealed class CatchUp(Shard shard)
+internal sealed class CatchUp(ShardForRepair shard)
 {
     /// <summary>
     /// The number of in-sync partitions that pull missed writes concurrently. It is low so that client requests come
@@ -258,7 +258,8 @@ internal sealed class CatchUp(Shard shard)
             ExchangeOperation exchange = _awaitingLog[partition].Exchange;
             // Adopt the peers' GC watermark first, because an in-sync replica must enforce it too.
             if (exchange.RestoresSync
-                && !shard.GcWatermarks.TryComplete(shard, partition, exchange.PeerWatermarkMax, exchange.PeerProvenMax))
+                && !shard.GcWatermarks.TryComplete(
+                    shard.ForTombstoneGc, partition, exchange.PeerWatermarkMax, exchange.PeerProvenMax))
                 continue;
             _awaitingLog.Remove(partition);
             if (exchange.Purpose == ExchangePurpose.CompleteLocally)

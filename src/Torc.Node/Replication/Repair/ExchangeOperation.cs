@@ -53,7 +53,8 @@ internal enum ExchangePurpose
 /// <param name="sources">The nodes to pull from, in order.</param>
 /// <param name="replicas">The size of the partition's replica set, from which the completion rule follows.</param>
 /// <param name="purpose">Decides when the exchange ends.</param>
-internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] sources, int replicas, ExchangePurpose purpose)
+internal sealed class ExchangeOperation(
+    ShardForRepair shard, ushort partition, ushort[] sources, int replicas, ExchangePurpose purpose)
     : Operation(shard), IResumable, IOwnTrees
 {
     /// <summary>The maximum number of row fetches in flight.</summary>
@@ -71,7 +72,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     private static readonly byte[] KeyspaceOrder =
         [KeyspaceSettings.SystemId, .. Enumerable.Range(0, KeyspaceSettings.DataKeyspacesMax).Select(id => (byte)id)];
 
-    private readonly RangeScan _scan = new(shard);
+    private readonly RangeScan _scan = new(shard.ForRows);
     private readonly RangeListing _local = new();
     private PartitionExchange? _exchange;
     private ReplicaSet _finished, _inSyncAtStart;
@@ -80,6 +81,8 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     private bool _wantsWatermarks, _wantsPromises, _isRecheckingWatermark;
     private bool _waitsForLog; // the log had no room, so the exchange restarts on the next tick
     private bool _isEnded;
+
+    public ShardForRepair Shard { get; } = shard;
 
     public ushort Partition => partition;
 

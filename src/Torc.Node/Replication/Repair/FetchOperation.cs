@@ -20,6 +20,8 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
     private Version _version;
     private ChunkFetch? _transfer;
 
+    private ShardForRepair Shard { get; } = owner.Shard;
+
     public void Begin()
     {
         long deadline = Shard.Now.MonotonicMicros + Shard.Options.ExchangeTimeoutMs * Instant.MicrosPerMs;

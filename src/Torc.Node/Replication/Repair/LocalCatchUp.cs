@@ -12,9 +12,9 @@ namespace Torc.Node.Replication.Repair;
 /// </summary>
 /// <remarks>
 /// For every other purpose it is still catching up, because a QUORUM write may have been on this replica and on the
-/// absent ones only. <see cref="Shard.IsInSync"/> stays false, so code that ignores this state is safe.
+/// absent ones only. <see cref="ShardCore.IsInSync"/> stays false, so code that ignores this state is safe.
 /// </remarks>
-internal sealed class LocalCatchUp(Shard shard)
+internal sealed class LocalCatchUp(ShardForRepair shard)
 {
     /// <summary>Partitions that may have missed writes of this data center since their last exchange began.</summary>
     private readonly HashSet<ushort> _stale = [];

@@ -18,12 +18,11 @@ using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Repair;
 
-internal sealed class PromisedRows(Shard shard) : IRequestOwner
+internal sealed class PromisedRows(ShardForRepair shard) : IRequestOwner
 {
     private readonly HashSet<ulong> _beingRead = [];
 

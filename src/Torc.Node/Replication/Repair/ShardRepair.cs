@@ -1,6 +1,5 @@
 using Torc.Core.Repair;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Repair;
 
@@ -14,13 +13,13 @@ internal sealed class ShardRepair
     /// <summary>The number of partitions whose Merkle roots are published per tick.</summary>
     private const int RootsPerTick = 8;
 
-    private readonly Shard _shard;
+    private readonly ShardForRepair _shard;
     private readonly AntiEntropy _antiEntropy;
     private readonly TreeBuilder _builder;
     private int _nextRoot, _earlyStartsLeft;
     private bool _hasExchangeEnded;
 
-    public ShardRepair(Shard shard)
+    public ShardRepair(ShardForRepair shard)
     {
         _shard = shard;
         CatchUp = new CatchUp(shard);

@@ -14,7 +14,7 @@ namespace Torc.Node.Replication.Repair;
 /// When there is nothing to build, it slowly rebuilds the existing trees. That rereads every record, so flipped bits
 /// are found before the other replicas of the row are corrupted too.
 /// </remarks>
-internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
+internal sealed class TreeBuilder(ShardForRepair shard) : IScanVisitor, IResumable
 {
     /// <summary>
     /// The number of rows scanned per tick. The higher limit applies while a partition waits to catch up.

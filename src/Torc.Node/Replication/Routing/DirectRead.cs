@@ -12,7 +12,6 @@ using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Quorum;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Routing;
 
@@ -20,7 +19,7 @@ namespace Torc.Node.Replication.Routing;
 public readonly record struct UnconfirmedRow(ulong Digest, bool IsLive);
 
 /// <summary>Part of a <see cref="ForwardOperation"/>, and reused with it.</summary>
-internal sealed class DirectRead(Shard shard)
+internal sealed class DirectRead(ShardForRouting shard)
 {
     private const int RetainedBytesMax = 4 * 1024;
 

@@ -34,7 +34,7 @@ internal readonly record struct ForwardSequence(Session? Session, ushort Origin,
 /// (<see cref="ReadModifyWriteOperation"/>). Any other write ends with TIMEOUT, because it may have been applied, and
 /// resending it could apply it twice. <see cref="StalledForwards"/> acts before the coordinator counts as failed.
 /// </remarks>
-internal sealed class ForwardOperation(Shard shard) : Operation(shard)
+internal sealed class ForwardOperation(ShardForRouting shard) : Operation(shard)
 {
     private readonly List<ushort> _excluded = [];
     private readonly DirectRead _directRead = new(shard);
@@ -51,6 +51,8 @@ internal sealed class ForwardOperation(Shard shard) : Operation(shard)
     private bool _isHedged;
     private bool _isOffer;
     private bool _waitsForMove;
+
+    private ShardForRouting Shard { get; } = shard;
 
     public ForwardSequence Sequence { get; private set; }
 

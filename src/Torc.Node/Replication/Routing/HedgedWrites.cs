@@ -15,7 +15,7 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Routing;
 
-internal sealed class HedgedWrites(Shard shard, Queue<ForwardOperation> writes) : Operation(shard)
+internal sealed class HedgedWrites(ShardForRouting shard, Queue<ForwardOperation> writes) : Operation(shard)
 {
     /// <summary>A request is hedged no sooner than this after it got its ID.</summary>
     public const int DelayMs = 200;
@@ -25,6 +25,8 @@ internal sealed class HedgedWrites(Shard shard, Queue<ForwardOperation> writes) 
     private ushort _node;
     private bool _mayHaveWritten; // a hedge may have applied the first write in the queue
     private bool _hasOvertaken; // a hedge has answered an earlier write
+
+    private ShardForRouting Shard { get; } = shard;
 
     private enum Phase
     {

@@ -17,7 +17,7 @@ namespace Torc.Node.Replication.Routing;
 /// its sequence could overtake it at the expected coordinator, so they wait here too.
 /// </para>
 /// </remarks>
-internal sealed class RefusedForwards(Shard shard)
+internal sealed class RefusedForwards(OperationTable operations)
 {
     private readonly List<ForwardOperation> _waiting = []; // sorted by operation number
     private readonly Dictionary<ForwardSequence, int> _reroutedCounts = [];
@@ -33,7 +33,7 @@ internal sealed class RefusedForwards(Shard shard)
         if ((isExpected && _reroutedCounts.Count == 0) || request == _resumed || !ForwardSequence.IsOrdered(request))
             return false;
         ForwardSequence sequence = ForwardSequence.Of(request);
-        return _reroutedCounts.ContainsKey(sequence) || (!isExpected && shard.Operations.IsForwarding(sequence));
+        return _reroutedCounts.ContainsKey(sequence) || (!isExpected && operations.IsForwarding(sequence));
     }
 
     /// <summary>Adjusts the number of rerouted writes in a sequence.</summary>
@@ -96,7 +96,7 @@ internal sealed class RefusedForwards(Shard shard)
     /// <summary>Resends the waiting requests of a sequence, in order, once none of its requests is in flight.</summary>
     public void Resume(in ForwardSequence sequence)
     {
-        if (!HasWaiting(sequence) || shard.Operations.IsForwarding(sequence))
+        if (!HasWaiting(sequence) || operations.IsForwarding(sequence))
             return;
         int? target = null;
         for (int index = 0; index < _waiting.Count;)
@@ -110,7 +110,7 @@ internal sealed class RefusedForwards(Shard shard)
             int next = waiting.NextCoordinator();
             if (next == Router.None && waiting.TryWaitForMove())
                 return;
-            if (target is not null && next != target && shard.Operations.IsForwarding(sequence))
+            if (target is not null && next != target && operations.IsForwarding(sequence))
                 return; // a request for another node waits until those ahead of it are answered
             target = next;
             _waiting.RemoveAt(index);

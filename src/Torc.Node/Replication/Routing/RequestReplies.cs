@@ -15,7 +15,7 @@ namespace Torc.Node.Replication.Routing;
 /// One peer answer or one command can complete very many requests, so <see cref="NodeOptions.ReplyBytesMax"/> limits
 /// the reply bytes of a turn. Further replies are replaced by errors.
 /// </remarks>
-internal sealed class RequestReplies(Shard shard, RequestRouting routing)
+internal sealed class RequestReplies(ShardForRouting shard, RequestRouting routing)
 {
     private readonly int _bytesMax = shard.Options.ReplyBytesMax;
     private readonly ByteWriter _forwarded = new();

@@ -1,6 +1,5 @@
 using System.Text;
 using Torc.Core.Maps;
-using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.ActiveActive;
 using Torc.Node.Replication.Contracts;
@@ -24,7 +23,8 @@ namespace Torc.Node.Replication.Routing;
 /// A forwarded request is forwarded again only if its sender had an older map, so requests cannot loop. Otherwise it is
 /// run or refused, and the client's node tries another replica.
 /// </remarks>
-internal sealed class RequestRouting(Shard shard)
+/// <param name="runTask">Takes a request that is one shard's task in a scatter-gather query.</param>
+internal sealed class RequestRouting(ShardForRouting shard, Action<Request> runTask)
 {
     /// <summary>
     /// A shard runs at least once per tick, so a gap this long between its turns means that the process was paused or
@@ -51,7 +51,6 @@ internal sealed class RequestRouting(Shard shard)
     private const string PausedError =
         "UNAVAILABLE the coordinator was paused and refused the write, because it may be outdated; try again";
 
-    private readonly TaskDispatcher _tasks = new(shard);
     private long _freshFromMicros;
     private long _gatesRepliesUntilMicros;
 
@@ -111,13 +110,13 @@ internal sealed class RequestRouting(Shard shard)
         }
         if (request.Work is { } work)
         {
-            work.Start(shard, request);
+            work.Start(shard.ForExecution, request);
             shard.WakeWaiting();
             return;
         }
         if (request.Kind == CommandKind.ShardTask)
         {
-            _tasks.Take(request);
+            runTask(request);
             return;
         }
         request.ApplyPolicy(shard.View.Map!);

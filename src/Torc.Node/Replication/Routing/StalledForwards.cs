@@ -1,6 +1,5 @@
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Routing;
 
@@ -9,7 +8,7 @@ namespace Torc.Node.Replication.Routing;
 /// move, and writes with a request ID are hedged (<see cref="HedgedWrites"/>). Any other write has to wait, because the
 /// stalled node could apply it a second time.
 /// </summary>
-internal sealed class StalledForwards(Shard shard, RequestRouting routing)
+internal sealed class StalledForwards(ShardForRouting shard, RequestRouting routing)
 {
     private readonly Queue<(ulong Operation, bool Refused, bool MayBeApplied, byte[] Reply)> _localReplies = new();
 

@@ -1,6 +1,5 @@
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.TombstoneGc;
 
 namespace Torc.Node.Replication.Rows;
@@ -21,10 +20,11 @@ internal readonly record struct Absence(Version LastWrite, Version Watermark)
     /// <summary>Every later write of the key has a higher version.</summary>
     public Version Newest => Version.Max(LastWrite, Watermark);
 
-    public static Absence Of(Shard shard, byte keyspace, ushort partition, in RowView row)
+    public static Absence Of(
+        FlushWatermarks flushes, GcWatermarks watermarks, byte keyspace, ushort partition, in RowView row)
     {
-        Version flushed = shard.FlushWatermarks.Of(keyspace, partition).Version;
-        ulong collected = shard.GcWatermarks.InEffect(partition);
+        Version flushed = flushes.Of(keyspace, partition).Version;
+        ulong collected = watermarks.InEffect(partition);
         return new Absence(
             row.MaxVersion > flushed ? row.MaxVersion : Version.None,
             collected == 0 ? flushed : Version.Max(flushed, GcWatermarks.VersionOf(collected)));

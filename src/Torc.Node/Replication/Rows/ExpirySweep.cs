@@ -14,7 +14,7 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;
 
-internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
+internal sealed class ExpirySweep(ShardForRows shard) : IScanVisitor, IRequestOwner
 {
     /// <summary>The number of (keyspace, partition) pairs examined per tick.</summary>
     private const int PairsPerTickMax = 16 * RowTrees.Keyspaces;
@@ -110,7 +110,7 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
     /// Returns whether the row may be a counter with per-coordinator totals, either here or in a data center whose
     /// writes have not arrived yet.
     /// </summary>
-    public static bool MayHaveTotals(Shard shard, in RowView row) =>
+    public static bool MayHaveTotals(ShardCore shard, in RowView row) =>
         row.HasTotals || (shard.View.Map?.DataCenterCount > 1 && row is { Kind: RowKind.String, IsLoaded: true }
             && row.ValueLength <= NumberBytesMax && ArgumentText.TryInteger(row.Value, out _));
 

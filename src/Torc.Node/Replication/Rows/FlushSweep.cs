@@ -13,7 +13,7 @@ namespace Torc.Node.Replication.Rows;
 /// A row that is only partly older than the watermark is stored merged with it, which usually leaves a tombstone. Other
 /// replicas may have merged the two on arrival, and this makes all replicas count and collect the same rows.
 /// </remarks>
-internal sealed class FlushSweep(Shard shard) : IScanVisitor, IResumable
+internal sealed class FlushSweep(ShardForRows shard) : IScanVisitor, IResumable
 {
     private const int RecordsPerTickMax = 2_048;
     private readonly List<byte[]> _covered = [];

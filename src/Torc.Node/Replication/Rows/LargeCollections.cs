@@ -22,7 +22,7 @@ internal sealed class LargeCollection(LargeRow row) : ILargeRow
     /// </summary>
     private const int PinnedMs = 250;
 
-    private Shard? _shard;
+    private ShardCore? _shard;
     private long _retainedUntilMicros, _pinnedUntilMicros;
 
     public LargeRow Row => row;
@@ -39,9 +39,9 @@ internal sealed class LargeCollection(LargeRow row) : ILargeRow
 
     public ReadOnlySpan<byte> Summary => row.Summary;
 
-    public void NoteAccess(Shard shard) => (_shard, _retainedUntilMicros) = (shard, shard.Deadline(RetainedMs));
+    public void NoteAccess(ShardCore shard) => (_shard, _retainedUntilMicros) = (shard, shard.Deadline(RetainedMs));
 
-    public void Pin(Shard shard) => (_shard, _pinnedUntilMicros) = (shard, shard.Deadline(PinnedMs));
+    public void Pin(ShardCore shard) => (_shard, _pinnedUntilMicros) = (shard, shard.Deadline(PinnedMs));
 
     public void CopyTo(Span<byte> to)
     {

@@ -1,5 +1,4 @@
 using Torc.Core.Maps;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Rows;
 
@@ -16,7 +15,7 @@ namespace Torc.Node.Replication.Rows;
 /// no GC watermark, so nothing else would free its space. The current replicas have all of its acknowledged writes.
 /// </para>
 /// </remarks>
-internal sealed class MovedPartitionCleanup(Shard shard)
+internal sealed class MovedPartitionCleanup(ShardForRows shard)
 {
     /// <summary>
     /// The delay before the partial replica of a postponed move is dropped. The move resumes after the drop, so the
@@ -38,7 +37,7 @@ internal sealed class MovedPartitionCleanup(Shard shard)
             _next = 0;
             _dropPostponedMicros = shard.Deadline(DropPostponedAfterMs);
         }
-        if (map.IsChanging && (shard.Now.MonotonicMicros < _dropPostponedMicros || !shard.Node.HasFullDisk))
+        if (map.IsChanging && (shard.Now.MonotonicMicros < _dropPostponedMicros || !shard.HasFullDisk))
             return;
         for (int left = map.PartitionScale; _next < map.PartitionCount; _next++)
         {

@@ -12,7 +12,7 @@ namespace Torc.Node.Replication.Rows;
 internal static class OverlookedWrites
 {
     /// <summary>Whether the local row, which has just superseded a write, was built without that write.</summary>
-    public static bool IsOverlooked(Shard shard, in RecordKey key, in RowView superseded, ColdRead? finished)
+    public static bool IsOverlooked(ShardCore shard, in RecordKey key, in RowView superseded, ColdRead? finished)
     {
         if (superseded is not { Kind: RowKind.String, HasRequestIds: false, HasTotals: false })
             return false;

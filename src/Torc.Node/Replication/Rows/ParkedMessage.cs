@@ -1,6 +1,5 @@
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;
 
@@ -11,7 +10,7 @@ namespace Torc.Node.Replication.Rows;
 /// log space, a newer cluster map or the end of a write batch. When it resumes, the message is handled again from the
 /// start.
 /// </summary>
-internal sealed class ParkedMessage(Shard shard, ushort from, in PeerMessage message) : IBatchWaiter
+internal sealed class ParkedMessage(ShardForRows shard, ushort from, in PeerMessage message) : IBatchWaiter
 {
     private readonly PeerMessageKind _kind = message.Kind;
     private readonly ushort _partition = message.Partition;

@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 using Torc.Storage;
 
@@ -39,7 +38,7 @@ internal static class PartitionCount
         request.Arguments.Add(group.Written);
     }
 
-    public static void Write(Shard shard, Request request, ByteWriter reply)
+    public static void Write(ShardForRows shard, Request request, ByteWriter reply)
     {
         ReadOnlySpan<ushort> partitions = [request.Partition];
         if (PartitionOf(request) is null && !TryReadGroup(shard, request.Arguments[GroupAt], out partitions))
@@ -64,7 +63,7 @@ internal static class PartitionCount
         }
     }
 
-    private static bool TryReadGroup(Shard shard, ReadOnlySpan<byte> group, out ReadOnlySpan<ushort> partitions)
+    private static bool TryReadGroup(ShardForRows shard, ReadOnlySpan<byte> group, out ReadOnlySpan<ushort> partitions)
     {
         var from = new ByteReader(group);
         ulong epoch = from.ReadUInt64();

@@ -11,11 +11,10 @@
 // Answers need no check, because an operation that restarts gets a new ID, which earlier answers do not carry.
 
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Rows;
 
-internal sealed class PlacementGate(Shard shard)
+internal sealed class PlacementGate(ShardForRows shard)
 {
     /// <summary>The minimum interval between sending the map to a peer, or requesting it from a peer.</summary>
     private const int RepeatMs = 200;

@@ -3,7 +3,6 @@ using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Queues;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;
@@ -13,7 +12,7 @@ namespace Torc.Node.Replication.Rows;
 /// exchanges. It omits values and flushed rows, but includes tombstones, so that listings from several replicas can be
 /// merged. The object is reusable, and its result is valid until the next run.
 /// </summary>
-internal sealed class RangeScan(Shard shard) : IScanVisitor
+internal sealed class RangeScan(ShardForRows shard) : IScanVisitor
 {
     private const int RowsExpectedMin = 16;
 
@@ -51,7 +50,7 @@ internal sealed class RangeScan(Shard shard) : IScanVisitor
         byte keyspace, ushort partition, ulong from, int budget, ColdRead? finished, out ColdRead? cold)
     {
         cold = null;
-        return KeyspaceFence.IsDraining(shard, keyspace)
+        return KeyspaceFence.IsDraining(shard.ForQueues, keyspace)
             ? ScanOutcome.Cold
             : Run(keyspace, partition, from, 0, budget, finished, out cold);
     }

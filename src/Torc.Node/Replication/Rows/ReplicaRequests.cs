@@ -25,7 +25,7 @@ namespace Torc.Node.Replication.Rows;
 /// a write that a crash could lose. A message that needs the disk is parked (<see cref="ParkedMessage"/>) and handled
 /// again from the start.
 /// </remarks>
-internal sealed class ReplicaRequests(Shard shard)
+internal sealed class ReplicaRequests(ShardForRows shard)
 {
     /// <summary>The minimum interval between a shard's requests for a row whose edits it cannot apply.</summary>
     private const int RowRequestIntervalMs = 100;
@@ -37,13 +37,13 @@ internal sealed class ReplicaRequests(Shard shard)
     private readonly RangeListing _listing = new();
     private readonly ByteWriter _hashes = new();
     private readonly ByteWriter _edited = new();
-    private readonly BatchRequests _batchRequests = new(shard);
+    private readonly BatchRequests _batchRequests = new(shard.ForLegacyCommits);
     private readonly HashSet<ulong> _wanted = []; // the keys that were requested in the current interval
     private long _nextRowRequestMicros;
 
-    public PendingBatches LegacyBatches { get; } = new(shard);
+    public PendingBatches LegacyBatches { get; } = new(shard.ForLegacyCommits);
 
-    public GcFence Fence { get; } = new(shard);
+    public GcFence Fence { get; } = new(shard.ForTombstoneGc);
 
     /// <summary>The number of parked and deferred messages.</summary>
     public int Parked { get; set; }
@@ -60,9 +60,9 @@ internal sealed class ReplicaRequests(Shard shard)
             PeerMessageKind.Write => TryWrite(from, message, finished),
             PeerMessageKind.Relay => TryRelay(from, message),
             PeerMessageKind.Follow => TryFollow(from, message, finished),
-            PeerMessageKind.Proposal => ProposalAcceptor.TryHandle(shard, from, message, finished),
-            PeerMessageKind.EditProposal => ProposalAcceptor.TryHandleEdit(shard, from, message, finished),
-            PeerMessageKind.ProposalChain => ChainedProposals.TryHandle(shard, from, message, finished),
+            PeerMessageKind.Proposal => ProposalAcceptor.TryHandle(shard.ForPaxos, from, message, finished),
+            PeerMessageKind.EditProposal => ProposalAcceptor.TryHandleEdit(shard.ForPaxos, from, message, finished),
+            PeerMessageKind.ProposalChain => ChainedProposals.TryHandle(shard.ForPaxos, from, message, finished),
             PeerMessageKind.Edit => TryEdit(from, message, finished),
             PeerMessageKind.Promise => TryPromise(from, message, finished),
             PeerMessageKind.ChangeSet => _batchRequests.TryHandle(from, message, finished),
@@ -99,7 +99,7 @@ internal sealed class ReplicaRequests(Shard shard)
     /// <summary>Defers a message until the write batches that have locked its keys are resolved.</summary>
     private bool TryWaitForLocks(ushort from, in PeerMessage message, ColdRead? finished)
     {
-        PreparedPart? holder = LockHolderOf(message) ?? ProposalAcceptor.BlockingPartOf(shard, from, message);
+        PreparedPart? holder = LockHolderOf(message) ?? ProposalAcceptor.BlockingPartOf(shard.ForPaxos, from, message);
         bool needsPartition = (message.Kind == PeerMessageKind.Scan && finished is null) || IsCatchUp(message);
         if (holder is null && !(needsPartition && shard.Commits.Parts.MustWaitForLocks(message.Partition)))
             return false;

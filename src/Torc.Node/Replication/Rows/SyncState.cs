@@ -127,7 +127,7 @@ internal sealed class SyncState : IResumable
     /// Appends the record if it has changed. The shard calls this after each batch of inputs, so a write that the log
     /// refuses is retried.
     /// </summary>
-    public void Save(Shard shard)
+    public void Save(ShardForRows shard)
     {
         if (_unsaved && !_isParked)
             Save(shard, _finished);
@@ -139,7 +139,7 @@ internal sealed class SyncState : IResumable
         _finished = finished;
     }
 
-    private void Save(Shard shard, ColdRead? finished)
+    private void Save(ShardCore shard, ColdRead? finished)
     {
         // The store requires a Find of the key before a Put.
         FindOutcome found = _store.Find(Key, finished, out _, out ColdRead? cold);

@@ -24,14 +24,12 @@ internal interface IResumable
 /// record. It therefore remembers the log offset past those records, and the turn in which it ends waits for the log up
 /// to that offset. This is why the local replica can count toward a quorum without an acknowledgment message.
 /// </remarks>
-internal abstract class Operation(Shard shard)
+internal abstract class Operation(ShardCore shard)
 {
     /// <summary>The size of the part of an operation that is prefetched before an answer is handled.</summary>
     public const int PrefetchBytes = 192;
 
     private long _observed;
-
-    public Shard Shard { get; } = shard;
 
     public ulong Id { get; set; }
 
@@ -114,16 +112,16 @@ internal abstract class Operation(Shard shard)
     /// Records the log offset that the reply depends on. Call it after reading or writing the local replica if the
     /// reply may be sent in a later turn.
     /// </summary>
-    internal void RememberObserved() => _observed = Math.Max(_observed, Shard.Outbox.Barrier);
+    internal void RememberObserved() => _observed = Math.Max(_observed, shard.Outbox.Barrier);
 
     /// <summary>
     /// Ends the operation, and makes this turn's replies wait for the records that it saw in earlier turns.
     /// </summary>
     protected void Leave()
     {
-        Shard.Outbox.Observe(_observed);
+        shard.Outbox.Observe(_observed);
         _observed = 0;
         if (IsRegistered)
-            Shard.Operations.Remove(this);
+            shard.Operations.Remove(this);
     }
 }

@@ -26,27 +26,34 @@ internal sealed class OperationPool(Shard shard)
     private readonly Stack<HoldOperation> _holds = new();
     private readonly Stack<ForwardOperation> _forwards = new();
 
-    public ReadOperation TakeRead() => _reads.TryPop(out ReadOperation? free) ? free : new ReadOperation(shard);
+    public ReadOperation TakeRead() =>
+        _reads.TryPop(out ReadOperation? free) ? free : new ReadOperation(shard.For.Quorum);
 
-    public WriteOperation TakeWrite() => _writes.TryPop(out WriteOperation? free) ? free : new WriteOperation(shard);
+    public WriteOperation TakeWrite() =>
+        _writes.TryPop(out WriteOperation? free) ? free : new WriteOperation(shard.For.Quorum);
 
-    public LocalUpdateOperation TakeLocalUpdate() => _localUpdates.TryPop(out LocalUpdateOperation? free) ? free : new LocalUpdateOperation(shard);
+    public LocalUpdateOperation TakeLocalUpdate() =>
+        _localUpdates.TryPop(out LocalUpdateOperation? free) ? free : new LocalUpdateOperation(shard.For.Quorum);
 
     public ReadModifyWriteOperation TakeReadModifyWrite() =>
-        _readModifyWrites.TryPop(out ReadModifyWriteOperation? free) ? free : new ReadModifyWriteOperation(shard);
+        _readModifyWrites.TryPop(out ReadModifyWriteOperation? free)
+            ? free
+            : new ReadModifyWriteOperation(shard.For.Paxos);
 
     public OneRoundOperation TakeOneRound()
     {
         if (!_oneRounds.TryPop(out OneRoundOperation? free))
-            return new OneRoundOperation(shard);
+            return new OneRoundOperation(shard.For.Paxos);
         if (_oneRounds.TryPeek(out OneRoundOperation? next))
             CpuCache.Prefetch(next, OneRoundOperation.ObjectBytes);
         return free;
     }
 
-    public HoldOperation TakeHold() => _holds.TryPop(out HoldOperation? free) ? free : new HoldOperation(shard);
+    public HoldOperation TakeHold() =>
+        _holds.TryPop(out HoldOperation? free) ? free : new HoldOperation(shard.For.Holds);
 
-    public ForwardOperation TakeForward() => _forwards.TryPop(out ForwardOperation? free) ? free : new(shard);
+    public ForwardOperation TakeForward() =>
+        _forwards.TryPop(out ForwardOperation? free) ? free : new(shard.For.Routing);
 
     /// <summary>
     /// Like <see cref="Return"/>, but also accepts a <see cref="ForwardOperation"/>. Call it once after a peer's reply.

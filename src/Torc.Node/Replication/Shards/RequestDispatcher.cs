@@ -27,7 +27,8 @@ internal sealed class RequestDispatcher(Shard shard)
     {
         if (shard.Diverted.TryTake(request))
             return;
-        if (shard.View.Map!.HasFences && (TryJoinWaitingWrites(request) || KeyspaceFence.TryDelay(shard, request)))
+        if (shard.View.Map!.HasFences
+            && (TryJoinWaitingWrites(request) || KeyspaceFence.TryDelay(shard.For.Queues, request)))
             return;
         request.ApplyPolicy(shard.View.Map!);
         if (SiblingRules.Refuses(request))
@@ -43,13 +44,13 @@ internal sealed class RequestDispatcher(Shard shard)
         switch (request.Kind)
         {
             case CommandKind.Read:
-                if (!shard.Gate.IsEmpty || !ReadOperation.TryAnswer(shard, request))
+                if (!shard.Gate.IsEmpty || !ReadOperation.TryAnswer(shard.For.Quorum, request))
                     Begin(shard.Pool.TakeRead(), request);
                 break;
             case CommandKind.PartitionFlush when TryRefuseFlush(request):
                 break;
             case CommandKind.Write or CommandKind.PartitionFlush:
-                if (!shard.Gate.IsEmpty || !MutationOperation.TryApply(shard, request))
+                if (!shard.Gate.IsEmpty || !MutationOperation.TryApply(shard.For.Quorum, request))
                     Begin(shard.Pool.TakeWrite(), request);
                 break;
             case CommandKind.Lock when ReferenceEquals(request.Spec.Name, HoldCommands.Logged):
@@ -60,26 +61,26 @@ internal sealed class RequestDispatcher(Shard shard)
                 RunLock(request);
                 break;
             case CommandKind.ReadModifyWrite when CommitKeyCommand.Is(request.Spec)
-                && HoldOperation.TryCommit(shard, request):
+                && HoldOperation.TryCommit(shard.For.Holds, request):
                 break;
             case CommandKind.ReadModifyWrite when CommitBatchCommand.Is(request.Spec):
-                CommitBatchOperation.Run(shard, request);
+                CommitBatchOperation.Run(shard.For.LegacyCommits, request);
                 break;
             case CommandKind.ReadModifyWrite when request.Session is null && shard.OneRound.TryTakeForwarded(request):
                 break;
             case CommandKind.ReadModifyWrite:
                 if (RequestRouting.NeedsAtomicUpdate(shard.View.Map!, request))
                     RunReadModifyWrite(request);
-                else if (!shard.Gate.IsEmpty || !MutationOperation.TryApply(shard, request))
+                else if (!shard.Gate.IsEmpty || !MutationOperation.TryApply(shard.For.Quorum, request))
                     Begin(shard.Pool.TakeLocalUpdate(), request);
                 break;
             case CommandKind.PartitionScan:
-                var scan = new ScanOperation(shard, request);
+                var scan = new ScanOperation(shard.For.Quorum, request);
                 shard.Operations.Add(scan, shard.Deadline(shard.Options.OperationTimeoutMs));
                 scan.Begin();
                 break;
             case CommandKind.Chunk:
-                ChunkRequest.Begin(shard, request);
+                ChunkRequest.Begin(shard.For.Chunks, request);
                 break;
             case CommandKind.Tick when ReferenceEquals(request.Spec.Name, InternalCommands.Yield):
                 shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
@@ -88,7 +89,7 @@ internal sealed class RequestDispatcher(Shard shard)
                 shard.Operations.Add(new TickOperation(shard, request), shard.Deadline(shard.Options.OperationTimeoutMs));
                 break;
             case CommandKind.PartitionCount:
-                PartitionCount.Write(shard, request, shard.Replies.Begin(request));
+                PartitionCount.Write(shard.For.Rows, request, shard.Replies.Begin(request));
                 shard.Replies.End(request);
                 break;
             default:
@@ -123,16 +124,16 @@ internal sealed class RequestDispatcher(Shard shard)
     }
 
     private bool IsForHeldKey(Request request) => HoldCommands.IsForHeldKey(request.Spec)
-        || CommitBatchCommand.Is(request.Spec) || HoldOperation.IsLockedFor(shard, request);
+        || CommitBatchCommand.Is(request.Spec) || HoldOperation.IsLockedFor(shard.For.Holds, request);
 
     private void RunLock(Request request)
     {
         if (HoldCommands.IsRelease(request.Spec))
-            HoldOperation.Release(shard, request);
+            HoldOperation.Release(shard.For.Holds, request);
         else if (HoldCommands.IsExtend(request.Spec))
-            HoldOperation.Extend(shard, request);
+            HoldOperation.Extend(shard.For.Holds, request);
         else if (RemoteRunCommand.Is(request.Spec))
-            HoldOperation.RunRemote(shard, request);
+            HoldOperation.RunRemote(shard.For.Holds, request);
         else if (request.Policy == KeyspacePolicy.Siblings)
             shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
         else if (HoldCommands.IsNoWait(request) && shard.Gate.IsWantedByTransactions(request.GateKey))

@@ -7,6 +7,10 @@
 // Work that has to wait is an Operation in the OperationTable, an entry in ParkedOperations, or a request in the
 // KeyQueues. Operations on one key take turns in the KeyGate.
 //
+// PROTOCOLS. This folder creates the protocols, and passes inputs to them. They do not receive the Shard. Instead, each
+// protocol's folder has one class, such as ShardForHints or ShardForPaxos, that lists what the protocol may use besides
+// the time, cluster view, options, rows and outbox in ShardCore. Read that class first to see its dependencies.
+//
 // EVERY REQUEST starts the same way. A Session parses the command into a Request, and the host passes it to Execute.
 // Unless the key is hot (CoalescedKeys) or OneRoundCommands takes the request, RequestRouting asks Router for a
 // coordinator. If that is another node, a ForwardOperation sends the request there and relays the reply. At the
@@ -115,6 +119,7 @@ public sealed class Shard
     internal Shard(TorcNode node, int index, ShardStore store, RecoveryReport report, IDisk disk, StorageOptions storage)
     {
         (Node, _storage, Index, Store) = (node, storage, index, store);
+        For = new ShardInterfaces(this);
         RecordBytesMax = storage.RecordBytesMax;
         View = node.View;
         Clock = new HybridClock(node.Actor);
@@ -126,15 +131,17 @@ public sealed class Shard
         _isLogSuspect = !_syncState.IsProved && node.Identity.Map is not null;
         _behind = new bool[node.PartitionCount];
         GcWatermarks = GcWatermarks.Open(store, disk, Clock, _syncState);
-        Tombstones = new Tombstones(this);
+        Tombstones = new Tombstones(For.TombstoneGc);
         Promises = new Promises(store, disk, node.Options, Locks);
         Clock.Observe(Promises.RestartBound);
         ReplacedRequests = new ReplacedRequests(node.Options.UpdateLifetimeMs * Instant.MicrosPerMs, InDoubtRequests.ClientIdLifetimeMs * Instant.MicrosPerMs);
         IEnumerable<IRowObserver> observers =
             node.Commands.Families.Select(family => family.CreateObserver?.Invoke(this)).OfType<IRowObserver>();
-        Conflicts = new ConflictDetector(this);
-        FeedRelays = new ShardRelays(this);
-        Rows = new LocalRows(store, FlushWatermarks, Trees, GcWatermarks, _syncState, Promises, ReplacedRequests, Awaited, new ChunkedRows(this), Locks)
+        Conflicts = new ConflictDetector(For.ActiveActive);
+        FeedRelays = new ShardRelays(For.Feeds);
+        Rows = new LocalRows(
+            store, FlushWatermarks, Trees, GcWatermarks, _syncState, Promises, ReplacedRequests, Awaited,
+            new ChunkedRows(For.Chunks), Locks)
         {
             Young = Tombstones.Young,
             Conflicts = Conflicts,
@@ -142,59 +149,70 @@ public sealed class Shard
             Watched = node.WatchedWrites,
             Observers = new([.. observers]),
         };
-        Paging = new PagedRows(this, node.Options.Paging, isLogDamaged: report.Damages.Count > 0);
-        Eviction = new ShardEviction(this);
+        Paging = new PagedRows(For.Chunks, node.Options.Paging, isLogDamaged: report.Damages.Count > 0);
+        Eviction = new ShardEviction(For.Eviction);
         _trackingNotifier = new TrackingNotifier(node.Broker.Changes);
-        Replicas = new ReplicaRequests(this);
-        Placement = new PlacementGate(this);
-        _routing = new RequestRouting(this);
+        Replicas = new ReplicaRequests(For.Rows);
+        Placement = new PlacementGate(For.Rows);
+        _routing = new RequestRouting(For.Routing, TorcNode.NewTaskRunner(this));
         _dispatcher = new RequestDispatcher(this);
-        Replies = new RequestReplies(this, _routing);
+        Replies = new RequestReplies(For.Routing, _routing);
         _peerInputs = new PeerInputs(this, _routing);
-        _behindHolds = new PipelinesBehindHolds(this);
-        Sampler = new HotKeySampler(this);
-        Coalescing = new CoalescedKeys(this, Sampler);
+        _behindHolds = new PipelinesBehindHolds(For.Queues);
+        Sampler = new HotKeySampler(For.HotKeys);
+        Coalescing = new CoalescedKeys(For.HotKeys, Sampler);
         _mapChange = new MapChange(this);
         Operations = new OperationTable(node.Options.OperationsMax);
         RepairBudget = new RepairBudget(RepairBytesPerSecond);
         Gate = new KeyGate(node.Options.WaitersPerKeyMax);
-        Queues = new KeyQueues(this);
+        Queues = new KeyQueues(For.Queues);
         BlockedClients = new BlockedClients(Awaited, Gate);
         Pool = new OperationPool(this);
         _parked = new ParkedOperations(Pool);
-        RefusedForwards = new RefusedForwards(this);
-        StalledForwards = new StalledForwards(this, _routing);
-        HoldLocations = new LockLocations(this);
-        Contacts = new PeerContacts(this);
-        InDoubt = new InDoubtRequests(this);
-        OneRound = new OneRoundCommands(this);
-        Hints = new HintStore(this);
-        Fallbacks = new Fallbacks(this);
-        HintReplay = new HintReplay(this);
-        Relays = new Relays(this);
+        RefusedForwards = new RefusedForwards(Operations);
+        StalledForwards = new StalledForwards(For.Routing, _routing);
+        HoldLocations = new LockLocations(For.Holds);
+        Contacts = new PeerContacts(For.Core);
+        InDoubt = new InDoubtRequests(For.Paxos);
+        OneRound = new OneRoundCommands(For.Paxos);
+        Hints = new HintStore(For.Hints);
+        Fallbacks = new Fallbacks(For.Hints);
+        HintReplay = new HintReplay(For.Hints);
+        Relays = new Relays(For.Core);
         Prefetcher = new Prefetcher(this);
-        Commits = new ShardCommits(this);
-        Transactions = new TransactionGroups(this);
-        Homes = new ShardHomes(this);
+        Commits = new ShardCommits(For.Commits);
+        Transactions = new TransactionGroups(For.Execution);
+        Homes = new ShardHomes(For.Homes);
         Background = TorcNode.NewBackgroundCommands(this);
-        _repair = new ShardRepair(this);
-        _expiry = new ExpirySweep(this);
-        Diverted = new DivertedWrites(this);
-        _flushSweep = new FlushSweep(this);
-        _movedPartitions = new MovedPartitionCleanup(this);
-        FeedMonitor = new FeedMonitor(this);
-        FeedLifecycle = new FeedLifecycle(this, _repair.CatchUp);
-        ShardRecovery.Run(store, disk, this, _syncState, node.PartitionCount);
-        Hints.Load(disk, node.PartitionCount);
+        _repair = new ShardRepair(For.Repair);
+        _expiry = new ExpirySweep(For.Rows);
+        Diverted = new DivertedWrites(For.Feeds);
+        _flushSweep = new FlushSweep(For.Rows);
+        _movedPartitions = new MovedPartitionCleanup(For.Rows);
+        FeedMonitor = new FeedMonitor(For.Feeds);
+        FeedLifecycle = new FeedLifecycle(For.Feeds, _repair.CatchUp);
+        Turns = new TurnLog(For.Execution);
+        Recover(disk);
+    }
+
+    /// <summary>
+    /// Restores the protocols' state from the log. If a prepared transaction is lost, no replica counts as in sync.
+    /// </summary>
+    private void Recover(IDisk disk)
+    {
+        ShardRecovery.Run(Store, disk, this, _syncState, ClusterPartitionCount);
+        Hints.Load(disk, ClusterPartitionCount);
         LegacyBatches.Load(disk);
-        Turns = new TurnLog(this);
         Turns.Load(disk);
         bool hasAllLocks = Commits.Parts.TryLoad(disk);
-        for (ushort partition = 0; !hasAllLocks && partition < node.PartitionCount; partition++)
+        for (ushort partition = 0; !hasAllLocks && partition < ClusterPartitionCount; partition++)
             _syncState.Set(partition, false);
     }
 
     internal TorcNode Node { get; }
+
+    /// <summary>The narrow interfaces that the protocols receive instead of the shard.</summary>
+    internal ShardInterfaces For { get; }
 
     public int Index { get; }
 
@@ -268,6 +286,9 @@ public sealed class Shard
     /// shard's lock.
     /// </summary>
     public void CollectRemoteLags(IDictionary<ushort, long> behindMicros) => RemoteWrites.CollectLags(behindMicros, Now.MonotonicMicros);
+
+    /// <inheritdoc cref="PagingFigures.Of"/>
+    public PagingFigures ReadPagingFigures() => PagingFigures.Of(For.Chunks);
 
     public Tombstones Tombstones { get; }
 
@@ -441,7 +462,7 @@ public sealed class Shard
         Eviction.OnTurnEnded();
         // Eviction may have let waiting writes finish, and coalesced requests need their replies in this turn.
         RunWaitingWork();
-        _syncState.Save(this);
+        _syncState.Save(For.Rows);
         ReadsThisTurn.Clear();
         _parked.ReleaseRetired();
         Stalls.OnTurnEnded(Outbox, Now);
@@ -563,7 +584,7 @@ public sealed class Shard
         if (!view.IsFormed)
             return;
         Hints.OnView(view);
-        BlockedClients.OnViewChanged(this, previous);
+        BlockedClients.OnViewChanged(For.Core, previous);
         OnPeersDown(previous);
         foreach (PeerState peer in view.Peers)
         {
@@ -600,7 +621,7 @@ public sealed class Shard
         OnStorageProgress();
         RepairBudget.BytesPerSecond = RepairBytesPerSecond;
         RepairBudget.Refill(Now);
-        BlockedClients.Redirect(this);
+        BlockedClients.Redirect(For.Queues);
         Operations.Tick(Now, Pool);
         Queues.OnTick();
         StalledForwards.OnTick();
@@ -693,6 +714,10 @@ public sealed class Shard
     }
 
     internal void OnExchanged(ExchangeOperation exchange) => _repair.OnExchanged(exchange);
+
+    /// <inheritdoc cref="Absence.Of"/>
+    internal Absence AbsenceOf(byte keyspace, ushort partition, in RowView row) =>
+        Absence.Of(FlushWatermarks, GcWatermarks, keyspace, partition, row);
 
     /// <summary>The flush watermark of a database in a partition. The simulator's checkers use it.</summary>
     public Version FlushWatermarkOf(byte keyspace, int partition) => FlushWatermarks.Of(keyspace, (ushort)partition).Version;

@@ -6,19 +6,19 @@ namespace Torc.Node.Replication.Shards;
 /// Answers a request on the shard's next timer tick, or on the first tick after a given delay. Commands that run in
 /// several steps use it as a sleep when they poll for state that has not reached this node yet.
 /// </summary>
-internal sealed class TickOperation(Shard shard, Request request) : Operation(shard)
+internal sealed class TickOperation(Shard shard, Request request) : Operation(shard.For.Core)
 {
     private readonly long _dueMicros = request.Arguments.Count > 1 ? shard.Deadline((int)NumberArgument.At(request.Arguments, 1)) : 0;
 
     public override void OnTick()
     {
-        if (Shard.Now.MonotonicMicros >= _dueMicros)
+        if (shard.Now.MonotonicMicros >= _dueMicros)
             OnTimeout();
     }
 
     public override void OnTimeout()
     {
-        Shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
+        shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
         Leave();
     }
 

@@ -1,7 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Core.Repair;
 using Torc.Node.Cluster.Control;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.TombstoneGc;
 
@@ -11,7 +10,7 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// the memory that tombstones take: for several partitions at a time, up to about a second ago, and eventually without
 /// the nodes that are down (<see cref="LeftOutRule"/>).
 /// </summary>
-internal sealed class CacheWatermarks(Shard shard)
+internal sealed class CacheWatermarks(ShardForTombstoneGc shard)
 {
     /// <summary>
     /// Thresholds for the memory that tombstones take, as divisors of the cache size. Above the first, watermarks are

@@ -3,7 +3,6 @@ using Torc.Core.Repair;
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.TombstoneGc;
@@ -13,7 +12,7 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// know it yet. Such a replica may have rows whose tombstones the others have collected, and may still issue timestamps
 /// below the watermark. <see cref="ReplicaRequests"/> consults the fence before it applies a write or answers a read.
 /// </summary>
-internal sealed class GcFence(Shard shard)
+internal sealed class GcFence(ShardForTombstoneGc shard)
 {
     private readonly ulong[] _stamps = new ulong[shard.ClusterPartitionCount];
     private bool _isRestored;

@@ -106,7 +106,7 @@ internal sealed class GcWatermarks
     /// <summary>
     /// Logs a watermark and then puts it into effect. Returns false, with nothing changed, if storage is not ready.
     /// </summary>
-    public bool TrySave(Shard shard, int partition, in ReplicaWatermark watermark)
+    public bool TrySave(ShardCore shard, int partition, in ReplicaWatermark watermark)
     {
         if (watermark == _watermarks[partition] && !_differsFromLog[partition])
             return true;
@@ -150,7 +150,7 @@ internal sealed class GcWatermarks
     /// Adopts and logs the peers' watermarks at the end of a catch-up, before the replica is declared in sync. Returns
     /// false if the caller must try again later.
     /// </summary>
-    public bool TryComplete(Shard shard, int partition, ulong peerWatermark, ulong peerProven)
+    public bool TryComplete(ShardForTombstoneGc shard, int partition, ulong peerWatermark, ulong peerProven)
     {
         ReplicaWatermark watermark = _watermarks[partition].CaughtUp(peerWatermark, peerProven);
         if (!TrySave(shard, partition, watermark))

@@ -18,7 +18,7 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// versions. Other replicas may not have it yet, so it waits for the next watermark (<see cref="YoungTombstones"/>). So
 /// does whatever is left after a restart.
 /// </remarks>
-internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
+internal sealed class TombstoneSweep(ShardForTombstoneGc shard) : IScanVisitor, IResumable
 {
     private const int RecordsPerTickMax = 1_024;
 

@@ -1,5 +1,3 @@
-using Torc.Node.Replication.Shards;
-
 namespace Torc.Node.Replication.TombstoneGc;
 
 /// <summary>
@@ -10,9 +8,9 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// </summary>
 public sealed class Tombstones
 {
-    private readonly Shard _shard;
+    private readonly ShardForTombstoneGc _shard;
 
-    internal Tombstones(Shard shard)
+    internal Tombstones(ShardForTombstoneGc shard)
     {
         _shard = shard;
         Participant = new WatermarkParticipant(shard);

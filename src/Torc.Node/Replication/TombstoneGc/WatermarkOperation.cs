@@ -37,9 +37,11 @@ internal sealed class WatermarkOperation : Operation
     private long _askAgainMicros;
 
     public WatermarkOperation(
-        Shard shard, ushort partition, ulong stamp, ClusterMap map, ushort[] leftOut, WatermarkAttemptKind kind)
+        ShardForTombstoneGc shard, ushort partition, ulong stamp, ClusterMap map, ushort[] leftOut,
+        WatermarkAttemptKind kind)
         : base(shard)
     {
+        Shard = shard;
         _partition = partition;
         _leftOut = leftOut;
         _kind = kind;
@@ -49,6 +51,8 @@ internal sealed class WatermarkOperation : Operation
             LastStep = kind == WatermarkAttemptKind.DrainHints ? WatermarkStep.Close : WatermarkStep.Raise,
         };
     }
+
+    private ShardForTombstoneGc Shard { get; }
 
     /// <summary>
     /// The excluded nodes to list in messages. Listing any makes the replicas reject old writes, so the list stays

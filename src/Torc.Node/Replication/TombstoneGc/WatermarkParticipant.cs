@@ -2,7 +2,6 @@ using Torc.Core.Maps;
 using Torc.Core.Repair;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Repair;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.TombstoneGc;
 
@@ -12,7 +11,7 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// that is done. Raise puts the watermark into effect (<see cref="GcWatermarks"/>). A replica that misses the last step
 /// learns the watermark from a peer.
 /// </summary>
-internal sealed class WatermarkParticipant(Shard shard)
+internal sealed class WatermarkParticipant(ShardForTombstoneGc shard)
 {
     /// <summary>The timestamp that each partition has most recently closed since the process started.</summary>
     private readonly Dictionary<ushort, Closing> _closed = [];

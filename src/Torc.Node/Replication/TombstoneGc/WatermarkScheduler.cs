@@ -18,7 +18,7 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// depend on it.
 /// </para>
 /// </remarks>
-internal sealed class WatermarkScheduler(Shard shard)
+internal sealed class WatermarkScheduler(ShardForTombstoneGc shard)
 {
     /// <summary>A watermark rises by at least the tombstone age divided by this number.</summary>
     private const int StepsPerAge = 4;
@@ -68,7 +68,7 @@ internal sealed class WatermarkScheduler(Shard shard)
     /// The node needs the current map. With an older map, it could still accept writes from a removed node, which is
     /// not part of the agreement.
     /// </remarks>
-    public static bool IsReady(Shard shard, ClusterMap map, ushort partition, ushort node) =>
+    public static bool IsReady(ShardCore shard, ClusterMap map, ushort partition, ushort node) =>
         shard.View.PeerOf(node) is { IsUp: true } peer && peer.MapEpoch == map.Epoch && (!map.IsReplica(partition, node) || peer.IsInSync(partition));
 
     public bool MayBegin(ClusterMap map, ushort partition) =>
@@ -147,7 +147,7 @@ internal sealed class WatermarkScheduler(Shard shard)
     /// </summary>
     private void NoteShortage()
     {
-        if (!shard.View.HasFullPeer && !shard.Node.HasFullDisk)
+        if (!shard.View.HasFullPeer && !shard.HasFullDisk)
             return;
         // The pauses between attempts were based on the normal tombstone age, which is much longer.
         if (!IsSpaceShort)

@@ -1,7 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.TombstoneGc;
@@ -20,7 +19,7 @@ namespace Torc.Node.Replication.TombstoneGc;
 /// run, and <see cref="TombstoneSweep"/> finds it.
 /// </para>
 /// </remarks>
-internal sealed class YoungTombstones(Shard shard)
+internal sealed class YoungTombstones(ShardForTombstoneGc shard)
 {
     /// <summary>
     /// The memory that a tombstone takes besides its key: its record, its key directory slot, and its list entry.

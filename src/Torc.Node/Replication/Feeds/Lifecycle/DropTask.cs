@@ -1,5 +1,4 @@
 using Torc.Core.Feeds;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Lifecycle;
 
@@ -7,7 +6,7 @@ namespace Torc.Node.Replication.Feeds.Lifecycle;
 /// Deletes a dropped change feed's streams, and then its outboxes (the per-key rows of entries that have not reached a
 /// stream yet).
 /// </summary>
-internal sealed class DropTask(Shard shard, FeedDefinition feed)
+internal sealed class DropTask(ShardForFeeds shard, FeedDefinition feed)
     : KeyWalkTask(shard, feed, FeedKeys.OutboxKeyspace, PatternOfOutboxes(feed), PurgeCommand)
 {
     public const string CloseCommand = "torc.feed.close", PurgeCommand = "torc.feed.purge";

@@ -9,11 +9,10 @@ using Torc.Core.Maps;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Repair;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Lifecycle;
 
-internal sealed class FeedLifecycle(Shard shard, CatchUp catchUp)
+internal sealed class FeedLifecycle(ShardForFeeds shard, CatchUp catchUp)
 {
     private readonly StartBarrier _barrier = new(shard, catchUp);
     private readonly List<FeedTask> _tasks = [];
@@ -21,10 +20,9 @@ internal sealed class FeedLifecycle(Shard shard, CatchUp catchUp)
     /// <summary>
     /// Whether enough replicas have adopted the map of this epoch that no quorum can act on an earlier map.
     /// </summary>
-    public static bool IsAdopted(TorcNode node, ulong epoch)
+    /// <param name="own">The epoch that all shards of this node have adopted.</param>
+    public static bool IsAdopted(ClusterView view, ulong own, ulong epoch)
     {
-        ClusterView view = node.View;
-        ulong own = node.MapEpochInShards;
         for (int partition = 0; partition < view.Map!.PartitionCount; partition++)
         {
             ReadOnlySpan<ushort> replicas = view.Map.ReplicasOf(partition);
@@ -73,7 +71,7 @@ internal sealed class FeedLifecycle(Shard shard, CatchUp catchUp)
                 _tasks.Add(TaskFor(feed));
         }
         _tasks.ForEach(static task => task.OnTick());
-        shard.Node.Control.FeedProgress = [.. _tasks.Select(static task => task.Progress).OfType<FeedProgress>()];
+        shard.ReportProgress([.. _tasks.Select(static task => task.Progress).OfType<FeedProgress>()]);
     }
 
     private FeedTask TaskFor(FeedDefinition feed) => feed.State switch

@@ -2,14 +2,13 @@ using System.Globalization;
 using System.Text;
 using Torc.Core.Feeds;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Lifecycle;
 
 /// <summary>
 /// The work that moves a change feed from one lifecycle state to the next. Its commands are retried until they succeed.
 /// </summary>
-internal abstract class FeedTask(Shard shard, FeedDefinition feed)
+internal abstract class FeedTask(ShardForFeeds shard, FeedDefinition feed)
 {
     private const int RetryMs = 100, WarningIntervalMs = 30_000;
 
@@ -28,7 +27,7 @@ internal abstract class FeedTask(Shard shard, FeedDefinition feed)
 
     public bool IsCanceled { get; set; }
 
-    protected Shard Shard => shard;
+    protected ShardForFeeds Shard => shard;
 
     public virtual void OnTick()
     {
@@ -45,7 +44,7 @@ internal abstract class FeedTask(Shard shard, FeedDefinition feed)
     /// Whether the task may start. By default, it waits until no transaction that uses the feed's previous state can
     /// reach a quorum.
     /// </summary>
-    protected virtual bool MayBegin() => FeedLifecycle.IsAdopted(shard.Node, _epoch);
+    protected virtual bool MayBegin() => FeedLifecycle.IsAdopted(shard.NodeView, shard.MapEpochInShards, _epoch);
 
     protected abstract void Begin();
 

@@ -1,6 +1,5 @@
 using Torc.Core.Feeds;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Lifecycle;
 
@@ -12,7 +11,8 @@ namespace Torc.Node.Replication.Feeds.Lifecycle;
 /// </param>
 /// <param name="pattern">A glob pattern.</param>
 /// <param name="command">An internal command.</param>
-internal abstract class KeyWalkTask(Shard shard, FeedDefinition feed, byte database, byte[] pattern, string command)
+internal abstract class KeyWalkTask(
+    ShardForFeeds shard, FeedDefinition feed, byte database, byte[] pattern, string command)
     : FeedTask(shard, feed)
 {
     public const string ScanCommand = "torc.feed.scan";

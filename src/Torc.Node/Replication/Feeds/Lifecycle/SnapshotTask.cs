@@ -1,6 +1,5 @@
 using Torc.Core.Feeds;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Lifecycle;
 
@@ -9,7 +8,7 @@ namespace Torc.Node.Replication.Feeds.Lifecycle;
 /// of undelivered entries), so it is ordered with the key's changes. That also makes it harmless to repeat the keys
 /// since the last checkpoint after a crash.
 /// </summary>
-internal sealed class SnapshotTask(Shard shard, FeedDefinition feed)
+internal sealed class SnapshotTask(ShardForFeeds shard, FeedDefinition feed)
     : KeyWalkTask(shard, feed, feed.Database, [.. Escape(feed.Prefix), (byte)'*'], CaptureCommands.Snapshot)
 {
     /// <summary>Checkpoints are infrequent, because each one requires a new cluster map.</summary>

@@ -13,11 +13,10 @@
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Repair;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Lifecycle;
 
-internal sealed class StartBarrier(Shard shard, CatchUp catchUp)
+internal sealed class StartBarrier(ShardForFeeds shard, CatchUp catchUp)
 {
     /// <summary>Most exchanges only compare two equal Merkle roots, so more can run at once than in a repair.</summary>
     private const int ExchangesMax = 32;

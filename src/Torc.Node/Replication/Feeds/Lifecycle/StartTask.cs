@@ -1,7 +1,6 @@
 using Torc.Core.Feeds;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Lifecycle;
 
@@ -9,7 +8,7 @@ namespace Torc.Node.Replication.Feeds.Lifecycle;
 /// Takes every shard of the cluster through the <see cref="StartBarrier"/>, and then creates the feed's streams, which
 /// an earlier flush can no longer delete.
 /// </summary>
-internal sealed class StartTask(Shard shard, FeedDefinition feed) : FeedTask(shard, feed)
+internal sealed class StartTask(ShardForFeeds shard, FeedDefinition feed) : FeedTask(shard, feed)
 {
     public const string OpenCommand = "torc.feed.open";
 

@@ -10,7 +10,7 @@ namespace Torc.Node.Replication.Feeds.Relay;
 /// missing, by scanning the partitions in which the store counts more than the tracker does. That happens after a
 /// restart, and when the tracker has been full.
 /// </summary>
-internal sealed class OutboxScan(Shard shard, OutboxTracker tracker) : IScanVisitor, IResumable
+internal sealed class OutboxScan(ShardForFeeds shard, OutboxTracker tracker) : IScanVisitor, IResumable
 {
     private const int RecordsPerStep = 512, StepsPerTickMax = 16, PauseMs = 500;
 

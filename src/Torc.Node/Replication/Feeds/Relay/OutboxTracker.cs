@@ -9,12 +9,11 @@ using Torc.Core.Feeds;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Feeds.Relay;
 
-internal sealed class OutboxTracker(Shard shard)
+internal sealed class OutboxTracker(ShardForFeeds shard)
 {
     private const int RepeatMs = 400, RepeatsPerTickMax = 2_048, RepairsMax = 32;
 

@@ -7,14 +7,13 @@
 
 using Torc.Core.Feeds;
 using Torc.Core.Replication;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Node.Replication.Transactions.Execution;
 using Torc.Node.Replication.Transactions.Holds;
 
 namespace Torc.Node.Replication.Feeds.Relay;
 
-internal sealed class RelayBatch(Shard shard, StreamRelay relay)
+internal sealed class RelayBatch(ShardForFeeds shard, StreamRelay relay)
 {
     /// <summary>The batch waits for outboxes for this long, plus twice the time of a commit.</summary>
     private const int OutboxWaitMs = 20, CommitMsMax = 100;

@@ -1,6 +1,5 @@
 using Torc.Core.Feeds;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Node.Replication.Transactions.Execution;
 
@@ -11,11 +10,12 @@ namespace Torc.Node.Replication.Feeds.Relay;
 /// stream, on a <see cref="Workspace"/>. Each outbox counts as a separate transaction there, so an outbox that is in
 /// use can be left out. Call <see cref="Clear"/> before anything else uses the shard.
 /// </summary>
-internal sealed class RelayDraft(Shard shard)
+internal sealed class RelayDraft(ShardForFeeds shard)
 {
     private const int RetainedBytesMax = 128 << 10;
 
-    private readonly Workspace _workspace = new(shard, shard.Transactions.Fetched) { EmptiesOutboxes = true };
+    private readonly Workspace _workspace =
+        new(shard.ForExecution, shard.Transactions.Fetched) { EmptiesOutboxes = true };
     private readonly CommandSpec _peek = shard.Commands.Find(RelaySteps.Peek)!;
     private readonly Request _step = new();
     private readonly ByteWriter _reply = new(), _entries = new();
@@ -85,7 +85,7 @@ internal sealed class RelayDraft(Shard shard)
         // A sole replica is never stale, and may keep no tombstone that would show the version.
         if (shard.View.Map!.MembersOf(row.Partition).Length == 1 && row.Version.IsNone)
             version = outbox.Report.Version;
-        int bytesMax = RelaySteps.BytesMaxOf(shard);
+        int bytesMax = RelaySteps.BytesMaxOf(shard.RecordBytesMax);
         BeginStep(_peek, row);
         NumberArgument.Add(_step.Arguments, (ulong)bytesMax);
         if (version < outbox.Report.Version || !TryRunStep(row))

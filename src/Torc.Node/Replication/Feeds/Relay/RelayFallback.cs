@@ -1,6 +1,5 @@
 using Torc.Core.Feeds;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Relay;
 
@@ -12,7 +11,7 @@ namespace Torc.Node.Replication.Feeds.Relay;
 /// That transaction keeps the stream locked while it waits for an outbox, so each outbox is first read from a quorum.
 /// The read also repairs stale replicas, and shows whether the outbox is already empty.
 /// </remarks>
-internal sealed class RelayFallback(Shard shard, StreamRelay relay)
+internal sealed class RelayFallback(ShardForFeeds shard, StreamRelay relay)
 {
     private const int OutboxesMax = 256, OutboxesPerMoveMax = 128;
 
@@ -48,7 +47,8 @@ internal sealed class RelayFallback(Shard shard, StreamRelay relay)
         if (_isMoving || _readable.Count == 0)
             return;
         _isMoving = true;
-        List<PendingOutbox> outboxes = PendingOutbox.Take(_readable, _moveSize, RelaySteps.BytesMaxOf(shard));
+        List<PendingOutbox> outboxes =
+            PendingOutbox.Take(_readable, _moveSize, RelaySteps.BytesMaxOf(shard.RecordBytesMax));
         byte[][] arguments = [relay.Key, relay.FeedArgument, .. outboxes.Select(static outbox => outbox.Key)];
         shard.Background.Run(relay.Feed.Database, RelaySteps.Move, arguments, reply => OnMoved(outboxes, reply));
     }

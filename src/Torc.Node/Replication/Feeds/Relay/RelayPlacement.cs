@@ -11,15 +11,15 @@ namespace Torc.Node.Replication.Feeds.Relay;
 /// </summary>
 internal static class RelayPlacement
 {
-    public static ushort PartitionOf(Shard shard, ReadOnlySpan<byte> key) =>
+    public static ushort PartitionOf(ShardCore shard, ReadOnlySpan<byte> key) =>
         (ushort)shard.View.Map!.PartitionOf(Slots.Of(key));
 
     /// <summary>The first healthy replica of a partition, or <see cref="Router.None"/>.</summary>
-    public static int CoordinatorOf(Shard shard, ushort partition) => Router.Coordinator(
-        shard.View, CommandKind.ReadModifyWrite, partition, shard.Node.IsInSyncHere(partition), isLocal: false);
+    public static int CoordinatorOf(ShardForFeeds shard, ushort partition) => Router.Coordinator(
+        shard.View, CommandKind.ReadModifyWrite, partition, shard.IsInSyncOnNode(partition), isLocal: false);
 
     /// <summary>The node that reports a partition's outboxes first: the relay's own node, if it has them.</summary>
-    public static int ReporterOf(Shard shard, ushort partition, ushort relay) =>
+    public static int ReporterOf(ShardForFeeds shard, ushort partition, ushort relay) =>
         shard.View.Map!.IsReplica(partition, relay) && IsHealthy(shard, relay, partition)
             ? relay
             : CoordinatorOf(shard, partition);
@@ -27,7 +27,7 @@ internal static class RelayPlacement
     /// <summary>
     /// Whether a majority of the partition's replicas is healthy. Otherwise a batch with any of its keys would fail.
     /// </summary>
-    public static bool HasMajority(Shard shard, ushort partition)
+    public static bool HasMajority(ShardForFeeds shard, ushort partition)
     {
         int healthy = 0;
         ReadOnlySpan<ushort> replicas = shard.View.Map!.ReplicasOf(partition);
@@ -36,7 +36,7 @@ internal static class RelayPlacement
         return 2 * healthy > replicas.Length;
     }
 
-    private static bool IsHealthy(Shard shard, ushort node, ushort partition) => node == shard.View.Self
-        ? shard.Node.IsInSyncHere(partition)
+    private static bool IsHealthy(ShardForFeeds shard, ushort node, ushort partition) => node == shard.View.Self
+        ? shard.IsInSyncOnNode(partition)
         : shard.View.IsUp(node) && shard.View.IsPeerInSync(node, partition);
 }

@@ -1,5 +1,4 @@
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Relay;
 
@@ -30,7 +29,7 @@ internal static class RelaySteps
     private const int BatchBytesMax = 512 << 10;
 
     /// <summary>The most bytes of entries that one transaction moves, unless a single entry is larger.</summary>
-    public static int BytesMaxOf(Shard shard) => Math.Min(BatchBytesMax, shard.RecordBytesMax / 8);
+    public static int BytesMaxOf(int recordBytesMax) => Math.Min(BatchBytesMax, recordBytesMax / 8);
 }
 
 /// <summary>The reply to <see cref="RelaySteps.Peek"/>.</summary>

@@ -7,19 +7,18 @@
 
 using Torc.Core.Feeds;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Feeds.Relay;
 
 internal sealed class ShardRelays
 {
-    private readonly Shard _shard;
+    private readonly ShardForFeeds _shard;
     private readonly OutboxScan _scan;
     private readonly Dictionary<FeedStreamId, StreamRelay> _relays = []; // for all streams that map to this shard
     private readonly List<StreamRelay> _busy = [];
     private FeedTable _feeds = FeedTable.None;
 
-    public ShardRelays(Shard shard)
+    public ShardRelays(ShardForFeeds shard)
     {
         _shard = shard;
         Outboxes = new OutboxTracker(shard);

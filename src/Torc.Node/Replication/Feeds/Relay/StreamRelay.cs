@@ -13,7 +13,7 @@ namespace Torc.Node.Replication.Feeds.Relay;
 /// one <see cref="RelayBatch"/> at a time, so batches grow with the load. It may forget any outbox, because the
 /// replicas repeat their reports.
 /// </summary>
-internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
+internal sealed class StreamRelay(ShardForFeeds shard, FeedDefinition feed, byte[] key)
 {
     private const int PendingMax = 65_536, OutboxesPerBatchMax = 1_024;
 
@@ -115,7 +115,8 @@ internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
 
     public List<PendingOutbox> TakeOutboxes()
     {
-        List<PendingOutbox> taken = PendingOutbox.Take(_queue, OutboxesPerBatchMax, RelaySteps.BytesMaxOf(shard));
+        List<PendingOutbox> taken =
+            PendingOutbox.Take(_queue, OutboxesPerBatchMax, RelaySteps.BytesMaxOf(shard.RecordBytesMax));
         _hasBacklog = _queue.Count > 0;
         taken.RemoveAll(outbox => !RelayPlacement.HasMajority(shard, outbox.Id.Partition) && Forget(outbox));
         return taken;
@@ -156,7 +157,7 @@ internal sealed class StreamRelay(Shard shard, FeedDefinition feed, byte[] key)
         _skipsPause = false;
     }
 
-    private static ClaimedKey IdOf(Shard shard, byte keyspace, byte[] key) =>
+    private static ClaimedKey IdOf(ShardCore shard, byte keyspace, byte[] key) =>
         new(RelayPlacement.PartitionOf(shard, key), Request.GateKeyOf(keyspace, StableHash.Hash64(key)));
 
     private bool MayBegin()

@@ -1,7 +1,6 @@
 using Torc.Core.Replication;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys.Detection;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.HotKeys.Coalescing;
 
@@ -19,13 +18,13 @@ internal sealed class CoalescedKey
     private readonly KeyLane _lane;
     private long _readsHotUntilMicros, _writesHotUntilMicros;
 
-    public CoalescedKey(Shard shard, CoalescedKeys all)
+    public CoalescedKey(ShardForHotKeys shard, CoalescedKeys all)
     {
         (Shard, All) = (shard, all);
         _lane = new KeyLane(this);
     }
 
-    public Shard Shard { get; }
+    public ShardForHotKeys Shard { get; }
 
     public CoalescedKeys All { get; }
 

@@ -1,7 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys.Detection;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.HotKeys.Coalescing;
 
@@ -26,7 +25,7 @@ public readonly record struct CoalescingCounts(int Keys, long Reads, long Writes
 /// Waiting requests continue at the end of a turn (the shard's handling of one batch of inputs). That way all requests
 /// of the turn are sent together, and none starts from inside the operation that has just ended.
 /// </remarks>
-internal sealed class CoalescedKeys(Shard shard, HotKeySampler sampler)
+internal sealed class CoalescedKeys(ShardForHotKeys shard, HotKeySampler sampler)
 {
     private const uint LanesMax = 1_024;
     private const int SharedBytesDivisor = 16;
@@ -152,7 +151,7 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler sampler)
     }
 
     private bool IsUsedByGroups(ulong gateKey) => shard.Commits.Claims.HasGroup(gateKey)
-        || (!shard.Node.Routes.IsEmpty && shard.Node.Routes.Find(gateKey) is { IsBusy: true });
+        || (!shard.Routes.IsEmpty && shard.Routes.Find(gateKey) is { IsBusy: true });
 
     /// <summary>
     /// Whether a key that the sampler did not report may be coalesced. Half of the capacity is reserved for the

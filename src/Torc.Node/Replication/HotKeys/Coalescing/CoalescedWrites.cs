@@ -37,7 +37,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
 
     public bool IsEmpty => _members.Count == 0;
 
-    private Shard Shard => key.Shard;
+    private ShardForHotKeys Shard => key.Shard;
 
     public static bool MayMerge(Request request) => request.RequestId.IsNone && request.Kind switch
     {
@@ -50,7 +50,8 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     /// Whether coalescing writes is useful. It is not if this node has the only replica, or if keyspace notifications
     /// must report every write.
     /// </summary>
-    public static bool IsWorthIt(Shard shard, Request request) => !HasSubscribers(shard) && shard.View.Map is { Nodes.Count: > 1 } map
+    public static bool IsWorthIt(ShardForHotKeys shard, Request request) =>
+        !HasSubscribers(shard) && shard.View.Map is { Nodes.Count: > 1 } map
         && (map.ReplicasPerPartition > 1 || !map.IsReplica(request.Partition, shard.View.Self));
 
     public static bool IsUnknown(ReadOnlySpan<byte> reply) => reply.StartsWith("-TIMEOUT"u8);
@@ -147,7 +148,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     private bool MayHideRefusal(Request write) =>
         write.Arguments.ArgumentBytes < _last!.Arguments.ArgumentBytes && Shard.IsStorageFull();
 
-    private static bool HasSubscribers(Shard shard) =>
+    private static bool HasSubscribers(ShardForHotKeys shard) =>
         (shard.WantedEvents & (KeyEventKinds.String | KeyEventKinds.Generic | KeyEventKinds.Overwritten)) != 0;
 
     /// <summary>

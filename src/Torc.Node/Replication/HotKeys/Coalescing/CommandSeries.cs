@@ -29,13 +29,13 @@ internal sealed class CommandSeries : TransactionSeries
         _results = new (int, KeyEventList, bool)[requests.Length];
         Count = requests.Length;
         _clients = Enumerable.Range(0, Count).Count(index => !Follows(index));
-        Route = key.Shard.Node.Routes.Find(key.Id);
+        Route = key.Shard.Routes.Find(key.Id);
         HomePartition = Route?.Partition ?? requests[0].Partition;
     }
 
     public override int BusyClients => Route is { IsBusy: true } ? _clients : 0;
 
-    public static bool MayRun(Shard shard, Request request) =>
+    public static bool MayRun(ShardCore shard, Request request) =>
         request is { Kind: CommandKind.ReadModifyWrite, WriteLevel: ConsistencyLevel.Quorum, RequestId.IsNone: true }
         && request.Keyspace < KeyspaceSettings.UserKeyspacesMax && !request.Spec.Has(CommandFlags.UpdatesRange)
         && !request.Spec.Has(CommandFlags.NoMulti) // memcached's commands derive CAS values from the final version
@@ -81,7 +81,7 @@ internal sealed class CommandSeries : TransactionSeries
 
     public override void OnEnded(int unknown)
     {
-        Shard shard = _key.Shard;
+        ShardForHotKeys shard = _key.Shard;
         for (int index = 0; index < Committed; index++)
         {
             Request request = _requests[index];

@@ -12,7 +12,6 @@
 using System.Runtime.InteropServices;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.LegacyCommits;
 
 namespace Torc.Node.Replication.HotKeys.Coalescing;
@@ -70,7 +69,7 @@ internal sealed class KeyLane : IReplyListener
     /// <summary>Whether the lane is closed and waits for no replies.</summary>
     public bool IsUnused => !IsOpen && _clients.Count == 0;
 
-    private Shard Shard => _key.Shard;
+    private ShardForHotKeys Shard => _key.Shard;
 
     /// <summary>
     /// Whether a request must pass through the lane. A transaction's commit bypasses it, because the transaction has

@@ -46,7 +46,7 @@ internal sealed class SharedReads(CoalescedKey key)
 
     public IEnumerable<Request> Waiting => _waiting;
 
-    private Shard Shard => key.Shard;
+    private ShardForHotKeys Shard => key.Shard;
 
     private long Answered => _readCount - _waiting.Count;
 
@@ -59,7 +59,7 @@ internal sealed class SharedReads(CoalescedKey key)
         && KeyAccessTracker.IsAccess(request);
 
     /// <summary>Whether sharing reads is useful. It is not if the local replica can answer alone.</summary>
-    public static bool IsWorthIt(Shard shard, Request request) => shard.View.Map is { Nodes.Count: > 1 } map
+    public static bool IsWorthIt(ShardCore shard, Request request) => shard.View.Map is { Nodes.Count: > 1 } map
         && (!map.IsReplica(request.Partition, shard.View.Self) || Levels.Required(request.ReadLevel, map.ReplicasPerPartition) > 1);
 
     public bool TryTake(Request request)
@@ -174,7 +174,7 @@ internal sealed class SharedReads(CoalescedKey key)
         context.Found = row;
         context.EvaluateLiveness();
         read.Spec.OnRead!(context);
-        ReadOperation.Count(Shard, read, context.IsLive);
+        ReadOperation.Count(Shard.ForQuorum, read, context.IsLive);
         Shard.Replies.End(read, refused: false, isReady);
     }
 }

@@ -20,7 +20,7 @@ internal readonly record struct Sample(ulong Id, int Slot, bool IsWrite, int Wei
 /// (<see cref="KeySketch"/>). Requests and bytes are counted only on the client's node, or on the node that runs a
 /// transaction, so the statistics of all nodes can be added up. CPU time is counted wherever it is spent.
 /// </summary>
-internal sealed class HotKeySampler(Shard shard)
+internal sealed class HotKeySampler(ShardForHotKeys shard)
 {
     /// <summary>The time constant of the decay: a statistic falls to about a third in this time.</summary>
     private const double DecaySeconds = 2;
@@ -35,7 +35,7 @@ internal sealed class HotKeySampler(Shard shard)
 
     private const double MicrosPerSecond = 1e6, NanosPerMicro = 1e3;
 
-    private Sampler _sampler = new(StableHash.Combine(shard.Node.Identity.Incarnation, (ulong)shard.Index));
+    private Sampler _sampler = new(StableHash.Combine(shard.Identity.Incarnation, (ulong)shard.Index));
     private long _windowMicros;
     private double _seconds;
 
@@ -49,7 +49,7 @@ internal sealed class HotKeySampler(Shard shard)
     /// <summary>The sampling ratio: one in this many inputs is sampled. Thread-safe.</summary>
     public int Ratio => _sampler.Ratio;
 
-    private HotKeyTracking? Tracking => shard.Node.HotKeys.Tracking is { End: null } tracking ? tracking : null;
+    private HotKeyTracking? Tracking => shard.Tracking is { End: null } tracking ? tracking : null;
 
     private int RatioMax => Tracking?.Request.SampleRatio ?? int.MaxValue;
 
@@ -108,7 +108,7 @@ internal sealed class HotKeySampler(Shard shard)
     public void End(in Sample sample)
     {
         if (sample.Weight > 0)
-            Add(sample, new KeyLoad(0, 0, (shard.Node.Host.ClockNanos - sample.BeganNanos) / NanosPerMicro));
+            Add(sample, new KeyLoad(0, 0, (shard.Host.ClockNanos - sample.BeganNanos) / NanosPerMicro));
     }
 
     /// <summary>Adds the reply size of a sampled request.</summary>
@@ -121,7 +121,7 @@ internal sealed class HotKeySampler(Shard shard)
     public void OnTick()
     {
         int ratio = Ratio;
-        Tracking?.EndIfDue(shard.Now, shard.Node.Host);
+        Tracking?.EndIfDue(shard.Now, shard.Host);
         _sampler.OnTick(RatioMax);
         HotKeyOptions options = shard.Options.HotKeys;
         long now = shard.Now.MonotonicMicros;
@@ -161,7 +161,7 @@ internal sealed class HotKeySampler(Shard shard)
         return Timed(sample);
     }
 
-    private Sample Timed(in Sample sample) => sample with { BeganNanos = shard.Node.Host.ClockNanos };
+    private Sample Timed(in Sample sample) => sample with { BeganNanos = shard.Host.ClockNanos };
 
     private int Enter(in Sample sample, byte keyspace, ReadOnlySpan<byte> key)
     {

@@ -8,7 +8,6 @@
 
 using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
@@ -17,7 +16,7 @@ namespace Torc.Node.Replication.Paxos.OneRound;
 internal static class ChainedProposals
 {
     /// <summary>Accepts a proposal, passes it on or refuses it. Returns false if the message is malformed.</summary>
-    public static bool TryHandle(Shard shard, ushort from, in PeerMessage message, ColdRead? finished)
+    public static bool TryHandle(ShardForPaxos shard, ushort from, in PeerMessage message, ColdRead? finished)
     {
         if (!ProposalChain.TryRead(message, out ProposalChain chain) || !TryRead(chain.Proposal, out Header header))
             return false;
@@ -71,7 +70,7 @@ internal static class ChainedProposals
     /// <summary>
     /// Forwards the proposal once this replica's promise is durable, because the next node relies on that promise.
     /// </summary>
-    internal static void Forward(Shard shard, ushort next, in PeerMessage message)
+    internal static void Forward(ShardForPaxos shard, ushort next, in PeerMessage message)
     {
         PeerBuffer to =
             shard.IsLogSafe(shard.Promises.EndOffset) ? shard.Outbox.Immediate(next) : shard.Outbox.Gated(next);
@@ -79,7 +78,7 @@ internal static class ChainedProposals
         to.End();
     }
 
-    internal static bool TryAccept(Shard shard, in ProposalChain chain, ColdRead? finished) =>
+    internal static bool TryAccept(ShardForPaxos shard, in ProposalChain chain, ColdRead? finished) =>
         chain.Proposal.Kind == PeerMessageKind.Proposal
             ? ProposalAcceptor.TryHandle(shard, chain.Coordinator, chain.Proposal, finished)
             : ProposalAcceptor.TryHandleEdit(shard, chain.Coordinator, chain.Proposal, finished);
@@ -88,7 +87,7 @@ internal static class ChainedProposals
     /// Whether the earlier promises still hold, and the later nodes can answer. A node that has begun to catch up may
     /// have lost its promise with its disk.
     /// </summary>
-    private static bool IsIntact(Shard shard, in ProposalChain chain, int position, Version version)
+    private static bool IsIntact(ShardForPaxos shard, in ProposalChain chain, int position, Version version)
     {
         for (int index = 0; index < chain.Count; index++)
         {
@@ -105,10 +104,10 @@ internal static class ChainedProposals
     /// Returns whether the row needs a disk read. The chain message itself then waits, not only its proposal, so that
     /// the chain is validated again afterward.
     /// </summary>
-    private static bool IsCold(Shard shard, in Header header, ColdRead? finished, out ColdRead? cold) =>
+    private static bool IsCold(ShardCore shard, in Header header, ColdRead? finished, out ColdRead? cold) =>
         shard.Rows.Read(header.Key, finished, shard.Outbox, out _, out _, out cold, header.IsEdit) == FindOutcome.Cold;
 
-    private static bool TryPromise(Shard shard, in Header header, ColdRead? finished, out ColdRead? cold)
+    private static bool TryPromise(ShardForPaxos shard, in Header header, ColdRead? finished, out ColdRead? cold)
     {
         cold = null;
         RecordKey key = header.Key;
@@ -128,7 +127,7 @@ internal static class ChainedProposals
             && shard.Promises.Give(key, header.Version, finished, shard.Outbox, out cold) == PromiseOutcome.Given;
     }
 
-    private static void Refuse(Shard shard, in ProposalChain chain, in Header header) => ProposalRefusal.Write(
+    private static void Refuse(ShardCore shard, in ProposalChain chain, in Header header) => ProposalRefusal.Write(
         shard.Outbox.Immediate(chain.Coordinator), header.Key.Partition, header.Operation, header.Key.Keyspace,
         header.Key.Key, header.Version, chain.Acceptor);
 

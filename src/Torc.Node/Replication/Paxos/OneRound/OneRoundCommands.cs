@@ -7,8 +7,6 @@ using Torc.Node.Replication.Hints;
 using Torc.Node.Replication.Queues;
 using Torc.Node.Replication.Quorum;
 using Torc.Node.Replication.Routing;
-using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Paxos.OneRound;
@@ -27,7 +25,7 @@ namespace Torc.Node.Replication.Paxos.OneRound;
 /// Paxos promises, so only its queue can order them with the proposals.
 /// </para>
 /// </remarks>
-internal sealed class OneRoundCommands(Shard shard)
+internal sealed class OneRoundCommands(ShardForPaxos shard)
 {
     /// <summary>With three replicas, the coordinator and any one peer are a majority.</summary>
     private const int ReplicaCount = 3;

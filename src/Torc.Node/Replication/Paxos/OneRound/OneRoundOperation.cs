@@ -37,10 +37,10 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.Paxos.OneRound;
 
-internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IReadPhaseOwner
+internal sealed class OneRoundOperation(ShardForPaxos shard) : KeyOperation(shard.ForQuorum), IReadPhaseOwner
 {
     /// <summary>About the size of an instance, for prefetching.</summary>
-    public const int ObjectBytes = 256 + PendingResult.InlineBytes;
+    public const int ObjectBytes = 272 + PendingResult.InlineBytes;
 
     /// <summary>How long a silent peer may delay the fallback after a refusal, or a competing promise.</summary>
     private const int GracePeriodMs = 150;
@@ -64,6 +64,8 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     private bool _takesAnySize;
     private bool _isInDoubt;
     private bool _wasOverwritten;
+
+    public new ShardForPaxos Shard { get; } = shard;
 
     private enum Phase
     {
@@ -122,7 +124,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         if (!IsInGracePeriod || Shard.Replicas.Parked >= Shard.Options.ParkedMessagesMax)
             return false;
         Shard.Replicas.Parked++;
-        (_deferredPromises ??= []).Add(new ParkedMessage(Shard, from, message));
+        (_deferredPromises ??= []).Add(new ParkedMessage(Shard.ForRows, from, message));
         return true;
     }
 
@@ -224,7 +226,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         Shard.Delta.Clear();
         row.ClearAndKeep(RetainedBytesMax);
         reply.ClearAndKeep(RetainedBytesMax);
-        var context = new WriteContext(Shard, Request, WriteMode.FullRow, Shard.Now, Shard.Delta, reply);
+        var context = new WriteContext(Shard.ForHandlers, Request, WriteMode.FullRow, Shard.Now, Shard.Delta, reply);
         context.Found = basis;
         WriteResult result = context.Run(_version, Faults);
         if (result.Fault is { } fault)

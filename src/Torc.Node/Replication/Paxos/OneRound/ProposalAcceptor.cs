@@ -23,7 +23,7 @@ namespace Torc.Node.Replication.Paxos.OneRound;
 internal static class ProposalAcceptor
 {
     /// <summary>Answers a proposal. Returns false if the message is malformed.</summary>
-    public static bool TryHandle(Shard shard, ushort from, in PeerMessage message, ColdRead? finished)
+    public static bool TryHandle(ShardForPaxos shard, ushort from, in PeerMessage message, ColdRead? finished)
     {
         if (!ProposalMessage.TryRead(message.Body, out ProposalMessage proposal))
             return false;
@@ -45,7 +45,7 @@ internal static class ProposalAcceptor
     /// <summary>
     /// Answers a proposed edit of a large row, which only a replica with exactly the base row can accept.
     /// </summary>
-    public static bool TryHandleEdit(Shard shard, ushort from, in PeerMessage message, ColdRead? finished)
+    public static bool TryHandleEdit(ShardForPaxos shard, ushort from, in PeerMessage message, ColdRead? finished)
     {
         if (!EditMessage.TryRead(message.Body, out EditMessage edit)
             || !IsUserKey(shard, edit.Keyspace, message.Partition))
@@ -65,7 +65,7 @@ internal static class ProposalAcceptor
     /// Returns the prepared write batch, from the proposal's own site, that has locked the key and that the proposal
     /// should wait for. Returns null if there is none, or if the message is not a proposal.
     /// </summary>
-    public static PreparedPart? BlockingPartOf(Shard shard, ushort from, PeerMessage message)
+    public static PreparedPart? BlockingPartOf(ShardForPaxos shard, ushort from, PeerMessage message)
     {
         if (message.Kind == PeerMessageKind.ProposalChain && ProposalChain.TryRead(message, out ProposalChain chain))
             return BlockingPartOf(shard, chain.Coordinator, chain.Proposal);
@@ -79,19 +79,19 @@ internal static class ProposalAcceptor
             : null;
     }
 
-    public static bool IsUserKey(Shard shard, byte keyspace, ushort partition) =>
+    public static bool IsUserKey(ShardCore shard, byte keyspace, ushort partition) =>
         keyspace < KeyspaceSettings.DataKeyspacesMax && partition < shard.ClusterPartitionCount;
 
-    private static bool IsOrphaned(Shard shard, ushort from, Version version, ColdRead? finished) =>
+    private static bool IsOrphaned(ShardForPaxos shard, ushort from, Version version, ColdRead? finished) =>
         (finished is not null || shard.View.IsMultiSite) && shard.InDoubt.WasDownSince(from, version);
 
     public static bool TryWaitForDisk(
-        Shard shard, ushort from, in PeerMessage message, ColdRead? finished, ColdRead? cold) =>
+        ShardForPaxos shard, ushort from, in PeerMessage message, ColdRead? finished, ColdRead? cold) =>
         cold is not null && finished is null && shard.View.Map!.Level >= ClusterLevel.ForwardedProposals
         && shard.View.IsUp(from) && shard.Replicas.TryPark(from, message, cold);
 
     private static void Answer(
-        Shard shard, ushort to, in RecordKey key, ulong operation, Version version, bool isStored)
+        ShardCore shard, ushort to, in RecordKey key, ulong operation, Version version, bool isStored)
     {
         if (isStored)
         {
@@ -110,13 +110,13 @@ internal static class ProposalAcceptor
     /// collection is refused, because it may have been on no replica when the replicas synchronized for that
     /// collection.
     /// </summary>
-    public static bool CanPromise(Shard shard, in RecordKey key, Version version, Version basis) =>
+    public static bool CanPromise(ShardForPaxos shard, in RecordKey key, Version version, Version basis) =>
         shard.OneRound.IsOpen(key)
         && shard.Promises.IsFree(key, basis, version)
         && version.Stamp > shard.GcWatermarks.Of(key.Partition).Closed;
 
     private static bool TryStore(
-        Shard shard, in RecordKey key, in RowView proposed, in ProposalBase basis, ColdRead? finished,
+        ShardForPaxos shard, in RecordKey key, in RowView proposed, in ProposalBase basis, ColdRead? finished,
         out ColdRead? cold)
     {
         FindOutcome found =

@@ -2,7 +2,6 @@ using Torc.Core.Rows;
 using Torc.Core.Rows.Large;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Paxos.OneRound;
@@ -25,11 +24,11 @@ internal sealed class ProposedEdit(LargeEdit edit, Version basis, Version versio
     public void WriteAccepted(PeerBuffer to, in RecordKey key, ulong operation) =>
         Write(to, key, operation, PeerMessageKind.Edit);
 
-    public ApplyResult Apply(Shard shard, in RecordKey key, ColdRead? finished) =>
+    public ApplyResult Apply(ShardForPaxos shard, in RecordKey key, ColdRead? finished) =>
         Apply(shard, key, EditMessage.OfLargeRow(version, _difference, basis, _checksum), finished);
 
     /// <summary>Stores an edit if the local row is its base. A newer row supersedes it, as in a merge.</summary>
-    public static ApplyResult Apply(Shard shard, in RecordKey key, in EditMessage message, ColdRead? finished)
+    public static ApplyResult Apply(ShardForPaxos shard, in RecordKey key, in EditMessage message, ColdRead? finished)
     {
         FindOutcome found = shard.Rows.Read(
             key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold, forRangeUpdate: true);

@@ -12,7 +12,6 @@
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Quorum;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Transactions.Commits;
 
@@ -48,7 +47,7 @@ internal sealed class BatchCommit
     /// </summary>
     private const int ReadLockSitesMin = 3, ReadLockRoundTripMsMin = 10;
 
-    private readonly Shard _shard;
+    private readonly ShardForCommits _shard;
     private readonly ClusterMap _map;
     private readonly BatchVotes _votes;
     private readonly SiteCommit? _sites;
@@ -60,7 +59,7 @@ internal sealed class BatchCommit
     private long _deadlineMicros;
     private bool _hasConflict, _awaitsSecondAcceptance;
 
-    public BatchCommit(Shard shard, BatchProposal proposal, bool isSecondRound)
+    public BatchCommit(ShardForCommits shard, BatchProposal proposal, bool isSecondRound)
     {
         _shard = shard;
         _map = shard.View.Map!;

@@ -76,7 +76,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
     }
 
     /// <summary>Like <see cref="WithFullRow"/>, using the row that the shard stores.</summary>
-    public BatchEntry WithFullRowFrom(Shard shard, ushort partition) =>
+    public BatchEntry WithFullRowFrom(ShardCore shard, ushort partition) =>
         IsPatch && shard.Rows.Read(KeyIn(partition), null, shard.Outbox, out RowView row, out _) == FindOutcome.Found ? WithFullRow(row) : this;
 
     /// <summary>Returns the result of applying the patch to its base row.</summary>
@@ -96,7 +96,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
     /// <summary>
     /// Checks whether a replica with this row can <see cref="Apply"/> the entry, and computes the space that it needs.
     /// </summary>
-    public ApplyOutcome Prepare(Shard shard, ushort partition, in RowView row, out SpaceNeed need)
+    public ApplyOutcome Prepare(ShardForCommits shard, ushort partition, in RowView row, out SpaceNeed need)
     {
         need = default;
         if (LacksBaseIn(row))
@@ -119,7 +119,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
     }
 
     /// <summary>The memory or log space that storing the new row takes.</summary>
-    private int BytesOf(Shard shard, in RowView row, in RowView result)
+    private int BytesOf(ShardCore shard, in RowView row, in RowView result)
     {
         if (result.Large is LargeEdit edit)
         {
@@ -142,7 +142,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
     /// <param name="isReplicated">
     /// Whether the write may use the store's reserved space, because other replicas have it too.
     /// </param>
-    public ApplyResult Apply(Shard shard, ushort partition, ColdRead? finished, bool isReplicated = true)
+    public ApplyResult Apply(ShardForCommits shard, ushort partition, ColdRead? finished, bool isReplicated = true)
     {
         RecordKey key = KeyIn(partition);
         RowView result = View();

@@ -1,5 +1,4 @@
 using Torc.Core.Maps;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Transactions.Commits;
 
@@ -7,7 +6,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// Issues write batch IDs, and reuses their commit records so that batches leave no rows behind. After a restart the
 /// node uses new records, because it cannot know whether replicas still need the old ones.
 /// </summary>
-internal sealed class BatchIds(Shard shard)
+internal sealed class BatchIds(ShardForCommits shard)
 {
     private readonly List<BatchId> _free = [];
     private ulong _sequence;
@@ -41,7 +40,7 @@ internal sealed class BatchIds(Shard shard)
         ClusterMap map = shard.View.Map!;
         ReadOnlySpan<ushort> homeNodes = map.MembersOf(home), keyNodes = map.MembersOf(partition);
         // A peer can accept the commit along with its vote only if the record is in the shard that has the keys.
-        return home == partition || (shard.Node.ShardOf(home) == shard.Node.ShardOf(partition)
+        return home == partition || (shard.ShardOf(home) == shard.ShardOf(partition)
             && homeNodes.Length == keyNodes.Length && !homeNodes.ContainsAnyExcept(keyNodes)
             && !map.IsPending(home) && !map.IsPending(partition));
     }

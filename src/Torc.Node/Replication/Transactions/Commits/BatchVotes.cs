@@ -2,7 +2,6 @@ using System.Runtime.InteropServices;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.ActiveActive;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Transactions.Commits;
 
@@ -50,7 +49,7 @@ internal sealed class BatchVotes
     private readonly ushort _self;
     private readonly ushort[] _partitions;
 
-    public BatchVotes(Shard shard, BatchKey[] keys, ConsistencyLevel level)
+    public BatchVotes(ShardForCommits shard, BatchKey[] keys, ConsistencyLevel level)
     {
         _map = shard.View.Map!;
         for (int index = 0; _map.HasActiveActive && index < keys.Length; index++)

@@ -1,7 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Transactions.Commits;
 
@@ -11,7 +10,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// it to find out the outcome, or to abort the batch. It retries until an outcome is chosen, and then calls
 /// <see cref="ShardCommits.OnDecided"/>.
 /// </summary>
-internal sealed class CommitDecision(Shard shard, BatchId batch)
+internal sealed class CommitDecision(ShardForCommits shard, BatchId batch)
 {
     private const int BackoffShiftMax = 6;
 

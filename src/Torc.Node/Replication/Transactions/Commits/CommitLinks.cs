@@ -1,5 +1,4 @@
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Transactions.Commits;
 
@@ -12,7 +11,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// requests can leave at once and all replicas sync in parallel. Otherwise waiting for the log is cheap, so its own
 /// votes count immediately, and every message passes the gate instead.
 /// </remarks>
-internal sealed class CommitLinks(Shard shard)
+internal sealed class CommitLinks(ShardForCommits shard)
 {
     private const int RetainedBytesMax = 64 << 10;
 

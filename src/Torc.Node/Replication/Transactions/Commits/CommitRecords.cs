@@ -19,7 +19,7 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.Transactions.Commits;
 
-internal sealed class CommitRecords(Shard shard)
+internal sealed class CommitRecords(ShardForCommits shard)
 {
     private const int NameBytes = 14;
     private const byte Promised = (byte)'p', Accepted = (byte)'a';
@@ -47,7 +47,7 @@ internal sealed class CommitRecords(Shard shard)
     }
 
     /// <summary>One request, which may have to wait for both rows to be read from disk.</summary>
-    private sealed class Acceptor(Shard shard, ushort from, BallotMessage request) : IResumable
+    private sealed class Acceptor(ShardForCommits shard, ushort from, BallotMessage request) : IResumable
     {
         private readonly long _deadlineMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
         private ColdRead? _promisedRead, _acceptedRead;

@@ -15,7 +15,6 @@ using System.Runtime.InteropServices;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Holds;
 
 namespace Torc.Node.Replication.Transactions.Commits;
@@ -55,7 +54,7 @@ internal readonly record struct ClaimedKey(ushort Partition, ulong GateKey);
 /// <summary>One shard of one node.</summary>
 internal readonly record struct ShardAddress(ushort Node, ushort Shard);
 
-internal sealed class KeyClaims(Shard shard)
+internal sealed class KeyClaims(ShardForCommits shard)
 {
     /// <summary>Claims last longer when there are very many, which bounds the cost of renewing them.</summary>
     private const int LifetimeMsMin = 150, KeysPerLifetimeMs = 5, RenewalsPerLifetime = 3;

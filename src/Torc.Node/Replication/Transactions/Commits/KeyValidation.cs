@@ -3,14 +3,13 @@ using Torc.Core.Rows;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.TombstoneGc;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>Decides a replica's vote on one key of a batch, and repairs the differences that it finds.</summary>
-internal sealed class KeyValidation(Shard shard)
+internal sealed class KeyValidation(ShardForCommits shard)
 {
     /// <summary>The minimum interval between two transfers of large rows.</summary>
     private const int LargeRepairMs = 100;

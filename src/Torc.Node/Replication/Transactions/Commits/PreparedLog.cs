@@ -13,7 +13,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// record of the local keyspace. Its key is "prepared" and a u16 slot number, and its value is <c>format u8 |
 /// </c><see cref="PrepareMessage"/>.
 /// </summary>
-internal sealed class PreparedLog(Shard shard)
+internal sealed class PreparedLog(ShardStore store, bool isPersistent)
 {
     public const int NoSlot = -1;
 
@@ -69,29 +69,29 @@ internal sealed class PreparedLog(Shard shard)
         slot = NoSlot;
         cold = null;
         _record.ClearAndKeep(RetainedBytesMax);
-        if (shard.IsPersistent)
+        if (isPersistent)
         {
             _record.WriteByte(FormatVersion);
             part.Write(_record);
         }
         // The first part checks that the others fit too, so that a batch that is too large does not fill the disk.
-        bool isFirst = part.OtherBytes > 0 && shard.IsPersistent && part.Batch != _lastSplitBatch;
+        bool isFirst = part.OtherBytes > 0 && isPersistent && part.Batch != _lastSplitBatch;
         long bytes = need.Bytes + _record.Length + (isFirst ? 2L * part.OtherBytes : 0);
-        PutOutcome outcome = shard.Store.Space.Admit(bytes, grows: !need.MayUseReserve, need.AddsKey);
+        PutOutcome outcome = store.Space.Admit(bytes, grows: !need.MayUseReserve, need.AddsKey);
         if (isFirst && outcome == PutOutcome.Done)
             _lastSplitBatch = part.Batch;
-        if (outcome != PutOutcome.Done || !shard.IsPersistent)
+        if (outcome != PutOutcome.Done || !isPersistent)
             return ApplyOutcomes.Of(outcome);
         if (_free.Count == 0 && _used < SlotsMax)
             _free.Push(_used++);
         if (_free.Count == 0)
             return ApplyOutcome.Stalled;
         RecordKey key = KeyOf(_free.Peek(), stackalloc byte[NameBytes]);
-        if (shard.Store.Find(key, read, out _, out cold) == FindOutcome.Cold)
+        if (store.Find(key, read, out _, out cold) == FindOutcome.Cold)
             return ApplyOutcome.Cold;
-        shard.Store.Space.IsSpending = true;
-        outcome = shard.Store.Put(key, RecordFlags.None, Unsigned128.One, _record.Written);
-        shard.Store.Space.IsSpending = false;
+        store.Space.IsSpending = true;
+        outcome = store.Put(key, RecordFlags.None, Unsigned128.One, _record.Written);
+        store.Space.IsSpending = false;
         slot = outcome == PutOutcome.Done ? _free.Pop() : NoSlot;
         return ApplyOutcomes.Of(outcome);
     }
@@ -103,11 +103,11 @@ internal sealed class PreparedLog(Shard shard)
         if (slot == NoSlot)
             return true;
         RecordKey key = KeyOf(slot, stackalloc byte[NameBytes]);
-        if (shard.Store.Find(key, read, out _, out cold) == FindOutcome.Cold)
+        if (store.Find(key, read, out _, out cold) == FindOutcome.Cold)
             return false;
-        shard.Store.Space.IsSpending = true;
-        bool isRemoved = shard.Store.Forget(key) == PutOutcome.Done;
-        shard.Store.Space.IsSpending = false;
+        store.Space.IsSpending = true;
+        bool isRemoved = store.Forget(key) == PutOutcome.Done;
+        store.Space.IsSpending = false;
         if (isRemoved)
             _free.Push(slot);
         return isRemoved;

@@ -9,12 +9,11 @@ using Torc.Core.Maps;
 using Torc.Core.Rows;
 using Torc.Node.Replication.Queues;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Transactions.Commits;
 
-internal sealed class PreparedPart(Shard shard, PrepareMessage prepare) : IBatchWaiter
+internal sealed class PreparedPart(ShardForCommits shard, PrepareMessage prepare) : IBatchWaiter
 {
     /// <summary>
     /// How long a part waits for a lock of another batch from the same remote data center. That batch is probably

@@ -1,5 +1,4 @@
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 using Torc.Storage.Disk;
 
@@ -9,7 +8,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// The unresolved parts of write batches on this replica (<see cref="PreparedPart"/>). It starts the recovery of a
 /// batch whose coordinator has failed or is too slow. Recovery is always safe, so it can start early.
 /// </summary>
-internal sealed class PreparedParts(Shard shard)
+internal sealed class PreparedParts(ShardForCommits shard)
 {
     /// <summary>A commit takes two round trips and two syncs, and one more of each is allowed for variance.</summary>
     private const int RoundsAllowed = 3;
@@ -24,7 +23,7 @@ internal sealed class PreparedParts(Shard shard)
     private long _unconfirmedSinceMicros;
     private bool _isResumingAfterLocks;
 
-    public PreparedLog Log { get; } = new(shard);
+    public PreparedLog Log { get; } = new(shard.Store, shard.IsPersistent);
 
     public bool IsEmpty => _parts.Count == 0;
 
@@ -154,7 +153,7 @@ internal sealed class PreparedParts(Shard shard)
     }
 
     private HashSet<(BatchId Batch, ushort Part)> RestoredByOtherShards => field ??=
-        [.. shard.Node.Shards.Where(other => other != shard).SelectMany(static other => other.Commits.Parts._restored)];
+        [.. shard.PartsOfOtherShards.SelectMany(static parts => parts._restored)];
 
     private void Confirm(ResolveMessage message)
     {

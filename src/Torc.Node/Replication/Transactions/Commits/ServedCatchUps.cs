@@ -17,7 +17,7 @@ internal readonly record struct ServedCatchUp(ushort Node, long AgeMicros);
 /// votes therefore ignores a node that began to catch up after the request was sent. Only durations are compared, so
 /// clocks need not agree.
 /// </remarks>
-internal sealed class ServedCatchUps(Shard shard)
+internal sealed class ServedCatchUps(ShardCore shard)
 {
     private readonly Dictionary<ushort, Dictionary<ushort, long>> _byPartition = [];
     private long _lastMicros;

@@ -2,7 +2,6 @@ using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Queues;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Transactions.Commits;
 
@@ -11,7 +10,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// prepares their parts (<see cref="PreparedParts"/>), and stores and decides commit records
 /// (<see cref="CommitRecords"/>, <see cref="CommitDecision"/>). This class passes each message to the right one.
 /// </summary>
-internal sealed class ShardCommits(Shard shard)
+internal sealed class ShardCommits(ShardForCommits shard)
 {
     private readonly Dictionary<BatchId, BatchCommit> _commits = [];
     private readonly Dictionary<BatchId, CommitDecision> _decisions = [];
@@ -85,7 +84,7 @@ internal sealed class ShardCommits(Shard shard)
             case CommandKind.Write or CommandKind.ReadModifyWrite:
                 return Writes.TryDefer(request);
             // On a single node, a connection's reads and writes of a key overlap, so they must wait in one queue.
-            case CommandKind.Read when !shard.Node.MayHaveOtherReplicas:
+            case CommandKind.Read when !shard.MayHaveOtherReplicas:
                 return (Writes.HasWaiting(request.GateKey)
                     || shard.Locks.HolderOf(request.GateKey, onlyWrites: true) is not null) && Writes.TryDefer(request);
             case CommandKind.Read when shard.Locks.HolderOf(request.GateKey, onlyWrites: true) is { } holder:

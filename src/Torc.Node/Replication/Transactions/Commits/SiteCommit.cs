@@ -6,12 +6,11 @@
 // accepts the commit when it has all of them, without waiting for the coordinator's ballot.
 
 using Torc.Core.Maps;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Transactions.Commits;
 
 /// <summary>The coordinator's side, which belongs to a <see cref="BatchCommit"/>.</summary>
-internal sealed class SiteCommit(Shard shard, ClusterMap map, BatchVotes votes)
+internal sealed class SiteCommit(ShardForCommits shard, ClusterMap map, BatchVotes votes)
 {
     private List<BatchPart[]> _deciding = [];
 
@@ -34,7 +33,7 @@ internal sealed class SiteCommit(Shard shard, ClusterMap map, BatchVotes votes)
     /// in an active-active database, must stay abortable, or an undetected network partition would lock out local
     /// writes.
     /// </summary>
-    public static SiteCommit? TryCreate(Shard shard, BatchVotes votes)
+    public static SiteCommit? TryCreate(ShardForCommits shard, BatchVotes votes)
     {
         if (!shard.View.IsMultiSite || votes.HasMovingKey || votes.NeedsEverySite)
             return null;

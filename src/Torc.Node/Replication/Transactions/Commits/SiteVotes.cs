@@ -1,6 +1,5 @@
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Transactions.Commits;
 
@@ -27,7 +26,7 @@ internal readonly record struct SiteVoteMessage(BatchId Batch, ulong HomeEpoch, 
 /// parts, and accepts the commit when all have reported. Losing a report is harmless, because the coordinator sends its
 /// own ballot in any case.
 /// </summary>
-internal sealed class SiteVotes(Shard shard)
+internal sealed class SiteVotes(ShardForCommits shard)
 {
     private readonly Dictionary<BatchId, (HashSet<ushort> Parts, long UntilMicros)> _tallies = [];
 

@@ -1,7 +1,6 @@
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Queues;
 using Torc.Node.Replication.Routing;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Transactions.Commits;
@@ -10,7 +9,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// A request on a whole partition or shard that waits for the batches which had locks there when it arrived
 /// (<see cref="PreparedParts.WaitForLocks"/>). Requests on one key wait in <see cref="KeyQueues"/> instead.
 /// </summary>
-internal sealed class WaitingScan(Shard shard, Request request) : IBatchWaiter
+internal sealed class WaitingScan(ShardForCommits shard, Request request) : IBatchWaiter
 {
     public void Resume(ColdRead? finished)
     {

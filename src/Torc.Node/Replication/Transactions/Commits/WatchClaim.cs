@@ -9,7 +9,7 @@
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions.Execution;
 
 namespace Torc.Node.Replication.Transactions.Commits;
 
@@ -33,7 +33,7 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
     private const int RenewalMs = 40, SettlingMs = 5;
 
     private readonly ReplicaSet[] _grants = new ReplicaSet[keys.Length];
-    private Shard _shard = null!;
+    private ShardForExecution _shard = null!;
     private Request _request = null!;
     private Phase _phase;
     private long _deadlineMicros, _renewalMicros;
@@ -66,7 +66,7 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
     /// <summary>Ends the claim at the next tick, or when the work is sent again. Any thread may call this.</summary>
     public void Release() => _isReleased = true;
 
-    public void Start(Shard shard, Request request)
+    public void Start(ShardForExecution shard, Request request)
     {
         if (_isReleased)
         {
@@ -118,7 +118,7 @@ internal sealed class WatchClaim(ClaimedKey[] keys, Version priority, bool isRet
         }
     }
 
-    private static void Answer(Shard shard, Request request) =>
+    private static void Answer(ShardForExecution shard, Request request) =>
         shard.Replies.Send(request, "+OK\r\n"u8, refused: false, isReady: true);
 
     private bool IsGranted()

@@ -1,7 +1,6 @@
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Queues;
 using Torc.Node.Replication.Quorum;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Holds;
 
 namespace Torc.Node.Replication.Transactions.Commits;
@@ -12,7 +11,7 @@ namespace Torc.Node.Replication.Transactions.Commits;
 /// the claim while they run, so that a stream of transactions cannot starve them. Keys are identified by their gate
 /// key, a hash of the database and the key.
 /// </summary>
-internal sealed class WriteClaims(Shard shard)
+internal sealed class WriteClaims(ShardForCommits shard)
 {
     /// <summary>How long running commands keep their claim if no transaction wants the key.</summary>
     private const int UnopposedMsMax = 100;

@@ -14,7 +14,8 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// large row is sent as an update to the requester's cached copy, which is called a mirror.
 /// </summary>
 internal sealed class FetchRequest(
-    Shard shard, ShardAddress from, Version priority, RowMirrors.Position? mirror, FetchedRow wanted) : IResumable
+    ShardForExecution shard, ShardAddress from, Version priority, RowMirrors.Position? mirror, FetchedRow wanted)
+    : IResumable
 {
     private const int RowBytesMax = 64 << 10;
 

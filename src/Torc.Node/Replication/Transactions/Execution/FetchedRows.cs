@@ -4,8 +4,6 @@ using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Routing;
-using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;
 
@@ -84,7 +82,7 @@ internal sealed class FetchedRow(byte keyspace, ushort partition, byte[] key)
 ///                                            | if too large: mirror bytes u32
 /// </code>
 /// </summary>
-internal sealed class FetchedRows(Shard shard)
+internal sealed class FetchedRows(ShardForExecution shard)
 {
     /// <summary>A request is repeated after this time, because its replica may have stalled.</summary>
     public const int RepeatMs = 100;
@@ -114,10 +112,10 @@ internal sealed class FetchedRows(Shard shard)
     /// keys pessimistically, which reserves memory for the values.
     /// </summary>
     private bool IsMemoryFull =>
-        _byKey.Count * _averageBytes > shard.Node.TransactionMemory.BytesMax / MemoryDivisor / shard.Node.Shards.Count;
+        _byKey.Count * _averageBytes > shard.TransactionMemory.BytesMax / MemoryDivisor / shard.ShardCount;
 
     public bool IsOnThisNode(ushort partition) =>
-        shard.Node.IsInSyncHere(partition) && shard.View.Map!.IsReplica(partition, shard.View.Self);
+        shard.IsInSyncOnNode(partition) && shard.View.Map!.IsReplica(partition, shard.View.Self);
 
     /// <summary>Whether the copy has been requested, and the reply is still wanted.</summary>
     public bool IsAwaited(FetchedRow row) =>
@@ -257,14 +255,14 @@ internal sealed class FetchedRows(Shard shard)
     /// </summary>
     private void ReadDirectly(FetchedRow row, Version priority)
     {
-        int index = shard.Node.ShardOf(row.Partition);
-        if (index == shard.Index || shard.Node.ShardLocks is not { } locks || !locks.TryEnter(index))
+        int index = shard.ShardOf(row.Partition);
+        if (index == shard.Index || shard.ShardLocks is not { } locks || !locks.TryEnter(index))
             return;
         _directReply.ClearAndKeep(RetainedBytesMax);
         try
         {
             var self = new ShardAddress(shard.View.Self, (ushort)shard.Index);
-            new FetchRequest(shard.Node.Shards[index], self, priority, Mirrors.PositionOf(row.GateKey), row)
+            new FetchRequest(shard.OtherShard(index), self, priority, Mirrors.PositionOf(row.GateKey), row)
                 .AnswerBetweenTurns(_directReply);
         }
         finally

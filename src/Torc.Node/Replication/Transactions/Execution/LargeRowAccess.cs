@@ -1,4 +1,3 @@
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Node.Replication.Transactions.Homes;
 
@@ -10,7 +9,7 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// immediately if the keys are busy. Otherwise the transaction falls back to holds (pessimistic reservations of its
 /// keys), until those have cost more than a mirror would.
 /// </summary>
-internal sealed class LargeRowAccess(Shard shard, Workspace workspace, FetchedRows fetched)
+internal sealed class LargeRowAccess(ShardForExecution shard, Workspace workspace, FetchedRows fetched)
 {
     private (Version Priority, Version At, List<ClaimedKey> Keys) _previous = (default, default, []);
 

@@ -11,7 +11,7 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// group, so they split into two alternating halves, and each command waits for two commits. Clients that send at their
 /// own pace do not benefit, so if too few return in time, the delay is only tried occasionally.
 /// </remarks>
-internal sealed class ReturningClients(Shard shard)
+internal sealed class ReturningClients(ShardCore shard)
 {
     private const int DelayMsMax = 8, CommitsBetweenTrials = 16;
 

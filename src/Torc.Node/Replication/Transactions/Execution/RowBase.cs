@@ -2,7 +2,6 @@ using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.TombstoneGc;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;
@@ -35,7 +34,8 @@ internal readonly record struct RowBase(
     /// row that it supersedes. A read is valid only on an identical row, because this row could otherwise be a write
     /// that never reached a quorum.
     /// </summary>
-    public static RowBase OfUnconfirmed(Shard shard, in RecordKey key, in RowView row, bool isLive, Version watermark)
+    public static RowBase OfUnconfirmed(
+        ShardForExecution shard, in RecordKey key, in RowView row, bool isLive, Version watermark)
     {
         Version version = row.IsDeleted ? Version.Max(row.MaxVersion, watermark) : row.MaxVersion;
         return new RowBase(
@@ -53,7 +53,7 @@ internal readonly record struct RowBase(
     /// <param name="promised">
     /// The version below which the quorum has promised to reject writes, or None for a single replica.
     /// </param>
-    public static byte[] Encode(Shard shard, in RecordKey key, in RowView row, Version promised)
+    public static byte[] Encode(ShardForExecution shard, in RecordKey key, in RowView row, Version promised)
     {
         using var bytes = new ByteWriter();
         // The promise can expire before the batch arrives, so it does not rule out rows that the quorum has not seen.
@@ -76,7 +76,7 @@ internal readonly record struct RowBase(
         };
     }
 
-    private static byte[] RequestIdsOf(Shard shard, in RecordKey key, in RowView row, ulong collectedUpTo)
+    private static byte[] RequestIdsOf(ShardForExecution shard, in RecordKey key, in RowView row, ulong collectedUpTo)
     {
         ByteWriter kept = shard.Delta;
         kept.Clear();

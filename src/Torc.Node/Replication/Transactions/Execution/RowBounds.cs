@@ -3,7 +3,6 @@ using Torc.Core.Rows;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Transactions.Execution;
@@ -14,15 +13,15 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// <param name="Absence">The versions that WATCH compares if the key is missing.</param>
 internal readonly record struct RowBounds(Version LowerBound, Version Watermark, Absence Absence)
 {
-    public static RowBounds Of(Shard shard, in RecordKey key, in RowView row) => new(
+    public static RowBounds Of(ShardForExecution shard, in RecordKey key, in RowView row) => new(
         Version.Max(row.MaxVersion, shard.Commits.Validation.LowerBoundOf(key)),
         shard.Commits.Validation.WatermarkOf(key.Partition),
-        Absence.Of(shard, key.Keyspace, key.Partition, row));
+        shard.AbsenceOf(key.Keyspace, key.Partition, row));
 
     /// <summary>
     /// Whether a transaction may run optimistically on this shard's row, without first reserving the key.
     /// </summary>
-    public static bool MayRunOn(Shard shard, in RecordKey key)
+    public static bool MayRunOn(ShardForExecution shard, in RecordKey key)
     {
         ClusterMap map = shard.View.Map!;
         ulong gateKey = Promises.GateOf(key);

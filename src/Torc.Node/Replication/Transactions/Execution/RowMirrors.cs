@@ -15,7 +15,7 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// update    from position | to position | digest u64 | checksum u32 | difference blobs, or the row if from is zero
 /// </code>
 /// </summary>
-internal sealed class RowMirrors(Shard shard)
+internal sealed class RowMirrors(ShardCore shard)
 {
     /// <summary>Copying a longer row would block the event loop noticeably.</summary>
     private const int RowBytesMax = 4 << 20;

@@ -19,7 +19,7 @@ namespace Torc.Node.Replication.Transactions.Execution;
 /// The command is <c>torc.swap key digest was-live value</c>. Its reply is null if the key no longer has the row that
 /// the transactions read.
 /// </remarks>
-internal sealed class SingleKeyCommit(Shard shard, TransactionSeries series, Action<BatchResult> onEnded)
+internal sealed class SingleKeyCommit(ShardForExecution shard, TransactionSeries series, Action<BatchResult> onEnded)
     : IReplyListener
 {
     private const string Name = "torc.swap";
@@ -44,7 +44,7 @@ internal sealed class SingleKeyCommit(Shard shard, TransactionSeries series, Act
     /// or leave a tombstone for a key that was created and deleted again. Across data centers, a batch is as fast, and
     /// does not depend on a distant coordinator after a refusal.
     /// </summary>
-    public static bool MayCommit(Shard shard, TransactionSeries series, TransactionRow row) =>
+    public static bool MayCommit(ShardCore shard, TransactionSeries series, TransactionRow row) =>
         series is { Client: not null, Route: null, Priority.IsNone: true } && row is { IsChanged: true, IsSmall: true }
         && !(row.Version.IsNone && row.ValueAt(shard.Now.WallMs).Kind == RowKind.None)
         && shard.IsReplicaOf(row.Partition) && shard.View.Map!.Level >= ClusterLevel.SingleKeyCommits

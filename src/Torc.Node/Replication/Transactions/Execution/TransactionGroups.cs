@@ -35,7 +35,7 @@ internal sealed class TransactionGroups
     /// </summary>
     private const int DiscoveriesMax = 4;
 
-    private readonly Shard _shard;
+    private readonly ShardForExecution _shard;
     private readonly Workspace _workspace;
     private readonly TransactionGroup _group;
     private readonly LargeRowAccess _largeRows;
@@ -48,7 +48,7 @@ internal sealed class TransactionGroups
     private ulong _turn;
     private bool _needsRescan;
 
-    public TransactionGroups(Shard shard)
+    public TransactionGroups(ShardForExecution shard)
     {
         _shard = shard;
         Fetched = new FetchedRows(shard);

@@ -335,13 +335,13 @@ internal sealed class TransactionRow : ITurnRow
     public ReadOnlySpan<byte> Content => Head.Value[ValuePatch.HeaderBytesOf(Head.Kind, Head.Value)..];
 
     /// <summary>Whether the write is already chunked, or is too large for one log record.</summary>
-    public bool NeedsChunks(Shard shard) => ChunkManifest.IsManifest(_bytes.Written) || ExceedsRecordSize(shard);
+    public bool NeedsChunks(ShardCore shard) => ChunkManifest.IsManifest(_bytes.Written) || ExceedsRecordSize(shard);
 
     /// <summary>
     /// Whether the log would refuse the row even in chunks. This is checked in advance, so that the transaction does
     /// not write only some of its keys.
     /// </summary>
-    public bool IsTooLongFor(Shard shard) =>
+    public bool IsTooLongFor(ShardForExecution shard) =>
         NeedsChunks(shard) && (_isPatch || Head.HasFieldExpiries || Head.Kind == RowKind.Json || (Head.IsChunked && ExceedsRecordSize(shard))
             || (Manifest?.Trees is null
                 && Head.Length + Key.Length + ChunkedRows.HeadBytes > shard.Chunks.BytesMaxOf(Key)));
@@ -446,7 +446,7 @@ internal sealed class TransactionRow : ITurnRow
     /// yet runs as if the key were missing.
     /// </summary>
     public KeyEventList Run(
-        Request request, Instant now, Shard shard, ByteWriter reply, in PageFaults faults = default)
+        Request request, Instant now, ShardForExecution shard, ByteWriter reply, in PageFaults faults = default)
     {
         if (_draft?.Paged is not { } paged)
             return RunCommand(request, now, shard, reply, faults);
@@ -467,14 +467,16 @@ internal sealed class TransactionRow : ITurnRow
         return events;
     }
 
-    private KeyEventList RunCommand(Request request, Instant now, Shard shard, ByteWriter reply, in PageFaults faults)
+    private KeyEventList RunCommand(
+        Request request, Instant now, ShardForExecution shard, ByteWriter reply, in PageFaults faults)
     {
         WasFound = request.Kind == CommandKind.Read ? true : null;
         if (IsLinearizable && !_isPatch && _draft is null && Expirations.HasExpiredData(Head, now.WallMs))
             _isOnQuorum = false;
         bool skipsOldValue = IsRemote && Remote!.IsUnused && InternalCommands.Replaces(request)
             && (Capture is null
-                || (request.Arguments.ArgumentBytes > OutboxLimits.FullBytes(shard) && !Head.IsExpired(now.WallMs)));
+                || (request.Arguments.ArgumentBytes > OutboxLimits.FullBytes(shard.RecordBytesMax)
+                    && !Head.IsExpired(now.WallMs)));
         if (skipsOldValue)
             // Run the command locally: it ignores the old value, and its new value would otherwise be sent twice.
             _isPatch = false;
@@ -492,7 +494,7 @@ internal sealed class TransactionRow : ITurnRow
         }
         _delta.Clear();
         int replyStart = reply.Length;
-        var context = new WriteContext(shard, request, WriteMode.Transaction, now, _delta, reply);
+        var context = new WriteContext(shard.ForHandlers, request, WriteMode.Transaction, now, _delta, reply);
         View(out context.Found);
         if (Capture is not null)
         {
@@ -513,7 +515,7 @@ internal sealed class TransactionRow : ITurnRow
         if (skipsOldValue)
             Capture?.RecordWithoutValues(context, write.Delta);
         else
-            Fault = Capture?.Record(shard, context, write, isFirstChange: !_isChanged);
+            Fault = Capture?.Record(shard.ForFeeds, context, write, isFirstChange: !_isChanged);
         if (Fault is not null)
             reply.Truncate(replyStart);
         if (Fault is not null || !write.IsChanged)
@@ -541,7 +543,7 @@ internal sealed class TransactionRow : ITurnRow
     }
 
     /// <summary>Like <see cref="TryPop"/>, for a push. Near the size limit, it leaves the push to a command.</summary>
-    public bool TryPush(bool atHead, long wallMs, ReadOnlySpan<byte> element, Shard shard)
+    public bool TryPush(bool atHead, long wallMs, ReadOnlySpan<byte> element, ShardForExecution shard)
     {
         if (Capture is not null || _draft?.QueueRunAt(_version, wallMs, atHead, pops: false) is not { } run
             || !shard.Chunks.HasAmpleRoom(Key, run.RowBytes + element.Length, run.PushedBytes + element.Length))
@@ -627,7 +629,8 @@ internal sealed class TransactionRow : ITurnRow
         }
     }
 
-    private bool ExceedsRecordSize(Shard shard) => _isChanged && Key.Length + Bytes + ChunkedRows.HeadBytes > shard.RecordBytesMax / (_isPatch ? 2 : 1);
+    private bool ExceedsRecordSize(ShardCore shard) =>
+        _isChanged && Key.Length + Bytes + ChunkedRows.HeadBytes > shard.RecordBytesMax / (_isPatch ? 2 : 1);
 
     private void View(out RowView row)
     {

@@ -22,7 +22,7 @@ using Torc.Storage.Disk;
 
 namespace Torc.Node.Replication.Transactions.Execution;
 
-internal sealed class TurnLog(Shard shard) : IResumable
+internal sealed class TurnLog(ShardForExecution shard) : IResumable
 {
     private const byte FormatVersion = 2;
 
@@ -152,7 +152,7 @@ internal sealed class TurnLog(Shard shard) : IResumable
         var partition = (ushort)row.Partition;
         BatchEntry entry = EntryOf(row);
         shard.Rows.Read(entry.KeyIn(partition), null, shard.Outbox, out RowView stored, out _);
-        ApplyOutcome outcome = entry.Prepare(shard, partition, stored, out SpaceNeed need);
+        ApplyOutcome outcome = entry.Prepare(shard.ForCommits, partition, stored, out SpaceNeed need);
         bytes = need.Bytes;
         return outcome == ApplyOutcome.Applied;
     }
@@ -161,7 +161,8 @@ internal sealed class TurnLog(Shard shard) : IResumable
     {
         LockedValue value = row.ValueAt(shard.Now.WallMs);
         if (value.IsPatch)
-            return EntryOf(row).Apply(shard, (ushort)row.Partition, null, isReplicated: false).Outcome == ApplyOutcome.Applied;
+            return EntryOf(row).Apply(shard.ForCommits, (ushort)row.Partition, null, isReplicated: false).Outcome
+                == ApplyOutcome.Applied;
         RowView encoded = Encode(value, row.Stamp);
         var key = new RecordKey(row.Keyspace, (ushort)row.Partition, row.Key);
         return shard.Apply(key, encoded, null).Outcome == ApplyOutcome.Applied;

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Node.Replication.Transactions.Execution;
@@ -18,7 +17,7 @@ internal enum SeriesState
 /// An ordered series of transactions in the queue of <see cref="TransactionGroups"/>, with its copies of other shards'
 /// rows and its claims on keys. A claim makes newer transactions wait, so that this series does not starve.
 /// </summary>
-internal sealed class WaitingSeries(Shard shard, TransactionSeries series)
+internal sealed class WaitingSeries(ShardForExecution shard, TransactionSeries series)
 {
     private List<FetchedRow>? _copies;
     private List<ClaimedKey>? _claims;

@@ -5,8 +5,6 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Paxos;
-using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Node.Replication.Transactions.Holds;
 using Torc.Storage;
@@ -42,7 +40,7 @@ internal enum Obstacle
 /// A large row is edited in place and restored afterward, so nothing else may use the shard between the first
 /// <see cref="Find"/> and <see cref="TryEndDrafts"/> or <see cref="Clear"/>.
 /// </remarks>
-internal sealed class Workspace(Shard shard, FetchedRows fetched)
+internal sealed class Workspace(ShardForExecution shard, FetchedRows fetched)
 {
     /// <summary>Limits on a group's work, which keep turns and messages short.</summary>
     private const int CommandsMax = 4096, BytesMax = 512 << 10, RowBytesPerByte = 16, StepsPerCommand = 500;
@@ -64,7 +62,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     private int _commands, _rowsBefore, _guessesBefore;
     private bool _hasAwaitedKey, _isPagedFull;
 
-    public Shard Shard => shard;
+    public ShardForExecution Shard => shard;
 
     /// <summary>
     /// Whether this shard has the only replica of each key, so that the group commits within the turn.
@@ -370,7 +368,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     {
         if (_rows.Count >= TransactionRow.CountMax || (copy is null && !RowBounds.MayRunOn(shard, key)))
             return null;
-        if (_loadedBytes > shard.Node.TransactionMemory.BytesMax / LoadedBytesDivisor)
+        if (_loadedBytes > shard.TransactionMemory.BytesMax / LoadedBytesDivisor)
             return null;
         if (copy is not null)
             return Draft(key, copy.View(), copy.Bounds);
@@ -394,12 +392,12 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         bool isLive = found.IsLive(shard.Now.WallMs);
         TransactionRow row = TransactionRow.Rent(key.Keyspace, key.Keyspace, key.Key, key.Partition);
         Version stamp = shard.Clock.Stamp(shard.Now, bounds.LowerBound);
-        if (shard.Node.ShardOf(key.Partition) != shard.Index)
+        if (shard.ShardOf(key.Partition) != shard.Index)
             stamp = stamp with { ActorValue = stamp.Actor.OfShard(shard.Index).Value };
         row.Read(found, isLive, stamp, bounds.Absence);
         row.Capture = RowCapture.Of(shard.View.Map!.Feeds, key.Keyspace, key.Key);
         if (row.Capture is not null && !isLive && found.HasValue)
-            row.Capture.Expired = RowCapture.DescribeExpiredRow(shard, found);
+            row.Capture.Expired = RowCapture.DescribeExpiredRow(shard.ForFeeds, found);
         if (!IsOnlyReplica)
             row.Base = RowBase.OfUnconfirmed(shard, key, found, isLive, bounds.Watermark);
         return row;

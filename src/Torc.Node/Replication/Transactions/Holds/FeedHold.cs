@@ -37,7 +37,7 @@ internal struct FeedHold
         if (!row.IsFullyExpired(hold.Shard.Now.WallMs))
             return isCovered && row.HasFieldExpiries ? new LockedValue(row.Kind, row.Value, row.ExpiryMs) : hold.Value;
         if (isCovered)
-            expired = CapturedChange.Encode([RowCapture.DescribeExpiredRow(hold.Shard, row)]);
+            expired = CapturedChange.Encode([RowCapture.DescribeExpiredRow(hold.Shard.ForFeeds, row)]);
         return LockedValue.Expired;
     }
 

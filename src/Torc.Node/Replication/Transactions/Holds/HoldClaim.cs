@@ -1,5 +1,4 @@
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Node.Replication.Transactions.Holds;
@@ -9,7 +8,7 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// that pass through the key's coordinator. Under contention it therefore also claims the key, which makes newer
 /// optimistic transactions and plain writes on the other replicas wait.
 /// </summary>
-internal sealed class HoldClaim(Shard shard)
+internal sealed class HoldClaim(ShardForHolds shard)
 {
     /// <summary>
     /// Flags in the low bits of a hold ID. In order, they mean that the transaction was aborted before, that it holds

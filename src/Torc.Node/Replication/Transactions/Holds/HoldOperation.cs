@@ -24,7 +24,7 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// write. Until then, this coordinator lets nothing else read or write the key. A write through another coordinator
 /// preempts the promise.
 /// </summary>
-internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shard)
+internal sealed class HoldOperation(ShardForHolds shard) : ReadModifyWriteOperation(shard.ForPaxos)
 {
     /// <summary>How often a long-held lock renews its promise on the replicas outside its quorum.</summary>
     private const int RenewAllMs = 4_000;
@@ -43,6 +43,8 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
     private bool _isLarge; // the row is large and stored locally, so only its header is copied
     private FeedHold _feed;
     private Request? _confirming; // the pending request to confirm that the hold is still valid
+
+    public new ShardForHolds Shard { get; } = shard;
 
     internal override bool CanBatch => false;
 
@@ -111,7 +113,7 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
     /// Commits a write to a held key. Returns false if the hold is lost and an earlier attempt may have been applied,
     /// in which case the caller must run the request as an ordinary read-modify-write.
     /// </summary>
-    public static bool TryCommit(Shard shard, Request request)
+    public static bool TryCommit(ShardForHolds shard, Request request)
     {
         if (Find(shard, request) is { } held)
         {
@@ -127,10 +129,10 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
     }
 
     /// <summary>Returns whether the request commits a key that this shard holds for it.</summary>
-    public static bool IsLockedFor(Shard shard, Request request) =>
+    public static bool IsLockedFor(ShardForHolds shard, Request request) =>
         CommitKeyCommand.Is(request.Spec) && Find(shard, request) is not null;
 
-    public static void Extend(Shard shard, Request request)
+    public static void Extend(ShardForHolds shard, Request request)
     {
         if (Find(shard, request) is { } held)
             held.Confirm(request);
@@ -139,7 +141,7 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
     }
 
     /// <summary>Runs one of the transaction's commands on the held row. See <see cref="RemoteRunCommand"/>.</summary>
-    public static void RunRemote(Shard shard, Request request, PageFaults faults = default)
+    public static void RunRemote(ShardForHolds shard, Request request, PageFaults faults = default)
     {
         ByteWriter reply = shard.Replies.Begin(request);
         if (Find(shard, request) is not { } held || !held.TryReadLocked(out RowView row))
@@ -161,7 +163,7 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
         shard.Replies.End(request);
     }
 
-    public static void Release(Shard shard, Request request)
+    public static void Release(ShardForHolds shard, Request request)
     {
         HoldOperation? held = Find(shard, request) ?? shard.BlockedClients.Find(request.GateKey, HoldCommands.HoldIdOf(request));
         if (held is not null)
@@ -177,7 +179,7 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
     }
 
     /// <summary>Returns the hold with the given ID if it currently holds the key, otherwise null.</summary>
-    public static HoldOperation? Find(Shard shard, ulong gateKey, ulong holdId) =>
+    public static HoldOperation? Find(ShardForHolds shard, ulong gateKey, ulong holdId) =>
         shard.Gate.HolderOf(gateKey) is HoldOperation { _state: State.Locked } held && held.LockId == holdId ? held : null;
 
     /// <summary>Returns the error if the replicas cannot accept a write batch now, otherwise null.</summary>
@@ -328,12 +330,13 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
         LockedValue value = FeedHold.ValueToSend(this, row, out byte[]? expired);
         if (value.Kind == RowKind.None && Map.Level >= ClusterLevel.Absences)
         {
-            byte[] absence = Absence.Of(Shard, Request.Keyspace, Request.Partition, row).Encode();
+            byte[] absence = Shard.AbsenceOf(Request.Keyspace, Request.Partition, row).Encode();
             value = new LockedValue(RowKind.None, absence, value.DeadlineMs);
         }
         Version promised = Replicas.Length > 1 ? stamp : Version.None;
-        byte[]? rowBase =
-            Map.Level >= ClusterLevel.AtomicCommits ? RowBase.Encode(Shard, RecordKey, row, promised) : null;
+        byte[]? rowBase = Map.Level >= ClusterLevel.AtomicCommits
+            ? RowBase.Encode(Shard.ForExecution, RecordKey, row, promised)
+            : null;
         if (!_feed.Sought.IsNone)
             rowBase = [.. rowBase!, .. _feed.RecordOfSought(this, row)];
         HoldCommands.WriteReply(Shard.Replies.Begin(holdRequest), row, value, stamp, isAgreed, rowBase, expired);
@@ -527,14 +530,15 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
             EndConfirming(isHeld: false);
     }
 
-    private static HoldOperation? Find(Shard shard, Request request) => Find(shard, request.GateKey, HoldCommands.HoldIdOf(request));
+    private static HoldOperation? Find(ShardForHolds shard, Request request) =>
+        Find(shard, request.GateKey, HoldCommands.HoldIdOf(request));
 
     private void Commit(Request request)
     {
         _state = State.Committing;
         Request = request;
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
-        if (Replicas.Length == 1 && TryApply(Shard, request))
+        if (Replicas.Length == 1 && TryApply(Shard.ForQuorum, request))
         {
             End();
             return;
@@ -555,7 +559,7 @@ internal sealed class HoldOperation(Shard shard) : ReadModifyWriteOperation(shar
         return !_isLarge || (Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out row, out _) == FindOutcome.Found && row.Digest == Row.Digest);
     }
 
-    private sealed class RemoteRunRetry(Shard shard, Request request, PageFaults faults) : IResumable
+    private sealed class RemoteRunRetry(ShardForHolds shard, Request request, PageFaults faults) : IResumable
     {
         public void Resume(ColdRead? finished) => RunRemote(shard, request, faults);
     }

@@ -2,7 +2,6 @@ using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Transactions.Holds;
 
@@ -11,7 +10,7 @@ namespace Torc.Node.Replication.Transactions.Holds;
 /// recovers, and a release that went to the new coordinator would leave the key locked at the old one until the lock
 /// timed out.
 /// </summary>
-internal sealed class LockLocations(Shard shard)
+internal sealed class LockLocations(ShardForHolds shard)
 {
     /// <summary>
     /// The size of each of the table's two generations. Not every lock ends with a release, so the older generation is

@@ -9,7 +9,6 @@ using Torc.Node.Replication.Feeds;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Routing;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Execution;
 using Torc.Protocols.Resp;
 
@@ -53,7 +52,7 @@ internal static class RemoteRunCommand
     /// returns the page fault and writes no reply.
     /// </summary>
     public static PageFaultException? Answer(
-        Shard shard, Request request, in RowView held, ByteWriter reply, in PageFaults faults)
+        ShardForHolds shard, Request request, in RowView held, ByteWriter reply, in PageFaults faults)
     {
         if (held.Large is not LargeRow { Paged: { } paged })
             return Run(shard, request, held, reply, faults);
@@ -69,7 +68,7 @@ internal static class RemoteRunCommand
     }
 
     private static PageFaultException? Run(
-        Shard shard, Request request, in RowView held, ByteWriter reply, in PageFaults faults)
+        ShardForHolds shard, Request request, in RowView held, ByteWriter reply, in PageFaults faults)
     {
         CommandBuffer arguments = request.Arguments;
         var now = new Instant((long)NumberArgument.At(arguments, TimeIndex), (long)NumberArgument.At(arguments, TimeIndex + 1));
@@ -96,7 +95,7 @@ internal static class RemoteRunCommand
             answer.Clear();
             KeyEventList events = default;
             if (ForwardMessage.TryRead(new PeerMessage(PeerMessageKind.Forward, request.Partition, 0, arguments[at]), shard.Commands, shard.View.Map!, command))
-                events = row.Run(command, now, shard, answer, faults.AfterReplies(reply.Length));
+                events = row.Run(command, now, shard.ForExecution, answer, faults.AfterReplies(reply.Length));
             else
                 answer.Error("ERR the key's coordinator does not support this command; upgrade that node"u8);
             if (row.Fault is { Fault: PageFault.TooLarge })

@@ -13,7 +13,7 @@ using Torc.Node.Replication.Transactions.Execution;
 
 namespace Torc.Node.Replication.Transactions.Homes;
 
-internal sealed class Envelopes(Shard shard)
+internal sealed class Envelopes(ShardForHomes shard)
 {
     /// <summary>Several envelopes overlap, so that a call need not wait for the round trip of an earlier one.</summary>
     private const int RecordsPerPartition = 4;

@@ -1,6 +1,5 @@
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Node.Replication.Transactions.Execution;
 
@@ -16,7 +15,7 @@ internal sealed class GuestSeries : TransactionSeries
     /// <summary>The record has to hold the results, so a call with a larger reply runs on its origin.</summary>
     private const int ResultBytesMax = 256 << 10;
 
-    private readonly Shard _shard;
+    private readonly ShardForHomes _shard;
     private readonly ushort _origin;
     private readonly EnvelopeHeader _header;
     private readonly List<(PortableCall Call, IGuestTransaction Transaction)> _calls;
@@ -25,7 +24,7 @@ internal sealed class GuestSeries : TransactionSeries
     private bool _isCanceled;
 
     public GuestSeries(
-        Shard shard, ushort origin, EnvelopeHeader header,
+        ShardForHomes shard, ushort origin, EnvelopeHeader header,
         List<(PortableCall Call, IGuestTransaction Transaction)> calls)
     {
         _shard = shard;

@@ -14,7 +14,7 @@ namespace Torc.Node.Replication.Transactions.Homes;
 /// <remarks>
 /// Only committed batches store a record, so one replica's value is final, and the query need not wait for locks.
 /// </remarks>
-internal sealed class RecordQuery(Shard shard, ushort origin, EnvelopeHeader header) : IResumable
+internal sealed class RecordQuery(ShardForHomes shard, ushort origin, EnvelopeHeader header) : IResumable
 {
     public void Resume(ColdRead? finished)
     {

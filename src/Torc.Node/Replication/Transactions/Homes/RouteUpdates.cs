@@ -11,12 +11,11 @@ using System.Runtime.InteropServices;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Node.Replication.Transactions.Homes;
 
-internal sealed class RouteUpdates(Shard shard)
+internal sealed class RouteUpdates(ShardForHomes shard)
 {
     private const int KeysPerEventMax = 32, KeysPerMessageMax = 1_024;
 
@@ -30,7 +29,7 @@ internal sealed class RouteUpdates(Shard shard)
     private readonly Dictionary<ulong, ushort> _lastOrigins = [];
     private bool _hasAnnouncedSinceTick;
 
-    private RouteTable Table => shard.Node.Routes;
+    private RouteTable Table => shard.Routes;
 
     /// <summary>The best route of these keys, or null.</summary>
     public HomeRoute? Find(List<ClaimedKey> keys)

@@ -1,6 +1,5 @@
 using Torc.Core.Replication;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Node.Replication.Transactions.Homes;
@@ -19,7 +18,7 @@ namespace Torc.Node.Replication.Transactions.Homes;
 /// <param name="onEnded">
 /// Receives the results, which are empty if nothing has run, or null if the outcome is unknown.
 /// </param>
-internal sealed class Settlement(Shard shard, RequestRecord record, Action<byte[]?> onEnded)
+internal sealed class Settlement(ShardForHomes shard, RequestRecord record, Action<byte[]?> onEnded)
 {
     private readonly long _deadlineMicros = shard.Deadline(2 * shard.Options.OperationTimeoutMs);
     private Phase _phase;

@@ -9,13 +9,12 @@ using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Routing;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Execution;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Transactions.Homes;
 
-internal sealed class ShardHomes(Shard shard)
+internal sealed class ShardHomes(ShardForHomes shard)
 {
     private readonly Envelopes _envelopes = new(shard);
 
@@ -35,7 +34,7 @@ internal sealed class ShardHomes(Shard shard)
     public ulong SettingsDigest => StableHash.Hash64(
         shard.View.Map!.StorageIds.All, seed: ReferenceEquals(shard.Options.Dialect, Dialect.Valkey) ? 1UL : 0);
 
-    private IGuestRunner Runner => field ??= shard.Node.NewGuestRunner(shard.Index);
+    private IGuestRunner Runner => field ??= shard.NewGuestRunner();
 
     /// <summary>
     /// Runs a sequence of local clients' transactions, at its home if it has one, and otherwise on this shard.
@@ -108,7 +107,7 @@ internal sealed class ShardHomes(Shard shard)
     /// </summary>
     private int HomeOf(ushort partition, HomeRoute? route)
     {
-        bool isInSync = shard.Node.IsInSyncHere(partition);
+        bool isInSync = shard.IsInSyncOnNode(partition);
         if (route is not { IsBusy: true } && isInSync && shard.View.Map!.IsReplica(partition, shard.View.Self))
             return shard.View.Self;
         ushort origin = route is { IsBusy: true } ? route.Since.Actor.NodeId : shard.View.Self;

@@ -11,12 +11,11 @@ using System.Buffers;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 
 namespace Torc.Node.Replication.Transactions.Homes;
 
-internal sealed class UntaggedKeyDetector(Shard shard)
+internal sealed class UntaggedKeyDetector(ShardForHomes shard)
 {
     public const int WindowMs = 2_000;
 
@@ -39,12 +38,12 @@ internal sealed class UntaggedKeyDetector(Shard shard)
     /// <summary>Examines only the first few batches of a tick, so the cost does not grow with the load.</summary>
     public void OnCommitted(BatchKey[] keys, int transactions)
     {
-        if (shard.Node.Routes.IsEmpty || ++_batchesInTick > BatchesPerTickMax)
+        if (shard.Routes.IsEmpty || ++_batchesInTick > BatchesPerTickMax)
             return;
         _batch++;
         foreach (BatchKey key in keys)
         {
-            if (shard.Node.Routes.Find(key.GateKey) is { IsBusy: true } route && !Slots.HasTag(key.Entry.Key))
+            if (shard.Routes.Find(key.GateKey) is { IsBusy: true } route && !Slots.HasTag(key.Entry.Key))
                 Count(route.Partition, key, transactions);
         }
     }
@@ -53,7 +52,7 @@ internal sealed class UntaggedKeyDetector(Shard shard)
     {
         _batchesInTick = 0;
         if (shard.Index == 0)
-            shard.Node.UntaggedKeys.RemoveExpired(shard.Now);
+            shard.UntaggedKeys.RemoveExpired(shard.Now);
         if (_tallies.Count == 0 || shard.Now.MonotonicMicros < _windowEndMicros)
             return;
         List<UntaggedKeys> found =
@@ -77,7 +76,7 @@ internal sealed class UntaggedKeyDetector(Shard shard)
                 return false;
             found.Add(keys);
         }
-        shard.Node.UntaggedKeys.Replace(from, message.Partition, found, shard.Now);
+        shard.UntaggedKeys.Replace(from, message.Partition, found, shard.Now);
         return true;
     }
 
@@ -101,13 +100,13 @@ internal sealed class UntaggedKeyDetector(Shard shard)
     private bool AreStoredTogether(ushort left, ushort right)
     {
         ClusterMap map = shard.View.Map!;
-        return shard.Node.ShardOf(left) == shard.Node.ShardOf(right)
+        return shard.ShardOf(left) == shard.ShardOf(right)
             && !map.ReplicasOf(left).ContainsAnyExcept(map.ReplicasOf(right));
     }
 
     private void Report(List<UntaggedKeys> found)
     {
-        shard.Node.UntaggedKeys.Replace(shard.View.Self, (ushort)shard.Index, found, shard.Now);
+        shard.UntaggedKeys.Replace(shard.View.Self, (ushort)shard.Index, found, shard.Now);
         foreach (PeerState peer in shard.View.Map!.Level >= ClusterLevel.Homes ? shard.View.Peers : [])
         {
             if (!peer.IsUp || peer.Node.Id == shard.View.Self)

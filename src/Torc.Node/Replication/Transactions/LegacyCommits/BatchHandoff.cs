@@ -1,5 +1,4 @@
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Transactions.LegacyCommits;
 
@@ -7,7 +6,7 @@ namespace Torc.Node.Replication.Transactions.LegacyCommits;
 /// Asks another node to finish an abandoned <see cref="LegacyBatch"/>, because this node is not an in-sync replica of
 /// the partition.
 /// </summary>
-internal sealed class BatchHandoff(Shard shard, LegacyBatch batch) : IRequestOwner
+internal sealed class BatchHandoff(ShardForLegacyCommits shard, LegacyBatch batch) : IRequestOwner
 {
     public void Begin()
     {

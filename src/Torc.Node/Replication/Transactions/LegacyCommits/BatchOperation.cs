@@ -6,9 +6,12 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Transactions.LegacyCommits;
 
 /// <summary>Sends a step of a write batch to the replicas of its partition, and counts their replies.</summary>
-internal abstract class BatchOperation(Shard shard, LegacyBatch batch, ConsistencyLevel level) : Operation(shard)
+internal abstract class BatchOperation(ShardForLegacyCommits shard, LegacyBatch batch, ConsistencyLevel level)
+    : Operation(shard)
 {
     private readonly QuorumWrite _quorum = new();
+
+    protected ShardForLegacyCommits Shard { get; } = shard;
 
     protected LegacyBatch Batch => batch;
 

@@ -24,7 +24,8 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.Transactions.LegacyCommits;
 
-internal sealed class BatchRecovery(Shard shard, LegacyBatch batch, Request? client) : IRequestOwner, IResumable
+internal sealed class BatchRecovery(ShardForLegacyCommits shard, LegacyBatch batch, Request? client)
+    : IRequestOwner, IResumable
 {
     /// <summary>The state of a key's current row, relative to the batch.</summary>
     public enum RowState
@@ -62,7 +63,7 @@ internal sealed class BatchRecovery(Shard shard, LegacyBatch batch, Request? cli
     }
 
     /// <summary>Fills in a request to commit the batch, without naming the holds that it was first run under.</summary>
-    public static void BuildCommitRequest(Request request, LegacyBatch batch, Shard shard)
+    public static void BuildCommitRequest(Request request, LegacyBatch batch, ShardCore shard)
     {
         foreach (BatchEntry entry in batch.Entries)
             CommitBatchCommand.Add(request.Arguments, entry.Keyspace, entry.Key, hold: 0, entry.ValueAt(shard.Now.WallMs), entry.Stamp);
@@ -102,7 +103,8 @@ internal sealed class BatchRecovery(Shard shard, LegacyBatch batch, Request? cli
 
     private void Decide()
     {
-        HoldOperation?[] held = [.. batch.Entries.Select(entry => HoldOperation.Find(shard, entry.GateKey, _holdId))];
+        HoldOperation?[] held =
+            [.. batch.Entries.Select(entry => HoldOperation.Find(shard.ForHolds, entry.GateKey, _holdId))];
         BatchEntry[] entries = [.. batch.Entries.Select((entry, index) =>
             held[index] is { } key && entry.LacksBaseIn(key.Row)
             ? entry.WithFullRowFrom(shard, batch.Partition)
@@ -180,7 +182,7 @@ internal sealed class BatchRecovery(Shard shard, LegacyBatch batch, Request? cli
     }
 
     /// <summary>Sends a step to all other replicas, without waiting for their replies.</summary>
-    public static void Send(Shard shard, BatchStep step, LegacyBatch batch)
+    public static void Send(ShardCore shard, BatchStep step, LegacyBatch batch)
     {
         foreach (ushort node in shard.View.Map!.MembersOf(batch.Partition))
         {
@@ -206,7 +208,7 @@ internal sealed class BatchRecovery(Shard shard, LegacyBatch batch, Request? cli
 
     private Request NewRequest(string command) => NewRequest(shard, command, this);
 
-    public static Request NewRequest(Shard shard, string command, IRequestOwner owner)
+    public static Request NewRequest(ShardForLegacyCommits shard, string command, IRequestOwner owner)
     {
         CommandSpec spec = shard.Commands.Find(command)!;
         var request = new Request { Spec = spec, Kind = spec.Kind, Protocol = RespProtocol.Resp2, Owner = owner, OriginNode = shard.View.Self };

@@ -1,6 +1,5 @@
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;
 
@@ -10,7 +9,7 @@ namespace Torc.Node.Replication.Transactions.LegacyCommits;
 /// The replica's side of a write batch: handles each <see cref="LegacyBatchMessage"/> that <see cref="ReplicaRequests"/>
 /// receives, using <see cref="PendingBatches"/>.
 /// </summary>
-internal sealed class BatchRequests(Shard shard)
+internal sealed class BatchRequests(ShardForLegacyCommits shard)
 {
     /// <summary>Performs the step that a message requests. Returns false if the message is malformed.</summary>
     public bool TryHandle(ushort from, in PeerMessage message, ColdRead? finished)

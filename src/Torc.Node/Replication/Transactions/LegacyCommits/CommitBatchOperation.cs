@@ -27,7 +27,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
     private bool _isCommitted; // a quorum has stored the batch
     private bool _hasEnded;
 
-    private CommitBatchOperation(Shard shard, Request request, HoldOperation[] keys)
+    private CommitBatchOperation(ShardForLegacyCommits shard, Request request, HoldOperation[] keys)
         : base(shard, Join(request, keys), request.WriteLevel)
     {
         _request = request;
@@ -38,18 +38,18 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
     protected override BatchStep Step => _isCommitted ? BatchStep.Apply : BatchStep.Store;
 
     /// <summary>Returns the hold on each key of the batch, with null for a hold that has been lost.</summary>
-    public static HoldOperation?[] HoldsOf(Shard shard, Request request)
+    public static HoldOperation?[] HoldsOf(ShardForLegacyCommits shard, Request request)
     {
         var keys = new HoldOperation?[CommitBatchCommand.EntryCountOf(request)];
         for (int index = 0; index < keys.Length; index++)
         {
             ulong keyHash = StableHash.Hash64(CommitBatchCommand.KeyOf(request, index, out byte keyspace)), gateKey = Request.GateKeyOf(keyspace, keyHash);
-            keys[index] = HoldOperation.Find(shard, gateKey, CommitBatchCommand.HoldIdOf(request, index));
+            keys[index] = HoldOperation.Find(shard.ForHolds, gateKey, CommitBatchCommand.HoldIdOf(request, index));
         }
         return keys;
     }
 
-    public static void Run(Shard shard, Request request)
+    public static void Run(ShardForLegacyCommits shard, Request request)
     {
         shard.InDoubt.AssignId(request);
         HoldOperation?[] keys = HoldsOf(shard, request);
@@ -75,7 +75,7 @@ internal sealed class CommitBatchOperation : BatchOperation, IResumable
         return new LegacyBatch(request.RequestId, request.Partition, entries);
     }
 
-    private static void Begin(Shard shard, Request request, HoldOperation[] keys)
+    private static void Begin(ShardForLegacyCommits shard, Request request, HoldOperation[] keys)
     {
         if (keys[0].RefusalOf(request) is { } refusal)
         {

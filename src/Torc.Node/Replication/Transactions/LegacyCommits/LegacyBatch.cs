@@ -26,7 +26,7 @@ internal sealed record LegacyBatch(RequestId Id, ushort Partition, BatchEntry[] 
     /// Returns a copy of the batch in which each patch is replaced by a full row, if the shard has the patch's base row
     /// or its result.
     /// </summary>
-    public LegacyBatch WithFullRowsFrom(Shard shard) =>
+    public LegacyBatch WithFullRowsFrom(ShardCore shard) =>
         this with { Entries = [.. Entries.Select(entry => entry.WithFullRowFrom(shard, Partition))] };
 
     public void Write(ByteWriter to)

@@ -38,7 +38,7 @@ using Torc.Storage.Disk;
 
 namespace Torc.Node.Replication.Transactions.LegacyCommits;
 
-internal sealed class PendingBatches(Shard shard)
+internal sealed class PendingBatches(ShardForLegacyCommits shard)
 {
     private const byte FormatVersion = 1;
 
@@ -159,7 +159,7 @@ internal sealed class PendingBatches(Shard shard)
                     return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
                 // A newer plain write is no conflict, because it is ordered after the batch.
                 promised = row.HasRequestIds ? row.MaxVersion : Version.None;
-                ApplyOutcome outcome = entry.Prepare(shard, batch.Partition, row, out SpaceNeed need);
+                ApplyOutcome outcome = entry.Prepare(shard.ForCommits, batch.Partition, row, out SpaceNeed need);
                 if (outcome != ApplyOutcome.Applied)
                     return ResultOf(outcome);
                 bool isLogged = shard.IsPersistent && batch.Entries.Length > 1;
@@ -198,7 +198,7 @@ internal sealed class PendingBatches(Shard shard)
         while (pending.Next is { } entry)
         {
             shard.Store.Space.IsSpending = true;
-            ApplyResult applied = entry.Apply(shard, pending.Batch.Partition, finished);
+            ApplyResult applied = entry.Apply(shard.ForCommits, pending.Batch.Partition, finished);
             shard.Store.Space.IsSpending = false;
             if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.LacksBase)
                 return applied;

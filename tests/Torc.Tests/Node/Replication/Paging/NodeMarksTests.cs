@@ -3,7 +3,6 @@ using Torc.Core.Rows.Chunks;
 using Torc.Core.Rows.Trees;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Paging;
-using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Paging;
@@ -93,7 +92,7 @@ public sealed class NodeMarksTests
         return markedMax;
     }
 
-    private sealed class IdleTask(Shard shard) : PendingIo(shard)
+    private sealed class IdleTask(ShardForChunks shard) : PendingIo(shard)
     {
         protected override IEnumerable<PendingIoWait> Run() => [];
     }

@@ -197,7 +197,7 @@ public sealed class PagedRowTests
         cluster.Elapse(1_000);
         Torc.Core.Rows.Chunks.ChunkId root = cluster.RowOf(0, "h")!.Manifest!.Trees!.Main.Node.Id;
         root.ShouldNotBe(cluster.RowOf(2, "h")!.Manifest!.Trees!.Main.Node.Id);
-        var source = new NodeSource(cluster.ShardOf(0), key);
+        var source = new NodeSource(cluster.ShardOf(0).For.Chunks, key);
         cluster.StoreOf(0).TryForgetNow(source.KeyOf(root), root.Length).ShouldBeTrue();
 
         cluster.Kill(1);
@@ -235,7 +235,7 @@ public sealed class PagedRowTests
         cluster.Elapse(150_000);
         int nodes = cluster.ReachableNodes(1, "h");
         Torc.Core.Rows.Chunks.ChunkId root = cluster.RowOf(1, "h")!.Manifest!.Trees!.Main.Node.Id;
-        var source = new NodeSource(cluster.ShardOf(1), new RecordKey(0, 0, "h"u8));
+        var source = new NodeSource(cluster.ShardOf(1).For.Chunks, new RecordKey(0, 0, "h"u8));
         cluster.StoreOf(1).TryForgetNow(source.KeyOf(root), root.Length).ShouldBeTrue();
 
         cluster.Crash(1, new SeededRandom(1));
@@ -253,7 +253,7 @@ public sealed class PagedRowTests
         cluster.FillHash("h", 10);
         cluster.Elapse(150_000);
         int nodes = cluster.ReachableNodes(1, "h");
-        var source = new NodeSource(cluster.ShardOf(1), new RecordKey(0, 0, "h"u8));
+        var source = new NodeSource(cluster.ShardOf(1).For.Chunks, new RecordKey(0, 0, "h"u8));
         foreach (NodeAddress node in cluster.ListNodes(1, "h"))
             cluster.StoreOf(1).TryForgetNow(source.KeyOf(node.Id), node.Id.Length).ShouldBeTrue();
         cluster.Ask(0, "SET", "later", marked).ShouldBe("+OK");

@@ -6,7 +6,6 @@ using Torc.Node;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Paxos;
 using Torc.Node.Replication.Paxos.OneRound;
-using Torc.Node.Replication.Rows;
 using Torc.Storage;
 using Version = Torc.Core.Clocks.Version;
 
@@ -190,7 +189,7 @@ public sealed class OneRoundTests
         int partition = _cluster[2].PartitionOf(Key);
         ulong closed = (ulong)(_cluster.WallMs + 1) << Version.CounterBits;
         _cluster[2].ShardTurn(_cluster[2].ShardOf(Key), shard =>
-            shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Close(closed)));
+            shard.GcWatermarks.TrySave(shard.For.Core, partition, shard.GcWatermarks.Of(partition).Close(closed)));
         RoundTrip(1, 2);
         _cluster[2].LiveRecords().ShouldBe(0);
     }

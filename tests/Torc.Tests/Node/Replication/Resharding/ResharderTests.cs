@@ -94,7 +94,7 @@ public sealed class ResharderTests
         var promised = new Torc.Core.Clocks.Version((ulong)(cluster.WallMs + 5_000) << 16, 1);
         cluster[0].ShardTurn(0, shard =>
         {
-            shard.GcWatermarks.TrySave(shard, 4, watermark).ShouldBeTrue();
+            shard.GcWatermarks.TrySave(shard.For.Core, 4, watermark).ShouldBeTrue();
             shard.Promises.TryInherit(4, promised, out _).ShouldBeTrue();
         });
         cluster[0].Tick();

@@ -58,7 +58,8 @@ public sealed class ExchangeWatermarkTests
     private static RecordKey OldKey => new(0, 0, "forgotten"u8);
 
     /// <summary>Raises node 0's watermark above the old row, as if the replicas had agreed on it.</summary>
-    private void RaiseWatermark() => _cluster[0].ShardTurn(0, shard => shard.GcWatermarks.TrySave(shard, 0, new ReplicaWatermark(100, 100, 100)).ShouldBeTrue());
+    private void RaiseWatermark() => _cluster[0].ShardTurn(
+        0, shard => shard.GcWatermarks.TrySave(shard.For.Core, 0, new ReplicaWatermark(100, 100, 100)).ShouldBeTrue());
 
     private void ShouldHaveDroppedOldKey()
     {

@@ -61,7 +61,7 @@ public sealed class GcWatermarksTests : IDisposable
         _shard.GcWatermarks.ObservePeer(0, 150);
         _shard.GcWatermarks.InEffect(0).ShouldBe(150UL);
         _shard.GcWatermarks.Of(0).Floor.ShouldBe(100UL, "the peer's watermark is not adopted yet");
-        _shard.GcWatermarks.TryComplete(_shard, 0, peerWatermark: 150, peerProven: 170).ShouldBeTrue();
+        _shard.GcWatermarks.TryComplete(_shard.For.TombstoneGc, 0, peerWatermark: 150, peerProven: 170).ShouldBeTrue();
         _shard.GcWatermarks.Of(0).ShouldBe(new ReplicaWatermark(150, 170, 170));
         _shard.Clock.Stamp(default, Version.None).Stamp.ShouldBeGreaterThan(170UL, "closed timestamps are not issued");
     }
@@ -183,12 +183,12 @@ public sealed class GcWatermarksTests : IDisposable
     /// </summary>
     private void Save(in ReplicaWatermark watermark)
     {
-        if (_shard.GcWatermarks.TrySave(_shard, 0, watermark))
+        if (_shard.GcWatermarks.TrySave(_shard.For.Core, 0, watermark))
             return;
         ColdRead read = _outbox.ColdReads.ShouldHaveSingleItem();
         read.Run(_onDisk.Disk);
         _shard.OnColdRead(read);
-        _shard.GcWatermarks.TrySave(_shard, 0, watermark).ShouldBeTrue();
+        _shard.GcWatermarks.TrySave(_shard.For.Core, 0, watermark).ShouldBeTrue();
     }
 
     private void Restart(bool clean)

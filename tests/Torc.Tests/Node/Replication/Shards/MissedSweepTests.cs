@@ -42,7 +42,8 @@ public sealed class MissedSweepTests
         for (int node = 0; node < 3; node++)
         {
             cluster[node].ShardTurn(0, shard => shard.GcWatermarks
-                .TrySave(shard, 0, shard.GcWatermarks.Of(0).Close(stamp).Hold(stamp).Raise(stamp)).ShouldBeTrue());
+                .TrySave(shard.For.Core, 0, shard.GcWatermarks.Of(0).Close(stamp).Hold(stamp).Raise(stamp))
+                .ShouldBeTrue());
         }
         cluster.Elapse(5_000);
         PartitionCounts counts = cluster[0].Node.Shards[0].Store.Counts(0, 0);

@@ -415,7 +415,8 @@ public sealed class StagedDefectTests
             stage[role].ShardTurn(0, shard =>
             {
                 var key = new RecordKey(0, partition, "a"u8);
-                shard.GcWatermarks.TrySave(shard, partition, new ReplicaWatermark(watermark, watermark, watermark))
+                shard.GcWatermarks.TrySave(
+                    shard.For.Core, partition, new ReplicaWatermark(watermark, watermark, watermark))
                     .ShouldBeTrue();
                 shard.Store.Find(key, null, out _, out _).ShouldBe(FindOutcome.Found);
                 shard.Store.Forget(key);

@@ -1,13 +1,12 @@
 using System.Text;
 using Torc.Node;
 using Torc.Node.Replication.Paxos;
-using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Transactions.Commits;
 using Torc.Storage;
 using Torc.Tests.Node.Replication.Shards;
 using Version = Torc.Core.Clocks.Version;
 
-namespace Torc.Tests.Node.Replication.Rows;
+namespace Torc.Tests.Node.Replication.Paxos;
 
 /// <summary>
 /// Tests a replica's Paxos promises, in which it commits to reject older writes of a key, including their expiry and

@@ -1,10 +1,9 @@
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 using Torc.Node.Replication.Quorum;
-using Torc.Node.Replication.Routing;
 using Torc.Tests.Core.Placement;
 
-namespace Torc.Tests.Node.Replication.Routing;
+namespace Torc.Tests.Node.Replication.Quorum;
 
 /// <summary>
 /// Tests which of several equally near replicas a node prefers to read from. A higher grade means that the node already

@@ -1,0 +1,23 @@
+using Torc.Core.Rows;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Feeds;
+using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Contracts;
+
+/// <summary>
+/// What a shard provides for the contexts that command handlers receive, besides <see cref="ShardCore"/>.
+/// </summary>
+internal sealed class ShardForHandlers(Shard shard) : ShardCore(shard)
+{
+    // Other components of the shard.
+    public ChunkedRows Chunks => Shard.Chunks;
+    public DivertedWrites Diverted => Shard.Diverted;
+
+    // The shard's state and functions.
+    public KeyEventKinds WantedEvents => Shard.WantedEvents;
+    public Absence AbsenceOf(byte keyspace, ushort partition, in RowView row) =>
+        Shard.AbsenceOf(keyspace, partition, row);
+}

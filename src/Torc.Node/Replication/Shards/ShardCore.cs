@@ -1,0 +1,50 @@
+using Torc.Core.Clocks;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Rows;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Shards;
+
+/// <summary>
+/// The part of a shard that every protocol may use. Each protocol's folder has a subclass, such as
+/// <see cref="Hints.ShardForHints"/>, that adds its other dependencies. All members forward to the
+/// <see cref="Shards.Shard"/> or its node, and are documented there.
+/// </summary>
+/// <remarks>
+/// These are classes with non-virtual members instead of C# interfaces, so that the compiler can inline the calls that
+/// every command makes.
+/// </remarks>
+internal class ShardCore(Shard shard)
+{
+    protected Shard Shard { get; } = shard;
+
+    // Configuration.
+    public NodeOptions Options => Shard.Options;
+    public int RecordBytesMax => Shard.RecordBytesMax;
+    public bool IsPersistent => Shard.IsPersistent;
+
+    // Time.
+    public Instant Now => Shard.Now;
+    public HybridClock Clock => Shard.Clock;
+    public long Deadline(int timeoutMs) => Shard.Deadline(timeoutMs);
+
+    // The cluster, and this shard's place in it.
+    public ClusterView View => Shard.View;
+    public int Index => Shard.Index;
+    public int ShardCount => Shard.ShardCount;
+    public int ClusterPartitionCount => Shard.ClusterPartitionCount;
+    public bool IsHere(int partition) => Shard.IsHere(partition);
+    public bool IsReplicaOf(int partition) => Shard.IsReplicaOf(partition);
+    public bool IsMemberOf(int partition) => Shard.IsMemberOf(partition);
+    public bool IsInSync(int partition) => Shard.IsInSync(partition);
+
+    // Stored data.
+    public LocalRows Rows => Shard.Rows;
+    public ShardStore Store => Shard.Store;
+
+    // Effects, and work that waits.
+    public Outbox Outbox => Shard.Outbox;
+    public OperationTable Operations => Shard.Operations;
+    public void Emit(in NodeEvent nodeEvent) => Shard.Emit(nodeEvent);
+    public void Park(IResumable resumable, ColdRead? cold) => Shard.Park(resumable, cold);
+}
