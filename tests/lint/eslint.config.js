@@ -35,7 +35,7 @@ module.exports = [
       sourceType: "module",
       globals: Object.fromEntries(
         ("AbortSignal atob btoa clearTimeout crypto document fetch FormData isSecureContext localStorage location "
-          + "matchMedia Node TextDecoder TextEncoder window").split(" ").map(name => [name, "readonly"])),
+          + "matchMedia Node TextDecoder TextEncoder URLSearchParams window").split(" ").map(name => [name, "readonly"])),
     },
   },
 ];

@@ -3,6 +3,7 @@
 // A page that the user types into has mount() instead, which returns {element, onShown}. The frame never redraws that
 // element, and keeps it until another user logs in, so that drafts and the console's history survive.
 
+import { readAddress } from "./address.mjs";
 import * as api from "./api.mjs";
 import * as changes from "./changes.mjs";
 import * as clients from "./clients.mjs";
@@ -43,7 +44,8 @@ const mounted = new Map();
 let mountedUser = null;
 
 function openName() {
-  return PAGES.has(location.hash.slice(1)) ? location.hash.slice(1) : "overview";
+  const { page } = readAddress();
+  return PAGES.has(page) ? page : "overview";
 }
 
 function openPage() {
@@ -216,6 +218,7 @@ document.addEventListener("visibilitychange", refresh);
 window.addEventListener("hashchange", () => {
   forgetLoaded();
   frameContent.replaceChildren();
+  workspace.replaceChildren(); // so that onShown() runs even if only the page's parameters have changed
   main.focus({ preventScroll: true });
   draw();
   window.scrollTo(0, 0);

@@ -2,6 +2,7 @@
 // convert to base64 directly. They become Unicode text only for display, and only if that loses nothing.
 
 import { h } from "./dom.mjs";
+import { compacted, indented, isJson } from "./json.mjs";
 
 /** @typedef {string} Bytes A string whose characters are all below 256. ASCII text is its own Bytes. */
 
@@ -43,7 +44,8 @@ export function quoted(bytes) {
   return `"${escaped(bytes).replaceAll('"', '\\"')}"`;
 }
 
-function unescaped(bytes, onUnknown) {
+/** Reverses escaped(). onUnknown(letter) supplies the replacement for an unknown escape sequence. */
+export function unescaped(bytes, onUnknown) {
   return bytes.replace(/\\(?:x([\da-fA-F]{2})|(.?))/gs, (_, hex, letter) =>
     hex ? String.fromCharCode(parseInt(hex, 16)) : ESCAPES.get(letter) ?? onUnknown(letter));
 }
@@ -65,9 +67,29 @@ function editableText(bytes, isMultiline) {
   return text === null || (isMultiline ? /[^\P{Cc}\n\t]/u : /\p{Cc}/u).test(text) ? null : text;
 }
 
+function toJson(bytes) {
+  const text = toText(bytes);
+  return text !== null && isJson(text) ? indented(text) : null;
+}
+
+function fromJson(text) {
+  if (!isJson(text))
+    throw new Error("This is not valid JSON. Correct it, or switch to Text to save it as it is.");
+  return fromText(compacted(text));
+}
+
+/** Picks the most readable notation in which an edit leaves the rest of the value unchanged. */
+export function defaultNotation(bytes, isMultiline) {
+  const text = editableText(bytes, isMultiline);
+  if (text === null)
+    return "Escaped";
+  return isMultiline && /^[{[]/.test(text) && isJson(text) && compacted(text) === text ? "JSON" : "Text";
+}
+
 /** The notations in which bytes can be edited. write() returns null if a notation cannot hold the bytes. */
 export const NOTATIONS = {
   Text: { write: editableText, read: fromText },
+  JSON: { write: toJson, read: fromJson },
   Escaped: { write: escaped, read: text => unescaped(fromText(text), rejectEscape) },
   Hex: { write: bytes => Array.from(bytes, hexOf).join(" "), read: fromHex },
 };

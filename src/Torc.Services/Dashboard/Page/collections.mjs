@@ -5,18 +5,24 @@
 
 import { shown } from "./bytes.mjs";
 import { h } from "./dom.mjs";
-import { bytesField, textField } from "./forms.mjs";
-import { rangePage, scanPage } from "./pager.mjs";
-import { pairs, read } from "./store.mjs";
+import { NONE, span } from "./format.mjs";
+import { bytesField, submitFields, textField, ttlField } from "./forms.mjs";
+import { rangePage } from "./pager.mjs";
+import { isExactName, scanElements } from "./scan.mjs";
+import { pairs, read, write } from "./store.mjs";
 
 /**
  * @typedef {import("./store.mjs").Command} Command
  * @typedef {import("./store.mjs").Condition} Condition
  * @typedef {import("./forms.mjs").Field} Field
+ * @typedef {import("./store.mjs").Key} Key
+ * @typedef {import("./scan.mjs").ElementSearch} ElementSearch
  * @typedef {object} Collection Functions that build commands take the key's name first.
  * @property {string} noun What an element is called. An element is an array whose first item identifies it.
  * @property {string[]} columns
- * @property {(key: import("./store.mjs").Key, cursor: any, count: number) => Promise<import("./pager.mjs").Page>} page
+ * @property {(key: Key, cursor: any, count: number, search: ElementSearch) => Promise<import("./pager.mjs").Page>} page
+ * @property {boolean} [isSearchable] Whether page() applies the search pattern.
+ * @property {(key: Key, element: any[], title: string) => Promise<void>} [editTtl] Opens a dialog with this title.
  * @property {(element: any[]) => any[]} cells
  * @property {() => Field[]} newFields Their values are passed to add(), append() and absent().
  * @property {(name: string, ...values: string[]) => Command} add Creates the key if necessary.
@@ -31,15 +37,43 @@ import { pairs, read } from "./store.mjs";
 const MULTILINE = { rows: 6 }, FIXED = { readonly: true }, STREAM_FIELDS_SHOWN_MAX = 10;
 const DATE_STYLE = { dateStyle: "medium", timeStyle: "medium" };
 
+/** Reads a page of [name, value] pairs, with the lookup command for an exact name and the scan command otherwise. */
+async function findPairs(lookupCommand, scanCommand, key, cursor, count, search) {
+  if (isExactName(search.pattern)) {
+    const value = await read(key.database, lookupCommand, key.name, search.pattern);
+    return { items: value === null ? [] : [[search.pattern, value]], next: null };
+  }
+  const { items, next } = await scanElements(scanCommand, key, cursor, count, search);
+  return { items: pairs(items), next };
+}
+
+/** The TTL of each hash field in milliseconds: -1 if it has none, and -2 if the field does not exist. */
+async function fieldTtls({ database, name }, fields) {
+  return (await read(database, "HPTTL", name, "FIELDS", fields.length, ...fields)).map(Number);
+}
+
 /** @type {Collection} */
 export const hash = {
   noun: "field",
-  columns: ["Field", "Value"],
-  async page({ database, name }, cursor, count) {
-    const { items, next } = await scanPage(database, from => ["HSCAN", name, from], cursor, count);
-    return { items: pairs(items), next };
+  columns: ["Field", "Value", "TTL"],
+  isSearchable: true,
+  async page(key, cursor, count, search) {
+    const { items, next } = await findPairs("HGET", "HSCAN", key, cursor, count, search);
+    // The fields are still shown if their TTLs cannot be read, for example because the user may not run HPTTL.
+    const ttls = items.length === 0 ? [] : await fieldTtls(key, items.map(([field]) => field)).catch(() => []);
+    return { items: items.map((pair, index) => [...pair, ttls[index]]), next };
   },
-  cells: ([field, value]) => [shown(field), shown(value)],
+  cells: ([field, value, ttlMs]) =>
+    [shown(field), shown(value), h("span.small", ttlMs >= 0 ? span(ttlMs / 1000) : ttlMs === -1 ? "No expiry" : NONE)],
+  async editTtl(key, [field], title) {
+    const [ttlMs] = await fieldTtls(key, [field]);
+    await submitFields(title, [ttlField(ttlMs)], "Save", async seconds => {
+      const command = seconds === "" ? ["HPERSIST", key.name] : ["HEXPIRE", key.name, seconds];
+      const [result] = await write(key.database, ...command, "FIELDS", 1, field);
+      if (result === "-2")
+        throw new Error("The field no longer exists.");
+    });
+  },
   newFields: () => [bytesField("Field"), bytesField("Value", "", MULTILINE)],
   add: (name, field, value) => ["HSET", name, field, value],
   absent: (name, field) => [["HEXISTS", name, field], ["0"]],
@@ -74,8 +108,13 @@ export const list = {
 export const set = {
   noun: "member",
   columns: ["Member"],
-  async page({ database, name }, cursor, count) {
-    const { items, next } = await scanPage(database, from => ["SSCAN", name, from], cursor, count);
+  isSearchable: true,
+  async page(key, cursor, count, search) {
+    if (isExactName(search.pattern)) {
+      const isMember = await read(key.database, "SISMEMBER", key.name, search.pattern) === "1";
+      return { items: isMember ? [[search.pattern]] : [], next: null };
+    }
+    const { items, next } = await scanElements("SSCAN", key, cursor, count, search);
     return { items: items.map(member => [member]), next };
   },
   cells: ([member]) => [shown(member)],
@@ -93,8 +132,11 @@ export const set = {
 export const sortedSet = {
   noun: "member",
   columns: ["Member", "Score"],
-  async page({ database, name }, cursor, count) {
-    const range = (first, last) => read(database, "ZRANGE", name, first, last, "WITHSCORES");
+  isSearchable: true,
+  async page(key, cursor, count, search) {
+    if (search.pattern)
+      return findPairs("ZSCORE", "ZSCAN", key, cursor, count, search);
+    const range = (first, last) => read(key.database, "ZRANGE", key.name, first, last, "WITHSCORES");
     const { items, next } = await rangePage(range, cursor, count);
     return { items: items.map(([, element]) => element), next };
   },

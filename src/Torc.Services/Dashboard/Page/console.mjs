@@ -1,10 +1,12 @@
 // The console for commands, searches and SQL. Its history is kept in memory only, and never holds a password.
 
 import { fromText, label, splitCommands } from "./bytes.mjs";
+import { completion } from "./completion.mjs";
 import { ask, close, problem } from "./dialog.mjs";
 import { fill, h } from "./dom.mjs";
 import { micros } from "./format.mjs";
 import { databaseField, menuField, VERBATIM } from "./forms.mjs";
+import { helpView } from "./help.mjs";
 import { button, empty, heading } from "./parts.mjs";
 import { replyView } from "./replies.mjs";
 import { state } from "./state.mjs";
@@ -12,13 +14,13 @@ import { isError, send } from "./store.mjs";
 
 const HISTORY_MAX = 100, ENTRIES_MAX = 30, ECHO_LENGTH_MAX = 1_000;
 const EXAMPLES = [
-  { language: "command", line: "GET user:1" },
-  { language: "command", line: "FT.SEARCH sessions @user:{ada}" },
-  { language: "sql", line: "SELECT device, count(*) FROM sess GROUP BY device" },
+  "GET user:1", "HELP SET", "FT.SEARCH sessions @user:{ada}", "SELECT device, count(*) FROM sess GROUP BY device",
 ];
 
 /** Runs a command, and asks first if the node says that it is destructive. Returns null if the user declines. */
 async function execute(database, command, line) {
+  if (/^help$/i.test(command[0]))
+    return helpView(command.slice(1)).then(help => ({ echo: line, help }), failure => ({ echo: line, failure }));
   const timed = async isConfirmed => {
     const begun = Date.now(), answer = await send(database, [command], { isConfirmed });
     const text = answer.hasSecret ? `${label(command[0])} (arguments hidden)` : line;
@@ -39,21 +41,23 @@ function commandsOf({ language, line }) {
   return language === "sql" ? [{ line: line.trim(), command: ["TORC.SQL", fromText(line)] }] : splitCommands(line);
 }
 
-function entryView(database, command, { echo, tookMs, failure, replies }) {
+function entryView(database, command, { echo, tookMs, failure, replies, help }) {
   return h("section.card.stack.entry",
-    h("div.spread", h("code.key", echo), h("span.small", `database ${database} · ${micros(1000 * tookMs)}`)),
-    failure ? problem(failure.message) : replyView(command, replies[0]));
+    h("div.spread", h("code.key", echo),
+      tookMs !== undefined && h("span.small", `database ${database} · ${micros(1000 * tookMs)}`)),
+    failure ? problem(failure.message) : help ?? replyView(command, replies[0]));
 }
 
 export function mount() {
   const input = h("textarea", { rows: 2, onkeydown, "aria-describedby": "console-keys", ...VERBATIM });
   const databases = databaseField();
   const languages = menuField("Language", [["command", "Commands"], ["sql", "SQL"]], showDatabase);
+  const hints = completion(input, () => languages.menu.value === "command");
   const run = h("button.button.primary", "Run"), failure = h("div.stack");
   const entries = h("div.stack", { role: "log", "aria-label": "Results" });
   const introduction = h("section.card",
     empty("console", "Nothing has been run yet", "Results appear here, newest first. For example:"),
-    h("div.examples", EXAMPLES.map(({ line }) => h("code.command", line))));
+    h("div.examples", EXAMPLES.map(line => h("code.command", line))));
   let history = [], recalled = 0, draft = null, isRunning = false;
 
   const current = () => ({ language: languages.menu.value, line: input.value });
@@ -62,6 +66,7 @@ export function mount() {
   function showDatabase() {
     databases.menu.disabled = languages.menu.value === "sql";
     databases.menu.value = databases.menu.disabled ? 0 : state.database;
+    hints.update();
   }
 
   function put({ language, line }) {
@@ -103,8 +108,9 @@ export function mount() {
         return;
       if (input.value === shown)
         input.value = shown = waiting.map(next => next.line).join("\n");
+      hints.update();
       record({ language: typed.language, line }, answer.hasSecret, entryView(database, command, answer));
-      if (waiting.length > 0 && (answer.failure || isError(answer.replies[0])))
+      if (waiting.length > 0 && (answer.failure || answer.replies?.some(isError)))
         throw new Error("A command failed, so the commands after it were not run.");
     }
   }
@@ -146,10 +152,10 @@ export function mount() {
         button("Clear history", clear)),
       h("form.card.stack", { onsubmit },
         h("label.field.editor", h("span", "Command or statement"), input),
-        failure,
+        hints.element, failure,
         h("div.toolbar", languages.element, databases.element,
           h("p.small.grow", { id: "console-keys" },
-            "Enter runs, Shift+Enter adds a line, ↑ and ↓ recall the history."),
+            "Enter runs, Tab completes, Shift+Enter adds a line, ↑ and ↓ recall the history."),
           run)),
       introduction, entries),
     onShown() {

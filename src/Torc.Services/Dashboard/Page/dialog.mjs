@@ -13,8 +13,8 @@ export function close() {
  * Shows a form until it is given up (null) or sent (its fields). A dialog that was sent stays, without effect, until the next question or close().
  * Without a label for sending it only tells.
  */
-export function ask(title, content, send = null, style = ".primary") {
-  const dismiss = h("button.button", { type: "button" }, send ? "Not now" : "Close");
+export function ask(title, content, send = null, style = ".primary", dismissLabel = send ? "Not now" : "Close") {
+  const dismiss = h("button.button", { type: "button" }, dismissLabel);
   const form = h("form", h("h2", { id: "dialog-title" }, title), content, h("div.buttons", dismiss, send && h(`button.button${style}`, send)));
   dialog.replaceChildren(form);
   if (!dialog.open)

@@ -5,6 +5,7 @@ import { problem } from "./dialog.mjs";
 import { fill, h } from "./dom.mjs";
 import { bytes, count } from "./format.mjs";
 import { bytesField, VERBATIM } from "./forms.mjs";
+import { indented } from "./json.mjs";
 import { pager, rangePage } from "./pager.mjs";
 import { button, icon, table } from "./parts.mjs";
 import { read, readAll, write, writeIf } from "./store.mjs";
@@ -63,23 +64,6 @@ function longStringView(database, name) {
     bytesField(`Bytes ${first} to ${first + part.length - 1}`, part, { rows: ROWS, readonly: true }).element);
   pages.reload();
   return [notice(`This value is read-only here, because it is larger than ${bytes(EDITED_BYTES_MAX)}.`), pages.element];
-}
-
-/** Indents compact JSON token by token. JSON.parse() would round integers beyond 53 bits. */
-function indented(json) {
-  let depth = 0;
-  const lineBreak = () => `\n${"  ".repeat(depth)}`;
-  return json.replace(/"(?:[^"\\]|\\.)*"|\{\}|\[\]|[{}[\],:]/g, token => {
-    if (token === "{" || token === "[") {
-      depth++;
-      return token + lineBreak();
-    }
-    if (token === "}" || token === "]") {
-      depth--;
-      return lineBreak() + token;
-    }
-    return token === "," ? token + lineBreak() : token === ":" ? ": " : token;
-  });
 }
 
 /** @returns {import("./forms.mjs").Field} */

@@ -1,14 +1,57 @@
 // The paged table of a collection's elements, with its dialogs for adding, editing and removing.
 
-import { label, shown } from "./bytes.mjs";
-import { ask } from "./dialog.mjs";
-import { h } from "./dom.mjs";
-import { confirm, submitFields } from "./forms.mjs";
+import { fromText, label, shown } from "./bytes.mjs";
+import { ask, problem } from "./dialog.mjs";
+import { fill, h } from "./dom.mjs";
+import { count } from "./format.mjs";
+import { confirm, submitFields, VERBATIM } from "./forms.mjs";
 import { pager } from "./pager.mjs";
 import { button, table } from "./parts.mjs";
 import { write, writeIf } from "./store.mjs";
 
 const NAME_BYTES_MAX = 40;
+
+/** A pager for the elements that match a pattern. A long scan shows its progress, and can be stopped. */
+function elementPages(collection, key, pattern, row) {
+  let isStopped = false;
+  const status = h("span.small");
+  const progress = h("div.spread", { hidden: true }, status, button("Stop", () => (isStopped = true), ".slim"));
+
+  function onProgress(examined) {
+    progress.hidden = false;
+    fill(status, `Searched about ${count(examined)} ${collection.noun}s…`);
+    return !isStopped && progress.isConnected;
+  }
+
+  function load(cursor, size) {
+    isStopped = false;
+    return collection.page(key, cursor, size, { pattern, onProgress }).finally(() => (progress.hidden = true));
+  }
+
+  function view({ items, next, isFirst }) {
+    if (items.length > 0)
+      return table([...collection.columns, ""], items.map(row));
+    if (next !== null)
+      return h("p.small", "The search was stopped. Choose Next to continue it.");
+    if (pattern === "")
+      return h("p.small", "Nothing on this page.");
+    return h("p.small", isFirst ? "No matches. Try *word* to match a part of a name." : "No more matches.");
+  }
+
+  const { element, reload } = pager(load, view);
+  return { element: [progress, element], reload };
+}
+
+function searchForm(noun, onSearch) {
+  const input = h("input.code", {
+    type: "search", "aria-label": `Find ${noun}s`, placeholder: "Name or pattern", ...VERBATIM,
+  });
+  const onsubmit = event => {
+    event.preventDefault();
+    onSearch(fromText(input.value));
+  };
+  return h("form.find", { onsubmit }, input, h("button.button", "Find"));
+}
 
 /**
  * @param {import("./collections.mjs").Collection} collection
@@ -17,9 +60,14 @@ const NAME_BYTES_MAX = 40;
  */
 export function elementsView(collection, key, onChanged) {
   const { noun } = collection;
-  const pages = pager((cursor, count) => collection.page(key, cursor, count), ({ items }) => items.length === 0
-    ? h("p.small", "Nothing on this page.")
-    : table([...collection.columns, ""], items.map(element => [...collection.cells(element), actions(element)])));
+  const results = h("div.stack");
+  let pages = null;
+
+  function search(pattern) {
+    pages = elementPages(collection, key, pattern, element => [...collection.cells(element), actions(element)]);
+    fill(results, pages.element);
+    pages.reload();
+  }
 
   function actions(element) {
     const name = `${noun} ${label(`${element[0]}`, NAME_BYTES_MAX)}`;
@@ -27,6 +75,7 @@ export function elementsView(collection, key, onChanged) {
       collection.edit
         ? button(["Edit", name], () => afterwards(edit(element, name)), ".slim")
         : button(["View", name], () => view(element, name), ".slim"),
+      collection.editTtl && button(["TTL", `of ${name}`], () => afterwards(editTtl(element, name)), ".slim"),
       button(["Remove", name], () => afterwards(remove(element)), ".slim.risky"),
     ];
   }
@@ -53,6 +102,11 @@ export function elementsView(collection, key, onChanged) {
       (...values) => change(element, collection.edit(key.name, element, ...values)));
   }
 
+  function editTtl(element, name) {
+    const title = `Set the TTL of ${name}`;
+    return collection.editTtl(key, element, title).catch(error => ask(title, problem(error.message)));
+  }
+
   function remove(element) {
     const text = [`The ${noun} `, shown(`${element[0]}`), " will be removed from ", shown(key.name), "."];
     return confirm(`Remove this ${noun}?`, text, "Remove", () => change(element, collection.remove(key.name, element)));
@@ -74,7 +128,8 @@ export function elementsView(collection, key, onChanged) {
     });
   }
 
-  pages.reload();
+  search("");
   const onAdd = () => afterwards(submitFields(`Add ${noun}`, collection.newFields(), "Add", add));
-  return h("div.stack.elements", h("div", button(`Add ${noun}…`, onAdd)), pages.element);
+  return h("div.stack.elements",
+    h("div.spread", button(`Add ${noun}…`, onAdd), collection.isSearchable && searchForm(noun, search)), results);
 }

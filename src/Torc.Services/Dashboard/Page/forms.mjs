@@ -1,8 +1,9 @@
 // Form fields, and the dialogs that are made of them.
 
-import { fromText, NOTATIONS } from "./bytes.mjs";
+import { defaultNotation, fromText, NOTATIONS } from "./bytes.mjs";
 import { ask, close, problem } from "./dialog.mjs";
 import { fill, h } from "./dom.mjs";
+import { isJson } from "./json.mjs";
 import { state } from "./state.mjs";
 
 /** @typedef {{element: HTMLElement, read: () => import("./bytes.mjs").Bytes}} Field read() throws on invalid input. */
@@ -13,27 +14,35 @@ const DATABASES = 16, TTL_SECONDS_MAX = 1e12;
 let fieldsMade = 0;
 
 /**
- * Edits bytes as text, with escape sequences or in hex. It starts with text unless that would alter the bytes.
+ * Edits bytes as text, as formatted JSON, with escape sequences or in hex.
  * @returns {Field}
  */
 export function bytesField(name, bytes = "", { rows = 1, readonly = false } = {}) {
   const id = `field-${fieldsMade++}`, isMultiline = rows > 1;
   const input = h(isMultiline ? "textarea" : "input.code", { id, rows: isMultiline && rows, readonly, ...VERBATIM });
   const menu = h("select", { "aria-label": `Notation of ${name}`, onchange: convert },
-    Object.keys(NOTATIONS).map(notation => h("option", notation)));
+    Object.keys(NOTATIONS).filter(option => isMultiline || option !== "JSON").map(option => h("option", option)));
   const note = h("p.note.warning", { role: "alert" });
-  let notation = NOTATIONS.Text.write(bytes, isMultiline) === null ? "Escaped" : "Text";
-  const read = () => NOTATIONS[notation].read(input.value);
+  // The bytes and text at the last change of notation. Viewing JSON without editing it must keep its whitespace.
+  let notation = defaultNotation(bytes, isMultiline), unedited = null;
+  const read = () => input.value === unedited.text ? unedited.bytes : NOTATIONS[notation].read(input.value);
   menu.value = notation;
-  input.value = NOTATIONS[notation].write(bytes, isMultiline);
+  display(bytes);
+
+  function display(value) {
+    const text = NOTATIONS[menu.value].write(value, isMultiline);
+    if (text === null && menu.value === "JSON")
+      throw new Error("This value is not valid JSON.");
+    if (text === null)
+      throw new Error("These bytes are not plain text. Use Escaped or Hex, which keep every byte.");
+    input.value = text;
+    notation = menu.value;
+    unedited = { bytes: value, text };
+  }
 
   function convert() {
     try {
-      const text = NOTATIONS[menu.value].write(read(), isMultiline);
-      if (text === null)
-        throw new Error("These bytes are not plain text. Use Escaped or Hex, which keep every byte.");
-      input.value = text;
-      notation = menu.value;
+      display(notation === "JSON" && !isJson(input.value) ? fromText(input.value) : read());
       fill(note);
     } catch (error) {
       menu.value = notation;
@@ -50,7 +59,9 @@ export function textField(name, value = "", attributes = { required: true }) {
   return { element: h("label.field", name, input), read: () => fromText(input.value.trim()) };
 }
 
-export function ttlField(seconds = "") {
+/** Edits a TTL in seconds. A negative TTL means no expiry, and leaves the field empty. */
+export function ttlField(ttlMs = -1) {
+  const seconds = ttlMs < 0 ? "" : `${Math.ceil(ttlMs / 1000)}`;
   const limits = { inputmode: "numeric", pattern: "[1-9][0-9]*", maxlength: Math.log10(TTL_SECONDS_MAX) };
   const hints = { placeholder: "No expiry", title: "A whole number of seconds, at least 1" };
   return textField("TTL in seconds", seconds, { ...limits, ...hints });

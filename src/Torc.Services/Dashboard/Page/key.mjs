@@ -56,7 +56,7 @@ export function keyView(key, onReplaced, onTtlChanged) {
       type = await read(database, "TYPE", name);
       if (type === "none") {
         fill(facts);
-        fill(value, empty("keys", GONE, "It has expired, or a client has deleted it."));
+        fill(value, empty("keys", "This key does not exist", "Check its name and database. It may also have expired."));
         return;
       }
       const [content] = await Promise.all([typeOf(type).view({ ...key, type }, loadFacts), loadFacts()]);
@@ -68,8 +68,7 @@ export function keyView(key, onReplaced, onTtlChanged) {
 
   async function setTtl() {
     await loadFacts(); // or saving the dialog unchanged would extend the key's life
-    const field = ttlField(ttlMs < 0 ? "" : `${Math.ceil(ttlMs / 1000)}`);
-    const isSet = await submitFields("Set the TTL", [field], "Save", async seconds => {
+    const isSet = await submitFields("Set the TTL", [ttlField(ttlMs)], "Save", async seconds => {
       if (seconds === "")
         await write(database, "PERSIST", name);
       else if (await write(database, "EXPIRE", name, seconds) === "0")

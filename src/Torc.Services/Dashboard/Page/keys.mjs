@@ -1,118 +1,148 @@
-// The key browser: a search with SCAN on one side, and the open key on the other.
+// The key browser: a search on one side, and the open key on the other. Both are recorded in the URL, so that reloads,
+// links and the Back button work.
 
-import { fromText, shown } from "./bytes.mjs";
+import { readAddress, writeAddress } from "./address.mjs";
+import { escaped, fromText, unescaped } from "./bytes.mjs";
 import { fill, h } from "./dom.mjs";
-import { span } from "./format.mjs";
 import { databaseField, menuField, VERBATIM } from "./forms.mjs";
+import { KeySearch } from "./key-search.mjs";
 import { createKey, keyView } from "./key.mjs";
-import { pager, scanPage } from "./pager.mjs";
 import { button, empty, heading } from "./parts.mjs";
+import { isExactName } from "./scan.mjs";
 import { state } from "./state.mjs";
-import { readAll } from "./store.mjs";
-import { typeBadge, TYPES } from "./types.mjs";
+import { read } from "./store.mjs";
+import { TYPES } from "./types.mjs";
 
-/** A page of keys, each with its type (null if the user may not read the key) and its TTL in milliseconds. */
-async function loadKeys(database, filter, cursor, count) {
-  const { items, next } = await scanPage(database, from => ["SCAN", from, ...filter], cursor, count);
-  const names = items.toSorted(), types = await readAll(database, names.map(name => ["TYPE", name]));
-  const failure = types.find(type => type instanceof Error && !type.message.startsWith("NOPERM"));
-  if (failure)
-    throw failure;
-  const keys = names.map((name, place) => ({ name, type: types[place] instanceof Error ? null : types[place] }));
-  const readable = keys.filter(key => key.type !== null);
-  const ttls = await readAll(database, readable.map(key => ["PTTL", key.name]));
-  readable.forEach((key, place) => Object.assign(key, { ttlMs: Number(ttls[place]) }));
-  return { items: keys.filter(key => key.type !== "none"), next };
+const TYPE_OPTIONS = [["", "All types"], ...[...TYPES].map(([name, { title }]) => [name, title])];
+
+/** Selects a menu's option, or its first option if the value is unknown. */
+function select({ menu }, value) {
+  menu.value = value;
+  menu.selectedIndex = Math.max(menu.selectedIndex, 0);
+}
+
+class KeyBrowser {
+  #pattern = h("input.code", { type: "search", placeholder: "user:42 or user:*", ...VERBATIM });
+  #databases = databaseField(() => this.#startSearch());
+  #types = menuField("Type", TYPE_OPTIONS, () => this.#startSearch());
+  #views = menuField("View", [["", "List"], ["tree", "Tree"]], () => this.#updateListAndAddress());
+  #results = h("section.card", { "aria-label": "Keys" });
+  #detail = h("section.card.stack.detail", { "aria-label": "Key", tabindex: -1 });
+  #search = null;
+  #searchedText = "";
+  #openName = null;
+
+  element = h("div.page",
+    heading("Keys", "Open a key by name, or search the whole cluster by pattern and type.",
+      button("New key…", () => this.#create(), ".primary")),
+    h("form.card.toolbar", { role: "search", onsubmit: event => this.#onSubmit(event) },
+      h("label.field.grow", "Name or pattern", this.#pattern),
+      this.#databases.element, this.#types.element, this.#views.element, h("button.button", "Search")),
+    h("div.browser", this.#results, this.#detail));
+
+  /** Applies the URL's parameters. The link in the navigation bar has none, and keeps the search and the open key. */
+  onShown = () => {
+    const { parameters } = readAddress();
+    if (parameters.size === 0) {
+      select(this.#databases, state.database);
+      this.#startSearch();
+      return;
+    }
+    select(this.#databases, parameters.get("db"));
+    select(this.#types, parameters.get("type"));
+    select(this.#views, parameters.get("view"));
+    this.#pattern.value = parameters.get("match") ?? "";
+    state.database = Number(this.#databases.menu.value);
+    this.#startSearch();
+    const name = parameters.has("key") ? unescaped(fromText(parameters.get("key")), letter => `\\${letter}`) : null;
+    if (name !== this.#openName)
+      this.#open(name);
+  };
+
+  async #onSubmit(event) {
+    event.preventDefault();
+    this.#startSearch();
+    const search = this.#search, { database, pattern } = search.query, openName = this.#openName;
+    if (isExactName(pattern)) {
+      this.#open(pattern, true);
+    } else if (/[?[\\]/.test(pattern)) {
+      // A name such as cart[7] or /page?id=1 only looks like a pattern.
+      const type = await read(database, "TYPE", pattern).catch(() => "none");
+      if (type !== "none" && search === this.#search && openName === this.#openName)
+        this.#open(pattern, true);
+    }
+  }
+
+  async #startSearch(text = this.#pattern.value) {
+    const isNewDatabase = this.#search?.query.database !== state.database;
+    const query = { database: state.database, pattern: fromText(text), type: this.#types.menu.value };
+    const search = new KeySearch(query, name => this.#choose(name), () => {
+      this.#open(null);
+      this.#startSearch(text);
+    });
+    this.#search = search;
+    this.#searchedText = text;
+    fill(this.#results, search.element);
+    if (isNewDatabase)
+      this.#open(null);
+    else
+      this.#updateListAndAddress();
+    await search.start();
+    if (isNewDatabase && search === this.#search && this.#openName === null && search.names.length === 1)
+      this.#open(search.names[0]);
+  }
+
+  #updateListAndAddress(addsHistoryEntry = false) {
+    const { list, query } = this.#search, openName = this.#openName, view = this.#views.menu.value;
+    list.update({ isTree: view === "tree", openName });
+    writeAddress("keys", {
+      db: query.database,
+      match: this.#searchedText || null,
+      type: query.type || null,
+      view: view || null,
+      key: openName === null ? null : escaped(openName),
+    }, addsHistoryEntry);
+  }
+
+  #open(name, addsHistoryEntry = false) {
+    const { database } = this.#search.query;
+    const isStillOpen = () => this.#openName === name && this.#search.query.database === database;
+    const onReplaced = newName => isStillOpen() && this.#replaceOpenKey(newName);
+    this.#openName = name;
+    this.#updateListAndAddress(addsHistoryEntry);
+    fill(this.#detail, name === null
+      ? empty("keys", "No key is open", "Choose a key to see and edit its value.")
+      : keyView({ database, name }, onReplaced, () => this.#search.list.reloadDetails([name])));
+  }
+
+  #choose(name) {
+    this.#open(name, true);
+    this.#detail.focus();
+    // On a narrow screen the key is below the list.
+    if (this.#detail.offsetTop > this.#results.offsetTop)
+      this.#detail.scrollIntoView();
+  }
+
+  /** Opens a key that was just created or renamed. Null means that the open key was deleted. */
+  #replaceOpenKey(name) {
+    if (name === null)
+      this.#search.remove(this.#openName);
+    else
+      this.#startSearch(this.#searchedText);
+    // Do not take the focus from a user who is already typing the next search.
+    if (document.activeElement.closest("[role=search]"))
+      this.#open(name);
+    else
+      this.#choose(name);
+  }
+
+  async #create() {
+    const name = await createKey(this.#search.query.database);
+    if (name !== null)
+      this.#replaceOpenKey(name);
+  }
 }
 
 export function mount() {
-  const pattern = h("input.code", { type: "search", placeholder: "user:*", ...VERBATIM });
-  const databases = databaseField(search);
-  const types = menuField("Type", [["", "All types"], ...[...TYPES].map(([name, { title }]) => [name, title])], search);
-  const list = h("section.card", { "aria-label": "Keys" });
-  const detail = h("section.card.stack.detail", { "aria-label": "Key", tabindex: -1 });
-  const rows = new Map();
-  let pages = null, database = null, openName = null;
-
-  function search() {
-    const isFirstLook = database !== state.database;
-    database = state.database;
-    const searched = database, type = types.menu.value;
-    const filter = [...(pattern.value ? ["MATCH", fromText(pattern.value)] : []), ...(type ? ["TYPE", type] : [])];
-    if (isFirstLook)
-      open(null);
-    const own = pages = pager((cursor, count) => loadKeys(searched, filter, cursor, count),
-      page => own === pages && listView(page, filter.length > 0, isFirstLook));
-    fill(list, own.element);
-    own.reload();
-  }
-
-  function listView({ items, next }, isFiltered, opensOnlyKey) {
-    rows.clear();
-    if (items.length === 0 && next !== null)
-      return empty("indexes", "No matches so far", "Choose Next to search more of the database.");
-    if (items.length === 0 && isFiltered)
-      return empty("indexes", "No matching keys", "A pattern must match the whole name. Try *word* for a part.");
-    if (items.length === 0)
-      return empty("keys", `No keys in database ${database}`, "Create one with New key, or choose another database.");
-    items.forEach(({ name, type, ttlMs }) => rows.set(name,
-      h("button", { type: "button", "aria-current": name === openName && "true", onclick: () => choose(name) },
-        typeBadge(type), shown(name), h("span.small", ttlMs >= 0 && `TTL ${span(ttlMs / 1000)}`))));
-    if (opensOnlyKey && openName === null && items.length === 1 && items[0].type !== null)
-      open(items[0].name);
-    return h("ul.key-list", [...rows.values()].map(row => h("li", row)));
-  }
-
-  function open(name) {
-    rows.get(openName)?.removeAttribute("aria-current");
-    rows.get(name)?.setAttribute("aria-current", "true");
-    openName = name;
-    const opened = database, isStillOpen = () => openName === name && database === opened;
-    fill(detail, name === null
-      ? empty("keys", "No key is open", "Choose a key to see and edit its value.")
-      : keyView({ database, name }, other => isStillOpen() && replace(other), () => pages.reload()));
-  }
-
-  function choose(name) {
-    open(name);
-    detail.focus();
-    // On a narrow screen the key is below the list.
-    if (detail.offsetTop > list.offsetTop)
-      detail.scrollIntoView();
-  }
-
-  /** This may happen after the user has moved on to the pattern, which must then keep the focus. */
-  function replace(name) {
-    if (document.activeElement.closest("[role=search]"))
-      open(name);
-    else
-      choose(name);
-    pages.reload();
-  }
-
-  async function create() {
-    const name = await createKey(database);
-    if (name !== null)
-      replace(name);
-  }
-
-  function onsubmit(event) {
-    event.preventDefault();
-    search();
-  }
-
-  return {
-    element: h("div.page",
-      heading("Keys", "Search the whole cluster by pattern and type.", button("New key…", create, ".primary")),
-      h("form.card.toolbar", { role: "search", onsubmit },
-        h("label.field.grow", "Pattern", pattern), databases.element, types.element, h("button.button", "Search")),
-      h("div.browser", list, detail)),
-    onShown() {
-      databases.menu.value = state.database;
-      if (database === state.database)
-        pages.reload();
-      else
-        search();
-    },
-  };
+  return new KeyBrowser();
 }

@@ -92,6 +92,6 @@ function nodeCard(node) {
         fact("Requests/s", count(load?.requests)), fact("p99", micros(load?.p99Micros || undefined)), fact("Keys", count(node.keys)),
         fact("CPU usage", gauge(percent(load?.processors / vitals.processors), load?.processors / vitals.processors)),
         fact("Memory", gauge(bytes(vitals.memoryBytes), vitals.memoryBytes / vitals.memoryBytesMax)),
-        fact("Disk", vitals.diskSizeBytes > 0 ? gauge(`${percent(taken)} full`, taken) : NONE))
+        fact("Disk", vitals.diskSizeBytes > 0 ? gauge(`${bytes(vitals.diskFreeBytes)} free`, taken) : NONE))
       : h("p.absent", `No metrics: ${node.problem || "it runs an older version"}.`, last && ` The last update was at ${moment(last.atMs)}.`));
 }

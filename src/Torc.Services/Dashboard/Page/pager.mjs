@@ -3,17 +3,15 @@
 import { problem } from "./dialog.mjs";
 import { fill, h } from "./dom.mjs";
 import { button } from "./parts.mjs";
-import { read } from "./store.mjs";
 
 /** @typedef {{items: any[], next: any}} Page next is the cursor of the following page, or null after the last. */
 
 /** COUNT is only a hint to a scan, so a longer result is split into pages of SHOWN_MAX items. */
 const PAGE_ITEMS = 50, SHOWN_MAX = 100;
-const SCAN_CALLS_MAX = 20, SCAN_COUNT_MAX = 1_000;
 
 /**
  * @param {(cursor: any, count: number) => Promise<Page>} load Gets a null cursor for the first page.
- * @param {(page: Page) => any} view
+ * @param {(page: Page & {isFirst: boolean}) => any} view
  * @returns {{element: HTMLElement, reload: () => Promise<void>}} The first reload() loads the first page.
  */
 export function pager(load, view) {
@@ -40,8 +38,8 @@ export function pager(load, view) {
       return;
     [starts, loaded] = [wanted, page];
     next = page.items.length > end ? { cursor, skip: end } : page.next === null ? null : { cursor: page.next, skip: 0 };
-    const hadFocus = body.contains(document.activeElement);
-    fill(body, page.error ? problem(page.error.message) : view({ ...page, items: page.items.slice(skip, end) }));
+    const hadFocus = body.contains(document.activeElement), items = page.items.slice(skip, end);
+    fill(body, page.error ? problem(page.error.message) : view({ ...page, items, isFirst: starts.length === 1 }));
     if (hadFocus)
       element.focus({ preventScroll: true });
     fill(position, `Page ${starts.length}`);
@@ -55,23 +53,6 @@ export function pager(load, view) {
   }
 
   return { element, reload: () => go(starts, true) };
-}
-
-/**
- * A page of SCAN, HSCAN or SSCAN. A call may return few matches or none, so this repeats it a bounded number of times.
- * @param {(cursor: string) => import("./store.mjs").Command} command Without COUNT.
- * @returns {Promise<Page>}
- */
-export async function scanPage(database, command, cursor, count) {
-  const items = [];
-  let next = cursor ?? "0", step = count;
-  for (let calls = 0; calls < SCAN_CALLS_MAX && items.length < count && next !== null; calls++) {
-    const [following, found] = await read(database, ...command(next), "COUNT", step);
-    items.push(...found);
-    next = following === "0" ? null : following;
-    step = found.length < count / 4 ? Math.min(4 * step, SCAN_COUNT_MAX) : count;
-  }
-  return { items, next };
 }
 
 /** A page of a sequence that is read by position. range(first, last) includes both ends. @returns {Promise<Page>} */

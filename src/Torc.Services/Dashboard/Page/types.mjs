@@ -8,6 +8,7 @@ import { elementsView } from "./elements.mjs";
 import { bytesField } from "./forms.mjs";
 import { colourOf, fact } from "./parts.mjs";
 import { read } from "./store.mjs";
+import { streamView } from "./stream.mjs";
 
 /**
  * @typedef {object} Type
@@ -44,7 +45,7 @@ export const TYPES = new Map([
   ["list", collectionType("List", collections.list, "Elements", "LLEN")],
   ["set", collectionType("Set", collections.set, "Members", "SCARD")],
   ["zset", collectionType("Sorted set", collections.sortedSet, "Members", "ZCARD")],
-  ["stream", collectionType("Stream", collections.stream, "Entries", "XLEN")],
+  ["stream", { ...collectionType("Stream", collections.stream, "Entries", "XLEN"), view: streamView }],
   ["ReJSON-RL", {
     title: "JSON",
     view: jsonView,
@@ -64,5 +65,6 @@ export function typeOf(name) {
 /** @param {string | null} name Null if the user may not read the key. */
 export function typeBadge(name) {
   const GREY = 6, place = [...TYPES.keys()].indexOf(name);
-  return h(`span.type.${colourOf(place < 0 ? GREY : place)}`, name === null ? "No access" : typeOf(name).title);
+  const title = name === null ? "No access" : name === "none" ? "Deleted" : typeOf(name).title;
+  return h(`span.type.${colourOf(place < 0 ? GREY : place)}`, title);
 }

@@ -3,11 +3,10 @@
 /* global clearInterval, document, setInterval, window */
 const assert = require("node:assert/strict");
 const Redis = require("ioredis");
-const { chromium } = require("playwright-core");
+const { launch, openTab } = require("./chromium");
 
 const [executablePath, httpPort, clientPort, otherProcess, ownProcess] = process.argv.slice(2);
 const origin = `http://127.0.0.1:${httpPort}`;
-const QUIET = ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"];
 const MARKUP = "<img src=x onerror=alert(1)><b>key</b>";
 const PATIENCE_MS = 60000;
 
@@ -146,16 +145,13 @@ async function seeNodesDie(page) {
 }
 
 async function main() {
-  const browser = await chromium.launch({ executablePath, args: QUIET });
+  const browser = await launch(executablePath);
   const redis = new Redis({ port: Number(clientPort), host: "127.0.0.1", username: "root", password: "pässword" });
   try {
-    const page = await browser.newPage({ viewport: { width: 1440, height: 900 } }), wrongs = [];
+    const { page, problems } = await openTab(browser, origin, { viewport: { width: 1440, height: 900 } });
     page.setDefaultTimeout(PATIENCE_MS);
-    page.on("pageerror", (error) => wrongs.push(error.stack));
-    page.on("console", (message) => message.text().startsWith("Failed to load resource") || wrongs.push(message.text())); // what the policy forbids is told here
-    page.on("request", (request) => request.url().startsWith(`${origin}/`) || wrongs.push(request.url()));
     for (const step of [lookAsViewer, join, lookBehind, repairAndLeave, seeUpkeep, seeNodesDie]) {
-      await step(page, redis).finally(() => assert.deepEqual(wrongs, []));
+      await step(page, redis).finally(() => assert.deepEqual(problems, []));
     }
     console.log("ok");
   } finally {

@@ -2,22 +2,17 @@
 //
 //     node dashboard_data.js CHROMIUM HTTP-PORT CLIENT-PORT-OF-NODE-1 WIDTH light|dark
 //
-// DASHBOARD_FILES names a folder from which the browser gets the scripts and the style sheet, so that you can change
-// them without rebuilding the server. DASHBOARD_SCREENSHOTS names a folder for a picture of each page.
+// DASHBOARD_SCREENSHOTS names a folder for a screenshot of each page. See chromium.js for DASHBOARD_FILES.
 "use strict";
 /* global document, window */
 const assert = require("node:assert/strict");
 const path = require("node:path");
 const Redis = require("ioredis");
-const { chromium } = require("playwright-core");
+const { launch, openTab } = require("./chromium");
 
 const [executablePath, httpPort, clientPort, width, colorScheme] = process.argv.slice(2);
-const { DASHBOARD_FILES, DASHBOARD_SCREENSHOTS } = process.env;
+const { DASHBOARD_SCREENSHOTS } = process.env;
 const origin = `http://127.0.0.1:${httpPort}`;
-const QUIET = [
-  "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
-  "--disable-sync",
-];
 const MARKUP = "<img/src=x/onerror=alert(1)><b>bold</b>";
 const PATIENCE_MS = 30000;
 
@@ -28,6 +23,8 @@ const range = (length, make) => Array.from({ length }, (_, place) => make(place)
 const dialog = () => page.locator("dialog[open] form:not([inert])");
 const detail = () => page.getByRole("region", { name: "Key", exact: true });
 const keyList = () => page.getByRole("region", { name: "Keys", exact: true });
+const listedNames = () => keyList().locator("code").allInnerTexts();
+const column = (name) => detail().locator(`td[data-name="${name}"]`);
 const newest = () => page.locator(".entry").first();
 const field = (within, name) => within.getByLabel(name, { exact: true });
 const click = (within, name) => within.getByRole("button", { name, exact: true }).click();
@@ -54,13 +51,15 @@ async function inspect(name) {
 }
 
 async function search(pattern) {
-  await field(page, "Pattern").fill(pattern);
+  await field(page, "Name or pattern").fill(pattern);
   await page.keyboard.press("Enter");
 }
 
-async function open(pattern, shownAs = pattern) {
+/** Opens a key by its exact name, or by a pattern and the label that the key has in the results. */
+async function open(pattern, label) {
   await search(pattern);
-  await keyList().getByText(shownAs, { exact: true }).click();
+  if (label)
+    await keyList().getByText(label, { exact: true }).click();
   await see(detail(), "Replicas");
 }
 
@@ -114,6 +113,22 @@ async function logIn(user, password) {
   await see(page.locator("#tools"), user);
 }
 
+/** Delays the page's nth request with this command. "reached" resolves when it is made, and release() sends it. */
+async function holdRequest(command, nth) {
+  let onReached, onReleased, seen = 0;
+  const reached = new Promise((resolve) => (onReached = resolve));
+  const released = new Promise((resolve) => (onReleased = resolve));
+  await page.route(/data$/, async (route) => {
+    const [[name]] = route.request().postDataJSON().commands;
+    if (Buffer.from(name, "base64").toString() === command && ++seen === nth) {
+      onReached();
+      await released;
+    }
+    await route.fallback();
+  });
+  return { reached, release: onReleased, count: () => seen };
+}
+
 async function newcomerSeesTheKey() {
   await redis.set("user:1", "ada lovelace");
   await page.goto(origin);
@@ -126,7 +141,7 @@ async function newcomerSeesTheKey() {
   // From the pattern to a saved value, with the keyboard only.
   await search("user:*");
   await see(keyList(), "user:1");
-  for (const target of [keyList().getByRole("button"), field(detail(), "Value")]) {
+  for (const target of [keyList().getByRole("button", { name: "user:1" }), field(detail(), "Value")]) {
     await target.waitFor();
     for (let tabs = 0; !await target.evaluate((element) => element === document.activeElement); tabs++) {
       assert.ok(tabs < 12, "the keyboard does not reach the control");
@@ -279,10 +294,10 @@ async function changesOfOthersAreKept() {
   // The page closes the vanished key only after the user has moved on to the pattern.
   await page.route(/data$/, (route) => released.then(() => route.continue()), { times: 1 });
   await answer({}, "Not now");
-  await field(page, "Pattern").focus();
+  await field(page, "Name or pattern").focus();
   release();
   await see(detail(), "No key is open");
-  assert.ok(await field(page, "Pattern").evaluate((input) => input === document.activeElement));
+  assert.ok(await field(page, "Name or pattern").evaluate((input) => input === document.activeElement));
   assert.equal(await redis.exists("jobs"), 0);
 }
 
@@ -346,17 +361,15 @@ async function bytesAndMarkupSurvive() {
 
 async function largeThingsArePaged() {
   const names = range(600, (place) => `many:${1000 + place}`), few = names.slice(0, 120);
-  await redis.mset(names.flatMap((name) => [name, "1"]));
+  await redis.mset(few.flatMap((name) => [name, "1"]));
   await search("many:*");
-  const pages = await allPages(keyList(), () => keyList().locator("code").allInnerTexts());
-  assert.ok(pages.length > 3);
-  assert.deepEqual(pages.flat().sort(), names);
-  await click(keyList(), "Previous");
-  await see(keyList(), pages.at(-2)[0]);
-  await field(page, "Pattern").fill("");
+  await click(keyList(), "Show more (70 left)");
+  await click(keyList(), "Show more (20 left)");
+  assert.deepEqual(await listedNames(), few);
+  await field(page, "Name or pattern").fill("");
   await field(page, "Type").selectOption({ label: "Sorted set" });
   await see(keyList(), "scores");
-  assert.deepEqual(await keyList().locator("code").allInnerTexts(), ["scores"]);
+  assert.deepEqual(await listedNames(), ["scores"]);
   await field(page, "Type").selectOption({ label: "All types" });
 
   await redis.hset("big:hash", names.flatMap((name) => [name, "1"]));
@@ -396,6 +409,206 @@ async function largeThingsArePaged() {
   await click(detail(), "Open [55]");
   await save("Document", '"short"');
   assert.deepEqual(await redis.call("JSON.STRLEN", "big:json", `$['a"b'][54:57]`), [5000, 5, 5000]);
+}
+
+/** Fills database 5 with more keys than one scan lists. The next two steps use them too. */
+async function searchALargeDatabase() {
+  await redis.select(5);
+  for (let batch = 0; batch < 7; batch++)
+    await redis.mset(range(1000, (index) => [`item:${batch}:${index}`, "1"]).flat());
+  await field(page, "Name or pattern").fill("");
+  await field(page, "Database").selectOption("5");
+  await see(keyList(), "Scan more");
+  await see(keyList(), /^[56],\d+ keys · [6-9]\d% scanned · 7,000 keys in total$/);
+  await inspect("scan");
+  await click(keyList(), "Scan more");
+  await see(keyList(), /^7,000 keys$/);
+
+  const scan = await holdRequest("SCAN", 2);
+  await open("item:6:999");
+  await see(keyList(), "1 match · 7,000 keys in total");
+  await search("item:none");
+  await see(detail(), "This key does not exist");
+  await see(keyList(), "No matching keys");
+  assert.equal(scan.count(), 0);
+  await search("item:*:999");
+  await scan.reached;
+  await see(keyList(), /[12]\d% scanned/);
+  await click(keyList(), "Stop");
+  scan.release();
+  await click(keyList(), "Scan more");
+  await see(keyList(), "7 matches · 7,000 keys in total");
+  assert.deepEqual(await listedNames(), range(7, (batch) => `item:${batch}:999`));
+}
+
+async function browseTheTree() {
+  await redis.mset("item:", "1", "item:only:child", "1");
+  await field(page, "View").selectOption("Tree");
+  await search("item:[01o]*");
+  await click(keyList(), "item: 2,001 keys");
+  assert.deepEqual(await listedNames(), ["item:", "item:0:", "item:1:", "item:only:child"]);
+  await click(keyList(), "item:1: 1,000 keys");
+  await click(keyList(), "String item:1:10");
+  await see(detail().getByRole("heading"), "item:1:10");
+  await inspect("tree");
+  await act("Delete…", {}, "Delete");
+  await click(keyList(), "item:1: 999 keys");
+  assert.equal((await listedNames()).length, 4);
+}
+
+async function deleteInBulk() {
+  await redis.sadd("item:2:1set", "kept, because it has another type");
+  const size = await redis.dbsize();
+  await field(page, "Name or pattern").fill("item:[23]:1*");
+  await field(page, "Type").selectOption("String");
+  await see(keyList(), /^222 matches · [\d,]+ keys in total$/);
+  await click(keyList(), "Delete matches…");
+  await see(dialog(), "The search found 222 keys");
+  await inspect("bulk-delete");
+  await answer({}, "Not now");
+  assert.equal(await redis.dbsize(), size);
+
+  const unlink = await holdRequest("UNLINK", 1);
+  await click(keyList(), "Delete matches…");
+  await click(dialog(), "Delete all");
+  await unlink.reached;
+  await answer({}, "Stop");
+  unlink.release();
+  await see(dialog(), "Deletion stopped");
+  const left = (await redis.keys("item:[23]:1*")).length - 1;
+  assert.ok(left > 0 && left < 222, `${left} keys are left`);
+  await see(dialog(), `Deleted ${222 - left} keys.`);
+  await answer({}, "Close");
+  await see(keyList(), `${left} matches`);
+  await click(keyList(), "Delete matches…");
+  await click(dialog(), "Delete all");
+  await see(dialog(), `Deleted ${left} keys.`);
+  await answer({}, "Close");
+  await see(keyList(), "No matching keys");
+  assert.deepEqual(await redis.keys("item:[23]:1*"), ["item:2:1set"]);
+  assert.equal((await redis.keys("*")).length, size - 222);
+  await redis.flushdb();
+}
+
+async function addressRestoresTheOpenKey() {
+  await redis.mset(Buffer.from("a &#%+?\\\xff", "latin1"), "binary name", "cart[7]", "brackets");
+  await open("a *", String.raw`"a &#%+?\\\xff"`);
+  await page.reload();
+  assert.equal(await field(detail(), "Value").inputValue(), "binary name");
+  const settings = ["Name or pattern", "Database", "Type", "View"].map((name) => field(page, name).inputValue());
+  assert.deepEqual(await Promise.all(settings), ["a *", "5", "string", "tree"]);
+  await search("cart[7]");
+  await see(detail().getByRole("heading"), "cart[7]");
+  await page.goBack();
+  await see(detail().getByRole("heading"), "a &#%");
+  await page.goto(`${origin}/#keys?db=none&type=none&key=user:1`);
+  await see(detail().getByRole("heading"), "user:1");
+  assert.equal(await field(detail(), "Value").inputValue(), "grace");
+  await redis.select(0);
+}
+
+async function searchInsideCollections() {
+  const find = async (pattern) => {
+    await detail().getByRole("searchbox").fill(pattern);
+    await page.keyboard.press("Enter");
+  };
+  for (const key of ["big:set", "big:hash", "big:zset"]) {
+    await open(key);
+    for (const [pattern, expected] of [["many:1077", ["many:1077"]], ["*:1[01]19", ["many:1019", "many:1119"]]]) {
+      await find(pattern);
+      await see(detail(), expected[0]);
+      assert.deepEqual((await detail().locator("td:first-child").allInnerTexts()).sort(), expected, key);
+    }
+    await find("many");
+    await see(detail(), "No matches");
+  }
+  await redis.zadd("big:zset", 0.1, "many:1019");
+  await find("*1019");
+  await act("Edit member many:1019", { Score: "7" }, "Save");
+  assert.equal(await redis.zscore("big:zset", "many:1019"), "7");
+}
+
+async function editFieldTtls() {
+  const ttl = async () => (await redis.call("HTTL", "profile:ada", "FIELDS", 1, "born"))[0];
+  await open("profile:ada");
+  await act("TTL of field born", { "TTL in seconds": "864000" }, "Save");
+  await see(column("TTL"), "10 d");
+  assert.ok(await ttl() > 800000);
+  await inspect("field-ttl");
+  await act("TTL of field born", { "TTL in seconds": "" }, "Save");
+  await see(column("TTL"), "No expiry");
+  assert.equal(await ttl(), -1);
+  await click(detail(), "TTL of field born");
+  await redis.hdel("profile:ada", "born");
+  await answer({ "TTL in seconds": "5" }, "Save", "no longer exists");
+}
+
+async function manageConsumerGroups() {
+  await open("big:stream");
+  await click(detail(), "Consumer groups");
+  await see(detail(), "no consumer groups");
+  await act("Add group…", { Name: "mailers", "Start after ID (0 for all entries, $ for new entries)": "0" }, "Add");
+  await see(column("Lag"), /^120$/);
+  await redis.xreadgroup("GROUP", "mailers", MARKUP, "COUNT", 55, "STREAMS", "big:stream", ">");
+  await click(detail(), "Open group mailers");
+  await see(column("Consumer"), MARKUP);
+  const pending = await allPages(detail(), () => column("ID").allInnerTexts());
+  assert.deepEqual(pending.flat(), range(55, (index) => `${1000 + index}-0`));
+  await act("Acknowledge 1054-0", {}, "Acknowledge");
+  await see(column("Pending"), /^54$/);
+  await inspect("group");
+  await click(detail(), "Consumer groups");
+  await see(column("Lag"), /^65$/);
+  await inspect("groups");
+  await act("Remove group mailers", {}, "Remove");
+  assert.deepEqual(await redis.xinfo("GROUPS", "big:stream"), []);
+}
+
+async function formatJsonInStrings() {
+  const compact = '{"id":9007199254740993,"1":"a, \\" {b}"}', spaced = '{"a": [ ], "b": 1.0}';
+  const text = () => field(detail(), "Value").inputValue(), notation = field(detail(), "Notation of Value");
+  await redis.mset("compact", compact, "spaced", spaced);
+  await open("compact");
+  assert.equal(await text(), '{\n  "id": 9007199254740993,\n  "1": "a, \\" {b}"\n}');
+  await save("Value", (await text()).replace("id", "é"));
+  assert.equal(await redis.get("compact"), compact.replace("id", "é"));
+  await save("Value", "{ broken", "not valid JSON");
+  await notation.selectOption("Text");
+  await save("Value", await text());
+  assert.equal(await redis.get("compact"), "{ broken");
+
+  await open("spaced");
+  assert.equal(await text(), spaced);
+  await notation.selectOption("JSON");
+  assert.equal(await text(), '{\n  "a": [],\n  "b": 1.0\n}');
+  await save("Value", await text());
+  assert.equal(await redis.get("spaced"), spaced);
+}
+
+async function completeCommandsAndGetHelp() {
+  const input = field(page, "Command or statement"), suggestions = page.getByRole("group", { name: "Suggestions" });
+  await run("help get", /^GET key$/);
+  await run("HELP config", /^CONFIG GET /);
+  await run("help @hash", "HSET key field value [field value ...]");
+  await run("help nothing", "no command or group named NOTHING");
+  await run("help", "@stream");
+  for (const [typed, completed] of [
+    ["hgeta", "HGETALL "], ["config rew", "config REWRITE "], ["PING\nset a b kee", "PING\nset a b KEEPTTL "],
+    ["help zrangeb", "help ZRANGEBYLEX "], ['set a "b kee', 'set a "b kee'], ["get ", "get "],
+  ]) {
+    await input.fill(typed);
+    await input.press("Tab");
+    assert.equal(await input.inputValue(), completed);
+    assert.equal(await input.evaluate((element) => element === document.activeElement), typed !== completed);
+  }
+  await input.fill("set");
+  await see(page.locator(".completion"), /^SET key value \[NX \| XX/);
+  await inspect("completion");
+  await click(suggestions, "SETRANGE");
+  assert.equal(await input.inputValue(), "SETRANGE ");
+  await input.fill("se");
+  await input.press("Escape");
+  assert.equal(await suggestions.count(), 0);
 }
 
 async function useTheConsole() {
@@ -537,6 +750,11 @@ async function restrictedUser() {
   await save("Value", "mine", "NOPERM");
   await inspect("restricted");
   await act("Delete…", {}, "Delete", "NOPERM");
+  await search("user:*");
+  await click(keyList(), "Delete matches…");
+  await click(dialog(), "Delete all");
+  await see(dialog(), "NOPERM");
+  await see(dialog(), "Deleted 0 keys.");
   assert.equal(await redis.get("user:1"), "grace");
 }
 
@@ -553,24 +771,20 @@ async function seeAFeedAndItsLag() {
 
 const STEPS = [
   newcomerSeesTheKey, createEveryType, editEveryType, changesOfOthersAreKept, changeWholeKeys, bytesAndMarkupSurvive,
-  largeThingsArePaged, useTheConsole, pasteSeveralLines, searchAndQuery, killAClient, seeAnHourOfMemory,
+  largeThingsArePaged, searchInsideCollections, editFieldTtls, manageConsumerGroups, formatJsonInStrings,
+  searchALargeDatabase, browseTheTree, deleteInBulk, addressRestoresTheOpenKey, useTheConsole,
+  completeCommandsAndGetHelp, pasteSeveralLines, searchAndQuery, killAClient, seeAnHourOfMemory,
   seeAFeedAndItsLag, restrictedUser,
 ];
 
 async function main() {
-  const browser = await chromium.launch({ executablePath, args: QUIET });
+  const browser = await launch(executablePath);
   redis = connect();
   try {
-    const viewport = { width: Number(width), height: Number(width) < 1000 ? 844 : 900 }, problems = [];
-    page = await browser.newPage({ viewport, colorScheme });
+    const viewport = { width: Number(width), height: Number(width) < 1000 ? 844 : 900 };
+    const { page: tab, problems } = await openTab(browser, origin, { viewport, colorScheme });
+    page = tab;
     page.setDefaultTimeout(PATIENCE_MS);
-    page.on("pageerror", (error) => problems.push(error.stack));
-    page.on("console", (line) => line.text().startsWith("Failed to load resource") || problems.push(line.text()));
-    page.on("request", (request) => request.url().startsWith(`${origin}/`) || problems.push(request.url()));
-    if (DASHBOARD_FILES) {
-      await page.route(/\.(mjs|css)$/, (route) =>
-        route.fulfill({ path: path.join(DASHBOARD_FILES, path.basename(route.request().url())) }));
-    }
     for (const step of STEPS) {
       await step().catch(async (error) => {
         problems.push(`${step.name}: ${error.stack}`, (await page.locator("body").innerText()).slice(0, 1500));
