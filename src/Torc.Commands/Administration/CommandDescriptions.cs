@@ -107,7 +107,7 @@ internal static class CommandDescriptions
             {
                 reply.Bulk("flags"u8);
                 string[] flags = argument.IsOptional && argument.IsMultiple ? ["optional", "multiple"] : [argument.IsOptional ? "optional" : "multiple"];
-                WriteWords(reply, flags, protocol);
+                WriteWords(reply, argument.RepeatsToken ? [.. flags, "multiple_token"] : flags, protocol);
             }
             if (argument.Parts.Count == 0)
                 continue;

@@ -11,6 +11,9 @@ namespace Torc.Commands.Administration;
 /// <param name="Token">The uppercase keyword that precedes the value, or that is the entire argument.</param>
 internal sealed record SyntaxArgument(string Name, string Type, string? Token, bool IsOptional, bool IsMultiple, IReadOnlyList<SyntaxArgument> Parts)
 {
+    /// <summary>Whether each repetition includes the token, as in <c>GET pattern [GET pattern ...]</c>.</summary>
+    public bool RepeatsToken { get; init; }
+
     public static IReadOnlyList<SyntaxArgument> Parse(string syntax)
     {
         string[] words = Regex.Replace(syntax, @"[\[\]<>]", " $0 ", RegexOptions.CultureInvariant).Split(' ', StringSplitOptions.RemoveEmptyEntries);
@@ -75,7 +78,7 @@ internal sealed record SyntaxArgument(string Name, string Type, string? Token, b
         }
         List<SyntaxArgument> before = sequence.GetRange(sequence.Count - repeated, repeated);
         sequence.RemoveRange(sequence.Count - repeated, repeated);
-        sequence.Add(Block(before) with { IsMultiple = true });
+        sequence.Add(Block(before) with { IsMultiple = true, RepeatsToken = inner.Token is not null });
     }
 
     private static void AddWord(List<SyntaxArgument> sequence, string word)

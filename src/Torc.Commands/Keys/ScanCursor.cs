@@ -13,7 +13,7 @@ namespace Torc.Commands.Keys;
 /// </summary>
 /// <remarks>
 /// The checksum rejects numbers that are not valid cursors. Cursors of Torc's first version had a different layout, and
-/// resuming from such a cursor would skip keys.
+/// resuming from such a cursor would skip keys. The dashboard shows the cursor divided by 2^53 as a scan's progress.
 /// </remarks>
 internal readonly record struct ScanCursor(int Partition, ulong Hash)
 {
