@@ -1,112 +1,124 @@
-// The frame around the pages: which one is open, when it is refreshed, and what its buttons do.
-// A page has view(), and may have load(), whose result view() gets, and the right that load() takes; with isShownWithout, view() does not wait for it.
-// A page that the user types into has mount() instead, which returns {element, onShown}. The frame never redraws that
+// The application shell: navigation, periodic refreshes, and the handlers of buttons that have a data-action.
+// A page module exports view(), which is called on every refresh. It may also export load(), whose result is passed to
+// view(), and permission, the ACL name of the command that load() runs. If it exports isLoadOptional, view() is called
+// even without that result.
+// A page that the user types into exports mount() instead, returning {element, onShown}. The shell never redraws that
 // element, and keeps it until another user logs in, so that drafts and the console's history survive.
 
 import { readAddress } from "./address.mjs";
 import * as api from "./api.mjs";
 import * as changes from "./changes.mjs";
 import * as clients from "./clients.mjs";
+import { accessDenied, empty, icon, nameOf, permissionMessage } from "./components.mjs";
 import * as consolePage from "./console.mjs";
-import { fill, h, show } from "./dom.mjs";
+import { fill, h, render } from "./dom.mjs";
 import * as feeds from "./feeds.mjs";
-import { moment, plural } from "./format.mjs";
+import { plural, timeOfDay } from "./format.mjs";
 import * as hot from "./hot.mjs";
 import * as indexes from "./indexes.mjs";
 import * as keys from "./keys.mjs";
 import { logIn } from "./login.mjs";
 import * as nodes from "./nodes.mjs";
 import * as overview from "./overview.mjs";
-import { empty, icon, locked, nameOf, reasonFor } from "./parts.mjs";
 import * as placement from "./placement.mjs";
 import { start } from "./plans.mjs";
 import * as slow from "./slow.mjs";
-import { may, refreshCluster, refreshVisitor, setChartRange, state, STEP_MS } from "./state.mjs";
+import { may, REFRESH_MS, refreshAccount, refreshCluster, setChartRange, state } from "./state.mjs";
 
 const PAGES = new Map([
   ["overview", ["Overview", overview]], ["keys", ["Keys", keys]], ["console", ["Console", consolePage]],
   ["indexes", ["Indexes", indexes]], ["feeds", ["Feeds", feeds]], ["clients", ["Clients", clients]],
   ["nodes", ["Nodes", nodes]], ["placement", ["Placement", placement]], ["hot", ["Hot keys", hot]],
-  ["slow", ["Slow", slow]], ["changes", ["Changes", changes]],
+  ["slow", ["Slow log", slow]], ["changes", ["Changes", changes]],
 ]);
 
-/** A tab that nobody looks at keeps only its title fresh. */
-const HIDDEN_STEP_MS = 15_000;
+/** A background tab refreshes less often, because only its title is visible. */
+const BACKGROUND_REFRESH_MS = 15_000;
 
-/** What a page loads is a command, which may be a line of the audit. */
-const LOAD_STEP_MS = 5_000;
+/** Pages that run commands reload less often, because each command may add a line to the audit log. */
+const COMMAND_REFRESH_MS = 5_000;
 
 const main = document.getElementById("main");
-let timer = 0, isAsking = false, isWantedAgain = false, loadedMs = 0;
+let timer = 0, isRefreshing = false, isRefreshQueued = false, loadedMs = 0;
 
-const frameContent = document.getElementById("content"), workspace = document.getElementById("workspace");
+const pageContent = document.getElementById("content"), workspace = document.getElementById("workspace");
 const mounted = new Map();
 let mountedUser = null;
 
-function openName() {
+function currentPageName() {
   const { page } = readAddress();
   return PAGES.has(page) ? page : "overview";
 }
 
-function openPage() {
-  return PAGES.get(openName())[1];
+function currentPage() {
+  return PAGES.get(currentPageName())[1];
 }
 
-/** Asks the node now, and from then on regularly. A node that is slow to answer is not asked twice at a time. */
+/** Fetches the cluster status and schedules the next refresh. At most one request is in flight. */
 async function refresh() {
-  isWantedAgain = isAsking;
-  if (isAsking)
+  isRefreshQueued = isRefreshing;
+  if (isRefreshing)
     return;
-  isAsking = true;
+  isRefreshing = true;
   clearTimeout(timer);
   await refreshCluster();
-  isAsking = false;
-  timer = setTimeout(refresh, isWantedAgain ? 0 : document.hidden ? HIDDEN_STEP_MS : STEP_MS);
+  isRefreshing = false;
+  timer = setTimeout(refresh, isRefreshQueued ? 0 : document.hidden ? BACKGROUND_REFRESH_MS : REFRESH_MS);
   draw();
   await load();
 }
 
 async function load() {
-  const page = openPage(), isDue = !page.right || (may(page.right) && Date.now() - loadedMs >= LOAD_STEP_MS);
+  const page = currentPage();
+  const isDue = !page.permission || (may(page.permission) && Date.now() - loadedMs >= COMMAND_REFRESH_MS);
   if (!page.load || !isDue || state.failure || !state.cluster || document.hidden)
     return;
-  const begun = loadedMs = Date.now();
-  const extra = await Promise.resolve(page.load(state.extra?.value)).then(value => ({ value }), error => ({ error }));
-  if (page !== openPage() || begun !== loadedMs)
+  const startedMs = loadedMs = Date.now();
+  const pageData = await Promise.resolve(page.load(state.pageData?.value))
+    .then(value => ({ value }), error => ({ error }));
+  if (page !== currentPage() || startedMs !== loadedMs)
     return;
-  state.extra = extra;
-  if (page.right && [401, 403].includes(extra.error?.status))
-    await refreshVisitor();
+  state.pageData = pageData;
+  if (page.permission && [401, 403].includes(pageData.error?.status))
+    await refreshAccount();
   draw();
 }
 
-function forgetLoaded() {
-  state.extra = null;
+function clearPageData() {
+  state.pageData = null;
   loadedMs = 0;
 }
 
 function draw() {
-  const { cluster, failure } = state, name = openName();
-  const severity = failure ? "critical" : cluster?.verdict.severity, isBad = severity === "warning" || severity === "critical";
-  const page = openPage(), lacksOnlyStatus = Boolean(page.mount && state.visitor) && failure?.status === 403;
+  const { cluster, failure } = state, name = currentPageName();
+  const severity = failure ? "critical" : cluster?.verdict.severity;
+  const isBad = severity === "warning" || severity === "critical";
+  const page = currentPage(), lacksOnlyStatus = Boolean(page.mount && state.account) && failure?.status === 403;
   const headline = failure && !lacksOnlyStatus ? failureTitle() : cluster?.verdict.headline;
   document.title = `${headline ?? "Dashboard"} · Torc`;
-  show(document.getElementById("pages"), [...PAGES].map(([id, [title]]) => h("a", { href: `#${id}`, "aria-current": id === name && "page" }, icon(id), title)));
-  show(document.getElementById("tools"), tools());
-  show(frameContent, failure && !lacksOnlyStatus && failureBanner(),
-    !failure && isBad && name !== "overview" && h(`a.note.${severity}`, { href: "#overview" }, icon(severity), `${cluster.verdict.headline}: ${cluster.verdict.findings[0].title}`),
+  render(document.getElementById("pages"),
+    [...PAGES].map(([id, [title]]) =>
+      h("a", { href: `#${id}`, "aria-current": id === name && "page" }, icon(id), title)));
+  render(document.getElementById("tools"), tools());
+  render(pageContent, failure && !lacksOnlyStatus && failureBanner(),
+    !failure && isBad && name !== "overview"
+      && h(`a.note.${severity}`, { href: "#overview" }, icon(severity),
+        `${cluster.verdict.headline}: ${cluster.verdict.findings[0].title}`),
     page.mount
-      ? cluster && !failure && !state.visitor && locked(state.obstacle ?? "Log in to work with the cluster's data.")
+      ? cluster && !failure && !state.account
+        && accessDenied(state.accessError ?? "Log in to work with the cluster's data.")
       : cluster && !(failure && name === "overview")
         && h(failure ? "div.page.stale" : "div.page", { inert: failure !== null }, content(page)));
   drawWorkspace(page);
-  show(document.getElementById("footer"), cluster && [cluster.clusterId && `Cluster ${cluster.clusterId}`, `epoch ${cluster.epoch}`, plural(cluster.nodes.length, "node"),
-    `seen by ${nameOf(cluster.answeredBy).toLowerCase()} at ${moment(state.seenMs)}`].filter(Boolean).join(" · "));
+  render(document.getElementById("footer"), cluster && [
+    cluster.clusterId && `Cluster ${cluster.clusterId}`, `epoch ${cluster.epoch}`, plural(cluster.nodes.length, "node"),
+    `reported by ${nameOf(cluster.answeredBy).toLowerCase()} at ${timeOfDay(state.receivedAtMs)}`,
+  ].filter(Boolean).join(" · "));
 }
 
 function drawWorkspace(page) {
-  const user = state.visitor?.user ?? null;
-  if (user !== mountedUser && (user !== null || state.obstacle === null)) {
+  const user = state.account?.user ?? null;
+  if (user !== mountedUser && (user !== null || state.accessError === null)) {
     mounted.clear();
     mountedUser = user;
   }
@@ -124,21 +136,24 @@ function drawWorkspace(page) {
 }
 
 function content(page) {
-  if (!page.load || page.isShownWithout)
-    return page.view(state.extra?.value);
-  if (page.right && !may(page.right))
-    return locked(reasonFor(page.right));
-  return state.extra?.error ? h("section.card", empty("warning", "This page could not be loaded", state.extra.error.message))
-    : state.extra ? page.view(state.extra.value) : h("p.small.centred", "Loading…");
+  if (!page.load || page.isLoadOptional)
+    return page.view(state.pageData?.value);
+  if (page.permission && !may(page.permission))
+    return accessDenied(permissionMessage(page.permission));
+  return state.pageData?.error
+    ? h("section.card", empty("warning", "This page could not be loaded", state.pageData.error.message))
+    : state.pageData ? page.view(state.pageData.value) : h("p.small.centered", "Loading…");
 }
 
 function tools() {
-  const { visitor, failure } = state;
+  const { account, failure } = state;
   return [
     failure?.status !== 403 && h(failure ? "span.live.critical" : "span.live.well", failure ? "Not live" : "Live"),
-    h("button.button.quiet", { "data-action": "theme", "aria-label": "Switch between the light and dark theme" }, icon("theme")),
-    visitor && !visitor.isGuest && h("span.user", visitor.user),
-    api.hasPassword() ? h("button.button", { "data-action": "logout" }, "Log out") : h("button.button", { "data-action": "login" }, "Log in"),
+    h("button.button.quiet", { "data-action": "theme", "aria-label": "Switch between the light and dark theme" },
+      icon("theme")),
+    account && !account.isGuest && h("span.user", account.user),
+    api.hasPassword() ? h("button.button", { "data-action": "logout" }, "Log out")
+      : h("button.button", { "data-action": "login" }, "Log in"),
   ];
 }
 
@@ -149,10 +164,15 @@ function failureTitle() {
 function failureBanner() {
   const { failure, cluster } = state;
   if ([401, 403].includes(failure.status))
-    return h("section.card", empty("lock", failureTitle(), "Log in as a user who may run INFO to see the cluster's status."), h("p.centred", h("button.button.primary", { "data-action": "login" }, "Log in")));
-  const others = cluster?.nodes.filter(node => node.id !== cluster.answeredBy && node.state !== "down").slice(0, 3) ?? [];
-  return overview.banner("critical", failureTitle(), cluster ? `It last responded at ${moment(state.seenMs)}. The page keeps retrying.` : "The page keeps retrying.", [], [
-    overview.findingItem("critical", "The current state of the cluster is unknown", failure.status ? failure.message : "The node is down or unreachable.",
+    return h("section.card",
+      empty("lock", failureTitle(), "Log in as a user who may run INFO to see the cluster's status."),
+      h("p.centered", h("button.button.primary", { "data-action": "login" }, "Log in")));
+  const others = cluster?.nodes.filter(node => node.id !== cluster.answeredBy && node.state !== "down").slice(0, 3)
+    ?? [];
+  const lastResponse = cluster ? `It last responded at ${timeOfDay(state.receivedAtMs)}. ` : "";
+  return overview.banner("critical", failureTitle(), `${lastResponse}The page keeps retrying.`, [], [
+    overview.findingItem("critical", "The current state of the cluster is unknown",
+      failure.status ? failure.message : "The node is down or unreachable.",
       others.length > 0 ? "Open the dashboard of another node." : "Check whether it is running.",
       others.map(node => h("a.button", { href: `${location.protocol}//${node.httpAddress}/` }, nameOf(node.id)))),
   ]);
@@ -166,15 +186,16 @@ function setTheme(theme) {
 const ACTIONS = {
   skip: () => main.focus(),
   theme() {
-    const isDark = (document.documentElement.dataset.theme ?? (matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light")) === "dark";
+    const isDark = (document.documentElement.dataset.theme
+      ?? (matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light")) === "dark";
     setTheme(isDark ? "light" : "dark");
-    remembered(storage => storage.setItem("theme", document.documentElement.dataset.theme));
+    withStorage(storage => storage.setItem("theme", document.documentElement.dataset.theme));
   },
   login: () => logIn(),
   async logout() {
     api.logOut();
-    forgetLoaded();
-    await refreshVisitor();
+    clearPageData();
+    await refreshAccount();
   },
   order([order]) {
     state.hotOrder = order;
@@ -191,8 +212,8 @@ const ACTIONS = {
   },
 };
 
-/** A browser may forbid storage; the choice then lasts until the page is left. */
-function remembered(use) {
+/** Calls use(localStorage). Returns null if the browser blocks storage. */
+function withStorage(use) {
   try {
     return use(localStorage);
   } catch {
@@ -216,8 +237,8 @@ document.addEventListener("input", event => {
 });
 document.addEventListener("visibilitychange", refresh);
 window.addEventListener("hashchange", () => {
-  forgetLoaded();
-  frameContent.replaceChildren();
+  clearPageData();
+  pageContent.replaceChildren();
   workspace.replaceChildren(); // so that onShown() runs even if only the page's parameters have changed
   main.focus({ preventScroll: true });
   draw();
@@ -225,6 +246,6 @@ window.addEventListener("hashchange", () => {
   load();
 });
 
-setTheme(remembered(storage => storage.getItem("theme")));
+setTheme(withStorage(storage => storage.getItem("theme")));
 draw();
 refresh();

@@ -1,6 +1,6 @@
 // Deletes all keys that match a search. The browser drives the deletion in batches, so closing the page stops it.
 
-import { shown } from "./bytes.mjs";
+import { bytesLabel } from "./bytes.mjs";
 import { ask, problem } from "./dialog.mjs";
 import { fill, h } from "./dom.mjs";
 import { plural } from "./format.mjs";
@@ -13,12 +13,12 @@ const KEYS_PER_BATCH = 100, EXAMPLES_MAX = 5;
 function confirmation({ database, pattern, type }, found, isScanComplete) {
   const matches = plural(found.length, "key");
   return [
-    h("p", "Every key", type && ` of type ${typeOf(type).title}`, " that matches ", shown(pattern || "*"),
+    h("p", "Every key", type && ` of type ${typeOf(type).title}`, " that matches ", bytesLabel(pattern || "*"),
       ` will be deleted from database ${database}. This cannot be undone.`),
     h("p.strong", isScanComplete
       ? `The search found ${matches}:`
       : `The search has found ${matches} so far. Matches in the rest of the database will be deleted too.`),
-    h("div", found.slice(0, EXAMPLES_MAX).map(name => h("div", shown(name))), found.length > EXAMPLES_MAX && "…"),
+    h("div", found.slice(0, EXAMPLES_MAX).map(name => h("div", bytesLabel(name))), found.length > EXAMPLES_MAX && "…"),
   ];
 }
 

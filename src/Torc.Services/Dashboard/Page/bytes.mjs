@@ -39,7 +39,7 @@ export function escaped(bytes) {
     ?? bytes.replace(/\\|[^ -~]/g, escapeAll);
 }
 
-/** As redis-cli prints a string, and as splitCommands() reads it back. */
+/** Quotes a string as redis-cli does. splitCommands() can parse the result. */
 export function quoted(bytes) {
   return `"${escaped(bytes).replaceAll('"', '\\"')}"`;
 }
@@ -99,7 +99,7 @@ export function head(bytes, lengthMax) {
   return bytes.length <= lengthMax ? bytes : bytes.slice(0, lengthMax + 1).replace(/[\xc0-\xff][\x80-\xbf]{0,3}$/, "");
 }
 
-/** Ordinary text as it is, and anything else quoted. Text that starts with a quote is quoted too, to tell the two. */
+/** Returns plain text unchanged and quotes anything else, including text that itself starts with a quote. */
 export function label(bytes, lengthMax = SHOWN_BYTES_MAX) {
   const start = head(bytes, lengthMax), text = toText(start);
   const isPlain = text !== null && !/^$|^["\s]|\s$|[\p{Cc}\p{Cf}]/u.test(start === bytes ? text : `${text}…`);
@@ -107,12 +107,12 @@ export function label(bytes, lengthMax = SHOWN_BYTES_MAX) {
 }
 
 /** label() as an element. */
-export function shown(bytes, lengthMax) {
+export function bytesLabel(bytes, lengthMax) {
   const text = label(bytes, lengthMax);
   return h(text.startsWith('"') ? "code.key.escaped" : "code.key", text);
 }
 
-/** For messages and reports, which may have several lines. */
+/** Decodes a message for display, keeping its line breaks. Invalid UTF-8 is escaped. */
 export function readable(bytes) {
   return toText(bytes) ?? escaped(bytes);
 }

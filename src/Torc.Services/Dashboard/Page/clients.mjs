@@ -1,16 +1,16 @@
 // The client connections of all nodes, as one list.
 
 import * as api from "./api.mjs";
+import { empty, heading, nameOf, nodeErrors, nodeName, table } from "./components.mjs";
 import { h } from "./dom.mjs";
-import { bytes, count, NONE, plural, span, visible } from "./format.mjs";
-import { confirm, VERBATIM } from "./forms.mjs";
-import { absences, empty, heading, nameOf, nodeName, table } from "./parts.mjs";
+import { bytes, count, duration, escapeInvisible, NONE, plural } from "./format.mjs";
+import { confirm, NO_AUTOCORRECT } from "./forms.mjs";
 import { may, state } from "./state.mjs";
 
 const SHOWN_MAX = 200;
 const SEARCHED = ["addr", "name", "user", "cmd", "lib-name"];
 
-export const right = "client|list";
+export const permission = "client|list";
 
 export async function load() {
   const answers = await api.runOnAll("CLIENT", "LIST", "SKIPME", "yes");
@@ -31,13 +31,13 @@ export function view({ answers, clients }) {
   return [
     heading("Clients", `${plural(clients.length, "connection")} on all nodes.`, h("label.field", "Filter", h("input", {
       type: "search", "data-input": "clientFilter", value: state.clientFilter, placeholder: "Address, name or user",
-      ...VERBATIM,
+      ...NO_AUTOCORRECT,
     }))),
-    absences(answers),
+    nodeErrors(answers),
     h("section.card.wrapping", found.length === 0
       ? empty("clients", "No clients", filter ? "No connection matches the filter." : "No application is connected.")
       : table(columns, found.slice(0, SHOWN_MAX).map(row))),
-    found.length > SHOWN_MAX && h("p.small.centred", `The first ${SHOWN_MAX} of ${count(found.length)} are shown.`),
+    found.length > SHOWN_MAX && h("p.small.centered", `The first ${SHOWN_MAX} of ${count(found.length)} are shown.`),
   ];
 }
 
@@ -45,10 +45,10 @@ function row(client) {
   const { node, id, addr, name, user, cmd } = client;
   const description = [name, `${client["lib-name"] ?? ""} ${client["lib-ver"] ?? ""}`.trim()].filter(Boolean);
   return [
-    [h("span.strong", addr), h("span.small.below.key", visible(description.join(" · ")))],
-    nodeName(node), h("span.key", visible(user)),
-    cmd === "NULL" ? NONE : h("code", visible(cmd).replace("|", " ").toUpperCase()),
-    client.db, span(Number(client.age)), span(Number(client.idle)), bytes(Number(client["tot-mem"])),
+    [h("span.strong", addr), h("span.small.below.key", escapeInvisible(description.join(" · ")))],
+    nodeName(node), h("span.key", escapeInvisible(user)),
+    cmd === "NULL" ? NONE : h("code", escapeInvisible(cmd).replace("|", " ").toUpperCase()),
+    client.db, duration(Number(client.age)), duration(Number(client.idle)), bytes(Number(client["tot-mem"])),
     may("client|kill") && h("button.button.slim.risky", {
       "data-action": `disconnect ${node} ${id} ${addr}`, "aria-label": `Kill client ${addr}`,
     }, "Kill"),

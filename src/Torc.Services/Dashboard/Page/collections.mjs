@@ -3,9 +3,9 @@
 // A change to an element carries the condition that the element is still as it was shown. No change rewrites the whole
 // key, so the TTL and the elements on other pages are never affected.
 
-import { shown } from "./bytes.mjs";
+import { bytesLabel } from "./bytes.mjs";
 import { h } from "./dom.mjs";
-import { NONE, span } from "./format.mjs";
+import { duration, NONE } from "./format.mjs";
 import { bytesField, submitFields, textField, ttlField } from "./forms.mjs";
 import { rangePage } from "./pager.mjs";
 import { isExactName, scanElements } from "./scan.mjs";
@@ -64,7 +64,8 @@ export const hash = {
     return { items: items.map((pair, index) => [...pair, ttls[index]]), next };
   },
   cells: ([field, value, ttlMs]) =>
-    [shown(field), shown(value), h("span.small", ttlMs >= 0 ? span(ttlMs / 1000) : ttlMs === -1 ? "No expiry" : NONE)],
+    [bytesLabel(field), bytesLabel(value),
+      h("span.small", ttlMs >= 0 ? duration(ttlMs / 1000) : ttlMs === -1 ? "No expiry" : NONE)],
   async editTtl(key, [field], title) {
     const [ttlMs] = await fieldTtls(key, [field]);
     await submitFields(title, [ttlField(ttlMs)], "Save", async seconds => {
@@ -90,7 +91,7 @@ export const list = {
   columns: ["Index", "Value"],
   page: ({ database, name }, cursor, count) =>
     rangePage((first, last) => read(database, "LRANGE", name, first, last), cursor, count),
-  cells: ([index, value]) => [`${index}`, shown(value)],
+  cells: ([index, value]) => [`${index}`, bytesLabel(value)],
   newFields: () => [bytesField("Value", "", MULTILINE)],
   add: (name, value) => ["RPUSH", name, value],
   append: (name, value) => ["RPUSHX", name, value],
@@ -117,7 +118,7 @@ export const set = {
     const { items, next } = await scanElements("SSCAN", key, cursor, count, search);
     return { items: items.map(member => [member]), next };
   },
-  cells: ([member]) => [shown(member)],
+  cells: ([member]) => [bytesLabel(member)],
   newFields: () => [bytesField("Member", "", MULTILINE)],
   add: (name, member) => ["SADD", name, member],
   absent: (name, member) => [["SISMEMBER", name, member], ["0"]],
@@ -140,7 +141,7 @@ export const sortedSet = {
     const { items, next } = await rangePage(range, cursor, count);
     return { items: items.map(([, element]) => element), next };
   },
-  cells: ([member, score]) => [shown(member), score],
+  cells: ([member, score]) => [bytesLabel(member), score],
   newFields: () => [bytesField("Member"), textField("Score", "0")],
   add: (name, member, score) => ["ZADD", name, score, member],
   absent: (name, member) => [["ZSCORE", name, member], []],
@@ -150,7 +151,7 @@ export const sortedSet = {
   unchanged: (name, [member, score]) => [["ZSCORE", name, member], [score]],
 };
 
-/** Newest first. One element more is read, and its ID or timestamp is where the next page starts. */
+/** Builds a page from up to count + 1 elements. The extra element's ID or timestamp starts the next page. */
 function newestFirst(found, count) {
   return { items: found.slice(0, count), next: found[count]?.[0] ?? null };
 }
@@ -167,14 +168,15 @@ export const stream = {
   page: async ({ database, name }, cursor, count) =>
     newestFirst(await read(database, "XREVRANGE", name, cursor ?? "+", "-", "COUNT", count + 1), count),
   cells: ([id, fields]) => [withTime(id, parseInt(id, 10)), [
-    pairs(fields).slice(0, STREAM_FIELDS_SHOWN_MAX).map(([field, value]) => h("div", shown(field), ": ", shown(value))),
+    pairs(fields).slice(0, STREAM_FIELDS_SHOWN_MAX)
+      .map(([field, value]) => h("div", bytesLabel(field), ": ", bytesLabel(value))),
     fields.length > 2 * STREAM_FIELDS_SHOWN_MAX && "…",
   ]],
   newFields: () => [bytesField("Field"), bytesField("Value", "", MULTILINE), textField("ID (* for the next)", "*")],
   add: (name, field, value, id) => ["XADD", name, id, field, value],
   append: (name, field, value, id) => ["XADD", name, "NOMKSTREAM", id, field, value],
   fields: ([, fields]) => pairs(fields).map(([field, value]) =>
-    bytesField(shown(field).textContent, value, { rows: 2, ...FIXED })),
+    bytesField(bytesLabel(field).textContent, value, { rows: 2, ...FIXED })),
   remove: (name, [id]) => [["XDEL", name, id]],
 };
 

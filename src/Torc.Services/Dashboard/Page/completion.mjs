@@ -1,8 +1,8 @@
 // Completes command names, subcommands and keywords in the console, and shows the syntax of the current command.
 
+import { button } from "./components.mjs";
 import { fill, h } from "./dom.mjs";
 import { loadDocs } from "./help.mjs";
-import { button } from "./parts.mjs";
 
 const SUGGESTIONS_MAX = 10;
 

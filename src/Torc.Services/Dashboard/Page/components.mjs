@@ -1,7 +1,7 @@
-// Pieces that several pages have.
+// UI components that several pages share.
 
 import { h } from "./dom.mjs";
-import { conditionOf, state } from "./state.mjs";
+import { healthOf, state } from "./state.mjs";
 
 const ICONS = {
   well: "M5 12.5l4.5 4.5L19 7.5",
@@ -41,13 +41,13 @@ export function empty(name, title, ...text) {
 }
 
 export function badge(node) {
-  const { word, severity } = conditionOf(node);
+  const { word, severity } = healthOf(node);
   return h(`span.badge.${severity}`, word);
 }
 
-/** The class that gives a node its colour in charts. */
-export function colourOf(id) {
-  return `colour${Math.max(id, 0) % 8}`;
+/** The class that gives a node its color in charts. */
+export function colorOf(id) {
+  return `color${Math.max(id, 0) % 8}`;
 }
 
 export function nameOf(id) {
@@ -55,50 +55,57 @@ export function nameOf(id) {
 }
 
 export function nodeName(id) {
-  return h("span.node-name", h(`span.swatch.${colourOf(id)}`), nameOf(id));
+  return h("span.node-name", h(`span.swatch.${colorOf(id)}`), nameOf(id));
 }
 
-/** A figure with a bar below it. */
-export function gauge(text, share) {
-  return h("span.gauge", text, Number.isFinite(share) && h("progress", { value: Math.min(share, 1), "aria-hidden": "true" }));
+/** A value with a bar below it, filled to the given fraction. */
+export function gauge(text, fraction) {
+  return h("span.gauge", text,
+    Number.isFinite(fraction) && h("progress", { value: Math.min(fraction, 1), "aria-hidden": "true" }));
 }
 
-/** A button for pages that keep their own elements. The label may be [visible text, text for screen readers]. */
+/** A button with a click listener. The label may be [visible text, extra text for screen readers]. */
 export function button(label, onclick, style = "") {
-  const [text, unseen] = [label].flat();
-  return h(`button.button${style}`, { type: "button", onclick, "aria-label": unseen && `${text} ${unseen}` }, text);
+  const [text, screenReaderText] = [label].flat();
+  return h(`button.button${style}`,
+    { type: "button", onclick, "aria-label": screenReaderText && `${text} ${screenReaderText}` }, text);
 }
 
 export function fact(name, ...value) {
   return h("div", h("dt", name), h("dd", value));
 }
 
-/** Opens the plan of a change, given as the words after torc. */
+/** A button that opens the plan of a cluster change. The words are torc's arguments, such as ["leave", 2]. */
 export function changeButton(label, words, style = "") {
   return h(`button.button${style}`, { "data-action": `change ${words.join(" ")}` }, label);
 }
 
-/** Columns whose name begins with # hold figures. On a narrow screen each row becomes a block, and each cell shows its column's name. */
+/** A # before a column's name marks it as numeric. On a narrow screen, each row becomes a block of labeled cells. */
 export function table(columns, rows) {
   const names = columns.map(column => column.replace("#", ""));
-  const cell = (name, place) => columns[place].startsWith("#") ? `${name}.figure` : name;
+  const cell = (name, index) => columns[index].startsWith("#") ? `${name}.numeric` : name;
   return h("div.table", h("table",
-    h("thead", h("tr", names.map((name, place) => h(cell("th", place), { scope: "col" }, name || h("span.unseen", "Action"))))),
-    h("tbody", rows.map(row => h("tr", row.map((content, place) => h(cell("td", place), { "data-name": names[place] }, content)))))));
+    h("thead", h("tr",
+      names.map((name, index) => h(cell("th", index), { scope: "col" }, name || h("span.visually-hidden", "Action"))))),
+    h("tbody", rows.map(row =>
+      h("tr", row.map((content, index) => h(cell("td", index), { "data-name": names[index] }, content)))))));
 }
 
-/** In the place of what the visitor may not see. */
-export function locked(reason) {
+/** The placeholder for content that the user has no permission to see. */
+export function accessDenied(reason) {
   return h("section.card", empty("lock", "Permission required", reason),
-    h("p.centred", h("button.button.primary", { "data-action": "login" }, "Log in")));
+    h("p.centered", h("button.button.primary", { "data-action": "login" }, "Log in")));
 }
 
-export function reasonFor(command) {
+export function permissionMessage(command) {
   const name = command.replace("|", " ").toUpperCase();
-  return state.obstacle ?? (state.visitor ? `The user ${state.visitor.user} may not run ${name}.` : `Log in as a user who may run ${name}.`);
+  return state.accessError
+    ?? (state.account ? `The user ${state.account.user} may not run ${name}.`
+      : `Log in as a user who may run ${name}.`);
 }
 
-/** Nodes that were asked and could not answer. */
-export function absences(answers) {
-  return answers.filter(answer => answer.error).map(answer => h("p.note.warning", icon("warning"), `${nameOf(answer.node)}: ${answer.error}`));
+/** A warning for each node that returned an error to runOnAll(). */
+export function nodeErrors(answers) {
+  return answers.filter(answer => answer.error)
+    .map(answer => h("p.note.warning", icon("warning"), `${nameOf(answer.node)}: ${answer.error}`));
 }

@@ -2,12 +2,12 @@
 
 import { fromText, label, splitCommands } from "./bytes.mjs";
 import { completion } from "./completion.mjs";
+import { button, empty, heading } from "./components.mjs";
 import { ask, close, problem } from "./dialog.mjs";
 import { fill, h } from "./dom.mjs";
 import { micros } from "./format.mjs";
-import { databaseField, menuField, VERBATIM } from "./forms.mjs";
+import { databaseField, menuField, NO_AUTOCORRECT } from "./forms.mjs";
 import { helpView } from "./help.mjs";
-import { button, empty, heading } from "./parts.mjs";
 import { replyView } from "./replies.mjs";
 import { state } from "./state.mjs";
 import { isError, send } from "./store.mjs";
@@ -22,10 +22,10 @@ async function execute(database, command, line) {
   if (/^help$/i.test(command[0]))
     return helpView(command.slice(1)).then(help => ({ echo: line, help }), failure => ({ echo: line, failure }));
   const timed = async isConfirmed => {
-    const begun = Date.now(), answer = await send(database, [command], { isConfirmed });
+    const startedMs = Date.now(), answer = await send(database, [command], { isConfirmed });
     const text = answer.hasSecret ? `${label(command[0])} (arguments hidden)` : line;
     const echo = text.length > ECHO_LENGTH_MAX ? `${text.slice(0, ECHO_LENGTH_MAX)}…` : text;
-    return { ...answer, echo, tookMs: Date.now() - begun };
+    return { ...answer, echo, tookMs: Date.now() - startedMs };
   };
   const answer = await timed(false);
   if (answer.failure?.code !== "unconfirmed")
@@ -49,7 +49,7 @@ function entryView(database, command, { echo, tookMs, failure, replies, help }) 
 }
 
 export function mount() {
-  const input = h("textarea", { rows: 2, onkeydown, "aria-describedby": "console-keys", ...VERBATIM });
+  const input = h("textarea", { rows: 2, onkeydown, "aria-describedby": "console-keys", ...NO_AUTOCORRECT });
   const databases = databaseField();
   const languages = menuField("Language", [["command", "Commands"], ["sql", "SQL"]], showDatabase);
   const hints = completion(input, () => languages.menu.value === "command");
@@ -69,7 +69,7 @@ export function mount() {
     hints.update();
   }
 
-  function put({ language, line }) {
+  function setInput({ language, line }) {
     languages.menu.value = language;
     input.value = line;
     showDatabase();
@@ -81,7 +81,7 @@ export function mount() {
       return;
     draft = recalled === 0 ? current() : draft;
     recalled = steps;
-    put(steps === 0 ? draft : history.at(-steps));
+    setInput(steps === 0 ? draft : history.at(-steps));
   }
 
   function onkeydown(event) {
@@ -101,13 +101,13 @@ export function mount() {
   /** Runs the commands in order, and stops at one that fails or is declined. The input keeps those that are left. */
   async function runAll(typed) {
     const database = Number(databases.menu.value), waiting = commandsOf(typed);
-    let shown = typed.line;
+    let inputText = typed.line;
     while (waiting.length > 0) {
       const { line, command } = waiting.shift(), answer = await execute(database, command, line);
       if (!answer)
         return;
-      if (input.value === shown)
-        input.value = shown = waiting.map(next => next.line).join("\n");
+      if (input.value === inputText)
+        input.value = inputText = waiting.map(next => next.line).join("\n");
       hints.update();
       record({ language: typed.language, line }, answer.hasSecret, entryView(database, command, answer));
       if (waiting.length > 0 && (answer.failure || answer.replies?.some(isError)))
@@ -159,7 +159,7 @@ export function mount() {
           run)),
       introduction, entries),
     onShown() {
-      put(state.consoleDraft ? { language: "command", line: state.consoleDraft } : current());
+      setInput(state.consoleDraft ? { language: "command", line: state.consoleDraft } : current());
       state.consoleDraft = null;
       input.focus();
     },

@@ -1,7 +1,7 @@
-// The one dialog. The browser keeps the focus in it, closes it on Escape, and gives the focus back.
+// The shared modal dialog. The browser traps the focus in it, closes it on Escape, and then restores the focus.
 
+import { icon } from "./components.mjs";
 import { h } from "./dom.mjs";
-import { icon } from "./parts.mjs";
 
 const dialog = document.getElementById("dialog");
 
@@ -10,19 +10,22 @@ export function close() {
 }
 
 /**
- * Shows a form until it is given up (null) or sent (its fields). A dialog that was sent stays, without effect, until the next question or close().
- * Without a label for sending it only tells.
+ * Shows a form, and resolves to its fields when it is submitted, or to null when it is dismissed. A submitted form
+ * stays visible but disabled until the next ask() or close().
+ * Without submitLabel, the dialog only displays its content.
  */
-export function ask(title, content, send = null, style = ".primary", dismissLabel = send ? "Not now" : "Close") {
+export function ask(title, content, submitLabel = null, style = ".primary",
+  dismissLabel = submitLabel ? "Not now" : "Close") {
   const dismiss = h("button.button", { type: "button" }, dismissLabel);
-  const form = h("form", h("h2", { id: "dialog-title" }, title), content, h("div.buttons", dismiss, send && h(`button.button${style}`, send)));
+  const form = h("form", h("h2", { id: "dialog-title" }, title), content,
+    h("div.buttons", dismiss, submitLabel && h(`button.button${style}`, submitLabel)));
   dialog.replaceChildren(form);
   if (!dialog.open)
     dialog.showModal();
   (form.querySelector("[autofocus]") ?? dismiss).focus();
   dismiss.addEventListener("click", close);
   return new Promise(resolve => {
-    // The event of an earlier closing may come when the dialog is open again.
+    // Ignore a late close event from the previous dialog.
     dialog.onclose = () => dialog.open || resolve(null);
     form.addEventListener("submit", event => {
       event.preventDefault();

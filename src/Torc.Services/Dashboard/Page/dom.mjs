@@ -1,14 +1,16 @@
-// Elements are made of names, attributes and text. No string is ever read as markup, so a key may be named anything.
+// Builds and updates DOM elements. No string is ever parsed as HTML, so stored data cannot inject markup.
 
 const SVG = new Set(["svg", "path", "circle"]);
 
 /**
  * h("p.note", {title: "…"}, "text", [more]): attributes and children that are null, undefined or false are left out.
- * A function, as in {onclick: save}, becomes a listener. Use fill() for such elements, because show() keeps old ones.
+ * A function, as in {onclick: save}, becomes a listener. Insert such elements with fill(), because render() reuses
+ * existing elements along with their old listeners.
  */
 export function h(selector, ...rest) {
   const [name, ...classes] = selector.split(".");
-  const element = SVG.has(name) ? document.createElementNS("http://www.w3.org/2000/svg", name) : document.createElement(name);
+  const element = SVG.has(name) ? document.createElementNS("http://www.w3.org/2000/svg", name)
+    : document.createElement(name);
   if (classes.length > 0)
     element.setAttribute("class", classes.join(" "));
   const attributes = rest[0]?.constructor === Object ? rest.shift() : {};
@@ -31,21 +33,21 @@ export function fill(element, ...content) {
   element.replaceChildren(...content.flat(Infinity).filter(isGiven));
 }
 
-/** Gives an element new content by changing what differs: focus, selection and scrolling stay where they are. */
-export function show(element, ...content) {
+/** Updates an element's content in place, which preserves the focus, the selection and the scroll position. */
+export function render(element, ...content) {
   patchChildren(element, h("div", content));
 }
 
 function patchChildren(old, fresh) {
   const children = [...fresh.childNodes];
-  children.forEach((child, place) => {
-    const there = old.childNodes[place];
-    if (!there)
+  children.forEach((child, index) => {
+    const existing = old.childNodes[index];
+    if (!existing)
       old.append(child);
-    else if (there.nodeName !== child.nodeName || there.dataset?.action !== child.dataset?.action)
-      there.replaceWith(child);
+    else if (existing.nodeName !== child.nodeName || existing.dataset?.action !== child.dataset?.action)
+      existing.replaceWith(child);
     else
-      patch(there, child);
+      patch(existing, child);
   });
   while (old.childNodes.length > children.length)
     old.lastChild.remove();

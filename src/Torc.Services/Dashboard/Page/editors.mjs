@@ -1,13 +1,13 @@
 // The editors of strings and JSON documents. Only a value that was loaded whole can be saved.
 
 import { fromText, label, toText } from "./bytes.mjs";
+import { button, icon, table } from "./components.mjs";
 import { problem } from "./dialog.mjs";
 import { fill, h } from "./dom.mjs";
 import { bytes, count } from "./format.mjs";
-import { bytesField, VERBATIM } from "./forms.mjs";
+import { bytesField, NO_AUTOCORRECT } from "./forms.mjs";
 import { indented } from "./json.mjs";
 import { pager, rangePage } from "./pager.mjs";
-import { button, icon, table } from "./parts.mjs";
 import { read, readAll, write, writeIf } from "./store.mjs";
 
 const EDITED_BYTES_MAX = 256 * 1024, PAGE_BYTES = 32 * 1024, ROWS = 14;
@@ -68,7 +68,7 @@ function longStringView(database, name) {
 
 /** @returns {import("./forms.mjs").Field} */
 export function jsonField(json = "{}") {
-  const input = h("textarea", { rows: json === "{}" ? ROWS / 2 : ROWS, required: true, ...VERBATIM });
+  const input = h("textarea", { rows: json === "{}" ? ROWS / 2 : ROWS, required: true, ...NO_AUTOCORRECT });
   input.value = indented(json);
   return { element: h("label.field.editor", h("span", "Document"), input), read: () => fromText(input.value) };
 }
@@ -114,12 +114,12 @@ async function membersView({ database, name }, path, enter) {
   if (length === null && members === null)
     return notice(`This string is larger than ${bytes(EDITED_BYTES_MAX)}. Use JSON.GET to read it.`);
   const total = members?.length ?? Number(length);
-  const stepAt = place => `[${members ? JSON.stringify(toText(members[place])) : place}]`;
+  const stepAt = index => `[${members ? JSON.stringify(toText(members[index])) : index}]`;
 
   async function range(first, last) {
-    const steps = Array.from({ length: Math.min(last + 1, total) - first }, (_, place) => stepAt(first + place));
+    const steps = Array.from({ length: Math.min(last + 1, total) - first }, (_, index) => stepAt(first + index));
     const sizes = await readAll(database, steps.map(step => ["JSON.DEBUG", "MEMORY", name, path + fromText(step)]));
-    return steps.map((step, place) => ({ step, size: sizes[place][0] }));
+    return steps.map((step, index) => ({ step, size: sizes[index][0] }));
   }
 
   const pages = pager((cursor, size) => rangePage(range, cursor, size), ({ items }) =>

@@ -1,12 +1,12 @@
 // The paged table of a collection's elements, with its dialogs for adding, editing and removing.
 
-import { fromText, label, shown } from "./bytes.mjs";
+import { bytesLabel, fromText, label } from "./bytes.mjs";
+import { button, table } from "./components.mjs";
 import { ask, problem } from "./dialog.mjs";
 import { fill, h } from "./dom.mjs";
 import { count } from "./format.mjs";
-import { confirm, submitFields, VERBATIM } from "./forms.mjs";
+import { confirm, NO_AUTOCORRECT, submitFields } from "./forms.mjs";
 import { pager } from "./pager.mjs";
-import { button, table } from "./parts.mjs";
 import { write, writeIf } from "./store.mjs";
 
 const NAME_BYTES_MAX = 40;
@@ -44,7 +44,7 @@ function elementPages(collection, key, pattern, row) {
 
 function searchForm(noun, onSearch) {
   const input = h("input.code", {
-    type: "search", "aria-label": `Find ${noun}s`, placeholder: "Name or pattern", ...VERBATIM,
+    type: "search", "aria-label": `Find ${noun}s`, placeholder: "Name or pattern", ...NO_AUTOCORRECT,
   });
   const onsubmit = event => {
     event.preventDefault();
@@ -73,15 +73,15 @@ export function elementsView(collection, key, onChanged) {
     const name = `${noun} ${label(`${element[0]}`, NAME_BYTES_MAX)}`;
     return [
       collection.edit
-        ? button(["Edit", name], () => afterwards(edit(element, name)), ".slim")
+        ? button(["Edit", name], () => reloadAfter(edit(element, name)), ".slim")
         : button(["View", name], () => view(element, name), ".slim"),
-      collection.editTtl && button(["TTL", `of ${name}`], () => afterwards(editTtl(element, name)), ".slim"),
-      button(["Remove", name], () => afterwards(remove(element)), ".slim.risky"),
+      collection.editTtl && button(["TTL", `of ${name}`], () => reloadAfter(editTtl(element, name)), ".slim"),
+      button(["Remove", name], () => reloadAfter(remove(element)), ".slim.risky"),
     ];
   }
 
-  /** Also reloads after a dialog was given up, because the reason may be that the element has changed. */
-  async function afterwards(dialog) {
+  /** Reloads even if the dialog was dismissed, because saving may have failed on a concurrent change. */
+  async function reloadAfter(dialog) {
     await dialog;
     await pages.reload();
     onChanged();
@@ -108,7 +108,7 @@ export function elementsView(collection, key, onChanged) {
   }
 
   function remove(element) {
-    const text = [`The ${noun} `, shown(`${element[0]}`), " will be removed from ", shown(key.name), "."];
+    const text = [`The ${noun} `, bytesLabel(`${element[0]}`), " will be removed from ", bytesLabel(key.name), "."];
     return confirm(`Remove this ${noun}?`, text, "Remove", () => change(element, collection.remove(key.name, element)));
   }
 
@@ -129,7 +129,7 @@ export function elementsView(collection, key, onChanged) {
   }
 
   search("");
-  const onAdd = () => afterwards(submitFields(`Add ${noun}`, collection.newFields(), "Add", add));
+  const onAdd = () => reloadAfter(submitFields(`Add ${noun}`, collection.newFields(), "Add", add));
   return h("div.stack.elements",
     h("div.spread", button(`Add ${noun}…`, onAdd), collection.isSearchable && searchForm(noun, search)), results);
 }

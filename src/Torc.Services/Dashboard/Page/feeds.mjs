@@ -1,13 +1,13 @@
 // The change feeds, with their sizes and the lag of their consumer groups.
 
 import * as api from "./api.mjs";
+import { card, empty, gauge, heading, icon, table } from "./components.mjs";
 import { h } from "./dom.mjs";
-import { bytes, count, micros, span, sum, visible } from "./format.mjs";
-import { card, empty, gauge, heading, icon, table } from "./parts.mjs";
+import { bytes, count, duration, escapeInvisible, micros, sum } from "./format.mjs";
 
 const MINUTE_MS = 60_000;
 
-export const right = "torc.feed|list";
+export const permission = "torc.feed|list";
 
 export async function load() {
   const names = await api.run("TORC.FEED", "LIST");
@@ -35,13 +35,13 @@ function feedRow(feed) {
   const size = sum(feed.streams, stream => stream.bytes);
   return [
     h("span.strong", feed.name),
-    [h("code.key", visible(`${feed.prefix}*`)), feed.db > 0 && [" ", h("span.small", `db ${feed.db}`)]],
+    [h("code.key", escapeInvisible(`${feed.prefix}*`)), feed.db > 0 && [" ", h("span.small", `db ${feed.db}`)]],
     feed.values,
     h(feed.state === "active" ? "span.badge.well" : "span.badge.notice", feed.state),
     count(feed.streams.length),
     count(sum(feed.streams, stream => stream.length)),
     gauge(`${bytes(size)} of ${bytes(feed["max-bytes"])}`, size / feed["max-bytes"]),
-    span(feed["max-age"]),
+    duration(feed["max-age"]),
   ];
 }
 
@@ -51,10 +51,10 @@ function groupRows(feed) {
   return [...new Set(all.map(group => group.name))].map(name => {
     const groups = all.filter(group => group.name === name), lagMs = Math.max(...groups.map(group => group["lag-ms"]));
     return [
-      h("code.key", visible(name)),
+      h("code.key", escapeInvisible(name)),
       feed.name,
       count(sum(groups, group => group.lag)),
-      lagMs > 0 && lagMs < MINUTE_MS ? micros(lagMs * 1000) : span(lagMs / 1000),
+      lagMs > 0 && lagMs < MINUTE_MS ? micros(lagMs * 1000) : duration(lagMs / 1000),
       count(sum(groups, group => group.pending)),
     ];
   });

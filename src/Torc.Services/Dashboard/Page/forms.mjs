@@ -8,18 +8,19 @@ import { state } from "./state.mjs";
 
 /** @typedef {{element: HTMLElement, read: () => import("./bytes.mjs").Bytes}} Field read() throws on invalid input. */
 
-export const VERBATIM = { autocomplete: "off", autocapitalize: "off", spellcheck: "false" };
+export const NO_AUTOCORRECT = { autocomplete: "off", autocapitalize: "off", spellcheck: "false" };
 const DATABASES = 16, TTL_SECONDS_MAX = 1e12;
 
-let fieldsMade = 0;
+let nextFieldId = 0;
 
 /**
  * Edits bytes as text, as formatted JSON, with escape sequences or in hex.
  * @returns {Field}
  */
 export function bytesField(name, bytes = "", { rows = 1, readonly = false } = {}) {
-  const id = `field-${fieldsMade++}`, isMultiline = rows > 1;
-  const input = h(isMultiline ? "textarea" : "input.code", { id, rows: isMultiline && rows, readonly, ...VERBATIM });
+  const id = `field-${nextFieldId++}`, isMultiline = rows > 1;
+  const input = h(isMultiline ? "textarea" : "input.code",
+    { id, rows: isMultiline && rows, readonly, ...NO_AUTOCORRECT });
   const menu = h("select", { "aria-label": `Notation of ${name}`, onchange: convert },
     Object.keys(NOTATIONS).filter(option => isMultiline || option !== "JSON").map(option => h("option", option)));
   const note = h("p.note.warning", { role: "alert" });
@@ -55,7 +56,7 @@ export function bytesField(name, bytes = "", { rows = 1, readonly = false } = {}
 
 /** For numbers and IDs. They are sent as typed, because a JavaScript number would round them. @returns {Field} */
 export function textField(name, value = "", attributes = { required: true }) {
-  const input = h("input.code", { value, ...VERBATIM, ...attributes });
+  const input = h("input.code", { value, ...NO_AUTOCORRECT, ...attributes });
   return { element: h("label.field", name, input), read: () => fromText(input.value.trim()) };
 }
 
@@ -69,7 +70,7 @@ export function ttlField(ttlMs = -1) {
 
 /** @param {[value: string, title: string][]} options */
 export function menuField(name, options, onchange) {
-  const id = `field-${fieldsMade++}`;
+  const id = `field-${nextFieldId++}`;
   const menu = h("select", { id, onchange }, options.map(([value, title]) => h("option", { value }, title)));
   return { element: h("div.field", h("label", { for: id }, name), menu), menu };
 }
@@ -83,7 +84,7 @@ export function databaseField(onchange = () => {}) {
 }
 
 /**
- * Shows a dialog until action() succeeds (true) or the user gives up (false). An error is shown in the dialog, and
+ * Shows a dialog until action() succeeds (true) or the user cancels (false). An error is shown in the dialog, and
  * the fields keep what the user has typed.
  */
 export async function submit(title, content, verb, action, style = ".primary") {

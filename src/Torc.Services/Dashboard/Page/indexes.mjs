@@ -1,11 +1,11 @@
 // The search indexes that the user may read.
 
-import { quoted, shown } from "./bytes.mjs";
+import { bytesLabel, quoted } from "./bytes.mjs";
+import { button, empty, heading, table } from "./components.mjs";
 import { fill, h } from "./dom.mjs";
 import { bytes, count, NONE, percent, plural } from "./format.mjs";
 import { confirm } from "./forms.mjs";
 import { pager, rangePage } from "./pager.mjs";
-import { button, empty, heading, table } from "./parts.mjs";
 import { state } from "./state.mjs";
 import { read, readAll, write } from "./store.mjs";
 
@@ -15,7 +15,7 @@ const DATABASE = 0;
 async function range(first, last) {
   const names = (await read(DATABASE, "FT._LIST")).toSorted().slice(first, last + 1);
   const details = await readAll(DATABASE, names.map(name => ["FT.INFO", name]));
-  return names.map((name, place) => ({ name, info: details[place] }));
+  return names.map((name, index) => ({ name, info: details[index] }));
 }
 
 function status(info) {
@@ -32,8 +32,9 @@ function cells(info) {
   if (info instanceof Error)
     return [h("span.small.key", info.message), NONE, NONE, NONE, NONE];
   const definition = info.get("index_definition");
-  const prefixes = definition.get("prefixes").map(prefix => h("div", shown(`${prefix}*`)));
-  const field = attribute => h("div", shown(attribute.get("attribute")), " ", h("span.small", attribute.get("type")));
+  const prefixes = definition.get("prefixes").map(prefix => h("div", bytesLabel(`${prefix}*`)));
+  const field = attribute =>
+    h("div", bytesLabel(attribute.get("attribute")), " ", h("span.small", attribute.get("type")));
   return [
     [prefixes, h("span.small", definition.get("key_type"))],
     info.get("attributes").map(field),
@@ -55,15 +56,15 @@ export function mount() {
     : table(["Index", "Keys", "Fields", "#Documents", "#Memory", "State", ""], items.map(([, index]) => row(index))));
 
   function row({ name, info }) {
-    const { textContent } = shown(name);
-    return [h("span.strong", shown(name)), ...cells(info), [
+    const { textContent } = bytesLabel(name);
+    return [h("span.strong", bytesLabel(name)), ...cells(info), [
       button(["Search", textContent], () => search(name), ".slim"),
       button(["Drop", textContent], () => drop(name), ".slim.risky"),
     ]];
   }
 
   async function drop(name) {
-    const text = ["Searches of ", shown(name), " will fail until the index is created again. Its keys are kept."];
+    const text = ["Searches of ", bytesLabel(name), " will fail until the index is created again. Its keys are kept."];
     if (await confirm("Drop this index?", text, "Drop", () => write(DATABASE, "FT.DROPINDEX", name)))
       await pages.reload();
   }

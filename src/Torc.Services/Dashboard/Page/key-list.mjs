@@ -1,11 +1,11 @@
 // Shows key names as a sorted list, or as a tree of their colon-separated prefixes. Types and TTLs cost two commands
 // per key, so they are loaded only for the rows that are shown.
 
-import { shown } from "./bytes.mjs";
+import { bytesLabel } from "./bytes.mjs";
+import { icon } from "./components.mjs";
 import { problem } from "./dialog.mjs";
-import { h, show } from "./dom.mjs";
-import { count, plural, span } from "./format.mjs";
-import { icon } from "./parts.mjs";
+import { h, render } from "./dom.mjs";
+import { count, duration, plural } from "./format.mjs";
 import { readAll } from "./store.mjs";
 import { typeBadge } from "./types.mjs";
 
@@ -59,7 +59,7 @@ export class KeyList {
     Object.assign(this.#view, changes);
     const unloaded = [];
     this.#actions = [];
-    show(this.element, this.#error && problem(this.#error.message), this.#level("", this.#view.names, unloaded));
+    render(this.element, this.#error && problem(this.#error.message), this.#level("", this.#view.names, unloaded));
     if (unloaded.length > 0)
       this.reloadDetails(unloaded);
   }
@@ -97,7 +97,7 @@ export class KeyList {
     };
     return [
       this.#row(toggle, { "aria-expanded": `${isExpanded}` },
-        icon("chevron"), shown(prefix), h("span.small", plural(names.length, "key"))),
+        icon("chevron"), bytesLabel(prefix), h("span.small", plural(names.length, "key"))),
       isExpanded && this.#level(prefix, names, unloaded),
     ];
   }
@@ -107,8 +107,8 @@ export class KeyList {
     if (details === undefined)
       unloaded.push(name);
     return this.#row(() => this.#onChoose(name), { "aria-current": name === this.#view.openName && "true" },
-      details ? typeBadge(details.type) : h("span"), shown(name),
-      h("span.small", details?.ttlMs >= 0 && `TTL ${span(details.ttlMs / 1000)}`));
+      details ? typeBadge(details.type) : h("span"), bytesLabel(name),
+      h("span.small", details?.ttlMs >= 0 && `TTL ${duration(details.ttlMs / 1000)}`));
   }
 
   #row(action, attributes, ...content) {

@@ -2,11 +2,11 @@
 // matches, reaches the end of the database, is stopped by the user, or its element is removed from the page.
 
 import { deleteMatches } from "./bulk-delete.mjs";
+import { button, empty } from "./components.mjs";
 import { problem } from "./dialog.mjs";
-import { fill, h, show } from "./dom.mjs";
+import { fill, h, render } from "./dom.mjs";
 import { count, plural } from "./format.mjs";
 import { KeyList } from "./key-list.mjs";
-import { button, empty } from "./parts.mjs";
 import { isExactName, scanKeys, scannedFraction } from "./scan.mjs";
 import { read } from "./store.mjs";
 
@@ -92,14 +92,14 @@ export class KeySearch {
     const { pattern, type } = this.query, found = this.names.length;
     const isComplete = this.#cursor === null, isFiltered = pattern !== "" || type !== "";
     const fraction = scannedFraction(this.#cursor);
-    show(this.#summary, [
+    render(this.#summary, [
       isFiltered ? plural(found, "match", "matches") : plural(found, "key"),
       !isComplete && `${Math.floor(100 * fraction)}% scanned`,
       (isFiltered || !isComplete) && this.#databaseSize !== null && `${plural(this.#databaseSize, "key")} in total`,
     ].filter(Boolean).join(" · "));
     this.#summary.ariaBusy = this.#phase !== "idle";
     Object.assign(this.#progress, { value: fraction, hidden: isComplete });
-    show(this.#scanButton, this.#phase === "idle" ? "Scan more" : "Stop");
+    render(this.#scanButton, this.#phase === "idle" ? "Scan more" : "Stop");
     this.#scanButton.hidden = isComplete || found >= MATCHES_MAX;
     this.#deleteButton.hidden = !isFiltered || found === 0 || isExactName(pattern);
     fill(this.#message,

@@ -1,12 +1,12 @@
-// One key in the key browser: its facts, its value, and the actions on the key as a whole.
+// One key in the key browser: its metadata, its value, and the actions on the key as a whole.
 
 import * as api from "./api.mjs";
-import { shown } from "./bytes.mjs";
+import { bytesLabel } from "./bytes.mjs";
+import { button, empty, fact, nodeName } from "./components.mjs";
 import { problem } from "./dialog.mjs";
 import { fill, h } from "./dom.mjs";
-import { bytes, NONE, span } from "./format.mjs";
+import { bytes, duration, NONE } from "./format.mjs";
 import { bytesField, confirm, menuField, submit, submitFields, ttlField } from "./forms.mjs";
-import { button, empty, fact, nodeName } from "./parts.mjs";
 import { locate } from "./slots.mjs";
 import { state } from "./state.mjs";
 import { read, readAll, write, writeIf } from "./store.mjs";
@@ -15,13 +15,13 @@ import { typeOf, TYPES } from "./types.mjs";
 const TITLE_BYTES_MAX = 1_000;
 const GONE = "The key no longer exists.", TAKEN = "A key with this name already exists. Choose another name.";
 
-let knownRing = null;
+let cachedRing = null;
 
-/** Null if the user may not see the placement. */
+/** Returns the partition placement, or null if the user may not see it. */
 async function ring() {
-  if (!knownRing || knownRing.epoch !== state.cluster?.epoch)
-    knownRing = await api.ring().catch(() => null);
-  return knownRing;
+  if (!cachedRing || cachedRing.epoch !== state.cluster?.epoch)
+    cachedRing = await api.ring().catch(() => null);
+  return cachedRing;
 }
 
 /**
@@ -34,18 +34,18 @@ export function keyView(key, onReplaced, onTtlChanged) {
   const facts = h("dl.facts"), value = h("div.stack", h("p.small", "Loading…"));
   let type = null, ttlMs = -1;
 
-  async function loadFacts() {
+  async function loadMetadata() {
     const [lengthTitle, lengthCommand, lengthField] = typeOf(type).length ?? [];
     const commands = [["PTTL", name], ["MEMORY", "USAGE", name], ...(lengthCommand ? [[lengthCommand, name]] : [])];
-    const [figures, placement] = await Promise.all([readAll(database, commands).catch(() => []), ring()]);
-    // A figure that the user may not ask for is left out.
-    const [ttl, size, length] = figures.map(figure => figure instanceof Error ? null : figure);
+    const [replies, placement] = await Promise.all([readAll(database, commands).catch(() => []), ring()]);
+    // Omit the values whose commands the user may not run.
+    const [ttl, size, length] = replies.map(reply => reply instanceof Error ? null : reply);
     if (ttl === "-2")
       return onReplaced(null);
     ttlMs = Number(ttl ?? -1);
     fill(facts,
       fact("Type", typeOf(type).title),
-      fact("TTL", !ttl ? NONE : ttlMs < 0 ? "No expiry" : span(ttlMs / 1000)),
+      fact("TTL", !ttl ? NONE : ttlMs < 0 ? "No expiry" : duration(ttlMs / 1000)),
       fact("Size", size ? bytes(Number(size)) : NONE),
       lengthTitle && fact(lengthTitle, (lengthField ? length?.get(lengthField) : length) ?? NONE),
       fact("Replicas", placement ? locate(placement, name).replicas.map(nodeName) : NONE));
@@ -59,7 +59,7 @@ export function keyView(key, onReplaced, onTtlChanged) {
         fill(value, empty("keys", "This key does not exist", "Check its name and database. It may also have expired."));
         return;
       }
-      const [content] = await Promise.all([typeOf(type).view({ ...key, type }, loadFacts), loadFacts()]);
+      const [content] = await Promise.all([typeOf(type).view({ ...key, type }, loadMetadata), loadMetadata()]);
       fill(value, content);
     } catch (error) {
       fill(value, problem(error.message));
@@ -67,7 +67,7 @@ export function keyView(key, onReplaced, onTtlChanged) {
   }
 
   async function setTtl() {
-    await loadFacts(); // or saving the dialog unchanged would extend the key's life
+    await loadMetadata(); // with a stale TTL, saving the dialog unchanged would postpone the expiry
     const isSet = await submitFields("Set the TTL", [ttlField(ttlMs)], "Save", async seconds => {
       if (seconds === "")
         await write(database, "PERSIST", name);
@@ -75,29 +75,29 @@ export function keyView(key, onReplaced, onTtlChanged) {
         throw new Error(GONE);
     });
     if (isSet)
-      await Promise.all([loadFacts(), onTtlChanged()]);
+      await Promise.all([loadMetadata(), onTtlChanged()]);
   }
 
   async function rename() {
     let renamed = name;
-    await submitFields("Rename the key", [bytesField("Name", name)], "Rename", async wanted => {
-      if (wanted !== name && await write(database, "RENAMENX", name, wanted) === "0")
+    await submitFields("Rename the key", [bytesField("Name", name)], "Rename", async newName => {
+      if (newName !== name && await write(database, "RENAMENX", name, newName) === "0")
         throw new Error(TAKEN);
-      renamed = wanted;
+      renamed = newName;
     });
     if (renamed !== name)
       onReplaced(renamed);
   }
 
   async function remove() {
-    const text = [shown(name), ` will be deleted from database ${database}. This cannot be undone.`];
+    const text = [bytesLabel(name), ` will be deleted from database ${database}. This cannot be undone.`];
     if (await confirm("Delete this key?", text, "Delete", () => write(database, "DEL", name)))
       onReplaced(null);
   }
 
   load();
   return [
-    h("div.spread", h("h2", shown(name, TITLE_BYTES_MAX)), h("div.choices",
+    h("div.spread", h("h2", bytesLabel(name, TITLE_BYTES_MAX)), h("div.choices",
       button("Reload", load, ".slim"), button("TTL…", setTtl, ".slim"), button("Rename…", rename, ".slim"),
       button("Delete…", remove, ".slim.risky"))),
     facts,

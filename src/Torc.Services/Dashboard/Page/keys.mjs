@@ -3,11 +3,11 @@
 
 import { readAddress, writeAddress } from "./address.mjs";
 import { escaped, fromText, unescaped } from "./bytes.mjs";
+import { button, empty, heading } from "./components.mjs";
 import { fill, h } from "./dom.mjs";
-import { databaseField, menuField, VERBATIM } from "./forms.mjs";
+import { databaseField, menuField, NO_AUTOCORRECT } from "./forms.mjs";
 import { KeySearch } from "./key-search.mjs";
 import { createKey, keyView } from "./key.mjs";
-import { button, empty, heading } from "./parts.mjs";
 import { isExactName } from "./scan.mjs";
 import { state } from "./state.mjs";
 import { read } from "./store.mjs";
@@ -22,7 +22,7 @@ function select({ menu }, value) {
 }
 
 class KeyBrowser {
-  #pattern = h("input.code", { type: "search", placeholder: "user:42 or user:*", ...VERBATIM });
+  #pattern = h("input.code", { type: "search", placeholder: "user:42 or user:*", ...NO_AUTOCORRECT });
   #databases = databaseField(() => this.#startSearch());
   #types = menuField("Type", TYPE_OPTIONS, () => this.#startSearch());
   #views = menuField("View", [["", "List"], ["tree", "Tree"]], () => this.#updateListAndAddress());
@@ -53,7 +53,14 @@ class KeyBrowser {
     select(this.#views, parameters.get("view"));
     this.#pattern.value = parameters.get("match") ?? "";
     state.database = Number(this.#databases.menu.value);
-    this.#startSearch();
+    // Going back to an earlier key of the same search keeps the results and the expanded folders.
+    const query = this.#search?.query;
+    const isSameSearch = query?.database === state.database && query.type === this.#types.menu.value
+      && this.#searchedText === this.#pattern.value;
+    if (isSameSearch)
+      this.#updateListAndAddress();
+    else
+      this.#startSearch();
     const name = parameters.has("key") ? unescaped(fromText(parameters.get("key")), letter => `\\${letter}`) : null;
     if (name !== this.#openName)
       this.#open(name);

@@ -1,8 +1,8 @@
 // Shows a long sequence one page at a time, so that neither the node nor the browser ever holds all of it.
 
+import { button } from "./components.mjs";
 import { problem } from "./dialog.mjs";
 import { fill, h } from "./dom.mjs";
-import { button } from "./parts.mjs";
 
 /** @typedef {{items: any[], next: any}} Page next is the cursor of the following page, or null after the last. */
 
@@ -16,13 +16,13 @@ const PAGE_ITEMS = 50, SHOWN_MAX = 100;
  */
 export function pager(load, view) {
   // The start of each page up to the current one, and of the following page.
-  let starts = [{ cursor: null, skip: 0 }], next = null, loaded = null, turn = 0;
+  let starts = [{ cursor: null, skip: 0 }], next = null, loaded = null, latestRequest = 0;
   const body = h("div.stack", h("p.small", "Loading…")), footer = h("div.stack");
   const element = h("div.stack", { tabindex: -1 }, body, footer);
   const position = h("span.small", { role: "status" });
-  const previous = button("Previous", () => starts.length > 1 && go(starts.slice(0, -1)), ".slim");
-  const following = button("Next", () => next !== null && go([...starts, next]), ".slim");
-  const controls = h("div.spread", position, h("div.choices", previous, following));
+  const previousButton = button("Previous", () => starts.length > 1 && go(starts.slice(0, -1)), ".slim");
+  const nextButton = button("Next", () => next !== null && go([...starts, next]), ".slim");
+  const controls = h("div.spread", position, h("div.choices", previousButton, nextButton));
 
   /** Elements may be so large that only one fits in a reply. */
   function fetchPage(cursor) {
@@ -32,9 +32,9 @@ export function pager(load, view) {
   }
 
   async function go(wanted, isReload = false) {
-    const ownTurn = ++turn, { cursor, skip } = wanted.at(-1), end = skip + SHOWN_MAX;
+    const request = ++latestRequest, { cursor, skip } = wanted.at(-1), end = skip + SHOWN_MAX;
     const page = !isReload && cursor === starts.at(-1).cursor ? loaded : await fetchPage(cursor);
-    if (ownTurn !== turn)
+    if (request !== latestRequest)
       return;
     [starts, loaded] = [wanted, page];
     next = page.items.length > end ? { cursor, skip: end } : page.next === null ? null : { cursor: page.next, skip: 0 };
@@ -44,8 +44,8 @@ export function pager(load, view) {
       element.focus({ preventScroll: true });
     fill(position, `Page ${starts.length}`);
     // Unlike "disabled", this lets a button keep the keyboard focus.
-    previous.setAttribute("aria-disabled", starts.length === 1);
-    following.setAttribute("aria-disabled", next === null);
+    previousButton.setAttribute("aria-disabled", starts.length === 1);
+    nextButton.setAttribute("aria-disabled", next === null);
     if (starts.length === 1 && next === null)
       fill(footer);
     else if (!footer.contains(controls))
@@ -58,6 +58,6 @@ export function pager(load, view) {
 /** A page of a sequence that is read by position. range(first, last) includes both ends. @returns {Promise<Page>} */
 export async function rangePage(range, cursor, count) {
   const first = cursor ?? 0, found = await range(first, first + count);
-  const items = found.slice(0, count).map((item, place) => [first + place, item]);
+  const items = found.slice(0, count).map((item, index) => [first + index, item]);
   return { items, next: found.length > count ? first + count : null };
 }

@@ -1,10 +1,10 @@
 // Replies in the console: search and SQL results as tables, and everything else as redis-cli prints it.
 
-import { head, label, quoted, readable, shown } from "./bytes.mjs";
+import { bytesLabel, head, label, quoted, readable } from "./bytes.mjs";
+import { icon } from "./components.mjs";
 import { problem } from "./dialog.mjs";
 import { h } from "./dom.mjs";
 import { count, plural } from "./format.mjs";
-import { icon } from "./parts.mjs";
 import { isError, plain } from "./store.mjs";
 
 const ROWS_MAX = 200, COLUMNS_MAX = 50, CELL_BYTES_MAX = 500;
@@ -33,11 +33,11 @@ function warning(text) {
 }
 
 function tableView(columns, rows, valueOf) {
-  const visible = columns.slice(0, COLUMNS_MAX);
-  const rowView = row => h("tr", visible.map((_, place) => h("td", cell(valueOf(row, place)))));
+  const visibleColumns = columns.slice(0, COLUMNS_MAX);
+  const rowView = row => h("tr", visibleColumns.map((_, index) => h("td", cell(valueOf(row, index)))));
   return rows.length > 0 && columns.length > 0 && [
     scrolling(h("table",
-      h("thead", h("tr", visible.map(column => h("th", { scope: "col" }, label(column))))),
+      h("thead", h("tr", visibleColumns.map(column => h("th", { scope: "col" }, label(column))))),
       h("tbody", rows.slice(0, ROWS_MAX).map(rowView)))),
     rows.length > ROWS_MAX && warning(`Only the first ${ROWS_MAX} of ${count(rows.length)} rows are shown. Use LIMIT.`),
     columns.length > COLUMNS_MAX && warning(`Only the first ${COLUMNS_MAX} of ${columns.length} columns are shown.`),
@@ -48,12 +48,12 @@ function cell(value) {
   if (value === null || value === undefined)
     return h("span.small", "null");
   const flat = item => typeof item === "string" ? item : `[${Array.from(item ?? [], flat).join(", ")}]`;
-  return shown(flat(value), CELL_BYTES_MAX);
+  return bytesLabel(flat(value), CELL_BYTES_MAX);
 }
 
 function sqlView(result) {
   const isBoolean = result.get("types").map(type => type === "boolean");
-  const valueOf = (row, place) => isBoolean[place] && row[place] !== null ? `${row[place] === "1"}` : row[place];
+  const valueOf = (row, index) => isBoolean[index] && row[index] !== null ? `${row[index] === "1"}` : row[index];
   return [
     tableView(result.get("columns"), result.get("rows"), valueOf),
     result.get("notices").map(notice => warning(readable(notice))),
@@ -67,7 +67,7 @@ function searchView(result) {
   const namesOf = maps => [...new Set(maps.flatMap(map => [...map.keys()]))];
   const properties = namesOf(rows).filter(name => name !== "extra_attributes" && name !== "values");
   const columns = [...properties, ...namesOf(rows.map(fieldsOf))];
-  const valueOf = (row, place) => (place < properties.length ? row : fieldsOf(row)).get(columns[place]);
+  const valueOf = (row, index) => (index < properties.length ? row : fieldsOf(row)).get(columns[index]);
   return [
     tableView(columns, rows, valueOf),
     result.get("warning")?.map(text => warning(readable(text))),
@@ -77,17 +77,17 @@ function searchView(result) {
 
 function textView(reply) {
   const kept = [];
-  let length = 0, isCut = false;
+  let length = 0, isTruncated = false;
   for (const line of linesOf(reply)) {
-    isCut = kept.length === LINES_MAX || length > TEXT_LENGTH_MAX;
-    if (isCut)
+    isTruncated = kept.length === LINES_MAX || length > TEXT_LENGTH_MAX;
+    if (isTruncated)
       break;
     kept.push(line);
     length += line.length;
   }
   return [
     scrolling(h("pre", kept.join("\n"))),
-    isCut && warning(`Only the first ${count(kept.length)} lines are shown. Ask for less, or use torc cli.`),
+    isTruncated && warning(`Only the first ${count(kept.length)} lines are shown. Ask for less, or use torc cli.`),
   ];
 }
 
@@ -100,9 +100,9 @@ function* linesOf(reply) {
     yield `(empty ${reply.kind.toLowerCase()})`;
   } else {
     const step = reply.kind === "Map" ? 2 : 1, width = `${reply.items.length / step}`.length;
-    for (let place = 0; place < reply.items.length; place += step) {
-      const number = `${`${place / step + 1}`.padStart(width)}${MARKS[reply.kind] ?? ")"} `;
-      yield* itemLines(number, step === 2 ? reply.items[place] : null, reply.items[place + step - 1]);
+    for (let index = 0; index < reply.items.length; index += step) {
+      const number = `${`${index / step + 1}`.padStart(width)}${MARKS[reply.kind] ?? ")"} `;
+      yield* itemLines(number, step === 2 ? reply.items[index] : null, reply.items[index + step - 1]);
     }
   }
 }

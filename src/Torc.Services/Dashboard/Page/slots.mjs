@@ -11,11 +11,11 @@ export function locate(ring, key) {
 
 /** As in Redis Cluster: CRC-16/XMODEM of the key, or of the hash tag between its first braces. */
 function slotOf(key) {
-  let check = 0;
+  let crc = 0;
   for (const byte of /^[^{]*\{([^}]+)\}/.exec(key)?.[1] ?? key) {
-    check ^= byte.charCodeAt(0) << 8;
+    crc ^= byte.charCodeAt(0) << 8;
     for (let bit = 0; bit < 8; bit++)
-      check = ((check << 1) ^ (check & 0x8000 ? 0x1021 : 0)) & 0xffff;
+      crc = ((crc << 1) ^ (crc & 0x8000 ? 0x1021 : 0)) & 0xffff;
   }
-  return check % 16_384;
+  return crc % 16_384;
 }

@@ -2,7 +2,7 @@
 
 import * as api from "./api.mjs";
 import { readable } from "./bytes.mjs";
-import { refreshVisitor } from "./state.mjs";
+import { refreshAccount } from "./state.mjs";
 
 /**
  * @typedef {import("./bytes.mjs").Bytes} Bytes
@@ -37,7 +37,7 @@ export async function send(database, commands, options = {}) {
     return { ...answer, replies: answer.replies.map(decoded) };
   } catch (error) {
     if (error.status === 401)
-      await refreshVisitor();
+      await refreshAccount();
     throw error.status ? error : new Error("The node did not respond. A write may or may not have been executed.");
   }
 }
@@ -56,7 +56,7 @@ export function plain(reply) {
 }
 
 export function pairs(list) {
-  return Array.from({ length: list.length / 2 }, (_, place) => list.slice(2 * place, 2 * place + 2));
+  return Array.from({ length: list.length / 2 }, (_, index) => list.slice(2 * index, 2 * index + 2));
 }
 
 async function results(database, commands, options) {
@@ -66,7 +66,7 @@ async function results(database, commands, options) {
   return replies.map(plain);
 }
 
-function checked(values) {
+function throwIfAnyFailed(values) {
   const error = values.find(value => value instanceof StoreError);
   if (error)
     throw error;
@@ -83,12 +83,12 @@ export async function readAll(database, commands) {
 
 /** The result of one command; its error is thrown. */
 export async function read(database, ...command) {
-  return checked(await results(database, [command]))[0];
+  return throwIfAnyFailed(await results(database, [command]))[0];
 }
 
 /** Like read(), for a change that the user has already confirmed. */
 export async function write(database, ...command) {
-  return checked(await results(database, [command], { isConfirmed: true }))[0];
+  return throwIfAnyFailed(await results(database, [command], { isConfirmed: true }))[0];
 }
 
 /**
@@ -104,7 +104,7 @@ export async function writeIf(key, { conditions, commands, conflict }) {
       ({ key: btoa(key.name), command: encoded(command), expected: encoded(expected) })),
   };
   try {
-    return checked(await results(key.database, commands, options));
+    return throwIfAnyFailed(await results(key.database, commands, options));
   } catch (error) {
     throw error.code === "changed" && conflict ? new Error(conflict) : error;
   }

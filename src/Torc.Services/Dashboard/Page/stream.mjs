@@ -1,13 +1,13 @@
 // A stream in the key browser: its entries, and its consumer groups with their consumers and pending entries.
 
-import { label, shown } from "./bytes.mjs";
+import { bytesLabel, label } from "./bytes.mjs";
 import { stream } from "./collections.mjs";
+import { button, table } from "./components.mjs";
 import { fill, h } from "./dom.mjs";
 import { elementsView } from "./elements.mjs";
-import { count, NONE, span } from "./format.mjs";
+import { count, duration, NONE } from "./format.mjs";
 import { bytesField, confirm, submitFields, textField } from "./forms.mjs";
 import { pager, rangePage } from "./pager.mjs";
-import { button, table } from "./parts.mjs";
 import { read, write } from "./store.mjs";
 
 export function streamView(key, onChanged) {
@@ -45,7 +45,7 @@ function groupsView({ database, name }, openGroup) {
     // The lag is null if deleted entries make it impossible to compute.
     const counts = ["consumers", "pending", "lag"].map(field => info.get(field))
       .map(value => value === null ? NONE : count(Number(value)));
-    return [shown(group), ...counts, h("code.key", info.get("last-delivered-id")), [
+    return [bytesLabel(group), ...counts, h("code.key", info.get("last-delivered-id")), [
       button(["Open", title], () => openGroup(group), ".slim"),
       button(["Remove", title], () => remove(group), ".slim.risky"),
     ]];
@@ -58,7 +58,7 @@ function groupsView({ database, name }, openGroup) {
   }
 
   async function remove(group) {
-    const text = ["The group ", shown(group), " and its consumers will be removed. The stream keeps its entries."];
+    const text = ["The group ", bytesLabel(group), " and its consumers will be removed. The stream keeps its entries."];
     await confirm("Remove this group?", text, "Remove", () => write(database, "XGROUP", "DESTROY", name, group));
     await groups.reload();
   }
@@ -68,7 +68,7 @@ function groupsView({ database, name }, openGroup) {
 
 function groupView({ database, name }, group) {
   const consumers = infoTable(database, ["CONSUMERS", name, group], ["Consumer", "#Pending", "#Idle"],
-    info => [shown(info.get("name")), count(Number(info.get("pending"))), span(info.get("idle") / 1000)],
+    info => [bytesLabel(info.get("name")), count(Number(info.get("pending"))), duration(info.get("idle") / 1000)],
     "This group has no consumers.");
   const pending = pager(async (cursor, size) => {
     const found = await read(database, "XPENDING", name, group, cursor ?? "-", "+", size + 1);
@@ -76,17 +76,17 @@ function groupView({ database, name }, group) {
   }, ({ items }) => items.length === 0
     ? h("p.small", "No entries are pending.")
     : table(["ID", "Consumer", "#Idle", "#Deliveries", ""], items.map(([id, consumer, idleMs, deliveries]) => [
-      h("code.key", id), shown(consumer), span(idleMs / 1000), deliveries,
+      h("code.key", id), bytesLabel(consumer), duration(idleMs / 1000), deliveries,
       button(["Acknowledge", id], () => acknowledge(id), ".slim"),
     ])));
 
   async function acknowledge(id) {
-    const text = [`The entry ${id} will count as processed by the group `, shown(group), "."];
+    const text = [`The entry ${id} will count as processed by the group `, bytesLabel(group), "."];
     await confirm("Acknowledge this entry?", text, "Acknowledge", () => write(database, "XACK", name, group, id));
     await Promise.all([consumers.reload(), pending.reload()]);
   }
 
   pending.reload();
   return h("div.stack.wrapping",
-    h("h3", "Consumers of ", shown(group)), consumers.element, h("h3", "Pending entries"), pending.element);
+    h("h3", "Consumers of ", bytesLabel(group)), consumers.element, h("h3", "Pending entries"), pending.element);
 }

@@ -2,11 +2,11 @@
 
 import { readable } from "./bytes.mjs";
 import * as collections from "./collections.mjs";
+import { colorOf, fact } from "./components.mjs";
 import { h } from "./dom.mjs";
 import { jsonField, jsonView, stringView } from "./editors.mjs";
 import { elementsView } from "./elements.mjs";
 import { bytesField } from "./forms.mjs";
-import { colourOf, fact } from "./parts.mjs";
 import { read } from "./store.mjs";
 import { streamView } from "./stream.mjs";
 
@@ -25,9 +25,9 @@ function collectionType(title, collection, ...length) {
 }
 
 async function bloomView({ database, name }) {
-  const figures = await read(database, "BF.INFO", name);
+  const values = await read(database, "BF.INFO", name);
   return [
-    h("dl.facts", [...figures].map(([title, figure]) => fact(title, figure ?? "none"))),
+    h("dl.facts", [...values].map(([title, value]) => fact(title, value ?? "none"))),
     h("p.small", "A Bloom filter cannot list its items. Use BF.EXISTS and BF.ADD in the console."),
   ];
 }
@@ -64,7 +64,7 @@ export function typeOf(name) {
 
 /** @param {string | null} name Null if the user may not read the key. */
 export function typeBadge(name) {
-  const GREY = 6, place = [...TYPES.keys()].indexOf(name);
+  const GREY = 6, index = [...TYPES.keys()].indexOf(name);
   const title = name === null ? "No access" : name === "none" ? "Deleted" : typeOf(name).title;
-  return h(`span.type.${colourOf(place < 0 ? GREY : place)}`, title);
+  return h(`span.type.${colorOf(index < 0 ? GREY : index)}`, title);
 }

@@ -1,25 +1,27 @@
-// The dashboard of node 0 of three, beside which a fourth waits: node dashboard.js CHROMIUM HTTP-PORT CLIENT-PORT-OF-1 PROCESS-OF-2 PROCESS-OF-0
+// Tests the operator's pages on node 0 of a three-node cluster, while a fourth node is waiting to join:
+//
+//     node dashboard.js CHROMIUM HTTP-PORT CLIENT-PORT-OF-NODE-1 PID-OF-NODE-2 PID-OF-NODE-0
 "use strict";
 /* global clearInterval, document, setInterval, window */
 const assert = require("node:assert/strict");
 const Redis = require("ioredis");
 const { launch, openTab } = require("./chromium");
 
-const [executablePath, httpPort, clientPort, otherProcess, ownProcess] = process.argv.slice(2);
+const [executablePath, httpPort, clientPort, node2Pid, node0Pid] = process.argv.slice(2);
 const origin = `http://127.0.0.1:${httpPort}`;
 const MARKUP = "<img src=x onerror=alert(1)><b>key</b>";
-const PATIENCE_MS = 60000;
+const TIMEOUT_MS = 60000;
 
-/** Waits for a text. Meanwhile the page is told that it is looked at again, upon which it asks at once. */
+/** Waits for a text. It fires visibilitychange while it waits, which makes the page refresh immediately. */
 async function see(page, text, within = "main") {
   const found = page.locator(within).getByText(text).first();
-  for (const begun = Date.now(); !await found.waitFor({ timeout: 400 }).then(() => true, () => false);) {
-    assert.ok(Date.now() - begun < PATIENCE_MS, `${text} is not in:\n${await page.locator("body").innerText()}`);
+  for (const startedMs = Date.now(); !await found.waitFor({ timeout: 400 }).then(() => true, () => false);) {
+    assert.ok(Date.now() - startedMs < TIMEOUT_MS, `${text} is not in:\n${await page.locator("body").innerText()}`);
     await page.evaluate(() => document.dispatchEvent(new window.Event("visibilitychange")));
   }
 }
 
-/** No mouse: Tab until the control has the focus, then Enter. */
+/** Activates a control with the keyboard: presses Tab until it has the focus, and then Enter. */
 async function press(page, role, name) {
   const control = page.getByRole(role, { name }).first();
   await control.waitFor();
@@ -36,23 +38,25 @@ async function logIn(page, user, password) {
   await page.keyboard.press("Enter");
 }
 
-/** At both widths and in both themes the texts are there without scrolling, and nothing is wider than the window. */
-async function firstScreenHas(page, ...texts) {
-  const grounds = new Set();
-  for (const [width, height, colorScheme] of [[390, 844, "dark"], [390, 844, "light"], [1440, 900, "dark"], [1440, 900, "light"]]) {
+/** Asserts that the texts are visible without scrolling, on a phone and on a desktop, in both themes. */
+async function assertVisibleWithoutScrolling(page, ...texts) {
+  const backgrounds = new Set();
+  for (const [width, height, colorScheme] of [[390, 844, "dark"], [390, 844, "light"], [1440, 900, "dark"],
+    [1440, 900, "light"]]) {
     await page.setViewportSize({ width, height });
     await page.emulateMedia({ colorScheme });
     for (const text of texts) {
       const box = await page.locator("#verdict").getByText(text).first().boundingBox();
-      assert.ok(box.x >= 0 && box.x + box.width <= width && box.y + box.height <= height - 70, `${text} is not on the first screen of ${width}`);
+      assert.ok(box.x >= 0 && box.x + box.width <= width && box.y + box.height <= height - 70,
+        `${text} is not on the first screen of ${width}`);
     }
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), width);
-    grounds.add(await page.evaluate(() => window.getComputedStyle(document.body).backgroundColor));
+    backgrounds.add(await page.evaluate(() => window.getComputedStyle(document.body).backgroundColor));
   }
-  assert.equal(grounds.size, 2);
+  assert.equal(backgrounds.size, 2);
 }
 
-async function lookAsViewer(page) {
+async function browseAsReadOnlyUser(page) {
   await page.goto(origin);
   await see(page, "Login required");
   await press(page, "button", "Log in");
@@ -61,12 +65,12 @@ async function lookAsViewer(page) {
   await logIn(page, "viewer", "looking");
   await see(page, "A new node is waiting to join");
   await see(page, "All is well");
-  await firstScreenHas(page, /All is well|Needs attention/, /nodes (is|are) up/);
+  await assertVisibleWithoutScrolling(page, /All is well|Needs attention/, /nodes (is|are) up/);
   await see(page, "average of 3 nodes", ".tiles");
   await see(page, /^replication factor 3$/, ".tiles");
   await press(page, "link", "Nodes");
   await see(page, /^[\d.]+%$/, ".charts");
-  await press(page, "link", "Slow");
+  await press(page, "link", "Slow log");
   await see(page, "The user viewer may not run SLOWLOG GET.");
 }
 
@@ -83,7 +87,7 @@ async function join(page, redis) {
   await see(page, "Join of node 3", "table");
 }
 
-async function lookBehind(page, redis) {
+async function checkDiagnosticPages(page, redis) {
   let written = 0;
   const reading = setInterval(() => {
     Array.from({ length: 10 }, () => redis.get(MARKUP).catch(() => null));
@@ -92,7 +96,7 @@ async function lookBehind(page, redis) {
   try {
     await redis.set("once:first", "1");
     await redis.get(MARKUP);
-    for (const name of ["Slow", "Hot keys"]) {
+    for (const name of ["Slow log", "Hot keys"]) {
       await press(page, "link", name);
       await see(page, name, "main h1");
       await see(page, MARKUP);
@@ -111,7 +115,7 @@ async function lookBehind(page, redis) {
   }
 }
 
-async function seeUpkeep(page, redis) {
+async function checkBackupsAndAutoscaling(page, redis) {
   await redis.call("TORC.BACKUP", "TAKE");
   await redis.call("TORC.AUTOSCALE", "SUGGEST");
   await press(page, "link", "Overview");
@@ -127,19 +131,20 @@ async function repairAndLeave(page) {
   for (const node of [0, 1, 2, 3])
     await see(page, `Repair of node ${node}`, "main table");
   await press(page, "link", "Nodes");
-  await press(page, "button", /Leave node 3/);
-  await press(page, "button", "Start the leave");
+  await press(page, "button", /Decommission node 3/);
+  await press(page, "button", "Start decommissioning");
   await see(page, "Leave of node 3", "main table");
 }
 
-async function seeNodesDie(page) {
+async function checkNodeFailures(page) {
   await press(page, "link", "Overview");
-  process.kill(Number(otherProcess), "SIGKILL");
-  await page.getByRole("heading", { name: "Node 2 is down" }).waitFor(); // by itself
+  process.kill(Number(node2Pid), "SIGKILL");
+  await page.getByRole("heading", { name: "Node 2 is down" }).waitFor(); // without a forced refresh
   await see(page, "Needs attention");
-  await firstScreenHas(page, /Needs attention|Requests are refused/, /nodes (is|are) up/, "Node 2 is down", "Restart it");
+  await assertVisibleWithoutScrolling(page, /Needs attention|Requests are refused/, /nodes (is|are) up/,
+    "Node 2 is down", "Restart it");
   await see(page, "replication factor 3; 100% are missing a replica", ".tiles");
-  process.kill(Number(ownProcess), "SIGKILL");
+  process.kill(Number(node0Pid), "SIGKILL");
   await see(page, "This node is not responding");
   assert.equal(await page.title(), "This node is not responding · Torc");
 }
@@ -149,8 +154,9 @@ async function main() {
   const redis = new Redis({ port: Number(clientPort), host: "127.0.0.1", username: "root", password: "pässword" });
   try {
     const { page, problems } = await openTab(browser, origin, { viewport: { width: 1440, height: 900 } });
-    page.setDefaultTimeout(PATIENCE_MS);
-    for (const step of [lookAsViewer, join, lookBehind, repairAndLeave, seeUpkeep, seeNodesDie]) {
+    page.setDefaultTimeout(TIMEOUT_MS);
+    for (const step of [browseAsReadOnlyUser, join, checkDiagnosticPages, repairAndLeave, checkBackupsAndAutoscaling,
+      checkNodeFailures]) {
       await step(page, redis).finally(() => assert.deepEqual(problems, []));
     }
     console.log("ok");

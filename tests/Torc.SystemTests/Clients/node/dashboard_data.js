@@ -1,4 +1,4 @@
-// The key browser, the console, and the lists of indexes, feeds and clients, in an empty cluster of three nodes:
+// Tests the key browser, the console, and the lists of indexes, feeds and clients, on an empty three-node cluster:
 //
 //     node dashboard_data.js CHROMIUM HTTP-PORT CLIENT-PORT-OF-NODE-1 WIDTH light|dark
 //
@@ -14,18 +14,18 @@ const [executablePath, httpPort, clientPort, width, colorScheme] = process.argv.
 const { DASHBOARD_SCREENSHOTS } = process.env;
 const origin = `http://127.0.0.1:${httpPort}`;
 const MARKUP = "<img/src=x/onerror=alert(1)><b>bold</b>";
-const PATIENCE_MS = 30000;
+const TIMEOUT_MS = 30000;
 
 let page, redis;
 
 const connect = (options) => new Redis({ port: Number(clientPort), host: "127.0.0.1", ...options });
-const range = (length, make) => Array.from({ length }, (_, place) => make(place));
+const range = (length, make) => Array.from({ length }, (_, index) => make(index));
 const dialog = () => page.locator("dialog[open] form:not([inert])");
 const detail = () => page.getByRole("region", { name: "Key", exact: true });
 const keyList = () => page.getByRole("region", { name: "Keys", exact: true });
 const listedNames = () => keyList().locator("code").allInnerTexts();
 const column = (name) => detail().locator(`td[data-name="${name}"]`);
-const newest = () => page.locator(".entry").first();
+const latestResult = () => page.locator(".entry").first();
 const field = (within, name) => within.getByLabel(name, { exact: true });
 const click = (within, name) => within.getByRole("button", { name, exact: true }).click();
 const see = (within, text) => within.getByText(text).first().waitFor();
@@ -36,8 +36,8 @@ async function go(name) {
   await page.getByRole("heading", { name, exact: true, level: 1 }).waitFor();
 }
 
-/** Nothing is wider than the window, every field has a label, and no stored text has become an element. */
-async function inspect(name) {
+/** Asserts that nothing overflows the window, every field has a label, and no stored text was parsed as HTML. */
+async function checkLayout(name) {
   assert.deepEqual(await page.evaluate(() => ({
     width: document.documentElement.scrollWidth,
     dialogOverflow: document.querySelector("dialog").scrollWidth - document.querySelector("dialog").clientWidth,
@@ -63,8 +63,8 @@ async function open(pattern, label) {
   await see(detail(), "Replicas");
 }
 
-/** Fills in the open dialog and sends it. With a problem, expects that message and then gives the dialog up. */
-async function answer(values, verb, problem) {
+/** Fills in and submits the open dialog. If problem is given, expects that error and then cancels the dialog. */
+async function submitDialog(values, verb, problem) {
   for (const [name, value] of Object.entries(values))
     await field(dialog(), name).fill(value);
   await click(dialog(), verb);
@@ -75,9 +75,9 @@ async function answer(values, verb, problem) {
   await dialogClosed();
 }
 
-async function act(name, values, verb, problem) {
+async function runKeyAction(name, values, verb, problem) {
   await click(detail(), name);
-  await answer(values, verb, problem);
+  await submitDialog(values, verb, problem);
 }
 
 async function save(name, value, outcome = /^Saved$/) {
@@ -86,7 +86,7 @@ async function save(name, value, outcome = /^Saved$/) {
   await see(detail(), outcome);
 }
 
-/** The texts of all pages, which it turns until Next is disabled. */
+/** Clicks Next until the last page, and returns the result of read() for each page. */
 async function allPages(within, read) {
   const texts = [];
   for (let number = 1; ; number++) {
@@ -103,13 +103,13 @@ async function run(line, outcome) {
   await page.keyboard.press("Enter");
   if (outcome) {
     await page.waitForFunction(() => document.querySelector("textarea").value === "");
-    await see(newest(), outcome);
+    await see(latestResult(), outcome);
   }
 }
 
 async function logIn(user, password) {
   await click(page.locator("#tools"), "Log in");
-  await answer({ User: user, Password: password }, "Log in");
+  await submitDialog({ User: user, Password: password }, "Log in");
   await see(page.locator("#tools"), user);
 }
 
@@ -129,14 +129,14 @@ async function holdRequest(command, nth) {
   return { reached, release: onReleased, count: () => seen };
 }
 
-async function newcomerSeesTheKey() {
+async function onlyKeyOpensAutomatically() {
   await redis.set("user:1", "ada lovelace");
   await page.goto(origin);
   await go("Keys");
   assert.equal(await field(detail(), "Value").inputValue(), "ada lovelace");
   await see(detail(), "No expiry");
   assert.deepEqual((await detail().locator(".node-name").allInnerTexts()).sort(), ["Node 0", "Node 1", "Node 2"]);
-  await inspect("string");
+  await checkLayout("string");
 
   // From the pattern to a saved value, with the keyboard only.
   await search("user:*");
@@ -170,15 +170,15 @@ async function createEveryType() {
   ]) {
     await click(page, "New key…");
     await field(dialog(), "Type").selectOption({ label: type });
-    await inspect("new-key");
-    await answer({ Name: name, ...values, "TTL in seconds": "5000" }, "Create");
+    await checkLayout("new-key");
+    await submitDialog({ Name: name, ...values, "TTL in seconds": "5000" }, "Create");
     await see(detail().getByRole("heading"), name);
     await see(detail().locator(".facts"), type);
   }
   for (const type of ["String", "List"]) {
     await click(page, "New key…");
     await field(dialog(), "Type").selectOption({ label: type });
-    await answer({ Name: "jobs", Value: "other" }, "Create", "already exists");
+    await submitDialog({ Name: "jobs", Value: "other" }, "Create", "already exists");
   }
 }
 
@@ -189,45 +189,45 @@ async function editEveryType() {
 
   await redis.call("HEXPIRE", "profile:ada", 4000, "FIELDS", 1, "name");
   await open("profile:ada");
-  await act("Edit field name", { Value: "Ada Lovelace" }, "Save");
-  await act("Add field…", { Field: "born", Value: "1815" }, "Add");
-  await act("Add field…", { Field: "city", Value: "London" }, "Add");
-  await act("Add field…", { Field: "born", Value: "1" }, "Add", "already exists");
+  await runKeyAction("Edit field name", { Value: "Ada Lovelace" }, "Save");
+  await runKeyAction("Add field…", { Field: "born", Value: "1815" }, "Add");
+  await runKeyAction("Add field…", { Field: "city", Value: "London" }, "Add");
+  await runKeyAction("Add field…", { Field: "born", Value: "1" }, "Add", "already exists");
   await search("");
   await see(keyList(), "temperature");
   await detail().focus();
-  await inspect("keys");
-  await act("Remove field city", {}, "Remove");
+  await checkLayout("keys");
+  await runKeyAction("Remove field city", {}, "Remove");
   assert.deepEqual(await redis.hgetall("profile:ada"), { name: "Ada Lovelace", born: "1815" });
   assert.ok((await redis.call("HTTL", "profile:ada", "FIELDS", 1, "name"))[0] > 3000);
 
   await redis.rpush("jobs", "middle", "same");
   await open("jobs");
-  await act("Edit element 1", { Value: "edited" }, "Save");
-  await act("Remove element 2", {}, "Remove");
-  await act("Add element…", { Value: "last" }, "Add");
+  await runKeyAction("Edit element 1", { Value: "edited" }, "Save");
+  await runKeyAction("Remove element 2", {}, "Remove");
+  await runKeyAction("Add element…", { Value: "last" }, "Add");
   assert.deepEqual(await redis.lrange("jobs", 0, -1), ["same", "edited", "last"]);
 
   await open("tags");
-  await act("Edit member old", { Member: "new" }, "Save");
-  await act("Add member…", { Member: "second" }, "Add");
-  await act("Add member…", { Member: "third" }, "Add");
-  await act("Remove member second", {}, "Remove");
+  await runKeyAction("Edit member old", { Member: "new" }, "Save");
+  await runKeyAction("Add member…", { Member: "second" }, "Add");
+  await runKeyAction("Add member…", { Member: "third" }, "Add");
+  await runKeyAction("Remove member second", {}, "Remove");
   assert.deepEqual((await redis.smembers("tags")).sort(), ["new", "third"]);
 
   await open("scores");
-  await act("Edit member ada", { Score: "2.25" }, "Save");
-  await act("Add member…", { Member: "bob", Score: "many" }, "Add", "not a valid float");
-  await act("Add member…", { Member: "bob", Score: "-inf" }, "Add");
+  await runKeyAction("Edit member ada", { Score: "2.25" }, "Save");
+  await runKeyAction("Add member…", { Member: "bob", Score: "many" }, "Add", "not a valid float");
+  await runKeyAction("Add member…", { Member: "bob", Score: "-inf" }, "Add");
   assert.deepEqual(await redis.zrange("scores", 0, -1, "WITHSCORES"), ["bob", "-inf", "ada", "2.25"]);
-  await act("Remove member bob", {}, "Remove");
+  await runKeyAction("Remove member bob", {}, "Remove");
   assert.equal(await redis.zcard("scores"), 1);
 
   await open("events");
-  await act("Add entry…", { Field: "kind", Value: "logout" }, "Add");
+  await runKeyAction("Add entry…", { Field: "kind", Value: "logout" }, "Add");
   await see(detail(), "logout");
-  await inspect("stream");
-  await act("Remove entry 1-18446744073709551615", {}, "Remove");
+  await checkLayout("stream");
+  await runKeyAction("Remove entry 1-18446744073709551615", {}, "Remove");
   assert.deepEqual((await redis.xrange("events", "-", "+")).map(([, fields]) => fields), [["kind", "logout"]]);
 
   await open("order:7");
@@ -235,15 +235,15 @@ async function editEveryType() {
   await save("Document", "{", "invalid JSON");
   await save("Document", json.replace("false", "null"));
   await save("Document", json.replace("false", "true"));
-  await inspect("json");
+  await checkLayout("json");
   const stored = '{"id":9007199254740993,"items":[{"name":"a, b: {c}"}],"paid":true}';
   assert.equal(await redis.call("JSON.GET", "order:7"), stored);
 
   await open("temperature");
-  await act("Edit sample 1700000000000", { Value: "21.5" }, "Save");
-  await act("Add sample…", { Value: "3", "Timestamp in milliseconds (* for now)": "5" }, "Add");
+  await runKeyAction("Edit sample 1700000000000", { Value: "21.5" }, "Save");
+  await runKeyAction("Add sample…", { Value: "3", "Timestamp in milliseconds (* for now)": "5" }, "Add");
   assert.deepEqual(await redis.call("TS.RANGE", "temperature", "-", "+"), [[5, "3"], [1700000000000, "21.5"]]);
-  await act("Remove sample 5", {}, "Remove");
+  await runKeyAction("Remove sample 5", {}, "Remove");
   assert.equal((await redis.call("TS.RANGE", "temperature", "-", "+")).length, 1);
 
   for (const name of ["greeting", "profile:ada", "jobs", "tags", "scores", "events", "order:7", "temperature"]) {
@@ -259,7 +259,7 @@ async function editEveryType() {
   await see(detail(), "no viewer for this type");
 }
 
-async function changesOfOthersAreKept() {
+async function concurrentWritesAreNotOverwritten() {
   await open("greeting");
   await field(detail(), "Value").waitFor();
   await redis.set("greeting", "theirs");
@@ -275,13 +275,13 @@ async function changesOfOthersAreKept() {
   await open("profile:ada");
   await click(detail(), "Edit field born");
   await redis.hset("profile:ada", "born", "theirs");
-  await answer({ Value: "mine" }, "Save", "has changed since it was loaded");
+  await submitDialog({ Value: "mine" }, "Save", "has changed since it was loaded");
   assert.equal(await redis.hget("profile:ada", "born"), "theirs");
 
   await open("jobs");
   await click(detail(), "Remove element 0");
   await redis.lpush("jobs", "theirs");
-  await answer({}, "Remove", "has changed since it was loaded");
+  await submitDialog({}, "Remove", "has changed since it was loaded");
   assert.equal(await redis.llen("jobs"), 4);
   await click(detail(), "Add element…");
   await redis.del("jobs");
@@ -293,7 +293,7 @@ async function changesOfOthersAreKept() {
 
   // The page closes the vanished key only after the user has moved on to the pattern.
   await page.route(/data$/, (route) => released.then(() => route.continue()), { times: 1 });
-  await answer({}, "Not now");
+  await submitDialog({}, "Not now");
   await field(page, "Name or pattern").focus();
   release();
   await see(detail(), "No key is open");
@@ -301,22 +301,22 @@ async function changesOfOthersAreKept() {
   assert.equal(await redis.exists("jobs"), 0);
 }
 
-async function changeWholeKeys() {
+async function expireRenameAndDeleteKeys() {
   await open("greeting");
-  await act("TTL…", { "TTL in seconds": "900" }, "Save");
+  await runKeyAction("TTL…", { "TTL in seconds": "900" }, "Save");
   assert.ok(Math.abs(await redis.ttl("greeting") - 800) <= 100);
-  await act("TTL…", { "TTL in seconds": "" }, "Save");
+  await runKeyAction("TTL…", { "TTL in seconds": "" }, "Save");
   assert.equal(await redis.ttl("greeting"), -1);
-  await act("Rename…", { Name: "user:1" }, "Rename", "already exists");
-  await act("Rename…", { Name: "welcome" }, "Rename");
+  await runKeyAction("Rename…", { Name: "user:1" }, "Rename", "already exists");
+  await runKeyAction("Rename…", { Name: "welcome" }, "Rename");
   assert.deepEqual(await redis.mget("greeting", "welcome", "user:1"), [null, "theirs", "grace"]);
   await see(detail().getByRole("heading"), "welcome");
   await click(detail(), "Delete…");
-  await inspect("delete");
+  await checkLayout("delete");
   await page.keyboard.press("Enter"); // the focus is on "Not now"
   await dialogClosed();
   assert.equal(await redis.exists("welcome"), 1);
-  await act("Delete…", {}, "Delete");
+  await runKeyAction("Delete…", {}, "Delete");
   assert.equal(await redis.exists("welcome"), 0);
 
   await redis.multi().select(3).set("elsewhere", "3").select(0).exec();
@@ -335,7 +335,7 @@ async function bytesAndMarkupSurvive() {
   assert.deepEqual(await redis.getBuffer(name), Buffer.concat([everyByte, Buffer.from([0xfe])]));
   await field(detail(), "Notation of Value").selectOption("Text");
   await see(detail(), "not plain text");
-  await inspect("binary");
+  await checkLayout("binary");
   await field(detail(), "Notation of Value").selectOption("Hex");
   await save("Value", "c3 2", "two digits");
   await save("Value", "c3 28");
@@ -353,14 +353,14 @@ async function bytesAndMarkupSurvive() {
   await see(detail().getByRole("table"), MARKUP);
   await click(detail(), `Remove field ${MARKUP}`);
   await see(dialog(), MARKUP);
-  await inspect("markup");
-  await answer({}, "Remove");
-  await act('Edit field "bin:\\xff\\x00"', { Value: "\\x80" }, "Save");
+  await checkLayout("markup");
+  await submitDialog({}, "Remove");
+  await runKeyAction('Edit field "bin:\\xff\\x00"', { Value: "\\x80" }, "Save");
   assert.deepEqual(await redis.hgetBuffer(MARKUP + "x".repeat(100), name), Buffer.from([0x80]));
 }
 
-async function largeThingsArePaged() {
-  const names = range(600, (place) => `many:${1000 + place}`), few = names.slice(0, 120);
+async function largeValuesArePaged() {
+  const names = range(600, (index) => `many:${1000 + index}`), few = names.slice(0, 120);
   await redis.mset(few.flatMap((name) => [name, "1"]));
   await search("many:*");
   await click(keyList(), "Show more (70 left)");
@@ -376,13 +376,13 @@ async function largeThingsArePaged() {
   await redis.sadd("big:set", names);
   await redis.rpush("big:list", few);
   await redis.zadd("big:zset", few.flatMap((name) => [1, name]));
-  for (const [place, name] of few.entries()) {
-    await redis.xadd("big:stream", `${1000 + place}-0`, name, "1");
-    await redis.call("TS.ADD", "big:series", 1000 + place, 1);
+  for (const [index, name] of few.entries()) {
+    await redis.xadd("big:stream", `${1000 + index}-0`, name, "1");
+    await redis.call("TS.ADD", "big:series", 1000 + index, 1);
   }
   for (const [key, expected] of Object.entries({
     hash: names, set: names, list: range(120, String), zset: few,
-    stream: range(120, (place) => `${1000 + place}-0`), series: range(120, (place) => `${1000 + place}`),
+    stream: range(120, (index) => `${1000 + index}-0`), series: range(120, (index) => `${1000 + index}`),
   })) {
     await open(`big:${key}`);
     const found = await allPages(detail(), () => detail().locator("td:first-child").allInnerTexts());
@@ -396,7 +396,7 @@ async function largeThingsArePaged() {
   const letters = await allPages(detail(), () => detail().locator("td[data-name=Value]").allInnerTexts());
   assert.deepEqual(letters.map((rows) => rows.map((row) => row[0])), [["a"], [..."bcdef"]]);
 
-  const text = range(24000, (place) => `${place} ✓ é `).join("");
+  const text = range(24000, (index) => `${index} ✓ é `).join("");
   await redis.set("big:string", text);
   await open("big:string");
   assert.equal((await allPages(detail(), () => detail().locator("textarea").inputValue())).join(""), text);
@@ -420,7 +420,7 @@ async function searchALargeDatabase() {
   await field(page, "Database").selectOption("5");
   await see(keyList(), "Scan more");
   await see(keyList(), /^[56],\d+ keys · [6-9]\d% scanned · 7,000 keys in total$/);
-  await inspect("scan");
+  await checkLayout("scan");
   await click(keyList(), "Scan more");
   await see(keyList(), /^7,000 keys$/);
 
@@ -450,8 +450,8 @@ async function browseTheTree() {
   await click(keyList(), "item:1: 1,000 keys");
   await click(keyList(), "String item:1:10");
   await see(detail().getByRole("heading"), "item:1:10");
-  await inspect("tree");
-  await act("Delete…", {}, "Delete");
+  await checkLayout("tree");
+  await runKeyAction("Delete…", {}, "Delete");
   await click(keyList(), "item:1: 999 keys");
   assert.equal((await listedNames()).length, 4);
 }
@@ -464,26 +464,26 @@ async function deleteInBulk() {
   await see(keyList(), /^222 matches · [\d,]+ keys in total$/);
   await click(keyList(), "Delete matches…");
   await see(dialog(), "The search found 222 keys");
-  await inspect("bulk-delete");
-  await answer({}, "Not now");
+  await checkLayout("bulk-delete");
+  await submitDialog({}, "Not now");
   assert.equal(await redis.dbsize(), size);
 
   const unlink = await holdRequest("UNLINK", 1);
   await click(keyList(), "Delete matches…");
   await click(dialog(), "Delete all");
   await unlink.reached;
-  await answer({}, "Stop");
+  await submitDialog({}, "Stop");
   unlink.release();
   await see(dialog(), "Deletion stopped");
   const left = (await redis.keys("item:[23]:1*")).length - 1;
   assert.ok(left > 0 && left < 222, `${left} keys are left`);
   await see(dialog(), `Deleted ${222 - left} keys.`);
-  await answer({}, "Close");
+  await submitDialog({}, "Close");
   await see(keyList(), `${left} matches`);
   await click(keyList(), "Delete matches…");
   await click(dialog(), "Delete all");
   await see(dialog(), `Deleted ${left} keys.`);
-  await answer({}, "Close");
+  await submitDialog({}, "Close");
   await see(keyList(), "No matching keys");
   assert.deepEqual(await redis.keys("item:[23]:1*"), ["item:2:1set"]);
   assert.equal((await redis.keys("*")).length, size - 222);
@@ -524,43 +524,44 @@ async function searchInsideCollections() {
   }
   await redis.zadd("big:zset", 0.1, "many:1019");
   await find("*1019");
-  await act("Edit member many:1019", { Score: "7" }, "Save");
+  await runKeyAction("Edit member many:1019", { Score: "7" }, "Save");
   assert.equal(await redis.zscore("big:zset", "many:1019"), "7");
 }
 
 async function editFieldTtls() {
   const ttl = async () => (await redis.call("HTTL", "profile:ada", "FIELDS", 1, "born"))[0];
   await open("profile:ada");
-  await act("TTL of field born", { "TTL in seconds": "864000" }, "Save");
+  await runKeyAction("TTL of field born", { "TTL in seconds": "864000" }, "Save");
   await see(column("TTL"), "10 d");
   assert.ok(await ttl() > 800000);
-  await inspect("field-ttl");
-  await act("TTL of field born", { "TTL in seconds": "" }, "Save");
+  await checkLayout("field-ttl");
+  await runKeyAction("TTL of field born", { "TTL in seconds": "" }, "Save");
   await see(column("TTL"), "No expiry");
   assert.equal(await ttl(), -1);
   await click(detail(), "TTL of field born");
   await redis.hdel("profile:ada", "born");
-  await answer({ "TTL in seconds": "5" }, "Save", "no longer exists");
+  await submitDialog({ "TTL in seconds": "5" }, "Save", "no longer exists");
 }
 
 async function manageConsumerGroups() {
   await open("big:stream");
   await click(detail(), "Consumer groups");
   await see(detail(), "no consumer groups");
-  await act("Add group…", { Name: "mailers", "Start after ID (0 for all entries, $ for new entries)": "0" }, "Add");
+  await runKeyAction("Add group…", { Name: "mailers", "Start after ID (0 for all entries, $ for new entries)": "0" },
+    "Add");
   await see(column("Lag"), /^120$/);
   await redis.xreadgroup("GROUP", "mailers", MARKUP, "COUNT", 55, "STREAMS", "big:stream", ">");
   await click(detail(), "Open group mailers");
   await see(column("Consumer"), MARKUP);
   const pending = await allPages(detail(), () => column("ID").allInnerTexts());
   assert.deepEqual(pending.flat(), range(55, (index) => `${1000 + index}-0`));
-  await act("Acknowledge 1054-0", {}, "Acknowledge");
+  await runKeyAction("Acknowledge 1054-0", {}, "Acknowledge");
   await see(column("Pending"), /^54$/);
-  await inspect("group");
+  await checkLayout("group");
   await click(detail(), "Consumer groups");
   await see(column("Lag"), /^65$/);
-  await inspect("groups");
-  await act("Remove group mailers", {}, "Remove");
+  await checkLayout("groups");
+  await runKeyAction("Remove group mailers", {}, "Remove");
   assert.deepEqual(await redis.xinfo("GROUPS", "big:stream"), []);
 }
 
@@ -588,6 +589,8 @@ async function formatJsonInStrings() {
 async function completeCommandsAndGetHelp() {
   const input = field(page, "Command or statement"), suggestions = page.getByRole("group", { name: "Suggestions" });
   await run("help get", /^GET key$/);
+  await run("help sort", "[GET pattern [GET pattern ...]] [ASC | DESC]");
+  await run("help zunion", "[WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN");
   await run("HELP config", /^CONFIG GET /);
   await run("help @hash", "HSET key field value [field value ...]");
   await run("help nothing", "no command or group named NOTHING");
@@ -603,7 +606,7 @@ async function completeCommandsAndGetHelp() {
   }
   await input.fill("set");
   await see(page.locator(".completion"), /^SET key value \[NX \| XX/);
-  await inspect("completion");
+  await checkLayout("completion");
   await click(suggestions, "SETRANGE");
   assert.equal(await input.inputValue(), "SETRANGE ");
   await input.fill("se");
@@ -613,7 +616,7 @@ async function completeCommandsAndGetHelp() {
 
 async function useTheConsole() {
   await go("Console");
-  await inspect("console-empty");
+  await checkLayout("console-empty");
   await run(String.raw`SET "a b\xff\n" 'it\'s \n'`, /^OK$/);
   assert.equal(await redis.get(Buffer.from("a b\xff\n", "latin1")), "it's \\n");
   await run('GET "open');
@@ -621,7 +624,7 @@ async function useTheConsole() {
   await run("INCRBY counter 9223372036854775807", "(integer) 9223372036854775807");
   await run(`ECHO ${MARKUP}`, `"${MARKUP}"`);
   await run(`NOSUCH${MARKUP}`, "unknown command");
-  await inspect("console-markup");
+  await checkLayout("console-markup");
   await run("SUBSCRIBE news", "connection that stays open");
   await run("BLPOP queue 0", "at most 25 seconds");
   await run("MULTI", "connection state");
@@ -632,19 +635,19 @@ async function useTheConsole() {
   await run("AUTH hunter2", "log in at the top");
   await run("ACL SETUSER app on >hunter2 ~user:* +@read +select");
   await see(dialog(), "arguments hidden");
-  await answer({}, "Run");
-  await see(newest(), /^OK$/);
+  await submitDialog({}, "Run");
+  await see(latestResult(), /^OK$/);
   assert.doesNotMatch(await page.content(), /hunter2/);
   await field(page, "Command or statement").press("ArrowUp");
   assert.equal(await field(page, "Command or statement").inputValue(), "LRANGE big:elements 0 -1");
 
   await run("flushall");
-  await answer({}, "Not now");
+  await submitDialog({}, "Not now");
   await run("DEL counter");
   await dialog().waitFor();
   assert.equal(await redis.exists("counter"), 1);
-  await answer({}, "Run");
-  await see(newest(), "(integer) 1");
+  await submitDialog({}, "Run");
+  await see(latestResult(), "(integer) 1");
   assert.equal(await redis.exists("counter"), 0);
 }
 
@@ -657,10 +660,10 @@ async function pasteSeveralLines() {
   await see(page.getByRole("alert"), "Unbalanced quotes");
   await run("INCR pasted\nRPUSH pasted e\nRPUSH pasted f");
   await see(page.getByRole("alert"), "were not run");
-  await see(newest(), "WRONGTYPE");
+  await see(latestResult(), "WRONGTYPE");
   assert.equal(await input.inputValue(), "RPUSH pasted e\nRPUSH pasted f");
   await run("RPOP pasted\nDEL pasted\nRPUSH pasted e");
-  await answer({}, "Not now");
+  await submitDialog({}, "Not now");
   await page.getByRole("button", { name: "Run", exact: true }).waitFor();
   assert.equal(await input.inputValue(), "DEL pasted\nRPUSH pasted e");
   assert.deepEqual(await redis.lrange("pasted", 0, -1), ["a", "b"]);
@@ -671,7 +674,7 @@ async function searchAndQuery() {
   for (const [id, user, device] of [["a1", "ada", "phone"], ["b2", "bob", "phone"], ["c3", "ada", "laptop"]])
     await redis.hset(`sess:${id}`, { user, device });
   await run("FT.CREATE sessions ON HASH PREFIX 1 sess: SCHEMA user TAG device TAG", /^OK$/);
-  const cells = async () => (await newest().locator("tr").allInnerTexts()).map((row) => row.split("\t"));
+  const cells = async () => (await latestResult().locator("tr").allInnerTexts()).map((row) => row.split("\t"));
   await run("FT.SEARCH sessions @user:{bob}", "1 of 1 result");
   assert.deepEqual(await cells(), [["id", "user", "device"], ["sess:b2", "bob", "phone"]]);
   await run("FT.AGGREGATE sessions * GROUPBY 1 @user REDUCE COUNT 0 AS sessions SORTBY 2 @user ASC", "2 of 2");
@@ -679,24 +682,24 @@ async function searchAndQuery() {
   await field(page, "Language").selectOption("SQL");
   await run("SELECT device, count(*) FROM sess GROUP BY device ORDER BY 1", /^SELECT 2$/);
   assert.deepEqual(await cells(), [["device", "count"], ["laptop", "1"], ["phone", "2"]]);
-  await inspect("console");
+  await checkLayout("console");
   await run("DELETE FROM sess WHERE device = 'laptop'");
   await dialog().waitFor();
   assert.equal(await redis.exists("sess:c3"), 1);
-  await answer({}, "Run");
-  await see(newest(), "DELETE 1");
+  await submitDialog({}, "Run");
+  await see(latestResult(), "DELETE 1");
   assert.equal(await redis.exists("sess:c3"), 0);
 
   await go("Indexes");
   await see(page.getByRole("table"), "sess:*");
   assert.equal(await page.locator("td[data-name=Documents]").innerText(), "2");
-  await inspect("indexes");
+  await checkLayout("indexes");
   await click(page, "Search sessions");
   await field(page, "Command or statement").press("Enter");
-  await see(newest(), "sess:a1");
+  await see(latestResult(), "sess:a1");
   await go("Indexes");
   await click(page, "Drop sessions");
-  await answer({}, "Drop");
+  await submitDialog({}, "Drop");
   await see(page, "No indexes");
   assert.deepEqual([await redis.call("FT._LIST"), await redis.exists("sess:a1")], [[], 1]);
 }
@@ -707,13 +710,13 @@ async function killAClient() {
     const address = /addr=(\S+)/.exec(await victim.client("INFO"))[1];
     await go("Clients");
     await see(page.getByRole("table"), MARKUP);
-    await inspect("clients");
+    await checkLayout("clients");
     await field(page, "Filter").fill("onerror");
     assert.equal(await page.locator("tbody tr").count(), 1);
     await click(page, `Kill client ${address}`);
     await see(dialog(), "Node 1 will close");
     assert.equal(await victim.ping(), "PONG");
-    await answer({}, "Kill");
+    await submitDialog({}, "Kill");
     await assert.rejects(victim.ping());
     await see(page, "No connection matches");
   } finally {
@@ -721,12 +724,12 @@ async function killAClient() {
   }
 }
 
-async function seeAnHourOfMemory() {
+async function showOneHourMemoryChart() {
   await go("Nodes");
   await Promise.all([page.waitForResponse(/seconds=3600$/), click(page, "1 hour")]);
   const lines = page.getByRole("img", { name: "Memory of each node over 1 hour" }).locator(".line[d*=L]");
   await lines.nth(2).waitFor({ state: "attached" });
-  await inspect("nodes");
+  await checkLayout("nodes");
 }
 
 /** The user may read user:* and nothing else, not even the cluster's status. */
@@ -748,8 +751,8 @@ async function restrictedUser() {
   assert.doesNotMatch(await page.content(), /Ada Lovelace/);
   await open("user:1");
   await save("Value", "mine", "NOPERM");
-  await inspect("restricted");
-  await act("Delete…", {}, "Delete", "NOPERM");
+  await checkLayout("restricted");
+  await runKeyAction("Delete…", {}, "Delete", "NOPERM");
   await search("user:*");
   await click(keyList(), "Delete matches…");
   await click(dialog(), "Delete all");
@@ -763,17 +766,18 @@ async function seeAFeedAndItsLag() {
   await see(page, "No feeds");
   await redis.call("TORC.FEED", "CREATE", "orders", "PREFIX", "fed:", "STREAMS", 2, "VALUES", "new");
   await Promise.all(range(2, (stream) => redis.xgroup("CREATE", `__feed__:orders:${stream}`, MARKUP, 0)));
-  await Promise.all(range(25, (place) => redis.set(`fed:${place}`, "value")));
+  await Promise.all(range(25, (index) => redis.set(`fed:${index}`, "value")));
   await see(page.locator('td[data-name="Entries"]'), /^25$/);
   await see(page.locator('td[data-name="Unread"]'), /^25$/);
-  await inspect("feeds");
+  await checkLayout("feeds");
 }
 
 const STEPS = [
-  newcomerSeesTheKey, createEveryType, editEveryType, changesOfOthersAreKept, changeWholeKeys, bytesAndMarkupSurvive,
-  largeThingsArePaged, searchInsideCollections, editFieldTtls, manageConsumerGroups, formatJsonInStrings,
+  onlyKeyOpensAutomatically, createEveryType, editEveryType, concurrentWritesAreNotOverwritten,
+  expireRenameAndDeleteKeys, bytesAndMarkupSurvive,
+  largeValuesArePaged, searchInsideCollections, editFieldTtls, manageConsumerGroups, formatJsonInStrings,
   searchALargeDatabase, browseTheTree, deleteInBulk, addressRestoresTheOpenKey, useTheConsole,
-  completeCommandsAndGetHelp, pasteSeveralLines, searchAndQuery, killAClient, seeAnHourOfMemory,
+  completeCommandsAndGetHelp, pasteSeveralLines, searchAndQuery, killAClient, showOneHourMemoryChart,
   seeAFeedAndItsLag, restrictedUser,
 ];
 
@@ -784,7 +788,7 @@ async function main() {
     const viewport = { width: Number(width), height: Number(width) < 1000 ? 844 : 900 };
     const { page: tab, problems } = await openTab(browser, origin, { viewport, colorScheme });
     page = tab;
-    page.setDefaultTimeout(PATIENCE_MS);
+    page.setDefaultTimeout(TIMEOUT_MS);
     for (const step of STEPS) {
       await step().catch(async (error) => {
         problems.push(`${step.name}: ${error.stack}`, (await page.locator("body").innerText()).slice(0, 1500));
