@@ -35,7 +35,7 @@ export class KeySearch {
         onBulkDeleted();
     }, ".slim.risky");
     this.element = h("div.stack",
-      h("div.spread", this.#summary, h("div.choices", this.#scanButton, this.#deleteButton)),
+      h("div.spread", this.#summary, h("div.choices", this.#deleteButton, this.#scanButton)),
       this.#progress, this.#message, this.list.element);
   }
 

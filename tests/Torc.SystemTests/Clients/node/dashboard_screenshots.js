@@ -14,11 +14,11 @@ const { launch, openTab } = require("./chromium");
 
 const ROOT = path.resolve(__dirname, "../../../..");
 const WIDTH = 1280, MARGIN = 15;
-/** The load lasts long enough to fill the charts, whose time axis covers at least a minute. */
-const LOAD_MS = 60000, REQUEST_INTERVAL_MS = 3, CLUSTER_LIFETIME_MS = 300000, QUERY_WARMUPS = 40;
+/** Together with the startup, the load fills the charts, whose time axis covers at least a minute. */
+const LOAD_MS = 50000, REQUEST_INTERVAL_MS = 3, CLUSTER_LIFETIME_MS = 300000, QUERY_WARMUPS = 40;
 const SEARCH = "FT.SEARCH users \"@city:{London} @plan:{team}\" SORTBY logins DESC LIMIT 0 3";
-const QUERY = "SELECT plan, count(*) AS users, sum(logins) AS logins FROM account GROUP BY plan ORDER BY users DESC";
-const PAGES = 1200;
+const QUERY = "SELECT plan, count(*) AS accounts, sum(logins) AS logins FROM users GROUP BY plan ORDER BY plan";
+const CACHE_KEYS = 1200;
 
 /** Waits for 'torc dev' to be ready, and reads the addresses from its output, so that no other server is written to. */
 function addressesOf(cluster) {
@@ -43,7 +43,7 @@ async function addSampleData(redis) {
     await redis.hset(`account:${id}`,
       { name: pick(names), city: pick(cities), plan: pick(plans), logins: id * 37 % 311 });
   }
-  await redis.mset(Array.from({ length: PAGES }, (_, id) => [`cache:page:${id}`, "x".repeat(200)]).flat());
+  await redis.mset(Array.from({ length: CACHE_KEYS }, (_, id) => [`cache:page:${id}`, "x".repeat(200)]).flat());
   for (const key of ["session:4f1c", "session:9b27", "session:e803"]) {
     await redis.hset(key, { user: "ada", device: "laptop", locale: "en-GB", cart: "3 items", code: "493817" });
     await redis.expire(key, 86400);
@@ -58,7 +58,7 @@ async function addSampleData(redis) {
 /** Sends nine reads for each write, one request at a time, until isDone() returns true. */
 async function generateLoad(redis, isDone) {
   for (let sent = 0; !isDone(); sent++) {
-    const key = `cache:page:${Math.floor(Math.random() * PAGES)}`;
+    const key = `cache:page:${Math.floor(Math.random() * CACHE_KEYS)}`;
     await Promise.all([sent % 10 === 0 ? redis.set(key, "x".repeat(200)) : redis.get(key), sleep(REQUEST_INTERVAL_MS)]);
   }
 }
